@@ -27,13 +27,19 @@ export function nameOfLogin(options: RedirectChoice): RedirectChoice {
 
 /** These ports are free for programs. Systems use the ports above them for outgoing connections. */
 const PORTS = { first: 3_335, count: 45_816 }
+/** Browsers refuse to open these ports (Fetch Standard, "Port blocking"). */
+const BLOCKED = new Set([
+  3_659, 4_045, 4_190, 5_060, 5_061, 6_000, 6_566, 6_665, 6_666, 6_667, 6_668, 6_669, 6_679, 6_697,
+  10_080,
+])
 /** How many ports to try, because another program may use one of them. */
 const TRIES = 3
 
 /**
  * Servers compare a registered address exactly. So each remote server has its own ports, which are
  * the same at each login. A client that the user registered has one address. Its port, host and
- * path are those of mcp-remote 0.15.1, so that existing registrations still work.
+ * path are those of mcp-remote 0.15.1, so that existing registrations still work. Only a port that
+ * browsers refuse is replaced, because no login can come back to it.
  */
 export function redirectUris(choice: RedirectChoice): readonly string[] {
   const { callbackPath = "/oauth/callback", client, metadataUrl, port } = choice
@@ -49,5 +55,7 @@ function portsOf({ metadataUrl, parameters = {}, resource, url }: RedirectChoice
   const named = [url, resource, more, metadataUrl].filter((part) => typeof part === "string")
   const digest = hash("md5", named.join("|"), "hex").slice(0, 4)
   const first = PORTS.first + (Number.parseInt(digest, 16) % PORTS.count)
-  return Array.from({ length: TRIES }, (_, at) => first + at)
+  const ports: number[] = []
+  for (let port = first; ports.length < TRIES; port += 1) if (!BLOCKED.has(port)) ports.push(port)
+  return ports
 }
