@@ -7,7 +7,8 @@
 import { parseTokenImport } from "../../src/core/oauth/import.ts"
 import { Member } from "../demo/child.ts"
 import { createProfiles } from "../demo/founding.ts"
-import { freePorts, loopback } from "../demo/links.ts"
+import { freePorts } from "../../test/free-port.ts"
+import { loopback } from "../demo/links.ts"
 import { Authority } from "./authority.ts"
 
 /** How long any step of a measurement may take, in ms. */

@@ -3,9 +3,7 @@
  * member can be cut off from the others while it still reaches the authorization server.
  */
 
-import { once } from "node:events"
-import { createServer } from "node:net"
-
+import { freePorts } from "../../test/free-port.ts"
 import { type Proxy, startProxy } from "../proxy.ts"
 import type { Detours } from "../wall.ts"
 
@@ -32,38 +30,9 @@ export interface Link {
 }
 
 const HOST = "127.0.0.1"
-/**
- * Below the range that every system uses for outgoing connections, so that a member's port stays
- * free while it isn't running.
- */
-const PORT_MIN = 20_000
-const PORT_SPAN = 12_000
 
 export function loopback(port: number): string {
   return `/ip4/${HOST}/tcp/${port}`
-}
-
-/** Returns different free ports of 127.0.0.1. */
-export async function freePorts(count: number): Promise<readonly number[]> {
-  const ports = new Set<number>()
-  while (ports.size < count) {
-    const port = PORT_MIN + Math.floor(Math.random() * PORT_SPAN)
-    if (await isFree(port)) ports.add(port)
-  }
-  return [...ports]
-}
-
-async function isFree(port: number): Promise<boolean> {
-  const server = createServer()
-  server.listen(port, HOST)
-  try {
-    await once(server, "listening")
-  } catch {
-    return false
-  }
-  server.close()
-  await once(server, "close")
-  return true
 }
 
 export async function startLinks(names: readonly string[]): Promise<Links> {

@@ -6,7 +6,8 @@ import { join } from "node:path"
 import { expect, onTestFinished, test, vi } from "vitest"
 
 import { createProfiles } from "../../cluster/demo/founding.ts"
-import { freePorts, loopback } from "../../cluster/demo/links.ts"
+import { loopback } from "../../cluster/demo/links.ts"
+import { freePorts } from "../free-port.ts"
 import type { Session } from "../../src/index.ts"
 import { directory, open } from "./profiles.ts"
 

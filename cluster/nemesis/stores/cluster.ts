@@ -3,7 +3,7 @@
  * other two primaries only vote when a replica takes over.
  */
 
-import { freePort } from "../../../test/free-port.ts"
+import { freePorts } from "../../../test/free-port.ts"
 import { redisServer } from "../../../test/io/stores/redis-server.ts"
 import { inOrder, isPrimary, redis, redisNodes, type RedisNode, replicationOf } from "./redis.ts"
 import { type StoreType, until } from "./store-type.ts"
@@ -18,7 +18,7 @@ export const cluster: StoreType<RedisNode> = {
   // Gateways get a URL. It names one node, which leads to the others.
   urlOf: (ports) => redis.urlOf(ports.slice(0, 1)),
   async begin(directory) {
-    const busPorts = await Promise.all(Array.from({ length: 5 }, () => freePort()))
+    const busPorts = await freePorts(5)
     const settings = (at: number): readonly string[] =>
       Object.entries({
         "--cluster-enabled": "yes",

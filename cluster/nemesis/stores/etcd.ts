@@ -2,7 +2,7 @@
 
 import { join } from "node:path"
 
-import { freePort } from "../../../test/free-port.ts"
+import { freePorts } from "../../../test/free-port.ts"
 import { etcdServer } from "../../../test/io/stores/etcd-server.ts"
 import { type Node, NODES, type StoreType } from "./store-type.ts"
 
@@ -15,7 +15,7 @@ export const etcd: StoreType<EtcdNode> = {
   crash: "SIGKILL",
   urlOf: (ports) => ports.map((port) => `http://127.0.0.1:${port}`).join(),
   async begin(directory) {
-    const peers = await Promise.all(Array.from({ length: NODES }, () => freePort()))
+    const peers = await freePorts(NODES)
     const urls = peers.map((port) => `http://127.0.0.1:${port}`)
     const cluster = urls.map((url, at) => `node${at}=${url}`).join()
     return Promise.all(

@@ -7,6 +7,7 @@ import { join } from "node:path"
 
 import { expect, onTestFinished, test } from "vitest"
 
+import { freePort } from "../../free-port.ts"
 import { directory } from "../../session/profiles.ts"
 import { refresh } from "./server.ts"
 
@@ -19,12 +20,8 @@ interface Started {
   readonly token: string
 }
 
-/**
- * Starts the server in its own process.
- *
- * @param token null if the server should make a login.
- */
-async function start(path: string, port = 0): Promise<Started> {
+/** Starts the server in its own process. */
+async function start(path: string, port: number): Promise<Started> {
   const args = ["--conditions=quorate-source", PROGRAM, path, String(port)]
   const child = spawn(process.execPath, args, { stdio: ["ignore", "pipe", "inherit"] })
   onTestFinished(() => void child.kill("SIGKILL"))
@@ -37,8 +34,8 @@ test(
   { tags: "long" },
   async () => {
     const path = join(directory(), "tokens.db")
-    let { issuer, process: child, token } = await start(path)
-    const port = Number(new URL(issuer).port)
+    const port = await freePort()
+    let { issuer, process: child, token } = await start(path, port)
     for (let at = 0; at < 20; at += 1) {
       const answered = refresh(issuer, token, KEY).catch(() => null)
       await new Promise((resolve) => setTimeout(resolve, at))

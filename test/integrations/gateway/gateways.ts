@@ -14,6 +14,7 @@ import {
 } from "../../../src/integrations/gateway/server.ts"
 import type { Session } from "../../../src/index.ts"
 import type { AuthorizationServerOptions } from "../../../cluster/authorization-server/start.ts"
+import { freePort } from "../../free-port.ts"
 import { directory, loggedIn, server } from "../../session/profiles.ts"
 
 /** Waits until the check passes. */
@@ -63,7 +64,8 @@ export async function gatewayOf(
   options: Partial<GatewayOptions> & Pick<GatewayOptions, "clients">,
 ): Promise<Gateway> {
   const gateway = await startGateway(session, {
-    place: { type: "tcp", host: "127.0.0.1", port: 0 },
+    // Some tests close the gateway, and then start another one at the same port.
+    place: { type: "tcp", host: "127.0.0.1", port: await freePort() },
     tls: null,
     hosts: [],
     origins: [],

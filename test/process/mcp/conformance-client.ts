@@ -10,6 +10,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 
 import { programOf } from "../../../cluster/programs.ts"
+import { freePort } from "../../free-port.ts"
 
 interface Answer {
   readonly id?: number
@@ -38,7 +39,9 @@ const client =
     ? ["--client-metadata-url", CLIENT]
     : ["--static-oauth-client-info", JSON.stringify(known)]
 
-const command = [programOf("src/cli/entry.ts"), "mcp", url, "--key", "file", ...client]
+// Such a client has only one port for the browser's answer, so no other test may have that port.
+const port = String(await freePort())
+const command = [programOf("src/cli/entry.ts"), "mcp", url, port, "--key", "file", ...client]
 const child = spawn(process.execPath, command, {
   env: { HOME: home, PATH: process.env["PATH"], DISPLAY: ":0", BROWSER: browser },
   stdio: ["pipe", "pipe", "inherit"],
