@@ -7,8 +7,9 @@ import { chmodSync, cpSync, existsSync, mkdtempSync, readdirSync, readFileSync }
 import { rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { DatabaseSync } from "node:sqlite"
 
-import { describe, expect, onTestFinished, test } from "vitest"
+import { describe, expect, onTestFinished, test, vi } from "vitest"
 
 import { mutateBytes, mutateValue } from "../../cluster/fuzz/mutate.ts"
 import { seededRandom } from "../../src/core/base/random.ts"
@@ -181,6 +182,13 @@ describe.each(releases)("quorate $version", (released: Release) => {
     for (const name of readdirSync(join(profile, "gateway"))) {
       chmodSync(join(profile, "gateway", name), 0o600)
     }
+    // An unused login is refreshed after a few days, and the server of this one is gone.
+    vi.useFakeTimers({
+      toFake: ["Date"],
+      now: frozenAtMs(profile) + 60_000,
+      shouldAdvanceTime: true,
+    })
+    onTestFinished(() => void vi.useRealTimers())
 
     const session = await openSession({ profile })
     onTestFinished(() => session.close())
@@ -188,7 +196,7 @@ describe.each(releases)("quorate $version", (released: Release) => {
 
     const { accessToken } = await session.getToken({ mode: "cached-only" })
     expect(accessToken).not.toBe("")
-    expect(session.status()).toMatchObject({ stage: "ready", epoch: 1 })
+    expect(session.status()).toMatchObject({ stage: "ready", cause: null, epoch: 1 })
     const adopted = join(profile, "rclone.conf")
     if (!existsSync(adopted)) return
     const gateway = await gatewayOf(session, { clients: join(profile, "gateway") })
@@ -204,6 +212,12 @@ describe.each(releases)("quorate $version", (released: Release) => {
     expect(await answer.json()).toMatchObject({ access_token: accessToken })
   })
 })
+
+/** Returns when the courier of a frozen profile recorded its last answer, in ms since 1970. */
+function frozenAtMs(profile: string): number {
+  using journal = new DatabaseSync(join(profile, "courier.db"))
+  return Number(journal.prepare("SELECT max(at_ms) AS last FROM attempt").get()?.["last"])
+}
 
 /**
  * The parts of today's formats that may be larger than in the newest release, or may be empty now.
