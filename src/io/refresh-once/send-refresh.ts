@@ -1,7 +1,7 @@
 /** Sends a refresh token, unless the process that had its lock before has done so. */
 
 import type { ChildProcess } from "node:child_process"
-import { closeSync, ftruncateSync } from "node:fs"
+import { closeSync, existsSync, ftruncateSync } from "node:fs"
 import { dirname } from "node:path"
 
 import { attempt, codeOf } from "../../core/base/errors.ts"
@@ -70,6 +70,9 @@ export async function settle(
   let record: number
   try {
     prepareFolder(dirname(path))
+    // If this folder was unusable a moment ago, a process may be sending from another one.
+    for (const other of others.filter(existsSync))
+      await lockFile(other, dirname(other), limit.signal).then(closeSync, () => {})
     record = await lockFile(path, dirname(path), limit.signal)
   } catch (error) {
     signal.throwIfAborted()
