@@ -5,14 +5,12 @@
 
 import { isOlder, type TokenVersion } from "../../core/refresh/types.ts"
 import type { StageStatus } from "../../core/refresh/status/describe.ts"
-import { refreshableInMs } from "../../io/wire/gateway.ts"
+import { tokenFromJson } from "../../io/wire/gateway.ts"
 import {
-  type Fields,
   fields,
   finite,
   flag,
   listOf,
-  longText,
   maybe,
   oneOf,
   orNull,
@@ -100,33 +98,27 @@ export function stateAfter(state: State, event: string, value: unknown): State {
   return { ...state, status: { ...state.status, members } }
 }
 
-/** The token's end is counted from now, so the gateway's clock doesn't matter. */
+const UNMET = new Map<unknown, Token["unmet"]>([
+  ["min_ttl", "minTtlMs"],
+  ["rejected", "rejected"],
+  ["force", "force"],
+])
+
 function tokenInEvent(value: unknown): Token | null {
-  const from = fields(value, "token")
-  if (from["access_token"] === null) return null
+  const sent = tokenFromJson(value)
+  if (sent === null) return null
+  const { heldMs, leftMs, unmet, ...token } = sent
   return {
-    accessToken: longText(from["access_token"], "access_token"),
-    tokenType: longText(from["token_type"], "token_type"),
-    expiresAt: Date.now() + finite(from["expires_in"], "expires_in") * 1_000,
-    generation: finite(from["generation"], "generation"),
-    epoch: finite(from["epoch"], "epoch"),
+    ...token,
+    expiresAt: Date.now() + leftMs,
     scope: null,
     source: "gateway",
-    ...unmetIn(from),
+    ...(UNMET.has(unmet) && { unmet: UNMET.get(unmet), refreshableAt: Date.now() + heldMs }),
   }
 }
 
-const UNMET = { min_ttl: "minTtlMs", rejected: "rejected", force: "force" } as const
-
-function unmetIn(from: Fields): Pick<Token, "unmet" | "refreshableAt"> {
-  const { unmet } = from
-  if (typeof unmet !== "string" || !Object.hasOwn(UNMET, unmet)) return {}
-  return {
-    unmet: UNMET[unmet as keyof typeof UNMET],
-    refreshableAt: Date.now() + refreshableInMs(from),
-  }
-}
-
+// A tab reads only the fields that it shows. The checks of a whole status (`status-fields.ts`)
+// would make the module that web pages load too large.
 const status = shape<Status>({
   stage: oneOf("ready", "refreshing", "retrying", "connecting", "relogin"),
   cause: orNull(text),

@@ -1,6 +1,10 @@
 /**
  * Changes single members of an object in a JSON text and leaves every other character as it is: the
  * order, the indentation, and numbers that JavaScript cannot hold.
+ *
+ * `adopt` has its own way (`moves/documents.ts`), which works in four formats. That one needs
+ * parsers from other packages and can't add a member to JSON, and `quorate/file` has no
+ * dependencies and must add some.
  */
 
 interface Member {

@@ -5,7 +5,7 @@
  */
 
 import type { TokenVersion, Demand } from "../../core/refresh/types.ts"
-import { type Fields, finite } from "./shape.ts"
+import { count, type Fields, fields, finite, longText, text } from "./shape.ts"
 import { TIMES } from "./status-fields.ts"
 
 export interface GatewayRequest {
@@ -82,14 +82,35 @@ export function fromJson(json: Fields): Fields {
   return Object.fromEntries(named)
 }
 
+/** Its times count from now, so the gateway's clock doesn't matter. */
+export interface GatewayToken extends TokenVersion {
+  readonly accessToken: string
+  readonly tokenType: string
+  readonly leftMs: number
+  /** What the caller asked for and this token doesn't meet. Undefined if there is nothing. */
+  readonly unmet: unknown
+  /** With `unmet`: how long the gateway keeps this token before it may refresh for that caller. */
+  readonly heldMs: number
+}
+
 /**
- * Returns how long the gateway keeps this token, in ms, before it may refresh it for a caller who
- * isn't satisfied with a valid token. The two times in the token are by the gateway's clock, so
- * only their difference is used.
+ * Returns null if there is no login.
+ *
+ * @throws if a gateway could not have sent this JSON.
  */
-export function refreshableInMs(token: Fields): number {
-  const [at, endsAt, left] = ["refreshable_at", "expires_at", "expires_in"].map((name) =>
-    finite(token[name], name),
-  ) as [number, number, number]
-  return (at - (endsAt - left)) * 1_000
+export function tokenFromJson(value: unknown): GatewayToken | null {
+  const from = fields(value, "token")
+  const { access_token: accessToken, unmet } = from
+  if (accessToken === null) return null
+  const ms = (name: string): number => finite(from[name], name) * 1_000
+  const leftMs = ms("expires_in")
+  return {
+    accessToken: longText(accessToken, "access_token"),
+    tokenType: text(from["token_type"], "token_type"),
+    generation: count(from["generation"], "generation"),
+    epoch: count(from["epoch"], "epoch"),
+    leftMs,
+    unmet,
+    heldMs: unmet === undefined ? 0 : ms("refreshable_at") - ms("expires_at") + leftMs,
+  }
 }

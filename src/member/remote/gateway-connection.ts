@@ -11,14 +11,14 @@ import { HOLD_MS } from "../../core/refresh/state/refresh-limit.ts"
 import { answerTo, bodyWithin } from "../../io/http/answer.ts"
 import { STATUS_ZERO, status } from "../../io/wire/status-fields.ts"
 import type { Clock } from "../../core/ports/clock.ts"
-import type { ClusterStatus, CurrentToken, HeldToken } from "../../core/ports/coordinator.ts"
+import type { ClusterStatus, CurrentToken } from "../../core/ports/coordinator.ts"
 import type {
   GatewayAnswer,
   GatewayClientOptions,
   ClientState,
 } from "../../io/wire/gateway-client.ts"
-import { fromJson, refreshableInMs } from "../../io/wire/gateway.ts"
-import { count, type Fields, fields, finite, longText, text } from "../../io/wire/shape.ts"
+import { fromJson, tokenFromJson } from "../../io/wire/gateway.ts"
+import { fields } from "../../io/wire/shape.ts"
 
 /** A connection is kept for the next request for this long, in ms. */
 const IDLE_MS = 10_000
@@ -91,34 +91,20 @@ export interface AnswerHead extends GatewayAnswer {
   readonly answer: IncomingMessage
 }
 
-/**
- * Returns null if there is no login. The lifetime counts from now, so the gateway's clock doesn't
- * matter.
- */
+/** Returns null if there is no login. */
 export function tokenFromGateway(value: unknown, clock: Clock): CurrentToken | null {
-  const from = fields(value, "token")
-  if (from["access_token"] === null) return null
-  const leftMs = finite(from["expires_in"], "expires_in") * 1_000
+  const sent = tokenFromJson(value)
+  if (sent === null) return null
+  const { heldMs, leftMs, unmet, ...token } = sent
+  const untilMs = clock.uptimeMs() + Math.min(Math.max(heldMs, 0), HOLD_MS)
   return {
-    accessToken: longText(from["access_token"], "access_token"),
-    tokenType: text(from["token_type"], "token_type"),
+    ...token,
     expiresAtMs: clock.wallMs() + leftMs,
     endsAtUptimeMs: clock.uptimeMs() + leftMs,
-    generation: count(from["generation"], "generation"),
-    epoch: count(from["epoch"], "epoch"),
     scope: null,
     refreshedHere: false,
-    ...(from["unmet"] !== undefined && { held: heldFrom(from, clock.uptimeMs()) }),
+    ...(unmet !== undefined && { held: { forLifeMs: untilMs, onDemandMs: untilMs } }),
   }
-}
-
-/**
- * Returns until when the gateway makes no refresh, although the token isn't what the caller asked
- * for.
- */
-function heldFrom(token: Fields, nowMs: number): HeldToken {
-  const untilMs = nowMs + Math.min(Math.max(refreshableInMs(token), 0), HOLD_MS)
-  return { forLifeMs: untilMs, onDemandMs: untilMs }
 }
 
 export function statusFromGateway(value: unknown): ClusterStatus {
