@@ -16,6 +16,8 @@ import { LocalNetwork, type Machine, type RemoteProcess } from "../../cluster/ma
 import { remotesIn } from "../../src/integrations/gateway/program-file.ts"
 
 const REFRESHES = 200
+/** A token lives for two seconds, so the server refreshes less often than rclone does. */
+const SERVER_REFRESHES = 20
 const USE_COMMAND = "about files: --retries 1 --low-level-retries 1 --contimeout 2s".split(" ")
 
 /** A machine whose rclone has its own login. */
@@ -121,18 +123,21 @@ test("two machines with rclone share a login through 200 refreshes, kills, a sus
     () => desk.kill(),
     () => laptop.kill(),
   ]
-  const done = (): number => desk.refreshes + laptop.refreshes
+  // The share of the run that is over. On a fast machine rclone is done before the server is.
+  const done = (): number =>
+    Math.min(
+      (desk.refreshes + laptop.refreshes) / REFRESHES,
+      server.counters().refreshes / SERVER_REFRESHES,
+    )
   const users = [desk, laptop].map(async (one) => {
-    while (done() < REFRESHES) await (one.isFrozen ? sleep(100) : one.use())
+    while (done() < 1) await (one.isFrozen ? sleep(100) : one.use())
   })
   for (const [index, fault] of faults.entries()) {
-    while (done() < ((index + 1) * REFRESHES) / (faults.length + 1)) await sleep(50)
+    while (done() < (index + 1) / (faults.length + 1)) await sleep(50)
     await fault()
   }
   await Promise.all(users)
 
   expect([...desk.questions, ...laptop.questions]).toEqual([])
-  // Each token lived for two seconds, so it was enough for several refreshes by rclone.
-  expect(server.counters().refreshes).toBeGreaterThan(REFRESHES / 10)
   expect(server.counters()).toMatchObject({ tokensSentTwice: 0, familiesRevoked: 0 })
 }, 900_000)
