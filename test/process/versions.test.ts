@@ -149,13 +149,12 @@ test("while three devices are updated one by one, every command that wants a tok
     const known = codes.length
     await expect.poll(() => codes.length).toBeGreaterThan(known + 5)
   }
+  await expect.poll(() => one.server.counters().refreshes).toBeGreaterThan(3)
   isUpdated = true
   await Promise.all(load)
 
   expect(codes.filter((code) => code !== 0)).toEqual([])
-  const { refreshes, tokensSentTwice } = one.server.counters()
-  expect(refreshes).toBeGreaterThan(3)
-  expect(tokensSentTwice).toBe(0)
+  expect(one.server.counters().tokensSentTwice).toBe(0)
 })
 
 test("the user can harden the cluster once every device is updated, and 0.1.0 is shut out from then on", async () => {
