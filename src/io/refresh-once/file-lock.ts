@@ -86,7 +86,12 @@ function closeToOthers(path: string, descriptor: number, held: Stats, owner: Sta
  */
 export async function lockSharedFile(path: string, signal: AbortSignal): Promise<number | null> {
   const names = statSync(path, { throwIfNoEntry: false })?.nlink ?? 1
-  return names === 1 || process.platform === "win32" ? null : lock(path, O_RDONLY, signal)
+  return names === 1 || process.platform === "win32" ? null : lockReadOnly(path, signal)
+}
+
+/** Locks a file that exists. This also works where the file can't be written. */
+export function lockReadOnly(path: string, signal: AbortSignal): Promise<number> {
+  return lock(path, O_RDONLY, signal)
 }
 
 function lock(path: string, flags: number, signal: AbortSignal): Promise<number> {

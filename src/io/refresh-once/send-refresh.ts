@@ -1,13 +1,13 @@
 /** Sends a refresh token, unless the process that had its lock before has done so. */
 
 import type { ChildProcess } from "node:child_process"
-import { closeSync, existsSync, ftruncateSync } from "node:fs"
+import { closeSync, existsSync, ftruncateSync, writeFileSync } from "node:fs"
 import { dirname } from "node:path"
 
 import { attempt, codeOf } from "../../core/base/errors.ts"
 import { makeNameDurable } from "../files/name-draft.ts"
 import { proxyOf } from "../http/proxy.ts"
-import { lockFile } from "./file-lock.ts"
+import { lockFile, lockReadOnly } from "./file-lock.ts"
 import { cleanUp, prepareFolder } from "./folder.ts"
 import { latestRecord, readLocked, readRecord, sender, type TokenRecord } from "./record.ts"
 import type { Refresh } from "./refresh-request.ts"
@@ -45,58 +45,78 @@ export interface Attempt extends RefreshSettings {
 }
 
 /**
- * Waits for the token's lock. Then returns the result of the process that had it, or sends the
+ * Waits for the token's locks. Then returns the result of the process that had them, or sends the
  * token.
  *
  * @param paths where the token's record can be. If the first folder can't be written or is full,
  *   the next one is used.
- * @param locked the records that are locked already. They stay locked, so that a process that finds
- *   room in the first folder a moment later waits for this one.
  * @returns null if there is an answer by now that leads to a newer token.
  * @throws the signal's reason if it is aborted before the request has left.
  */
 export async function settle(
   order: Attempt,
-  [path, ...others]: readonly string[],
-  locked: readonly number[],
+  paths: readonly string[],
 ): Promise<SharedAnswer | null> {
   const { refresh, signal, token } = order
-  if (path === undefined) {
-    if (locked.length > 0) return failed(token, "ENOSPC", "the disk is full, so nothing was sent")
-    warnOnce()
-    return sendUnprotected(refresh, order)
+  let isFull = false
+  for (const path of paths) {
+    const limit = limitWait(LOCK_MS, signal)
+    const locks = new Map<string, number>()
+    try {
+      try {
+        await lockRecords(path, paths, locks, limit.signal)
+      } catch (error) {
+        signal.throwIfAborted()
+        const code = limit.signal.aborted ? "TIMEOUT" : (codeOf(error) ?? "")
+        if (PASSING.has(code)) return failed(token, code, "another process is still refreshing")
+        continue
+      } finally {
+        limit.end()
+      }
+      const records = paths.map((one) => locks.get(one) ?? one)
+      const now = latestRecord(records, token)
+      if (now.answer?.next !== undefined) return null
+      const result = resultFor(order, now)
+      if (result !== null) return result
+      const record = locks.get(path)!
+      const inherited = new Set([record, ...(order.locks ?? []), ...locks.values()])
+      const process = order.send === undefined ? startSender([...inherited], order.sender) : null
+      if (reserveRoom(record, path)) return await send(order, path, record, process)
+      process?.stdin?.end()
+      isFull = true
+    } finally {
+      for (const lock of locks.values()) closeSync(lock)
+    }
   }
-  const limit = limitWait(LOCK_MS, signal)
-  let record: number
-  try {
-    prepareFolder(dirname(path))
-    // If this folder was unusable a moment ago, a process may be sending from another one.
-    for (const other of others.filter(existsSync))
-      await lockFile(other, dirname(other), limit.signal).then(closeSync, () => {})
-    record = await lockFile(path, dirname(path), limit.signal)
-  } catch (error) {
-    signal.throwIfAborted()
-    const code = limit.signal.aborted ? "TIMEOUT" : (codeOf(error) ?? "")
-    if (PASSING.has(code)) return failed(token, code, "another process is still refreshing")
-    return settle(order, others, locked)
-  } finally {
-    limit.end()
-  }
-  try {
-    const locks = [record, ...locked]
-    const now = latestRecord([record, ...others], token)
-    if (now.answer?.next !== undefined) return null
-    const result = resultFor(order, now)
-    if (result !== null) return result
-    const process =
-      order.send === undefined
-        ? startSender([record, ...(order.locks ?? []), ...locked], order.sender)
-        : null
-    if (reserveRoom(record, path)) return await send(order, path, record, process)
-    process?.stdin?.end()
-    return await settle(order, others, locks)
-  } finally {
-    closeSync(record)
+  if (isFull) return failed(token, "ENOSPC", "the disk is full, so nothing was sent")
+  warnOnce()
+  return sendUnprotected(refresh, order)
+}
+
+/**
+ * Locks the record at `own`, and the token's records in other folders if there are any. Consider a
+ * program in a sandbox that can't write to the usual folder, and another program that can. Each
+ * creates its own record before it looks for the other's. So at least one of them finds both, and
+ * takes both locks. All programs lock in the order of `paths`, so two never wait for each other.
+ *
+ * @param locks gets each lock as it is taken, so that the caller can end them after an error, too.
+ */
+async function lockRecords(
+  own: string,
+  paths: readonly string[],
+  locks: Map<string, number>,
+  signal: AbortSignal,
+): Promise<void> {
+  prepareFolder(dirname(own))
+  attempt(() => writeFileSync(own, "", { flag: "wx", mode: 0o600 }))
+  for (const path of new Set(paths)) {
+    try {
+      if (path === own) locks.set(path, await lockFile(path, dirname(path), signal))
+      else if (existsSync(path)) locks.set(path, await lockReadOnly(path, signal))
+    } catch (error) {
+      // A broken folder must not keep this program from using a good one.
+      if (path === own || signal.aborted || PASSING.has(codeOf(error) ?? "")) throw error
+    }
   }
 }
 

@@ -105,7 +105,7 @@ export async function refreshShared(
     else {
       const signal = refresh.signal ?? new AbortController().signal
       const attempted = { ...settings, refresh, signal, token, beganMs }
-      const settled = await settle(attempted, paths, [])
+      const settled = await settle(attempted, paths)
       if (settled === null) continue
       token = settled.newest
       return give(settled)

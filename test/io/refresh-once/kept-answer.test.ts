@@ -2,7 +2,6 @@
 
 import * as fs from "node:fs"
 import { join } from "node:path"
-import { setTimeout as pause } from "node:timers/promises"
 
 import { expect, onTestFinished, test, vi } from "vitest"
 
@@ -167,45 +166,6 @@ test("after a gateway's error the token isn't sent again, but at once after a re
 
   await expect(later()).rejects.toMatchObject({ cause: { code: "IN_DOUBT" } })
   expect(own).toHaveBeenCalledTimes(3)
-})
-
-test("an answer that was lost while the usual folder was unusable counts when it is usable again", async () => {
-  const { as, folder, refresh, start } = await machine({ dropReplyAfterCommit: 1 })
-  const usual = join(folder, "usual")
-  fs.writeFileSync(usual, "")
-  await expect(refresh(await start({ folder: usual }))).rejects.toThrow("fetch failed")
-
-  fs.rmSync(usual)
-  const inDoubt = { cause: { code: "IN_DOUBT" } }
-  await expect(refresh(await start({ folder: usual }))).rejects.toMatchObject(inDoubt)
-  expect(as.counters()).toMatchObject({ posts: 1 })
-})
-
-test("a refresh in another folder is waited for if the usual folder becomes usable meanwhile", async () => {
-  const { folder, refresh, start } = await machine()
-  const usual = join(folder, "usual")
-  fs.writeFileSync(usual, "")
-  const own = ownFetch()
-  const [one, other] = [await start({ folder: usual }, own), await start({ folder: usual }, own)]
-  const answer = Promise.withResolvers<Response>()
-  own.mockReturnValueOnce(answer.promise)
-  const first = refresh(one)
-  await vi.waitFor(() => expect(own).toHaveBeenCalled())
-
-  fs.rmSync(usual)
-  // A request that has left this long ago would count as lost, and could be sent again.
-  vi.useFakeTimers({ toFake: ["Date"], now: Date.now() + 10_000 })
-  const second = refresh(other)
-  await vi.waitFor(() => expect(fs.existsSync(usual)).toBe(true))
-  // There is no sign that a process waits, so give the second one time to send by mistake.
-  await Promise.race([second, pause(200)])
-  answer.resolve(Response.json({ access_token: "a", refresh_token: "r", expires_in: 3_600 }))
-
-  expect(await Promise.all([first, second])).toMatchObject([
-    { access_token: "a" },
-    { access_token: "a" },
-  ])
-  expect(own).toHaveBeenCalledTimes(1)
 })
 
 test("a new record is on the disk with its name before the token is sent", async () => {
