@@ -2,9 +2,8 @@
  * Changes single members of an object in a JSON text and leaves every other character as it is: the
  * order, the indentation, and numbers that JavaScript cannot hold.
  *
- * `adopt` has its own way (`moves/documents.ts`), which works in four formats. That one needs
- * parsers from other packages and can't add a member to JSON, and `quorate/file` has no
- * dependencies and must add some.
+ * `adopt` changes values with `moves/documents.ts`, which reads four formats. `quorate/file` can't
+ * use that code, because it depends on other packages and can't add a member to a JSON object.
  */
 
 interface Member {

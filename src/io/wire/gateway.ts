@@ -82,7 +82,7 @@ export function fromJson(json: Fields): Fields {
   return Object.fromEntries(named)
 }
 
-/** Its times count from now, so the gateway's clock doesn't matter. */
+/** A token from a gateway. Its times count from now, so the gateway's clock doesn't matter. */
 export interface GatewayToken extends TokenVersion {
   readonly accessToken: string
   readonly tokenType: string

@@ -4,7 +4,7 @@ import { redirectUris } from "../../../src/integrations/mcp/redirect-ports.ts"
 
 /** The Fetch standard blocks no port above this one. */
 const LAST_BLOCKED_PORT = 10_080
-/** So many servers together get almost every port. */
+/** Enough servers that almost every port is chosen for one of them. */
 const SERVERS = Array.from({ length: 60_000 }, (_, at) => `https://mcp.example/${at}`)
 
 const portOf = (uri: string): number => Number(/:(\d+)\//.exec(uri)?.[1])
@@ -32,7 +32,7 @@ test("no server's login comes back to a port that browsers refuse to open", asyn
   expect(await isBlocked(LAST_BLOCKED_PORT)).toBe(true)
 })
 
-// Releases up to 0.4.0 have registered the port in the first column and the two after it.
+// Releases up to 0.4.0 registered the port in the first column and the next two ports.
 test.each([
   [5_059, "https://mcp.example/37169", [5_059, 5_062, 5_063]],
   [6_000, "https://mcp.example/31852", [6_001, 6_002, 6_003]],

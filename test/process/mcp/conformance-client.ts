@@ -39,7 +39,7 @@ const client =
     ? ["--client-metadata-url", CLIENT]
     : ["--static-oauth-client-info", JSON.stringify(known)]
 
-// Such a client has only one port for the browser's answer, so no other test may have that port.
+// A registered client has only one port for the browser's answer, so that port must be free.
 const port = String(await freePort())
 const command = [programOf("src/cli/entry.ts"), "mcp", url, port, "--key", "file", ...client]
 const child = spawn(process.execPath, command, {
