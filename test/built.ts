@@ -6,10 +6,12 @@
  */
 
 import { execFileSync } from "node:child_process"
-import { mkdirSync, mkdtempSync, realpathSync } from "node:fs"
+import { mkdtempSync, realpathSync } from "node:fs"
 import { rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+
+import { useOwnHome } from "./own-home.ts"
 
 const VARIABLE = process.platform === "win32" ? "TEMP" : "TMPDIR"
 const NAME = "quorate-tests-"
@@ -43,17 +45,8 @@ export function setup(): (() => Promise<void>) | undefined {
   // another path then.
   const above = realpathSync.native(process.platform === "darwin" ? "/tmp" : tmpdir())
   const temporary = mkdtempSync(join(above, NAME))
-  const home = join(temporary, "home")
-  mkdirSync(home)
   for (const name of Object.keys(process.env)) if (NOT_PASSED.test(name)) delete process.env[name]
-  Object.assign(process.env, {
-    ...AT_HOME,
-    HOME: home,
-    ...(process.platform === "win32"
-      ? { USERPROFILE: home, APPDATA: home, LOCALAPPDATA: home }
-      : {}),
-    XDG_RUNTIME_DIR: home,
-    [VARIABLE]: temporary,
-  })
+  Object.assign(process.env, { ...AT_HOME, [VARIABLE]: temporary })
+  useOwnHome()
   return () => rm(temporary, { recursive: true, force: true, maxRetries: 10 })
 }

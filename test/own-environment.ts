@@ -5,6 +5,9 @@
 
 import { afterAll, vi } from "vitest"
 
+import { useOwnHome } from "./own-home.ts"
+
+useOwnHome()
 const originalEnvironment = { ...process.env }
 
 afterAll(() => {
