@@ -14,9 +14,11 @@ import { createHmac, randomBytes } from "node:crypto"
 import { request, type ServerResponse } from "node:http"
 
 import { codeOf } from "../../core/base/errors.ts"
+import { within } from "../../core/base/wait.ts"
 import { isJsonObject } from "../../core/oauth/json.ts"
 import { readDocument } from "../../io/http/small-request.ts"
 import { parseTarget } from "../../io/http/target.ts"
+import { systemClock } from "../../io/machine/clock.ts"
 import type { JsonObject } from "../../session/json.ts"
 import { isSameText } from "../../io/machine/keys/placeholders.ts"
 import { happens } from "./listen-address.ts"
@@ -47,12 +49,15 @@ interface KeyClaim {
  */
 export class Successors {
   readonly #waiting = new Set<ServerResponse>()
+  /** Is called before the process gets its answer. */
+  onAdded: ((waiting: ServerResponse) => void) | undefined
 
   /**
    * Sends the answer and keeps the request open. Returns false if the process doesn't know a key.
    */
   add({ claim, keys, number }: KeyClaim, answer: JsonObject, to: ServerResponse): boolean {
     if (!keys.some((key) => isSameText(proofForPort(key, number, SUCCESSOR), claim))) return false
+    this.onAdded?.(to)
     to.writeHead(200, JSON_HEADERS)
     to.write(`${JSON.stringify(answer)}\n`)
     this.#waiting.add(to)
@@ -127,7 +132,7 @@ interface FollowedGateway {
 
 /**
  * Does the same as {@link askProof}, then waits for the end of the gateway. Nothing is sent while
- * it waits.
+ * it waits. If the port is only one of the gateway's other ports, it is free when this returns.
  */
 export async function followGateway(
   address: string,
@@ -140,7 +145,9 @@ export async function followGateway(
   const proven = await askProof(address, key, signal)
   if (proven !== "own") return { proven, ended: Promise.resolve(false) }
   const sent = request(url, { agent: false, signal }, (response) => response.resume()).end()
-  return { proven, ended: happens(sent, "close") }
+  const ended = happens(sent, "close")
+  await within(systemClock, ANSWER_MS, happens(sent, "response"))
+  return { proven, ended }
 }
 
 function proofForPort(key: string, number: string, place: string): string {

@@ -9,6 +9,7 @@ import { createServer, type Server as TcpServer } from "node:net"
 
 import { attempt } from "../../core/base/errors.ts"
 import { readWithin } from "../../io/files/read-within.ts"
+import type { Successors } from "./gateway-proof.ts"
 
 /**
  * Files that are longer than this are ignored, in bytes. A program's file with logins is much
@@ -16,6 +17,9 @@ import { readWithin } from "../../io/files/read-within.ts"
  */
 const FILE_BYTES_MAX = 1_048_576
 const PORTS_MAX = 16
+/** The system may close the request of a killed process a moment before it frees its port. */
+const RETRIES = 10
+const RETRY_MS = 200
 /** JSON may have a backslash before each slash. */
 const ADDRESS = /(https?):\\?\/\\?\/([\w.:[\]-]+)\\?\/oauth\\?\/token/g
 const OWN_HOSTS: ReadonlySet<string> = new Set(["127.0.0.1", "localhost"])
@@ -40,15 +44,36 @@ export function portsIn(files: readonly string[]): readonly number[] {
 
 /**
  * Passes connections at these ports on to the gateway. If another program has a port, that program
- * keeps it. Returns a function that ends this.
+ * keeps it. If a process of this user asks to follow the gateway at one of them, it gets that port
+ * for as long as its request is open. Returns a function that ends all this.
  */
-export function alsoListenAt(ports: readonly number[], gateway: Server): () => void {
-  const servers = ports.map((port): TcpServer => {
+export function alsoListenAt(
+  ports: readonly number[],
+  gateway: Server,
+  successors: Successors,
+): () => void {
+  const servers = new Map<number, TcpServer>()
+  const listen = (port: number, retries = 0): void => {
+    const server = servers.get(port)
+    if (server === undefined || server.listening) return
+    server.listen({ port, host: "127.0.0.1", exclusive: true })
+    if (retries > 0) setTimeout(listen, RETRY_MS, port, retries - 1).unref()
+  }
+  for (const port of new Set(ports)) {
     const server = createServer((socket) => gateway.emit("connection", socket))
     server.on("error", () => {})
-    return server.listen({ port, host: "127.0.0.1", exclusive: true })
-  })
+    servers.set(port, server)
+    listen(port)
+  }
+  successors.onAdded = (waiting) => {
+    const port = waiting.socket?.localPort ?? 0
+    const server = servers.get(port)
+    if (!server?.listening) return
+    server.close()
+    waiting.once("close", () => listen(port, RETRIES))
+  }
   return () => {
-    for (const server of servers) server.close()
+    for (const server of servers.values()) server.close()
+    servers.clear()
   }
 }

@@ -80,3 +80,39 @@ test("`run`, `status` and `doctor` report a failure if another program uses the 
   expect(doctor.stdout).toMatch(/fault +programs .*another program listens/)
   expect(doctor.code).not.toBe(0)
 })
+
+// After a reboot, either of the two may start first.
+test.each(["SIGTERM", "SIGKILL"] as const)(
+  "`run` leaves a port that it only serves for an adopted program to `gateway --listen`, and serves it again after %s",
+  { tags: "long" },
+  async (signal) => {
+    const { logins, port: usual } = await user(1)
+    const [{ one }] = logins as [(typeof logins)[0]]
+    const port = await freePort()
+    const token = JSON.stringify(await one.server.mint())
+    const remote = `type = box\nclient_id = quorate-public\ntoken_url = ${one.server.tokenEndpoint}`
+    const file = one.file("rclone.conf", `[files]\n${remote}\ntoken = ${token}\n`)
+    const before = one.start("gateway", "--listen", String(port))
+    const [, url = ""] = await before.prints(/listening at (http:\S+)/)
+    expect(await one.run("adopt", file, "--yes", "--gateway", url)).toMatchObject({ code: 0 })
+    before.process.kill("SIGTERM")
+    await before.ended
+    const origin = "https://app.example"
+    const allowedOrigin = async (): Promise<string | null> => {
+      const headers = { origin, connection: "close" }
+      const answer = await fetch(`${url}/v1/token`, { headers })
+      return answer.headers.get("access-control-allow-origin")
+    }
+    await one.start("run").prints(new RegExp(`listening at http://127.0.0.1:${usual}`))
+    expect(await allowedOrigin()).toBeNull()
+
+    const own = one.start("gateway", "--listen", String(port), "--allow-origin", origin)
+
+    await own.prints(new RegExp(`listening at ${url}`))
+    expect(await allowedOrigin()).toBe(origin)
+    expect(await one.run("gateway", "--listen", String(port))).toMatchObject({ code: 2 })
+    own.process.kill(signal)
+    await own.ended
+    await vi.waitFor(async () => expect(await allowedOrigin()).toBeNull())
+  },
+)

@@ -11,6 +11,7 @@ import {
   refuseClearText,
 } from "../../../integrations/gateway/listen-address.ts"
 import { adoptedPrograms } from "../../../integrations/gateway/adopted.ts"
+import { followGateway } from "../../../integrations/gateway/gateway-proof.ts"
 import { KeyedClients } from "../../../integrations/gateway/keyed-clients.ts"
 import { portsIn } from "../../../integrations/gateway/other-ports.ts"
 import { parseUpstream } from "../../../integrations/gateway/proxy.ts"
@@ -56,13 +57,17 @@ export async function gateway(outer: Context, typed: GatewayCommandOptions): Pro
   const { output, profile, signal, store } = context
   const options = checkedOptions(typed)
   const tell = eventPrinter(output)
+  const ended = new AbortController()
   const serve = async (session: Session, storage: LoginSource): Promise<void> => {
-    const served = await listening(session, { ...options, ...storage }, tell).catch(
-      async (error: unknown) => {
-        if (store || !(await isServedAlready(typed, error))) throw error
-        return null
-      },
-    )
+    const listen = (): Promise<Gateway> => listening(session, { ...options, ...storage }, tell)
+    const served = await listen().catch(async (error: unknown) => {
+      const { place } = options
+      if (store || codeOf(error) !== "CANNOT_LISTEN" || place.type === "unix") throw error
+      if (await isServedAlready(typed)) return null
+      // The user's gateway may only have this port because an adopted program's file names it.
+      await followGateway(`http://127.0.0.1:${place.port}`, userKey(), ended.signal)
+      return listen()
+    })
     if (served === null) {
       // If the process with the other gateway ends, this one may take over.
       const { serveAdopted } = await import("./for-programs.ts")
@@ -83,7 +88,9 @@ export async function gateway(outer: Context, typed: GatewayCommandOptions): Pro
   else {
     requireProfile(profile)
     secretOf(openProfileDirectory(profile).gatewayClients, DEFAULT_CLIENT)
-    await keepSession(context, (session) => serve(session, userGatewayOptions(profile)), true)
+    const serveUser = (session: Session): Promise<void> =>
+      serve(session, userGatewayOptions(profile))
+    await keepSession(context, serveUser, true).finally(() => ended.abort())
   }
   tell(stoppedBy(signal))
 }
@@ -92,10 +99,9 @@ export async function gateway(outer: Context, typed: GatewayCommandOptions): Pro
  * True if this process can't listen because this user's gateway already runs in another process.
  * That one serves this login too, and will do whatever its options are, if the user named none.
  */
-async function isServedAlready(typed: GatewayCommandOptions, error: unknown): Promise<boolean> {
+async function isServedAlready(typed: GatewayCommandOptions): Promise<boolean> {
   const hasOnlyDefaults = Object.keys(typed).every((name) => name === "untilStdinEnds")
-  if (!hasOnlyDefaults || codeOf(error) !== "CANNOT_LISTEN") return false
-  return (await askGateway(currentAddress())) === "own"
+  return hasOnlyDefaults && (await askGateway(currentAddress())) === "own"
 }
 
 async function listening(session: Session, options: GatewayOptions, tell: Tell): Promise<Gateway> {
