@@ -234,6 +234,7 @@ export class Member implements LoginOwner {
    */
   #listen(): Promise<void> {
     return this.#options.transport.start({
+      resends: this.#options.lastResort === "resend",
       message: (from, message) => {
         if (!this.#removed) this.#receiver.message(from, message)
       },

@@ -40,6 +40,8 @@ export interface StatusReportOptions extends Parts<"self" | "courier" | "fallbac
 /** What a member, or a process of a fleet, knows about its login. */
 export type LoginView = Pick<Member, "planner" | "server" | "stateMachine"> & {
   readonly at: Instant
+  /** See `nextResendMs`. */
+  readonly goesOn?: boolean
 }
 
 /**
@@ -91,13 +93,13 @@ export function loginStatus(
  * @param isThere says whether a member is connected.
  */
 export function resendMs(
-  { at, planner }: LoginView,
+  { at, goesOn, planner }: LoginView,
   isThere: (id: MemberId) => boolean,
   lastResort: LastResort,
 ): number | null {
   // The planner's state has the turn's dates corrected by this member's time. Dates by another
   // clock could say that another request is still possible when it isn't.
-  const fromMs = nextResendMs(planner.stateWithOwnDates(at), isThere, lastResort, at.wall)
+  const fromMs = nextResendMs(planner.stateWithOwnDates(at), isThere, lastResort, at.wall, goesOn)
   return fromMs === null ? null : at.now + fromMs - at.wall
 }
 
@@ -131,18 +133,18 @@ export class StatusReport {
 
   status(since: StageSince, token: CurrentToken | null): ClusterStatus {
     const { courier, member, self } = this.#options
-    const { peers, planner, runner, server, stateMachine, trust, voting } = member
+    const { peers, runner, server, stateMachine, trust, voting } = member
     const { state } = stateMachine
     const raft = runner.status
-    const at = member.now()
+    const view = this.#view()
+    const { at } = view
     const { wallMs } = server.read()
     const leaderSeenMs = raft.leaderSeenAt
     const learner = raft.config.learners.includes(self)
     const role = raft.role === "pre-candidate" ? "candidate" : raft.role
-    const view = { at, planner, server, stateMachine }
     const isHardened = levelOf(state) >= 2
     return {
-      ...loginStatus(view, since, token, member.login.commands.provider(), this.#nextMs(at)),
+      ...loginStatus(view, since, token, member.login.commands.provider(), this.#nextMs(view)),
       quorum: raft.quorum && !member.hasStopped,
       leader: member.leader,
       leaderSeenAt: leaderSeenMs === null ? null : Math.round(wallMs - (at.now - leaderSeenMs)),
@@ -172,11 +174,11 @@ export class StatusReport {
   /** Everything that the stage depends on. */
   stageInput(): StageInput {
     const { fallback, lastResort, member, self } = this.#options
-    const { peers, planner, runner, server, stateMachine, trust } = member
+    const { peers, runner, stateMachine, trust } = member
     const { term, quorum } = runner.status
     const policy = stateMachine.state.provider?.settings.replayPolicy.type ?? null
     return {
-      ...loginStage({ at: member.now(), planner, server, stateMachine }, this.#isThere, lastResort),
+      ...loginStage(this.#view(), this.#isThere, lastResort),
       state: this.#stateInUse(),
       quorum,
       caughtUp: term > 0 && member.appliedTerm === term,
@@ -190,6 +192,15 @@ export class StatusReport {
       hasOutdated: peers.incompatible(stateMachine.state).length > 0,
       reachable: this.#isThere,
     }
+  }
+
+  #view(): LoginView {
+    const { lastResort, member, self } = this.#options
+    const { peers, planner, runner, server, stateMachine } = member
+    const holder = stateMachine.state.turn?.holder ?? self
+    const resends = holder === self ? lastResort === "resend" : peers.programOf(holder).resends
+    const goesOn = resends === true && runner.status.quorum
+    return { at: member.now(), goesOn, planner, server, stateMachine }
   }
 
   readonly #isThere = (id: MemberId): boolean =>
@@ -207,17 +218,16 @@ export class StatusReport {
    * When the next refresh is tried, on the pacing clock. Null if none is needed, if one is in
    * progress, or if it depends on another member or the user.
    */
-  #nextMs(at: Instant): number | null {
+  #nextMs(view: LoginView): number | null {
     const { lastResort, member } = this.#options
-    const { hasStopped, planner, runner, server, stateMachine } = member
+    const { hasStopped, planner, runner, stateMachine } = member
     const { needsRefresh, nextWakeAt } = planner
     const wanted = needsRefresh || stateMachine.state.failures > 0
     if (!wanted || hasStopped) return null
     // Without a leader, the next attempt is an election.
     const electionMs = runner.status.leader === null ? runner.wakeAt : null
     if (stateMachine.state.turn?.doubt == null)
-      return planner.heldUntil(at) ?? electionMs ?? nextWakeAt
-    const view = { at, planner, server, stateMachine }
+      return planner.heldUntil(view.at) ?? electionMs ?? nextWakeAt
     return electionMs ?? resendMs(view, this.#isThere, lastResort)
   }
 }

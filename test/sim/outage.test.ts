@@ -78,3 +78,34 @@ test("a device that needs a token wakes the one that may send again", async () =
 
   expect(cluster.world.server.counts).toMatchObject({ posts: 1, revoked: 0 })
 })
+
+/** Member 0 gets no answer to a refresh. Then the server refuses all connections for an hour. */
+async function serverGoesDown(lastResort: "ask" | "resend", members: number): Promise<Cluster> {
+  const cluster = await Cluster.loggedIn({ lastResort, lifetimeSeconds: 300, members })
+  cluster.world.setRoute({ requestLost: 1 })
+  cluster.demand(0)
+  await cluster.until("in doubt", () => cluster.status(0).inDoubtSince !== null, 300_000)
+  cluster.world.setRoute({ requestLost: 0, refused: 1 })
+  await cluster.runFor(3_600_000)
+  return cluster
+}
+
+test.each([1, 3])(
+  "with %i devices, none asks for a login while the holder keeps trying at a server that is down",
+  async (members) => {
+    const cluster = await serverGoesDown("resend", members)
+
+    const waiting = { stage: "connecting", cause: "in_doubt", nextAttemptAt: expect.any(Number) }
+    for (let at = 0; at < members; at += 1) expect(cluster.status(at)).toMatchObject(waiting)
+    cluster.world.setRoute({ refused: 0 })
+    cluster.demand(members - 1)
+    await cluster.until("all have the next token", () => cluster.all("1.2"), 180_000)
+    expect(cluster.world.server.counts).toMatchObject({ posts: 1, revoked: 0 })
+  },
+)
+
+test("all devices ask for a login if the holder leaves a lost answer to its user", async () => {
+  const cluster = await serverGoesDown("ask", 3)
+
+  for (const at of [0, 1, 2]) expect(cluster.status(at)).toMatchObject({ cause: "stuck" })
+})

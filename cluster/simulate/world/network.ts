@@ -389,10 +389,16 @@ class Network implements SimulatedNetwork {
     })
   }
 
-  #programOf({ codec, program, self }: Node): PeerProgram | undefined {
+  #programOf({ codec, handlers, program, self }: Node): PeerProgram | undefined {
     const { bootMinute, machine } = this.#machines.get(keyOf(self)) ?? {}
     // Released programs don't say more than the machine's name.
-    return program && { ...program, machine, ...(codec === TODAYS_CODEC ? { bootMinute } : {}) }
+    return (
+      program && {
+        ...program,
+        machine,
+        ...(codec === TODAYS_CODEC ? { bootMinute, resends: handlers?.resends } : {}),
+      }
+    )
   }
 
   /**

@@ -127,9 +127,11 @@ export interface PeerProgram {
    * and in WSL. Absent if the peer doesn't say.
    */
   readonly bootMinute?: number | null | undefined
+  /** True if the peer sends again after a lost answer without asking its user. */
+  readonly resends?: boolean | undefined
 }
 
-export interface TransportHandlers {
+export interface TransportHandlers extends Pick<PeerProgram, "resends"> {
   /** The message has been checked, and the connection proves that it comes from `from`. */
   message(from: MemberId, message: WireMessage): void
   /**

@@ -279,8 +279,8 @@ export class Link {
     this.member = theirs.member
     this.addresses = theirs.addresses
     this.relays = theirs.relays
-    const { bootMinute, level, machine, oldest, release } = theirs
-    this.program = { release, level, ...defined({ oldest, machine, bootMinute }) }
+    const { bootMinute, level, machine, oldest, release, resends } = theirs
+    this.program = { release, level, ...defined({ oldest, machine, bootMinute, resends }) }
     this.#framed.send(CONTROL.welcome)
   }
 

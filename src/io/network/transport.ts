@@ -312,7 +312,8 @@ class P2pTransport implements Transport {
   #helloDetails({ direction }: Connection): Partial<Greeting> {
     const lines = direction === "outbound" ? this.#introductions?.admissions() : undefined
     const admissions = lines?.length === 0 ? undefined : lines
-    return { bootMinute: this.bootMinute, ...defined({ machine: this.machine, admissions }) }
+    const optional = { machine: this.machine, admissions, resends: this.#handlers?.resends }
+    return { bootMinute: this.bootMinute, ...defined(optional) }
   }
 
   /**

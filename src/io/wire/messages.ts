@@ -236,6 +236,7 @@ const greeting = everyFieldOf<Greeting>()(
     oldest: count.optional(),
     machine: id.optional(),
     bootMinute: count.nullable().optional(),
+    resends: z.boolean().optional(),
     admissions: z
       .array(z.object({ text: z.string().max(LINE_LENGTH_MAX), signature }))
       .max(ADMISSIONS_MAX)

@@ -4,7 +4,7 @@
  * the refresh rules are the same as for every member.
  */
 
-import { isQuorateError, QuorateError } from "../../core/base/errors.ts"
+import { attempt, isQuorateError, QuorateError } from "../../core/base/errors.ts"
 import type { TokenTarget } from "../../core/oauth/targets.ts"
 import type { ProviderSettings } from "../../core/oauth/types.ts"
 import type { QueueRank } from "../../core/refresh/planner/schedule.ts"
@@ -423,9 +423,13 @@ export class FleetLogin implements Coordinator, LoginOwner {
 
   #view(): Parameters<typeof stageInputOf>[0] {
     const { claimant, lastResort, server } = this.#options
+    const isInDoubt = this.#stateMachine.state.turn?.doubt != null
+    const mayGoOn = isInDoubt && this.#isReached && lastResort !== "ask"
     return {
       at: this.now(),
       courier: this.#courier.kind,
+      // This reads the journal, which may be closed or broken. A status must not fail.
+      goesOn: mayGoOn && attempt(() => this.hasEachRequest) === true,
       hasStopped: this.#hasStopped && this.#closing === null,
       host: claimant.host,
       isReached: this.#isReached,

@@ -73,23 +73,25 @@ export function optionsOf(self: TestMember, members: readonly TestMember[]): P2p
 
 /**
  * A started transport, and what it has reported so far: `up ID` (`up ID RELEASE LEVEL` if the peer
- * runs a newer program), `down ID`, `ID GENERATION` for a message, and `refused REASON`.
+ * runs a newer program, `up ID resends` if it says so), `down ID`, `ID GENERATION` for a message,
+ * and `refused REASON`.
  */
 export interface Running extends AsyncDisposable {
   readonly transport: Transport
   readonly seen: string[]
 }
 
-export async function startMember(options: P2pOptions): Promise<Running> {
+export async function startMember(options: P2pOptions, resends = false): Promise<Running> {
   const transport = p2pTransport(options)
   const seen: string[] = []
   await transport.start({
+    resends,
     message: (from, message) =>
       seen.push(`${from} ${"generation" in message ? message.generation : message.type}`),
     peer: (id, up, program) => {
       const isNewer = program !== undefined && program.level > LEVEL_MAX
       const of = isNewer ? ` ${program.release} ${program.level}` : ""
-      seen.push(`${up ? "up" : "down"} ${id}${of}`)
+      seen.push(`${up ? "up" : "down"} ${id}${of}${program?.resends === true ? " resends" : ""}`)
     },
     refused: (reason) => seen.push(`refused ${reason}`),
   })

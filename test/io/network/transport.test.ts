@@ -119,3 +119,13 @@ test.each(["a", "c"])(
     expect(await until(() => calling.seen.includes(`up ${name}.0`))).toBe(true)
   },
 )
+
+test("a member learns whether its peer sends again after a lost answer", async () => {
+  const [a, b] = await Promise.all([testMember("a"), testMember("b")])
+  await using one = await startMember(optionsOf(a, [a, b]), true)
+  await using other = await startMember(optionsOf(b, [a, b]))
+
+  await until(() => one.seen.length > 0 && other.seen.length > 0)
+
+  expect([one.seen[0], other.seen[0]]).toEqual(["up b.0", "up a.0 resends"])
+})

@@ -244,6 +244,16 @@ test("during an outage each process names the next attempt", async () => {
   }
 })
 
+test("the process that keeps trying at a server that is down doesn't ask for a login", async () => {
+  const fleet = await doubtful()
+  fail(fleet, 0)
+
+  await fleet.live(60 * MINUTE_MS)
+
+  const waiting = { stage: "connecting", nextAttemptAt: expect.any(Number) }
+  expect(fleet.login(0).status()).toMatchObject(waiting)
+})
+
 test.each(["restored", "emptied"])(
   "only the user has a token sent again whose record was put back in a store that was %s",
   async (how) => {
