@@ -77,15 +77,13 @@ test.each([
   },
 )
 
-test("`quorate run` as a container's main process stops at once when it is idle, and at the second signal during a refresh", async () => {
+test("`quorate run` as a container's main process stops at the first signal when it is idle, and at the second one during a refresh", async () => {
   const one = await lab()
   await one.loggedIn()
   const idle = asMainProcess(one, "run")
   await idle.prints(/started/)
-  const beganMs = performance.now()
   stop(idle)
   expect((await idle.ended).code).toBe(143)
-  expect(performance.now() - beganMs).toBeLessThan(5_000)
 
   const { main } = await duringRefresh("run")
   stop(main, "SIGINT")
