@@ -10,6 +10,7 @@ import { createServer, type Server as TcpServer } from "node:net"
 import { attempt } from "../../core/base/errors.ts"
 import { readWithin } from "../../io/files/read-within.ts"
 import type { Successors } from "./gateway-proof.ts"
+import { happens } from "./listen-address.ts"
 
 /**
  * Files that are longer than this are ignored, in bytes. A program's file with logins is much
@@ -47,11 +48,11 @@ export function portsIn(files: readonly string[]): readonly number[] {
  * keeps it. If a process of this user asks to follow the gateway at one of them, it gets that port
  * for as long as its request is open. Returns a function that ends all this.
  */
-export function alsoListenAt(
+export async function alsoListenAt(
   ports: readonly number[],
   gateway: Server,
   successors: Successors,
-): () => void {
+): Promise<() => void> {
   const servers = new Map<number, TcpServer>()
   const listen = (port: number, retries = 0): void => {
     const server = servers.get(port)
@@ -72,6 +73,7 @@ export function alsoListenAt(
     server.close()
     waiting.once("close", () => listen(port, RETRIES))
   }
+  await Promise.all([...servers.values()].map((server) => happens(server, "listening")))
   return () => {
     for (const server of servers.values()) server.close()
     servers.clear()

@@ -145,7 +145,7 @@ export async function startGateway(session: Session, options: GatewayOptions): P
   }
   try {
     const url = await listenIn(server, place, tls !== null)
-    leaveOthers = alsoListenAt(options.otherPorts ?? [], server, successors)
+    leaveOthers = await alsoListenAt(options.otherPorts ?? [], server, successors)
     const page = place.type === "unix" ? null : `${url}${DASHBOARD_PATH}#${access.invite()}`
     return { url, dashboard: page, close }
   } catch (error) {
