@@ -1,12 +1,14 @@
 // Programs that were adopted with `--gateway` have the port of another gateway in their files.
 
+import { once } from "node:events"
 import { createServer } from "node:http"
-import type { AddressInfo } from "node:net"
+import { type AddressInfo, Server } from "node:net"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 
-import { expect, onTestFinished, test } from "vitest"
+import { expect, onTestFinished, test, vi } from "vitest"
 
+import { followGateway } from "../../../src/integrations/gateway/gateway-proof.ts"
 import { gatewaysIn, portsIn } from "../../../src/integrations/gateway/other-ports.ts"
 import { freePort } from "../../free-port.ts"
 import { directory } from "../../session/profiles.ts"
@@ -53,4 +55,22 @@ test("a gateway also answers at other ports, and leaves the ports of other progr
   expect(await at(taken)).toBe("another program")
   await gateway.close()
   await expect(at(free)).rejects.toThrow("fetch failed")
+})
+
+test("a gateway answers at a port again that is freed only after the request for it has ended", async () => {
+  const port = await freePort()
+  const url = `http://127.0.0.1:${port}`
+  await served({ otherPorts: [port], proofKeys: () => ["the user's key"] })
+  const request = new AbortController()
+  await followGateway(url, "the user's key", request.signal)
+  const other = createServer().listen(port, "127.0.0.1")
+  await once(other, "listening")
+  const listen = vi.spyOn(Server.prototype, "listen")
+  onTestFinished(() => listen.mockRestore())
+
+  request.abort()
+  await vi.waitFor(() => expect(listen).toHaveBeenCalled())
+  other.close()
+
+  await vi.waitFor(async () => expect((await fetch(`${url}/healthz`)).status).toBe(200))
 })
