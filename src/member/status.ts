@@ -41,7 +41,7 @@ export interface StatusReportOptions extends Parts<"self" | "courier" | "fallbac
 export type LoginView = Pick<Member, "planner" | "server" | "stateMachine"> & {
   readonly at: Instant
   /** See `nextResendMs`. */
-  readonly goesOn?: boolean
+  readonly holderResends: boolean | undefined
 }
 
 /**
@@ -93,13 +93,19 @@ export function loginStatus(
  * @param isThere says whether a member is connected.
  */
 export function resendMs(
-  { at, goesOn, planner }: LoginView,
+  { at, holderResends, planner }: LoginView,
   isThere: (id: MemberId) => boolean,
   lastResort: LastResort,
 ): number | null {
   // The planner's state has the turn's dates corrected by this member's time. Dates by another
   // clock could say that another request is still possible when it isn't.
-  const fromMs = nextResendMs(planner.stateWithOwnDates(at), isThere, lastResort, at.wall, goesOn)
+  const fromMs = nextResendMs(
+    planner.stateWithOwnDates(at),
+    isThere,
+    lastResort,
+    at.wall,
+    holderResends,
+  )
   return fromMs === null ? null : at.now + fromMs - at.wall
 }
 
@@ -199,8 +205,9 @@ export class StatusReport {
     const { peers, planner, runner, server, stateMachine } = member
     const holder = stateMachine.state.turn?.holder ?? self
     const resends = holder === self ? lastResort === "resend" : peers.programOf(holder).resends
-    const goesOn = resends === true && runner.status.quorum
-    return { at: member.now(), goesOn, planner, server, stateMachine }
+    // Without a quorum the holder sends nothing, whatever it has said.
+    const holderResends = runner.status.quorum ? resends : undefined
+    return { at: member.now(), holderResends, planner, server, stateMachine }
   }
 
   readonly #isThere = (id: MemberId): boolean =>

@@ -4,7 +4,7 @@
 import { expect, test } from "vitest"
 
 import { surviveOutage } from "../../cluster/simulate/story/outage.ts"
-import { Cluster } from "../helpers/simulated-cluster.ts"
+import { Cluster, type ClusterOptions } from "../helpers/simulated-cluster.ts"
 
 const STRICT = { policy: { type: "strict" }, lifetimeSeconds: 120 } as const
 
@@ -80,8 +80,8 @@ test("a device that needs a token wakes the one that may send again", async () =
 })
 
 /** Member 0 gets no answer to a refresh. Then the server refuses all connections for an hour. */
-async function serverGoesDown(lastResort: "ask" | "resend", members: number): Promise<Cluster> {
-  const cluster = await Cluster.loggedIn({ lastResort, lifetimeSeconds: 300, members })
+async function serverGoesDown(options: ClusterOptions): Promise<Cluster> {
+  const cluster = await Cluster.loggedIn({ ...options, lifetimeSeconds: 300 })
   cluster.world.setRoute({ requestLost: 1 })
   cluster.demand(0)
   await cluster.until("in doubt", () => cluster.status(0).inDoubtSince !== null, 300_000)
@@ -90,10 +90,16 @@ async function serverGoesDown(lastResort: "ask" | "resend", members: number): Pr
   return cluster
 }
 
-test.each([1, 3])(
-  "with %i devices, none asks for a login while the holder keeps trying at a server that is down",
-  async (members) => {
-    const cluster = await serverGoesDown("resend", members)
+test.each([
+  [1, "resend", { type: "strict" }],
+  [3, "resend", { type: "strict" }],
+  [3, "resend", { type: "grace", windowSeconds: 1_800, answers: "same" }],
+  // A second use is no risk here, so the holder doesn't ask.
+  [3, "ask", { type: "confirm" }],
+] as const)(
+  "none of %i devices asks for a login while the holder keeps trying at a server that is down: %s, %o",
+  async (members, lastResort, policy) => {
+    const cluster = await serverGoesDown({ lastResort, members, policy })
 
     const waiting = { stage: "connecting", cause: "in_doubt", nextAttemptAt: expect.any(Number) }
     for (let at = 0; at < members; at += 1) expect(cluster.status(at)).toMatchObject(waiting)
@@ -105,7 +111,7 @@ test.each([1, 3])(
 )
 
 test("all devices ask for a login if the holder leaves a lost answer to its user", async () => {
-  const cluster = await serverGoesDown("ask", 3)
+  const cluster = await serverGoesDown({ lastResort: "ask" })
 
   for (const at of [0, 1, 2]) expect(cluster.status(at)).toMatchObject({ cause: "stuck" })
 })

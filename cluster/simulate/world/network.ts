@@ -392,13 +392,8 @@ class Network implements SimulatedNetwork {
   #programOf({ codec, handlers, program, self }: Node): PeerProgram | undefined {
     const { bootMinute, machine } = this.#machines.get(keyOf(self)) ?? {}
     // Released programs don't say more than the machine's name.
-    return (
-      program && {
-        ...program,
-        machine,
-        ...(codec === TODAYS_CODEC ? { bootMinute, resends: handlers?.resends } : {}),
-      }
-    )
+    const more = codec === TODAYS_CODEC ? { bootMinute, resends: handlers?.resends } : {}
+    return program && { ...program, machine, ...more }
   }
 
   /**

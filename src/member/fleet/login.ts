@@ -424,12 +424,12 @@ export class FleetLogin implements Coordinator, LoginOwner {
   #view(): Parameters<typeof stageInputOf>[0] {
     const { claimant, lastResort, server } = this.#options
     const isInDoubt = this.#stateMachine.state.turn?.doubt != null
-    const mayGoOn = isInDoubt && this.#isReached && lastResort !== "ask"
+    // This reads the journal, which may be closed or broken. A status must not fail.
+    const isHolder = isInDoubt && this.#isReached && attempt(() => this.hasEachRequest) === true
     return {
       at: this.now(),
       courier: this.#courier.kind,
-      // This reads the journal, which may be closed or broken. A status must not fail.
-      goesOn: mayGoOn && attempt(() => this.hasEachRequest) === true,
+      holderResends: isHolder ? lastResort !== "ask" : undefined,
       hasStopped: this.#hasStopped && this.#closing === null,
       host: claimant.host,
       isReached: this.#isReached,

@@ -258,21 +258,23 @@ export function replaceableAtMs(state: ClusterState, openSinceMs: number): numbe
  * will send one.
  *
  * @param isThere says whether a member is connected. The holder of the turn has to be.
- * @param goesOn true if the holder is known to keep trying for as long as the login is used.
+ * @param holderResends true if the holder's last resort is `resend`, false if it is `ask`. If that
+ *   isn't known, this member's own `lastResort` is taken for it.
  */
 export function nextResendMs(
   state: ClusterState,
   isThere: (id: MemberId) => boolean,
   lastResort: LastResort,
   wallMs: number,
-  goesOn = false,
+  holderResends?: boolean,
 ): number | null {
   const { pair, provider, turn } = state
   if (pair === null || provider === null || turn === null) return null
   const takeoverMs = replaceableAtMs(state, wallMs)
   if (takeoverMs !== null || !isThere(turn.holder)) return takeoverMs
   const policy = provider.settings.replayPolicy
-  if (goesOn) return resendFromMs(policy, turn, pair, "resend", wallMs)
+  if (holderResends !== undefined)
+    return resendFromMs(policy, turn, pair, holderResends ? "resend" : "ask", wallMs)
   const resendMs = resendFromMs(policy, turn, pair, lastResort, wallMs)
   // The holder would have sent by now. Perhaps it is gone, or leaves the decision to its user.
   return resendMs === null || resendMs + REQUEST_LIFE_MS < wallMs ? null : resendMs
