@@ -16,6 +16,7 @@ export const RELEASES = {
   "0.2.0": "dfb91c365a826123ea745b89f0ce6aa57dc22a2c",
   "0.3.0": "ae339dc82d11d37ae2d5bae33858d8e8caa3199c",
   "0.4.0": "1e0b832beda217f56851bbe2bdf0ca2acee5ccf4",
+  "0.5.0": "b004b50d8c5b0ed6f5f7417c69b668aa4fa4229a",
 } as const
 
 export const VERSIONS = Object.keys(RELEASES) as readonly (keyof typeof RELEASES)[]
