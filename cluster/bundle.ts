@@ -41,8 +41,8 @@ const RELEASED: Readonly<Record<string, string>> = {
   "src/io/oauth/sts.ts": "endpoint-sts",
 }
 
-/** Replaces the WebAssembly in libp2p's encryption. */
-const NATIVE_CIPHERS = join(ROOT, "src/io/crypto/native-ciphers.ts")
+/** Replaces the WebAssembly that Noise would load and never use. */
+const UNUSED_WASM = join(ROOT, "src/io/crypto/unused-wasm.ts")
 
 const SMALL_WEB = join(ROOT, "src/io/http/small-web.ts").replaceAll("\\", "/")
 /** Whatever creates an answer or a request to an authorization server, except for a login. */
@@ -190,8 +190,8 @@ const shared = ({ directory, external }: Bundle) =>
     // default export.
     alias: {
       "@serenity-kit/opaque": "@serenity-kit/opaque/esm/index.js",
-      "@chainsafe/as-chacha20poly1305": NATIVE_CIPHERS,
-      "@chainsafe/as-sha256": NATIVE_CIPHERS,
+      "@chainsafe/as-chacha20poly1305": UNUSED_WASM,
+      "@chainsafe/as-sha256": UNUSED_WASM,
     },
     define: { QUORATE_VERSION: JSON.stringify(packageJson.version) },
     logLevel: "error",

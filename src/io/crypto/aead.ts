@@ -14,7 +14,7 @@ import {
 
 import { type QuorateError, storeError } from "../../core/base/errors.ts"
 
-const NONCE_BYTES = 12
+export const NONCE_BYTES = 12
 const TAG_BYTES = 16
 
 const GCM = "aes-256-gcm"

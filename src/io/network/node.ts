@@ -16,6 +16,7 @@ import { createLibp2p } from "libp2p"
 
 import { QuorateError } from "../../core/base/errors.ts"
 import { TIMER_MS_MAX } from "../../core/base/wait.ts"
+import { noiseCrypto } from "../crypto/noise-crypto.ts"
 import type { MemberGater } from "./gater.ts"
 import { after } from "./timer.ts"
 
@@ -104,7 +105,7 @@ export async function startNode(options: NodeOptions): Promise<Libp2p> {
         options.gater.refusesEarly,
       ),
     ],
-    connectionEncrypters: [withJoinedWrites(noise())],
+    connectionEncrypters: [withJoinedWrites(noise({ crypto: noiseCrypto() }))],
     streamMuxers: [
       yamux({
         // Not needed, because Raft's own messages and `Link.probe` show whether a peer is alive.
