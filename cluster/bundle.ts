@@ -27,20 +27,6 @@ export interface Bundle {
   readonly external: readonly string[]
 }
 
-/**
- * Files that have moved since a release. A program that was started before an update still asks for
- * the old names.
- */
-const RELEASED: Readonly<Record<string, string>> = {
-  "src/io/machine/keys/keychain.ts": "machine-keychain",
-  "src/io/wire/options/session.ts": "wire-options",
-  "src/member/courier/worker.ts": "courier-worker",
-  "src/io/crypto/x-wing.ts": "crypto-x-wing",
-  "src/io/network/transport.ts": "p2p-transport",
-  "src/io/oauth/protected-resource.ts": "endpoint-protected-resource",
-  "src/io/oauth/sts.ts": "endpoint-sts",
-}
-
 /** Replaces the WebAssembly that Noise would load and never use. */
 const UNUSED_WASM = join(ROOT, "src/io/crypto/unused-wasm.ts")
 
@@ -201,34 +187,22 @@ const shared = ({ directory, external }: Bundle) =>
   }) satisfies BuildOptions
 
 /**
- * Returns the modules that the entries load late, as entries of their own. Each file then has a
- * fixed name, so a program that was started before an update finds the file of the new release.
+ * Throws unless every module that is loaded with `import()` is one of the entries. Any other would
+ * get a file name with a hash, which a running program no longer finds after an update.
  */
-export async function lateParts(bundle: Bundle): Promise<Readonly<Record<string, string>>> {
-  const { metafile } = await build({
-    ...shared(bundle),
-    entryPoints: { ...bundle.entries },
-    format: "esm",
-    splitting: true,
-  })
-  const known = new Set(Object.values(bundle.entries).map((path) => normalize(path)))
-  const late = Object.values(metafile.inputs)
+export function checkLateParts({ entries }: Bundle, made: readonly Metafile[]): void {
+  const named = new Set(Object.values(entries).map((path) => normalize(path)))
+  const [library] = made
+  const unnamed = Object.values(library?.inputs ?? {})
     .flatMap(({ imports }) => imports)
-    .filter(
-      ({ external, kind, path }) => kind === "dynamic-import" && !external && !known.has(path),
+    .filter(({ external, kind }) => kind === "dynamic-import" && external !== true)
+    .map(({ path }) => path.replace(/^.*node_modules\//, "node_modules/"))
+    .filter((path) => !named.has(normalize(path)))
+  if (unnamed.length > 0) {
+    throw new Error(
+      `Add these modules to cluster/late-parts.ts: ${[...new Set(unnamed)].join(", ")}`,
     )
-  // All in one directory, because some of them look for other files next to them.
-  return Object.fromEntries(
-    late.map(({ path }) => [
-      RELEASED[path] ??
-        path
-          .replace(/^src\/|\.ts$/g, "")
-          .replace(/^(cli\/commands)\/\w+(?=\/)/, "$1")
-          .replace(/^.*node_modules\/@?((?:[^/]+\/)?[^/]+)\/.*/, "$1")
-          .replaceAll("/", "-"),
-      path,
-    ]),
-  )
+  }
 }
 
 const modules = async (bundle: Bundle, program: string) =>

@@ -9,7 +9,8 @@ import { basename, dirname, join, relative } from "node:path"
 import { build, type BuildOptions } from "esbuild"
 
 import packageJson from "../package.json" with { type: "json" }
-import { bundled, lateParts } from "./bundle.ts"
+import { bundled, checkLateParts } from "./bundle.ts"
+import { LATE_PARTS } from "./late-parts.ts"
 import { licencesOf } from "./licences.ts"
 import { manualPage } from "./reference/manual-page.ts"
 import { ROOT } from "./programs.ts"
@@ -52,9 +53,9 @@ rmSync(LIB, { recursive: true, force: true })
 // for example, have to go to the copy of OpenTelemetry that the application has set up.
 const { dependencies, peerDependencies } = packageJson
 const external = Object.keys({ ...dependencies, ...peerDependencies })
-const own = { directory: LIB, entries: entries(), external }
-const late = await lateParts(own)
-const { files, made } = await bundled({ ...own, entries: { ...own.entries, ...late } })
+const bundle = { directory: LIB, entries: { ...entries(), ...LATE_PARTS }, external }
+const { files, made } = await bundled(bundle)
+checkLateParts(bundle, made)
 for (const { contents, path } of files) {
   mkdirSync(dirname(path), { recursive: true })
   // The command must be executable.
