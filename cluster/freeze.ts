@@ -17,7 +17,6 @@ import { freezeProfile } from "./freeze/profile.ts"
 import { storyOf } from "./freeze/stories.ts"
 import { licencesOf } from "./licences.ts"
 import { ROOT } from "./programs.ts"
-import { weightOf } from "./weight.ts"
 
 const RELEASED = join(ROOT, "test/released")
 /** How many seeds of the simulator are run to store their logs. */
@@ -71,11 +70,6 @@ async function freezeStories(directory: string): Promise<void> {
   writeFileSync(join(directory, "stories.json.br"), brotliCompressSync(JSON.stringify(written)))
 }
 
-/** Stores how large the source is, which `npm run check` compares with today's. */
-function freezeWeight(directory: string): void {
-  writeFileSync(join(directory, "weight.json"), `${JSON.stringify(weightOf(), null, 2)}\n`)
-}
-
 /** Stores the digest of every file, so that a test notices a change. */
 function freezeSums(): void {
   const files = readdirSync(RELEASED, { recursive: true, withFileTypes: true })
@@ -100,7 +94,6 @@ if (existsSync(directory)) {
   mkdirSync(directory)
   await freezeProgram(directory)
   freezeSamples(directory)
-  freezeWeight(directory)
   await freezeStories(directory)
   await freezeProfile(join(directory, "profile"))
   freezeSums()

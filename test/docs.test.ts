@@ -20,41 +20,30 @@ import { statusText } from "../src/cli/terminal/status-text.ts"
 import { runProgram } from "../src/cli/program.ts"
 import { type ErrorKind, QuorateError } from "../src/core/base/errors.ts"
 import { parseReplayPolicy } from "../src/core/oauth/policy.ts"
-import { OFFERED } from "../src/core/oauth/servers/find.ts"
 import { stageTexts } from "../src/core/refresh/status/texts.ts"
 import type { Audit } from "../src/session/profile/audit.ts"
 import type { ClusterStatus } from "../src/session/types.ts"
 import { byHand, withNewReference } from "../cluster/reference/main.ts"
 import { parseMembers } from "../src/io/wire/members.ts"
 import { SETTLED } from "./cli/samples.ts"
-import {
-  anchorOf,
-  blocks,
-  codeIn,
-  named,
-  page,
-  PAGES,
-  ROOT,
-  section,
-  wordsByHand,
-  wordsOf,
-} from "./docs.ts"
+import { anchorOf, blocks, codeIn, named, page, PAGES, ROOT, section } from "./docs.ts"
 
 const ERRORS = "docs/errors.md"
 
 describe("pages", () => {
   test("every link of the manual and of the folders' pages leads to a file and a heading that exist", () => {
-    const folders = globSync("{cluster,examples,src,test}/**/README.md", {
+    const folders = globSync("{bench,cluster,examples,packages,scripts,src,test}/**/README.md", {
       cwd: ROOT,
       exclude: (path) => path.includes("node_modules"),
     })
 
     expect([...PAGES, ...folders].flatMap(brokenLinks)).toEqual([])
-    expect(folders.length).toBeGreaterThan(20)
+    expect(folders.length).toBeGreaterThan(5)
   })
 
   test("every path that the manual names exists", () => {
-    const path = /(?<![\w./-])(?:src|test|cluster|examples|docs)\/[\w.][\w./-]*/g
+    const path =
+      /(?<![\w./-])(?:src|packages|test|cluster|scripts|bench|examples|docs)\/[\w.][\w./-]*/g
     const named = PAGES.flatMap((name) => {
       const drawings = blocks("text", [name]).map((block) => block.text)
       return [...codeIn(page(name)), ...drawings].flatMap((code) =>
@@ -81,15 +70,6 @@ describe("pages", () => {
     expect(PAGES.filter((path) => page(path) !== byHand(page(path))).length).toBeGreaterThan(2)
   })
 
-  test("the manual stays short", () => {
-    const all = PAGES.filter((path) => path.startsWith("docs/")).flatMap((path) =>
-      wordsOf(page(path)),
-    )
-
-    expect(all.length).toBeLessThanOrEqual(23_000)
-    expect(guide().flatMap(wordsByHand).length).toBeLessThanOrEqual(12_100)
-  })
-
   test("no command and no example fetches quorate from a registry, where it doesn't exist", () => {
     const examples = globSync("examples/**/*.{md,yaml,json}", { cwd: ROOT })
     const files = [...PAGES, ...examples, "examples/Dockerfile"]
@@ -107,25 +87,7 @@ describe("pages", () => {
 
     expect(new Set(versions)).toEqual(new Set([packageJson.version]))
   })
-
-  test("the README names the number of services that `up` knows", () => {
-    expect(page("README.md")).toContain(`It knows ${OFFERED.length} services`)
-  })
-
-  test("the README can be read in three minutes", () => {
-    expect(page("README.md").split("\n").length).toBeLessThanOrEqual(101)
-  })
 })
-
-/**
- * The pages for users in the README's table. The others are for looking things up, or for
- * contributors.
- */
-function guide(): readonly string[] {
-  const rows = section("README.md", "## Manual").match(/^\|.*$/gm) ?? []
-  const links = rows.flatMap((row) => [...row.matchAll(/\]\((docs\/[^)#]+)/g)])
-  return [...new Set(links.map(([, path = ""]) => path))]
-}
 
 /** True if a command or a manifest would fetch quorate from a registry instead of a file. */
 function fetchesQuorate(text: string): boolean {

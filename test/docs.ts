@@ -3,8 +3,6 @@
 import { globSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 
-import { byHand } from "../cluster/reference/main.ts"
-
 export const ROOT: string = join(import.meta.dirname, "..")
 
 /** All pages that are written for readers, by their paths in the repository. */
@@ -62,22 +60,6 @@ export function named(text: string): readonly string[] {
 /** The parts of a text that are formatted as code. */
 export function codeIn(text: string): readonly string[] {
   return [...text.matchAll(/`([^`\n]+)`/g)].map(([, code = ""]) => code)
-}
-
-/**
- * The words of a page that somebody wrote by hand. Generated parts, code blocks and the targets of
- * links don't count, and neither does a word without a letter or digit.
- */
-export function wordsByHand(path: string): readonly string[] {
-  return wordsOf(byHand(page(path)))
-}
-
-export function wordsOf(text: string): readonly string[] {
-  return text
-    .replaceAll(/^```[^]*?^```$/gm, "")
-    .replaceAll(/\]\([^)]*\)/g, "]")
-    .split(/\s+/)
-    .filter((word) => /[\p{L}\p{N}]/u.test(word))
 }
 
 /**

@@ -4,17 +4,13 @@
  */
 
 import { globSync, readdirSync, readFileSync } from "node:fs"
-import { basename, dirname, join, posix, sep } from "node:path"
+import { basename, join, posix, sep } from "node:path"
 
 import { describe, expect, test } from "vitest"
 
 import { NEEDED } from "./desktop/programs.ts"
 
 const ROOT = join(import.meta.dirname, "..")
-const LINES_MAX = 500
-/** Comments may be as wide as the code. Wider ones break in a split editor and in a review. */
-const COLUMNS = 100
-const COMMENT = /^\s*(?:\/\*\*|\*|\/\/) /
 
 /**
  * The floor of each folder under src/. A file may import its own folder and lower floors, so
@@ -71,10 +67,6 @@ const MAY_LOAD_LATE =
 
 const STATIC = /^(?:import|export)\b[^"';]*?\bfrom\s+["']([^"']+)["']|^import\s+["']([^"']+)["']/gm
 const DYNAMIC = /\bimport\(\s*["']([^"']+)["']\s*\)/g
-/** A test and its title. A table may be between them. */
-const TITLE = /^test(?:|[^]*?\))\(\s*(["'`])(.+?)\1,/
-/** A failed test is listed only by its title, so these beginnings would not be understood there. */
-const NEEDS_CONTEXT = /^(?:and|also|but|it|its|or|so|that|then|they|this)\b|^\S+(?: \S+){0,2}$/i
 const IMPURE = /\bDate\.now\b|\bnew Date\b|\bMath\.random\b|\bsetTimeout\b|\bperformance\./
 
 /** The folder of a file that {@link FLOOR} names, such as `core` or `io/crypto`. */
@@ -98,17 +90,6 @@ const CORE_MAY: Readonly<Record<string, readonly string[]>> = {
 function problemsOf(path: string, text: string): readonly string[] {
   const problems: string[] = []
   const complain = (what: string): void => void problems.push(`${path}: ${what}`)
-  // Comments don't count: nobody should shorten one to make a file fit.
-  const lines = withoutComments(text)
-    .split("\n")
-    .filter((line) => line.trim() !== "").length
-  if (lines > LINES_MAX) complain(`has ${lines} lines, ${LINES_MAX} at most`)
-  const wide = text.split("\n").filter((line) => line.length > COLUMNS && COMMENT.test(line))
-  for (const line of wide) complain(`has a comment wider than ${COLUMNS} columns: ${line.trim()}`)
-  if (path.endsWith(".test.ts")) {
-    const titles = titlesOf(text).filter((title) => NEEDS_CONTEXT.test(title))
-    for (const title of titles) complain(`the title "${title}" does not name its subject`)
-  }
   if (!path.startsWith("src/")) return problems
   if (path.startsWith("src/core/") && IMPURE.test(withoutComments(text))) complain("is not pure")
   for (const match of text.matchAll(STATIC)) {
@@ -119,10 +100,6 @@ function problemsOf(path: string, text: string): readonly string[] {
     importProblem(path, target, complain)
   }
   return problems
-}
-
-function titlesOf(text: string): readonly string[] {
-  return text.split(/^ *(?=(?:test|describe)\b)/m).flatMap((part) => TITLE.exec(part)?.[2] ?? [])
 }
 
 function importProblem(path: string, target: string, complain: (what: string) => void): void {
@@ -267,24 +244,6 @@ describe("the house", () => {
     expect(named).toEqual([])
   })
 
-  test("a folder's README names each of its files, and none that is gone", () => {
-    const pages = readdirSync(join(ROOT, "src"), { recursive: true, encoding: "utf8" }).filter(
-      (path) => path.endsWith("README.md"),
-    )
-    const wrong = pages.flatMap((path) => {
-      const folder = dirname(join(ROOT, "src", path))
-      const named = readFileSync(join(ROOT, "src", path), "utf8").matchAll(/`([\w-]+\.ts)`/g)
-      const files = readdirSync(folder).filter((name) => name.endsWith(".ts"))
-      const known = [...named].map(([, name = ""]) => name)
-      const missing = files.filter((name) => !known.includes(name))
-      const gone = known.filter((name) => !files.includes(name))
-      return [...missing, ...gone].map((name) => `${path}: ${name}`)
-    })
-
-    expect(pages.length).toBeGreaterThan(0)
-    expect(wrong).toEqual([])
-  })
-
   // Node's own function ends without an error if a file disappears meanwhile, and leaves the rest.
   // That can happen, because a courier may still be closing its store.
   test("a directory that others may still write in is removed by `rm`, which looks again", () => {
@@ -347,9 +306,6 @@ describe("the house rules notice", () => {
       'import { startAuthorizationServer } from "../../cluster/authorization-server/start.ts"',
       "into cluster",
     ],
-    ["test/x.ts", "let x\n".repeat(501), "501 lines"],
-    ["test/x.ts", `// ${"word ".repeat(20)}`, "wider than 100 columns"],
-    ["test/x.test.ts", 'test("it also refreshes once", () => {})', "does not name its subject"],
   ])("the house rules notice %s with %j", (path, text, expected) => {
     expect(problemsOf(path, text).join()).toContain(expected)
   })

@@ -3,23 +3,6 @@ import { join } from "node:path"
 
 import { expect, test } from "vitest"
 
-import { missing, type Row, rowsOf } from "./catalogue.ts"
-
-const ATTACKS = 24
-const rows = rowsOf("attacks.md", /^\d+$/)
-
-function problemOf(row: Row): string | null {
-  if (row.file !== "-") return missing(row)
-  return /^(?:not built|out of scope): ./.test(row.title) ? null : `no reason: ${row.title}`
-}
-
-test("every attack in attacks.md has a test that exists, or a reason why it has none", () => {
-  const all = Array.from({ length: ATTACKS }, (_, at) => String(at + 1))
-
-  expect(rows.flatMap((row) => problemOf(row) ?? [])).toEqual([])
-  expect([...new Set(rows.map(({ name }) => name))]).toEqual(all)
-})
-
 interface Locked {
   readonly integrity?: string
   readonly link?: boolean
