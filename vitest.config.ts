@@ -18,7 +18,7 @@ if (tooOldNode() !== null) {
  */
 const SEARCHES = ["test/sim/**", "test/model/**", "test/core/raft/fuzz.test.ts"]
 /** Replaces a module, which works only in a process of its own. */
-const ALONE = "test/integrations/gateway/mover.test.ts"
+const ALONE = "packages/gateway/test/mover.test.ts"
 
 /** Windows has no signals, with which most of them stop and end processes. */
 const PROCESSES =
@@ -45,11 +45,11 @@ const config: ViteUserConfig = defineConfig({
     maxWorkers: 2,
     // Tests refresh more often than callers may. Those of that limit set it anew.
     env: { NODE_COMPILE_CACHE: COMPILED, QUORATE_REFRESHES_PER_MINUTE: "100000" },
-    globalSetup: "test/built.ts",
+    globalSetup: "test/setup/global.ts",
     // Only a test that hangs meets them: what takes 6 s alone has taken 150 beside other work.
     testTimeout: 300_000,
     hookTimeout: 300_000,
-    setupFiles: ["test/patience.ts", "test/seed.ts", "test/own-environment.ts"],
+    setupFiles: ["test/setup/patience.ts", "test/setup/seed.ts", "test/setup/own-environment.ts"],
     expect: { poll: { timeout: 60_000, interval: 10 } },
     coverage: {
       provider: "v8",
@@ -75,7 +75,7 @@ const config: ViteUserConfig = defineConfig({
           // Each file would load and compile anew what the one before it had. What a test changes
           // it puts back.
           isolate: false,
-          include: ["test/**/*.test.ts"],
+          include: ["test/**/*.test.ts", "packages/*/test/**/*.test.ts"],
           exclude: ["test/core/**", "test/process/**", "test/desktop/**", ...SEARCHES, ALONE],
         },
       },
@@ -111,7 +111,7 @@ const config: ViteUserConfig = defineConfig({
       {
         extends: true,
         test: {
-          // They need programs of a desktop, which `test/all.ts` looks for.
+          // They need programs of a desktop, which `scripts/test.ts` looks for.
           name: "desktop",
           include: ["test/desktop/**/*.test.ts"],
         },

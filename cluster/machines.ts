@@ -110,12 +110,16 @@ export class Machine {
 
   /** Starts the command of this checkout. */
   quorate(...args: readonly string[]): RemoteProcess {
-    return this.start(process.execPath, [programOf("src/cli/entry.ts"), ...args])
+    return this.start(process.execPath, [programOf("packages/cli/src/entry.ts"), ...args])
   }
 
   /** Runs a command until it ends. @throws Error with its output if it fails. */
   async run(args: readonly string[], input = ""): Promise<ProgramResult> {
-    const program = this.start(process.execPath, [programOf("src/cli/entry.ts"), ...args], input)
+    const program = this.start(
+      process.execPath,
+      [programOf("packages/cli/src/entry.ts"), ...args],
+      input,
+    )
     const ended = await program.ended
     if (ended.code === 0) return ended
     throw new Error(`${this.name}: quorate ${args[0]} ended with ${ended.code}: ${ended.stderr}`)

@@ -19,7 +19,7 @@ import {
 import { ownClient } from "./own-client.ts"
 import { ownGateway } from "./own-gateway.ts"
 import { raftActivity } from "./raft-activity.ts"
-import { detourConnections } from "./wall.ts"
+import { detourConnections } from "./port-redirect.ts"
 import { setWallClock } from "./wall-clock.ts"
 
 let session: Session | null = null

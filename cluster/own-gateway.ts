@@ -6,7 +6,7 @@
 import { spawn } from "node:child_process"
 import { createInterface } from "node:readline"
 
-import { keyedSecret } from "../src/integrations/gateway/keyed-clients.ts"
+import { keyedSecret } from "../packages/gateway/src/keyed-clients.ts"
 import { readFleetKeys } from "../src/io/machine/keys/fleet-secret.ts"
 import type { GatewaySessionOptions } from "../src/session/types.ts"
 

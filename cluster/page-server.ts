@@ -6,8 +6,8 @@ import { basename } from "node:path"
 
 import { build } from "esbuild"
 
-import type { Dashboard } from "../src/integrations/gateway/dashboard/server.ts"
-import type { KnownHosts } from "../src/integrations/gateway/access.ts"
+import type { Dashboard } from "../packages/gateway/src/dashboard/server.ts"
+import type { KnownHosts } from "../packages/gateway/src/access.ts"
 import { ROOT } from "./programs.ts"
 
 /** Allows only `localhost` and IP addresses, and no pages of other origins. */

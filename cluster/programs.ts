@@ -33,5 +33,5 @@ export function programOf(path: string): string {
  */
 export function isBuilt(): boolean {
   const env = { ...process.env, root: ROOT }
-  return spawnSync("sh", [join(ROOT, "src/cli/built.sh")], { env }).status === 0
+  return spawnSync("sh", [join(ROOT, "scripts/built.sh")], { env }).status === 0
 }

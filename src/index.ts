@@ -32,7 +32,7 @@ export type {
   FleetKey,
   FleetSessionOptions,
   FleetStoreOptions,
-} from "./session/fleet/types.ts"
+} from "./fleet/types.ts"
 export type { Joining, JoinOptions } from "./session/invite/prepare-join.ts"
 export type {
   AttemptEvent,

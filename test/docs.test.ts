@@ -12,23 +12,23 @@ import { text } from "node:stream/consumers"
 import { describe, expect, test } from "vitest"
 
 import packageJson from "../package.json" with { type: "json" }
-import { auditText } from "../src/cli/commands/repair/audit.ts"
-import { lastLoginEnd, loginEndReason } from "../src/cli/commands/repair/login-end.ts"
-import { exitCodeOf } from "../src/cli/exit.ts"
-import { Output } from "../src/cli/terminal/output.ts"
-import { statusText } from "../src/cli/terminal/status-text.ts"
-import { runProgram } from "../src/cli/program.ts"
+import { auditText } from "../packages/cli/src/commands/repair/audit.ts"
+import { lastLoginEnd, loginEndReason } from "../packages/cli/src/commands/repair/login-end.ts"
+import { exitCodeOf } from "../packages/cli/src/exit.ts"
+import { Output } from "../packages/cli/src/terminal/output.ts"
+import { statusText } from "../packages/cli/src/terminal/status-text.ts"
+import { runProgram } from "../packages/cli/src/program.ts"
 import { type ErrorKind, QuorateError } from "../src/core/base/errors.ts"
 import { parseReplayPolicy } from "../src/core/oauth/policy.ts"
 import { stageTexts } from "../src/core/refresh/status/texts.ts"
 import type { Audit } from "../src/session/profile/audit.ts"
 import type { ClusterStatus } from "../src/session/types.ts"
-import { byHand, withNewReference } from "../cluster/reference/main.ts"
+import { byHand, withNewReference } from "../scripts/reference/main.ts"
 import { parseMembers } from "../src/io/wire/members.ts"
-import { SETTLED } from "./cli/samples.ts"
-import { anchorOf, blocks, codeIn, named, page, PAGES, ROOT, section } from "./docs.ts"
+import { SETTLED } from "../packages/cli/test/samples.ts"
+import { anchorOf, blocks, codeIn, named, page, PAGES, ROOT, section } from "./helpers/docs.ts"
 
-const ERRORS = "docs/errors.md"
+const ERRORS = "docs/reference/errors.md"
 
 describe("pages", () => {
   test("every link of the manual and of the folders' pages leads to a file and a heading that exist", () => {
@@ -176,7 +176,7 @@ test("the manual's `quorate` commands and their options exist", async () => {
 })
 
 test("the replay policies in the manual exist", () => {
-  const policies = named(page("docs/replay-policies.md")).map((policy) =>
+  const policies = named(page("docs/concepts/replay-policies.md")).map((policy) =>
     policy.replace("SECONDS", "30"),
   )
 

@@ -5,7 +5,7 @@
  */
 
 import type { Configuration, KoaContextWithOIDC, Provider } from "oidc-provider"
-import { peekBody } from "../../src/integrations/authorization-server/peek-body.ts"
+import { peekBody } from "../../packages/server-plugin/src/peek-body.ts"
 import { plainPage } from "../../src/io/oauth/login/last-page.ts"
 
 const ACCOUNT = "ada"

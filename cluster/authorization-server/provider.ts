@@ -53,7 +53,7 @@ export function createProvider(
     cookies: { keys: [randomBytes(16).toString("hex")] },
     scopes: [...SCOPE.split(" "), ...apiScopes],
     // With this policy the server repeats its answers. See
-    // src/integrations/authorization-server/refresh-concurrency.md.
+    // packages/server-plugin/refresh-concurrency.md.
     discovery:
       knobs.replayPolicy.type === "idempotent" ? { refresh_concurrency_supported: true } : {},
     claims: { openid: ["sub"] },

@@ -6,7 +6,7 @@
 import { createHash } from "node:crypto"
 
 import type { KoaContextWithOIDC, Provider } from "oidc-provider"
-import { peekBody } from "../../src/integrations/authorization-server/peek-body.ts"
+import { peekBody } from "../../packages/server-plugin/src/peek-body.ts"
 import type { Ending, Ledger } from "./ledger.ts"
 import { pause } from "./pause.ts"
 import { createReplies, type Replies, type Reply, type RequestIdentity } from "./replies.ts"

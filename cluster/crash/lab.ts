@@ -17,7 +17,7 @@ import { attempts } from "../demo/journals.ts"
 import { Account } from "../nemesis/account.ts"
 import { programOf } from "../programs.ts"
 
-export const COMMAND: string = programOf("src/cli/entry.ts")
+export const COMMAND: string = programOf("packages/cli/src/entry.ts")
 
 /** The server takes this long, in ms, so that some system calls happen meanwhile. */
 const SERVER_MS = 20

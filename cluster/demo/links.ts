@@ -3,9 +3,9 @@
  * member can be cut off from the others while it still reaches the authorization server.
  */
 
-import { freePorts } from "../../test/free-port.ts"
+import { freePorts } from "../free-port.ts"
 import { type Proxy, startProxy } from "../proxy.ts"
-import type { Detours } from "../wall.ts"
+import type { Detours } from "../port-redirect.ts"
 
 export interface Links {
   /**

@@ -6,7 +6,7 @@
 import type { TokenResponse } from "../../src/core/oauth/types.ts"
 import type { ProviderOptions, Stage } from "../../src/session/types.ts"
 import type { OwnClient } from "../own-client.ts"
-import type { Detours } from "../wall.ts"
+import type { Detours } from "../port-redirect.ts"
 
 export interface Opening {
   readonly type: "open"

@@ -8,7 +8,7 @@ import { once } from "node:events"
 import type { AddressInfo } from "node:net"
 
 import { DemoChronicle } from "./web/chronicle.ts"
-import { Dashboard, type Show } from "../../src/integrations/gateway/dashboard/server.ts"
+import { Dashboard, type Show } from "../../packages/gateway/src/dashboard/server.ts"
 import { DashboardLog } from "./web/log.ts"
 import { demoFiles, LOOPBACK, servePage } from "../page-server.ts"
 import type { Account } from "./account.ts"

@@ -7,8 +7,8 @@ import { join } from "node:path"
 
 import { fleetKeys } from "../../src/io/crypto/fleet-key.ts"
 import { profileDirectory } from "../../src/io/machine/profile.ts"
-import { type Pooler, pooler } from "../../test/io/stores/pooler.ts"
-import { SENTINEL_NAME } from "../../test/io/stores/sentinel-server.ts"
+import { type Pooler, pooler } from "../stores/pooler.ts"
+import { SENTINEL_NAME } from "../stores/sentinel-server.ts"
 import type { FleetStore } from "../demo/protocol.ts"
 import { programOf } from "../programs.ts"
 import { mountDisk } from "./disk.ts"
@@ -45,7 +45,7 @@ export function fleetGround(
       throw error
     })
     const pool = kind === "pgbouncer" ? await poolTo(store.links) : null
-    const program = programOf("src/cli/entry.ts")
+    const program = programOf("packages/cli/src/entry.ts")
     const { identity } = fleetKeys([new Uint8Array(KEY)])
     // All processes run on one machine, so they share its spool.
     const spool = join(root, "spool")

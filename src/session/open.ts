@@ -8,7 +8,7 @@ import { usageError } from "../core/base/errors.ts"
 import { loadPart } from "../core/base/late.ts"
 import { GET_NODE, tooOldNode } from "../io/machine/node-version.ts"
 import type { Joining, JoinOptions } from "./invite/prepare-join.ts"
-import type { Accounts, AccountsOptions, FleetSessionOptions } from "./fleet/types.ts"
+import type { Accounts, AccountsOptions, FleetSessionOptions } from "../fleet/types.ts"
 import type {
   FollowerSessionOptions,
   GatewaySessionOptions,
@@ -52,7 +52,7 @@ export async function openSession(
   }
   if (isThroughStore(options)) {
     refuseOldNode()
-    const { openFleetSession } = await loadPart(import("./fleet/open.ts"))
+    const { openFleetSession } = await loadPart(import("../fleet/open.ts"))
     return openFleetSession(options)
   }
   if (typeof options === "object" && options !== null && "follow" in options) {
@@ -72,7 +72,7 @@ export async function openSession(
  */
 export async function openAccounts(options: AccountsOptions): Promise<Accounts> {
   refuseOldNode()
-  const { openAccounts: open } = await loadPart(import("./fleet/accounts.ts"))
+  const { openAccounts: open } = await loadPart(import("../fleet/accounts.ts"))
   return open(options)
 }
 

@@ -3,8 +3,8 @@
 import { beforeAll, expect, onTestFinished, test, vi } from "vitest"
 
 import { openAccounts, openSession } from "../../src/index.ts"
-import type { FleetKey } from "../../src/session/fleet/types.ts"
-import { type RedisServer, redisServer } from "../io/stores/redis-server.ts"
+import type { FleetKey } from "../../src/fleet/types.ts"
+import { type RedisServer, redisServer } from "../../cluster/stores/redis-server.ts"
 import { startServer } from "../process/session/programs.ts"
 
 let redis: RedisServer

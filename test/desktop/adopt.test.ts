@@ -9,8 +9,8 @@ import { expect, test } from "vitest"
 import type { AuthorizationServerOptions } from "../../cluster/authorization-server/start.ts"
 import { type Fault, runTraced } from "../../cluster/crash/strace.ts"
 import { programOf } from "../../cluster/programs.ts"
-import { clientForFile } from "../../src/integrations/gateway/adopted.ts"
-import { SERVER_KINDS } from "../integrations/gateway/server-kinds.ts"
+import { clientForFile } from "../../packages/gateway/src/adopted.ts"
+import { SERVER_KINDS } from "../../packages/gateway/test/server-kinds.ts"
 import { adoptingLab, refreshLikeRclone } from "../process/cli/adopting.ts"
 
 const CALLS = ["fsync", "rename", "unlink"]
@@ -36,7 +36,8 @@ for (const { kind, options, tags } of KINDS) {
       const { at, one, session, settings } = await adoptingLab(options)
       const adopt = async (file: string, fault: Fault | null = null): Promise<number | null> => {
         const command = ["--profile", one.profile, "adopt", file, "--yes", ...at]
-        return (await runTraced([programOf("src/cli/entry.ts"), ...command], { fault })).code
+        return (await runTraced([programOf("packages/cli/src/entry.ts"), ...command], { fault }))
+          .code
       }
       const killed: string[] = []
       const codes: number[] = []
@@ -86,7 +87,14 @@ for (const { kind, options, tags } of KINDS) {
       // login.
       const release = (file: string, fault: Fault | null = null): ReturnType<typeof runTraced> =>
         runTraced(
-          [programOf("src/cli/entry.ts"), "--profile", one.profile, "release", file, "--yes"],
+          [
+            programOf("packages/cli/src/entry.ts"),
+            "--profile",
+            one.profile,
+            "release",
+            file,
+            "--yes",
+          ],
           {
             fault,
           },
@@ -138,7 +146,7 @@ for (const { kind, options, tags } of KINDS) {
       const { one, session, whileClosed } = await adoptingLab(options)
       const logout = (fault: Fault | null): ReturnType<typeof runTraced> => {
         const command = ["--profile", one.profile, "logout", "--keep-grant"]
-        return runTraced([programOf("src/cli/entry.ts"), ...command], { fault })
+        return runTraced([programOf("packages/cli/src/entry.ts"), ...command], { fault })
       }
       const ends = new Set<string>()
       let current = session

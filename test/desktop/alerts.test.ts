@@ -10,9 +10,9 @@ import { join } from "node:path"
 
 import { expect, onTestFinished, test, vi } from "vitest"
 
-import { sessionMetrics } from "../../src/integrations/metrics/prometheus.ts"
+import { sessionMetrics } from "../../packages/metrics/src/prometheus.ts"
 import { Cluster } from "../helpers/simulated-cluster.ts"
-import { NOW, sessionOf } from "../integrations/metrics/metered.ts"
+import { NOW, sessionOf } from "../../packages/metrics/test/metered.ts"
 import { startPrometheus } from "./prometheus.ts"
 
 const SHIPPED = join(import.meta.dirname, "../../examples/monitoring")

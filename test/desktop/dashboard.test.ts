@@ -8,12 +8,12 @@ import { join } from "node:path"
 import { beforeAll, expect, onTestFinished, test, vi } from "vitest"
 
 import { type Browser, startBrowser } from "../../cluster/browser.ts"
-import { crowdedPage } from "../../cluster/bench/crowded-page.ts"
-import { statePage, STATES } from "../../cluster/pictures/states.ts"
+import { crowdedPage } from "../../bench/crowded-page.ts"
+import { statePage, STATES } from "../../scripts/pictures/states.ts"
 import type { Session } from "../../src/index.ts"
-import type { Gateway } from "../../src/integrations/gateway/server.ts"
-import { secretOf } from "../../src/integrations/gateway/clients.ts"
-import { gatewayOf } from "../integrations/gateway/gateways.ts"
+import type { Gateway } from "../../packages/gateway/src/server.ts"
+import { secretOf } from "../../packages/gateway/src/clients.ts"
+import { gatewayOf } from "../../packages/gateway/test/gateways.ts"
 import { directory, loggedIn, server } from "../session/profiles.ts"
 
 const MARKUP = `<img src=x onerror="document.title='caught'">`

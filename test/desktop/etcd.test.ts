@@ -9,12 +9,16 @@ import { join } from "node:path"
 
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest"
 
-import { etcdEngine } from "../../src/io/stores/etcd.ts"
+import { etcdEngine } from "../../src/fleet/stores/etcd.ts"
 import type { Engine } from "../../src/core/ports/engine.ts"
-import { freePort } from "../free-port.ts"
-import { type EtcdServer, etcdServer, type EtcdServerOptions } from "../io/stores/etcd-server.ts"
-import { realEngineSuite } from "../io/stores/subject.ts"
-import { selfSigned } from "../integrations/gateway/certificate.ts"
+import { freePort } from "../../cluster/free-port.ts"
+import {
+  type EtcdServer,
+  etcdServer,
+  type EtcdServerOptions,
+} from "../../cluster/stores/etcd-server.ts"
+import { realEngineSuite } from "../fleet/stores/subject.ts"
+import { selfSigned } from "../../packages/gateway/test/certificate.ts"
 
 const ONE = Uint8Array.of(1)
 

@@ -7,8 +7,8 @@ import { expect, test } from "vitest"
 
 import { programOf } from "../../cluster/programs.ts"
 import { between, seededRandom } from "../../src/core/base/random.ts"
-import type { FleetSessionOptions } from "../../src/session/fleet/types.ts"
-import { redisServer } from "../io/stores/redis-server.ts"
+import type { FleetSessionOptions } from "../../src/fleet/types.ts"
+import { redisServer } from "../../cluster/stores/redis-server.ts"
 import { application, type Program, startServer } from "../process/session/programs.ts"
 
 const KILLS = Number(process.env["FLEET_KILLS"] ?? 5)

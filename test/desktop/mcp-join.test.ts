@@ -7,7 +7,7 @@ import { expect, test, vi } from "vitest"
 
 import { runTraced } from "../../cluster/crash/strace.ts"
 import { programOf } from "../../cluster/programs.ts"
-import { remoteServer } from "../integrations/mcp/remote.ts"
+import { remoteServer } from "../../packages/mcp/test/remote.ts"
 import { Desktop } from "../process/cli/desktop.ts"
 import { visit } from "../process/cli/person.ts"
 import { runHere } from "../process/cli/run-here.ts"
@@ -44,7 +44,7 @@ for (const { call, tags } of [
         const laptop = new Desktop()
         const { ticket } = await session.invite()
         const args = ["join", server.url, "--key", "file"]
-        const program = [programOf("src/cli/entry.ts"), "mcp", ...args]
+        const program = [programOf("packages/cli/src/entry.ts"), "mcp", ...args]
         // Otherwise Node writes the files of its own cache, too.
         const env = { ...laptop.environment, NODE_DISABLE_COMPILE_CACHE: "1" }
         const fault = { call, nth, what: "signal=KILL" } as const

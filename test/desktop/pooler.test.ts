@@ -2,10 +2,10 @@
 
 import { beforeAll, expect, onTestFinished, test, vi } from "vitest"
 
-import { postgresEngine, type PostgresEngineOptions } from "../../src/io/stores/postgres.ts"
+import { postgresEngine, type PostgresEngineOptions } from "../../src/fleet/stores/postgres.ts"
 import type { Engine } from "../../src/core/ports/engine.ts"
-import { pooler, type Pooler } from "../io/stores/pooler.ts"
-import { type PostgresServer, postgresServer } from "../io/stores/postgres-server.ts"
+import { pooler, type Pooler } from "../../cluster/stores/pooler.ts"
+import { type PostgresServer, postgresServer } from "../../cluster/stores/postgres-server.ts"
 
 const ONE = Uint8Array.of(1)
 

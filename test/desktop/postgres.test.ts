@@ -8,17 +8,17 @@ import { setTimeout as pause } from "node:timers/promises"
 
 import { beforeAll, describe, expect, onTestFinished, test, vi } from "vitest"
 
-import { postgresEngine } from "../../src/io/stores/postgres.ts"
+import { postgresEngine } from "../../src/fleet/stores/postgres.ts"
 import type { Engine } from "../../src/core/ports/engine.ts"
-import { ownDirectory } from "../io/stores/own-directory.ts"
+import { ownDirectory } from "../../cluster/stores/own-directory.ts"
 import {
   type PostgresServer,
   postgresServer,
   type PostgresServerOptions,
-} from "../io/stores/postgres-server.ts"
-import { relay } from "../io/stores/relay.ts"
-import { realEngineSuite } from "../io/stores/subject.ts"
-import { selfSigned } from "../integrations/gateway/certificate.ts"
+} from "../../cluster/stores/postgres-server.ts"
+import { relay } from "../fleet/stores/relay.ts"
+import { realEngineSuite } from "../fleet/stores/subject.ts"
+import { selfSigned } from "../../packages/gateway/test/certificate.ts"
 
 const ONE = Uint8Array.of(1)
 

@@ -3,7 +3,7 @@
 import { accessSync, constants, existsSync } from "node:fs"
 import { delimiter, join } from "node:path"
 
-import { postgresPrograms } from "../io/stores/postgres-programs.ts"
+import { postgresPrograms } from "../../cluster/stores/postgres-programs.ts"
 
 /**
  * The programs for each group of tests, with the Debian package of each. `.ci/run` installs them. A

@@ -7,7 +7,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 
 import { onTestFinished, vi } from "vitest"
-import { freePort } from "../free-port.ts"
+import { freePort } from "../../cluster/free-port.ts"
 
 export interface Sample {
   readonly metric: Readonly<Record<string, string>>

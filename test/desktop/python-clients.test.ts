@@ -6,8 +6,8 @@ import { promisify } from "node:util"
 
 import { expect, test } from "vitest"
 
-import { placeholderFor } from "../../src/integrations/gateway/clients.ts"
-import { served } from "../integrations/gateway/gateways.ts"
+import { placeholderFor } from "../../packages/gateway/src/clients.ts"
+import { served } from "../../packages/gateway/test/gateways.ts"
 
 /**
  * Each program calls an API, which is the gateway itself, with an expired token. Then it prints the

@@ -8,10 +8,10 @@ import { promisify } from "node:util"
 import { Redis } from "ioredis"
 import { expect, onTestFinished, test, vi } from "vitest"
 
-import { redisEngine } from "../../src/io/stores/redis.ts"
-import { freePort } from "../free-port.ts"
-import { type RedisServer, redisServer } from "../io/stores/redis-server.ts"
-import { SENTINEL_NAME, sentinelServer } from "../io/stores/sentinel-server.ts"
+import { redisEngine } from "../../src/fleet/stores/redis.ts"
+import { freePort } from "../../cluster/free-port.ts"
+import { type RedisServer, redisServer } from "../../cluster/stores/redis-server.ts"
+import { SENTINEL_NAME, sentinelServer } from "../../cluster/stores/sentinel-server.ts"
 
 const ONE = Uint8Array.of(1)
 const TWO = Uint8Array.of(2)
@@ -101,7 +101,7 @@ test("if a Sentinel does not know the primary, the error says what to do", async
 })
 
 test("a closed engine no longer looks for Sentinels, so its process can end", async () => {
-  const source = new URL("../../src/io/stores/redis.ts", import.meta.url).href
+  const source = new URL("../../src/fleet/stores/redis.ts", import.meta.url).href
   const program = `
     const { Redis } = await import("ioredis")
     const { redisEngine } = await import("${source}")

@@ -9,13 +9,13 @@ import { join } from "node:path"
 import { Cluster, Redis } from "ioredis"
 import { beforeAll, describe, expect, onTestFinished, test, vi } from "vitest"
 
-import { redisEngine, type RedisEngineOptions } from "../../src/io/stores/redis.ts"
+import { redisEngine, type RedisEngineOptions } from "../../src/fleet/stores/redis.ts"
 import type { Engine } from "../../src/core/ports/engine.ts"
-import { type RedisServer, redisServer } from "../io/stores/redis-server.ts"
-import { relay } from "../io/stores/relay.ts"
-import { realEngineSuite } from "../io/stores/subject.ts"
-import { freePort } from "../free-port.ts"
-import { selfSigned } from "../integrations/gateway/certificate.ts"
+import { type RedisServer, redisServer } from "../../cluster/stores/redis-server.ts"
+import { relay } from "../fleet/stores/relay.ts"
+import { realEngineSuite } from "../fleet/stores/subject.ts"
+import { freePort } from "../../cluster/free-port.ts"
+import { selfSigned } from "../../packages/gateway/test/certificate.ts"
 
 const ONE = Uint8Array.of(1)
 const TWO = Uint8Array.of(2)

@@ -4,12 +4,12 @@
 import { Redis } from "ioredis"
 import { expect, onTestFinished, test, vi } from "vitest"
 
-import { redisEngine } from "../../src/io/stores/redis.ts"
+import { redisEngine } from "../../src/fleet/stores/redis.ts"
 import { parseFleetOptions } from "../../src/io/wire/options/fleet.ts"
-import { OpenAccounts } from "../../src/session/fleet/accounts.ts"
-import { Fleet } from "../../src/session/fleet/fleet.ts"
+import { OpenAccounts } from "../../src/fleet/accounts.ts"
+import { Fleet } from "../../src/fleet/fleet.ts"
 import type { Session } from "../../src/session/types.ts"
-import { redisServer } from "../io/stores/redis-server.ts"
+import { redisServer } from "../../cluster/stores/redis-server.ts"
 import { login, server } from "../session/profiles.ts"
 
 test("processes of a fleet continue by themselves when Redis accepts their password again", async () => {

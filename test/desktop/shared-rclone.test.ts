@@ -13,7 +13,7 @@ import {
   startAuthorizationServer,
 } from "../../cluster/authorization-server/start.ts"
 import { LocalNetwork, type Machine, type RemoteProcess } from "../../cluster/machines.ts"
-import { remotesIn } from "../../src/integrations/gateway/program-file.ts"
+import { remotesIn } from "../../packages/gateway/src/program-file.ts"
 
 const REFRESHES = 200
 /** A token lives for two seconds, so the server refreshes less often than rclone does. */

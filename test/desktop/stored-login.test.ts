@@ -8,9 +8,9 @@ import { join } from "node:path"
 import { expect, onTestFinished, test, vi } from "vitest"
 
 import type { AuthorizationServerOptions } from "../../cluster/authorization-server/start.ts"
-import { redisServer } from "../io/stores/redis-server.ts"
-import { freePort } from "../free-port.ts"
-import { selfSigned } from "../integrations/gateway/certificate.ts"
+import { redisServer } from "../../cluster/stores/redis-server.ts"
+import { freePort } from "../../cluster/free-port.ts"
+import { selfSigned } from "../../packages/gateway/test/certificate.ts"
 import { lab } from "../process/cli/quorate.ts"
 
 const KEY = Buffer.alloc(32, 7).toString("base64")

@@ -3,15 +3,15 @@
 import { build } from "esbuild"
 import { expect, test } from "vitest"
 
-import { served } from "../integrations/gateway/gateways.ts"
-import { between } from "../integrations/browser/proxy.ts"
-import { serve } from "../process/adapters/api.ts"
+import { served } from "../../packages/gateway/test/gateways.ts"
+import { between } from "../../packages/browser/test/proxy.ts"
+import { serve } from "../../packages/adapters/test/api.ts"
 import { chromium } from "./chromium.ts"
 
 /** Serves a page with a session in the variable `session`. What it has reported is in `heard`. */
 async function page(gateway: () => string, secret: () => string): Promise<string> {
   const { outputFiles } = await build({
-    entryPoints: ["src/integrations/browser/session.ts"],
+    entryPoints: ["packages/browser/src/session.ts"],
     bundle: true,
     format: "esm",
     write: false,

@@ -10,7 +10,7 @@ import { expect, test } from "vitest"
 
 import { UNREACHED } from "../process/registry.ts"
 
-const COMMAND = join(import.meta.dirname, "../../cluster/windows.ts")
+const COMMAND = join(import.meta.dirname, "../../scripts/windows.ts")
 const TESTS = [
   "test/process/every-system.test.ts",
   "test/io/machine/windows",

@@ -3,7 +3,7 @@
  * requests. It is for answers that a real server would never give.
  */
 
-import { serve } from "../process/adapters/api.ts"
+import { serve } from "../../packages/adapters/test/api.ts"
 
 export interface ReceivedRequest {
   readonly path: string

@@ -1,5 +1,5 @@
 /**
- * The refresh protocol (docs/contributors/protocol.md) as a model: all possible steps, the
+ * The refresh protocol (docs/internals/protocol.md) as a model: all possible steps, the
  * invariants, and the good ends.
  */
 

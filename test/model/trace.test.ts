@@ -174,7 +174,7 @@ describe("the model refuses runs that break a rule", () => {
 
 // Here the code itself is wrong, because the test plants a bug in memory. The model must notice it
 // from what the code does.
-describe("the model refuses runs of code with a planted bug", () => {
+describe("the model refuses runs of code with a seeded bug", () => {
   afterEach(() => void vi.restoreAllMocks())
 
   /** Returns the first refusal among this many seeds. */
@@ -186,7 +186,7 @@ describe("the model refuses runs of code with a planted bug", () => {
     return null
   }
 
-  test("the model finds a planted bug: an attempt is reported as unspent without being fenced off", async () => {
+  test("the model finds a seeded bug: an attempt is reported as unspent without being fenced off", async () => {
     vi.spyOn(RefreshSender.prototype, "checkJournal").mockImplementation(({ number, holder }) => {
       const report = { type: "unspent", cause: "found_unsent" } as const
       return Promise.resolve({ type: "report", turn: number, holder, report })
@@ -196,7 +196,7 @@ describe("the model refuses runs of code with a planted bug", () => {
   })
 
   test(
-    "the model finds a planted bug: a turn that is found after a restart is used as if it were new",
+    "the model finds a seeded bug: a turn that is found after a restart is used as if it were new",
     { tags: "long" },
     async () => {
       const adopt = Reflect.get(OwnTurn.prototype, "adopt") as Adopt

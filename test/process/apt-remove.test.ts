@@ -4,7 +4,7 @@ import { spawnSync } from "node:child_process"
 
 import { expect, test } from "vitest"
 
-import { BEFORE_REMOVAL } from "../../cluster/executable/debian.ts"
+import { BEFORE_REMOVAL } from "../../scripts/executable/debian.ts"
 
 const SCRIPT = `set -e
 mount -t tmpfs tmpfs /mnt

@@ -13,7 +13,7 @@ import { type Lab, lab, objectOf } from "./cli/quorate.ts"
 
 async function windows(): Promise<Lab> {
   const one = await lab()
-  const entry = programOf("src/cli/entry.ts")
+  const entry = programOf("packages/cli/src/entry.ts")
   one.command = [process.execPath, "--import", programOf("test/programs/as-windows.ts"), entry]
   return one
 }

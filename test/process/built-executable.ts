@@ -12,7 +12,7 @@ const ROOT = join(import.meta.dirname, "../..")
 export function builtExecutable(): string {
   const named = process.env["QUORATE_EXECUTABLE"]
   if (named !== undefined) return resolve(named)
-  const build = ["cluster/executable.ts", "--only-file"]
+  const build = ["scripts/executable.ts", "--only-file"]
   execFileSync(process.execPath, build, { cwd: ROOT, stdio: "pipe" })
   return join(ROOT, "dist/executable/quorate")
 }

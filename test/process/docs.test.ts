@@ -25,12 +25,12 @@ import { beforeAll, expect, onTestFinished, test } from "vitest"
 
 import { programOf } from "../../cluster/programs.ts"
 import { isThere } from "../desktop/programs.ts"
-import { type Block, blocks, PAGES, ROOT } from "../docs.ts"
-import { redisServer } from "../io/stores/redis-server.ts"
-import { selfSigned } from "../integrations/gateway/certificate.ts"
+import { type Block, blocks, PAGES, ROOT } from "../helpers/docs.ts"
+import { redisServer } from "../../cluster/stores/redis-server.ts"
+import { selfSigned } from "../../packages/gateway/test/certificate.ts"
 import { directory } from "../session/profiles.ts"
 import { type Lab, lab } from "./cli/quorate.ts"
-import { freePort } from "../free-port.ts"
+import { freePort } from "../../cluster/free-port.ts"
 import { type LoopbackRegistry, loopbackRegistry } from "./loopback-registry.ts"
 import { packed } from "./packed.ts"
 
@@ -113,7 +113,7 @@ test.for(PAGES_WITH_COMMANDS)("the commands in %s work as described", async (pat
     ROOT,
     PORT: String(port),
     NODE: process.execPath,
-    ENTRY: programOf("src/cli/entry.ts"),
+    ENTRY: programOf("packages/cli/src/entry.ts"),
     QUORATE_PROFILE: one.profile,
     PACKAGES: packages,
     GENUINE_PATH: process.env["PATH"],
@@ -191,7 +191,7 @@ test("the first program of the manual logs a user in at its server, and prints t
   const place = directory()
   const port = String(await freePort())
   const [program, server] = ["ts", "sh"].map((language) =>
-    blocks(language, ["docs/embedding.md"])
+    blocks(language, ["docs/guides/embedding.md"])
       .find(({ text }) => text.includes("8765"))
       ?.text.replaceAll("8765", port),
   )

@@ -24,7 +24,7 @@ test(
   { tags: "long" },
   async () => {
     const causes = await printed(`
-    import { classify } from ${moduleUrl("core/oauth/answers/outcome.ts")}
+    import { classify } from ${moduleUrl("src/core/oauth/answers/outcome.ts")}
     const bytes = (item, end = "") => Buffer.concat([Buffer.alloc(3e6, item), Buffer.from(end)])
     const keys = Buffer.alloc(3e6, " ")
     keys.write("{")
@@ -52,7 +52,7 @@ test("a file of 500 MB and one without an end are refused without being read", a
   const files = process.platform === "win32" ? [long] : [long, "/dev/zero"]
 
   const read = await printed(`
-    import { readWithin } from ${moduleUrl("io/files/read-within.ts")}
+    import { readWithin } from ${moduleUrl("src/io/files/read-within.ts")}
     const files = ${JSON.stringify(files)}
     console.log(JSON.stringify(files.map((file) => readWithin(file, 1_048_576))))
   `)

@@ -8,7 +8,7 @@ import { expect, test } from "vitest"
 
 import { directory } from "../session/profiles.ts"
 
-const NATIVE = join(import.meta.dirname, "../../cluster/executable/native.ts")
+const NATIVE = join(import.meta.dirname, "../../scripts/executable/native.ts")
 /** Finds the file with the native code that npm has installed for this system. */
 const code = (): string => {
   const packages = join(import.meta.dirname, "../../node_modules/@napi-rs")

@@ -17,7 +17,9 @@ const PARTS = [
   "tsconfig.json",
   "tsconfig.package.json",
   "src",
+  "packages",
   "cluster",
+  "scripts",
   "test/programs",
   "examples",
   "README.md",
@@ -29,7 +31,7 @@ function npm(cwd: string, ...args: readonly string[]): string {
   return execFileSync("npm", args, { cwd, encoding: "utf8", shell: process.platform === "win32" })
 }
 
-/** All tests of a run share this directory, which is removed afterwards (`test/built.ts`). */
+/** All tests of a run share this directory, which is removed afterwards (`test/setup/global.ts`). */
 const SHARED = join(tmpdir(), `quorate-${packageJson.version}.tgz`)
 
 /**

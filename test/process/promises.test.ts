@@ -195,7 +195,7 @@ describe.each(VERSIONS)("quorate %s", (version) => {
   })
 
   test(`every path and field of the gateway of ${version} still exists`, () => {
-    const today = "src/integrations/gateway/openapi.json"
+    const today = "packages/gateway/src/openapi.json"
     const old = join(released.directory, "src/gateway/openapi.json")
     const [before, now] = [
       existsSync(old) ? old : join(released.directory, today),

@@ -31,13 +31,13 @@ const packages = mkdtempSync(join(tmpdir(), "quorate-replaced-"))
  */
 function make(name: string, change: (source: string) => string): void {
   const copy = join(packages, name)
-  for (const part of ["package.json", "tsconfig.json", "src", "cluster"]) {
+  for (const part of ["package.json", "tsconfig.json", "src", "packages", "cluster", "scripts"]) {
     cpSync(join(ROOT, part), join(copy, part), { recursive: true })
   }
   symlinkSync(join(ROOT, "node_modules"), join(copy, "node_modules"))
   const errors = join(copy, "src/core/base/errors.ts")
   writeFileSync(errors, change(readFileSync(errors, "utf8")))
-  execFileSync(process.execPath, ["cluster/package.ts"], { cwd: copy })
+  execFileSync(process.execPath, ["scripts/package.ts"], { cwd: copy })
 }
 
 const lib = join(packages, "installed/dist/lib")

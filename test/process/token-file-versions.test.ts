@@ -12,7 +12,7 @@ import { beforeAll, beforeEach, expect, onTestFinished, test, vi } from "vitest"
 import { startAuthorizationServer } from "../../cluster/authorization-server/start.ts"
 import { type ReleasedPackage, releasedPackage } from "./released-package.ts"
 
-const TODAY = join(import.meta.dirname, "../../src/io/token-file/index.ts")
+const TODAY = join(import.meta.dirname, "../../packages/refresh-once/src/token-file/index.ts")
 const PROGRAM = `import(process.argv[1]).then(({ refreshFile }) => refreshFile(process.argv[2], JSON.parse(process.argv[3])))
   .then(({ access_token }) => console.log(access_token), ({ code, message }) => console.log(code, message))`
 

@@ -8,7 +8,7 @@ import { join } from "node:path"
 import { build } from "esbuild"
 import { expect, onTestFinished, test } from "vitest"
 
-import { builtModules } from "../../cluster/token-file.ts"
+import { builtModules } from "../../scripts/token-file.ts"
 import { startAuthorizationServer } from "../../cluster/authorization-server/start.ts"
 
 /** Of the ES module. CommonJS has all of it, whatever a tool uses. */

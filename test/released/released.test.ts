@@ -1,5 +1,5 @@
 // Users have devices with released versions. This compares today's source with the files that
-// `cluster/freeze.ts` has stored for each release. The README in this folder says what may change,
+// `scripts/freeze.ts` has stored for each release. The README in this folder says what may change,
 // and how.
 
 import { createHash } from "node:crypto"
@@ -13,11 +13,11 @@ import { describe, expect, onTestFinished, test, vi } from "vitest"
 
 import { mutateBytes, mutateValue } from "../../cluster/fuzz/mutate.ts"
 import { seededRandom } from "../../src/core/base/random.ts"
-import { remotesIn } from "../../src/integrations/gateway/program-file.ts"
+import { remotesIn } from "../../packages/gateway/src/program-file.ts"
 import { openSession } from "../../src/session/process/open-profile.ts"
 import { decodeState } from "../../src/io/wire/entries.ts"
 import { pack, unpack } from "../../src/io/wire/pack.ts"
-import { gatewayOf } from "../integrations/gateway/gateways.ts"
+import { gatewayOf } from "../../packages/gateway/test/gateways.ts"
 import { boundsOf, otherBounds } from "./bounds.ts"
 import { foundedStart, invented } from "./invent.ts"
 import * as today from "./program.ts"

@@ -1,4 +1,4 @@
-/** Reads the files that `cluster/freeze.ts` has stored for each release. */
+/** Reads the files that `scripts/freeze.ts` has stored for each release. */
 
 import { readdirSync, readFileSync } from "node:fs"
 import { join } from "node:path"

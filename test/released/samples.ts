@@ -1,5 +1,5 @@
 /**
- * One or more values for each format, as a release writes them. Only `cluster/freeze.ts` reads this
+ * One or more values for each format, as a release writes them. Only `scripts/freeze.ts` reads this
  * file, and stores the result.
  */
 

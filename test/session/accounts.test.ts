@@ -2,8 +2,8 @@
 
 import { expect, test } from "vitest"
 
-import { sessionMetrics } from "../../src/integrations/metrics/prometheus.ts"
-import { seriesOf } from "../integrations/metrics/metered.ts"
+import { sessionMetrics } from "../../packages/metrics/src/prometheus.ts"
+import { seriesOf } from "../../packages/metrics/test/metered.ts"
 import { loggedIn, server } from "./profiles.ts"
 
 test("two sessions at two providers do not affect each other's status or metrics", async () => {

@@ -8,7 +8,7 @@ import { rendezvous } from "../../src/io/machine/local-addresses.ts"
 import { answerQuestions, askNetwork } from "../../src/io/network/mdns.ts"
 import { discovery, type Lan } from "../../src/session/discovery.ts"
 import { memoryStorage } from "../../cluster/simulate/world/storage.ts"
-import { freePort } from "../free-port.ts"
+import { freePort } from "../../cluster/free-port.ts"
 import { optionsOf, startMember, testMember, until } from "../io/network/members.ts"
 import { testDirectory } from "../io/storage/directory.ts"
 

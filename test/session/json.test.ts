@@ -2,7 +2,7 @@ import { expect, test } from "vitest"
 
 import { statusFromGateway } from "../../src/member/remote/gateway-connection.ts"
 import { statusJson, tokenJson, unixSeconds } from "../../src/session/json.ts"
-import { SETTLED, TOKEN } from "../cli/samples.ts"
+import { SETTLED, TOKEN } from "../../packages/cli/test/samples.ts"
 
 test("times in JSON are whole Unix seconds, rounded down, or null", () => {
   expect(unixSeconds(1_795_000_000_999)).toBe(1_795_000_000)

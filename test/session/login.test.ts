@@ -14,9 +14,9 @@ import type {
   Token,
 } from "../../src/index.ts"
 import type { AuthorizationServer } from "../../cluster/authorization-server/start.ts"
-import { serve } from "../process/adapters/api.ts"
+import { serve } from "../../packages/adapters/test/api.ts"
 import { type Fields, type Page, visit } from "../process/cli/person.ts"
-import { freePort } from "../free-port.ts"
+import { freePort } from "../../cluster/free-port.ts"
 import { directory, loggedIn, open, server } from "./profiles.ts"
 
 async function app(

@@ -4,8 +4,8 @@
 import { expect, onTestFinished, test } from "vitest"
 
 import { memoryEngine } from "../../cluster/simulate/world/engine.ts"
-import { OpenAccounts } from "../../src/session/fleet/accounts.ts"
-import { Fleet } from "../../src/session/fleet/fleet.ts"
+import { OpenAccounts } from "../../src/fleet/accounts.ts"
+import { Fleet } from "../../src/fleet/fleet.ts"
 import type { Session } from "../../src/session/types.ts"
 import { parseFleetOptions } from "../../src/io/wire/options/fleet.ts"
 import {

@@ -7,7 +7,7 @@ import { expect, onTestFinished, test, vi } from "vitest"
 
 import { createProfiles } from "../../cluster/demo/founding.ts"
 import { loopback } from "../../cluster/demo/links.ts"
-import { freePorts } from "../free-port.ts"
+import { freePorts } from "../../cluster/free-port.ts"
 import type { Session } from "../../src/index.ts"
 import { publicKeyOf } from "../../src/io/crypto/member-key.ts"
 import { frame, HELLO, stranger } from "../io/network/stranger.ts"

@@ -1,6 +1,6 @@
 /** The demonstration's story also shows how the devices agree with each other. */
 
-import { Chronicle } from "../../../src/integrations/gateway/dashboard/chronicle.ts"
+import { Chronicle } from "../../../packages/gateway/src/dashboard/chronicle.ts"
 import type { DemoPicture } from "./picture.ts"
 
 /** The user causes these states here, and the story lists them with their reason. */

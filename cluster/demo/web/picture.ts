@@ -3,7 +3,7 @@
  * offers.
  */
 
-import type { Picture } from "../../../src/integrations/gateway/dashboard/page/picture.ts"
+import type { Picture } from "../../../packages/gateway/src/dashboard/page/picture.ts"
 
 /** The actions by name. `who` is a member. */
 export type Order =

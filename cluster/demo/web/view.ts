@@ -2,10 +2,10 @@
  * The page's view of the cluster, combined from the members' own views and the server's counters.
  */
 
-import type { Member as Shown } from "../../../src/integrations/gateway/dashboard/page/picture.ts"
-import type { Chronicle } from "../../../src/integrations/gateway/dashboard/chronicle.ts"
+import type { Member as Shown } from "../../../packages/gateway/src/dashboard/page/picture.ts"
+import type { Chronicle } from "../../../packages/gateway/src/dashboard/chronicle.ts"
 import type { DashboardLog } from "./log.ts"
-import { stageTextsOf } from "../../../src/integrations/gateway/dashboard/content.ts"
+import { stageTextsOf } from "../../../packages/gateway/src/dashboard/content.ts"
 import type { Member } from "../child.ts"
 import type { DemoPicture } from "./picture.ts"
 import type { Playground } from "./playground.ts"

@@ -3,8 +3,8 @@
  * other two primaries only vote when a replica takes over.
  */
 
-import { freePorts } from "../../../test/free-port.ts"
-import { redisServer } from "../../../test/io/stores/redis-server.ts"
+import { freePorts } from "../../free-port.ts"
+import { redisServer } from "../../stores/redis-server.ts"
 import { inOrder, isPrimary, redis, redisNodes, type RedisNode, replicationOf } from "./redis.ts"
 import { type StoreType, until } from "./store-type.ts"
 

@@ -2,8 +2,8 @@
 
 import { join } from "node:path"
 
-import { freePorts } from "../../../test/free-port.ts"
-import { etcdServer } from "../../../test/io/stores/etcd-server.ts"
+import { freePorts } from "../../free-port.ts"
+import { etcdServer } from "../../stores/etcd-server.ts"
 import { type Node, NODES, type StoreType } from "./store-type.ts"
 
 type EtcdNode = Awaited<ReturnType<typeof etcdServer>> & Node

@@ -2,7 +2,7 @@
 
 import { join } from "node:path"
 
-import { type PostgresServer, postgresServer } from "../../../test/io/stores/postgres-server.ts"
+import { type PostgresServer, postgresServer } from "../../stores/postgres-server.ts"
 import { hosts, type StoreType, until } from "./store-type.ts"
 
 /** The standby's name. A write only counts once the standby has it. */

@@ -4,7 +4,7 @@ import { mkdirSync } from "node:fs"
 import { rm } from "node:fs/promises"
 import { join } from "node:path"
 
-import { type RedisServer, redisServer } from "../../../test/io/stores/redis-server.ts"
+import { type RedisServer, redisServer } from "../../stores/redis-server.ts"
 import { hosts, type Node, NODES, type StoreType, until } from "./store-type.ts"
 
 export type RedisNode = RedisServer & Node

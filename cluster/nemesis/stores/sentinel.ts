@@ -3,11 +3,7 @@
  * when they miss the primary, and tell clients which node it is.
  */
 
-import {
-  SENTINEL_NAME,
-  type SentinelServer,
-  sentinelServer,
-} from "../../../test/io/stores/sentinel-server.ts"
+import { SENTINEL_NAME, type SentinelServer, sentinelServer } from "../../stores/sentinel-server.ts"
 import { inOrder, isPrimary, redis, type RedisNode, replicationOf } from "./redis.ts"
 import { hosts, NODES, type StoreType, until } from "./store-type.ts"
 

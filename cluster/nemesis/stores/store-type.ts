@@ -5,7 +5,7 @@
 
 import { setTimeout as pause } from "node:timers/promises"
 
-import type { Daemon } from "../../../test/io/stores/daemon.ts"
+import type { Daemon } from "../../stores/daemon.ts"
 import type { FleetStore } from "../../demo/protocol.ts"
 import { Patience } from "../patience.ts"
 

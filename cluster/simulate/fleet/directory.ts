@@ -6,7 +6,7 @@
 import type { Clock } from "../../../src/core/ports/clock.ts"
 import type { Courier } from "../../../src/core/ports/courier.ts"
 import type { Crypto, Identity } from "../../../src/core/ports/crypto.ts"
-import { NO_ATTEMPT, type Place } from "../../../src/member/fleet/sending-places.ts"
+import { NO_ATTEMPT, type Place } from "../../../src/fleet/member/sending-places.ts"
 import { SimulatedCourier } from "../world/courier.ts"
 import { type MemoryDisk, memoryDisk } from "../world/storage.ts"
 import type { FleetProcess, FleetWorld } from "./world.ts"

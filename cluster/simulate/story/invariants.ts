@@ -1,6 +1,6 @@
 /**
  * What must hold after every step of a simulated story, whatever happened
- * (docs/contributors/protocol.md, "What always holds"). Each rule is a function of what was seen.
+ * (docs/internals/protocol.md, "What always holds"). Each rule is a function of what was seen.
  * It returns what is wrong, in words, or null. The five rules of Raft itself are in
  * `raft-checker.ts`.
  */
@@ -11,7 +11,7 @@ import type { Fallback } from "../../../src/core/refresh/planner/offline.ts"
 import type { LastResort } from "../../../src/core/refresh/planner/resend-rules.ts"
 import { NO_TURN, isOlder, type TokenVersion } from "../../../src/core/refresh/types.ts"
 import type { ClusterStatus, CurrentToken } from "../../../src/core/ports/coordinator.ts"
-import { waysOut } from "../../../src/cli/terminal/ways-out.ts"
+import { waysOut } from "../../../packages/cli/src/terminal/ways-out.ts"
 import { type LogReader, quorumHolds } from "./log-reader.ts"
 import { LATE_MS } from "../world/request.ts"
 import { apiOf, CANARY, refreshTokenOf } from "../world/server.ts"

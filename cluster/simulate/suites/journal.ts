@@ -1,5 +1,5 @@
 /**
- * What every implementation of the port `Journal` must do (docs/contributors/protocol.md, "After a
+ * What every implementation of the port `Journal` must do (docs/internals/protocol.md, "After a
  * crash"). Who may judge a record isn't tested here, because that is decided by the courier's lock.
  */
 

@@ -24,7 +24,7 @@ export type ErrorKind =
 
 /**
  * Codes stay the same in all releases, so match on them and never on messages.
- * docs/errors.md explains each.
+ * docs/reference/errors.md explains each.
  */
 export type ErrorCode =
   | "USAGE" // The command or call can't be understood.

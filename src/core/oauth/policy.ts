@@ -59,7 +59,7 @@ export function replayPolicyProblem(policy: ReplayPolicy): string | null {
 }
 
 // Decides with which replay policies another member may take over an open turn
-// (docs/replay-policies.md).
+// (docs/concepts/replay-policies.md).
 
 /**
  * True if another member may take over an open turn. With the other policies, a second sender can

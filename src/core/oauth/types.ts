@@ -13,7 +13,7 @@ import type { ServerFields } from "./answers/server-fields.ts"
 export type Pairs = readonly (readonly [name: string, value: string])[]
 
 /**
- * What an authorization server does with a second use of a refresh token (docs/replay-policies.md).
+ * What an authorization server does with a second use of a refresh token (docs/concepts/replay-policies.md).
  */
 export type ReplayPolicy =
   | { readonly type: "strict" | "reject" | "multi-use" | "confirm" | "idempotent" }

@@ -1,7 +1,7 @@
 /**
  * Encrypts tokens with the cluster's token keys. This file decides what an encrypted token is bound
  * to, so that it can't be used in another place. The log decides which member gets which key
- * (docs/contributors/protocol.md, "Encryption").
+ * (docs/internals/protocol.md, "Encryption").
  */
 
 import { timingSafeEqual } from "node:crypto"

@@ -2,7 +2,7 @@
  * Small versions of `Headers` and `Response`, with only what this package and oauth4webapi need to
  * talk to an authorization server. Node's own versions load all of `fetch`, which takes a tenth of
  * the time of a command that refreshes, and 4 MB. The build puts the small ones in their place
- * (`cluster/bundle.ts`).
+ * (`scripts/bundle.ts`).
  */
 
 type Pairs = Iterable<readonly [string, string]> | Readonly<Record<string, string>>

@@ -19,7 +19,7 @@ export const isMacStore = (): boolean => "mas" in process && process.mas === tru
 
 export const isElectron = (): boolean => process.versions["electron"] !== undefined
 
-/** `cluster/executable.ts` defines this constant when it builds the `quorate` executable. */
+/** `scripts/executable.ts` defines this constant when it builds the `quorate` executable. */
 declare const QUORATE_EXECUTABLE: true | undefined
 
 /**

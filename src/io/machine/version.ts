@@ -2,7 +2,7 @@
 
 import { readFileSync } from "node:fs"
 
-/** `cluster/bundle.ts` sets this, because a bundled application doesn't contain `package.json`. */
+/** `scripts/bundle.ts` sets this, because a bundled application doesn't contain `package.json`. */
 declare const QUORATE_VERSION: string | undefined
 
 /** Such as `1.2.3`. */

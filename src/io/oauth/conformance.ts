@@ -1,6 +1,6 @@
 /**
  * Tests how an authorization server answers repeated refreshes: whether it follows
- * src/integrations/authorization-server/refresh-concurrency.md, and which replay policy suits it.
+ * packages/server-plugin/refresh-concurrency.md, and which replay policy suits it.
  * The trials use up the tokens of a login that was made for them, and end it.
  */
 
@@ -155,7 +155,7 @@ class TriedLogin {
 }
 
 /**
- * Returns the policy that docs/replay-policies.md recommends for a server that answers a repeated
+ * Returns the policy that docs/concepts/replay-policies.md recommends for a server that answers a repeated
  * refresh like this.
  *
  * @param isUsedTaken true if the server accepted a token although its successor had been used.

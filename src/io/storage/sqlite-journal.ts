@@ -1,7 +1,7 @@
 /**
  * The courier's journal, `courier.db`, with one row for each attempt to refresh. This file decides
  * when a row may be made, changed and deleted. The process that holds the courier's lock decides
- * what follows from a row (docs/contributors/protocol.md, "After a crash").
+ * what follows from a row (docs/internals/protocol.md, "After a crash").
  */
 
 import { invariant } from "../../core/base/assert.ts"

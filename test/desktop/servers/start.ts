@@ -13,7 +13,7 @@ import { DatabaseSync } from "node:sqlite"
 
 import { vi } from "vitest"
 
-import { freePort } from "../../free-port.ts"
+import { freePort } from "../../../cluster/free-port.ts"
 import type { JsonObject } from "../../process/cli/quorate.ts"
 import { Front, type OtherServer, passed } from "../../process/others/front.ts"
 

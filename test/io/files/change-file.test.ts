@@ -5,7 +5,7 @@ import { join } from "node:path"
 import { expect, onTestFinished, test, vi } from "vitest"
 
 import { changeFile, writeDurably } from "../../../src/io/files/change-file.ts"
-import { isPosix } from "../../portable.ts"
+import { isPosix } from "../../helpers/portable.ts"
 import { testDirectory } from "../storage/directory.ts"
 
 /** Linux keeps a file's access list under this name. Node has no call for it. */

@@ -4,7 +4,7 @@ import { join } from "node:path"
 import { expect, onTestFinished, test, vi } from "vitest"
 
 import { readFollowed, watchFollowed } from "../../../src/io/files/followed-file.ts"
-import { isPosix } from "../../portable.ts"
+import { isPosix } from "../../helpers/portable.ts"
 import { testDirectory } from "../storage/directory.ts"
 
 test.runIf(isPosix)("a file that Kubernetes renews by turning a link is noticed", async () => {

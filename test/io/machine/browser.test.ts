@@ -3,7 +3,7 @@ import { join } from "node:path"
 
 import { expect, test } from "vitest"
 
-import { isPosix, pretend } from "../../portable.ts"
+import { isPosix, pretend } from "../../helpers/portable.ts"
 import { directory } from "../../session/profiles.ts"
 import { canShowBrowser, openBrowser } from "../../../src/io/machine/browser.ts"
 import { setVariables } from "./imitated.ts"

@@ -23,7 +23,7 @@ import {
   serveMember,
   TOKEN,
 } from "./guests.ts"
-import { isPosix } from "../../portable.ts"
+import { isPosix } from "../../helpers/portable.ts"
 
 test("a guest with too many unanswered requests gets an error, and the others are still answered", async () => {
   const { path, member } = await serveMember()

@@ -8,7 +8,7 @@ import path from "node:path"
 
 import { onTestFinished, vi } from "vitest"
 
-import { pretend } from "../../portable.ts"
+import { pretend } from "../../helpers/portable.ts"
 
 /** @param module the default export of one of Node's modules. */
 export function replaceIn<T extends object>(

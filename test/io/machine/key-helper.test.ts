@@ -9,7 +9,7 @@ import { expect, onTestFinished, test, vi } from "vitest"
 
 import { createKey, readKey } from "../../../src/io/machine/keys/profile-key.ts"
 import { openProfileDirectory, type ProfileDirectory } from "../../../src/io/machine/profile.ts"
-import { isPosix } from "../../portable.ts"
+import { isPosix } from "../../helpers/portable.ts"
 
 /**
  * Creates a new profile and a credential helper, which is a shell script that runs the line `get`

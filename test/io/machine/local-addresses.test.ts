@@ -7,7 +7,7 @@ import { expect, test } from "vitest"
 
 import { rendezvous, temporaryDirectory } from "../../../src/io/machine/local-addresses.ts"
 import { testDirectory } from "../storage/directory.ts"
-import { isPosix } from "../../portable.ts"
+import { isPosix } from "../../helpers/portable.ts"
 import { imitate, replaceIn, setVariables } from "./imitated.ts"
 
 test.runIf(isPosix)(

@@ -12,7 +12,7 @@ import type { MachineLock } from "../../../src/core/ports/machine-lock.ts"
 import { machineLockSuite } from "../../../cluster/simulate/suites/machine-lock.ts"
 import { thrownBy } from "../../../cluster/simulate/suites/runner.ts"
 import { makeDirectory, testDirectory } from "../storage/directory.ts"
-import { isPosix } from "../../portable.ts"
+import { isPosix } from "../../helpers/portable.ts"
 
 describe("machineLock", () => {
   machineLockSuite({ test, expect }, () => {

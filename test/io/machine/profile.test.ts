@@ -19,7 +19,7 @@ import {
   refuseWindowsShare,
 } from "../../../src/io/machine/profile.ts"
 import { thrownBy } from "../../../cluster/simulate/suites/runner.ts"
-import { isPosix, pretend } from "../../portable.ts"
+import { isPosix, pretend } from "../../helpers/portable.ts"
 import { imitate, replaceIn, setVariables } from "./imitated.ts"
 import { testDirectory } from "../storage/directory.ts"
 

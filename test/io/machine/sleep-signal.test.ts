@@ -3,7 +3,7 @@ import os from "node:os"
 import { expect, test } from "vitest"
 
 import { isToldBeforeSleep } from "../../../src/io/machine/sleep-signal.ts"
-import { pretend } from "../../portable.ts"
+import { pretend } from "../../helpers/portable.ts"
 import { replaceIn } from "./imitated.ts"
 
 test.each<[NodeJS.Platform, string, boolean]>([

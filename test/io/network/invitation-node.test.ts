@@ -11,7 +11,7 @@ import {
   type InviterCallResult,
   startInvitationNode,
 } from "../../../src/io/network/invitation-node.ts"
-import { freePort } from "../../free-port.ts"
+import { freePort } from "../../../cluster/free-port.ts"
 import { publicKeyOfSeed, until } from "./members.ts"
 
 const LOOPBACK = ["/ip4/127.0.0.1/tcp/0"]

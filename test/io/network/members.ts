@@ -9,7 +9,7 @@ import { LEVEL_MAX } from "../../../src/core/refresh/state/levels.ts"
 import type { P2pOptions } from "../../../src/io/network/options.ts"
 import { p2pTransport } from "../../../src/io/network/transport.ts"
 import type { Transport } from "../../../src/core/ports/transport.ts"
-import { freePort } from "../../free-port.ts"
+import { freePort } from "../../../cluster/free-port.ts"
 
 export interface TestMember {
   /**

@@ -8,7 +8,7 @@ import {
   type ReportedAddresses,
   Whereabouts,
 } from "../../../src/io/network/peer-addresses.ts"
-import { freePort } from "../../free-port.ts"
+import { freePort } from "../../../cluster/free-port.ts"
 import { optionsOf, startMember, testMember, until } from "./members.ts"
 
 const LAN = "/ip4/192.0.2.1/tcp/4001"

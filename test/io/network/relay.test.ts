@@ -2,7 +2,7 @@ import { expect, test } from "vitest"
 
 import { RELAY } from "../../../src/io/network/relay.ts"
 import type { P2pOptions } from "../../../src/io/network/options.ts"
-import { freePort } from "../../free-port.ts"
+import { freePort } from "../../../cluster/free-port.ts"
 import { optionsOf, startMember, type TestMember, testMember, until } from "./members.ts"
 import { frame, HELLO, stranger } from "./stranger.ts"
 

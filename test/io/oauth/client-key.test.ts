@@ -8,7 +8,7 @@ import { expect, test } from "vitest"
 import { claimsOf } from "../../../src/core/oauth/answers/lifetime.ts"
 import { readClientKey } from "../../../src/io/oauth/client-key.ts"
 import { tokenEndpoint } from "../../../src/io/oauth/token-endpoint.ts"
-import { selfSigned } from "../../integrations/gateway/certificate.ts"
+import { selfSigned } from "../../../packages/gateway/test/certificate.ts"
 import { mockedServer, TOKENS } from "../../helpers/mocked-server.ts"
 import { settingsOf } from "./attempts.ts"
 

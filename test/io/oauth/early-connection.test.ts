@@ -10,7 +10,7 @@ import type { Exchange } from "../../../src/core/oauth/types.ts"
 import { connectEarly } from "../../../src/io/oauth/early-connection.ts"
 import { sendExchange } from "../../../src/io/oauth/exchange.ts"
 import type { ConnectionAhead } from "../../../src/core/ports/token-endpoint.ts"
-import { selfSigned } from "../../integrations/gateway/certificate.ts"
+import { selfSigned } from "../../../packages/gateway/test/certificate.ts"
 import { listen, rawServer, reply, type RawServer, secureServer } from "./misbehaving.ts"
 import { closeAll, PAIR, post, closeLater } from "./sending.ts"
 

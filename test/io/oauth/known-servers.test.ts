@@ -5,7 +5,7 @@ import { expect, test } from "vitest"
 
 import { findServer } from "../../../src/core/oauth/servers/find.ts"
 import { discover, type ServerMetadata } from "../../../src/io/oauth/metadata.ts"
-import { serve } from "../../process/adapters/api.ts"
+import { serve } from "../../../packages/adapters/test/api.ts"
 import { mockedServer } from "../../helpers/mocked-server.ts"
 
 /** Returns the metadata that discovery finds for `issuer` if the mock answers in its place. */

@@ -13,8 +13,8 @@ import { safeEndpoint } from "../../../src/io/oauth/login/login.ts"
 import { discover } from "../../../src/io/oauth/metadata.ts"
 import { MetadataCache } from "../../../src/io/oauth/metadata-cache.ts"
 import { startAuthorizationServer } from "../../../cluster/authorization-server/start.ts"
-import { selfSigned } from "../../integrations/gateway/certificate.ts"
-import { freePort } from "../../free-port.ts"
+import { selfSigned } from "../../../packages/gateway/test/certificate.ts"
+import { freePort } from "../../../cluster/free-port.ts"
 
 const closers: (() => Promise<void>)[] = []
 

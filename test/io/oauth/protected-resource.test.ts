@@ -5,8 +5,8 @@ import { getCACertificates, setDefaultCACertificates } from "node:tls"
 import { expect, onTestFinished, test } from "vitest"
 
 import { protectedResource, readChallenge } from "../../../src/io/oauth/protected-resource.ts"
-import { selfSigned } from "../../integrations/gateway/certificate.ts"
-import { serve } from "../../process/adapters/api.ts"
+import { selfSigned } from "../../../packages/gateway/test/certificate.ts"
+import { serve } from "../../../packages/adapters/test/api.ts"
 
 const NOTHING = { metadataUrl: null, scope: null }
 

@@ -19,7 +19,7 @@ import { loginServer } from "../../../src/io/oauth/login/login.ts"
 import { tokenEndpoint } from "../../../src/io/oauth/token-endpoint.ts"
 import { policyOf } from "../../../src/session/login/provider.ts"
 import { TOKENS } from "../../helpers/mocked-server.ts"
-import { serve } from "../../process/adapters/api.ts"
+import { serve } from "../../../packages/adapters/test/api.ts"
 import { refreshOnce, settingsOf } from "./attempts.ts"
 
 interface Request {

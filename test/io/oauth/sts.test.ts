@@ -9,7 +9,7 @@ import type { AddressInfo } from "node:net"
 import { expect, onTestFinished, test, vi } from "vitest"
 
 import { assumeRole, endpointOfRegion } from "../../../src/io/oauth/sts.ts"
-import { sts } from "../../process/adapters/sts.ts"
+import { sts } from "../../../packages/adapters/test/sts.ts"
 
 test("a request to AWS STS is repeated with a new token only if the token has expired", async () => {
   const authority = await sts()

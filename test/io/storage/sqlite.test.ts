@@ -10,7 +10,7 @@ import { sqliteJournal } from "../../../src/io/storage/sqlite-journal.ts"
 import { sqliteStorage, sqliteView } from "../../../src/io/storage/sqlite.ts"
 import { thrownBy } from "../../../cluster/simulate/suites/runner.ts"
 import { testDirectory } from "./directory.ts"
-import { isPosix } from "../../portable.ts"
+import { isPosix } from "../../helpers/portable.ts"
 
 const GENESIS = genesis({ voters: ["a"], learners: [] }, new Uint8Array(0))
 const MARK = Buffer.from("an-old-token-that-must-leave-the-disk")

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest"
 
-import description from "../../../src/integrations/gateway/openapi.json" with { type: "json" }
+import description from "../../../packages/gateway/src/openapi.json" with { type: "json" }
 import { STATUS_NAMES, STATUS_ZERO, TIMES } from "../../../src/io/wire/status-fields.ts"
 
 const { Member, Status } = description.components.schemas

@@ -17,7 +17,7 @@ function runInNamespace(
   env: NodeJS.ProcessEnv,
   args: readonly string[],
 ): string {
-  const command = [...words, process.execPath, programOf("src/cli/entry.ts"), ...args]
+  const command = [...words, process.execPath, programOf("packages/cli/src/entry.ts"), ...args]
   const { status, stderr, stdout } = spawnSync("unshare", command, { env, encoding: "utf8" })
   return `${status} ${stdout}${stderr}`
 }

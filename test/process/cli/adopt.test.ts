@@ -15,9 +15,9 @@ import { join } from "node:path"
 
 import { expect, test, vi } from "vitest"
 
-import { clientForFile, writeNote } from "../../../src/integrations/gateway/adopted.ts"
-import { placeholderFor } from "../../../src/integrations/gateway/clients.ts"
-import { remotesIn } from "../../../src/integrations/gateway/program-file.ts"
+import { clientForFile, writeNote } from "../../../packages/gateway/src/adopted.ts"
+import { placeholderFor } from "../../../packages/gateway/src/clients.ts"
+import { remotesIn } from "../../../packages/gateway/src/program-file.ts"
 import { adoptingLab, refreshLikeRclone } from "./adopting.ts"
 import { lab } from "./quorate.ts"
 

@@ -5,10 +5,10 @@ import { join } from "node:path"
 
 import type { AuthorizationServerOptions } from "../../../cluster/authorization-server/start.ts"
 import { formatReplayPolicy } from "../../../src/core/oauth/policy.ts"
-import { remotesIn } from "../../../src/integrations/gateway/program-file.ts"
-import { userKey } from "../../../src/integrations/gateway/user-gateway.ts"
+import { remotesIn } from "../../../packages/gateway/src/program-file.ts"
+import { userKey } from "../../../packages/gateway/src/user-gateway.ts"
 import type { Session } from "../../../src/index.ts"
-import { gatewayOf } from "../../integrations/gateway/gateways.ts"
+import { gatewayOf } from "../../../packages/gateway/test/gateways.ts"
 import { open } from "../../session/profiles.ts"
 import { type Lab, lab } from "./quorate.ts"
 

@@ -9,8 +9,8 @@ import { join } from "node:path"
 
 import { expect, onTestFinished, test } from "vitest"
 
-import { BEHIND_PROXY, selfSigned } from "../../integrations/gateway/certificate.ts"
-import { isPosix } from "../../portable.ts"
+import { BEHIND_PROXY, selfSigned } from "../../../packages/gateway/test/certificate.ts"
+import { isPosix } from "../../helpers/portable.ts"
 import { lab } from "./quorate.ts"
 
 test(

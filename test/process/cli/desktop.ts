@@ -7,7 +7,7 @@ import { join } from "node:path"
 import { vi } from "vitest"
 
 import { programOf } from "../../../cluster/programs.ts"
-import type { RemoteServer } from "../../integrations/mcp/remote-server.ts"
+import type { RemoteServer } from "../../../packages/mcp/test/remote-server.ts"
 import { directory } from "../../session/profiles.ts"
 import { Running } from "./quorate.ts"
 
@@ -51,7 +51,7 @@ export class Desktop {
   }
 
   start(...args: readonly string[]): Running {
-    const all = [programOf("src/cli/entry.ts"), "mcp", ...args]
+    const all = [programOf("packages/cli/src/entry.ts"), "mcp", ...args]
     const child = spawn(process.execPath, all, { env: this.environment, cwd: this.#home })
     return new Running(child, (text) => void this.said.push(text))
   }

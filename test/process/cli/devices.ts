@@ -6,7 +6,7 @@ import { join } from "node:path"
 import { expect } from "vitest"
 
 import type { Lab, Running } from "./quorate.ts"
-import { freePort } from "../../free-port.ts"
+import { freePort } from "../../../cluster/free-port.ts"
 
 export interface Device {
   readonly id: string

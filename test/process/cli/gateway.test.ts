@@ -1,4 +1,4 @@
-// `quorate gateway` as users run it. The tests of what it serves are in test/integrations/gateway.
+// `quorate gateway` as users run it. The tests of what it serves are in packages/gateway/test.
 
 import { existsSync, readFileSync, statSync } from "node:fs"
 import { join } from "node:path"

@@ -2,8 +2,8 @@ import { join } from "node:path"
 
 import { expect, test } from "vitest"
 
-import { LoginFolder } from "../../../src/integrations/mcp/login-folder.ts"
-import { keepShortLogin } from "../../../src/integrations/mcp/short-login.ts"
+import { LoginFolder } from "../../../packages/mcp/src/login-folder.ts"
+import { keepShortLogin } from "../../../packages/mcp/src/short-login.ts"
 import { lab } from "./quorate.ts"
 
 const AT_SERVER = {

@@ -5,8 +5,8 @@ import { expect, test } from "vitest"
 
 import { openSession } from "../../../src/session/open.ts"
 import type { MemberStatus } from "../../../src/session/types.ts"
-import { remoteServer } from "../../integrations/mcp/remote.ts"
-import type { RemoteServer } from "../../integrations/mcp/remote-server.ts"
+import { remoteServer } from "../../../packages/mcp/test/remote.ts"
+import type { RemoteServer } from "../../../packages/mcp/test/remote-server.ts"
 import { Desktop } from "./desktop.ts"
 import { visit } from "./person.ts"
 

@@ -1,7 +1,7 @@
 import { expect, test, vi } from "vitest"
 
-import { INITIALIZE } from "../../integrations/mcp/client.ts"
-import { remoteServer } from "../../integrations/mcp/remote.ts"
+import { INITIALIZE } from "../../../packages/mcp/test/client.ts"
+import { remoteServer } from "../../../packages/mcp/test/remote.ts"
 import { visit } from "./person.ts"
 import { Desktop } from "./desktop.ts"
 import type { Running } from "./quorate.ts"

@@ -21,7 +21,7 @@ test.runIf(hasNetworks).each([
   "`up` %s brings devices together that have all moved",
   { tags: "long", timeout: 300_000 },
   (_, how, says) => {
-    const command = [process.execPath, programOf("src/cli/entry.ts")]
+    const command = [process.execPath, programOf("packages/cli/src/entry.ts")]
     const script = [join(import.meta.dirname, "moved.sh"), how, directory(), ...command]
     const { stderr, stdout } = spawnSync("unshare", [...MACHINE.split(" "), "sh", ...script], {
       encoding: "utf8",

@@ -38,7 +38,7 @@ import { type CommandResult, type Input, runHere } from "./run-here.ts"
 const EXECUTABLE = process.env["QUORATE_EXECUTABLE"]
 const QUORATE: readonly [string, ...string[]] =
   EXECUTABLE === undefined
-    ? [process.execPath, programOf("src/cli/entry.ts")]
+    ? [process.execPath, programOf("packages/cli/src/entry.ts")]
     : [resolve(EXECUTABLE)]
 
 /** A profile and its server. It remembers everything that its commands print. */

@@ -9,7 +9,7 @@ import { PassThrough, Writable } from "node:stream"
 import { onTestFinished } from "vitest"
 
 import { programOf } from "../../../cluster/programs.ts"
-import { start } from "../../../src/cli/start.ts"
+import { start } from "../../../packages/cli/src/start.ts"
 
 /** How a command ended, and what it printed. */
 export interface CommandResult {
@@ -63,7 +63,7 @@ async function run(
   const stdin = typeof input === "string" ? new PassThrough() : terminalOf(input, stderr)
   if (typeof input === "string") stdin.end(input)
   // Some commands start themselves again.
-  const program = [process.execPath, programOf("src/cli/entry.ts")]
+  const program = [process.execPath, programOf("packages/cli/src/entry.ts")]
   const restore = replaced({ argv: program, env: environment, stdin, stdout, stderr })
   try {
     const code = await start(argv, process)

@@ -7,8 +7,8 @@ import { join } from "node:path"
 
 import { expect, onTestFinished, test, vi } from "vitest"
 
-import { placeholderFor } from "../../../src/integrations/gateway/clients.ts"
-import { freePort } from "../../free-port.ts"
+import { placeholderFor } from "../../../packages/gateway/src/clients.ts"
+import { freePort } from "../../../cluster/free-port.ts"
 import { type Lab, lab } from "./quorate.ts"
 
 /** Several logins of one user, each with an adopted program. The user's gateway has a free port. */

@@ -3,8 +3,8 @@
 
 import { expect, test } from "vitest"
 
-import { withDevices } from "../../../cluster/bench/devices.ts"
-import { becomesQuiet, leaderOf } from "../../../cluster/bench/quiet.ts"
+import { withDevices } from "../../../bench/devices.ts"
+import { becomesQuiet, leaderOf } from "../../../bench/quiet.ts"
 
 test(
   "a leader that quits hands leadership over, even in an idle cluster",

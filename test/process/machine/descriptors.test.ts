@@ -9,8 +9,8 @@ test("an application that has run out of file descriptors is not ended by the li
   const program = child(
     `
     import { closeSync, openSync } from "node:fs"
-    import { beforeSleep } from ${moduleUrl("io/machine/sleep-signal.ts")}
-    import { readKeychain } from ${moduleUrl("io/machine/keys/keychain.ts")}
+    import { beforeSleep } from ${moduleUrl("src/io/machine/sleep-signal.ts")}
+    import { readKeychain } from ${moduleUrl("src/io/machine/keys/keychain.ts")}
     process.env.DBUS_SYSTEM_BUS_ADDRESS = "unix:path=/nowhere"
     console.log("open")
     const held = []
@@ -37,7 +37,7 @@ test("if a store cannot be opened because there are no file descriptors left, th
   const program = child(
     `
     import { closeSync, openSync } from "node:fs"
-    import { sqliteJournal } from ${moduleUrl("io/storage/sqlite-journal.ts")}
+    import { sqliteJournal } from ${moduleUrl("src/io/storage/sqlite-journal.ts")}
     const path = ${JSON.stringify(`${testDirectory()}/courier.db`)}
     sqliteJournal(path).close()
     const held = []

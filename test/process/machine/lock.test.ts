@@ -26,7 +26,7 @@ afterEach(() => rmSync(directory, { recursive: true, force: true }))
  */
 function lockingProcess(after = ""): Child {
   return child(`
-    import { machineLock } from ${moduleUrl("io/machine/lock.ts")}
+    import { machineLock } from ${moduleUrl("src/io/machine/lock.ts")}
     const lock = machineLock(${JSON.stringify(path)})
     // Rivals of the same instant may all be refused.
     const pause = new Int32Array(new SharedArrayBuffer(4))

@@ -10,7 +10,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 
 import { programOf } from "../../../cluster/programs.ts"
-import { freePort } from "../../free-port.ts"
+import { freePort } from "../../../cluster/free-port.ts"
 
 interface Answer {
   readonly id?: number
@@ -41,7 +41,15 @@ const client =
 
 // A registered client has only one port for the browser's answer, so that port must be free.
 const port = String(await freePort())
-const command = [programOf("src/cli/entry.ts"), "mcp", url, port, "--key", "file", ...client]
+const command = [
+  programOf("packages/cli/src/entry.ts"),
+  "mcp",
+  url,
+  port,
+  "--key",
+  "file",
+  ...client,
+]
 const child = spawn(process.execPath, command, {
   env: { HOME: home, PATH: process.env["PATH"], DISPLAY: ":0", BROWSER: browser },
   stdio: ["pipe", "pipe", "inherit"],

@@ -19,13 +19,13 @@ import {
 } from "@smithy/core"
 import { expect, test } from "vitest"
 
-import { roleCredentials } from "../../../src/integrations/adapters/aws-role.ts"
-import { tokenProvider } from "../../../src/integrations/adapters/aws-token.ts"
-import { tokenCredential } from "../../../src/integrations/adapters/azure.ts"
+import { roleCredentials } from "../../../packages/adapters/src/aws-role.ts"
+import { tokenProvider } from "../../../packages/adapters/src/aws-token.ts"
+import { tokenCredential } from "../../../packages/adapters/src/azure.ts"
 import type { Session } from "../../../src/index.ts"
 import { loggedIn, server } from "../../session/profiles.ts"
-import { api, type Api } from "../adapters/api.ts"
-import { SECRET, sts } from "../adapters/sts.ts"
+import { api, type Api } from "../../../packages/adapters/test/api.ts"
+import { SECRET, sts } from "../../../packages/adapters/test/sts.ts"
 import { lab } from "../cli/quorate.ts"
 
 /** A claims challenge as Azure sends it when an event has ended a token early. */

@@ -15,7 +15,7 @@ import { gunzipSync } from "node:zlib"
 import { vi } from "vitest"
 
 import { Front, type OtherServer, passed } from "./front.ts"
-import { freePort } from "../../free-port.ts"
+import { freePort } from "../../../cluster/free-port.ts"
 
 /** The folder with the package's files, if it isn't installed. */
 const ROOT = process.env["GLEWLWYD_ROOT"] ?? "/"

@@ -6,8 +6,8 @@ import { allowInsecureRequests, discovery, None, refreshTokenGrant } from "openi
 import { AuthorizationCode } from "simple-oauth2"
 import { expect, test, vi } from "vitest"
 
-import { placeholderFor } from "../../../src/integrations/gateway/clients.ts"
-import { served } from "../../integrations/gateway/gateways.ts"
+import { placeholderFor } from "../../../packages/gateway/src/clients.ts"
+import { served } from "../../../packages/gateway/test/gateways.ts"
 
 const gateway = async () => {
   const one = await served({}, { accessTokenTtlSeconds: 3_600 })

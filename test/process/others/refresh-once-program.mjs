@@ -3,7 +3,7 @@
 
 import { readFileSync, renameSync, writeFileSync } from "node:fs"
 
-import { refreshOnce } from "../../../src/io/refresh-once/index.ts"
+import { refreshOnce } from "../../../packages/refresh-once/src/index.ts"
 
 const [, , library, base, file] = process.argv
 const fetch = refreshOnce()

@@ -39,7 +39,7 @@ test("a guest loads neither zod nor libp2p nor an OAuth library", { retry: 3 }, 
   await hostAndGuests(at, 0)
 
   const urls = await modulesOf(`
-    import { openSession } from ${moduleUrl("index.ts")}
+    import { openSession } from ${moduleUrl("src/index.ts")}
     const session = await openSession({ profile: ${JSON.stringify(at.profile)} })
     if ((await session.getToken({ mode: "force" })).generation !== 2) throw new Error("no token")
     await session.close()
@@ -59,9 +59,9 @@ test(
     await hostAndGuests(at, 0)
 
     const urls = await modulesOf(`
-    import { openSession } from ${moduleUrl("index.ts")}
+    import { openSession } from ${moduleUrl("src/index.ts")}
     const session = await openSession({ profile: ${JSON.stringify(at.profile)} })
-    const rehearsal = ${moduleUrl("session/process/warm-up.ts")}
+    const rehearsal = ${moduleUrl("src/session/process/warm-up.ts")}
     while (!loaded.includes(rehearsal)) await new Promise((resolve) => setTimeout(resolve, 20))
     await (await import(rehearsal)).prepare()
     await session.close()
@@ -79,7 +79,7 @@ test("reading the cached token loads no package, and needs no host", async () =>
   await host.close()
 
   const urls = await modulesOf(`
-    import { readCachedToken } from ${moduleUrl("session/profile/cached-token.ts")}
+    import { readCachedToken } from ${moduleUrl("src/session/profile/cached-token.ts")}
     if ((await readCachedToken(${JSON.stringify(at.profile)}))?.generation !== 2) throw new Error("no token")
   `)
 
@@ -94,7 +94,7 @@ test(
     const at = await startServer()
 
     const urls = await modulesOf(`
-    import { openSession } from ${moduleUrl("index.ts")}
+    import { openSession } from ${moduleUrl("src/index.ts")}
     const provider = { issuer: "http://127.0.0.1:9", clientId: "app" }
     const session = await openSession({ profile: ${JSON.stringify(at.profile)}, provider, key: "file" })
     await session.close()
@@ -108,7 +108,7 @@ test(
 
 test("a courier loads only msgpackr, and neither undici nor a schema", async () => {
   const urls = await modulesOf(`
-    await import(${moduleUrl("member/courier/worker.ts")})
+    await import(${moduleUrl("src/member/courier/worker.ts")})
     if (process.moduleLoadList.some((name) => name.includes("undici"))) throw new Error("undici")
   `)
 
@@ -116,7 +116,7 @@ test("a courier loads only msgpackr, and neither undici nor a schema", async () 
 })
 
 test("importing the library loads neither a package nor a session", async () => {
-  const urls = await modulesOf(`await import(${moduleUrl("index.ts")})`)
+  const urls = await modulesOf(`await import(${moduleUrl("src/index.ts")})`)
 
   expect(packagesOf(urls)).toEqual([])
   expect(urls.length).toBeLessThan(20)
@@ -124,7 +124,7 @@ test("importing the library loads neither a package nor a session", async () => 
 
 test("a program that uses a gateway loads no package", { tags: "long" }, async () => {
   const urls = await modulesOf(`
-    import { openSession } from ${moduleUrl("index.ts")}
+    import { openSession } from ${moduleUrl("src/index.ts")}
     const session = await openSession({ cluster: { gateway: "http://127.0.0.1:9", secret: "x" } })
     if (session.status().cause !== "gateway_lost") throw new Error("not lost")
   `)
@@ -134,7 +134,7 @@ test("a program that uses a gateway loads no package", { tags: "long" }, async (
 })
 
 test("`quorate token` loads no package if it has a valid token", { tags: "long" }, async () => {
-  const urls = await modulesOf(`await import(${moduleUrl("cli/start.ts")})`)
+  const urls = await modulesOf(`await import(${moduleUrl("packages/cli/src/start.ts")})`)
 
   expect(packagesOf(urls)).toEqual([])
 })
@@ -148,7 +148,7 @@ test(
     await host.close()
     const opened = (generation: number, then = ""): Promise<readonly string[]> =>
       modulesOf(`
-      import { openSession } from ${moduleUrl("index.ts")}
+      import { openSession } from ${moduleUrl("src/index.ts")}
       const session = await openSession({ profile: ${JSON.stringify(at.profile)} })
       const token = await session.getToken({ mode: "cached-only" })
       if (token.generation !== ${generation}) throw new Error("another token")
@@ -172,7 +172,7 @@ test(
 
 test("`refreshOnce` loads only its own module for requests that are no refresh", async () => {
   const urls = await modulesOf(`
-    import { refreshOnce } from ${moduleUrl("io/refresh-once/index.ts")}
+    import { refreshOnce } from ${moduleUrl("packages/refresh-once/src/index.ts")}
     const fetch = refreshOnce(async () => new Response("passed on"))
     const login = { method: "POST", body: "grant_type=authorization_code&code=a" }
     for (const init of [undefined, login]) {
@@ -181,7 +181,9 @@ test("`refreshOnce` loads only its own module for requests that are no refresh",
     }
   `)
 
-  const own = urls.filter((url) => url.includes("/src/")).map((url) => url.split("/src/").at(-1))
-  expect(own).toEqual(["io/refresh-once/index.ts"])
+  const own = urls
+    .filter((url) => url.includes("/src/"))
+    .map((url) => url.split("/packages/").at(-1))
+  expect(own).toEqual(["refresh-once/src/index.ts"])
   expect(packagesOf(urls)).toEqual([])
 })

@@ -29,8 +29,8 @@ function writingHost(fileBlocks?: number): Child {
   return child(
     `
     import { writeSync } from "node:fs"
-    import { genesis } from ${moduleUrl("core/raft/durability.ts")}
-    import { sqliteStorage } from ${moduleUrl("io/storage/sqlite.ts")}
+    import { genesis } from ${moduleUrl("src/core/raft/durability.ts")}
+    import { sqliteStorage } from ${moduleUrl("src/io/storage/sqlite.ts")}
     const storage = sqliteStorage(${JSON.stringify(path)})
     const config = { voters: ["a"], learners: [] }
     if (storage.load() === null) storage.bootstrap(genesis(config, new Uint8Array(0)))
@@ -104,7 +104,7 @@ test(
     openStoreFile(path, format([])).close()
     for (let round = 0; round < 4; round += 1) {
       const host = child(`
-      import { openStoreFile } from ${moduleUrl("io/storage/sqlite-file.ts")}
+      import { openStoreFile } from ${moduleUrl("src/io/storage/sqlite-file.ts")}
       console.log("begins")
       openStoreFile(${JSON.stringify(path)}, ${JSON.stringify(format([add, fill(100_000_000)]))})
     `)
@@ -165,7 +165,7 @@ test("of several couriers that claim one attempt at once exactly one may send it
   const file = JSON.stringify(join(directory, "courier.db"))
   const couriers = Array.from({ length: 5 }, () =>
     child(`
-      import { sqliteJournal } from ${moduleUrl("io/storage/sqlite-journal.ts")}
+      import { sqliteJournal } from ${moduleUrl("src/io/storage/sqlite-journal.ts")}
       const journal = sqliteJournal(${file})
       console.log(journal.claim({ epoch: 1, generation: 1, parent: "p", turn: 1, attempt: 1 }))
     `),

@@ -4,7 +4,7 @@ import { expect, test } from "vitest"
 import { QuorateError } from "../../../src/core/base/errors.ts"
 import { AnswerQueue, RedirectInbox } from "../../../src/session/login/redirect-inbox.ts"
 import { logIn } from "../../../src/session/login/log-in.ts"
-import { serve } from "../../process/adapters/api.ts"
+import { serve } from "../../../packages/adapters/test/api.ts"
 
 const REDIRECT = "com.example.app:/callback"
 

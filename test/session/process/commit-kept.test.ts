@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { expect, test } from "vitest"
 import { commitKept } from "../../../src/session/process/commit-kept.ts"
-import { isPosix } from "../../portable.ts"
+import { isPosix } from "../../helpers/portable.ts"
 import { directory, loggedIn, server } from "../profiles.ts"
 
 // Every process of the user can start an application as its courier, and a keychain may trust

@@ -5,7 +5,7 @@ import { expect, test } from "vitest"
 
 import type { ProviderSettings } from "../../../src/core/oauth/types.ts"
 import { statusNow } from "../../../src/member/remote/guest.ts"
-import { SETTLED } from "../../cli/samples.ts"
+import { SETTLED } from "../../../packages/cli/test/samples.ts"
 import type { LoginTokens } from "../../../src/core/ports/commands.ts"
 import type { CoordinatorEvent, CurrentToken } from "../../../src/core/ports/coordinator.ts"
 import { FailoverCoordinator } from "../../../src/session/process/failover.ts"

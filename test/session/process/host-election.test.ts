@@ -17,7 +17,7 @@ import { hostLock, openSession } from "../../../src/session/process/open-profile
 import { readCachedToken } from "../../../src/session/profile/cached-token.ts"
 import { encodeFrame } from "../../../src/io/wire/frame.ts"
 import { directory, loggedIn, login, open, server } from "../profiles.ts"
-import { isPosix } from "../../portable.ts"
+import { isPosix } from "../../helpers/portable.ts"
 
 test("a second session in the same process is a guest, and can do everything that the host can", async () => {
   const as = await server()

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest"
 
-import { requireProfile } from "../../../src/cli/with-session.ts"
+import { requireProfile } from "../../../packages/cli/src/with-session.ts"
 import { atRest } from "../../../src/io/crypto/at-rest.ts"
 import type { ClusterStatus, CurrentToken } from "../../../src/core/ports/coordinator.ts"
 import {
@@ -9,7 +9,7 @@ import {
   renewView,
   type ViewStorage,
 } from "../../../src/session/profile/cached-token.ts"
-import { pretend } from "../../portable.ts"
+import { pretend } from "../../helpers/portable.ts"
 
 const sealed = atRest(new Uint8Array(32).fill(7))
 

@@ -4,9 +4,9 @@
  * left, the button starts them again. If the login has ended, it logs in.
  */
 
-import { byId, write } from "../../../../src/integrations/gateway/dashboard/page/dom.ts"
-import type { Frame } from "../../../../src/integrations/gateway/dashboard/page/picture.ts"
-import { say } from "../../../../src/integrations/gateway/dashboard/page/words.ts"
+import { byId, write } from "../../../../packages/gateway/src/dashboard/page/dom.ts"
+import type { Frame } from "../../../../packages/gateway/src/dashboard/page/picture.ts"
+import { say } from "../../../../packages/gateway/src/dashboard/page/words.ts"
 import type { Order } from "../picture.ts"
 
 export class FirstStep {

@@ -6,9 +6,9 @@ import {
   make,
   put,
   write,
-} from "../../../../src/integrations/gateway/dashboard/page/dom.ts"
-import { nameOf, namesOf } from "../../../../src/integrations/gateway/dashboard/page/lists.ts"
-import { say } from "../../../../src/integrations/gateway/dashboard/page/words.ts"
+} from "../../../../packages/gateway/src/dashboard/page/dom.ts"
+import { nameOf, namesOf } from "../../../../packages/gateway/src/dashboard/page/lists.ts"
+import { say } from "../../../../packages/gateway/src/dashboard/page/words.ts"
 import type { DemoFrame, Line } from "../picture.ts"
 
 const DOTS_MAX = 9

@@ -3,9 +3,9 @@
  * server, and with the members' log.
  */
 
-import { byId, make } from "../../../../src/integrations/gateway/dashboard/page/dom.ts"
-import { draw, order, start } from "../../../../src/integrations/gateway/dashboard/page/page.ts"
-import { learn } from "../../../../src/integrations/gateway/dashboard/page/words.ts"
+import { byId, make } from "../../../../packages/gateway/src/dashboard/page/dom.ts"
+import { draw, order, start } from "../../../../packages/gateway/src/dashboard/page/page.ts"
+import { learn } from "../../../../packages/gateway/src/dashboard/page/words.ts"
 import type { DemoFrame, Order } from "../picture.ts"
 import { FirstStep } from "./first-step.ts"
 import { Log } from "./log.ts"

@@ -3,10 +3,10 @@
  * selected, and which actions fit its state.
  */
 
-import { byId, make, put, write } from "../../../../src/integrations/gateway/dashboard/page/dom.ts"
-import { Members, type Row } from "../../../../src/integrations/gateway/dashboard/page/members.ts"
-import type { Frame, Member } from "../../../../src/integrations/gateway/dashboard/page/picture.ts"
-import { say } from "../../../../src/integrations/gateway/dashboard/page/words.ts"
+import { byId, make, put, write } from "../../../../packages/gateway/src/dashboard/page/dom.ts"
+import { Members, type Row } from "../../../../packages/gateway/src/dashboard/page/members.ts"
+import type { Frame, Member } from "../../../../packages/gateway/src/dashboard/page/picture.ts"
+import { say } from "../../../../packages/gateway/src/dashboard/page/words.ts"
 import type { Order } from "../picture.ts"
 
 const ORDERS = ["kill", "freeze", "cut", "sleep", "ask"] as const

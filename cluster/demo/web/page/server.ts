@@ -1,7 +1,7 @@
 /** Shows the authorization server's own counters, and the actions for it. */
 
-import { byId, make, put, write } from "../../../../src/integrations/gateway/dashboard/page/dom.ts"
-import { say } from "../../../../src/integrations/gateway/dashboard/page/words.ts"
+import { byId, make, put, write } from "../../../../packages/gateway/src/dashboard/page/dom.ts"
+import { say } from "../../../../packages/gateway/src/dashboard/page/words.ts"
 import type { DemoFrame, Order, Server } from "../picture.ts"
 
 const COUNTERS = ["posts", "refreshes", "sentTwice", "familiesRevoked", "logins"] as const

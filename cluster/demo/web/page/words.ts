@@ -2,7 +2,7 @@
  * The texts that the demonstration's page adds to those of the gateway's page, in both languages.
  */
 
-import type { Language } from "../../../../src/integrations/gateway/dashboard/page/picture.ts"
+import type { Language } from "../../../../packages/gateway/src/dashboard/page/picture.ts"
 
 const EN = {
   token: "Token",

@@ -1,7 +1,7 @@
 /**
  * Decides what is possible after the answer to a refresh was lost: when the holder of the turn may
  * send the refresh token once more, and when another member may take over the turn. There is one
- * rule for each replay policy of the authorization server (docs/replay-policies.md).
+ * rule for each replay policy of the authorization server (docs/concepts/replay-policies.md).
  */
 
 import type { CauseCode, ReplayPolicy } from "../../oauth/types.ts"

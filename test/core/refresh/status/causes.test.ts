@@ -33,9 +33,13 @@ const MADE = [
 
 /** Returns every cause that is written as a string in the source code. */
 function spokenCauses(): readonly string[] {
-  const rooms = ["member", "core/refresh", "core/oauth", "session"]
+  const folders = ["member", "core/refresh", "core/oauth", "session", "fleet/member"]
   const files = globSync(
-    [...rooms.map((room) => `${room}/**/*.ts`), "io/{oauth/exchange,http/target}.ts"],
+    [
+      ...folders.map((folder) => `${folder}/**/*.ts`),
+      "fleet/*.ts",
+      "io/{oauth/exchange,http/target}.ts",
+    ],
     {
       cwd: SRC,
     },

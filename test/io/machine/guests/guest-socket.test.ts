@@ -21,7 +21,7 @@ import type { AttemptEvent } from "../../../../src/core/ports/coordinator.ts"
 import { testDirectory } from "../../storage/directory.ts"
 import { FakeMember } from "../fake-member.ts"
 import { linkTo, EMPTY_ANSWER, serveAt, serveMember, TOKEN } from "../guests.ts"
-import { isPosix, pretend } from "../../../portable.ts"
+import { isPosix, pretend } from "../../../helpers/portable.ts"
 
 test.runIf(isPosix)(
   "the host's socket is closed to other users, and replaces one that a dead host left",

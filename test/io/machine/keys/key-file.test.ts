@@ -9,7 +9,7 @@ import { expect, test } from "vitest"
 import { createKeyFile, readKeyFile } from "../../../../src/io/machine/keys/key-file.ts"
 import { thrownBy } from "../../../../cluster/simulate/suites/runner.ts"
 import { testDirectory } from "../../storage/directory.ts"
-import { isPosix } from "../../../portable.ts"
+import { isPosix } from "../../../helpers/portable.ts"
 
 test.runIf(isPosix)("a key file is created once, for its owner only, and can be read", () => {
   const directory = testDirectory()

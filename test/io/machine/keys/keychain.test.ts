@@ -4,7 +4,7 @@ import { join } from "node:path"
 import { expect, onTestFinished, test, vi } from "vitest"
 
 import { readKeychain } from "../../../../src/io/machine/keys/keychain.ts"
-import { isPosix, pretend } from "../../../portable.ts"
+import { isPosix, pretend } from "../../../helpers/portable.ts"
 import { directory } from "../../../session/profiles.ts"
 
 test.runIf(isPosix).each([

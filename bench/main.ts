@@ -1,0 +1,159 @@
+/**
+ * `npm run bench`: runs the measurements, of which each has a file in this folder. Prints each
+ * result when it is there, and at the end all of them as a table like the one in
+ * docs/reference/benchmarks.md.
+ *
+ * Usage: node bench/main.ts [--rounds N] [--warm-ups 10] [--gap 120] [--minutes 1]
+ * [--processes 2|8|32] [--write] [ROW]...
+ *
+ * The rows are the names in `ROWS` below. Without `--rounds`, most are measured a hundred times,
+ * and those whose rounds take seconds thirty times. `--processes` limits the row `stampede` to one
+ * number of processes. `--write` puts the results into docs/reference/benchmarks.md.
+ */
+
+import { execFileSync } from "node:child_process"
+import { availableParallelism } from "node:os"
+import { fileURLToPath } from "node:url"
+import { parseArgs } from "node:util"
+
+import { measureEarlyRefreshes } from "./ahead.ts"
+import { calls } from "./calls.ts"
+import { couriers } from "./courier.ts"
+import { dashboards } from "./dashboard.ts"
+import { engines } from "./engines.ts"
+import { failovers } from "./failover.ts"
+import { gateways } from "./gateway.ts"
+import { idle } from "./idle.ts"
+import { leaders } from "./leader.ts"
+import { mcp } from "./mcp.ts"
+import { refreshesOnce } from "./once.ts"
+import { measureRefresh } from "./refresh.ts"
+import { report } from "./report.ts"
+import { measureStrangers } from "./door.ts"
+import { joins } from "./join.ts"
+import { rss } from "./rss.ts"
+import { scale } from "./scale.ts"
+import { stampedes } from "./stampede.ts"
+import { starts } from "./starts.ts"
+import { HEAD, intoPage, type Line, medianOf, print, short, tableOf } from "./table.ts"
+
+const RAFT = fileURLToPath(new URL("raft.ts", import.meta.url))
+
+const { positionals, values } = parseArgs({
+  allowPositionals: true,
+  options: {
+    rounds: { type: "string" },
+    "warm-ups": { type: "string", default: "10" },
+    gap: { type: "string", default: "120" },
+    minutes: { type: "string", default: "1" },
+    processes: { type: "string" },
+    write: { type: "boolean", default: false },
+  },
+})
+const rounds = Number(values.rounds ?? 100)
+const fewer = Number(values.rounds ?? 30)
+
+async function raftAlone(): Promise<readonly Line[]> {
+  print("The core of Raft alone, in one process")
+  const told = execFileSync(process.execPath, [RAFT], { encoding: "utf8" })
+  print(`  ${told.trim()}`)
+  const [proposals = NaN, copies = NaN] = [/^\d+/, /\d+(?= plain)/].map((one) =>
+    Number(one.exec(told)?.[0]),
+  )
+  return [
+    {
+      measured: "Raft core alone, three nodes: committed proposals a second",
+      result: short(proposals),
+      beside: `a loop that only copies each to three lists: ${short(copies)}`,
+    },
+  ]
+}
+
+async function refreshOfThree(): Promise<readonly Line[]> {
+  const options = { rounds, warmUps: Number(values["warm-ups"]), gapMs: Number(values.gap) }
+  print(
+    `A refresh that three processes agree on: ${rounds} times, each member asks in turn, after ${options.warmUps} to warm up`,
+  )
+  const { rounds: measured, posts, spentTwice } = await measureRefresh(options)
+  const lines = report(measured)
+  print(`  ${posts} POSTs in all, ${spentTwice} tokens spent twice`)
+  if (spentTwice > 0) throw new Error("a token was spent twice")
+  return lines
+}
+
+/**
+ * The measurements by name. Each throws when it finds that quorate did something wrong, however
+ * fast that was.
+ */
+const ROWS: Readonly<Record<string, () => Promise<readonly Line[]> | readonly Line[]>> = {
+  refresh: refreshOfThree,
+  stampede: () =>
+    stampedes(fewer, values.processes === undefined ? null : Number(values.processes)),
+  courier: () => couriers(fewer),
+  once: () => refreshesOnce(fewer),
+  failover: () => failovers(fewer),
+  start: () => starts(fewer),
+  calls,
+  engines: () => engines(fewer),
+  join: () => joins(Number(values.rounds ?? 10)),
+  rss,
+  gateway: () => gateways(fewer),
+  raft: raftAlone,
+  scale,
+  ahead: measureEarlyRefreshes,
+  leader: () => leaders(fewer),
+  dashboard: dashboards,
+  idle: () => idle(Number(values.minutes)),
+  door: () => measureStrangers(Number(values.minutes)),
+  mcp,
+}
+/** These take minutes whatever `--rounds` says, so they run only when they are named. */
+const LONG = ["leader", "dashboard", "idle", "door", "mcp"]
+
+/** How long a Node takes that does nothing. It shows how fast the machine is at the moment. */
+function nodeMs(): number {
+  const times = Array.from({ length: 9 }, () => {
+    const startedAt = performance.now()
+    execFileSync(process.execPath, ["-e", "0"])
+    return performance.now() - startedAt
+  })
+  return medianOf(times)
+}
+
+async function run(): Promise<number> {
+  const names =
+    positionals.length > 0 ? positionals : Object.keys(ROWS).filter((name) => !LONG.includes(name))
+  const unknown = names.find((name) => ROWS[name] === undefined)
+  if (unknown !== undefined) {
+    process.stderr.write(`no row ${unknown}; there are: ${Object.keys(ROWS).join(", ")}\n`)
+    return 2
+  }
+  print(`Node ${process.versions.node}, ${process.platform}, ${availableParallelism()} cores`)
+  const table = new Map<string, readonly string[]>()
+  let code = 0
+  for (const name of names) {
+    try {
+      const lines = (await ROWS[name]?.()) ?? []
+      const beside = `\`node -e 0\`: ${short(nodeMs())} ms`
+      table.set(
+        name,
+        tableOf(
+          name,
+          lines.map((line) => ({ beside, ...line })),
+        ),
+      )
+    } catch (error) {
+      print(`  BROKEN: ${error instanceof Error ? error.message : String(error)}`)
+      code = 1
+    }
+  }
+  print(["", ...HEAD, ...[...table.values()].flat()].join("\n"))
+  if (positionals.length === 0) print(`\nNot measured, since they take minutes: ${LONG.join(" ")}`)
+  if (values.write) intoPage(table)
+  return code
+}
+
+// Builds the programs, because after an edit the members would otherwise run from their TypeScript
+// sources, which takes twice as long.
+await import("../scripts/build.ts")
+process.exitCode = await run()

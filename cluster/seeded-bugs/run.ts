@@ -1,0 +1,93 @@
+/**
+ * Adds known bugs, one at a time, to a copy of the production code, and checks that they are found.
+ * The fuzzer looks for bugs in the Raft core. The simulator looks for those in the refresh
+ * protocol, in the log's levels and in fleets. A search that can't find known bugs proves nothing
+ * about unknown ones. Exits with 1 if a bug isn't found or its patch is out of date.
+ *
+ * Usage: node cluster/seeded-bugs/run.ts [raft|refresh|levels|fleet] [NAME]...
+ */
+
+import { execFileSync } from "node:child_process"
+import { mkdtempSync, rmSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
+import { parseArgs } from "node:util"
+
+import { bugsOf, type Kind, KINDS, seedBug } from "./patches.ts"
+
+/** A bug counts as not found after this many seeds. */
+const SEEDS: Readonly<Record<Kind, number>> = {
+  raft: 200,
+  refresh: 2_000,
+  levels: 2_000,
+  fleet: 2_000,
+}
+const RULE_LENGTH = 110
+
+interface Verdict {
+  /** The seed that found the bug. Null if none did. */
+  readonly seed: number | null
+  readonly rule: string
+}
+
+function hunt(kind: Kind, bug: string): Verdict {
+  const copy = mkdtempSync(join(tmpdir(), "quorate-seeded-"))
+  try {
+    seedBug(kind, bug, copy)
+    const seeker = join(copy, "cluster/seeded-bugs", kind, "seek.ts")
+    const answer = execFileSync(process.execPath, [seeker, String(SEEDS[kind])], {
+      encoding: "utf8",
+    })
+    return JSON.parse(answer) as Verdict
+  } catch (error) {
+    return { seed: null, rule: error instanceof Error ? error.message : String(error) }
+  } finally {
+    rmSync(copy, { recursive: true, force: true })
+  }
+}
+
+function print(line: string): void {
+  process.stdout.write(`${line}\n`)
+}
+
+function row(bug: string, seed: string, seconds: string, rule: string): void {
+  print(`${bug.padEnd(42)} ${seed.padStart(5)} ${seconds.padStart(6)}  ${rule}`)
+}
+
+/** @returns how many bugs were not found. */
+function huntAll(kind: Kind, bugs: readonly string[]): number {
+  row(`${kind}: bug`, "seed", "s", "what the search said")
+  let survivors = 0
+  for (const bug of bugs) {
+    const startedMs = performance.now()
+    const { seed, rule } = hunt(kind, bug)
+    const seconds = ((performance.now() - startedMs) / 1_000).toFixed(1)
+    if (seed === null) survivors += 1
+    const said = seed === null ? `NOT FOUND ${rule}`.trim() : rule
+    row(bug, seed === null ? "-" : String(seed), seconds, said.slice(0, RULE_LENGTH))
+  }
+  return survivors
+}
+
+function main(): number {
+  const { positionals } = parseArgs({ allowPositionals: true })
+  const kinds = KINDS.filter((kind) => positionals.includes(kind))
+  const names = positionals.filter((name) => !KINDS.some((kind) => kind === name))
+  const unknown = names.filter((name) => !KINDS.some((kind) => bugsOf(kind).includes(name)))
+  if (unknown.length > 0) {
+    process.stderr.write(`seeded-bugs: no such bug: ${unknown.join(", ")}\n`)
+    return 2
+  }
+  let hunted = 0
+  let survivors = 0
+  for (const kind of kinds.length > 0 ? kinds : KINDS) {
+    const bugs = bugsOf(kind).filter((bug) => names.length === 0 || names.includes(bug))
+    if (bugs.length === 0) continue
+    hunted += bugs.length
+    survivors += huntAll(kind, bugs)
+  }
+  print(`${hunted - survivors} of ${hunted} seeded bugs were found`)
+  return survivors === 0 ? 0 : 1
+}
+
+process.exitCode = main()

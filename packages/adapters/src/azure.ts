@@ -1,0 +1,75 @@
+/**
+ * A `TokenCredential` for the Azure SDK (`@azure/core-auth` 1). Its clients ask again before every
+ * request, but send the token object that they kept from the last time. So each token object from
+ * this file always contains the session's newest token.
+ */
+
+import type { Session } from "../../../src/session/types.ts"
+import { GivenTokens } from "./given-tokens.ts"
+import { plainToken } from "./plain-token.ts"
+
+/** The part of `GetTokenOptions` that this file uses. */
+export interface CredentialOptions {
+  readonly abortSignal?: {
+    readonly aborted: boolean
+    addEventListener(type: "abort", listener: () => void): void
+  }
+  /**
+   * Set after an API has refused the last token. It says what was missing (continuous access
+   * evaluation).
+   */
+  readonly claims?: string
+}
+
+export interface AzureToken {
+  readonly token: string
+  /** Epoch ms. */
+  readonly expiresOnTimestamp: number
+  readonly refreshAfterTimestamp: number
+}
+
+export interface TokenCredential {
+  getToken(scopes: string | string[], options?: CredentialOptions): Promise<AzureToken>
+}
+
+/**
+ * The client always gets the login's own token, whatever scopes it asks for. So the login must have
+ * these scopes.
+ */
+export function tokenCredential(
+  session: Pick<Session, "getToken"> & Partial<Pick<Session, "peekToken">>,
+): TokenCredential {
+  const newest = (): string | undefined => {
+    try {
+      return session.peekToken?.().accessToken
+    } catch {
+      // No token is valid. The client waits for the next one by itself.
+      return undefined
+    }
+  }
+  const given = new GivenTokens((options) => session.getToken(options))
+  return {
+    async getToken(_scopes, { abortSignal, claims } = {}) {
+      const wait = abortSignal === undefined ? {} : { signal: signalOf(abortSignal) }
+      const isRefused = claims !== undefined && claims !== ""
+      const token = await (isRefused ? given.replace(wait) : given.token(wait))
+      const { accessToken, expiresAt } = plainToken(token)
+      return {
+        get token() {
+          return newest() ?? accessToken
+        },
+        expiresOnTimestamp: expiresAt,
+        refreshAfterTimestamp: Date.now(),
+      }
+    },
+  }
+}
+
+/** Azure's own signals only resemble `AbortSignal`. */
+function signalOf(alike: NonNullable<CredentialOptions["abortSignal"]>): AbortSignal {
+  if (alike instanceof AbortSignal) return alike
+  const controller = new AbortController()
+  if (alike.aborted) controller.abort()
+  else alike.addEventListener("abort", () => controller.abort())
+  return controller.signal
+}

@@ -1,0 +1,23 @@
+/**
+ * A `fetch` for other libraries. It adds the token only to requests for the given origins, because
+ * a library may also call servers that must not get the token.
+ */
+
+import type { Session } from "../../../src/session/types.ts"
+
+/**
+ * Works with anything that takes a `fetch`.
+ *
+ * @param origins the servers that get the token, such as `https://api.example.com`. Paths are
+ *   ignored.
+ */
+export function fetchFor(
+  session: Pick<Session, "fetch">,
+  ...origins: readonly [string | URL, ...(string | URL)[]]
+): typeof fetch {
+  const known = new Set(origins.map((origin) => new URL(origin).origin))
+  return async (input, init) => {
+    const { origin } = new URL(input instanceof Request ? input.url : input)
+    return known.has(origin) ? session.fetch(input, init) : fetch(input, init)
+  }
+}

@@ -1,0 +1,66 @@
+/**
+ * An `AuthClient` for google-auth-library 10 and later, and so for `googleapis` and the clients of
+ * Google Cloud. If a request is refused with 401, it is sent once more with the next token. A 403
+ * is about rights, which another token wouldn't change.
+ */
+
+import { AuthClient } from "google-auth-library"
+
+import { oldPackageError } from "../../../src/core/base/errors.ts"
+import { authorizationOf, isReadOnce } from "../../../src/io/http/fetch.ts"
+import { RejectedTokens } from "../../../src/io/http/rejected-tokens.ts"
+import type { Session, Token } from "../../../src/session/types.ts"
+import { plainToken } from "./plain-token.ts"
+
+type Options = Parameters<AuthClient["request"]>[0]
+type Answer<T> = ReturnType<typeof AuthClient.prototype.request<T>>
+
+export class SessionAuthClient extends AuthClient {
+  readonly #session: Pick<Session, "getToken">
+  readonly #rejected: RejectedTokens<Token>
+
+  constructor(
+    session: Pick<Session, "getToken">,
+    options?: ConstructorParameters<typeof AuthClient>[0],
+  ) {
+    super(options)
+    if (!("addUserProjectAndAuthHeaders" in this))
+      throw oldPackageError("google-auth-library", "10")
+    this.#session = session
+    this.#rejected = new RejectedTokens(session)
+  }
+
+  override async getAccessToken(): Promise<{ token: string }> {
+    const { accessToken } = plainToken(await this.#session.getToken())
+    return { token: accessToken }
+  }
+
+  override async getRequestHeaders(): Promise<Headers> {
+    return this.#headers(plainToken(await this.#session.getToken()))
+  }
+
+  override async request<T>(options: Options): Answer<T> {
+    const token = plainToken(await this.#session.getToken())
+    try {
+      return await this.transporter.request<T>(this.#signed(options, token))
+    } catch (error) {
+      if (statusOf(error) !== 401) throw error
+      const next = await this.#rejected.replace(token.accessToken)
+      if (next.accessToken === token.accessToken || isReadOnce(options.data)) throw error
+      return this.transporter.request<T>(this.#signed(options, next))
+    }
+  }
+
+  #signed(options: Options, token: Token): Options {
+    const headers = new Headers(options.headers)
+    return { ...options, headers: this.addUserProjectAndAuthHeaders(headers, this.#headers(token)) }
+  }
+
+  #headers(token: Token): Headers {
+    return this.addSharedMetadataHeaders(new Headers({ authorization: authorizationOf(token) }))
+  }
+}
+
+function statusOf(error: unknown): number | undefined {
+  return (error as { readonly response?: { readonly status?: number } }).response?.status
+}

@@ -1,0 +1,22 @@
+/** An `AuthProvider` for the MCP SDK 2 (`@modelcontextprotocol/client`). */
+
+import type { Session } from "../../../src/session/types.ts"
+import { GivenTokens } from "./given-tokens.ts"
+import { plainToken } from "./plain-token.ts"
+
+export interface AuthProvider {
+  token(): Promise<string>
+  onUnauthorized(): Promise<void>
+}
+
+/**
+ * Pass this as a transport's option `authProvider`. The transport asks for the token before each
+ * request, and once more after a 401.
+ */
+export function authProvider(session: Pick<Session, "getToken">): AuthProvider {
+  const given = new GivenTokens((options) => session.getToken(options))
+  return {
+    token: async () => plainToken(await given.token()).accessToken,
+    onUnauthorized: async () => void (await given.replace()),
+  }
+}

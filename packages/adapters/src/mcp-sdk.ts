@@ -1,0 +1,135 @@
+/**
+ * Lets a transport of the MCP SDK 1 (`@modelcontextprotocol/sdk`) use a session. The application's
+ * own provider still decides how the user logs in, and the session keeps the tokens. The SDK never
+ * gets a refresh token, so it can't use one up.
+ */
+
+import type { OAuthClientProvider } from "@modelcontextprotocol/sdk/client/auth.js"
+
+import { RejectedTokens } from "../../../src/io/http/rejected-tokens.ts"
+import { isQuorateError } from "../../../src/core/base/errors.ts"
+import { readTokens } from "../../../src/core/oauth/answers/tokens.ts"
+import type { TokenResponse } from "../../../src/core/oauth/types.ts"
+import type { Session, Token } from "../../../src/session/types.ts"
+import { plainToken } from "./plain-token.ts"
+
+type OAuthTokens = NonNullable<Awaited<ReturnType<OAuthClientProvider["tokens"]>>>
+
+/**
+ * The two methods of a session that this file uses. An application's own object works too if it has
+ * both.
+ */
+interface LoginSession extends Pick<Session, "getToken"> {
+  login(tokens: TokenResponse, issuedAtMs: number): Promise<Token>
+}
+
+export interface TransportAuth {
+  readonly authProvider: OAuthClientProvider
+  /**
+   * Answers a 401 with one refresh. The SDK itself would begin a new login, because it has no
+   * refresh token.
+   */
+  readonly fetch: typeof fetch
+}
+
+/**
+ * How many tokens are remembered. The SDK asks for the token before each request, so a refused
+ * token is always a recent one.
+ */
+const GIVEN_MAX = 8
+
+/**
+ * Options for `new StreamableHTTPClientTransport(url, options)`. The transport needs both of them.
+ */
+export function transportAuth(session: LoginSession, provider: OAuthClientProvider): TransportAuth {
+  let given: readonly string[] = []
+  /**
+   * The resource that the SDK named when it last asked for tokens. Each refresh has to name it too.
+   * Otherwise the next token may be useless.
+   */
+  let resource: readonly string[] = []
+  const ours: Partial<OAuthClientProvider> = {
+    async tokens(): Promise<OAuthTokens | undefined> {
+      const token = await orLogin(session.getToken())
+      if (token === undefined) return undefined
+      const { accessToken, expiresAt, scope, tokenType } = plainToken(token)
+      given = [accessToken, ...given.filter((token) => token !== accessToken)].slice(0, GIVEN_MAX)
+      return {
+        access_token: accessToken,
+        token_type: tokenType,
+        expires_in: Math.max(0, Math.floor((expiresAt - Date.now()) / 1_000)),
+        ...(scope === null ? {} : { scope }),
+      }
+    },
+    async saveTokens(tokens) {
+      const own = readTokens({ ...tokens }).tokens
+      const issuedAtMs = Date.now()
+      // Repeat the fields of the tokens at the top level, where an application's own object may
+      // expect them.
+      const whole = { ...own, tokens: own, issuedAtMs, resource }
+      await session.login(resource.length === 0 ? own : whole, issuedAtMs)
+    },
+    async invalidateCredentials(scope) {
+      // The SDK means the credentials of a login that it made itself. The session has another
+      // login.
+      if (scope !== "tokens") await provider.invalidateCredentials?.(scope)
+    },
+  }
+  return {
+    authProvider: overlaid(provider, ours),
+    fetch: fetchAgain(
+      session,
+      (token) => given.includes(token),
+      ({ body }) => {
+        const form = body instanceof URLSearchParams ? body : new URLSearchParams(textOf(body))
+        if (form.get("grant_type") === "authorization_code") resource = form.getAll("resource")
+      },
+    ),
+  }
+}
+
+const textOf = (body: unknown): string => (typeof body === "string" ? body : "")
+
+/** Replaces some methods of `provider`, which may be a class or a plain object. */
+function overlaid<T extends object>(provider: T, ours: Partial<T>): T {
+  return new Proxy(provider, {
+    get(target, name) {
+      const value: unknown = Reflect.get(name in ours ? ours : target, name)
+      return typeof value === "function" ? value.bind(target) : value
+    },
+  })
+}
+
+/** Returns undefined if only a login helps. The SDK then begins one. */
+async function orLogin(token: Promise<Token>): Promise<Token | undefined> {
+  try {
+    return await token
+  } catch (error) {
+    if (isQuorateError(error) && error.kind === "login") return undefined
+    throw error
+  }
+}
+
+/**
+ * Repeats a request after a 401 if it carried the session's token. The SDK sets that token itself,
+ * and only for its own server. Its requests to other servers pass through here unchanged.
+ */
+function fetchAgain(
+  session: Pick<Session, "getToken">,
+  isOurs: (token: string) => boolean,
+  seen: (request: RequestInit) => void,
+): typeof fetch {
+  const rejected = new RejectedTokens(session)
+  return async (input, init) => {
+    seen(init ?? {})
+    const response = await fetch(input, init)
+    const headers = new Headers(init?.headers)
+    const refused = /^Bearer (.+)$/i.exec(headers.get("authorization") ?? "")?.[1]
+    if (response.status !== 401 || refused === undefined || !isOurs(refused)) return response
+    const next = await orLogin(rejected.replace(refused))
+    if (next === undefined || next.accessToken === refused) return response
+    await response.body?.cancel()
+    headers.set("authorization", `Bearer ${next.accessToken}`)
+    return fetch(input, { ...init, headers })
+  }
+}

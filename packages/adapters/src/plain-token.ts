@@ -1,0 +1,18 @@
+/**
+ * For libraries that take a token as text and send it by themselves. They can't use a token that is
+ * bound to a key, because every API would refuse it without a proof.
+ */
+
+import { isBound, type TokenToSend } from "../../../src/io/http/fetch.ts"
+import { usageError } from "../../../src/core/base/errors.ts"
+
+/**
+ * Returns the token itself.
+ *
+ * @throws QuorateError `USAGE` if it is bound to a key.
+ */
+export function plainToken<T extends TokenToSend>(token: T): T {
+  if (!isBound(token)) return token
+  const message = "this login's tokens are bound to a key (DPoP), and this library cannot prove it"
+  throw usageError("USAGE", message, "use `session.fetch`, or log in without `dpop`")
+}

@@ -1,0 +1,217 @@
+import { Readable } from "node:stream"
+
+import axios from "axios"
+import { expect, test, vi } from "vitest"
+
+import { attachSession } from "../src/axios.ts"
+import { fetchFor } from "../src/fetch.ts"
+import { SessionAuthClient } from "../src/google.ts"
+import { loggedIn, server } from "../../../test/session/profiles.ts"
+import { api } from "./api.ts"
+
+test("the fetch adapter refreshes once for five refused requests, and shows another origin no token", async () => {
+  const as = await server()
+  const { session } = await loggedIn(as)
+  const target = await api()
+  const send = fetchFor(session, target.url)
+  target.refuse((await session.getToken()).accessToken)
+
+  const answers = await Promise.all(
+    Array.from({ length: 5 }, async (_, at) =>
+      (await send(target.url, { method: "POST", body: `${at}` })).json(),
+    ),
+  )
+
+  expect(answers).toEqual(Array.from({ length: 5 }, (_, at) => ({ body: `${at}` })))
+  expect(as.counters().posts).toBe(1)
+  const foreign = await api()
+  expect((await send(new Request(target.url))).status).toBe(200)
+  expect((await send(new Request(foreign.url))).status).toBe(401)
+  expect(foreign.seen).toMatchObject([{ authorization: null }])
+})
+
+test("the fetch adapter does not resend a stream after a refusal, and the next request has a new token", async () => {
+  const as = await server()
+  const { session } = await loggedIn(as)
+  const target = await api()
+  const bodies = [() => new Blob(["once"]).stream(), () => Readable.from(["once"])]
+
+  for (const body of bodies) {
+    target.refuse((await session.getToken()).accessToken)
+    for (const status of [401, 200]) {
+      const init = { method: "POST", duplex: "half", body: body() as ReadableStream } as const
+      expect((await session.fetch(target.url, init)).status).toBe(status)
+    }
+  }
+
+  expect(target.seen.map((one) => one.body)).toEqual(["once", "once", "once", "once"])
+  expect(as.counters().posts).toBe(2)
+})
+
+test("the axios adapter refreshes once for five refused requests, and interceptors see one response each", async () => {
+  const as = await server()
+  const { session } = await loggedIn(as)
+  const target = await api()
+  const client = axios.create({ baseURL: target.url })
+  const detach = attachSession(client, session)
+  client.interceptors.response.use((response) => ({ ...response, data: response.data.body }))
+  target.refuse((await session.getToken()).accessToken)
+
+  const answers = await Promise.all(
+    Array.from({ length: 5 }, async (_, at) => (await client.post("", { at })).data),
+  )
+
+  expect(answers).toEqual(Array.from({ length: 5 }, (_, at) => JSON.stringify({ at })))
+  expect(as.counters().posts).toBe(1)
+  const foreign = await api()
+  await expect(client.get(foreign.url)).rejects.toMatchObject({ status: 401 })
+  expect(foreign.seen).toMatchObject([{ authorization: null }])
+  detach()
+  await expect(client.get("")).rejects.toMatchObject({ status: 401 })
+  expect(target.seen.at(-1)).toMatchObject({ authorization: null })
+})
+
+test("the axios adapter gives up after the new token is refused too, and does not resend a stream", async () => {
+  const as = await server()
+  const { session } = await loggedIn(as)
+  const target = await api({
+    answer: (_, response) => response.writeHead(401).end(),
+  })
+  const client = axios.create({ baseURL: target.url })
+  attachSession(client, session)
+
+  await expect(client.get("")).rejects.toMatchObject({ status: 401 })
+  await expect(client.post("", Readable.from(["once"]))).rejects.toMatchObject({ status: 401 })
+
+  expect(target.seen.map(({ body }) => body)).toEqual(["", "", "once"])
+})
+
+test("the axios adapter shows no token to another origin that refuses the application's own credentials", async () => {
+  const as = await server()
+  const { session } = await loggedIn(as)
+  const target = await api()
+  const foreign = await api({ answer: (_, response) => response.writeHead(401).end() })
+  const client = axios.create({ baseURL: target.url })
+  attachSession(client, session)
+  const headers = { authorization: "Bearer its-own" }
+
+  await expect(client.get(foreign.url, { headers })).rejects.toMatchObject({ status: 401 })
+  await expect(client.get("", { headers, baseURL: foreign.url })).rejects.toMatchObject({
+    status: 401,
+  })
+
+  expect(foreign.seen.map(({ authorization }) => authorization)).toEqual(
+    Array.from({ length: 2 }, () => "Bearer its-own"),
+  )
+  expect(as.counters().posts).toBe(0)
+})
+
+test("the axios adapter warns once if it has no baseURL, and obeys a list of origins", async () => {
+  const as = await server()
+  const { session } = await loggedIn(as)
+  const [target, foreign] = [await api(), await api()]
+  const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {})
+  const [open, bounded] = [axios.create(), axios.create()]
+  attachSession(open, session)
+  attachSession(bounded, session, { origins: [`${target.url}some/path`] })
+
+  for (const { url } of [target, foreign]) expect((await open.get(url)).status).toBe(200)
+  const warnings = warn.mock.calls.map(([text]) => text)
+  warn.mockClear()
+  expect((await bounded.get(target.url)).status).toBe(200)
+  await expect(bounded.get(foreign.url)).rejects.toMatchObject({ status: 401 })
+  const later = warn.mock.calls.length
+  warn.mockRestore()
+
+  expect(warnings).toEqual([expect.stringMatching(/without baseURL .* origins: \[/)])
+  expect(later).toBe(0)
+  expect(() => attachSession(open, session, { origins: ["localhost:3000"] })).toThrow(
+    'origins: "localhost:3000" is none; write it as https://api.example.com',
+  )
+})
+
+test("the axios adapter in a web page sends no token to an address like //other.example", async () => {
+  const as = await server()
+  const { session } = await loggedIn(as)
+  const sent: string[] = []
+  const client = axios.create({
+    baseURL: "/api",
+    adapter: async (config) => {
+      if (config.headers.has("Authorization")) sent.push(String(config.url))
+      return { config, data: null, headers: {}, status: 200, statusText: "OK" }
+    },
+  })
+  attachSession(client, session)
+
+  await client.get("/mine")
+  await client.get("//other.example/")
+
+  expect(sent).toEqual(["/mine"])
+})
+
+test("an adapter does not send the token along with a redirect to another origin", async () => {
+  const as = await server()
+  const { session } = await loggedIn(as)
+  const foreign = await api()
+  const target = await api({
+    answer: (_, response) => response.writeHead(302, { location: foreign.url }).end(),
+  })
+  const instance = axios.create({ baseURL: target.url })
+  attachSession(instance, session)
+
+  expect((await session.fetch(target.url)).status).toBe(401)
+  await expect(instance.get("")).rejects.toMatchObject({ status: 401 })
+
+  expect(new Set(foreign.seen.map(({ authorization }) => authorization))).toEqual(new Set([null]))
+})
+
+test("the Google adapter refreshes once for five refused requests, and not for a 403", async () => {
+  const as = await server()
+  const { session } = await loggedIn(as)
+  const target = await api({
+    answer: (request, response, body) =>
+      response.writeHead(request.url === "/forbidden" ? 403 : 200).end(body),
+  })
+  const client = new SessionAuthClient(session, { quotaProjectId: "billed" })
+  const { accessToken } = await session.getToken()
+  target.refuse(accessToken)
+
+  const answers = await Promise.all(
+    Array.from({ length: 5 }, (_, at) =>
+      client.request<string>({ url: target.url, method: "POST", data: `${at}` }),
+    ),
+  )
+  await expect(client.request({ url: `${target.url}forbidden` })).rejects.toMatchObject({
+    status: 403,
+  })
+
+  expect(answers.map(({ data }) => String(data))).toEqual(["0", "1", "2", "3", "4"])
+  expect(as.counters().posts).toBe(1)
+  const { token } = await client.getAccessToken()
+  const headers = await client.getRequestHeaders()
+  expect(token).not.toBe(accessToken)
+  expect(Object.fromEntries(headers)).toEqual({
+    authorization: `Bearer ${token}`,
+    "x-goog-user-project": "billed",
+  })
+})
+
+test("an API that refuses every token causes five refreshes for all clients together, not one per request", async () => {
+  vi.stubEnv("QUORATE_REFRESHES_PER_MINUTE", "")
+  const as = await server()
+  const { session } = await loggedIn(as)
+  const target = await api({ answer: (_, response) => response.writeHead(401).end() })
+  const instance = axios.create({ baseURL: target.url })
+  attachSession(instance, session)
+  const google = new SessionAuthClient(session)
+  const clients = [
+    () => session.fetch(target.url),
+    () => instance.get("").catch(() => null),
+    () => google.request({ url: target.url }).catch(() => null),
+  ]
+
+  for (const send of clients) {
+    for (let sent = 0; sent < 8; sent += 1) await send()
+    expect(as.counters().posts).toBe(5)
+  }
+})

@@ -1,0 +1,298 @@
+/**
+ * `quorate/browser`: the session of a web page. All tabs of an origin share one connection to a
+ * gateway, and one token. This file decides when a caller stops waiting. `tabs.ts` decides which
+ * tab talks to the gateway.
+ */
+
+import {
+  PendingRefreshError,
+  QuorateError,
+  refuseUnlessObject,
+  usageError,
+  retryableError,
+  refusedError,
+} from "../../../src/core/base/errors.ts"
+import { TIMER_MS_MAX } from "../../../src/core/base/wait.ts"
+import { isLoopback } from "../../../src/core/oauth/loopback.ts"
+import { isOlder, type Demand } from "../../../src/core/refresh/types.ts"
+import { fetchWith } from "../../../src/io/http/fetch.ts"
+import { connect, type GatewayAddress } from "./gateway-connection.ts"
+import { FIRST_STATE, isValid, type State, type Status, type Token } from "./state.ts"
+import { Tabs } from "./tabs.ts"
+
+export { describeError } from "../../../src/core/refresh/status/describe-error.ts"
+export { describeStage } from "../../../src/core/refresh/status/describe.ts"
+export { stageTexts } from "../../../src/core/refresh/status/texts.ts"
+export type { GatewayAddress } from "./gateway-connection.ts"
+export type { Status, Token } from "./state.ts"
+
+export interface GetTokenOptions {
+  /** How long the token must still live, in ms. @defaultValue 0 */
+  readonly minTtlMs?: number | undefined
+  /**
+   * The access token that an API has refused, or `sha256:HEX` of it. Refreshes only if this is
+   * still the current token.
+   */
+  readonly rejected?: string | undefined
+  /** @defaultValue "refresh-if-needed" */
+  readonly mode?: "cached-only" | "refresh-if-needed" | "force" | undefined
+  /** Ends only this caller's wait. */
+  readonly signal?: AbortSignal | undefined
+  /** The longest wait, in ms. @defaultValue 30_000 */
+  readonly timeoutMs?: number | undefined
+}
+
+export type SessionEvent =
+  | { readonly type: "token"; readonly token: Token | null }
+  | { readonly type: "status"; readonly status: Status }
+  /**
+   * Another tab runs a newer version of the page. This tab continues with a connection of its own,
+   * and should be reloaded.
+   */
+  | { readonly type: "outdated" }
+
+const TIMEOUT_MS = 30_000
+
+/**
+ * Opens this tab's session without waiting for anything.
+ *
+ * @throws QuorateError `INVALID_OPTIONS`.
+ */
+export function openSession(address: GatewayAddress): TabSession {
+  const { hostname = "", protocol } = URL.parse(address.gateway) ?? {}
+  if (protocol !== "https:" && !(protocol === "http:" && isLoopback(hostname))) {
+    const message = "gateway must be an https: URL, or one of this machine"
+    throw usageError("INVALID_OPTIONS", message)
+  }
+  return new TabSession(address)
+}
+
+export class TabSession {
+  readonly #tabs: Tabs
+  readonly #closed = new AbortController()
+  readonly #listeners = new Set<(event: SessionEvent) => void>()
+  readonly #fetch = fetchWith(this)
+  /** One function for each waiting caller, called after each message from the gateway. */
+  readonly #waiting = new Set<() => void>()
+  #state: State = FIRST_STATE
+  #used: Token | null = null
+  #lastStatus = ""
+  #isOutdated = false
+
+  constructor(address: GatewayAddress) {
+    const { signal } = this.#closed
+    this.#tabs = new Tabs(`quorate ${new URL(address.gateway).origin}`, {
+      lead: () => {
+        const link = connect(address, this.#state, (state) => {
+          this.#hear(state)
+          this.#tabs.tell(state)
+        })
+        page.addEventListener?.("online", () => link.hurry(), { signal })
+        return link
+      },
+      heard: (state) => this.#hear(state),
+      outdated: () => {
+        this.#isOutdated = true
+        this.#emit({ type: "outdated" })
+      },
+    })
+  }
+
+  /** True after the event `outdated`. */
+  get isOutdated(): boolean {
+    return this.#isOutdated
+  }
+
+  /**
+   * Returns a token that is valid now. All callers in all tabs share one refresh.
+   *
+   * @throws QuorateError `LOGIN_REQUIRED`, `GATEWAY_REFUSED`, `NO_VALID_TOKEN` (cached-only),
+   *   `TIMEOUT`, `CLOSED`; the signal's reason.
+   */
+  async getToken(options: GetTokenOptions = {}): Promise<Token> {
+    this.#closed.signal.throwIfAborted()
+    refuseUnlessObject(options)
+    options.signal?.throwIfAborted()
+    const { minTtlMs = 0, mode, rejected } = options
+    const { token } = this.#state
+    const serves = isValid(token) && token.expiresAt - Date.now() >= minTtlMs
+    if (serves && mode !== "force" && !(await isRejected(token, rejected))) {
+      return this.#use(token, mode !== "cached-only")
+    }
+    if (mode === "cached-only") {
+      throw retryableError("NO_VALID_TOKEN", "there is no valid token here")
+    }
+    if (isBest(token)) return token
+    return this.#newer(token, options)
+  }
+
+  /**
+   * Returns the token without waiting. If there is none, asks for a refresh and throws.
+   *
+   * @throws PendingRefreshError; QuorateError `LOGIN_REQUIRED`.
+   */
+  peekToken(): Token {
+    this.#closed.signal.throwIfAborted()
+    const { status, token, trouble } = this.#state
+    if (isValid(token)) return this.#use(token, true)
+    if (trouble === null && status.stage === "relogin") throw loginRequired(status)
+    this.#tabs.demand(this.#demand(token, false))
+    throw new PendingRefreshError()
+  }
+
+  /** Computed at every call. `describeStage` puts it into words. */
+  status(): Status {
+    const { status, token, trouble } = this.#state
+    // Show the token's end by this machine's clock, as the token itself does.
+    const now = { ...status, expiresAt: token?.expiresAt ?? status.expiresAt }
+    if (trouble === null || status.stage === "relogin") return now
+    return { ...now, stage: isValid(token) ? "ready" : "connecting", cause: trouble }
+  }
+
+  /** @returns a function that unsubscribes. */
+  subscribe(listener: (event: SessionEvent) => void): () => void {
+    this.#listeners.add(listener)
+    return () => void this.#listeners.delete(listener)
+  }
+
+  /**
+   * `fetch` with the token. After a 401 it refreshes once, and repeats the request if the body can
+   * be read twice.
+   */
+  fetch(input: string | URL | Request, init?: RequestInit): Promise<Response> {
+    return this.#fetch(input, init)
+  }
+
+  /** Ends this tab's session. Another tab takes over the connection. */
+  close(): void {
+    this.#closed.abort(retryableError("CLOSED", "the session was closed"))
+    this.#tabs.close()
+  }
+
+  /**
+   * Returns `token`. If `countsAsUse`, the gateway learns that the token is in use, through the
+   * leading tab and once for each token.
+   */
+  #use(token: Token, countsAsUse: boolean): Token {
+    if (countsAsUse && this.#used !== token) this.#tabs.used()
+    if (countsAsUse) this.#used = token
+    return { ...token, source: "cache", unmet: undefined, refreshableAt: undefined }
+  }
+
+  #demand(seen: Token | null, force: boolean): Demand {
+    const { epoch, generation } = seen ?? this.#state.status
+    return { epoch, generation, force }
+  }
+
+  /** Waits for a token newer than `seen`. */
+  #newer(
+    seen: Token | null,
+    { mode, signal, timeoutMs = TIMEOUT_MS }: GetTokenOptions,
+  ): Promise<Token> {
+    const force = mode === "force"
+    const late = AbortSignal.timeout(timeoutMs)
+    const ended = AbortSignal.any([late, this.#closed.signal, ...(signal ? [signal] : [])])
+    let old = seen
+    // A forced refresh has to replace the current token. If this tab doesn't know that one yet, it
+    // is the first token that comes.
+    let isBlind = force && this.#state.status.epoch === 0
+    return new Promise((resolve, reject) => {
+      ended.throwIfAborted()
+      const look = (): void => {
+        const { status, token, trouble } = this.#state
+        if (isBlind && isValid(token)) {
+          isBlind = false
+          old = token
+          this.#tabs.demand(this.#demand(old, force))
+        }
+        const isNew = isValid(token) && (old === null || isOlder(old, token))
+        if (isNew || isBest(token)) resolve(token)
+        else if (trouble === "gateway_refused") reject(tokenRefused())
+        else if (trouble === null && status.stage === "relogin") reject(loginRequired(status))
+        else return
+        this.#waiting.delete(look)
+      }
+      ended.addEventListener("abort", () => {
+        this.#waiting.delete(look)
+        reject(ended.reason === late.reason ? timedOut(timeoutMs, this.status()) : ended.reason)
+      })
+      this.#waiting.add(look)
+      this.#tabs.demand(this.#demand(old, force))
+      look()
+    })
+  }
+
+  #hear(state: State): void {
+    const before = this.#state
+    // A tab that has just begun to lead may not know anything yet. Then keep what this tab knows.
+    const isBlank = state.status.epoch === 0 && before.status.epoch !== 0
+    this.#state = isBlank ? { ...before, trouble: state.trouble } : state
+    const { token, trouble } = this.#state
+    if (token?.accessToken !== before.token?.accessToken) this.#emit({ type: "token", token })
+    this.#tellStatus()
+    for (const look of this.#waiting) look()
+    if (trouble === null || !isValid(token)) return
+    // While the gateway can't be reached, the status changes when the token ends.
+    const end = AbortSignal.timeout(Math.min(token.expiresAt - Date.now() + 1, TIMER_MS_MAX))
+    end.addEventListener("abort", () => this.#tellStatus(), { signal: this.#closed.signal })
+  }
+
+  /** Reports the status if it has changed, even if only because time has passed. */
+  #tellStatus(): void {
+    const status = this.status()
+    const text = JSON.stringify(status)
+    if (text === this.#lastStatus) return
+    this.#lastStatus = text
+    this.#emit({ type: "status", status })
+  }
+
+  #emit(event: SessionEvent): void {
+    for (const listener of this.#listeners) {
+      try {
+        listener(event)
+      } catch (error) {
+        // The page gets the error (`window.onerror`), and the other listeners are still called.
+        queueMicrotask(() => {
+          throw error
+        })
+      }
+    }
+  }
+}
+
+/**
+ * True if `token` is the best that the gateway can give now: it was asked for a better one, and
+ * won't refresh before `refreshableAt`.
+ */
+function isBest(token: Token | null): token is Token {
+  return isValid(token) && (token.refreshableAt ?? 0) > Date.now()
+}
+
+/** Pages and workers have an event for when the network is back. Node has none. */
+const page = globalThis as { readonly addEventListener?: EventTarget["addEventListener"] }
+
+async function isRejected({ accessToken }: Token, rejected: string | undefined): Promise<boolean> {
+  if (rejected?.startsWith("sha256:") !== true) return rejected === accessToken
+  const digest = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(accessToken))
+  const hex = Array.from(new Uint8Array(digest), (byte) => byte.toString(16).padStart(2, "0"))
+  return rejected.slice("sha256:".length).toLowerCase() === hex.join("")
+}
+
+function tokenRefused(): QuorateError {
+  return refusedError(
+    "GATEWAY_REFUSED",
+    "the gateway refuses this page",
+    "check the secret, and that the gateway allows this origin",
+  )
+}
+
+function loginRequired({ cause }: Status): QuorateError {
+  return new QuorateError("LOGIN_REQUIRED", "login", `a login is needed (${cause ?? "unknown"})`, {
+    statusCause: cause ?? undefined,
+  })
+}
+
+function timedOut(timeoutMs: number, { cause, stage }: Status): QuorateError {
+  const message = `no valid token within ${timeoutMs} ms (${cause ?? stage})`
+  return new QuorateError("TIMEOUT", "retryable", message, { statusCause: cause ?? undefined })
+}

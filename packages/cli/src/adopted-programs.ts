@@ -1,0 +1,80 @@
+/** Finds out whether adopted programs reach their gateway, for `status` and `doctor`. */
+
+import { shellWord } from "../../../src/core/base/typed.ts"
+import { adoptedPrograms, givenBack } from "../../gateway/src/adopted.ts"
+import type { GatewayIdentity } from "../../gateway/src/gateway-proof.ts"
+import { gatewaysIn } from "../../gateway/src/other-ports.ts"
+import { askGateway, currentAddress, strangerText } from "../../gateway/src/user-gateway.ts"
+import { commandFor } from "../../gateway/src/user-logins.ts"
+import { openProfileDirectory } from "../../../src/io/machine/profile.ts"
+import type { ClusterStatus } from "../../../src/session/types.ts"
+import type { JsonObject } from "../../../src/session/json.ts"
+import { type Check, check } from "./doctor/check.ts"
+
+interface ProgramState {
+  /** The program's file. If 0.3.0 adopted the program, only the name of its client is known. */
+  readonly name: string
+  /** The address where the program asks for tokens. */
+  readonly gateway: string
+  readonly answers: GatewayIdentity
+}
+
+/** Returns the adopted programs of a profile. Each gateway is asked once, without a secret. */
+export async function programStates(profile: string): Promise<readonly ProgramState[]> {
+  const directory = openProfileDirectory(profile)
+  const answers = new Map<string, Promise<GatewayIdentity>>()
+  const ask = (gateway: string): Promise<GatewayIdentity> => {
+    const answer = answers.get(gateway) ?? askGateway(gateway)
+    answers.set(gateway, answer)
+    return answer
+  }
+  return Promise.all(
+    adoptedPrograms(directory).map(async ({ client, file }) => {
+      const [gateway = currentAddress()] = file === null ? [] : gatewaysIn([file])
+      return { name: file ?? client, gateway, answers: await ask(gateway) }
+    }),
+  )
+}
+
+/** Says why these programs get no tokens and what to do about it. Null if nothing is wrong. */
+function programsProblem(profile: string, states: readonly ProgramState[]): string | null {
+  const without = states.find(({ answers }) => answers !== "own")
+  if (without === undefined) return null
+  const { answers, gateway } = without
+  if (answers === "stranger") return strangerText(gateway)
+  return `No gateway runs at ${gateway}, so these programs get no new tokens. Run \`${commandFor(profile)} up\`.`
+}
+
+export function programsCheck(profile: string, states: readonly ProgramState[]): readonly Check[] {
+  if (states.length === 0) return []
+  const problem = programsProblem(profile, states)
+  return [check(problem === null ? "ok" : "fault", "programs", namesOf(states), problem)]
+}
+
+export function programsJson(states: readonly ProgramState[]): JsonObject {
+  if (states.length === 0) return {}
+  const programs = states.map(({ answers, gateway, name }) => ({
+    file: name,
+    gateway,
+    gateway_runs: answers === "own",
+  }))
+  return { programs }
+}
+
+/** Says which program has taken the login back, if there was no other login since. */
+export function givenBackText(profile: string, { epoch, stage }: ClusterStatus): string | null {
+  const given = givenBack(openProfileDirectory(profile).gatewayClients)
+  if (stage !== "relogin" || given?.epoch !== epoch) return null
+  const again = `${commandFor(profile)} adopt ${shellWord(given.file)}`
+  return `No login: it was given back to ${given.file}.\nTo share it again: ${again}`
+}
+
+/** Returns text for the user that names the programs and says what is wrong. */
+export function programsText(profile: string, states: readonly ProgramState[]): string {
+  if (states.length === 0) return ""
+  const problem = programsProblem(profile, states)
+  return `\n\nPrograms that use this login: ${namesOf(states)}${problem === null ? "" : `\n${problem}`}`
+}
+
+const namesOf = (states: readonly ProgramState[]): string =>
+  states.map(({ name }) => name).join(", ")

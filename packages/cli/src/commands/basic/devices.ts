@@ -1,0 +1,26 @@
+/**
+ * `devices`, also called `members`: lists the devices that share the login, as this device sees
+ * them.
+ */
+
+import { keyOf } from "../../../../../src/core/refresh/state/members.ts"
+import { fingerprint } from "../../../../../src/io/crypto/member-key.ts"
+import { memberJson } from "../../../../../src/session/json.ts"
+import type { Context } from "../../context.ts"
+import { devicesText } from "../../terminal/status-text.ts"
+import { waitForClusterState, withSession } from "../../with-session.ts"
+import { lookOf } from "./status.ts"
+
+export async function devices(context: Context): Promise<void> {
+  const { output, signal } = context
+  await withSession(context, async (session) => {
+    await waitForClusterState(session, signal)
+    const { members } = session.status()
+    const text = devicesText(members, {
+      ...lookOf(context),
+      fingerprintOf: (id) => fingerprint(keyOf(id)),
+    })
+    // Print now, because closing the session may have to wait for a refresh.
+    output.answer({ members: members.map(memberJson) }, text)
+  })
+}

@@ -1,0 +1,70 @@
+/**
+ * `logins`: lists all logins of this user on this machine with their state: the default one, those
+ * with a name, and those for MCP servers.
+ */
+
+import { readdirSync } from "node:fs"
+import { join } from "node:path"
+
+import { describeStage } from "../../../../../src/core/refresh/status/describe.ts"
+import { describeLogin } from "../../../../../src/core/refresh/status/if-closed-texts.ts"
+import { loginsDirectory } from "../../../../../src/io/machine/profile.ts"
+import { remoteLogins } from "../../../../mcp/src/login-folder.ts"
+import { readShortLogin } from "../../../../mcp/src/short-login.ts"
+import { givenBackText } from "../../adopted-programs.ts"
+import type { Context } from "../../context.ts"
+import { printedFailure } from "../../failure.ts"
+import { tableText } from "../../terminal/text.ts"
+import { isProfile, waitForClusterState, withSession } from "../../with-session.ts"
+
+interface KnownLogin {
+  readonly name: string
+  readonly profile: string
+  /**
+   * Returns true if the server gives no refresh tokens, but still accepts the login's access token.
+   */
+  readonly isServed?: () => Promise<boolean>
+}
+
+export async function logins(context: Context): Promise<void> {
+  const { output, profile } = context
+  // The login that commands use if no name is given.
+  const usual = { name: "default", profile }
+  const remote = remoteLogins().map(({ folder, name, profile, record }): KnownLogin => {
+    const isServed = async () => (await readShortLogin(folder, record.profile))?.isUsable === true
+    return { name, profile, isServed }
+  })
+  const directory = loginsDirectory()
+  const names = isProfile(directory) ? readdirSync(directory).toSorted() : []
+  const named = names.map((name) => ({ name, profile: join(directory, name) }))
+  const known = [usual, ...named, ...remote].filter(({ profile }) => isProfile(profile))
+  const results = await Promise.all(known.map((login) => stateOfLogin(context, login)))
+  const rows = results.map(({ name, state, whose }) => [name, whose ?? "-", state])
+  const text =
+    rows.length === 0
+      ? "No logins. To begin: quorate up"
+      : tableText([["LOGIN", "WHOSE", "STATE"], ...rows], output.paint, output.columns)
+  output.answer({ logins: results }, text)
+}
+
+/**
+ * Returns the state of a login. If a login can't be opened, its line says why, and the others are
+ * still listed.
+ */
+async function stateOfLogin(context: Context, { isServed, ...known }: KnownLogin) {
+  try {
+    return await withSession({ ...context, profile: known.profile }, async (session) => {
+      await waitForClusterState(session, context.signal)
+      const served = (await isServed?.()) === true ? ({ stage: "ready", cause: null } as const) : {}
+      const status = { ...session.status(), ...served }
+      const { cause, stage } = status
+      const whose = describeLogin(status, "en")
+      const [given] = givenBackText(known.profile, status)?.split("\n") ?? []
+      return { ...known, whose, stage, cause, state: given ?? describeStage(status).title }
+    })
+  } catch (error) {
+    context.signal.throwIfAborted()
+    const { code, message } = printedFailure(error)
+    return { ...known, whose: null, stage: null, cause: code, state: message }
+  }
+}

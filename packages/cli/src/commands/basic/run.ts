@@ -1,0 +1,242 @@
+/**
+ * `run`: hosts the member in the foreground, and prints its events. Prints only the generation of a
+ * token, never the token.
+ */
+
+import { setTimeout as sleep } from "node:timers/promises"
+
+import { inLine, isQuorateError, storeError } from "../../../../../src/core/base/errors.ts"
+import { within } from "../../../../../src/core/base/wait.ts"
+import { outdatedError } from "../../../../../src/core/refresh/state/levels.ts"
+import type { Session, SessionEvent } from "../../../../../src/session/types.ts"
+import type { ClusterOptions } from "../../../../../src/io/wire/options/session.ts"
+import { systemClock } from "../../../../../src/io/machine/clock.ts"
+import { backgroundSignal } from "../../service/background.ts"
+import { abortOf, type Context } from "../../context.ts"
+import { Interrupted } from "../../exit.ts"
+import { printedFailure, usage } from "../../failure.ts"
+import { type JsonObject, statusJson, unixSeconds } from "../../../../../src/session/json.ts"
+import { reloadAtHangup } from "../../run-command.ts"
+import type { Output } from "../../terminal/output.ts"
+import { keepProgramsWorking } from "../../programs-after-login.ts"
+import { keepTokenFile, tokenFile } from "../../token-file.ts"
+import { statusLine } from "../../terminal/status-text.ts"
+import { clockText, untilText } from "../../terminal/text.ts"
+import { keepSession, requireProfile, waitForClusterState } from "../../with-session.ts"
+
+/** One event, as text and as JSON. */
+interface PrintedEvent {
+  readonly json: JsonObject
+  readonly text: string
+}
+
+export type Tell = (event: PrintedEvent) => void
+
+interface RunOptions extends Pick<ClusterOptions, "mdns" | "relay"> {
+  /** Set if another command started this process in the background, without a terminal. */
+  readonly background?: boolean
+  readonly untilStdinEnds?: boolean
+  readonly witness?: boolean
+  readonly writeToken?: string
+  readonly tokenFormat?: string
+  readonly tokenInPlace?: boolean
+}
+
+/** Without a quorum this member can't become a witness. Try again after this time, in ms. */
+const WITNESS_RETRY_MS = 1_000
+/** How long adopted programs can delay the end, in ms. */
+const SERVING_MS = 5_000
+
+export async function run(base: Context, options: RunOptions): Promise<void> {
+  const { background, tokenFormat, tokenInPlace, untilStdinEnds, witness, writeToken, ...cluster } =
+    options
+  if ((tokenFormat ?? tokenInPlace) !== undefined && writeToken === undefined) {
+    throw usage(
+      `--token-${tokenFormat === undefined ? "in-place" : "format"} needs --write-token FILE`,
+    )
+  }
+  const file = writeToken === undefined ? null : tokenFile(writeToken, tokenFormat, tokenInPlace)
+  const context = background === true ? backgroundContext(base) : untilStopped(base, untilStdinEnds)
+  if (context === null) return
+  const { output, signal } = context
+  const tell = eventPrinter(output)
+  const work = async (session: Session): Promise<void> => {
+    const ended = new AbortController()
+    const { serveAdopted } = await import("../gateway/for-programs.ts")
+    const until = AbortSignal.any([signal, ended.signal])
+    // Keep the login even if its programs can't be served.
+    const serving = serveAdopted(session, context, until, tell).catch((error: unknown) =>
+      output.note(`your adopted programs can't get tokens here: ${printedFailure(error).message}`),
+    )
+    try {
+      const hosted = host(session, context, tell)
+      if (file !== null) {
+        let reported = ""
+        const told = (error: unknown): void => {
+          const message = error === null ? "" : printedFailure(error).message
+          if (message !== reported && message !== "") {
+            output.note(`${file.path} is not current: ${message}`)
+          }
+          reported = message
+        }
+        void keepTokenFile(session, file, context, told)
+      }
+      if (witness === true) {
+        const event = {
+          json: { event: "witness" },
+          text: "this device is a witness now, and can't read tokens",
+        }
+        await Promise.race([hosted, becomeWitness(session, signal, () => tell(event))])
+      }
+      await hosted
+    } finally {
+      ended.abort()
+      await within(systemClock, SERVING_MS, serving)
+    }
+  }
+  await keepSession(context, work, true, cluster)
+  tell(stoppedBy(signal))
+}
+
+/** Makes this member a witness. @throws QuorateError if the cluster refuses. */
+async function becomeWitness(
+  session: Session,
+  signal: AbortSignal,
+  done: () => void,
+): Promise<void> {
+  while (!signal.aborted) {
+    try {
+      await session.becomeWitness()
+      return done()
+    } catch (error) {
+      if (!isQuorateError(error) || error.kind !== "retryable") throw error
+    }
+    await sleep(WITNESS_RETRY_MS)
+  }
+}
+
+/**
+ * Returns the context of a command that runs until it is stopped.
+ *
+ * @param withStdin - whether the end of stdin stops it. A parent process on Windows has no signal
+ *   that lets this process finish properly, and on every system a parent may die without sending
+ *   one.
+ */
+export function untilStopped(context: Context, withStdin = false): Context {
+  reloadAtHangup()
+  if (!withStdin) return context
+  const ended = new AbortController()
+  const end = (): void => ended.abort(END_OF_STDIN)
+  process.stdin.once("end", end).once("close", end).once("error", end).resume()
+  // A pipe that stays open must not keep a finished process alive.
+  if ("unref" in process.stdin) process.stdin.unref()
+  return { ...context, signal: AbortSignal.any([context.signal, ended.signal]) }
+}
+
+const END_OF_STDIN = "the end of stdin"
+
+/** Returns the context of the background process. Null if another one is running already. */
+function backgroundContext(context: Context): Context | null {
+  requireProfile(context.profile)
+  const ended = backgroundSignal(context.profile)
+  return ended && { ...context, signal: AbortSignal.any([context.signal, ended]) }
+}
+
+export function stoppedBy({ reason }: AbortSignal): PrintedEvent {
+  const signal = reason instanceof Interrupted ? reason.signal : null
+  const by = signal ?? (reason === END_OF_STDIN ? reason : "another command")
+  return { json: { event: "stopped", signal }, text: `stopped by ${by}` }
+}
+
+/** Prints one line for each event. Text lines begin with the time. */
+export function eventPrinter(output: Output): Tell {
+  return ({ json, text }) =>
+    output.answer(json, output.prose(`${clockText(Date.now())} ${inLine(text)}`))
+}
+
+/**
+ * Prints events and keeps adopted programs working, until a signal comes.
+ *
+ * @throws QuorateError `STORE_UNUSABLE` if the member has stopped.
+ */
+export async function host(session: Session, context: Context, tell: Tell): Promise<void> {
+  const { profile, signal, store } = context
+  const stop = store === undefined ? keepProgramsWorking(session, context) : () => {}
+  const failed = new AbortController()
+  // Remember the names, because a removed member is no longer listed when it disconnects.
+  const names = new Map<string, string>()
+  const nameOf = (id: string): string => {
+    for (const member of session.status().members) names.set(member.id, member.name)
+    return names.get(id) ?? "a device"
+  }
+  const now = session.status()
+  const member = now.members.find(({ self }) => self)?.id ?? null
+  const where = store === undefined ? { profile } : { account: store.cluster.account ?? "default" }
+  const text = `started, ${Object.entries(where).flat().join(" ")}`
+  tell({ json: { event: "started", ...where, member }, text })
+  // Until the member has found the others, it always reports that too few devices can be reached.
+  // Leave those reports out.
+  let isSettled = false
+  const unsubscribe = session.subscribe((event) => {
+    if (isSettled || event.type !== "status") tell(printedEvent(event, nameOf))
+    // End the process, so that its supervisor can start it again. Otherwise it would look alive
+    // although its member has stopped.
+    const cause = event.type === "status" ? event.status.cause : null
+    if (cause === "store_failed")
+      failed.abort(
+        storeError(
+          "STORE_UNUSABLE",
+          `the files of ${profile} failed`,
+          "check the disk, then start it again",
+        ),
+      )
+    if (cause === "outdated") failed.abort(outdatedError())
+  })
+  const end = AbortSignal.any([signal, failed.signal])
+  await waitForClusterState(session, end).catch(() => false)
+  isSettled = true
+  tell(printedEvent({ type: "status", status: session.status() }, nameOf))
+  await abortOf(end)
+  unsubscribe()
+  stop()
+  failed.signal.throwIfAborted()
+}
+
+/** Returns the line for an event. */
+export function printedEvent(event: SessionEvent, nameOf: (id: string) => string): PrintedEvent {
+  switch (event.type) {
+    case "status":
+      return {
+        json: { event: "status", ...statusJson(event.status) },
+        text: statusLine(event.status),
+      }
+    case "member":
+      return {
+        json: { event: "member", id: event.id, connected: event.connected },
+        text: `${nameOf(event.id)} ${event.connected ? "connected" : "went away"}`,
+      }
+    case "attempt": {
+      const { cause, durationMs, epoch, generation, outcome } = event
+      const duration_ms = durationMs === null ? null : Math.round(durationMs)
+      return {
+        json: { event: "attempt", outcome, cause, generation, epoch, duration_ms },
+        text: cause === null ? "refreshed" : `a refresh failed: ${cause}`,
+      }
+    }
+    case "token": {
+      if (event.token === null) {
+        return {
+          json: { event: "token", generation: null, epoch: null, expires_at: null },
+          text: "the login has ended",
+        }
+      }
+      const { epoch, expiresAt, generation } = event.token
+      return {
+        json: { event: "token", generation, epoch, expires_at: unixSeconds(expiresAt) },
+        text: `a new token, valid until ${untilText(expiresAt)}`,
+      }
+    }
+    default:
+      return event satisfies never
+  }
+}

@@ -1,0 +1,106 @@
+/**
+ * `status`: prints the state of the login, once or whenever it changes. Decides which changes are
+ * worth a new line.
+ */
+
+import { profileDirectory } from "../../../../../src/io/machine/profile.ts"
+import type { ClusterStatus, Session } from "../../../../../src/session/types.ts"
+import { givenBackText, programsJson, programStates, programsText } from "../../adopted-programs.ts"
+import { abortOf, type Context } from "../../context.ts"
+import { statusJson } from "../../../../../src/session/json.ts"
+import { keyText } from "../../terminal/key-text.ts"
+import type { Output } from "../../terminal/output.ts"
+import { statusLine, type StatusLook, statusText } from "../../terminal/status-text.ts"
+import { storeStatusText, storeWarnings } from "../../terminal/store-status.ts"
+import { clockText, untilText } from "../../terminal/text.ts"
+import { isHosted } from "../../service/keeper.ts"
+import { thisDevice } from "../../terminal/this-device.ts"
+import { isProfile, keepSession, waitForClusterState, withSession } from "../../with-session.ts"
+
+interface StatusOptions {
+  readonly watch?: boolean
+}
+
+const REDRAW_MS = 1_000
+
+export async function status(context: Context, options: StatusOptions): Promise<void> {
+  const { output, profile, signal, store } = context
+  if (options.watch === true) {
+    // This command runs until a signal, and may be the only program here that keeps the login.
+    return keepSession(context, (session) => watch(session, context), true)
+  }
+  // Ask before this command opens the login itself.
+  const runsOn = store !== undefined || !isProfile(profile) || (await isHosted(profile))
+  await withSession(context, async (session) => {
+    await waitForClusterState(session, signal)
+    const now = session.status()
+    // Print before the session closes, because closing may have to wait for a refresh.
+    const warnings = store === undefined ? "" : await storeWarnings(store)
+    const programs = store === undefined ? await programStates(profile) : []
+    const idle = runsOn || now.stage === "relogin" ? "" : `\n${output.prose(NOT_RUNNING)}`
+    const text = statusBlock(now, context) + idle + warnings + programsText(profile, programs)
+    output.answer({ ...statusJson(now), ...programsJson(programs) }, text)
+  })
+}
+
+const NOT_RUNNING =
+  "quorate doesn't keep running on this device. While no other one runs it, the login gets new tokens only when a command asks. To change that: quorate up"
+
+function statusBlock(now: ClusterStatus, context: Context): string {
+  if (context.store !== undefined) return storeStatusText(now)
+  return givenBackText(context.profile, now) ?? statusText(now, lookOf(context))
+}
+
+/** Returns what the layout of a status depends on: the terminal, the time and this device. */
+export function lookOf({ output, profile }: Context): StatusLook {
+  return {
+    columns: output.columns,
+    key: keyText(profileDirectory(profile)),
+    nowMs: Date.now(),
+    paint: output.paint,
+    self: thisDevice(),
+  }
+}
+
+/** Runs until a signal comes, or until the reader of stdout has gone. */
+async function watch(session: Session, context: Context): Promise<void> {
+  const { output, signal } = context
+  // A signal also ends this wait. What is known by then is still printed.
+  await waitForClusterState(session, signal).catch(() => {})
+  const show = output.drawable ? blockRedrawer(context) : linePrinter(output)
+  const update = (): void => show(session.status())
+  update()
+  const unsubscribe = session.subscribe(update)
+  const timer = setInterval(update, REDRAW_MS)
+  try {
+    await abortOf(AbortSignal.any([signal, output.gone]))
+  } finally {
+    clearInterval(timer)
+    unsubscribe()
+  }
+}
+
+function blockRedrawer(context: Context): (now: ClusterStatus) => void {
+  let drawn = 0
+  return (now) => {
+    const text = statusBlock(now, context)
+    context.output.redraw(drawn, text)
+    drawn = text.split("\n").length
+  }
+}
+
+function linePrinter(output: Output): (now: ClusterStatus) => void {
+  let last = ""
+  return (now) => {
+    const { epoch, expiresAt, generation, leader, quorum } = now
+    const nowMs = Date.now()
+    const text = statusLine(now)
+    const links = now.members.map((member) => `${member.id} ${member.connected}`)
+    const key = JSON.stringify([text, epoch, generation, leader, quorum, now.holder, links])
+    if (key === last) return
+    last = key
+    const isValid = expiresAt !== null && expiresAt > nowMs
+    const token = isValid ? `, token valid until ${untilText(expiresAt, nowMs)}` : ""
+    output.answer(statusJson(now), `${clockText(nowMs)} ${text}${token}`)
+  }
+}

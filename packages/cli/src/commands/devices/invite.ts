@@ -1,0 +1,245 @@
+/**
+ * `invite`: prints a ticket for one device, or brings it to a machine over SSH, and serves it until
+ * it is used or expires. Decides what the user sees meanwhile; the ticket server and the cluster
+ * decide which device is admitted.
+ */
+
+import { setTimeout as sleep } from "node:timers/promises"
+
+import { quote, retryableError, refusedError } from "../../../../../src/core/base/errors.ts"
+import type { Capability } from "../../../../../src/core/refresh/types.ts"
+import { fingerprint } from "../../../../../src/io/crypto/member-key.ts"
+import { isLoopbackAddress, parseTicket } from "../../../../../src/io/crypto/ticket.ts"
+import { TICKET_LIFETIME_MS } from "../../../../../src/session/invite/ticket-lifetime.ts"
+import { unixSeconds } from "../../../../../src/session/json.ts"
+import type { Joiner, PairingAttempt, Session } from "../../../../../src/session/types.ts"
+import { confirmed } from "../../terminal/confirm.ts"
+import type { Context } from "../../context.ts"
+import { orAborted } from "../../../../../src/session/keep-alive.ts"
+import { usage } from "../../failure.ts"
+import { isHosted, offerToKeep } from "../../service/keeper.ts"
+import { qrText } from "../../terminal/qr-text.ts"
+import { untilText } from "../../terminal/text.ts"
+import { keepSession, requireProfile, waitForClusterState } from "../../with-session.ts"
+import { listenOn } from "../login/set.ts"
+import { SshHost } from "./ssh-host.ts"
+
+interface InviteCommandOptions {
+  readonly listen?: readonly string[]
+  /** In ms. */
+  readonly expires?: number
+  readonly code?: boolean
+  readonly confirm?: boolean
+  readonly reader?: boolean
+  readonly witness?: boolean
+  /** The machine to bring in over SSH. */
+  readonly ssh?: string
+  /** The executable to copy there. */
+  readonly program?: string
+  /** The command to run on the other device. @defaultValue `quorate up` */
+  readonly joinsWith?: string
+  /**
+   * The new device checks the login after it has joined, and may leave again. It can leave only
+   * while this process runs.
+   */
+  readonly mayLeaveAgain?: boolean
+}
+
+/**
+ * How long to look for a quorum. Without one the cluster can't admit a device, so there is no
+ * invitation.
+ */
+const QUORUM_MS = 5_000
+/** How long the new device may take to get the whole log. This process may be its only source. */
+const CATCHING_UP_MS = 10_000
+/**
+ * How long to keep running after the new device has connected, in ms. The device still needs the
+ * key to the login, which follows the log within milliseconds.
+ */
+const STAYING_MS = 1_000
+
+export async function invite(context: Context, options: InviteCommandOptions): Promise<void> {
+  if (options.confirm === true && !process.stdin.isTTY) {
+    throw usage("--confirm needs a terminal to ask at")
+  }
+  const capability = capabilityOf(options)
+  requireProfile(context.profile)
+  const { program, ssh } = options
+  if (ssh === undefined) {
+    if (program !== undefined) throw usage("--program needs --ssh HOST")
+    return openInvitation(context, options, capability, null)
+  }
+  if (options.code === true) throw usage("--code and --ssh exclude each other")
+  const host = new SshHost(context, ssh)
+  try {
+    await host.prepare(program)
+    await openInvitation(context, options, capability, host)
+    context.output.answer({ host: ssh, joined: true }, `${ssh} shares the login now.`)
+  } finally {
+    host.close()
+  }
+}
+
+async function openInvitation(
+  context: Context,
+  options: InviteCommandOptions,
+  capability: Capability,
+  host: SshHost | null,
+): Promise<void> {
+  const { output, profile, signal } = context
+  const { expires = TICKET_LIFETIME_MS, joinsWith } = options
+  if (options.listen !== undefined) await listenOn(context, options.listen)
+  const isAlone = !(await isHosted(profile))
+  const isKept = isAlone && (await offerToKeep(context))
+  let mayHaveJoined = true
+  await keepSession(context, async (session) => {
+    if (!(await waitForClusterState(session, signal, QUORUM_MS))) {
+      const message = "too few devices can be reached to admit another one"
+      throw retryableError(
+        "NO_QUORUM",
+        message,
+        "bring another device online; see `quorate devices`",
+      )
+    }
+    // The host may serve the ticket only if the device gets all rights, because a host of an older
+    // version gives all rights to every device.
+    if (options.confirm !== true && options.code !== true && capability === "full") {
+      const left = await session.leaveTicket(expires)
+      if (left !== null && host !== null) return host.join(left)
+      if (left !== null) {
+        const meanwhile = "quorate waits for the device in the background"
+        return printInvitation(context, left, meanwhile, joinsWith)
+      }
+    }
+    const burnt = new AbortController()
+    const mayJoin = ({ fingerprint: shown }: Joiner): Promise<boolean> =>
+      confirmed(`Does that device show the fingerprint ${shown}? Let it in?`, signal)
+    const invitation = await session.invite({
+      expiresInMs: expires,
+      code: options.code,
+      capability,
+      confirm: options.confirm === true ? mayJoin : undefined,
+      attempted: (attempt) => {
+        printAttempt(context, attempt)
+        if (attempt.type !== "wrong-code") return
+        const message =
+          "a wrong code was tried, so this code no longer works, and no device has joined"
+        const hint =
+          "if it was a mistake, make a new code. If it was a stranger, use a ticket instead"
+        burnt.abort(refusedError("BAD_TICKET", message, hint))
+      },
+    })
+    try {
+      if (host !== null) return await host.join(invitation.ticket)
+      const { code, ticket } = invitation
+      printInvitation(context, ticket, "Keep this command running", joinsWith, code)
+      const until = AbortSignal.any([signal, burnt.signal])
+      const end = await orAborted(invitation.ended, until)
+      mayHaveJoined = end.type !== "expired"
+      if (end.type === "joined")
+        await waitUntilCaughtUp(
+          session,
+          end.joiner,
+          signal,
+          options.mayLeaveAgain === true ? Infinity : STAYING_MS,
+        )
+      if (end.type === "expired") output.note("the ticket has expired, and no device has joined")
+    } finally {
+      await invitation.withdraw()
+    }
+  })
+  if (isAlone && !isKept && mayHaveJoined) output.note(ALONE)
+}
+
+const ALONE =
+  "quorate stops here now, so the new device may have to wait for this one. To keep it running: quorate up"
+
+/**
+ * Returns what the new device may do.
+ *
+ * @throws QuorateError kind `usage` if the options contradict each other.
+ */
+export function capabilityOf({
+  reader = false,
+  witness = false,
+}: InviteCommandOptions): Capability {
+  if (reader && witness) {
+    throw usage("--reader and --witness exclude each other", "a witness reads no token")
+  }
+  if (witness) return "witness"
+  return reader ? "owner-only" : "full"
+}
+
+/** stdout gets only the ticket or the code. Everything else goes to stderr, for the user. */
+function printInvitation(
+  { output }: Context,
+  ticket: string,
+  meanwhile: string,
+  joinsWith = "quorate up",
+  code: string | null = null,
+): void {
+  const { addresses, expiresAtMs, inviter } = parseTicket(ticket)
+  const answer = { ticket, expires_at: unixSeconds(expiresAtMs) }
+  output.answer(code === null ? answer : { ...answer, code }, code ?? ticket)
+  if (output.json) return
+  output.picture(() => qrText(code ?? ticket))
+  output.picture(() => QR_MEANING)
+  output.note(
+    `on the other device, run \`${joinsWith}\` and enter this ${code === null ? "ticket" : "code"}`,
+  )
+  output.note(`it works for one device, until ${untilText(expiresAtMs)}. ${meanwhile}`)
+  output.note(`this device's fingerprint: ${fingerprint(inviter)}`)
+  const hosts = addresses
+    .filter((place) => !isLoopbackAddress(place))
+    .map((place) => place.split("/")[2])
+  output.note(
+    hosts.length === 0
+      ? "other machines can't reach this device. To change that, add --listen 4001"
+      : `other devices reach this one at ${hosts.join(", ")}`,
+  )
+}
+
+const QR_MEANING =
+  "The QR code has the same text, for a computer with a camera. A phone can't use it."
+
+function printAttempt({ output }: Context, attempt: PairingAttempt): void {
+  switch (attempt.type) {
+    case "stranger":
+      return output.note("a device without the ticket tried to connect and was refused")
+    case "wrong-code":
+      return output.note("a device tried a wrong code")
+    case "asked":
+      return output.note(`${deviceText(attempt.joiner)} asks to join`)
+    case "refused":
+      return output.note(`${deviceText(attempt.joiner)} was refused (${attempt.reason})`)
+    case "joined":
+      return output.note(`${deviceText(attempt.joiner)} joined`)
+    default:
+      return attempt satisfies never
+  }
+}
+
+function deviceText({ fingerprint, name, platform }: Joiner): string {
+  return `${quote(name)} (${platform}, ${fingerprint})`
+}
+
+/** Waits until the new device has this member's log, has left again, or has taken too long. */
+async function waitUntilCaughtUp(
+  session: Session,
+  { did }: Joiner,
+  signal: AbortSignal,
+  stayingMs: number,
+): Promise<void> {
+  const key = did.slice("did:key:".length)
+  const beganMs = performance.now()
+  let cameMs: number | null = null
+  while (performance.now() - beganMs < CATCHING_UP_MS) {
+    const { generation, members } = session.status()
+    const newcomer = members.find(({ id }) => id.startsWith(`${key}.`))
+    const has = (newcomer?.generation ?? 0) >= generation
+    if (newcomer?.connected === true) cameMs ??= performance.now()
+    else if (cameMs !== null) return
+    if (cameMs !== null && has && performance.now() - cameMs > stayingMs) return
+    await sleep(20, undefined, { signal })
+  }
+}

@@ -1,0 +1,153 @@
+/**
+ * `join`: joins the cluster of the member that made the ticket. Waits until the profile has the
+ * cluster's log before it reports success.
+ */
+
+import { setTimeout as sleep } from "node:timers/promises"
+
+import { quote } from "../../../../../src/core/base/errors.ts"
+import { isWholeCode } from "../../../../../src/io/crypto/short-code.ts"
+import { isWholeTicket } from "../../../../../src/io/crypto/ticket.ts"
+import { openProfileDirectory } from "../../../../../src/io/machine/profile.ts"
+import { setAside } from "../../../../../src/session/profile/unused-profile.ts"
+import { unixSeconds } from "../../../../../src/session/json.ts"
+import type { Inviter, Joined, Session, Token } from "../../../../../src/session/types.ts"
+import { askSecret } from "../../terminal/confirm.ts"
+import type { Context } from "../../context.ts"
+import { usage } from "../../failure.ts"
+import { readLine } from "../../input.ts"
+import { offerToKeep } from "../../service/keeper.ts"
+import { keyPlaceOf } from "../../terminal/key-text.ts"
+import { untilText } from "../../terminal/text.ts"
+import { reachOf, reachText } from "../../terminal/reach.ts"
+import { isProfile, waitForClusterState, withSession } from "../../with-session.ts"
+import type { InitOptions } from "../login/init.ts"
+
+export type JoinCommandOptions = Pick<InitOptions, "listen" | "name" | "key">
+
+/** How long to wait for the first token, in ms. The profile has joined even without one. */
+const FIRST_TOKEN_MS = 10_000
+/**
+ * How long to wait for the log, in ms, which shows whether there is a login. It usually arrives
+ * within a second.
+ */
+const LOG_MS = 2_000
+
+interface JoinedHere extends Joined {
+  /** Null if the profile has no token yet. */
+  readonly token: Token | null
+  readonly isWitness: boolean
+}
+
+export async function join(
+  context: Context,
+  words: readonly string[],
+  options: JoinCommandOptions,
+  /**
+   * Called with the joined session, before success is reported. If it throws, the command fails
+   * with that error.
+   */
+  check?: (session: Session) => Promise<void>,
+): Promise<void> {
+  keyPlaceOf(options.key)
+  const joined = await joinHere(context, await ticketOf(words, context.signal), options, check)
+  const { fingerprint, id, inviter, token } = joined
+  context.output.answer(
+    {
+      joined: true,
+      id,
+      fingerprint,
+      inviter: { name: inviter.name, fingerprint: inviter.fingerprint },
+      generation: token?.generation ?? null,
+      expires_at: token === null ? null : unixSeconds(token.expiresAt),
+    },
+    joinedText(joined),
+  )
+  if (!context.output.json) context.output.note(reachText(await reachOf(context.profile)))
+  if (!(await offerToKeep(context))) {
+    context.output.note("quorate doesn't run here between commands. To keep it running: quorate up")
+  }
+}
+
+/** Joins with a ticket or a code, without printing the result. */
+export async function joinHere(
+  context: Context,
+  ticket: string,
+  { key, listen, name }: JoinCommandOptions,
+  check: (session: Session) => Promise<void> = async () => {},
+): Promise<JoinedHere> {
+  const { output, profile, signal } = context
+  const { joinCluster } = await import("../../../../../src/session/invite/join.ts")
+  const directory = isProfile(profile) ? openProfileDirectory(profile) : null
+  // An earlier `init` without a login is no obstacle: its profile is set aside.
+  const settle = directory && setAside(directory)
+  let joined: Joined | null = null
+  try {
+    joined = await joinCluster({
+      profile,
+      ticket,
+      name,
+      key: keyPlaceOf(key),
+      listen,
+      signal,
+      waiting: (from, own) => {
+        output.note(`waiting until someone at ${deviceText(from)} accepts this device`)
+        output.note(`this device's fingerprint, to compare there: ${own}`)
+      },
+    })
+  } finally {
+    settle?.(joined !== null)
+  }
+  const state = await withSession(context, async (session) => {
+    const token = await firstToken(session, signal)
+    await check(session)
+    return { token, isWitness: votesOnly(session) }
+  })
+  return { ...joined, ...state }
+}
+
+export function joinedText({ fingerprint, inviter, isWitness, token }: JoinedHere): string {
+  const next = isWitness
+    ? "It is a witness: it votes, and can't read tokens. Keep it running: quorate run"
+    : token === null
+      ? "It has no valid token yet; see: quorate status"
+      : `The access token is valid until ${untilText(token.expiresAt)}.`
+  return `Joined ${deviceText(inviter)} as ${fingerprint}.\n${next}`
+}
+
+/**
+ * Asks for the ticket.
+ *
+ * @throws QuorateError kind `usage` if there is neither a ticket nor a terminal.
+ */
+export async function ticketOf(words: readonly string[], signal: AbortSignal): Promise<string> {
+  const given = words.join(" ")
+  if (given === "-") {
+    return readLine("join -", signal, (text) => isWholeCode(text) || isWholeTicket(text))
+  }
+  if (words.length > 0) return given
+  if (!process.stdin.isTTY) throw usage("TICKET is missing", "feed it to `quorate join -`")
+  return askSecret("ticket or code of `quorate invite`", signal)
+}
+
+function votesOnly(session: Session): boolean {
+  return session.status().members.some(({ capability, self }) => self && capability === "witness")
+}
+
+function deviceText({ fingerprint, name }: Inviter): string {
+  return `${quote(name)} (${fingerprint})`
+}
+
+/** Returns null if the cluster has no login, its token has expired, or no member answers. */
+async function firstToken(session: Session, signal: AbortSignal): Promise<Token | null> {
+  const beganMs = performance.now()
+  if (!(await waitForClusterState(session, signal, FIRST_TOKEN_MS))) return null
+  for (;;) {
+    // The login arrives before the key with which this member can open it.
+    const token = await session.getToken({ mode: "cached-only" }).catch(() => null)
+    const patienceMs = session.status().generation > 0 ? FIRST_TOKEN_MS : LOG_MS
+    if (votesOnly(session)) return null
+    if (token !== null || performance.now() - beganMs > patienceMs) return token
+    await sleep(10, undefined, { signal })
+  }
+}

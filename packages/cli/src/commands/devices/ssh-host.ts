@@ -1,0 +1,141 @@
+/**
+ * Brings another machine into the login over SSH: copies quorate there if it has none, and has it
+ * join. Uses the user's own `ssh`, with its keys, settings and questions. The ticket goes through
+ * stdin, so no log or list of processes shows it.
+ */
+
+import { spawn } from "node:child_process"
+import { createHash } from "node:crypto"
+import { once } from "node:events"
+import { createReadStream, mkdtempSync, rmSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { basename, dirname, join } from "node:path"
+import { Readable } from "node:stream"
+import { text } from "node:stream/consumers"
+import { pipeline } from "node:stream/promises"
+
+import { codeOf } from "../../../../../src/core/base/errors.ts"
+import { isQuorateExecutable } from "../../../../../src/io/machine/own-program.ts"
+import { loginsDirectory } from "../../../../../src/io/machine/profile.ts"
+import type { Context } from "../../context.ts"
+import { usage } from "../../failure.ts"
+import { platformOf } from "./program-platform.ts"
+
+// Commands for `sh` on the other machine. The user's own shell there gets them in single quotes.
+// Every shell passes such a text on unchanged, as long as it contains no single quotes, backslashes
+// or line breaks.
+const PATH = "PATH=$PATH:$HOME/.local/bin; "
+const LOOK = `${PATH}echo "quorate-host|$(uname -s) $(uname -m)|$(command -v quorate)"`
+const copy = (sha256: string): string =>
+  'umask 022; mkdir -p "$HOME/.local/bin" && cd "$HOME/.local/bin" && f=$(mktemp .quorate-XXXXXX) || exit 1; ' +
+  'trap "rm -f $f" EXIT; cat > $f || exit 1; ' +
+  "s=$( (sha256sum $f || shasum -a 256 $f || openssl dgst -sha256 -r $f) 2> /dev/null | cut -c1-64); " +
+  `[ "$s" = ${sha256} ] || exit 3; chmod 755 $f; ./$f --version > /dev/null || exit 4; mv $f quorate`
+const COPY_PROBLEMS: Readonly<Record<number, string>> = {
+  3: "the copy's checksum is wrong, so it was deleted and never started",
+  4: "quorate doesn't start there, so the copy was deleted",
+}
+
+const BY_HAND =
+  "install quorate there yourself, then run `quorate invite` here and `quorate up` there"
+const NEEDS_PROGRAM =
+  "this quorate needs Node, so it can't be copied. Name the executable that needs none: --program FILE"
+const OTHER_PROGRAM = "name an executable for that system: --program FILE"
+/** `ssh` ends with this code when it can't connect. It has printed why. */
+const NO_CONNECTION = 255
+
+export class SshHost {
+  readonly #context: Context
+  readonly #host: string
+  /**
+   * Holds the socket of a connection that all steps share, so that the user types a password only
+   * once.
+   */
+  readonly #directory: string
+
+  constructor(context: Context, host: string) {
+    if (!/^[^\s-]\S*$/.test(host)) throw usage("--ssh must name a machine, as for `ssh`")
+    this.#context = context
+    this.#host = host
+    this.#directory = mkdtempSync(join(tmpdir(), "quorate-ssh-"))
+  }
+
+  /**
+   * Makes sure that the machine has quorate.
+   *
+   * @param program - the executable to copy, if the user named one.
+   */
+  async prepare(program: string | undefined): Promise<void> {
+    const { output } = this.#context
+    const { stdout } = await this.#run(LOOK, null)
+    const [, there = "", installed = ""] = /^quorate-host\|(.*)\|(.*)$/m.exec(stdout) ?? []
+    if (there === "") throw usage(`${this.#host} has no POSIX shell`, BY_HAND)
+    if (installed !== "") return output.note(`${this.#host} has quorate already (${installed})`)
+    const file = program ?? (isQuorateExecutable() ? process.execPath : null)
+    if (file === null) throw usage(`${this.#host} has no quorate`, NEEDS_PROGRAM)
+    const own = platformOf(file)
+    if (own === null) throw usage(`--program: ${file} is not an executable of quorate`)
+    if (own !== there)
+      throw usage(`${file} is for ${own}, and ${this.#host} is ${there}`, OTHER_PROGRAM)
+    output.note(`copying quorate to ${this.#host}`)
+    const hash = createHash("sha256")
+    await pipeline(createReadStream(file), hash)
+    const { code } = await this.#run(copy(hash.digest("hex")), createReadStream(file), ["-C"])
+    if (code !== 0) {
+      const problem = COPY_PROBLEMS[code ?? 0] ?? "the file can't be written there"
+      throw usage(`${this.#host}: ${problem}`, BY_HAND)
+    }
+    output.note(`${this.#host} has quorate now: ~/.local/bin/quorate`)
+  }
+
+  /** Has the machine join, and keep running. The login gets the same name there. */
+  async join(ticket: string): Promise<void> {
+    const { profile } = this.#context
+    const isNamed = dirname(profile) === loginsDirectory()
+    const login = isNamed ? `--account ${basename(profile)} ` : ""
+    const command = `${PATH}exec quorate ${login}up -`
+    const { code, stdout } = await this.#run(command, Readable.from([`${ticket}\n`]))
+    for (const line of stdout.trimEnd().split("\n")) this.#context.output.note(`  ${line}`)
+    if (code !== 0) {
+      throw usage(`${this.#host} did not join`, "quorate printed the reason there; see above")
+    }
+  }
+
+  close(): void {
+    const forget = (): void => rmSync(this.#directory, { recursive: true, force: true })
+    if (process.platform === "win32") return forget()
+    spawn("ssh", [...this.#shared(), "-O", "exit", "--", this.#host], { stdio: "ignore" })
+      .on("error", () => {})
+      .on("close", forget)
+  }
+
+  /** Windows' own `ssh` can't share a connection. */
+  #shared(): readonly string[] {
+    if (process.platform === "win32") return []
+    const socket = join(this.#directory, "socket")
+    return ["-o", "ControlMaster=auto", "-o", `ControlPath=${socket}`, "-o", "ControlPersist=60"]
+  }
+
+  async #run(
+    command: string,
+    input: Readable | null,
+    options: string[] = [],
+  ): Promise<{ readonly code: number | null; readonly stdout: string }> {
+    const { signal } = this.#context
+    const args = [...this.#shared(), ...options, "-T", "--", this.#host, `exec sh -c '${command}'`]
+    const child = spawn("ssh", args, { stdio: ["pipe", "pipe", "inherit"], signal })
+    const ended = once(child, "close") as Promise<[number | null]>
+    try {
+      // The command there may end before it has read all of its input. Its exit code says more than
+      // the error that this causes here.
+      const sent = input === null ? child.stdin.end() : pipeline(input, child.stdin).catch(() => {})
+      const [stdout, [code]] = await Promise.all([text(child.stdout), ended, sent])
+      if (code === NO_CONNECTION) throw usage(`ssh cannot connect to ${this.#host}`, "see above")
+      return { code, stdout }
+    } catch (error) {
+      signal.throwIfAborted()
+      if (codeOf(error) === "ENOENT") throw usage("there is no `ssh` here", BY_HAND)
+      throw error
+    }
+  }
+}

@@ -1,0 +1,64 @@
+/**
+ * Finds the gateway that an adopted program will ask for tokens, and checks that it belongs to this
+ * user.
+ */
+
+import { setTimeout as sleep } from "node:timers/promises"
+
+import { type QuorateError, retryableError } from "../../../../../src/core/base/errors.ts"
+import { TOKEN_PATH } from "../../../../gateway/src/token-endpoint.ts"
+import { askGateway, gatewayAddress, strangerText } from "../../../../gateway/src/user-gateway.ts"
+import { parseTarget } from "../../../../../src/io/http/target.ts"
+import { usage } from "../../failure.ts"
+
+const PAUSE_MS = 200
+
+/**
+ * Returns the address that the user named, or that of the user's own gateway.
+ *
+ * @throws QuorateError `USAGE`.
+ */
+export async function gatewayAt(named: string | undefined): Promise<string> {
+  if (named === undefined) return gatewayAddress()
+  const url = URL.parse(named)?.href ?? ""
+  if (typeof parseTarget(url) !== "string") return url
+  throw usage("--gateway must be an https: URL (http: on loopback), such as http://127.0.0.1:7867")
+}
+
+/** Returns the URL at which programs ask this gateway for tokens. */
+export function tokenUrlAt(gateway: string): string {
+  return new URL(TOKEN_PATH, gateway).href
+}
+
+/**
+ * Waits until the gateway answers. Returns false if it doesn't within `withinMs`.
+ *
+ * @throws QuorateError `HOST_BUSY` if another program listens at the address.
+ */
+export async function isServed(
+  gateway: string,
+  signal: AbortSignal,
+  withinMs: number,
+): Promise<boolean> {
+  const endsMs = performance.now() + withinMs
+  for (;;) {
+    const who = await askGateway(gateway, signal)
+    if (who === "own") return true
+    if (who === "stranger")
+      throw retryableError(
+        "HOST_BUSY",
+        strangerText(gateway),
+        "nothing was changed; repeat this afterwards",
+      )
+    if (performance.now() >= endsMs) return false
+    await sleep(PAUSE_MS, undefined, { signal })
+  }
+}
+
+export function noGateway(gateway: string): QuorateError {
+  return retryableError(
+    "HOST_BUSY",
+    `no gateway answers at ${gateway}`,
+    "start `quorate gateway` for this login, then repeat this; nothing is lost",
+  )
+}

@@ -1,0 +1,102 @@
+/**
+ * Makes sure that this user's gateway runs while programs use quorate. One process serves the
+ * programs of all the user's logins. The user's other processes wait until that one ends. Then one
+ * of them takes over.
+ */
+
+import { mkdirSync, watch } from "node:fs"
+import { setTimeout as sleep } from "node:timers/promises"
+
+import { codeOf } from "../../../../../src/core/base/errors.ts"
+import { followGateway } from "../../../../gateway/src/gateway-proof.ts"
+import {
+  gatewayAddress,
+  hasPrograms,
+  strangerText,
+  userKey,
+} from "../../../../gateway/src/user-gateway.ts"
+import { userLogins } from "../../../../gateway/src/user-logins.ts"
+import { openProfileDirectory } from "../../../../../src/io/machine/profile.ts"
+import type { Session } from "../../../../../src/session/types.ts"
+import { abortOf, type Context } from "../../context.ts"
+import type { Tell } from "../basic/run.ts"
+
+/**
+ * Wait about this long after a gateway has ended, in ms, plus a random time so that several
+ * processes don't try to replace it at the same moment.
+ */
+const PAUSE_MS = 200
+/** If another program uses the gateway's port, try again after this time, in ms. */
+const STRANGER_MS = 30_000
+
+/**
+ * Runs the gateway until `signal` is aborted, and waits while another process runs it.
+ * @param isWanted true if the gateway should run even without adopted programs
+ */
+export async function serveAdopted(
+  session: Session,
+  context: Context,
+  signal: AbortSignal,
+  tell: Tell,
+  isWanted = false,
+): Promise<void> {
+  let last = ""
+  // Leaves out an event that repeats the last one.
+  const news: Tell = (told) => {
+    if (told.text !== last) tell(told)
+    last = told.text
+  }
+  while (!signal.aborted) {
+    if (!isWanted) await programsAdopted(context.profile, signal)
+    if (signal.aborted) return
+    // Import this late, because most users have adopted no program and never need a gateway.
+    const { listenForPrograms } = await import("./gateway.ts")
+    const url = await gatewayAddress()
+    const gateway = await listenForPrograms(session, context, url, tell).catch((error: unknown) => {
+      if (codeOf(error) === "CANNOT_LISTEN") return null
+      throw error
+    })
+    if (gateway !== null) {
+      await abortOf(signal)
+      return gateway.close()
+    }
+    await waitForOtherGateway(url, signal, news)
+  }
+}
+
+/** Resolves as soon as any of the user's logins has an adopted program. */
+async function programsAdopted(profile: string, signal: AbortSignal): Promise<void> {
+  const { gatewayClients } = openProfileDirectory(profile)
+  const isNeeded = (): boolean => hasPrograms(profile) || userLogins().some(hasPrograms)
+  if (isNeeded()) return
+  mkdirSync(gatewayClients, { recursive: true, mode: 0o700 })
+  await new Promise<void>((resolve) => {
+    const look = (): void => {
+      if (!signal.aborted && !isNeeded()) return
+      watcher.close()
+      signal.removeEventListener("abort", look)
+      resolve()
+    }
+    const watcher = watch(gatewayClients, { persistent: false }, look)
+    // The watcher fails if the folder is deleted together with its profile.
+    watcher.on("error", () => {})
+    signal.addEventListener("abort", look)
+    look()
+  })
+}
+
+/** Waits until the gateway's port may be free again. */
+async function waitForOtherGateway(url: string, signal: AbortSignal, tell: Tell): Promise<void> {
+  const pause = (ms: number): Promise<void> => sleep(ms, undefined, { signal }).catch(() => {})
+  const found = await followGateway(url, userKey(), signal).catch(() => null)
+  if (found?.proven === "own") {
+    const text = `another process of yours serves your programs at ${url}`
+    tell({ json: { event: "gateway", url, state: "elsewhere" }, text })
+    await found.ended
+  }
+  if (found?.proven === "stranger") {
+    tell({ json: { event: "gateway", url, state: "stranger" }, text: strangerText(url) })
+    await pause(STRANGER_MS)
+  }
+  await pause(PAUSE_MS * (1 + Math.random()))
+}

@@ -1,0 +1,79 @@
+/** `gateway secret`: prints or revokes the secret of a gateway's client. */
+
+import {
+  DEFAULT_CLIENT,
+  passWith,
+  placeholderFor,
+  revokeClient,
+  secretOf,
+} from "../../../../gateway/src/clients.ts"
+import { keyedSecret } from "../../../../gateway/src/keyed-clients.ts"
+import { readFleetKeys } from "../../../../../src/io/machine/keys/fleet-secret.ts"
+import { openProfileDirectory } from "../../../../../src/io/machine/profile.ts"
+import type { Context } from "../../context.ts"
+import { usage } from "../../failure.ts"
+import type { FleetSessionOptions } from "../../../../../src/fleet/types.ts"
+import { requireProfile } from "../../with-session.ts"
+
+interface SecretOptions {
+  readonly look?: boolean
+  readonly refreshToken?: boolean
+  readonly revoke?: boolean
+  /** The accounts that the secret opens. Absent means all accounts. */
+  readonly opens?: readonly string[]
+}
+
+export async function secret(
+  context: Context,
+  client: string = DEFAULT_CLIENT,
+  options: SecretOptions,
+): Promise<void> {
+  const { output, profile, store } = context
+  const { look = false, opens, refreshToken = false, revoke = false } = options
+  // When a program logs out, it revokes everything that its client name opens.
+  if (refreshToken && client === DEFAULT_CLIENT)
+    throw usage(
+      "--refresh-token is for one program, which needs a name of its own",
+      "for instance: quorate gateway secret rclone --refresh-token",
+    )
+  if (store) {
+    const found = await secretFromFleetKey(store, client, options)
+    return output.answer({ client, secret: found }, found)
+  }
+  if (opens !== undefined)
+    throw usage("--opens is for a store with several accounts, and this login is in a profile")
+  requireProfile(profile)
+  const { gatewayClients } = openProfileDirectory(profile)
+  if (revoke) {
+    if (!revokeClient(gatewayClients, client)) throw usage("there is no such client")
+    return output.answer({ client, revoked: true }, `The secret of ${client} no longer works.`)
+  }
+  const whole = secretOf(gatewayClients, client)
+  const found = look
+    ? passWith(whole)
+    : refreshToken
+      ? placeholderFor(gatewayClients, client)
+      : whole
+  output.answer({ client, secret: found }, found)
+}
+
+/** Returns a secret that is derived from the fleet's key, so that every gateway accepts it. */
+async function secretFromFleetKey(
+  { key }: FleetSessionOptions,
+  client: string,
+  { look = false, opens, refreshToken = false, revoke = false }: SecretOptions,
+): Promise<string> {
+  if (revoke) {
+    throw usage("a secret of a login in a store ends with the fleet's key", "replace QUORATE_KEY")
+  }
+  if (look && opens !== undefined)
+    throw usage(
+      "--look shows the gateway's own account, and cannot show the one that --opens names",
+      "leave out one of the two",
+    )
+  const keys = await readFleetKeys(key)
+  if (refreshToken && opens?.length !== 1)
+    throw usage("a refresh token is for one account", "name it: --opens ACCOUNT")
+  if (look) return keyedSecret(keys, client, [], "look")
+  return keyedSecret(keys, client, opens ?? null, refreshToken ? "refresh" : "client")
+}

@@ -1,0 +1,205 @@
+/**
+ * `gateway`: hosts the member like `run`, and also serves the login over HTTP. Parses the gateway's
+ * options.
+ */
+
+import { codeOf } from "../../../../../src/core/base/errors.ts"
+import { DEFAULT_CLIENT, secretOf } from "../../../../gateway/src/clients.ts"
+import {
+  parseListenAddress,
+  readTls,
+  refuseClearText,
+} from "../../../../gateway/src/listen-address.ts"
+import { adoptedPrograms } from "../../../../gateway/src/adopted.ts"
+import { followGateway } from "../../../../gateway/src/gateway-proof.ts"
+import { KeyedClients } from "../../../../gateway/src/keyed-clients.ts"
+import { portsIn } from "../../../../gateway/src/other-ports.ts"
+import { parseUpstream } from "../../../../gateway/src/proxy.ts"
+import { type Gateway, type GatewayOptions, startGateway } from "../../../../gateway/src/server.ts"
+import { UserClients } from "../../../../gateway/src/user-clients.ts"
+import { askGateway, currentAddress, userKey } from "../../../../gateway/src/user-gateway.ts"
+import { addUserLogin, clientsOf, userLogins } from "../../../../gateway/src/user-logins.ts"
+import { readFleetKeys } from "../../../../../src/io/machine/keys/fleet-secret.ts"
+import { openProfileDirectory, profileDirectory } from "../../../../../src/io/machine/profile.ts"
+import { openAccounts } from "../../../../../src/session/open.ts"
+import type { FleetSessionOptions } from "../../../../../src/fleet/types.ts"
+import type { Session } from "../../../../../src/session/types.ts"
+import type { Context } from "../../context.ts"
+import { usage } from "../../failure.ts"
+import { keepSession, requireProfile } from "../../with-session.ts"
+import { showDashboard } from "./show-dashboard.ts"
+import { eventPrinter, host, stoppedBy, type Tell, untilStopped } from "../basic/run.ts"
+
+interface GatewayCommandOptions {
+  readonly untilStdinEnds?: boolean
+  readonly listen?: string
+  readonly allowHost?: readonly string[]
+  readonly allowOrigin?: readonly string[]
+  readonly tlsCert?: string
+  readonly tlsKey?: string
+  readonly upstream?: string
+  /** How long the API may be silent, in ms. */
+  readonly upstreamTimeout?: number
+}
+
+/**
+ * How long the API may be silent by default, in ms. A language model may think for minutes before
+ * it answers.
+ */
+const UPSTREAM_MS = 300_000
+
+export async function gateway(outer: Context, typed: GatewayCommandOptions): Promise<void> {
+  const context = untilStopped(outer, typed.untilStdinEnds)
+  const { output, profile, signal, store } = context
+  const options = checkedOptions(typed)
+  const tell = eventPrinter(output)
+  const ended = new AbortController()
+  const serve = async (session: Session, storage: LoginSource): Promise<void> => {
+    const listen = (): Promise<Gateway> => listening(session, { ...options, ...storage }, tell)
+    const served = await listen().catch(async (error: unknown) => {
+      const { place } = options
+      if (store || codeOf(error) !== "CANNOT_LISTEN" || place.type === "unix") throw error
+      if (await isServedAlready(typed)) return null
+      // The user's gateway may only have this port because an adopted program's file names it.
+      await followGateway(`http://127.0.0.1:${place.port}`, userKey(), ended.signal)
+      return listen()
+    })
+    if (served === null) {
+      // If the process with the other gateway ends, this one may take over.
+      const { serveAdopted } = await import("./for-programs.ts")
+      const others = serveAdopted(session, context, signal, tell, true)
+      await Promise.all([host(session, context, tell), others])
+      return
+    }
+    try {
+      const { dashboard } = served
+      // Only shown in a terminal, because a service's output is stored, and others may read it.
+      if (dashboard !== null && output.drawable) showDashboard(output, dashboard)
+      await host(session, context, tell)
+    } finally {
+      await served.close()
+    }
+  }
+  if (store) await serveStore(store, serve)
+  else {
+    requireProfile(profile)
+    secretOf(openProfileDirectory(profile).gatewayClients, DEFAULT_CLIENT)
+    const serveUser = (session: Session): Promise<void> =>
+      serve(session, userGatewayOptions(profile))
+    await keepSession(context, serveUser, true).finally(() => ended.abort())
+  }
+  tell(stoppedBy(signal))
+}
+
+/**
+ * True if this process can't listen because this user's gateway already runs in another process.
+ * That one serves this login too, and will do whatever its options are, if the user named none.
+ */
+async function isServedAlready(typed: GatewayCommandOptions): Promise<boolean> {
+  const hasOnlyDefaults = Object.keys(typed).every((name) => name === "untilStdinEnds")
+  return hasOnlyDefaults && (await askGateway(currentAddress())) === "own"
+}
+
+async function listening(session: Session, options: GatewayOptions, tell: Tell): Promise<Gateway> {
+  const served = await startGateway(session, options)
+  const { url } = served
+  const { accounts } = options
+  const directory = accounts?.clientFiles?.(accounts.own)
+  const clients = directory === undefined ? {} : { clients: directory }
+  tell({ json: { event: "listening", url, ...clients }, text: `listening at ${url}` })
+  return served
+}
+
+/**
+ * Starts the gateway for the programs of all the user's logins.
+ *
+ * @throws QuorateError `CANNOT_LISTEN`
+ */
+export async function listenForPrograms(
+  session: Session,
+  { profile }: Context,
+  url: string,
+  tell: Tell,
+): Promise<Gateway> {
+  const { host: listen } = new URL(url)
+  const files = userLogins().flatMap((login) => adoptedPrograms(profileDirectory(login)))
+  const otherPorts = portsIn(files.flatMap(({ file }) => file ?? []))
+  const options = { ...checkedOptions({ listen }), ...userGatewayOptions(profile), otherPorts }
+  return listening(session, options, tell)
+}
+
+/** The options of a gateway that depend on where its logins are stored. */
+type LoginSource = Pick<GatewayOptions, "accounts" | "clients" | "proofKeys" | "stateDb">
+/**
+ * A profile's gateway also serves the user's other logins. A client can only use the login that its
+ * secret or placeholder belongs to.
+ */
+function userGatewayOptions(profile: string): LoginSource {
+  const { path, stateDb } = openProfileDirectory(profile)
+  addUserLogin(path)
+  const clients = new UserClients(path)
+  const open = async (login: string): Promise<Session> => {
+    const { openSession } = await import("../../../../../src/session/process/open-profile.ts")
+    return openSession({ profile: login })
+  }
+  return {
+    clients,
+    stateDb,
+    accounts: { own: clients.own, open, clientFiles: clientsOf },
+    proofKeys: () => [userKey()],
+  }
+}
+
+async function serveStore(
+  { cluster, key }: FleetSessionOptions,
+  serve: (session: Session, known: LoginSource) => Promise<void>,
+): Promise<void> {
+  const { account: own = "default", ...store } = cluster
+  const accounts = await openAccounts({ cluster: store, key })
+  try {
+    const clients = new KeyedClients(await readFleetKeys(key))
+    const open = (name: string): Promise<Session> => accounts.open(name)
+    await serve(await open(own), { clients, stateDb: null, accounts: { own, open } })
+  } finally {
+    // `close` waits for answers in progress.
+    await accounts.close()
+  }
+}
+
+/** Checks the options before anything is opened. @throws QuorateError kind `usage`. */
+function checkedOptions(typed: GatewayCommandOptions): Omit<GatewayOptions, "clients" | "stateDb"> {
+  const { allowHost: hosts = [], allowOrigin = [], listen = new URL(currentAddress()).host } = typed
+  const place = parseListenAddress(listen)
+  if (place === null) throw usage("--listen must be PORT, HOST:PORT or unix:PATH")
+  const { tlsCert: certificate, tlsKey: key } = typed
+  if ((certificate === undefined) !== (key === undefined))
+    throw usage("--tls-cert and --tls-key need each other")
+  const tls = certificate === undefined || key === undefined ? null : readTls(certificate, key)
+  refuseClearText(place, tls)
+  const { upstream: url, upstreamTimeout: silenceMs = UPSTREAM_MS } = typed
+  return {
+    place,
+    tls,
+    hosts: hosts.map(hostOf),
+    origins: allowOrigin.map(originOf),
+    upstream: url === undefined ? null : { url: parseUpstream(url), silenceMs },
+  }
+}
+
+function hostOf(name: string): string {
+  if (/^[A-Za-z0-9]([A-Za-z0-9.-]*[A-Za-z0-9])?$/.test(name)) return name
+  throw usage("--allow-host must be a name without a port, such as gateway.example")
+}
+
+/**
+ * Extensions and desktop shells have URL schemes of their own. `URL` returns no origin for those.
+ */
+function originOf(text: string): string {
+  const isOrigin = /^https?:/i.test(text)
+    ? URL.parse(text)?.origin === text
+    : /^[a-z][a-z0-9+.-]*:\/\/[A-Za-z0-9.:-]+$/.test(text)
+  if (isOrigin) return text
+  throw usage(
+    "--allow-origin must be an origin, such as https://app.example, with nothing after it",
+  )
+}

@@ -1,0 +1,93 @@
+/**
+ * Works out how `adopt` changes a program's file, and refuses a file that it doesn't understand
+ * before anything starts.
+ */
+
+import { readProgramFile } from "../../../../gateway/src/moves/files.ts"
+import type { FileChange } from "../../../../gateway/src/moves/mover.ts"
+import { isPlaceholder } from "../../../../../src/io/machine/keys/placeholders.ts"
+import {
+  edited,
+  editsTo,
+  type FileLogin,
+  loginInFileAt,
+  ownTokenUrl,
+  problemOfToken,
+  remotesIn,
+  urlWithFormer,
+} from "../../../../gateway/src/program-file.ts"
+import { usage } from "../../failure.ts"
+import { ignoresTokenUrl } from "./known-programs.ts"
+
+/** Where the program's login is in its file. */
+export interface LoginPlace {
+  readonly at?: string
+  readonly remote?: string
+  readonly tokenUrlAt?: string
+}
+
+export interface PlannedChange extends FileChange {
+  readonly login: FileLogin
+}
+
+/**
+ * @param gateway the token URL that the program gets.
+ * @param moves true if the program's login moves into the cluster.
+ * @throws QuorateError `USAGE` if the file can't be changed safely.
+ */
+export function plannedChange(
+  path: string,
+  place: LoginPlace,
+  placeholder: string,
+  gateway: string,
+  moves: boolean,
+): PlannedChange {
+  const { encoding, text } = readProgramFile(path)
+  const login = loginIn(path, text, place)
+  const { refreshToken, token } = login
+  if (ignoresTokenUrl(text, login))
+    throw usage(
+      `${path}: Google's Python library ignores \`token_uri\` in a file and always asks Google, so it cannot use quorate through this file`,
+      "in your own code give the URL to `Credentials(...)`, or use the token that `quorate token` prints",
+    )
+  const edits = editsTo(text, login, placeholder, urlWithFormer(gateway, ownTokenUrl(login)))
+  const after = edited(text, edits, isPlaceholder(refreshToken) ? null : refreshToken)
+  if (after === null)
+    throw usage(
+      `${path} can't be changed safely, because the login of ${login.name} is also somewhere else in the file, such as in a comment, or because there is no field for the token URL`,
+      "remove such comments, and say where the token URL is: --token-url-at PLACE",
+    )
+  return { after, before: text, edits, encoding, login, tokens: moves ? token : null }
+}
+
+function loginIn(path: string, text: string, { at, remote, tokenUrlAt }: LoginPlace): FileLogin {
+  if (at !== undefined) {
+    const login = loginInFileAt(text, at, tokenUrlAt ?? null)
+    if (login === null)
+      throw usage(
+        `${path} has no refresh token at ${at}`,
+        "give the full path, such as /tokens/refresh_token; the file must be JSON, YAML, TOML or INI",
+      )
+    const problem = problemOfToken(text, login)
+    if (problem === null) return login
+    throw usage(
+      `the value at ${at} in ${path} isn't a refresh token: it is ${problem}`,
+      "say where the refresh token itself is",
+    )
+  }
+  const name = remote === undefined ? undefined : `[${remote}]`
+  const logins = remotesIn(text).filter((entry) => name === undefined || entry.name === name)
+  const [login, ...others] = logins
+  if (login === undefined) {
+    const isClosed = text.includes("RCLONE_ENCRYPT_V0:")
+    throw usage(
+      `${path} has no ${name ?? "remote"} with a login`,
+      isClosed
+        ? "it is encrypted; remove its password with `rclone config`"
+        : "if the program is not rclone, say where its refresh token is: --at PLACE",
+    )
+  }
+  if (others.every(({ refreshToken }) => refreshToken === login.refreshToken)) return login
+  const names = logins.map((entry) => entry.name).join(", ")
+  throw usage(`${path} has several logins: ${names}`, "name one: --remote NAME")
+}

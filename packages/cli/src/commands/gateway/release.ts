@@ -1,0 +1,223 @@
+/**
+ * `quorate release`: gives a program a login of its own again. If no other device or program uses
+ * quorate's login, the program gets that one. Otherwise the user logs in with the program, which
+ * uses quorate until then. `packages/gateway/src/moves/mover.ts` moves the login.
+ */
+
+import { existsSync } from "node:fs"
+import { setTimeout as sleep } from "node:timers/promises"
+
+import { quote, retryableError } from "../../../../../src/core/base/errors.ts"
+import {
+  adoptedPrograms,
+  clientForFile,
+  removeProgram,
+  writeGivenBack,
+} from "../../../../gateway/src/adopted.ts"
+import { ClientFiles, DEFAULT_CLIENT, namesIn } from "../../../../gateway/src/clients.ts"
+import { textAt, textsIn } from "../../../../gateway/src/moves/documents.ts"
+import { readProgramFile } from "../../../../gateway/src/moves/files.ts"
+import type { Mover } from "../../../../gateway/src/moves/mover.ts"
+import {
+  type FileLogin,
+  formerUrl,
+  loginInFileAt,
+  ownTokenUrl,
+  remotesIn,
+} from "../../../../gateway/src/program-file.ts"
+import { isPlaceholder } from "../../../../../src/io/machine/keys/placeholders.ts"
+import { openProfileDirectory } from "../../../../../src/io/machine/profile.ts"
+import type { ClusterStatus, Session } from "../../../../../src/session/types.ts"
+import type { Context } from "../../context.ts"
+import { usage } from "../../failure.ts"
+import { stopIfUnneeded } from "../../programs-after-login.ts"
+import { type Agree, whenAgreed } from "../../terminal/confirm.ts"
+import { keepsOldToken } from "./known-programs.ts"
+import {
+  differenceOf,
+  programFile,
+  type ProfileServer,
+  serverOfProfile,
+  whileNoOtherMoves,
+} from "./program.ts"
+import { hasGatewayUrl, withFormerUrls, withLogin } from "./released-file.ts"
+
+interface ReleaseOptions {
+  readonly yes?: boolean
+}
+
+/** How often to check whether the user has logged in with the program, in ms. */
+const LOOK_EVERY_MS = 500
+/** How long to wait for that without a terminal, where no user can stop the command, in ms. */
+const LOGIN_MS = 300_000
+
+/** A placeholder that is in no file. */
+const NO_PLACEHOLDER = "\0"
+
+export async function release(
+  context: Context,
+  named: string,
+  { yes = false }: ReleaseOptions,
+): Promise<void> {
+  const { output, profile } = context
+  const file = programFile(context, "release", named)
+  const { gatewayClients: clients } = openProfileDirectory(profile)
+  const { text: before } = readProgramFile(file)
+  const known = await serverOfProfile(context)
+  const found = await whenAgreed(context, yes, (agree) =>
+    whileNoOtherMoves(context, file, (mover, session) =>
+      giveBack(context, { file, known, mover, session }, agree),
+    ),
+  )
+  if (typeof found === "object") {
+    await newLogin(context, file, found, known?.tokenEndpoint ?? null)
+    await whileNoOtherMoves(context, file, (mover) => finish(mover, clients, file))
+  }
+  if (found !== "own" && !hasGatewayUrl(before))
+    output.note(`set the program's token URL back to ${known?.tokenEndpoint ?? "its server's"}`)
+  if (found === "given") await stopIfUnneeded(profile)
+  const how = found === "given" ? "has its login back" : "has a login of its own"
+  output.answer({ released: true, file }, `${file} ${how}.`)
+}
+
+interface Release {
+  readonly file: string
+  readonly known: ProfileServer | null
+  readonly mover: Mover
+  readonly session: Session
+}
+
+/**
+ * Gives the program quorate's login if no other device or program uses it.
+ *
+ * @returns `own` if the program had a login of its own already: the user logged in without
+ *   `release`, or an earlier `release` was cut off at its end. The program's login if the user has
+ *   to log in with the program.
+ */
+async function giveBack(
+  context: Context,
+  { file, known, mover, session }: Release,
+  agree: Agree,
+): Promise<"given" | "own" | FileLogin> {
+  const { gatewayClients: clients } = openProfileDirectory(context.profile)
+  const found = adoptedLoginIn(clients, file)
+  if (found === null) {
+    await finish(mover, clients, file)
+    return "own"
+  }
+  const { client, login } = found
+  const status = session.status()
+  const others = otherUsersText(context, status, client)
+  const isOfProfile = known !== null && differenceOf(known, login, ownTokenUrl(login)) === null
+  const isShared = known?.provider.replayPolicy.type === "multi-use"
+  const program = isShared ? null : keepsOldToken(login)
+  const warning = program === null ? "" : `\n${program} ${CANNOT_KEEP_LOGIN}`
+  if (others !== "" || status.stage === "relogin" || !isOfProfile) {
+    const why = others === "" ? "quorate has none for it" : `quorate keeps this one for ${others}`
+    agree(`${file} needs a login of its own: ${why}.${warning}`)
+    return login
+  }
+  const { server = "its server" } = status
+  agree(
+    `${file} gets the login at ${server} back, and quorate forgets it, because no other device or program uses it.\n${END_PROGRAM}${warning}`,
+  )
+  const { at, refreshToken: placeholder } = login
+  let without: readonly string[] = []
+  await mover.giveLogin({ file, at, standIn: placeholder }, ({ refresh_token: refreshToken }) => {
+    const change = withLogin(file, { at, placeholder }, String(refreshToken), isShared)
+    ;({ without } = change)
+    return change
+  })
+  removeProgram(clients, client)
+  writeGivenBack(clients, { file, epoch: session.status().epoch })
+  for (const remote of without)
+    context.output.note(
+      `[${remote}] had the same login; it needs one of its own: rclone config reconnect ${remote}:`,
+    )
+  return "given"
+}
+
+const END_PROGRAM =
+  "End the program first, rclone's mounts too: one that is running gets no new token before it is started again."
+const CANNOT_KEEP_LOGIN =
+  "doesn't save the new refresh token that it gets each time, so a login of its own soon ends. Better leave it with quorate."
+
+/**
+ * Returns the login that this profile's gateway serves to the program. Null if the program already
+ * has a login of its own.
+ *
+ * @throws QuorateError `USAGE` if the file was never adopted, or only by other logins of quorate.
+ */
+function adoptedLoginIn(
+  clients: string,
+  file: string,
+): { readonly client: string; readonly login: FileLogin } | null {
+  const { text } = readProgramFile(file)
+  const placeholders = textsIn(text).filter(([, value]) => isPlaceholder(value))
+  const known = new ClientFiles(clients)
+  for (const [at, placeholder] of placeholders) {
+    const client = known.clientWithSecret(placeholder)?.name
+    const login = remotesIn(text).find((entry) => entry.at === at) ?? loginInFileAt(text, at, null)
+    if (client !== undefined && login !== null) return { client, login }
+  }
+  if (namesIn(clients).includes(clientForFile(file))) return null
+  if (placeholders.length === 0) throw usage(`${file} does not use quorate`)
+  throw usage(`${file} uses another login of quorate`, "name it: --account")
+}
+
+/**
+ * Names the devices and programs that go on using the login. A program whose file is gone doesn't
+ * count.
+ */
+function otherUsersText({ profile }: Context, { members }: ClusterStatus, client: string): string {
+  const directory = openProfileDirectory(profile)
+  const devices = members.filter(({ self }) => !self).map(({ name }) => name)
+  const files = new Map(adoptedPrograms(directory).map((one) => [one.client, one.file]))
+  const programs = namesIn(directory.gatewayClients).flatMap((name) => {
+    const file = files.get(name) ?? null
+    if (name === client || name === DEFAULT_CLIENT) return []
+    return file === null ? [name] : existsSync(file) ? [file] : []
+  })
+  return [...devices, ...programs].map((name) => quote(name)).join(", ")
+}
+
+/**
+ * Resolves when the user has logged in with the program. Until then the program's file stays as it
+ * is, so the program goes on with quorate.
+ *
+ * @param tokenUrl the token URL of the program's own server.
+ */
+async function newLogin(
+  { output, signal }: Context,
+  file: string,
+  { at, name, refreshToken: placeholder, tokenUrl: gateway, type }: FileLogin,
+  tokenUrl: string | null,
+): Promise<void> {
+  // The file still names the gateway as token URL, and the gateway can't finish a new login. So
+  // rclone gets the real URL in the command.
+  const how =
+    type === undefined
+      ? `, at its own token URL ${tokenUrl ?? ""}`
+      : `: rclone config reconnect "${name.slice(1, -1)},token_url='${formerUrl(gateway) ?? ""}':"`
+  output.note(`now log in with the program${how}\n(Ctrl-C: it goes on with quorate)`)
+  const untilMs = process.stdin.isTTY === true ? Infinity : performance.now() + LOGIN_MS
+  while ((textAt(readProgramFile(file).text, at) ?? placeholder) === placeholder) {
+    if (performance.now() > untilMs)
+      throw retryableError(
+        "TIMEOUT",
+        "the user hasn't logged in with the program",
+        "it goes on with quorate. Log in with it, then repeat this",
+      )
+    await sleep(LOOK_EVERY_MS, undefined, { signal })
+  }
+}
+
+/**
+ * Forgets a program that has a login of its own, and puts its own token URLs back. After the user
+ * has logged in, the file still names the gateway.
+ */
+async function finish(mover: Mover, clients: string, file: string): Promise<void> {
+  const [at = ""] = textsIn(readProgramFile(file).text)[0] ?? []
+  await mover.takeLogin({ file, at, standIn: NO_PLACEHOLDER }, 0, () => withFormerUrls(file))
+  removeProgram(clients, clientForFile(file))
+}

@@ -1,0 +1,255 @@
+/**
+ * `init`: sets up a profile. Decides when a second `init` is refused. Each error names the option
+ * that caused it.
+ */
+
+import { isDeepStrictEqual } from "node:util"
+
+import {
+  type QuorateError,
+  isQuorateError,
+  usageError,
+  reworded,
+} from "../../../../../src/core/base/errors.ts"
+import { shellWord, withoutPasteMarks } from "../../../../../src/core/base/typed.ts"
+import { type TakenFact, takenFacts } from "../../../../../src/core/oauth/servers/taken-facts.ts"
+import { keyPlace } from "../../../../../src/io/machine/keys/profile-key.ts"
+import {
+  openProfileDirectory,
+  type ProfileDirectory,
+} from "../../../../../src/io/machine/profile.ts"
+import { foundAnew, isUntouched } from "../../../../../src/session/profile/unused-profile.ts"
+import {
+  hostLock,
+  type Profile,
+  setUp,
+  savedProfile,
+} from "../../../../../src/session/profile/profile.ts"
+import { isSecretAlone, mismatch, openKey } from "../../../../../src/session/profile/settings.ts"
+import {
+  parseSessionOptions,
+  type ProviderOptions,
+  type SessionSettings,
+} from "../../../../../src/io/wire/options/session.ts"
+import type { Context } from "../../context.ts"
+import { usage } from "../../failure.ts"
+import { readSecret } from "../../input.ts"
+import { whileStopped } from "../../service/keeper.ts"
+import { keyPlaceOf } from "../../terminal/key-text.ts"
+import { capitalized } from "../../terminal/text.ts"
+import { withSession } from "../../with-session.ts"
+
+/**
+ * There is no option for `clientSecret`, because other users can read a command's arguments. The
+ * user types it when `up` asks for it.
+ */
+export interface InitOptions extends Partial<ProviderOptions> {
+  readonly clientSecretFile?: string
+  readonly listen?: readonly string[] | undefined
+  readonly key?: string | undefined
+  readonly name?: string | undefined
+}
+
+/**
+ * Sets up the profile, or reports that it has these settings already. A new client secret replaces
+ * the old one.
+ */
+export async function init(context: Context, options: InitOptions): Promise<void> {
+  if (context.store !== undefined) return initInStore(context, options)
+  const { created, note, profile } = await setUpClient(context, options)
+  const { output } = context
+  const { directory, identity, record } = profile
+  const { provider } = record
+  // The settings that the user didn't name, and that quorate took from its list of known servers.
+  const taken =
+    created && provider !== null
+      ? takenFacts(provider.settings, provider.isPolicyOpen === true)
+      : null
+  output.answer(
+    {
+      profile: directory.path,
+      member: identity.memberKey,
+      encryption_key: Buffer.from(identity.encryptionKey).toString("base64url"),
+      cluster_id: record.clusterId,
+      name: record.name,
+      listen: record.listen,
+      key: keyPlace(directory),
+      created,
+      ...(taken !== null && {
+        known_server: taken.server,
+        taken: taken.facts.map((fact) => ({ ...fact })),
+      }),
+    },
+    `${capitalized(note)}.${created ? " Next: quorate login" : ""}`,
+  )
+  if (taken === null || taken.facts.length === 0 || output.json) return
+  output.note(`this is ${taken.server}. Unless its metadata says otherwise, quorate uses:`)
+  for (const { setting, value } of taken.facts) {
+    const [name, option] = TAKEN[setting]
+    output.note(`  ${name}: ${value} (${option})`)
+  }
+}
+
+/** Stores the client's settings with the account. */
+async function initInStore(context: Context, options: InitOptions): Promise<void> {
+  if (options.listen !== undefined || options.key !== undefined)
+    throw usage("--listen and --key are for devices, and this login is in a store")
+  const provider = providerOf(options)
+  await withSession(context, (session) =>
+    session.setProvider(provider).catch((error: unknown) => {
+      throw errorNamingOption(error)
+    }),
+  )
+  context.output.answer({ created: true }, "The account is set up. Next: quorate login")
+}
+
+interface SetUp {
+  readonly profile: Profile
+  /** The result as a short text for the user. */
+  readonly note: string
+  readonly created: boolean
+}
+
+/** Does the same as {@link init}, but prints nothing. */
+export async function setUpClient(context: Context, options: InitOptions): Promise<SetUp> {
+  const provider = providerOf(options)
+  const settings = settingsOf(context.profile, options, provider)
+  const directory = openProfileDirectory(settings.profile)
+  const earlier = await knownProfile(directory, settings)
+  if (earlier === null) {
+    const profile = await whileLocked(directory, settings, setUp)
+    return { profile, note: "set up", created: true }
+  }
+  const before = earlier.record.provider
+  const { endpoints } = settings.provider ?? {}
+  const { listen } = settings.cluster
+  const isSameListen = listen === null || isDeepStrictEqual(listen, earlier.record.listen)
+  const hasNewSecret = isSecretAlone(before, settings.provider)
+  const differs =
+    (hasNewSecret ? null : mismatch(before, settings.provider)) ?? (isSameListen ? null : "listen")
+  if (differs !== null) {
+    // As long as nobody has logged in, the profile can be set up again, for example after a typing
+    // error.
+    if (!isUntouched(directory)) throw settingDiffers(earlier, differs)
+    const profile = await whileStopped(context, () => whileLocked(directory, settings, foundAnew))
+    return { profile, note: `set up again, with another ${optionFor(differs)}`, created: true }
+  }
+  if (before !== null && endpoints && !isDeepStrictEqual(endpoints, before.endpoints)) {
+    const profile = await whileLocked(directory, settings, setUp)
+    return { profile, note: "the endpoints are changed", created: false }
+  }
+  // A profile that joined has no settings of its own. It needs these to log in by itself.
+  const isNews = before === null || hasNewSecret
+  if (isNews) await withSession(context, (session) => session.setProvider(provider))
+  const note = isNews ? SETTINGS_SHARED : "set up already, unchanged"
+  return { profile: earlier, note, created: false }
+}
+
+const SETTINGS_SHARED =
+  "all your devices use these settings now, including the client secret if you gave one"
+
+/**
+ * Changes the profile while no program uses it.
+ *
+ * @throws QuorateError `HOST_BUSY` if one does.
+ */
+export async function whileLocked(
+  directory: ProfileDirectory,
+  settings: SessionSettings,
+  change: typeof setUp,
+): Promise<Profile> {
+  const lock = hostLock(directory)
+  try {
+    return await change(directory, settings)
+  } finally {
+    lock.close()
+  }
+}
+
+/**
+ * Reads what an earlier `init` created, even while a host is running. Returns null if it is missing
+ * or incomplete.
+ */
+async function knownProfile(
+  directory: ProfileDirectory,
+  settings: SessionSettings,
+): Promise<Profile | null> {
+  if (keyPlace(directory) === null) return null
+  return savedProfile(directory, await openKey(directory, settings))
+}
+
+/** Returns the option for a setting of the library, such as `--client-id` for `clientId`. */
+function optionFor(setting: string): string {
+  return setting === "clientSecret" ? "--client-secret-file" : `--${hyphenated(setting)}`
+}
+
+function hyphenated(name: string): string {
+  return name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)
+}
+
+function settingDiffers({ directory }: Profile, setting: string): QuorateError {
+  const message = `${directory.path} was set up with another ${optionFor(setting)}`
+  const hint = CHANGEABLE.includes(setting)
+    ? `to change it: quorate set ${hyphenated(setting)} VALUE`
+    : "it can't change while there is a login. To start again: quorate reset. To have both logins, name the new one: --account NAME"
+  return usageError("ALREADY_INITIALIZED", message, hint)
+}
+
+/** The settings that can be changed without a new login. */
+const CHANGEABLE: readonly string[] = ["scope", "replayPolicy", "listen"]
+
+/** The name of each setting for the user, and the option that changes it. */
+const TAKEN: Readonly<Record<TakenFact["setting"], readonly [name: string, option: string]>> = {
+  authorizationEndpoint: ["login page", "--authorization-endpoint"],
+  tokenEndpoint: ["token endpoint", "--token-endpoint"],
+  deviceEndpoint: ["device endpoint", "--device-endpoint"],
+  revocationEndpoint: ["revocation endpoint", "--revocation-endpoint"],
+  clientAuthentication: ["client authentication", "--client-authentication"],
+  scope: ["scope", "--scope"],
+  parameters: ["for the login page", "login --parameter"],
+  replayPolicy: ["replay policy", "--replay-policy"],
+  redirectUri: ["redirect URI", "login --redirect-uri"],
+}
+
+function providerOf(options: InitOptions): ProviderOptions {
+  const { clientSecretFile, key: _, listen: __, name: ___, ...typed } = options
+  const settings = Object.fromEntries(
+    Object.entries(typed).map(([name, text]) => [name, text && withoutPasteMarks(text)]),
+  ) as typeof typed
+  const { clientId, issuer, tokenEndpoint } = settings
+  if (issuer === undefined && tokenEndpoint === undefined) {
+    throw usage("--issuer is missing; or give --token-endpoint", exampleFor("URL"))
+  }
+  if (clientId === undefined || clientId === "")
+    throw usage("--client-id is missing", exampleFor(issuer ?? "URL"))
+  const clientSecret =
+    clientSecretFile === undefined
+      ? settings.clientSecret
+      : readSecret("--client-secret-file", clientSecretFile)
+  return { ...settings, clientId, clientSecret }
+}
+
+function settingsOf(
+  profile: string,
+  { key: place, listen, name }: InitOptions,
+  provider: ProviderOptions,
+): SessionSettings {
+  const key = keyPlaceOf(place)
+  try {
+    return parseSessionOptions({ profile, provider, key, name, cluster: { listen } })
+  } catch (error) {
+    throw errorNamingOption(error)
+  }
+}
+
+const exampleFor = (issuer: string): string =>
+  `quorate up --issuer ${shellWord(issuer)} --client-id ID. Without options \`quorate up\` asks for both`
+
+function errorNamingOption(error: unknown): unknown {
+  if (!isQuorateError(error)) return error
+  const message = error.message
+    .replace(/^the options are wrong: /, "")
+    .replaceAll(/\bprovider\.([A-Za-z]+)/g, (_, field: string) => optionFor(field))
+    .replaceAll(/\bcluster\.listen(?:\.\d+)?/g, "--listen")
+  return reworded(error, message, error.hint)
+}

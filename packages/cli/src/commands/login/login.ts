@@ -1,0 +1,245 @@
+/**
+ * `login`: logs the cluster in. Decides what the user reads in the terminal. `session.login` does
+ * the rest.
+ */
+
+import { userInfo } from "node:os"
+
+import { codeOf, isQuorateError } from "../../../../../src/core/base/errors.ts"
+import { parseTokenImport } from "../../../../../src/core/oauth/import.ts"
+import { canShowBrowser } from "../../../../../src/io/machine/browser.ts"
+import { pageHelp } from "../../../../../src/session/login/redirect-inbox.ts"
+import { unixSeconds } from "../../../../../src/session/json.ts"
+import type {
+  ClusterStatus,
+  LoginOptions as LoginRequest,
+  LoginStep,
+  ServerTokens,
+  Token,
+} from "../../../../../src/session/types.ts"
+import type { TokenTarget } from "../../../../../src/core/oauth/targets.ts"
+import type { Context } from "../../context.ts"
+import { usage } from "../../failure.ts"
+import { parametersIn, readFile, readInput } from "../../input.ts"
+import { durationText, untilText } from "../../terminal/text.ts"
+import { expireTokensOnce } from "../../programs-after-login.ts"
+import { issuerOf, redirectFor, withAnyPort } from "./redirect.ts"
+import { requireLogin, withSession } from "../../with-session.ts"
+
+export interface LoginOptions {
+  readonly import?: string
+  readonly browser?: boolean
+  readonly device?: boolean
+  readonly clientKeyFile?: string
+  readonly dpop?: boolean
+  readonly redirectUri?: string
+  readonly resource?: readonly string[]
+  readonly target?: readonly string[]
+  readonly parameter?: readonly string[]
+  readonly refreshParameter?: readonly string[]
+}
+
+/** The result of a login, and notes for the user. */
+export interface LoggedIn {
+  readonly token: Token
+  readonly notes: readonly string[]
+}
+
+export async function login(context: Context, options: LoginOptions): Promise<void> {
+  const { notes, token } = await logInHere(context, options)
+  notes.forEach((note) => context.output.note(note))
+  const { epoch, expiresAt, generation } = token
+  const left = expiresAt - Date.now()
+  const life =
+    left > 0
+      ? `valid for ${durationText(left)}, until ${untilText(expiresAt)}`
+      : "expired; the first use refreshes"
+  context.output.answer(
+    { epoch, generation, expires_at: unixSeconds(expiresAt), notes },
+    `Logged in. The access token is ${life}.`,
+  )
+}
+
+/** Logs in like {@link login}, but prints no result. */
+export async function logInHere(context: Context, options: LoginOptions): Promise<LoggedIn> {
+  const ways = (["browser", "device", "import"] as const).filter((way) => options[way] != null)
+  const [way, ...others] = ways
+  if (others.length > 0) throw usage(`--${ways.join(" and --")} exclude each other`)
+  requireLogin(context)
+  const { clientKeyFile: keyFile } = options
+  const shared = {
+    clientKey: keyFile === undefined ? undefined : readFile("--client-key-file", keyFile, true),
+    resource: options.resource,
+    targets: options.target?.map(targetIn),
+    parameters: parametersIn("--parameter", options.parameter),
+    refreshParameters: parametersIn("--refresh-parameter", options.refreshParameter),
+  }
+  if (way === "import" && options.dpop === true) {
+    throw usage("--dpop makes a new key, but imported tokens are bound to their old key or to none")
+  }
+  if (way === "import") return importLogin(context, options.import ?? "", shared)
+  const { output, signal } = context
+  let late: NodeJS.Timeout | undefined
+  const progress = (step: LoginStep): void => {
+    clearTimeout(late)
+    stepText(step).forEach((line) => output.note(line))
+    if (step.type === "page")
+      late = setTimeout(() => output.note(pageHelp(step.redirectUri, step.scope)), PAGE_MS)
+  }
+  try {
+    const request = {
+      ...shared,
+      openBrowser: browserOpener(),
+      dpop: options.dpop,
+      way,
+      progress,
+      signal,
+    }
+    return await withRedirect(options.redirectUri, context, (redirectUri) =>
+      logIn(context, { ...request, redirectUri }),
+    )
+  } finally {
+    clearTimeout(late)
+  }
+}
+
+/**
+ * Logs in with the redirect address that the user named, or with the default one. If the port of
+ * the default address is in use, any free port will do.
+ */
+async function withRedirect(
+  named: string | undefined,
+  context: Context,
+  login: (redirectUri: string | undefined) => Promise<LoggedIn>,
+): Promise<LoggedIn> {
+  const usual = redirectFor(await issuerOf(context))
+  try {
+    return await login(named ?? usual)
+  } catch (error) {
+    if (named !== undefined || codeOf(error) !== "CANNOT_LISTEN") throw error
+    return login(withAnyPort(usual))
+  }
+}
+
+async function logIn(
+  context: Context,
+  options: LoginRequest,
+  notes: readonly string[] = [],
+): Promise<LoggedIn> {
+  const { old, token } = await withSession(context, async (session) => {
+    const token = await session.login(options).catch((error: unknown) => {
+      throw errorNamingOption(error)
+    })
+    return { token, old: hasTerms(options) ? withoutTerms(session.status()) : [] }
+  })
+  if (context.store === undefined) await expireTokensOnce(context.profile, token.epoch)
+  const isUnbound = options.dpop === true && token.tokenType.toLowerCase() !== "dpop"
+  return { token, notes: [...notes, ...old, ...(isUnbound ? [DPOP_IGNORED] : [])] }
+}
+
+const DPOP_IGNORED =
+  "the server ignored --dpop: its tokens aren't bound to a key, so anyone who has one can use it"
+
+/** True if a refresh of this login may need more than the refresh token. */
+const hasTerms = ({
+  clientKey,
+  dpop = false,
+  refreshParameters = {},
+  resource = [],
+  targets = [],
+}: LoginRequest): boolean =>
+  clientKey !== undefined ||
+  dpop !== false ||
+  resource.length + targets.length > 0 ||
+  Object.keys(refreshParameters).length > 0
+
+/** Parses `https://notes.example`, `audience=notes` or `scope=read write`. */
+function targetIn(text: string): TokenTarget {
+  const [, name = "resource", value = text] = /^(resource|audience|scope)=(.*)$/.exec(text) ?? []
+  return { [name]: value }
+}
+
+/**
+ * Names the devices that run 0.1.0. They can't refresh this login, because they don't know that a
+ * refresh may need more than the refresh token.
+ */
+function withoutTerms({ members }: ClusterStatus): readonly string[] {
+  const old = members.filter(({ release }) => release === "0.1.0").map(({ name }) => name)
+  if (old.length === 0) return []
+  return [
+    `update quorate on ${old.join(", ")}: the old version there can use this login, but not refresh it`,
+  ]
+}
+
+function errorNamingOption(error: unknown): unknown {
+  if (!isQuorateError(error) || error.code !== "INVALID_OPTIONS") return error
+  const message = error.message
+    .replace(/\bredirectUri\b/, "--redirect-uri")
+    .replace(/\brefreshParameters\b/, "--refresh-parameter")
+    .replace(/\bparameters\b/, "--parameter")
+    .replace(/^resource\b/, "--resource")
+    .replace(/^clientKey\b/, "--client-key-file")
+    .replace(/^targets\b/, "--target")
+  return usage(message, error.hint)
+}
+
+async function importLogin(
+  context: Context,
+  source: string,
+  asked: LoginRequest,
+): Promise<LoggedIn> {
+  const text = await readInput("--import", source, context.signal)
+  const parsed = parseTokenImport(text)
+  if (!parsed.ok) {
+    const hint = parsed.hint ?? "give the token endpoint's answer as it came"
+    throw usage(`--import: ${parsed.problem}`, hint)
+  }
+  const tokens = parsed.value.response as unknown as ServerTokens
+  return logIn(context, { ...asked, tokens }, parsed.value.notes)
+}
+
+/**
+ * After this time, in ms, the terminal says what to check, because only the user sees an error on
+ * the server's page. Most users have logged in by then.
+ */
+const PAGE_MS = 30_000
+
+/**
+ * Over SSH the user's browser is on another computer. The user opens the page there, unless the
+ * server offers a code for other devices.
+ */
+export function browserOpener(): LoginRequest["openBrowser"] {
+  const isRemote = process.env["SSH_CONNECTION"] !== undefined && !canShowBrowser()
+  return isRemote ? () => {} : undefined
+}
+
+/** Returns the command with which that computer's browser reaches the login here. */
+function forwarding(redirectUri: string): string {
+  const [, , address = "HOST", sshPort = "22"] = process.env["SSH_CONNECTION"]?.split(" ") ?? []
+  const { hostname, port } = new URL(redirectUri)
+  const at = sshPort === "22" ? "" : `-p ${sshPort} `
+  return `ssh ${at}-N -L ${port}:${hostname}:${port} ${userInfo().username}@${address}`
+}
+
+/** Returns what the user has to do now. */
+export function stepText(step: LoginStep): readonly string[] {
+  switch (step.type) {
+    case "page":
+      return browserOpener() === undefined
+        ? ["your browser opens now; if it does not,", `log in at ${step.url}`]
+        : [
+            `on the computer with your browser, run: ${forwarding(step.redirectUri)}`,
+            `then log in there at ${step.url}`,
+          ]
+    case "code":
+      return [
+        `open ${step.url} on any device and enter the code ${step.userCode}`,
+        ...(step.completeUrl === null ? [] : [`or open ${step.completeUrl}`]),
+        `waiting for ${durationText(step.expiresAt - Date.now())}`,
+      ]
+    case "answered":
+      return []
+    default:
+      return step satisfies never
+  }
+}

@@ -1,0 +1,82 @@
+/**
+ * `set`: changes a setting without a new login. A setting of the client changes on all devices, and
+ * `listen` on this one.
+ */
+
+import { isDeepStrictEqual } from "node:util"
+
+import { codeOf, isQuorateError, QuorateError } from "../../../../../src/core/base/errors.ts"
+import { openProfileDirectory } from "../../../../../src/io/machine/profile.ts"
+import { setUp } from "../../../../../src/session/profile/profile.ts"
+import {
+  parseSessionOptions,
+  type ProviderOptions,
+  type SessionSettings,
+} from "../../../../../src/io/wire/options/session.ts"
+import type { Context } from "../../context.ts"
+import { usage } from "../../failure.ts"
+import { whileStopped } from "../../service/keeper.ts"
+import { listenOf, reachJson, reachOf, reachText } from "../../terminal/reach.ts"
+import { requireProfile, waitForClusterState, withSession } from "../../with-session.ts"
+import { whileLocked } from "./init.ts"
+
+/**
+ * The settings of the client by their names on the command line: the name in the library, and what
+ * the user reads after the change.
+ */
+const SETTINGS: ReadonlyMap<string, readonly [keyof ProviderOptions, string]> = new Map([
+  ["replay-policy", ["replayPolicy", "All devices use the new replay policy."]],
+  ["scope", ["scope", "The next login asks for the new scope."]],
+])
+
+export async function set(context: Context, name: string, value: string): Promise<void> {
+  if (name === "listen") {
+    await listenOn(context, value.split(/[\s,]+/).filter(Boolean))
+    const reach = await reachOf(context.profile)
+    return context.output.answer(reachJson(reach), reachText(reach))
+  }
+  const [setting, done = ""] = SETTINGS.get(name) ?? []
+  if (setting === undefined)
+    throw usage(
+      `there is no setting called ${name}`,
+      `the settings are ${[...SETTINGS.keys(), "listen"].join(", ")}`,
+    )
+  await withSession(context, async (session) => {
+    await waitForClusterState(session, context.signal)
+    await session.setProvider({ [setting]: value }).catch((error: unknown) => {
+      if (!isQuorateError(error) || error.code !== "INVALID_OPTIONS") throw error
+      throw usage(error.message.replace(/^.*\bprovider\.\w+/, name))
+    })
+  })
+  context.output.answer({ [name.replace("-", "_")]: value }, done)
+}
+
+/**
+ * Changes the addresses at which this member listens. If a service or background process runs the
+ * member, it is restarted.
+ */
+export async function listenOn(context: Context, listen: readonly string[]): Promise<void> {
+  const { profile } = context
+  requireProfile(profile)
+  const settings = settingsOf(profile, listen)
+  if (isDeepStrictEqual(settings.cluster.listen, await listenOf(profile))) return
+  await whileStopped(context, () =>
+    whileLocked(openProfileDirectory(profile), settings, setUp),
+  ).catch((error: unknown) => {
+    if (codeOf(error) !== "HOST_BUSY") throw error
+    const message = "a program runs this login here, and would not notice the new address"
+    throw new QuorateError("HOST_BUSY", "retryable", message, {
+      cause: error,
+      hint: "end it (`quorate run`, `quorate gateway` or an application), repeat this, then start it again",
+    })
+  })
+}
+
+function settingsOf(profile: string, listen: readonly string[]): SessionSettings {
+  try {
+    return parseSessionOptions({ profile, cluster: { listen } })
+  } catch (error) {
+    if (!isQuorateError(error)) throw error
+    throw usage(error.message.replace(/^.*\bcluster\.listen(?:\.\d+)?/, "the address"))
+  }
+}

@@ -1,0 +1,163 @@
+/**
+ * `mcp login`, `logout`, `status` and `list`: the commands for the logins of remote MCP servers.
+ */
+
+import { refusedError, loginError } from "../../../../../src/core/base/errors.ts"
+import { logIn, type LoginResult, type RemoteLoginOptions } from "../../../../mcp/src/log-in.ts"
+import {
+  type RemoteLogin,
+  remoteLogins,
+  loginFolderFor,
+  LoginFolder,
+} from "../../../../mcp/src/login-folder.ts"
+import { readShortLogin } from "../../../../mcp/src/short-login.ts"
+import { endUnusedLogins } from "../../../../mcp/src/unused-logins.ts"
+import { canShowBrowser, openBrowser } from "../../../../../src/io/machine/browser.ts"
+import { isFreeWithin, machineLock } from "../../../../../src/io/machine/lock.ts"
+import { unixSeconds } from "../../../../../src/session/json.ts"
+import type { LoginStep } from "../../../../../src/session/types.ts"
+import type { Context } from "../../context.ts"
+import { readLine } from "../../input.ts"
+import { mcpCommand, type McpCommandOptions, remoteLoginOf } from "../../mcp-arguments.ts"
+import { tableText } from "../../terminal/text.ts"
+import { browserOpener, stepText } from "../login/login.ts"
+import { logout as endLogin } from "../login/logout.ts"
+import { status as showStatus } from "../basic/status.ts"
+
+/** What `quorate mcp URL` writes to the process that it starts for the login. */
+interface LoginOrder extends RemoteLoginOptions {
+  readonly directory?: string
+}
+
+export async function login(
+  context: Context,
+  address: string,
+  port: string | undefined,
+  options: McpCommandOptions,
+): Promise<void> {
+  const { output, signal } = context
+  if (address === "-") {
+    const order = JSON.parse(await readLine("login", signal)) as LoginOrder
+    // The order names the folder, because a record of 0.2.0 lacks some of the options from which
+    // the folder's name is made.
+    const folder =
+      order.directory === undefined ? loginFolderFor(order) : new LoginFolder(order.directory)
+    await logIn(folder, order, () => {}, signal)
+    return
+  }
+  const wanted = remoteLoginOf(address, port, options)
+  const folder = loginFolderFor(wanted)
+  const tell = (step: LoginStep): void => stepText(step).forEach((text) => output.note(text))
+  const asked = { ...wanted, openBrowser: browserOpener() }
+  for (;;) {
+    const result = await logIn(folder, asked, tell, signal)
+    if (result !== "busy") return output.answer({ url: address, result }, ANSWER[result])
+    await finishOther(folder, context)
+  }
+}
+
+const ANSWER: Readonly<Record<Exclude<LoginResult, "busy">, string>> = {
+  done: "Logged in. Every client on this machine that names this server has the login.",
+  needless: "This server asks for no login.",
+}
+
+/** How long to wait before looking at another program's login again, in ms. */
+const LOOK_MS = 500
+
+/**
+ * Shows the login that another program has begun, and waits until it is over. A client that was
+ * closed leaves such a login behind, perhaps without its page.
+ *
+ * @throws QuorateError `LOGIN_FAILED` if the user has declined that login, or didn't finish it.
+ */
+async function finishOther(folder: LoginFolder, { output, signal }: Context): Promise<void> {
+  let shown: string | null = null
+  while (!(await isFreeWithin(folder.lock, LOOK_MS, signal))) {
+    const task = folder.progress()?.task ?? null
+    if (task === null || task === shown) continue
+    output.note(`this login has begun already: ${task}`)
+    const page = /^log in at (\S+)$/.exec(task)?.[1]
+    if (page !== undefined && canShowBrowser()) void openBrowser(page).catch(() => {})
+    shown = task
+  }
+  const { end = null, reason = null } = folder.progress() ?? {}
+  if (shown === null || end === null || end === "done") return
+  throw refusedError("LOGIN_FAILED", reason ?? "the login failed", "run this command again")
+}
+
+export async function logout(
+  context: Context,
+  address: string,
+  { account }: McpCommandOptions,
+): Promise<void> {
+  for (const login of loginsAt(address, account)) {
+    const { folder } = login
+    const lock = machineLock(folder.lock)
+    try {
+      // An open client notices at once that the login is over. It must not begin another one in a
+      // folder that is about to go.
+      lock.tryAcquire()
+      await endLogin(contextOf(context, login), { revoke: true })
+      await endUnusedLogins(folder, context.signal)
+    } finally {
+      lock.close()
+    }
+    folder.remove()
+  }
+}
+
+/** Lets other commands work with the login. Their messages then name the commands for it. */
+export function contextOf(context: Context, { asked, name, profile }: RemoteLogin): Context {
+  context.output.nameLogin(name, mcpCommand("login", asked))
+  return { ...context, profile }
+}
+
+export async function status(
+  context: Context,
+  address: string,
+  { account }: McpCommandOptions,
+): Promise<void> {
+  const [entry] = loginsAt(address, account)
+  if (entry === undefined) return
+  const short = await readShortLogin(entry.folder, entry.record.profile)
+  if (short === null) return showStatus(contextOf(context, entry), {})
+  const { isUsable, token } = short
+  const ends = new Date(token.expiresAt).toLocaleString()
+  context.output.answer(
+    { url: address, usable: isUsable, expires_at: unixSeconds(token.expiresAt) },
+    `${isUsable ? "Logged in until" : "The login ended on"} ${ends}. This server gives no refresh token, so you log in again then.`,
+  )
+}
+
+export async function list({ output }: Context): Promise<void> {
+  const known = remoteLogins().map(({ profile, record: { account, issuer, url } }) => ({
+    url,
+    account,
+    issuer,
+    profile,
+  }))
+  const rows = known.map(({ account, issuer, url }) => [url, account ?? "-", issuer])
+  const table = [["SERVER", "ACCOUNT", "LOGS IN AT"], ...rows]
+  const text =
+    rows.length === 0
+      ? "No logins. To log in: quorate mcp login URL"
+      : tableText(table, output.paint)
+  output.answer({ servers: known }, text)
+}
+
+/**
+ * Returns the logins for a server, including those with another resource or client.
+ *
+ * @throws QuorateError `LOGIN_REQUIRED` if there is none.
+ */
+export function loginsAt(address: string, account: string | undefined): readonly RemoteLogin[] {
+  const found = remoteLogins().filter(
+    ({ record }) => record.url === address && record.account === (account ?? null),
+  )
+  if (found.length > 0) return found
+  throw loginError(
+    "LOGIN_REQUIRED",
+    `there is no login for ${address}`,
+    `run: ${mcpCommand("login", { url: address, account })}`,
+  )
+}

@@ -1,0 +1,172 @@
+/**
+ * `mcp invite` and `mcp join`: one login for a remote MCP server on two machines, for a machine
+ * that has no browser.
+ */
+
+import { rmSync } from "node:fs"
+
+import {
+  attempt,
+  isQuorateError,
+  retryableError,
+  reworded,
+} from "../../../../../src/core/base/errors.ts"
+import { shellWord } from "../../../../../src/core/base/typed.ts"
+import { findLogin } from "../../../../mcp/src/find-login.ts"
+import {
+  finishJoin,
+  refuseOther,
+  useJoinedLogin,
+  type WantedLogin,
+} from "../../../../mcp/src/finish-join.ts"
+import type { RemoteLoginOptions } from "../../../../mcp/src/log-in.ts"
+import { loginFolderFor, type LoginFolder } from "../../../../mcp/src/login-folder.ts"
+import { endUnusedLogins } from "../../../../mcp/src/unused-logins.ts"
+import { looksLikeCode } from "../../../../../src/io/crypto/short-code.ts"
+import { parseTicket } from "../../../../../src/io/crypto/ticket.ts"
+import { keyPlace } from "../../../../../src/io/machine/keys/profile-key.ts"
+import { machineLock } from "../../../../../src/io/machine/lock.ts"
+import {
+  openProfileDirectory,
+  type ProfileDirectory,
+} from "../../../../../src/io/machine/profile.ts"
+import { isInClusterOf } from "../../../../../src/session/profile/inspect.ts"
+import { hasRecord } from "../../../../../src/session/profile/settings.ts"
+import type { Session, Token } from "../../../../../src/session/types.ts"
+import type { Context } from "../../context.ts"
+import { usage } from "../../failure.ts"
+import { mcpCommand, type McpCommandOptions, remoteLoginOf } from "../../mcp-arguments.ts"
+import { invite as inviteTo } from "../devices/invite.ts"
+import { join as joinCluster, type JoinCommandOptions, ticketOf } from "../devices/join.ts"
+import { contextOf, loginsAt } from "./mcp-login.ts"
+
+export async function invite(
+  context: Context,
+  url: string,
+  { account, ...options }: { readonly account?: string; readonly listen?: readonly string[] },
+): Promise<void> {
+  const [found] = loginsAt(url, account)
+  if (found === undefined) return
+  // The other machine finds the login only under the same name, and the options are a part of that
+  // name.
+  const joinsWith = mcpCommand("join", found.asked)
+  await inviteTo(contextOf(context, found), { ...options, joinsWith, mayLeaveAgain: true })
+  context.output.note("both machines, or an always-on third, must be on for a refresh")
+}
+
+export async function join(
+  context: Context,
+  address: string,
+  port: string | undefined,
+  options: McpCommandOptions & JoinCommandOptions,
+): Promise<void> {
+  const login = remoteLoginOf(address, port, options)
+  // Looked up first, so that a mistyped address doesn't use up the ticket.
+  const found = await findLogin(new URL(address), login, context.signal)
+  if (found === null) throw usage(`${address} asks for no login, so there is none to share`)
+  const folder = loginFolderFor(login)
+  folder.create()
+  const lock = machineLock(folder.lock)
+  try {
+    if (!lock.tryAcquire()) {
+      const task = folder.progress()?.task ?? "it has just begun"
+      throw retryableError(
+        "HOST_BUSY",
+        `a login is in progress: ${task}`,
+        "finish that login, or try again in five minutes",
+      )
+    }
+    const ticket = await ticketOf(process.stdin.isTTY ? [] : ["-"], context.signal)
+    const wanted = { found, login, folder }
+    // Joining again would make the others list this machine twice.
+    const inviter = looksLikeCode(ticket) ? null : parseTicket(ticket).inviter
+    const isInCluster = (directory: ProfileDirectory): boolean =>
+      inviter !== null && isInClusterOf(inviter, directory)
+    // An earlier `join` to the same machines may have been killed before it was done.
+    if (await finishJoin(wanted, isInCluster, context.signal))
+      context.output.answer(
+        { joined: true },
+        "This machine had joined already, and uses that login.",
+      )
+    else await joinAt(context, wanted, ticket, options)
+    await endUnusedLogins(folder, context.signal)
+  } catch (error) {
+    throw withMcpCommand(error, login)
+  } finally {
+    lock.close()
+  }
+}
+
+/**
+ * The library's hint says `invite()`, which a user would take for `quorate invite`. That command
+ * would invite to another login, so this hint names `quorate mcp invite`.
+ */
+function withMcpCommand(error: unknown, { account, url }: RemoteLoginOptions): unknown {
+  if (!isQuorateError(error) || error.hint?.includes("`invite()`") !== true) return error
+  const named = account === undefined ? "" : ` --account ${shellWord(account)}`
+  return reworded(
+    error,
+    error.message,
+    `ask for a new ticket. On the other machine run: quorate mcp invite ${shellWord(url)}${named}`,
+  )
+}
+
+async function joinAt(
+  context: Context,
+  wanted: WantedLogin,
+  ticket: string,
+  { key, listen, name: device }: JoinCommandOptions,
+): Promise<void> {
+  const { folder } = wanted
+  const name = unfinishedProfile(folder, key) ?? folder.nextProfile()
+  const profile = folder.profile(name)
+  let hasLeft = false
+  let token: Token | null = null
+  const check = async (session: Session): Promise<void> => {
+    try {
+      await refuseOther(session, wanted, name)
+    } catch (error) {
+      // If the other machine is only away, the next `join` goes on from here.
+      if (isQuorateError(error) && error.kind !== "retryable")
+        hasLeft = await leave(context, session)
+      throw error
+    }
+    token = session.peekToken()
+  }
+  try {
+    await joinCluster({ ...context, profile }, [ticket], { key, listen, name: device }, check)
+  } catch (error) {
+    // If this device hasn't left, the other machine may still list it, so the next `join` needs the
+    // profile.
+    if (hasLeft) rmSync(profile, { recursive: true, force: true })
+    throw error
+  }
+  await useJoinedLogin(wanted, name, token)
+}
+
+/**
+ * Returns a profile that was made for an earlier `join`, but doesn't know yet whether the other
+ * machine has admitted it. A ticket admits only one profile, so the same ticket has to be used with
+ * the same profile again.
+ */
+function unfinishedProfile(folder: LoginFolder, key: string | undefined): string | null {
+  const isOpen = (name: string): boolean => {
+    const directory = openProfileDirectory(folder.profile(name))
+    const keptAt = keyPlace(directory)
+    const isNew = attempt(() => !hasRecord(directory)) ?? false
+    return isNew && (key === undefined || keptAt === null || keptAt === key)
+  }
+  return folder.profiles().find(isOpen) ?? null
+}
+
+/** Returns false if this device couldn't leave the other machines, because they are away. */
+async function leave({ output }: Context, session: Session): Promise<boolean> {
+  try {
+    await session.leave()
+    return true
+  } catch (error) {
+    if (!isQuorateError(error)) throw error
+    output.note(`the other machine still lists this one as a device (${error.message})`)
+    return false
+  }
+}

@@ -1,0 +1,64 @@
+/**
+ * `mcp URL`: the program that an MCP client starts. Only MCP messages go to stdout. The user logs
+ * in through a separate process, because clients end this one if the login takes long.
+ */
+
+import { bridge } from "../../../../mcp/src/bridge.ts"
+import { type TokenSource, HttpClient } from "../../../../mcp/src/http-client.ts"
+import type { RemoteLoginOptions } from "../../../../mcp/src/log-in.ts"
+import { loginFolderFor, type LoginFolder } from "../../../../mcp/src/login-folder.ts"
+import { SharedLogin } from "../../../../mcp/src/shared-login.ts"
+import type { Context } from "../../context.ts"
+import { mcpCommand, type McpCommandOptions, remoteOf } from "../../mcp-arguments.ts"
+import { startApart, tokenFromProcess } from "../../own-process.ts"
+
+export async function bridgeTo(
+  { output, signal }: Context,
+  address: string,
+  port: string | undefined,
+  options: McpCommandOptions,
+): Promise<void> {
+  const { headers, isIgnored, login, notes, url } = remoteOf(address, port, options)
+  const note = (text: string): void => void (options.silent === true || output.note(text))
+  notes.forEach(note)
+  const folder = login === null ? undefined : loginFolderFor(login)
+  const access = login && folder ? loginAt(folder, login, note) : NO_LOGIN
+  const http = new HttpClient(url, access, headers, options.disableCookies !== true)
+  const { stdin: input, stdout } = process
+  if (input.isTTY) note(TYPED)
+  const end = (): void => void input.destroy()
+  signal.addEventListener("abort", end, { once: true })
+  try {
+    await bridge({ input, output: stdout, http, isIgnored, tellUser: note, folder })
+  } finally {
+    http.close()
+  }
+}
+
+/** Shown to users who try the command in a terminal. */
+const TYPED =
+  "this waits for an MCP client, which starts it by itself. To log in first: quorate mcp login URL"
+
+const NO_LOGIN: TokenSource = { token: async () => null, tokenAfterRefusal: async () => null }
+
+/** The login that this machine has for a remote server. */
+export function loginAt(
+  folder: LoginFolder,
+  login: RemoteLoginOptions,
+  note: (text: string) => void,
+): SharedLogin {
+  return new SharedLogin({
+    folder,
+    ask: tokenFromProcess,
+    // These options may contain a client's secret, so they don't go into the arguments.
+    startLogin: (wanted) => {
+      const { directory } = folder
+      return startApart(
+        ["mcp", "login", "-"],
+        `${JSON.stringify({ ...login, ...wanted, directory })}\n`,
+      )
+    },
+    command: mcpCommand("login", login),
+    tellUser: note,
+  })
+}

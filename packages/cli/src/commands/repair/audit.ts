@@ -1,0 +1,129 @@
+/**
+ * `audit`: prints who did what, from this profile's files. Whether the entries can be trusted is
+ * decided in `session/profile/audit.ts`.
+ */
+
+import { keyOf } from "../../../../../src/core/refresh/state/members.ts"
+import { fingerprint } from "../../../../../src/io/crypto/member-key.ts"
+import { openProfileDirectory } from "../../../../../src/io/machine/profile.ts"
+import { type JsonObject, unixSeconds } from "../../../../../src/session/json.ts"
+import {
+  type Audit,
+  type AuditLine,
+  auditProfile,
+} from "../../../../../src/session/profile/audit.ts"
+import { openKey } from "../../../../../src/session/profile/settings.ts"
+import type { Context } from "../../context.ts"
+import { momentText, type Painter, tableText } from "../../terminal/text.ts"
+import { requireProfile } from "../../with-session.ts"
+import { lastLoginEnd, type LoginEnd, loginEndReason } from "./login-end.ts"
+
+export async function audit({ output, profile }: Context): Promise<void> {
+  requireProfile(profile)
+  const directory = openProfileDirectory(profile)
+  const record = auditProfile(directory, await openKey(directory))
+  const end = lastLoginEnd(record.lines)
+  const because = end === null ? "" : `\n\n${output.prose(loginEndReason(end))}`
+  output.answer(auditJson(record), auditText(record, output.paint) + because)
+  if (record.broken !== null) output.markFaulty()
+}
+
+export function auditJson({ broken, last, lines, names }: Audit): JsonObject {
+  const nameOf = (id: string | null): string | null =>
+    id === null ? null : (names.get(id) ?? null)
+  return {
+    verified: broken === null,
+    lines: lines.map(({ atMs, by, epoch, generation, member, number, what }) => ({
+      number,
+      at: unixSeconds(atMs),
+      by,
+      by_name: nameOf(by),
+      what,
+      epoch,
+      generation,
+      member,
+      member_name: nameOf(member),
+    })),
+    last_login_end: endJson(lastLoginEnd(lines)),
+    // Before this line, lines may be missing or in another order.
+    whole_from: firstOf(lines, last),
+    last: { number: last.number, hash: last.hash },
+    broken: broken === null ? null : { after: last.number, because: broken },
+  }
+}
+
+const endJson = (end: LoginEnd | null): JsonObject | null =>
+  end && {
+    at: unixSeconds(end.atMs),
+    after_seconds: end.ageMs === null ? null : Math.round(end.ageMs / 1_000),
+    because: end.because,
+  }
+
+export function auditText({ broken, last, lines, names }: Audit, paint: Painter): string {
+  // Of a member that left long ago, only the key is known.
+  const nameOf = (id: string): string => names.get(id) ?? fingerprint(keyOf(id))
+  const rows = lines.map((line) => [
+    line.number === null ? "-" : String(line.number),
+    momentText(line.atMs),
+    nameOf(line.by),
+    deedText(line, nameOf),
+  ])
+  const table = tableText([["LINE", "WHEN", "WHO", "WHAT"], ...rows], paint)
+  const first = firstOf(lines, last)
+  const whole =
+    first > 1 ? `from line ${first} to line ${last.number}` : `up to line ${last.number}`
+  const older =
+    first > 1
+      ? `\nBefore line ${first} lines may be missing, because only the important ones are kept.`
+      : ""
+  const verdict =
+    broken === null
+      ? paint("good", `Every line is signed, and none is missing ${whole}.`) + older
+      : paint("bad", `After line ${last.number} it breaks: ${broken}.`)
+  return `${table}\n\n${verdict}\nLine ${last.number} is ${last.hash}. It is the same on every device that has this line.`
+}
+
+/** The first chained line: each chained line proves all lines between the first and itself. */
+function firstOf(lines: Audit["lines"], last: Audit["last"]): number {
+  return lines.find(({ number }) => number !== null)?.number ?? last.number + 1
+}
+
+function deedText(line: AuditLine, nameOf: (id: string) => string): string {
+  const { epoch, generation, member, what } = line
+  const whom = member === null ? "" : nameOf(member)
+  switch (what) {
+    case "turn":
+      return `may refresh login ${epoch}, generation ${generation}`
+    case "result": {
+      const from = member === null ? "" : `, which ${whom} received`
+      return `refreshed generation ${(generation ?? 1) - 1}, and got generation ${generation}${from}`
+    }
+    case "inherit":
+      return `added generation ${generation} of login ${epoch}, from before a recovery`
+    case "login":
+      return `logged in: login ${epoch}`
+    case "logout":
+      return `logged out of login ${epoch}`
+    case "admit":
+      return `let ${whom} in`
+    case "remove":
+      return member === null ? "left" : `removed ${whom}`
+    default:
+      return WORDS[what] ?? what
+  }
+}
+
+const WORDS: Readonly<Record<string, string>> = {
+  "hybrid-key": "published its key against quantum computers",
+  keys: "made new keys",
+  level: "vouches for the devices and their keys",
+  provider: "set the authorization server",
+  vouch: "has no newer token",
+  renounce: "became a witness",
+  recover: "continued without the other devices, which were lost",
+  unspent: "did not send the refresh token",
+  "retry-later": "was told by the server to wait",
+  "in-doubt": "may have sent the refresh token, and has no answer",
+  rejected: "was refused by the server",
+  misconfigured: "was refused as a client by the server",
+}

@@ -1,0 +1,40 @@
+/**
+ * `doctor`: looks for faults, and continues after each. Decides what is checked, and which checks
+ * are skipped because something else is broken.
+ */
+
+import { programsCheck, programStates } from "../../adopted-programs.ts"
+import type { Context } from "../../context.ts"
+import { orAborted } from "../../../../../src/session/keep-alive.ts"
+import { type Check, printChecks } from "../../doctor/check.ts"
+import { checkDisk } from "../../doctor/disk.ts"
+import { checkHost } from "../../doctor/host.ts"
+import { checkLifetimes, checkMembers } from "../../doctor/login.ts"
+import { checkServer } from "../../doctor/server.ts"
+import { checkStore } from "../../terminal/store-status.ts"
+
+export async function doctor(context: Context): Promise<void> {
+  printChecks(context.output, await orAborted(findings(context), context.signal))
+}
+
+async function findings(context: Context): Promise<readonly Check[]> {
+  if (context.store !== undefined) return checkStore(context.store)
+  const { checks, directory, inspected } = await checkDisk(context.profile)
+  if (directory === null) return checks
+  const host = await checkHost(directory)
+  if (inspected === null) return [...checks, host.check]
+  const { lifetimes, provider } = inspected
+  const [programs, server, members] = await Promise.all([
+    programStates(context.profile),
+    provider === null ? [] : checkServer(provider),
+    host.answers ? checkMembers(context) : [],
+  ])
+  return [
+    ...checks,
+    host.check,
+    ...server,
+    ...checkLifetimes(lifetimes),
+    ...members,
+    ...programsCheck(context.profile, programs),
+  ]
+}

@@ -1,0 +1,146 @@
+/**
+ * `recover`: continues the cluster from this device after too many others were lost for good. Tells
+ * the user what that means, and offers a new login; the member decides whether this device is the
+ * right one, and what it keeps.
+ */
+
+import { quote, refusedError, quotedNames } from "../../../../../src/core/base/errors.ts"
+import { shellWord } from "../../../../../src/core/base/typed.ts"
+import type { JsonObject } from "../../../../../src/session/json.ts"
+import type { ClusterStatus, RecoverPreview, Session } from "../../../../../src/session/types.ts"
+import { confirmed } from "../../terminal/confirm.ts"
+import type { Context } from "../../context.ts"
+import { capitalized, linesText } from "../../terminal/text.ts"
+import { nextRefreshText } from "../../terminal/waiting.ts"
+import { FIND_DEVICES_MS, waitForClusterState, withSession } from "../../with-session.ts"
+import {
+  goOnFromHere,
+  logInAgain,
+  missingDevices,
+  deviceName,
+  refuseUnlessPossible,
+  waitForCallers,
+  whyNoRecovery,
+} from "./lost-quorum.ts"
+
+export interface RecoverOptions {
+  readonly preview?: boolean
+  readonly yes?: boolean
+}
+
+export async function recover(context: Context, options: RecoverOptions): Promise<void> {
+  const { output, signal } = context
+  const wantsLogin = await withSession(context, async (session) => {
+    await waitForClusterState(session, signal, FIND_DEVICES_MS)
+    const status = session.status()
+    const preview = await session.recover({ preview: true })
+    const canEnd = preview.type === "possible" && (await canEndLogin(session, preview, status))
+    const text = previewText(preview, status, canEnd)
+    if (options.preview === true) {
+      output.answer(previewJson(preview, status), text)
+      return false
+    }
+    refuseUnlessPossible(preview, status)
+    const isLoggedOut = status.stage === "relogin"
+    let newLogin = false
+    if (options.yes === true) output.note(text)
+    else if (await confirmed(`${text}\nContinue from this device?`, signal)) {
+      const question = isLoggedOut ? "Log in again now?" : LOG_IN
+      newLogin = (isLoggedOut || canEnd) && (await confirmed(question, signal, process, true))
+    } else throw refusedError("DECLINED", "nothing was changed", text)
+    await waitForCallers(session, context)
+    // Devices may have come back while the user was asked, so this checks again whether to recover.
+    const done = await goOnFromHere(session, signal, newLogin)
+    const now = session.status()
+    output.answer(
+      { recovered: true, ...previewJson(done, status) },
+      newLogin ? "This device continues alone." : doneText(done, status, canEnd, now),
+    )
+    if (newLogin && !isLoggedOut) output.note(LOG_IN_NEXT)
+    return newLogin
+  })
+  if (wantsLogin)
+    await logInAgain(context, "A lost device that comes back gets the new login from this one")
+}
+
+const LOG_IN = [
+  "Log in again now? That is the safe way, because the lost device still has the old login.",
+  "(Use a private window of the browser if you can: some servers tie the logins of one window together.)",
+].join("\n")
+
+const LOG_IN_NEXT = "now log in. Until then the current token works to its end, and isn't renewed"
+
+/**
+ * True if a lost device could end the login. When it comes back alone, it may send its old refresh
+ * token. The server may take that for a theft, and end the login everywhere.
+ */
+async function canEndLogin(
+  session: Session,
+  preview: RecoverPreview,
+  status: ClusterStatus,
+): Promise<boolean> {
+  const mayRefresh = missingDevices(preview, status).some(({ capability }) => capability === "full")
+  return mayRefresh && (await session.takeOver({ preview: true })).type === "risky"
+}
+
+/** Says which devices answer, and what a recovery would mean. */
+export function previewText(preview: RecoverPreview, status: ClusterStatus, canEnd = true): string {
+  const missing = missingDevices(preview, status)
+  // A restored device waits for another one to let it in again.
+  const restored = missing.filter(({ connected }) => connected)
+  const lost = missing.filter(({ connected }) => !connected)
+  const known = [
+    "These devices answer:",
+    ...preview.survivors.map(({ id }) => {
+      const best =
+        id === preview.best && preview.survivors.length > 1 ? ", which knows the most" : ""
+      return `  ${deviceName(id, status)}${best}`
+    }),
+    ...restored.map(({ name }) => `  ${quote(name)}, which was restored from a backup`),
+  ]
+  const { type } = preview
+  if (type !== "possible")
+    return linesText([...known, `${capitalized(whyNoRecovery({ ...preview, type }, status))}.`])
+  if (missing.length === 0) return linesText([...known, "No other device belongs to this login."])
+  return linesText([
+    ...known,
+    lost.length > 0 && `These do not: ${quotedNames(lost)}.`,
+    preview.holder !== null &&
+      `${deviceName(preview.holder, status)} may have used the newest refresh token, so nothing is renewed until \`quorate login\` or \`quorate takeover\`.`,
+    canEnd && lost.length > 0 && RISK,
+  ])
+}
+
+const RISK =
+  "Only go on if they are lost for good. They still have the login, and if one of them ever starts while this device is off, the login can end everywhere. Logging in again prevents that."
+
+function doneText(
+  preview: RecoverPreview,
+  status: ClusterStatus,
+  canEnd: boolean,
+  now: ClusterStatus,
+): string {
+  const missing = missingDevices(preview, status)
+  const [first, ...others] = missing
+  const name = first === undefined || others.length > 0 ? "NAME" : shellWord(first.name)
+  return linesText([
+    "The login continues on this device.",
+    preview.holder !== null && "Next: `quorate login`, or `quorate takeover`.",
+    now.stage === "relogin" && "Next: quorate login",
+    canEnd &&
+      `If ${quotedNames(missing)} ever starts again, this device must be running, or the login can end everywhere. To prevent that: quorate login`,
+    first !== undefined && `If it was stolen: quorate remove --compromised ${name}`,
+    nextRefreshText(now, Date.now()),
+  ])
+}
+
+function previewJson(preview: RecoverPreview, status: ClusterStatus): JsonObject {
+  const { best, holder, survivors, type } = preview
+  return {
+    advice: type,
+    best,
+    holder,
+    survivors: survivors.map((survivor) => ({ ...survivor })),
+    missing: missingDevices(preview, status).map(({ id }) => id),
+  }
+}

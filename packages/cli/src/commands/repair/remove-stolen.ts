@@ -1,0 +1,138 @@
+/**
+ * `remove --compromised`: removes a stolen device. The login ends first, because that needs no
+ * other device and every minute counts. Then the device is removed, even if too few of the others
+ * answer to decide that. If a step fails, the error says what is already done.
+ */
+
+import { shellWord } from "../../../../../src/core/base/typed.ts"
+import {
+  type QuorateError,
+  isQuorateError,
+  quote,
+  quotedNames,
+  reworded,
+} from "../../../../../src/core/base/errors.ts"
+import { openProfileDirectory } from "../../../../../src/io/machine/profile.ts"
+import { probeServer } from "../../../../../src/io/oauth/probe.ts"
+import { inspectProfile } from "../../../../../src/session/profile/inspect.ts"
+import { openKey } from "../../../../../src/session/profile/settings.ts"
+import { invitedThrough } from "../../../../../src/core/refresh/state/inviters.ts"
+import { keyOf } from "../../../../../src/core/refresh/state/members.ts"
+import type { MemberStatus, Removal, Session } from "../../../../../src/session/types.ts"
+import { type Agree, canAsk, confirmed, whenAgreed } from "../../terminal/confirm.ts"
+import type { Context } from "../../context.ts"
+import { unendedText } from "../../terminal/status-text.ts"
+import { FIND_DEVICES_MS } from "../../with-session.ts"
+import { waitUntil } from "../../../../../src/session/wait-for-status.ts"
+import { goOnFromHere, logInAgain, missingDevices, refuseUnlessPossible } from "./lost-quorum.ts"
+
+export interface StolenOptions {
+  /** IDs of devices that the stolen one had invited, and that stay. */
+  readonly keep: readonly string[]
+  /** True if the user isn't asked whether to continue without other devices that don't answer. */
+  readonly yes: boolean
+}
+
+export async function removeStolen(
+  session: Session,
+  stolen: MemberStatus,
+  { keep, yes }: StolenOptions,
+  context: Context,
+): Promise<Removal> {
+  await waitForServer(context)
+  const { revoked } = await session.logout({ revoke: true })
+  try {
+    await whenAgreed(
+      context,
+      yes,
+      (agree) => regainMajority(session, stolen, keep, context, agree),
+      "too few devices can be reached",
+    )
+    const options = { holderIsGone: true, withInvited: true, keep }
+    const removal = await session.removeMember(stolen.id, options)
+    return { ...removal, revoked }
+  } catch (error) {
+    const done = revoked === true ? REVOKED : (unendedText(session.status()) ?? NOT_REVOKED)
+    const again = `quorate remove --compromised ${shellWord(stolen.name)}`
+    // The command ends with the signal, and not with this error.
+    if (context.signal.aborted)
+      context.output.note(`${done}. ${quote(stolen.name)} is not removed yet. To do that: ${again}`)
+    throw isQuorateError(error) ? unfinished(error, stolen.name, done, again) : error
+  }
+}
+
+const REVOKED = "the server has ended the login, so the thief cannot use it"
+const NOT_REVOKED =
+  "the login has ended here, but not at the server: end it at the provider's own pages"
+
+const TRY_AGAIN = [
+  "So the server can't end the login now, and the thief can still use it.",
+  "Try again? Otherwise quorate does it as soon as the server answers.",
+].join("\n")
+/** How long a device may take to come back after a recovery, in ms. */
+const RETURN_MS = 10_000
+/** How long the server may take to answer, in ms. */
+const ANSWER_MS = 5_000
+
+/** If the server can't be reached, asks the user whether to try again. Each minute counts. */
+async function waitForServer(context: Context): Promise<void> {
+  const { output, profile, signal } = context
+  if (!canAsk(output)) return
+  const directory = openProfileDirectory(profile)
+  const { provider } = inspectProfile(directory, await openKey(directory))
+  while (provider !== null) {
+    try {
+      await probeServer(provider, ANSWER_MS)
+      return
+    } catch (error) {
+      if (!isQuorateError(error)) throw error
+      if (!(await confirmed(`${error.message}. ${TRY_AGAIN}`, signal, process, true))) return
+    }
+  }
+}
+
+/** Asks whether to log in again, if there is a terminal to ask at. */
+export async function offerLogin(context: Context): Promise<void> {
+  const { output, signal } = context
+  if (!canAsk(output)) return
+  if (!(await confirmed("Log in again now?", signal, process, true))) return
+  await logInAgain(context, "The other devices get the new login from this one")
+}
+
+/** If too few devices answer to remove one, continues without those that don't answer. */
+async function regainMajority(
+  session: Session,
+  stolen: MemberStatus,
+  keep: readonly string[],
+  { signal }: Context,
+  agree: Agree,
+): Promise<void> {
+  if (await waitUntil(session, signal, FIND_DEVICES_MS, ({ quorum }) => quorum)) return
+  const status = session.status()
+  const preview = await session.recover({ preview: true })
+  if (preview.type === "needless") return
+  refuseUnlessPossible(preview, status)
+  const removed = [stolen, ...invitedThrough([stolen.id], status.members, keep)]
+  const others = missingDevices(preview, status).filter(
+    ({ id, role }) => role === "voter" && !removed.some((one) => keyOf(one.id) === keyOf(id)),
+  )
+  if (others.length > 0) {
+    agree(
+      `These devices can't be reached either: ${quotedNames(others)}. ${quote(stolen.name)} is removed without them, and they get the new login as soon as they reach this one. Otherwise start them.`,
+    )
+  }
+  await goOnFromHere(session, signal, true)
+  // The recovery gives each device a new ID. If a device is removed before it has heard of that, it
+  // doesn't believe for more than a minute that it was removed, and can't be let in again.
+  const back = removed.filter(({ connected }) => connected).map(({ id }) => keyOf(id))
+  await waitUntil(session, signal, RETURN_MS, ({ members }) =>
+    back.every((key) => members.some(({ connected, id }) => connected && keyOf(id) === key)),
+  )
+}
+
+function unfinished(error: QuorateError, name: string, done: string, again: string): QuorateError {
+  const message = `${done}. ${quote(name)} is not removed yet: ${error.message}`
+  const hint =
+    error.hint === undefined ? `repeat: ${again}` : `${error.hint}, then repeat: ${again}`
+  return reworded(error, message, hint)
+}

@@ -1,0 +1,251 @@
+/**
+ * `remove`: removes another device. Decides which device the user means. The cluster decides
+ * whether removing it is safe, and refuses it otherwise.
+ */
+
+import {
+  quote,
+  type QuorateError,
+  retryableError,
+  usageError,
+  quotedNames,
+} from "../../../../../src/core/base/errors.ts"
+import { shellWord } from "../../../../../src/core/base/typed.ts"
+import { keyOf } from "../../../../../src/core/refresh/state/members.ts"
+import { fingerprint } from "../../../../../src/io/crypto/member-key.ts"
+import type {
+  ClusterStatus,
+  InvitedMember,
+  MemberStatus,
+  Session,
+} from "../../../../../src/session/types.ts"
+import type { Context } from "../../context.ts"
+import { usage } from "../../failure.ts"
+import { canAsk, whenAgreed } from "../../terminal/confirm.ts"
+import { unendedText } from "../../terminal/status-text.ts"
+import { capitalized, clockText, linesText } from "../../terminal/text.ts"
+import { nextRefreshText } from "../../terminal/waiting.ts"
+import {
+  FIND_DEVICES_MS,
+  requireProfile,
+  waitForClusterState,
+  withSession,
+} from "../../with-session.ts"
+import { waitUntil } from "../../../../../src/session/wait-for-status.ts"
+import { agreeToLeave } from "./leave.ts"
+import { removeStolen } from "./remove-stolen.ts"
+
+export interface RemoveOptions {
+  readonly holderIsGone?: boolean
+  readonly compromised?: boolean
+  readonly keep?: readonly string[]
+  readonly yes?: boolean
+}
+
+/**
+ * How long the other devices may take to refresh, in ms. The command waits for that, because there
+ * may be no program to refresh after it has ended.
+ */
+const SUPERSEDING_MS = 10_000
+/** Say what the command waits for after this time, in ms. */
+const SILENT_MS = 3_000
+/**
+ * The shortest beginning of an ID that is accepted. All IDs begin with the same four characters.
+ */
+const PREFIX_MIN = 6
+
+/**
+ * @returns false if devices that a stolen one had let in are still there. They would get the next
+ *   login.
+ */
+export async function remove(
+  context: Context,
+  meant: string,
+  { compromised = false, holderIsGone = false, keep: kept = [], yes = false }: RemoveOptions,
+): Promise<boolean> {
+  if (kept.length > 0 && !compromised) {
+    throw usage("--keep needs --compromised", "without it those that the device let in stay")
+  }
+  const { output, profile, signal } = context
+  requireProfile(profile)
+  // After a theft there is no time for a question.
+  const mayNotAsk = compromised || process.stdin.isTTY !== true
+  const {
+    expiresAtMs,
+    id,
+    invited = [],
+    knowsClientSecret = false,
+    name,
+    revoked,
+    unended,
+  } = await whenAgreed(context, mayNotAsk, (agree) =>
+    withSession(context, async (session) => {
+      await waitForClusterState(session, signal, FIND_DEVICES_MS)
+      const before = session.status()
+      const member = memberMeant(meant, before.members)
+      const keep = kept.map((device) => memberMeant(device, before.members).id)
+      agreeToLeave(member.id, before.members, agree)
+      const expiresAtMs = before.expiresAt
+      if (compromised) {
+        const removal = await removeStolen(session, member, { keep, yes }, context)
+        return { ...member, ...removal, expiresAtMs, unended: unendedText(session.status()) }
+      }
+      if (!(await waitUntil(session, signal, FIND_DEVICES_MS, ({ quorum }) => quorum)))
+        throw tooFewToRemove(member, session.status())
+      const removal = await session.removeMember(member.id, { holderIsGone, keep })
+      // A member that was refreshing may have used the refresh token. Using it a second time could
+      // end the login, so the refresh is left to the next caller that needs a token.
+      if (before.holder !== member.id && !(await waitForReplacement(session, before, context))) {
+        output.note(notReplacedText(member.name, session.status()))
+      }
+      return { ...member, ...removal, expiresAtMs, unended: null }
+    }),
+  )
+  const text = [
+    `Removed ${quote(name)} (${shortOf(id)}).`,
+    ...invitedText(invited, compromised),
+    knowsClientSecret && CHANGE_SECRET,
+  ]
+  const answer = {
+    removed: true,
+    id,
+    name,
+    ...(invited.length > 0 && { invited: invited.map((device) => ({ ...device })) }),
+  }
+  if (revoked === null) {
+    output.answer(answer, linesText([...text, accessTokenText(expiresAtMs)]))
+    return true
+  }
+  const isDone = invited.every(({ removed }) => removed)
+  output.answer(
+    { ...answer, revoked },
+    linesText([
+      ...text,
+      revoked ? REVOKED : unended === null ? NOT_REVOKED : `${capitalized(unended)}.`,
+      accessTokenText(expiresAtMs),
+      !(canAsk(output) && isDone) && LOG_IN,
+    ]),
+  )
+  return isDone
+}
+
+/**
+ * Returns the error for a removal that isn't even tried. It would wait half a minute for devices
+ * that may be lost for good, including the one to remove.
+ */
+function tooFewToRemove(
+  { connected, name }: MemberStatus,
+  { members }: ClusterStatus,
+): QuorateError {
+  const away = members.filter((one) => !one.self && !one.connected)
+  const message = `too few devices answer to remove ${quote(name)}; away: ${quotedNames(away)}`
+  const isOnlyOne = !connected && away.length === 1
+  const hint = isOnlyOne
+    ? `if it is lost for good: quorate recover. If it was stolen: quorate remove --compromised ${shellWord(name)}`
+    : "start one of them, then repeat this. If they are lost for good: quorate recover"
+  return retryableError("NO_QUORUM", message, hint)
+}
+
+/**
+ * Names the devices that the removed one had invited, because a thief can use a stolen device to
+ * invite another.
+ */
+export function invitedText(
+  invited: readonly InvitedMember[],
+  wasToGo: boolean,
+): readonly string[] {
+  const lines = invited.map(({ id, name, removed }) => {
+    if (removed)
+      return `Removed ${quote(name)} (${shortOf(id)}) too: it had been let in by that device.`
+    const why = wasToGo ? "could not be removed now" : "had been let in by that device, and stays"
+    return `${quote(name)} ${why}; to remove it: quorate remove ${shortOf(id)}`
+  })
+  return invited.some(({ removed }) => removed) ? [...lines, LET_IN_AGAIN] : lines
+}
+
+const LET_IN_AGAIN =
+  "If one of them is yours, let it in again: quorate invite here, then quorate up there"
+
+/**
+ * Waits for a refresh. Returns true if the refresh token that the removed device knows was
+ * replaced, or if there was none.
+ */
+async function waitForReplacement(
+  session: Session,
+  { epoch, generation }: ClusterStatus,
+  { output, signal }: Context,
+): Promise<boolean> {
+  const isOver = (now: ClusterStatus): boolean =>
+    generation === 0 || now.epoch !== epoch || now.generation > generation
+  if (await waitUntil(session, signal, SILENT_MS, isOver)) return true
+  if (heldRefreshMs(session.status()) !== null) return false
+  output.note("waiting a few seconds for a new token, which makes the removed copy useless")
+  return waitUntil(session, signal, SUPERSEDING_MS - SILENT_MS, isOver)
+}
+
+function notReplacedText(name: string, status: ClusterStatus): string {
+  const nextMs = heldRefreshMs(status)
+  const when =
+    nextMs === null ? ". To refresh now: quorate token --force" : ` at ${clockText(nextMs)}`
+  return `${quote(name)} has a copy of the login, which works until the next refresh${when}`
+}
+
+/** When the next refresh begins, if an earlier request holds it back. */
+function heldRefreshMs(status: ClusterStatus): number | null {
+  return nextRefreshText(status, Date.now()) === null ? null : status.nextAttemptAt
+}
+
+const REVOKED = "The server has ended the login, for every copy of it."
+const NOT_REVOKED =
+  "The server did not end the login: do it at the provider's own pages, where it lists devices or applications."
+const CHANGE_SECRET =
+  "It knows the client's secret: change that at the provider, then repeat `quorate init` with a new --client-secret-file."
+const LOG_IN = "Then log in again: quorate login"
+
+/**
+ * Warns about the access token that the removed device still has, because no client can revoke it.
+ */
+function accessTokenText(expiresAtMs: number | null): string | null {
+  if (expiresAtMs === null || expiresAtMs <= Date.now()) return null
+  return `The access token that it has may work until ${clockText(expiresAtMs)}: only the provider can end it sooner.`
+}
+
+/** Returns the fingerprint that `quorate devices` shows for an ID. */
+function shortOf(id: string): string {
+  return fingerprint(keyOf(id))
+}
+
+/**
+ * Returns the member that the user means, by its name, fingerprint or ID, or by the beginning of
+ * its ID.
+ *
+ * @throws QuorateError kind `usage` if no other member fits, or more than one.
+ */
+export function memberMeant(meant: string, members: readonly MemberStatus[]): MemberStatus {
+  const exact = members.filter(({ id, name }) => [id, name, shortOf(id)].includes(meant))
+  const begun = meant.length < PREFIX_MIN ? [] : members.filter(({ id }) => id.startsWith(meant))
+  const fitting = exact.length > 0 ? exact : begun
+  const [member, ...others] = fitting
+  if (member === undefined) throw notFound(meant, members)
+  if (others.length > 0) {
+    const message = `${quote(meant)} is more than one device: ${listed(fitting)}`
+    throw usage(message, "say the fingerprint")
+  }
+  if (member.self) {
+    const hint = "run `quorate leave` here, or remove it from another device"
+    throw usage(`${quote(member.name)} is this device itself`, hint)
+  }
+  return member
+}
+
+function notFound(meant: string, members: readonly MemberStatus[]): QuorateError {
+  const others = members.filter(({ self }) => !self)
+  const hint =
+    others.length === 0 ? "this device is the only one" : `the others are ${listed(others)}`
+  const message = `no device matches ${quote(meant, 80)}`
+  return usageError("NOT_A_MEMBER", message, hint)
+}
+
+function listed(members: readonly MemberStatus[]): string {
+  return members.map(({ id, name }) => `${quote(name)} (${shortOf(id)})`).join(", ")
+}

@@ -1,0 +1,191 @@
+/**
+ * `takeover`: refreshes once although another device may have used the refresh token. Tells the
+ * user what that may cost, and waits for the result. The member decides what may be sent.
+ */
+
+import {
+  quote,
+  type QuorateError,
+  refusedError,
+  loginError,
+  retryableError,
+} from "../../../../../src/core/base/errors.ts"
+import { isOlder } from "../../../../../src/core/refresh/types.ts"
+import { failureOf } from "../../../../../src/session/token-errors.ts"
+import type {
+  ClusterStatus,
+  Session,
+  TakeOverPreview,
+  Token,
+} from "../../../../../src/session/types.ts"
+import { waitUntil } from "../../../../../src/session/wait-for-status.ts"
+import { confirmed } from "../../terminal/confirm.ts"
+import type { Context } from "../../context.ts"
+import { orAborted } from "../../../../../src/session/keep-alive.ts"
+import { type JsonObject, unixSeconds } from "../../../../../src/session/json.ts"
+import { clockText } from "../../terminal/text.ts"
+import { keepSession, FIND_DEVICES_MS, waitForClusterState } from "../../with-session.ts"
+
+export interface TakeoverOptions {
+  readonly yes?: boolean
+}
+
+/**
+ * How long to wait for the new token, in ms. That includes the connection, the answer and the
+ * commit.
+ */
+const OUTCOME_MS = 30_000
+
+type PossibleTakeOver = Exclude<TakeOverPreview, { readonly type: "hopeless" }>
+
+export async function takeover(context: Context, { yes = false }: TakeoverOptions): Promise<void> {
+  const { output, signal } = context
+  await keepSession(context, async (session) => {
+    await waitForClusterState(session, signal, FIND_DEVICES_MS)
+    await waitWhileAsking(session, context)
+    const before = session.status()
+    const cost = throwIfHopeless(await session.takeOver({ preview: true }), before)
+    const text = costText(cost, before)
+    if (yes) output.note(text)
+    else if (!(await confirmed(`${text}\nRefresh here now?`, signal)))
+      throw refusedError("DECLINED", "nothing was sent", text)
+    // The user may take minutes to answer, and accepted the risk for this token only.
+    const after = await refreshHere(session, signal, before)
+    output.answer({ ...costJson(cost), ...outcomeJson(after) }, outcomeText(after))
+  })
+}
+
+/** How long a moved member asks the other devices before it restarts, in ms. */
+const ASKING_MS = 35_000
+
+/** Waits while the member asks the other devices whether its own files are up to date. */
+export async function waitWhileAsking(
+  session: Session,
+  { output, signal }: Context,
+): Promise<void> {
+  const isAsking = ({ cause, restoredFrom }: ClusterStatus): boolean =>
+    cause === "restored" && restoredFrom === undefined
+  if (!isAsking(session.status())) return
+  output.note("asking your other devices whether the files of this one are up to date")
+  await waitUntil(session, signal, ASKING_MS, (status) => !isAsking(status))
+}
+
+interface Outcome {
+  readonly spent: boolean
+  readonly token: Pick<Token, "generation" | "epoch" | "expiresAt">
+}
+
+/**
+ * Sends the refresh, unless another member brought a newer token meanwhile, and waits for the
+ * result.
+ */
+export async function refreshHere(
+  session: Session,
+  signal: AbortSignal,
+  before: ClusterStatus,
+): Promise<Outcome> {
+  const now = session.status()
+  const { epoch, expiresAt, generation } = now
+  if (expiresAt !== null && isOlder(before, now)) {
+    return { spent: false, token: { epoch, generation, expiresAt } }
+  }
+  const waiting = newerToken(session, before)
+  try {
+    throwIfHopeless(await session.takeOver(), now)
+    return { spent: true, token: await orAborted(waiting.token, signal) }
+  } finally {
+    waiting.stop()
+  }
+}
+
+interface Waiting {
+  readonly token: Promise<Token>
+  readonly stop: () => void
+}
+
+function newerToken(session: Session, before: ClusterStatus): Waiting {
+  let stop = (): void => {}
+  // If the login had already ended before, its status doesn't change until the answer comes.
+  const wasDead = isDead(before)
+  const token = new Promise<Token>((resolve, reject) => {
+    const timer = setTimeout(() => reject(noNewToken(session.status())), OUTCOME_MS)
+    const unsubscribe = session.subscribe((event) => {
+      const { token: newer = null } = event.type === "token" ? event : {}
+      // A newer token that has expired isn't the result yet. Its successor is on its way.
+      if (newer !== null && isOlder(before, newer) && newer.expiresAt > Date.now()) resolve(newer)
+      const failure = event.type === "attempt" ? failureOf(event, session.status()) : null
+      if (failure !== null) reject(failure)
+      const isRefused = event.type === "attempt" && event.outcome === "rejected"
+      if (wasDead ? isRefused : event.type === "status" && isDead(event.status))
+        reject(loginEnded(session.status()))
+    })
+    stop = () => {
+      clearTimeout(timer)
+      unsubscribe()
+    }
+  })
+  // The caller that waits gets the error, unless a signal ended its wait first.
+  token.catch(() => {})
+  return { token, stop }
+}
+
+/** The cause "stuck" can be resolved by a takeover. All other causes in this stage are final. */
+function isDead({ cause, stage }: ClusterStatus): boolean {
+  return stage === "relogin" && cause !== "stuck"
+}
+
+function throwIfHopeless(cost: TakeOverPreview, status: ClusterStatus): PossibleTakeOver {
+  if (cost.type === "hopeless") throw loginEnded(status)
+  return cost
+}
+
+/** For a login whose only refresh token was refused by the server. */
+const REFUSED = `The server has refused the refresh token of this login. It can be sent once more, in case the server was wrong or has changed its mind. If it is refused again, you have to log in, and some servers then end the account's other logins with this application.`
+
+/** Tells the user what a refresh here could cost. */
+export function costText(cost: PossibleTakeOver, status: Pick<ClusterStatus, "members">): string {
+  if (cost.type === "safe")
+    return "No other device can be using the refresh token, so there is no risk."
+  const id = cost.holder
+  if (cost.because === "refused" && id === null) return REFUSED
+  const name = quote(status.members.find((member) => member.id === id)?.name ?? id ?? "a member")
+  const cause = {
+    in_doubt: `The answer to the refresh of ${name} was lost, so the refresh token may have been used.`,
+    open_turn: `${name} may be refreshing right now.`,
+    no_quorum: "Too few devices can be reached to know whether one of them has refreshed.",
+    refused: `The server refuses the token that ${name} brought; the one before it is still here, and may have been used.`,
+  }[cost.because]
+  return `${cause} If so, a second use of the refresh token can end the login on every device, and you have to log in again.`
+}
+
+function costJson(cost: PossibleTakeOver): JsonObject {
+  const { because = null, holder = null } = cost.type === "safe" ? {} : cost
+  return { cost: cost.type, because, holder }
+}
+
+function outcomeJson({ spent, token }: Outcome): JsonObject {
+  const { epoch, expiresAt, generation } = token
+  return { spent, generation, epoch, expires_at: unixSeconds(expiresAt) }
+}
+
+function outcomeText({ spent, token }: Outcome): string {
+  const until = `valid until ${clockText(token.expiresAt)}`
+  return spent
+    ? `Refreshed: a new token, ${until}.`
+    : `Another device has refreshed in the meantime, so this one did not: the token is ${until}.`
+}
+
+function loginEnded({ cause }: ClusterStatus): QuorateError {
+  const message = `there is no login to keep alive (${cause ?? "unknown"})`
+  return loginError("LOGIN_REQUIRED", message, "run `quorate login`")
+}
+
+function noNewToken({ cause, stage }: ClusterStatus): QuorateError {
+  const because = cause === null ? stage : `${stage}, ${cause}`
+  const message = `no new token within ${OUTCOME_MS / 1_000} s (${because})`
+  return retryableError(
+    "TIMEOUT",
+    message,
+    "see `quorate status`; this attempt may have reached the server, so another takeover is another risk",
+  )
+}

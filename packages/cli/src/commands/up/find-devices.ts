@@ -1,0 +1,163 @@
+/**
+ * Finds this login's other devices after all of them got new addresses. `quorate up` looks for them
+ * in the local network, and answers when another device looks for this one. If the user gives it a
+ * ticket from a known device, the ticket says where that device is.
+ *
+ * The member itself may run in another process, which may be an older release. It gets the
+ * addresses through files that the members on one machine leave for each other.
+ */
+
+import { keyOf } from "../../../../../src/core/refresh/state/members.ts"
+import { isLoopbackAddress, type Ticket } from "../../../../../src/io/crypto/ticket.ts"
+import { openProfileDirectory } from "../../../../../src/io/machine/profile.ts"
+import { answerQuestions, askNetwork } from "../../../../../src/io/network/mdns.ts"
+import type { ReportedAddresses } from "../../../../../src/io/network/peer-addresses.ts"
+import { sqliteView } from "../../../../../src/io/storage/sqlite.ts"
+import { neighbourhood } from "../../../../../src/session/discovery.ts"
+import { blobText } from "../../../../../src/session/profile/blob-text.ts"
+import { savedProfile } from "../../../../../src/session/profile/profile.ts"
+import { openKey } from "../../../../../src/session/profile/settings.ts"
+import type { ClusterStatus, MemberStatus, Session } from "../../../../../src/session/types.ts"
+import type { Context } from "../../context.ts"
+import { startApart } from "../../own-process.ts"
+import { placesOf, reachOf } from "../../terminal/reach.ts"
+import { FIND_DEVICES_MS, waitForClusterState, withSession } from "../../with-session.ts"
+import { isAnotherConnected, waitUntil } from "../../../../../src/session/wait-for-status.ts"
+import { quotedNames } from "../../../../../src/core/base/errors.ts"
+
+/** How long to look, in ms. This is long enough to type the command on the other device. */
+const LOOKING_MS = 30_000
+/**
+ * The pause between two searches, in ms. The member needs a moment to try the addresses that were
+ * found.
+ */
+const PAUSE_MS = 1_500
+
+/**
+ * Returns as soon as another device is found. If others are still missing, a process in the
+ * background goes on, because `quorate up` may start there a moment later.
+ *
+ * @param ticket from a device that this one knows. Null if the user gave none.
+ * @param isBackground true in that process, which ends when all devices are found.
+ */
+export async function findDevices(
+  context: Context,
+  ticket: Ticket | null,
+  isBackground = false,
+): Promise<void> {
+  const { output, profile, signal } = context
+  const { listen, places } = await reachOf(profile)
+  // A profile that listens only on the loopback address should send nothing to the network.
+  if (places.length === 0) return
+  const directory = openProfileDirectory(profile)
+  const saved = savedProfile(directory, await openKey(directory))
+  if (saved === null) return
+  const near = neighbourhood({
+    clusterId: saved.record.clusterId,
+    lan: { answer: answerQuestions, ask: askNetwork },
+  })
+  const isEnough = isBackground ? isConnectedToAll : isConnectedToOthers
+  await withSession(context, async (session) => {
+    await waitForClusterState(session, signal)
+    if (ticket !== null) {
+      near.keep(
+        ticket.inviter,
+        addressesOf(ticket, blobText(sqliteView(directory.stateDb), "whereabouts")),
+      )
+      session.resume()
+    }
+    if (!(await waitUntil(session, signal, FIND_DEVICES_MS, isEnough))) {
+      const looked = missingDevices(session.status())
+      const names = namesOf(looked)
+      output.note(
+        `looking for ${names} in this network for ${LOOKING_MS / 1_000} s; run \`quorate up\` there now, too`,
+      )
+      const answering = near.answer(saved.identity.memberKey, () =>
+        placesOf(listen).map(multiaddrOf),
+      )
+      const endsAtMs = performance.now() + LOOKING_MS
+      try {
+        while (performance.now() < endsAtMs && !isEnough(session.status())) {
+          await lookOnce(session, missingDevices(session.status()), near)
+          await waitUntil(session, signal, PAUSE_MS, isEnough)
+        }
+      } finally {
+        answering?.end()
+      }
+      output.note(isEnough(session.status()) ? "found" : notFound(names, session.status()))
+      for (const { id } of looked) near.remove(keyOf(id))
+    }
+    if (isBackground) return
+    // The device that was found may know others that joined later.
+    await waitForClusterState(session, signal, FIND_DEVICES_MS)
+    if (await waitUntil(session, signal, PAUSE_MS, isConnectedToAll)) return
+    startApart(["up", "--background", "--profile", profile], "")
+    if (!isConnectedToOthers(session.status())) return
+    const names = namesOf(missingDevices(session.status()))
+    output.note(
+      `${names} isn't connected. If it has moved to another network, run \`quorate up\` there within ${LOOKING_MS / 1_000} s`,
+    )
+  })
+}
+
+/**
+ * Only a device that can reach a majority may make a ticket. If this one can't, the user has to
+ * make the ticket on the other device.
+ */
+function notFound(names: string, { quorum }: ClusterStatus): string {
+  const [from, to] = quorum ? ["here", "there"] : ["there", "here"]
+  return `no answer from ${names}. A device that is off connects when it starts. If it runs in another network: \`quorate invite\` ${from}, then \`quorate up TICKET\` ${to}`
+}
+
+async function lookOnce(
+  session: Session,
+  missing: readonly MemberStatus[],
+  near: ReturnType<typeof neighbourhood>,
+): Promise<void> {
+  const found = await Promise.all(
+    missing.map(async ({ id }) => {
+      const addresses = await near.ask(keyOf(id))
+      if (addresses.length > 0) near.keep(keyOf(id), addresses)
+      return addresses.length > 0
+    }),
+  )
+  // Makes the member connect to the others at once.
+  if (found.includes(true)) session.resume()
+}
+
+/** True if another device is connected, or if there is no other device. */
+function isConnectedToOthers(status: ClusterStatus): boolean {
+  return isAnotherConnected(status) || isAlone(status)
+}
+
+const isConnectedToAll = (status: ClusterStatus): boolean =>
+  status.members.length < 2 ? isAlone(status) : missingDevices(status).length === 0
+
+/** False for a device that was restored from a backup, because it may have forgotten the others. */
+const isAlone = ({ members, restoredFrom }: ClusterStatus): boolean =>
+  members.length < 2 && restoredFrom === undefined
+
+function missingDevices({ members }: ClusterStatus): readonly MemberStatus[] {
+  return members.filter(({ connected, self }) => !connected && !self)
+}
+
+const namesOf = (members: readonly MemberStatus[]): string =>
+  quotedNames(members) || "your other devices"
+
+/**
+ * Returns the addresses of the device that made the ticket. The ticket has the device's current IP
+ * addresses or names, but its ports are open only for the ticket. The device keeps its own port
+ * when it moves, so the ports come from what this member knows.
+ */
+function addressesOf({ addresses, inviter }: Ticket, known: string | null): readonly string[] {
+  const reported: ReportedAddresses = JSON.parse(known ?? "{}")
+  const ports = new Set((reported[inviter] ?? []).map((address) => address.split("/").at(-1)))
+  const hosts = addresses.filter((address) => !isLoopbackAddress(address))
+  return hosts.flatMap((address) => [...ports].map((port) => address.replace(/\d+$/, port ?? "")))
+}
+
+/** Turns `192.0.2.1:4001` into `/ip4/192.0.2.1/tcp/4001`. */
+function multiaddrOf(place: string): string {
+  const [, v6, v4, port] = /^(?:\[(.+)\]|(.+)):(\d+)$/.exec(place) ?? []
+  return v6 === undefined ? `/ip4/${v4}/tcp/${port}` : `/ip6/${v6}/tcp/${port}`
+}

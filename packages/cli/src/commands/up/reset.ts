@@ -1,0 +1,240 @@
+/**
+ * `reset`: makes this device forget its login. Tells the user first what that costs. The other
+ * devices keep their login: this one leaves them properly. If it can't, nothing is changed, except
+ * with `--force`.
+ */
+
+import { existsSync, readdirSync, rmdirSync, rmSync } from "node:fs"
+import { dirname, join } from "node:path"
+
+import {
+  isQuorateError,
+  retryableError,
+  reworded,
+  quotedNames,
+} from "../../../../../src/core/base/errors.ts"
+import { shellWord } from "../../../../../src/core/base/typed.ts"
+import { adoptedPrograms } from "../../../../gateway/src/adopted.ts"
+import { commandFor } from "../../../../gateway/src/user-logins.ts"
+import { isFreeWithin } from "../../../../../src/io/machine/lock.ts"
+import { loginsDirectory, openProfileDirectory } from "../../../../../src/io/machine/profile.ts"
+import { hostLock } from "../../../../../src/session/profile/profile.ts"
+import { forgetStore } from "../../../../../src/session/process/restored-store.ts"
+import { onDisk } from "../../../../../src/session/profile/inspect.ts"
+import { hasRecord } from "../../../../../src/session/profile/settings.ts"
+import type { ClusterStatus } from "../../../../../src/session/types.ts"
+import { type Agree, whenAgreed } from "../../terminal/confirm.ts"
+import type { Context } from "../../context.ts"
+import { finishEarlierMoves } from "../gateway/program.ts"
+import { REVOCATION_FAILED } from "../login/logout.ts"
+import { removeTokenFiles, WRITTEN_TOKENS } from "../../token-file.ts"
+import { isHosted, isKeptRunning, stopKeeping } from "../../service/keeper.ts"
+import {
+  FIND_DEVICES_MS,
+  requireProfile,
+  waitForWholeState,
+  withSession,
+} from "../../with-session.ts"
+
+export interface ResetOptions {
+  readonly force?: boolean
+  readonly yes?: boolean
+}
+
+/** How long to wait for a refresh in progress, in ms. */
+const REFRESHING_MS = 15_000
+
+export async function reset(
+  context: Context,
+  { force = false, yes = false }: ResetOptions,
+): Promise<void> {
+  const { output, profile } = context
+  requireProfile(profile)
+  if ((await isHosted(profile)) && !isKeptRunning(profile))
+    throw retryableError(
+      "HOST_BUSY",
+      `a program uses ${profile}`,
+      "end it first; `quorate doctor` names it",
+    )
+  const { epoch, ...ended } = await whenAgreed(context, yes, (agree) =>
+    endLogin(context, force, agree),
+  )
+  // Get the path before the reset. Afterwards this call would create the profile's directory again.
+  const { stateDb } = openProfileDirectory(profile)
+  await resetProfile(context, epoch)
+  if (ended.revoked === true) forgetStore(stateDb)
+  output.answer(
+    { reset: true, ...ended },
+    "This device has forgotten the login. To set it up again: quorate up",
+  )
+}
+
+interface EndedLogin {
+  /** Whether the others know that this device has left. */
+  readonly left: boolean
+  /** Whether the server has ended the login. Null if it was not asked. */
+  readonly revoked: boolean | null
+  /** The cluster's epoch. Null if the files can't be read. */
+  readonly epoch: number | null
+}
+
+/**
+ * Leaves the other devices, or ends the login if there are none.
+ *
+ * @throws QuorateError kind `store` if the files can't be read, unless `force` is set.
+ */
+async function endLogin(context: Context, force: boolean, agree: Agree): Promise<EndedLogin> {
+  try {
+    if (hasRecord(openProfileDirectory(context.profile)))
+      return await leaveOrLogOut(context, force, agree)
+  } catch (error) {
+    if (!isQuorateError(error) || error.kind !== "store") throw error
+    if (!force)
+      throw reworded(
+        error,
+        error.message,
+        "quorate can't tell whether the login still works. To delete it anyway: quorate reset --force",
+      )
+  }
+  agree(`This deletes the profile's files.${programsLosingLogin(context.profile)}`)
+  return { left: false, revoked: null, epoch: null }
+}
+
+async function leaveOrLogOut(context: Context, force: boolean, agree: Agree): Promise<EndedLogin> {
+  await finishEarlierMoves(context).catch((error: unknown) => {
+    if (!force || !isQuorateError(error)) throw error
+    context.output.note(`${ADOPTED_LOGIN_DELETED} (${error.message})`)
+  })
+  return withSession(context, async (session) => {
+    if (!(await waitForWholeState(session, context, FIND_DEVICES_MS)) && !force)
+      throw retryableError(
+        "NO_QUORUM",
+        "it isn't clear yet which devices share the login; nothing was changed",
+        "open another device of this login, and repeat this",
+      )
+    const status = session.status()
+    agree(consequencesText(status) + programsLosingLogin(context.profile))
+    const ended = (left: boolean, revoked: boolean | null): EndedLogin => ({
+      left,
+      revoked,
+      epoch: session.status().epoch,
+    })
+    if (status.cause === "removed") return ended(false, null)
+    if (othersOf(status).length === 0) {
+      const { revoked } = await session.logout({ revoke: "own" })
+      // The profile is deleted now, so quorate can't try again later.
+      if (revoked === false && status.generation > 0) context.output.note(REVOCATION_FAILED)
+      return ended(false, revoked)
+    }
+    try {
+      await session.leave()
+      return ended(true, null)
+    } catch (error) {
+      if (!isQuorateError(error)) throw error
+      if (!force)
+        throw reworded(
+          error,
+          `${error.message}; nothing was changed`,
+          "start quorate on another device and repeat this. --force resets without the others, which may then need `quorate recover`",
+        )
+      context.output.note(
+        `the other devices still list this one. Run \`quorate remove\` there (${error.message})`,
+      )
+      return ended(false, null)
+    }
+  })
+}
+
+const ADOPTED_LOGIN_DELETED =
+  "a login that `quorate adopt` took from a program's file is deleted too"
+
+const othersOf = ({ cause, members }: ClusterStatus): ClusterStatus["members"] =>
+  cause === "removed" ? [] : members.filter(({ self }) => !self)
+
+function consequencesText(status: ClusterStatus): string {
+  const others = othersOf(status)
+  if (others.length > 0) {
+    return `This device leaves the login to ${quotedNames(others)}, and forgets it here.`
+  }
+  return status.generation > 0 && status.cause !== "removed"
+    ? "No other device has this login: it ends, here and at the server, and you must log in again."
+    : "This device forgets its settings. It has no login."
+}
+
+/** Says which adopted programs lose the login, and how they get one of their own before that. */
+function programsLosingLogin(profile: string): string {
+  const programs = adoptedPrograms(openProfileDirectory(profile))
+  const files = programs.flatMap(({ file }) => (file !== null && existsSync(file) ? [file] : []))
+  if (files.length === 0) return ""
+  const releases = files.map((file) => `${commandFor(profile)} release ${shellWord(file)}`)
+  return `\nPrograms use this login here, and stop working. To give them their own login first:\n${releases.join("\n")}`
+}
+
+/**
+ * Deletes only what quorate wrote. The login must have ended, or other devices must have it.
+ *
+ * @param epoch the cluster's epoch when the user agreed. A newer login is kept.
+ */
+export async function resetProfile(
+  { profile, signal }: Pick<Context, "profile" | "signal">,
+  epoch: number | null = null,
+): Promise<void> {
+  await stopKeeping(profile)
+  const directory = openProfileDirectory(profile)
+  const host = hostLock(directory)
+  try {
+    if (!(await isFreeWithin(directory.courierLock, REFRESHING_MS, signal))) {
+      throw retryableError("HOST_BUSY", "a refresh is in progress", "repeat this in a minute")
+    }
+    if (epoch !== null && onDisk(directory).epoch > epoch)
+      throw retryableError(
+        "HOST_BUSY",
+        "there is a new login here",
+        "the new login is kept; repeat this if you don't want it",
+      )
+    removeTokenFiles(directory.path)
+    // In reverse order, so that the log of a database goes before the database. If only the log
+    // were left, a new database would use it.
+    const names = readdirSync(directory.path).toSorted().toReversed()
+    for (const part of PARTS) {
+      for (const name of names.filter((one) => isPartOrCopy(part, one)))
+        rmSync(join(directory.path, name), { recursive: true, force: true })
+    }
+  } finally {
+    host.close()
+  }
+  for (const lock of [directory.hostLock, directory.courierLock]) rmSync(lock, { force: true })
+  try {
+    rmdirSync(directory.path)
+    // The folder of all named logins is deleted with the last of them.
+    if (dirname(directory.path) === loginsDirectory()) rmdirSync(loginsDirectory())
+  } catch {
+    // The directory isn't empty, so it stays with the other files or logins in it.
+  }
+}
+
+/**
+ * All files of a profile except its locks. The key goes last, so that what is left can still be
+ * opened if the user interrupts the command.
+ */
+const PARTS = [
+  "state.db",
+  "courier.db",
+  "gateway",
+  WRITTEN_TOKENS,
+  "guesses",
+  "members.json",
+  "pipe",
+  "pipe.secret",
+  "socket",
+  "keychain",
+  "key",
+]
+
+/**
+ * Matches the part itself, its drafts and backups, and the files that SQLite creates next to each.
+ */
+function isPartOrCopy(part: string, name: string): boolean {
+  const end = /^(?:\.before|\.[0-9a-f]{12}\.new)?(?:-wal|-shm|-journal)?$/
+  return name.startsWith(part) && end.test(name.slice(part.length))
+}

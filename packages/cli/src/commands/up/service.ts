@@ -1,0 +1,64 @@
+/**
+ * `service`: lets the system start `quorate run` with the machine or when the user logs in to it,
+ * and shows whether it runs.
+ */
+
+import { usageError } from "../../../../../src/core/base/errors.ts"
+import { endBackground, runsInBackground } from "../../service/background.ts"
+import type { Context } from "../../context.ts"
+import { installService, serviceState, uninstallService } from "../../service/system.ts"
+import { requireProfile } from "../../with-session.ts"
+
+export async function install({ output, profile }: Context): Promise<void> {
+  requireProfile(profile)
+  const installed = installService(profile)
+  if (installed.type === "refused") {
+    throw usageError(
+      "USAGE",
+      `the system cannot start it: ${installed.why}`,
+      "`quorate up` can keep it running in the background until the machine restarts",
+    )
+  }
+  await endBackground(profile)
+  const { always, service } = installed
+  const when = always ? "with the machine" : "whenever you log in to this machine"
+  output.answer(
+    { installed: true, name: service.name, path: service.path, always },
+    `quorate runs now, and starts ${when}. The service is ${service.path}.`,
+  )
+  if (!always && service.always !== undefined) {
+    output.note(
+      `to start it with the machine, also before you log in to it: ${service.always.join(" ")}`,
+    )
+  }
+  if (process.argv[1]?.includes("/_npx/") === true) output.note(NPX)
+}
+
+const NPX =
+  "the service starts npx's copy of quorate, which npm may delete. Install quorate, then repeat this"
+
+export async function uninstall({ output, profile }: Context): Promise<void> {
+  const removed = uninstallService(profile)
+  const ended = await endBackground(profile)
+  output.answer(
+    { installed: false, removed },
+    removed || ended
+      ? "quorate has stopped, and no longer starts by itself."
+      : "quorate neither runs nor starts by itself.",
+  )
+}
+
+export function status({ output, profile }: Context): void {
+  const { installed, running, service } = serviceState(profile)
+  const isApart = !running && runsInBackground(profile)
+  output.answer({ installed, running: running || isApart }, textOf())
+  if (installed && !running && service.log !== undefined)
+    output.note(`to see what it printed: ${service.log}`)
+
+  function textOf(): string {
+    if (installed) return `installed (${service.path}), ${running ? "running" : "not running"}`
+    return isApart
+      ? "not installed; quorate runs in the background until the machine restarts"
+      : "not installed. To start quorate with the machine: quorate service install"
+  }
+}

@@ -1,0 +1,247 @@
+/**
+ * `up`: everything that a device needs, in one command that can be repeated. Finds out what is
+ * missing, does it, and reports the result. The steps are those of `init`, `join`, `login` and
+ * `service`.
+ */
+
+import { quote } from "../../../../../src/core/base/errors.ts"
+import { isWholeCode, looksLikeCode } from "../../../../../src/io/crypto/short-code.ts"
+import { isWholeTicket, parseTicket } from "../../../../../src/io/crypto/ticket.ts"
+import { openProfileDirectory } from "../../../../../src/io/machine/profile.ts"
+import { packageVersion } from "../../../../../src/io/machine/version.ts"
+import { isUntouched } from "../../../../../src/session/profile/unused-profile.ts"
+import { hasRecord } from "../../../../../src/session/profile/settings.ts"
+import type { ClusterStatus } from "../../../../../src/session/types.ts"
+import { askSecret, canAsk, confirmed, whenAgreed } from "../../terminal/confirm.ts"
+import type { Context } from "../../context.ts"
+import { usage } from "../../failure.ts"
+import { readLine } from "../../input.ts"
+import { ranInBackground, runsInBackground } from "../../service/background.ts"
+import {
+  isKeptRunning,
+  keepRunning,
+  type RestartsWhen,
+  keepRunningText,
+  restartWithThisVersion,
+} from "../../service/keeper.ts"
+import { hasServiceManager } from "../../service/system.ts"
+import { reachJson, reachOf, reachText } from "../../terminal/reach.ts"
+import { processText } from "../../doctor/host.ts"
+import { headOf } from "../../terminal/status-text.ts"
+import { linesText } from "../../terminal/text.ts"
+import { waysOut } from "../../terminal/ways-out.ts"
+import { isProfile, wholeStatus } from "../../with-session.ts"
+import { setUpClient, type InitOptions } from "../login/init.ts"
+import { askForClient } from "./choose-service.ts"
+import { joinedText, joinHere } from "../devices/join.ts"
+import { firstLogin } from "./first-login.ts"
+import { askAfterMove } from "./after-move.ts"
+import { findDevices } from "./find-devices.ts"
+import { resetProfile } from "./reset.ts"
+import { listenOn } from "../login/set.ts"
+import { lookOf } from "../basic/status.ts"
+
+export interface UpOptions extends InitOptions {
+  readonly yes?: boolean
+  /** Set if an earlier `up` started this process, which only looks for the other devices. */
+  readonly background?: boolean
+}
+
+/** If the other members don't answer within this time, in ms, they are away. */
+const MEMBERS_ANSWER_MS = 3_000
+
+export async function up(
+  context: Context,
+  words: readonly string[],
+  options: UpOptions,
+): Promise<void> {
+  const { output, profile } = context
+  const given = words.length === 0 ? undefined : words.join(" ")
+  if (options.background === true) return findDevices(context, null, true)
+  if (given !== undefined && (options.issuer ?? options.clientId) !== undefined) {
+    throw usage(
+      "a ticket already contains the server and the client",
+      "leave out --issuer and --client-id",
+    )
+  }
+  const ticket = given === "-" ? await ticketFromStdin(context) : given
+  const isSetUp = isProfile(profile) && hasRecord(openProfileDirectory(profile))
+  const isSameDevice = isSetUp && (await changeSettings(context, ticket, options))
+  if (!isSetUp) await setUpDevice(context, ticket, options)
+  const status = await currentStatus(context)
+  if (needsLogin(status)) {
+    const isNamed = (options.issuer ?? options.clientId) !== undefined
+    const { notes } = await firstLogin(context, isSameDevice && !isNamed)
+    notes.forEach((note) => output.note(note))
+  }
+  const release = status.members.find(({ self }) => self)?.release
+  // quorate was updated, but the old version is still running in the background.
+  if (release !== packageVersion()) await restartWithThisVersion(profile)
+  const kept = await keepRunningIfWanted(context, options)
+  if (isSameDevice) {
+    await findDevices(context, ticket === undefined ? null : parseTicket(ticket))
+    if (options.yes !== true) await askAfterMove(context)
+  }
+  await printResult(context, kept)
+}
+
+/** Sets up a new device. It joins with a ticket, or founds its own cluster. */
+async function setUpDevice(
+  context: Context,
+  given: string | undefined,
+  options: UpOptions,
+): Promise<void> {
+  const { output } = context
+  const { yes: _, ...settings } = options
+  const { issuer, clientId, key, listen, name } = settings
+  const isNamed = (issuer ?? clientId) !== undefined
+  const ticket = given ?? (isNamed ? "" : await askForTicket(context))
+  if (ticket !== "") {
+    return output.note(joinedText(await joinHere(context, ticket, { key, listen, name })))
+  }
+  const client = isNamed ? {} : await askForClient(context)
+  await setUpClient(context, { ...settings, ...client })
+}
+
+/**
+ * Updates a device that was set up before, if the user names other settings now.
+ *
+ * @returns false if the device started again with another login.
+ */
+async function changeSettings(
+  context: Context,
+  ticket: string | undefined,
+  options: UpOptions,
+): Promise<boolean> {
+  const { output, profile } = context
+  const { listen, yes = false, ...client } = options
+  const directory = openProfileDirectory(profile)
+  if (ticket !== undefined && isUntouched(directory)) {
+    await setUpDevice(context, ticket, options)
+    return false
+  }
+  const status = await whenAgreed(context, yes, async (agree) => {
+    const now = await currentStatus(context)
+    if (now.cause !== "removed") return now
+    agree("Another device has removed this one. It forgets that login and starts again.")
+    await resetProfile(context, now.epoch)
+    return null
+  })
+  if (status === null) {
+    await setUpDevice(context, ticket, options)
+    return false
+  }
+  if (ticket !== undefined && !isOwnTicket(ticket, status)) {
+    throw usage(
+      `${profile} has a login already, and the ticket is for another one`,
+      "to replace this login: quorate reset. To have both, give the new one a name: --account NAME",
+    )
+  }
+  if (ticket !== undefined)
+    output.note("this device has joined already; the ticket tells where the other one is now")
+  if ((client.issuer ?? client.clientId) !== undefined) {
+    const { created, note } = await setUpClient(context, client)
+    if (created) output.note(note)
+  }
+  if (listen !== undefined) await listenOn(context, listen)
+  const own = status.members.find(({ self }) => self)?.name
+  if (client.name !== undefined && own !== undefined && client.name !== own)
+    output.note(`this device stays ${quote(own)}: a device gets its name when it joins`)
+  return true
+}
+
+/** Whether the ticket comes from a member that this device knows. */
+function isOwnTicket(ticket: string, { members }: ClusterStatus): boolean {
+  if (looksLikeCode(ticket)) return false
+  const { inviter } = parseTicket(ticket)
+  return members.some(({ id }) => id.startsWith(`${inviter}.`))
+}
+
+async function ticketFromStdin({ signal }: Context): Promise<string> {
+  const text = await readLine("up -", signal, (line) => isWholeCode(line) || isWholeTicket(line))
+  if (text.trim() !== "") return text
+  throw usage("no ticket came through stdin", "see what `quorate invite` said on the other device")
+}
+
+async function askForTicket({ signal }: Context): Promise<string> {
+  if (process.stdin.isTTY !== true) {
+    throw usage("a new device needs a ticket, or --issuer and --client-id", UP_EXAMPLES)
+  }
+  return askSecret(
+    "Press Enter to log in. If another device of yours has the login already, paste the ticket that `quorate invite` prints there",
+    signal,
+  )
+}
+
+const UP_EXAMPLES =
+  "quorate invite | ssh THIS-DEVICE quorate up -; or: quorate up --issuer https://login.example --client-id my-cli"
+
+async function currentStatus(context: Context): Promise<ClusterStatus> {
+  return (await wholeStatus(context, MEMBERS_ANSWER_MS)).status
+}
+
+/**
+ * Also true if the login has ended. False on a device that may not refresh, because the user logs
+ * in on another one.
+ */
+function needsLogin({ members, stage }: ClusterStatus): boolean {
+  return stage === "relogin" && members.some((one) => one.self && one.capability === "full")
+}
+
+/**
+ * If the user can't be asked and didn't say --yes, no service is installed, and the member runs
+ * until the machine restarts.
+ */
+async function keepRunningIfWanted(
+  context: Context,
+  { yes = false }: UpOptions,
+): Promise<RestartsWhen | null> {
+  const { output, profile, signal } = context
+  if (isKeptRunning(profile) && !(yes && runsInBackground(profile))) return null
+  const question = "Start quorate with this machine, so that the login is always kept?"
+  const asks = !yes && canAsk(output) && !ranInBackground(profile) && hasServiceManager()
+  const isWanted = yes || (asks && (await confirmed(question, signal, process, true)))
+  return keepRunning(context, isWanted)
+}
+
+async function printResult(context: Context, kept: RestartsWhen | null): Promise<void> {
+  const { output, profile } = context
+  const reach = await reachOf(profile)
+  const status = await currentStatus(context)
+  const { cause, members, stage } = status
+  const self = members.find((one) => one.self)
+  const version = packageVersion()
+  if (self !== undefined && self.release !== version) {
+    const who = processText(openProfileDirectory(profile).hostLock)
+    output.note(
+      `${who} runs the login with quorate ${self.release}, and this is ${version}. End it, then repeat: quorate up`,
+    )
+  }
+  output.answer(
+    {
+      profile,
+      member: self?.id ?? null,
+      name: self?.name ?? null,
+      stage,
+      cause,
+      devices: members.length,
+      ...reachJson(reach),
+      runs: kept ?? "already",
+    },
+    output.prose(
+      linesText(
+        stage === "ready" && members.length === 1
+          ? [FIRST_RESULT, kept === "background" && keepRunningText(kept, profile)]
+          : [
+              ...headOf(status, lookOf(context)),
+              waysOut(status).length > 0 && "Why, and what helps: quorate status",
+              reachText(reach),
+              kept === null ? "quorate runs here already." : keepRunningText(kept, profile),
+            ],
+      ),
+    ),
+  )
+}
+
+/** Says nothing about other devices, because most people have only one. */
+const FIRST_RESULT = "Ready. `quorate token` prints a valid token, for any program of this machine."

@@ -1,0 +1,42 @@
+/** What every command gets: the profile, the output, and the signal that ends the command early. */
+
+import type { FleetSessionOptions } from "../../../src/fleet/types.ts"
+import type { StoredLogin } from "../../../src/session/profile/cached-token.ts"
+import type { Output } from "./terminal/output.ts"
+
+export interface Context {
+  readonly output: Output
+  /** Absolute path of the profile's directory, which may not exist yet. */
+  readonly profile: string
+  /** Set if the login is in a store. There is no profile then. */
+  readonly store?: FleetSessionOptions | undefined
+  /** What was already read of the profile. */
+  readonly stored?: StoredLogin | null | undefined
+  /** The longest wait for a host that does not answer, in ms. */
+  readonly patienceMs?: number | undefined
+  /** Whether the command opens a session because it needs a new token. */
+  readonly refreshes?: boolean | undefined
+  /** Aborted when a signal asks the command to end. The reason is the `Interrupted` to throw. */
+  readonly signal: AbortSignal
+}
+
+/**
+ * Makes the action of a command. The command's code is loaded when it runs, and gets the context
+ * and what was typed. Commander's last argument, the command itself, is left out, because the
+ * function may have further parameters for other callers.
+ */
+export function loadedAction<Name extends string>(
+  context: () => Context,
+  load: () => Promise<Record<Name, (context: Context, ...typed: never[]) => Promise<void> | void>>,
+  name: Name,
+): (...typed: unknown[]) => Promise<void> {
+  return async (...typed) => (await load())[name](context(), ...(typed.slice(0, -1) as never[]))
+}
+
+/** Resolves when `signal` is aborted. */
+export function abortOf(signal: AbortSignal): Promise<void> {
+  if (signal.aborted) return Promise.resolve()
+  return new Promise((resolve) => {
+    signal.addEventListener("abort", () => resolve(), { once: true })
+  })
+}

@@ -1,0 +1,117 @@
+/**
+ * Checks the profile on this machine: its directory, file system, key and store. Leaves nothing
+ * behind.
+ */
+
+import { randomBytes } from "node:crypto"
+import { closeSync, fsyncSync, openSync, realpathSync, unlinkSync, writeSync } from "node:fs"
+import { join } from "node:path"
+
+import { codeOf, storeError } from "../../../../src/core/base/errors.ts"
+import { keychainAsks } from "../../../../src/io/machine/keys/keychain.ts"
+import { keyPlace } from "../../../../src/io/machine/keys/profile-key.ts"
+import {
+  openProfileDirectory,
+  type ProfileDirectory,
+  sharedFolderError,
+} from "../../../../src/io/machine/profile.ts"
+import { fileSystemType, sharedFolder } from "../../../../src/io/machine/shared-folder.ts"
+import { otherReaders } from "../../../../src/io/machine/windows/access.ts"
+import { type ProfileFacts, inspectProfile } from "../../../../src/session/profile/inspect.ts"
+import { notInitialized, openKey } from "../../../../src/session/profile/settings.ts"
+import { keyText } from "../terminal/key-text.ts"
+import { isProfile } from "../with-session.ts"
+import { type Check, check, faultFrom } from "./check.ts"
+
+export interface Disk {
+  readonly checks: readonly Check[]
+  /** Null if the profile's directory can't be used. */
+  readonly directory: ProfileDirectory | null
+  /** Null if the store can't be read. */
+  readonly inspected: ProfileFacts | null
+}
+
+export async function checkDisk(profile: string): Promise<Disk> {
+  const checks: Check[] = []
+  let directory: ProfileDirectory | null = null
+  let inspected: ProfileFacts | null = null
+  try {
+    if (!isProfile(profile)) throw notInitialized(profile)
+    // One of the machines that share a folder could host the same profile.
+    const path = realpathSync(profile)
+    const shared = sharedFolder(path)
+    const system = fileSystemType(path) ?? "as far as the system says"
+    checks.push(
+      shared === null
+        ? check("ok", "file_system", `local (${system})`)
+        : faultFrom("file_system", sharedFolderError(path, shared)),
+    )
+    directory = openProfileDirectory(profile)
+    // `openProfileDirectory` fails if other users may enter the directory. It can't tell on
+    // Windows, so the readers are looked up there.
+    checks.push(
+      whoCanRead(directory.path, process.getuid === undefined ? otherReaders(directory.path) : []),
+    )
+  } catch (error) {
+    checks.push(faultFrom("directory", directoryError(profile, error)))
+  }
+  if (directory === null) return { checks, directory, inspected }
+  let name = "key"
+  try {
+    const key = await openKey(directory)
+    const where = keyText(directory)
+    const isAsked = keyPlace(directory) === "keychain"
+    checks.push(check("ok", name, isAsked ? `${where}: ${keychainAsks()}` : where))
+    name = "store_readable"
+    inspected = inspectProfile(directory, key)
+    checks.push(check("ok", name, `all of ${directory.stateDb} could be read`))
+  } catch (error) {
+    checks.push(faultFrom(name, error))
+  }
+  checks.push(writable(directory.path))
+  return { checks, directory, inspected }
+}
+
+/**
+ * Checks who can read the profile, and therefore a key that is kept in it.
+ *
+ * @param others the other users who can read it. Null if the system doesn't say.
+ */
+export function whoCanRead(path: string, others: readonly string[] | null): Check {
+  const name = "directory"
+  if (others === null) return check("warn", name, `the system doesn't say who can read ${path}`)
+  if (others.length === 0) return check("ok", name, `only you can read ${path}`)
+  const hint = `run: icacls "${path}" /inheritance:r /grant:r "%USERNAME%:(OI)(CI)F" "*S-1-5-18:(OI)(CI)F"`
+  return check("warn", name, `${others.join(" and ")} can read ${path}`, hint)
+}
+
+/**
+ * The system's error for a path that can't exist, such as one below a file, only has a code. This
+ * returns an error that names the directory instead.
+ */
+function directoryError(profile: string, error: unknown): unknown {
+  if (!(error instanceof Error && "syscall" in error && "code" in error)) return error
+  const message = `the profile directory ${profile} cannot be used (${String(error.code)})`
+  return storeError("STORE_UNUSABLE", message, "name another --profile")
+}
+
+/** Writes a small file, which fails on a full or read-only disk. */
+export function writable(directory: string): Check {
+  const name = "store_writable"
+  const path = join(directory, `doctor.${randomBytes(6).toString("hex")}`)
+  try {
+    const descriptor = openSync(path, "wx", 0o600)
+    try {
+      writeSync(descriptor, Buffer.alloc(4_096))
+      fsyncSync(descriptor)
+    } finally {
+      closeSync(descriptor)
+      unlinkSync(path)
+    }
+    return check("ok", name, "a file was written, synced and removed")
+  } catch (error) {
+    const code = codeOf(error) ?? "unknown"
+    const hint = "check the disk's space, and whether it is mounted read-only"
+    return check("fault", name, `nothing can be written in ${directory} (${code})`, hint)
+  }
+}

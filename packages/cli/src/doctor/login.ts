@@ -1,0 +1,144 @@
+/**
+ * Checks the login and the devices that share it: the lifetimes of the tokens, the stage, and the
+ * generation that each device has.
+ */
+
+import { HYBRID_MEMBERS_MAX } from "../../../../src/core/refresh/state/token-keys.ts"
+import { describeStage } from "../../../../src/core/refresh/status/describe.ts"
+import type { ProfileFacts } from "../../../../src/session/profile/inspect.ts"
+import type { ClusterStatus, MemberStatus } from "../../../../src/session/types.ts"
+import { givenBackText } from "../adopted-programs.ts"
+import type { Context } from "../context.ts"
+import { loginEndText, lostText, turnedAwayText, updateText } from "../terminal/status-text.ts"
+import { durationText } from "../terminal/text.ts"
+import { withoutMajority } from "../terminal/ways-out.ts"
+import { waitForClusterState, withSession } from "../with-session.ts"
+import { type Check, check, faultFrom } from "./check.ts"
+
+const HOUR_MS = 3_600_000
+const DAY_MS = 24 * HOUR_MS
+/** A token with a shorter lifetime needs many refreshes for few requests. */
+const ACCESS_MS_MIN = 300_000
+
+export function checkLifetimes(lifetimes: ProfileFacts["lifetimes"]): readonly Check[] {
+  if (lifetimes === null) return []
+  const { accessMs, refreshMs } = lifetimes
+  const access = durationText(accessMs)
+  const why =
+    accessMs > HOUR_MS
+      ? "a stolen token works until it expires"
+      : accessMs < ACCESS_MS_MIN
+        ? "a short-lived token needs many refreshes"
+        : null
+  const refresh = refreshMs === null ? "the server does not say" : durationText(refreshMs)
+  const isShort = refreshMs !== null && refreshMs < 30 * DAY_MS
+  return [
+    why === null
+      ? check("ok", "access_token_lifetime", access)
+      : check("warn", "access_token_lifetime", access, `1 h is recommended, because ${why}`),
+    isShort
+      ? check("warn", "refresh_token_lifetime", refresh, SHORT_LOGIN)
+      : check("ok", "refresh_token_lifetime", refresh),
+  ]
+}
+
+const SHORT_LOGIN =
+  "30 days are recommended. If your devices are off for longer than this, you have to log in again"
+
+/** Opens a session, which takes part in the cluster for a moment. */
+export async function checkMembers(context: Context): Promise<readonly Check[]> {
+  try {
+    const status = await withSession(context, async (session) => {
+      await waitForClusterState(session, context.signal)
+      return session.status()
+    })
+    const given = givenBackText(context.profile, status)
+    return [
+      given === null ? loginCheck(status) : check("ok", "login", given),
+      membersCheck(status),
+      releasesCheck(status),
+      recordingsCheck(status),
+    ]
+  } catch (error) {
+    context.signal.throwIfAborted()
+    return [faultFrom("members", error)]
+  }
+}
+
+const CAUSES_WITHOUT_LOGIN: readonly (string | null)[] = ["never_logged_in", "logged_out"]
+
+const NO_TARGETS =
+  "a refresh for fewer permissions has reduced the login to those. Log in with --target scope=... to prevent that"
+
+export function loginCheck(status: ClusterStatus): Check {
+  const { cause, lostScope, stage } = status
+  const { action, detail, silent, title } = describeStage(status)
+  const end = loginEndText(status)
+  const text = [detail === null ? title : `${title}: ${detail}`, end].filter(Boolean).join("; ")
+  if (silent)
+    return lostScope === undefined
+      ? check("ok", "login", text)
+      : check("warn", "login", `${text}; ${lostText(lostScope)}`, NO_TARGETS)
+  const isFault = stage === "relogin" && !CAUSES_WITHOUT_LOGIN.includes(cause)
+  return check(isFault ? "fault" : "warn", "login", text, action)
+}
+
+export function membersCheck(status: ClusterStatus): Check {
+  const { generation, members, quorum } = status
+  const detail = members.map((member) => memberText(member, generation)).join(", ")
+  if (!quorum) {
+    const hint = ["too few are reachable to agree", ...withoutMajority(status)].join("; ")
+    return check("warn", "members", detail, hint)
+  }
+  const isLate = members.some(
+    (one) => !one.self && one.connected && (one.generation ?? generation) < generation,
+  )
+  return isLate
+    ? check("warn", "members", detail, "devices that are behind catch up within seconds")
+    : check("ok", "members", detail)
+}
+
+export function releasesCheck(status: ClusterStatus): Check {
+  const { members, outdated } = status
+  const detail = members.map(({ name, release = "unknown" }) => `${name} ${release}`).join(", ")
+  if (outdated === undefined) return check("ok", "releases", detail)
+  return check("warn", "releases", detail, updateText(status))
+}
+
+/**
+ * Says whether a future quantum computer could read recorded traffic. Never a warning, because no
+ * such computer exists yet.
+ */
+export function recordingsCheck({ hardened, members, withoutHybridKey }: ClusterStatus): Check {
+  const name = "recordings"
+  const readable =
+    "no computer can read recorded traffic today, but a future quantum computer could read the tokens in it"
+  if (hardened !== true) {
+    const hint = "`quorate harden` prevents that, and locks out devices that run 0.1.0"
+    return check("ok", name, readable, hint)
+  }
+  if (withoutHybridKey === undefined) {
+    return check(
+      "ok",
+      name,
+      "even a future quantum computer can't read the tokens in traffic that is recorded now",
+    )
+  }
+  if (members.length > HYBRID_MEMBERS_MAX) {
+    const hint = `with ${HYBRID_MEMBERS_MAX} devices or fewer it couldn't`
+    return check("ok", name, readable, hint)
+  }
+  const late = members.filter(({ id }) => withoutHybridKey.includes(id)).map((one) => one.name)
+  const hint = `to prevent that, run quorate once on ${late.join(", ")} while this device runs`
+  return check("ok", name, readable, late.length === 0 ? "the next refresh prevents that" : hint)
+}
+
+function memberText(
+  { connected, generation, name, self, turnedAway }: MemberStatus,
+  newest: number,
+): string {
+  if (self) return `${name} (this one)`
+  if (turnedAway !== undefined) return `${name} turned away: ${turnedAwayText(turnedAway)}`
+  if (!connected) return `${name} away`
+  return (generation ?? newest) < newest ? `${name} catching up` : `${name} connected`
+}

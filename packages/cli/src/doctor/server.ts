@@ -1,0 +1,109 @@
+/** Checks the authorization server: whether it answers, its clock, and what its metadata offers. */
+
+import type { ClockOffset } from "../../../../src/core/oauth/answers/headers.ts"
+import { formatReplayPolicy } from "../../../../src/core/oauth/policy.ts"
+import { serverOfSettings } from "../../../../src/core/oauth/servers/find.ts"
+import type { KnownServer } from "../../../../src/core/oauth/servers/known-server.ts"
+import type { ProviderSettings } from "../../../../src/core/oauth/types.ts"
+import type { ServerMetadata } from "../../../../src/io/oauth/metadata.ts"
+import { probeServer } from "../../../../src/io/oauth/probe.ts"
+import { durationText } from "../terminal/text.ts"
+import { type Check, check, faultFrom } from "./check.ts"
+
+/** The longest wait for each document. */
+const TIMEOUT_MS = 5_000
+/** `doctor` warns if the clocks differ by more than this, in ms. */
+const OFFSET_MS_MAX = 30_000
+
+export async function checkServer(settings: ProviderSettings): Promise<readonly Check[]> {
+  try {
+    const { clock, metadata, tokenEndpoint } = await probeServer(settings, TIMEOUT_MS)
+    const policy = replayPolicy(settings, metadata?.known)
+    const found = metadata === null ? "named in your settings" : "found in its metadata"
+    const server = check("ok", "server", `reachable; token endpoint ${tokenEndpoint}, ${found}`)
+    const offers = metadata === null ? [] : offered(metadata, settings)
+    const repeats = metadata?.server["refresh_concurrency_supported"] === true
+    const own = repeats && settings.replayPolicy.type !== "idempotent" ? [REPEATS] : [policy]
+    return [server, clockCheck(clock), ...offers, ...own]
+  } catch (error) {
+    return [faultFrom("server", error), replayPolicy(settings)]
+  }
+}
+
+/**
+ * Compares this machine's clock with the server's. A wrong clock doesn't affect tokens, but it does
+ * affect certificates and the times that users see.
+ */
+export function clockCheck(clock: ClockOffset | null): Check {
+  const name = "clock"
+  if (clock === null) return check("warn", name, "the server's answer had no time to compare with")
+  const { offsetMs, uncertaintyMs } = clock
+  const ms = Math.abs(offsetMs)
+  if (ms <= uncertaintyMs) return check("ok", name, "agrees with the server's")
+  const detail = `${durationText(ms)} ${offsetMs < 0 ? "ahead of" : "behind"} the server's`
+  return ms - uncertaintyMs > OFFSET_MS_MAX
+    ? check("warn", name, detail, "turn on automatic time in this machine's settings")
+    : check("ok", name, detail)
+}
+
+const REPEATS = check(
+  "warn",
+  "replay_policy",
+  "the server repeats its answer to a refresh, but quorate isn't set to use that",
+  "quorate set replay-policy idempotent",
+)
+
+function offered(
+  { revocationEndpoint, server }: ServerMetadata,
+  { scope }: ProviderSettings,
+): readonly Check[] {
+  const grants = server.grant_types_supported
+  const noRefresh = grants !== undefined && !grants.includes("refresh_token")
+  const offline = server.scopes_supported?.includes("offline_access") === true
+  const unasked = offline && scope !== null && !scope.split(" ").includes("offline_access")
+  return [
+    noRefresh
+      ? check("warn", "refresh_grant", "the server does not list the grant refresh_token")
+      : unasked
+        ? check(
+            "warn",
+            "refresh_grant",
+            "the scope has no offline_access, which the server offers",
+            "without it a login may bring no refresh token: add it with `quorate set scope`, then log in again",
+          )
+        : check("ok", "refresh_grant", "the server's metadata allows refresh tokens"),
+    revocationEndpoint === null
+      ? check(
+          "warn",
+          "revocation",
+          "not offered, so a logout can't end the login at the server",
+          "after a theft, end the login on the provider's own pages. If the server has an endpoint that its metadata doesn't name: quorate init --revocation-endpoint URL",
+        )
+      : check("ok", "revocation", "offered (RFC 7009)"),
+    server.introspection_endpoint === undefined
+      ? check("ok", "introspection", "not offered, and not needed")
+      : check("ok", "introspection", "offered (RFC 7662)"),
+  ]
+}
+
+/**
+ * No metadata says what a server does when a refresh token is used twice. quorate recognises some
+ * products by their address or by their metadata.
+ */
+function replayPolicy(
+  settings: ProviderSettings,
+  known: KnownServer | null = serverOfSettings(settings),
+): Check {
+  const policy = formatReplayPolicy(settings.replayPolicy)
+  const detail =
+    known?.hasOneToken === undefined
+      ? policy
+      : `${policy}; a refresh ends the previous access token. If its answer is lost, both tokens are`
+  const is = known?.replayPolicy
+  const advice = is ?? known?.policyAdvice
+  if (known === null || advice === undefined || is === policy) {
+    return check("ok", "replay_policy", detail)
+  }
+  const way = is === undefined ? "" : `: quorate set replay-policy ${is}`
+  return check("ok", "replay_policy", detail, `${known.name}: ${advice}${way}`)
+}

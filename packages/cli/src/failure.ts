@@ -1,0 +1,102 @@
+/**
+ * What the command prints about an error. quorate's own errors contain no secrets and are printed
+ * completely. Of any other error only the type is printed, because its text may quote the input.
+ */
+
+import { realpathSync } from "node:fs"
+import { relative } from "node:path"
+
+import {
+  attempt,
+  codeOf,
+  isQuorateError,
+  quote,
+  QuorateError,
+  usageError,
+} from "../../../src/core/base/errors.ts"
+import { shellWord } from "../../../src/core/base/typed.ts"
+import { forCommand } from "../../gateway/src/command-words.ts"
+import { Interrupted } from "./exit.ts"
+import { loginIn } from "./nearby-login.ts"
+
+/** With `--json`, the last line of stdout has this object as `error`. */
+interface PrintedFailure {
+  readonly code: string
+  readonly message: string
+  readonly hint: string | null
+}
+
+/** Returns what is printed of an error. */
+export function printedFailure(thrown: unknown): PrintedFailure {
+  const error = tooManyFiles(thrown) ?? thrown
+  if (isQuorateError(error)) {
+    const { code, message } = error
+    // A command with a hint of its own doesn't look for a login.
+    const isUsual = code === "NOT_INITIALIZED" && error.hint?.startsWith("call ") === true
+    const near = isUsual ? loginIn(currentFolder()) : null
+    const hint =
+      near === null
+        ? error.hint
+        : `an application keeps its login in the folder ${quote(near)} here: quorate status --profile ${shellWord(`./${near}`)}`
+    return {
+      code,
+      message,
+      hint: hint === undefined ? null : hintWithInstallPlace(forCommand(hint)),
+    }
+  }
+  if (error instanceof Interrupted) {
+    return { code: "INTERRUPTED", message: error.message, hint: null }
+  }
+  const isError = error instanceof Error
+  const systemCode = isError ? codeOf(error) : null
+  return {
+    code: "INTERNAL",
+    message: `internal error: ${isError ? error.name : typeof error}${systemCode === null ? "" : ` (${systemCode})`}`,
+    hint: "this is a defect; QUORATE_DEBUG=1 shows where, please report it",
+  }
+}
+
+/** Returns the root if the current folder was removed, because Node throws an error then. */
+const currentFolder = (): string => attempt(() => process.cwd()) ?? "/"
+
+/**
+ * A package that the command needs has to be installed next to the command. Plain `npm install`
+ * does that only in the command's own project. Anywhere else, the hint gets `--global`.
+ */
+function hintWithInstallPlace(hint: string): string {
+  const [, typed = ""] = process.argv
+  // The file may have been replaced while the command was running.
+  const program = attempt(() => realpathSync(typed)) ?? typed
+  const place = /^(.*)[/\\]node_modules[/\\]quorate[/\\]/.exec(program)?.[1]
+  const isGlobal = place !== undefined && relative(place, currentFolder()).startsWith("..")
+  return isGlobal ? hint.replace("npm install", "npm install --global") : hint
+}
+
+/**
+ * Returns a clear error if the process has too many open files, whatever it was doing, otherwise
+ * null.
+ */
+export function tooManyFiles(error: unknown): QuorateError | null {
+  for (let at = error; at instanceof Error; at = at.cause) {
+    if (!("code" in at) || (at.code !== "EMFILE" && at.code !== "ENFILE")) continue
+    return new QuorateError("STORE_UNUSABLE", "store", `too many files are open (${at.code})`, {
+      hint: "raise the limit where this command is started: ulimit -n 1024",
+      cause: error,
+    })
+  }
+  return null
+}
+
+/** Returns where an unexpected error was thrown, without its text. */
+export function framesOf(error: unknown): string {
+  const stack = error instanceof Error ? (error.stack ?? "") : ""
+  return stack
+    .split("\n")
+    .filter((line) => /^\s+at /.test(line))
+    .join("\n")
+}
+
+/** An error for wrong use of the command line. Its exit code is 2. */
+export function usage(message: string, hint?: string): QuorateError {
+  return usageError("USAGE", message, hint)
+}

@@ -1,0 +1,29 @@
+/**
+ * Runs `token`, `credential` and `status` without the full parser. For the package,
+ * `scripts/bundle.ts` joins this file and everything that a refresh needs into one script,
+ * `daily.cjs`.
+ */
+
+import type { StoredLogin } from "../../../src/session/profile/cached-token.ts"
+import { credential } from "./commands/basic/credential.ts"
+import { status } from "./commands/basic/status.ts"
+import { token } from "./commands/basic/token.ts"
+import type { PlainCommand } from "./plain-command.ts"
+import { runCommand } from "./run-command.ts"
+
+/**
+ * @param stored - what was already read of the profile.
+ * @returns the exit code. Never throws.
+ */
+export function runPlainCommand(
+  { account, json, name, options, profile, words }: PlainCommand,
+  stored: StoredLogin | null,
+): Promise<number> {
+  return runCommand(json, async (output, signal) => {
+    if (account !== null) output.nameLogin(account)
+    const context = { output, signal, profile, stored }
+    if (name === "token") await token(context, options)
+    else if (name === "credential") await credential(context, words, options)
+    else await status(context, {})
+  })
+}

@@ -1,0 +1,172 @@
+/**
+ * Reads the text that a user gives to a command in a file, or on stdin as `-`. Refuses a file with
+ * a client's secret or key, or with a store's URL, if other users can read it.
+ */
+
+import { accessSync, closeSync, constants, fstatSync, openSync } from "node:fs"
+import { addAbortSignal } from "node:stream"
+
+import { attempt, codeOf, QuorateError } from "../../../src/core/base/errors.ts"
+import { isJsonObject, parseJson } from "../../../src/core/oauth/json.ts"
+import { decodeText } from "../../../src/core/oauth/text.ts"
+import { closingAdvice } from "../../../src/io/machine/disk-modes.ts"
+import { namedDirectory } from "../../../src/io/machine/profile.ts"
+import { readWithin } from "../../../src/io/files/read-within.ts"
+import { usage } from "./failure.ts"
+
+/**
+ * A token response has a few kilobytes, so a file that is longer than this must be the wrong one.
+ */
+const BYTES_MAX = 1_048_576
+const LINE_FEED = 10
+const NEXT_LINE_MS = 1_000
+
+/**
+ * Reads all of `source`.
+ *
+ * @param option - the option that named the source, for messages.
+ * @throws QuorateError kind `usage`; the signal's reason.
+ */
+export async function readInput(
+  option: string,
+  source: string,
+  signal: AbortSignal,
+): Promise<string> {
+  return source === "-" ? readStdin(option, signal) : readFile(option, source)
+}
+
+/**
+ * Reads the first line of stdin. Does not wait for the end of stdin, because the writer may keep it
+ * open.
+ * @param isWhole - returns true if the text is complete. A mail program may have broken a long
+ *   line, so more lines are added until the text is complete or nothing arrives for a moment.
+ * @throws like {@link readInput}.
+ */
+export async function readLine(
+  option: string,
+  signal: AbortSignal,
+  isWhole: (text: string) => boolean = () => true,
+): Promise<string> {
+  const whole = (text: string): string | undefined => {
+    const lines = text.split("\n")
+    return lines.map((_, at) => lines.slice(0, at + 1).join("\n")).find(isWhole)
+  }
+  const text = await readStdin(option, signal, (read) => whole(read) !== undefined)
+  return whole(text) ?? text
+}
+
+async function readStdin(
+  option: string,
+  signal: AbortSignal,
+  isWhole?: (text: string) => boolean,
+): Promise<string> {
+  signal.throwIfAborted()
+  const pieces: Uint8Array[] = []
+  let bytes = 0
+  const silence = new AbortController()
+  let timer: NodeJS.Timeout | undefined
+  try {
+    const ended = AbortSignal.any([signal, silence.signal])
+    for await (const piece of addAbortSignal(ended, process.stdin)) {
+      const chunk = piece as Uint8Array
+      bytes += chunk.length
+      if (bytes > BYTES_MAX) throw inputTooLong(option)
+      pieces.push(chunk)
+      if (isWhole === undefined || !chunk.includes(LINE_FEED)) continue
+      if (isWhole(decodeText(Buffer.concat(pieces)))) break
+      clearTimeout(timer)
+      timer = setTimeout(() => silence.abort(), NEXT_LINE_MS)
+    }
+  } catch (error) {
+    signal.throwIfAborted()
+    if (!silence.signal.aborted) throw error
+  } finally {
+    clearTimeout(timer)
+  }
+  return decodeText(Buffer.concat(pieces))
+}
+
+export function readFile(option: string, named: string, isSecret = false): string {
+  // A shell leaves the tilde in `--import=~/x` as it is.
+  const path = named.startsWith("~") ? namedDirectory(named) : named
+  try {
+    const descriptor = openSync(path, "r")
+    try {
+      if (isSecret && isOpenByMistake(path, fstatSync(descriptor).mode))
+        throw usage(`${option}: ${path} is open to other users`, closingAdvice(path, "600"))
+      const bytes = readWithin(descriptor, BYTES_MAX)
+      if (bytes === null) throw inputTooLong(option)
+      return decodeText(bytes)
+    } finally {
+      closeSync(descriptor)
+    }
+  } catch (error) {
+    if (error instanceof QuorateError) throw error
+    const code = codeOf(error) ?? "unknown"
+    throw usage(`${option}: ${path} cannot be read (${code})`, "name a file, or - for stdin")
+  }
+}
+
+/**
+ * Container engines mount secrets that every user of the container can read and nobody can change.
+ * Those are no mistake.
+ */
+function isOpenByMistake(path: string, mode: number): boolean {
+  if (process.getuid === undefined || (mode & 0o007) === 0 || (mode & 0o222) === 0) return false
+  return attempt(() => accessSync(path, constants.W_OK)) !== null
+}
+
+/**
+ * Reads a client's secret from a file that other users can't read. The file contains the secret
+ * alone, is the provider's download, or has a line such as `CLIENT_SECRET=...`.
+ *
+ * @throws QuorateError kind `usage`.
+ */
+export function readSecret(option: string, path: string): string {
+  const text = readFile(option, path, true).trim()
+  const named = secretIn(text)
+  if (named === "") throw usage(`${option}: ${path} has no client secret`)
+  // Removes quotation marks around the whole text.
+  const secret = (named ?? text).replace(/^(["'])(.+)\1$/s, "$2")
+  if (secret === "") throw usage(`${option}: ${path} is empty`)
+  if (/[\r\n]/.test(secret))
+    throw usage(`${option}: ${path} must hold the secret alone, on one line`)
+  return secret
+}
+
+/**
+ * Finds the secret in JSON, or in a line such as `CLIENT_SECRET=...`. Returns null if the text has
+ * neither format, and an empty text if it is JSON without a secret.
+ */
+function secretIn(text: string): string | null {
+  const json = parseJson(text)
+  if (isJsonObject(json)) {
+    // Google's file has the secret inside `installed` or `web`.
+    const parts = [json, ...Object.values(json).filter(isJsonObject)]
+    const secrets = parts.map((part) => part["client_secret"] ?? part["clientSecret"])
+    return String(secrets.find((secret) => typeof secret === "string") ?? "")
+  }
+  const named = [...text.matchAll(/^(?:export\s+)?\w*SECRET\w*\s*=\s*(.+)$/gim)]
+  return named.length === 1 ? (named[0]?.[1] ?? null) : null
+}
+
+/**
+ * Parses the values of an option that are written as `NAME=VALUE`.
+ *
+ * @throws QuorateError `USAGE`.
+ */
+export function parametersIn(
+  option: string,
+  texts: readonly string[] = [],
+): Readonly<Record<string, string>> {
+  const pairs = texts.map((text) => {
+    const at = text.indexOf("=")
+    if (at < 1) throw usage(`${option} must be NAME=VALUE`, `for instance: ${option} audience=api`)
+    return [text.slice(0, at), text.slice(at + 1)] as const
+  })
+  return Object.fromEntries(pairs)
+}
+
+function inputTooLong(option: string): QuorateError {
+  return usage(`${option}: longer than ${BYTES_MAX} bytes`)
+}

@@ -1,0 +1,22 @@
+/**
+ * Takes the place of `fast-path.ts` in the package's small `start.cjs`. It runs the large script
+ * `daily.cjs`, which the build creates from `fast-path.ts`, and uses the code that V8 has compiled for
+ * it earlier.
+ */
+
+import { existsSync } from "node:fs"
+import { fileURLToPath } from "node:url"
+
+import { runPackageScript } from "../../../src/io/machine/compiled-code.ts"
+import { profileDirectory } from "../../../src/io/machine/profile.ts"
+import type * as FastPath from "./fast-path.ts"
+
+export const runPlainCommand: typeof FastPath.runPlainCommand = (command, stored) => {
+  // A command that finds no host runs a whole member. That needs other functions than a guest, so
+  // V8's code is kept for each of the two.
+  const isGuest = existsSync(profileDirectory(command.profile).socket)
+  const use = `${command.name}${isGuest ? "-guest" : ""}`
+  const file = fileURLToPath(new URL("daily.cjs", import.meta.url))
+  const script = runPackageScript(file, use, (path) => import(path)) as typeof FastPath
+  return script.runPlainCommand(command, stored)
+}

@@ -1,0 +1,84 @@
+/**
+ * Runs this command again as a separate process, for work that would double the memory of a
+ * long-running process or has to outlive it.
+ */
+
+import { spawn } from "node:child_process"
+import { once } from "node:events"
+import { text } from "node:stream/consumers"
+
+import { type ErrorCode, QuorateError } from "../../../src/core/base/errors.ts"
+import { isJsonObject, parseJson } from "../../../src/core/oauth/json.ts"
+import { openLog } from "../../../src/io/machine/log.ts"
+import { ownCommand } from "../../../src/io/machine/own-program.ts"
+import { readCachedToken } from "../../../src/session/profile/cached-token.ts"
+import type { TokenRequirement } from "../../../src/session/token-match.ts"
+import type { Token } from "../../../src/session/types.ts"
+
+/** Gets a token from `quorate token`. @throws QuorateError the error that the command printed. */
+export async function tokenFromProcess(
+  profile: string,
+  { minTtlMs = 0, rejected }: TokenRequirement,
+): Promise<Token> {
+  const wanted = rejected === undefined ? [] : ["--rejected", rejected]
+  const ttl = ["--min-ttl", String(Math.ceil(minTtlMs / 1_000))]
+  const [program, ...first] = ownCommand(process.execArgv)
+  const args = [...first, "token", "--json", "--profile", profile, ...ttl, ...wanted]
+  const log = openLog(undefined) === null ? "ignore" : "inherit"
+  const child = spawn(program, args, { stdio: ["ignore", "pipe", log], windowsHide: true })
+  const [printed] = await Promise.all([text(child.stdout), once(child, "close")])
+  const said = parseJson(printed)
+  if (!isJsonObject(said)) throw errorWithHint("INTERNAL", "the process that gets the token failed")
+  const { error } = said
+  if (isJsonObject(error)) {
+    const hint = typeof error["hint"] === "string" ? error["hint"] : undefined
+    throw errorWithHint(error["code"] as ErrorCode, String(error["message"]), hint)
+  }
+  const token: Omit<Token, "scope"> = {
+    accessToken: String(said["access_token"]),
+    tokenType: String(said["token_type"]),
+    expiresAt: Number(said["expires_at"]) * 1_000,
+    generation: Number(said["generation"]),
+    epoch: Number(said["epoch"]),
+    source: "adopted",
+  }
+  // The command does not print the login's DPoP key. It is in the profile, perhaps still together
+  // with the previous token.
+  const cached = await readCachedToken(profile)
+  return { scope: null, ...(cached?.epoch === token.epoch && cached), ...token }
+}
+
+/**
+ * Starts a process that keeps running when this one ends. Its input may be secret, so it goes
+ * through a pipe.
+ *
+ * @returns its process ID.
+ */
+export function startApart(args: readonly string[], input: string): number | undefined {
+  const [program, ...first] = ownCommand([...process.execArgv, ...FOR_WAITING])
+  const child = spawn(program, [...first, ...args], {
+    detached: true,
+    windowsHide: true,
+    // A process that outlives this one would lose its stderr.
+    stdio: ["pipe", "ignore", "ignore"],
+  })
+  child.on("error", () => {})
+  child.stdin.on("error", () => {}).end(input)
+  child.unref()
+  return child.pid
+}
+
+/**
+ * Flags of V8 for a process that mostly waits. Without them V8 keeps up to 32 MB for new objects,
+ * and starts threads that optimise code. That takes 10 MB and never pays off here.
+ */
+export const FOR_WAITING: readonly string[] = [
+  "--max-semi-space-size=1",
+  "--v8-pool-size=1",
+  "--no-opt",
+  "--no-maglev",
+]
+
+function errorWithHint(code: ErrorCode, message: string, hint?: string): QuorateError {
+  return new QuorateError(code, code === "INTERNAL" ? "internal" : "retryable", message, { hint })
+}

@@ -1,0 +1,208 @@
+/**
+ * The command line: global options, parsing, and how a mistake is reported. Each folder in
+ * `commands/` has the options and help of its commands. A command's own code is loaded when it
+ * runs, so that `--help` and a cached token are fast.
+ */
+
+import { Command, CommanderError, Option } from "commander"
+
+import { remoteLogins } from "../../mcp/src/login-folder.ts"
+import {
+  defaultProfileDirectory,
+  loginDirectory,
+  namedDirectory,
+} from "../../../src/io/machine/profile.ts"
+import { packageVersion } from "../../../src/io/machine/version.ts"
+import type { Context } from "./context.ts"
+import { usage } from "./failure.ts"
+import { mcpCommand } from "./mcp-arguments.ts"
+import type { Output } from "./terminal/output.ts"
+import { folded } from "./terminal/text.ts"
+import { addAdoptCommand, addGatewayCommand } from "./commands/gateway/options.ts"
+import { addDeviceCommands } from "./commands/devices/options.ts"
+import { addLoginCommands } from "./commands/login/options.ts"
+import { addMcpCommand } from "./commands/mcp/options.ts"
+import { addRepairCommands } from "./commands/repair/options.ts"
+import { addShellCommands } from "./commands/shell/options.ts"
+import { addReset, addUpAndDown } from "./commands/up/options.ts"
+import { addUseCommands } from "./commands/basic/options.ts"
+import { shortHelp } from "./short-help.ts"
+import { type StoreChoice, storeOf } from "./store.ts"
+import { commandNamed, usageErrorOf } from "./usage.ts"
+
+/** Chats and word processors turn the two hyphens before an option into one long dash. */
+function withHyphens(word: string): string {
+  const [dashes = "", letters = ""] = /^[\u2010-\u2015\u2212]+-?(?=([a-z-]+))/.exec(word) ?? []
+  return dashes === "" ? word : `${letters.length === 1 ? "-" : "--"}${word.slice(dashes.length)}`
+}
+
+/**
+ * Runs one command line.
+ *
+ * @throws QuorateError kind `usage` for a mistake in it; the command's own errors.
+ */
+export async function runProgram(
+  typed: readonly string[],
+  output: Output,
+  signal: AbortSignal,
+): Promise<void> {
+  const argv = typed.length === 0 ? ["--help"] : typed.map(withHyphens)
+  const at = commandAt(argv)
+  const isAll = argv[at] === "help" && argv[at + 1] === "all"
+  if (isAll) argv.splice(at, 2, "--help")
+  let help = ""
+  const program = commandLine(output, signal, (text) => void (help += text), !isAll)
+  if (argv[at] === "help") {
+    // `help mcp login` means `mcp login --help`. Commander's own `help` reads only one word.
+    argv.splice(at, 1)
+    const [topic = "-"] = argv.slice(at)
+    // Without the option, commander says which command was probably meant.
+    if (topic.startsWith("-") || commandNamed(topic, program) !== undefined) argv.push("--help")
+  }
+  try {
+    await program.parseAsync(argv, { from: "user" })
+  } catch (error) {
+    if (!(error instanceof CommanderError)) throw error
+    if (error.exitCode === 0) {
+      // Examples are indented. They aren't wrapped, because users copy them.
+      const text = help
+        .trimEnd()
+        .replaceAll(/^\S.*(?:\n\S.*)*/gm, (paragraph) =>
+          folded(output.prose(paragraph.replaceAll("\n", " ")), output.columns),
+        )
+      if (text !== "") output.answer({ text }, text)
+      return
+    }
+    throw usageErrorOf(error, argv, program)
+  }
+}
+
+/** Returns where the command begins, after the global options and their values. */
+function commandAt(argv: readonly string[]): number {
+  let at = 0
+  while (argv[at]?.startsWith("--") === true)
+    at += /^--(?:profile|account|store-file)$/.test(argv[at] ?? "") ? 2 : 1
+  return at
+}
+
+/**
+ * The command line as commander sees it.
+ *
+ * @param writeHelp - gets the help in pieces.
+ * @param isShort - whether `--help` prints only the most important commands.
+ */
+export function commandLine(
+  output: Output,
+  signal: AbortSignal,
+  writeHelp: (text: string) => void,
+  isShort: boolean = false,
+): Command {
+  const program = new Command("quorate")
+  let command = ""
+  const context = (): Context => {
+    const options = program.opts<StoreChoice>()
+    const store = storeOf(options, command) ?? undefined
+    const { account } = options
+    const remote = remoteLogins().find(({ name }) => name === account)
+    const profile = store === undefined ? (remote?.profile ?? profileOf(options)) : ""
+    const login = remote && mcpCommand("login", remote.asked)
+    // A login at an MCP server has its own client and redirect address.
+    if (login !== undefined && command === "login")
+      throw usage(`${account} is an MCP server`, `run: ${login}`)
+    if (account !== undefined) output.nameLogin(account, login)
+    return { output, signal, store, profile }
+  }
+  program.hook("preAction", (_, action) => {
+    const parent = action.parent === null || action.parent === program ? action : action.parent
+    command = parent.name()
+  })
+  program
+    .description("Several programs, one login: your devices agree who refreshes next.")
+    .usage("COMMAND [options]")
+    .exitOverride()
+    .configureHelp({
+      showGlobalOptions: true,
+      subcommandTerm: (command) => command.name(),
+      minWidthToWrap: 20,
+    })
+    .configureOutput({
+      getOutHelpWidth: () => output.columns,
+      writeOut: writeHelp,
+      // `main` prints errors, once, in their own form.
+      writeErr: () => {},
+      outputError: () => {},
+    })
+    .addOption(new Option("--profile <directory>", PROFILE_HELP))
+    .option(
+      "--account <name>",
+      "name of the login, if you have several: one of `quorate logins`, or a new short name",
+    )
+    .option("--store-file <file>", "file with the store's URL, instead of QUORATE_STORE")
+    .option(
+      "--json",
+      "end stdout with one JSON object, on failure too: {error: {code, message, hint}}",
+    )
+    .helpOption("-h, --help", "show help")
+    .helpCommand("help [command]", "Show the help of a command.")
+  addVersion(program, output)
+  addUpAndDown(program, context)
+  addLoginCommands(program, context)
+  addUseCommands(program, context)
+  addGatewayCommand(program, context)
+  addAdoptCommand(program, context)
+  addMcpCommand(program, context)
+  addDeviceCommands(program, context)
+  addReset(program, context)
+  addRepairCommands(program, context)
+  addShellCommands(program, output)
+  // Do this last. Commands copy the settings of the help when they are added, so they keep their
+  // own full help.
+  if (isShort) program.configureHelp({ formatHelp: () => shortHelp(program, output.columns) })
+  else program.addHelpText("after", DETAILS)
+  return program
+}
+
+const PROFILE_HELP =
+  "directory of the profile (QUORATE_PROFILE; default: the user's state directory)"
+
+const DETAILS = `
+Example:
+  quorate up --issuer https://login.example --client-id my-cli
+  quorate token --header | curl -H @- https://api.example/me
+
+Variables:
+  QUORATE_PROFILE        the profile's directory
+  QUORATE_STORE          URL of the store that has the login; may hold a password
+  QUORATE_KEY            the key for that store, or file:/PATH or command:/PATH
+  QUORATE_PREFIX, QUORATE_SPOOL, QUORATE_REPLICAS, QUORATE_LISTEN: the store's other options
+  QUORATE_LOG            info or debug: writes what happens to stderr
+  QUORATE_DEBUG          1: shows where an internal error happened
+  HTTPS_PROXY, NO_PROXY  http://USER:PASSWORD@HOST:PORT; hosts without a proxy
+  NO_COLOR               no colours
+
+Exit codes: 0 done; 1 internal error, or \`doctor\`, \`conformance\` or \`audit\` found a fault; 2 usage; 3 login or init needed;
+4 try again later; 5 the profile's files or key cannot be used; 6 refused; 129, 130 and 143 ended by a signal.`
+
+function addVersion(program: Command, output: Output): void {
+  program.option("--version", "show the version").on("option:version", () => {
+    const version = packageVersion()
+    output.answer({ version }, version)
+    throw new CommanderError(0, "commander.version", version)
+  })
+}
+
+function profileOf(options: StoreChoice): string {
+  const { account } = options
+  if (account !== undefined) {
+    const named = loginDirectory(account)
+    if (named !== null) return named
+    throw usage(
+      "--account must be a short name (letters, digits and - _ . @) or the name of a login that exists",
+      "see: quorate logins",
+    )
+  }
+  const environment = process.env["QUORATE_PROFILE"] ?? ""
+  const path = options.profile ?? (environment === "" ? defaultProfileDirectory() : environment)
+  if (path === "") throw usage("--profile must name a directory")
+  return namedDirectory(path)
+}

@@ -1,0 +1,96 @@
+/**
+ * Keeps adopted programs working after a new login. A program's file still has the access token of
+ * the previous login. The server refuses that token, but the program would go on using it until its
+ * expiry time, which may be an hour away.
+ */
+
+import { readFileSync, realpathSync } from "node:fs"
+import { join } from "node:path"
+
+import { attempt } from "../../../src/core/base/errors.ts"
+import {
+  adoptedPrograms,
+  expireProgramTokens,
+  finishMoves,
+  givenBack,
+  tellOtherDevices,
+} from "../../gateway/src/adopted.ts"
+import { hasPrograms } from "../../gateway/src/user-gateway.ts"
+import { userLogins } from "../../gateway/src/user-logins.ts"
+import { writeDurably } from "../../../src/io/files/change-file.ts"
+import { openProfileDirectory } from "../../../src/io/machine/profile.ts"
+import { onDisk } from "../../../src/session/profile/inspect.ts"
+import type { Session } from "../../../src/session/types.ts"
+import type { Context } from "./context.ts"
+import { printedFailure } from "./failure.ts"
+import { isKeptRunning, stopKeeping } from "./service/keeper.ts"
+
+/**
+ * The name of a file next to the gateway's clients. It has the number of the login for which the
+ * programs' tokens were last expired.
+ */
+const EPOCH = ".epoch"
+
+/**
+ * Makes the adopted programs ask for a new token at once, unless that was done for this login
+ * already.
+ *
+ * @param epoch the number of the login.
+ */
+export async function expireTokensOnce(profile: string, epoch: number): Promise<void> {
+  const directory = openProfileDirectory(profile)
+  if (adoptedPrograms(directory).length === 0) return
+  const path = join(directory.gatewayClients, EPOCH)
+  const known = attempt(() => readFileSync(path, "utf8"))
+  if (known === String(epoch)) return
+  await expireProgramTokens(directory)
+  writeDurably(path, String(epoch))
+}
+
+/**
+ * Stops the processes that only ran for programs, after the last program has got its login back.
+ *
+ * @param profile of that login.
+ */
+export async function stopIfUnneeded(profile: string): Promise<void> {
+  const logins = [...new Set([realpathSync(profile), ...userLogins()])]
+  // One process serves the programs of all logins.
+  if (logins.some(hasPrograms)) return
+  for (const login of logins) {
+    const directory = openProfileDirectory(login)
+    const isEmpty = givenBack(directory.gatewayClients) !== null && onDisk(directory).epoch === 0
+    if (isEmpty && isKeptRunning(login)) await stopKeeping(login)
+  }
+}
+
+/**
+ * For processes that keep running. For each new login, wherever the user logged in, calls
+ * {@link expireTokensOnce}, and tells the other devices about the programs. Also finishes
+ * interrupted moves of logins.
+ * @returns a function that ends this.
+ */
+export function keepProgramsWorking(session: Session, { output, profile }: Context): () => void {
+  const failed = (error: unknown): void =>
+    output.note(
+      `your adopted programs may still use an old token: ${printedFailure(error).message}`,
+    )
+  const clients = openProfileDirectory(profile).gatewayClients
+  let last = -1
+  const follow = (epoch: number): void => {
+    if (epoch === last || epoch === 0) return
+    last = epoch
+    expireTokensOnce(profile, epoch)
+      .then(() => tellOtherDevices(clients, session))
+      .catch(failed)
+  }
+  const { epoch, stage } = session.status()
+  if (stage !== "relogin") follow(epoch)
+  const unsubscribe = session.subscribe((event) => {
+    if (event.type === "token" && event.token !== null) follow(event.token.epoch)
+  })
+  const stop = finishMoves(clients, session)
+  return () => {
+    unsubscribe()
+    stop()
+  }
+}

@@ -1,0 +1,63 @@
+/**
+ * A fast path for `token` and `credential`, which scripts call often. If there is a valid token on
+ * the disk, it is printed before the command itself is loaded, since loading takes longer than
+ * everything else.
+ */
+
+import { isBound } from "../../../src/io/http/fetch.ts"
+import { openLog } from "../../../src/io/machine/log.ts"
+import { cachedToken, type StoredLogin } from "../../../src/session/profile/cached-token.ts"
+import { tokenFits } from "../../../src/session/token-match.ts"
+import {
+  type Answer,
+  type Ask,
+  askOf,
+  type Credential,
+  credentialOf,
+  LIFE_MS,
+  lifeFor,
+  printAnswer,
+  replyTo,
+  wantsToken,
+} from "./credential-protocols.ts"
+import type { PlainCommand } from "./plain-command.ts"
+import { Output, type Streams } from "./terminal/output.ts"
+import { printToken } from "./terminal/token-text.ts"
+
+/** @returns the exit code, or null if the command itself has to run. */
+export async function quickToken(
+  { json, name, options, words }: PlainCommand,
+  stored: StoredLogin,
+  streams: Streams = process,
+): Promise<number | null> {
+  const ask = name === "credential" ? askOf(words) : null
+  const { force, header = false, idToken = false, minTtl, rejected, username } = options
+  // The command itself checks these two, and says what is wrong with them.
+  if (username !== undefined || rejected !== undefined) return null
+  if (name === "credential" && (ask === null || !wantsToken(ask))) return null
+  if (idToken && ask?.tool !== "kubectl") return null
+  const token = cachedToken(stored)
+  if (token === null) return null
+  // Other programs can't use a token that is bound to a key. The command itself says so.
+  if (ask !== null && !idToken && isBound(token)) return null
+  const minTtlMs = ask === null ? minTtl : lifeFor(ask, stored)
+  const livingIdToken = idToken ? token.idToken(LIFE_MS) : null
+  const credential = idToken ? livingIdToken && credentialOf(livingIdToken) : token
+  if (credential === null) return null
+  if (!idToken && !tokenFits(token.accessToken, token.leftMs, { force, minTtlMs })) return null
+  const { epoch, generation } = token
+  openLog(undefined)?.info("token at hand, no host was asked", { epoch, generation })
+  const output = new Output(json, streams)
+  if (ask === null) printToken(output, token, header)
+  else {
+    const answer = await answerWithToken(ask, credential).catch(() => null)
+    if (answer === null) return null
+    printAnswer(output, answer)
+  }
+  return (await output.flushed()) ? 0 : 1
+}
+
+async function answerWithToken(ask: Ask, token: Credential): Promise<Answer | null> {
+  const reply = replyTo(ask)
+  return typeof reply === "function" ? reply(token) : reply
+}

@@ -1,0 +1,239 @@
+/**
+ * The files that make each system start `quorate run` when its user logs in: a systemd unit, a
+ * launch agent, or a Windows task. The courier must survive the end of the service, so the unit and
+ * the agent forbid the system to kill the whole group of processes.
+ */
+
+import { createHash } from "node:crypto"
+import { homedir, userInfo } from "node:os"
+import { join } from "node:path"
+
+import { AGENT } from "../exit.ts"
+import { systemProgram } from "../../../../src/io/machine/windows/access.ts"
+
+export interface Service {
+  /** Different for each profile. */
+  readonly name: string
+  readonly path: string
+  readonly text: string
+  /** @defaultValue UTF-8 */
+  readonly encoding?: BufferEncoding
+  /** The commands to run, in this order. */
+  readonly install: readonly Call[]
+  /**
+   * Keeps the service running while its user is logged out. The system may refuse. Missing if the
+   * system can't do that, or does it anyway.
+   */
+  readonly always?: Call
+  readonly uninstall: readonly Call[]
+  /** Ends the service until it is installed again or the machine starts. */
+  readonly stop: Call
+  /** The command that shows what the service printed. Missing if the system doesn't keep it. */
+  readonly log?: string
+  /** Exits with 0 while the service runs. */
+  readonly status: Call
+}
+
+export type Call = readonly [program: string, ...args: string[]]
+
+interface ServiceOptions {
+  readonly profile: string
+  /** Whether commands use this profile when none is named. */
+  readonly isDefault: boolean
+  /** The program and arguments that start `quorate`. */
+  readonly command: readonly string[]
+  /** Where systemd looks for this user's units. @defaultValue `~/.config/systemd/user` */
+  readonly unitFolder?: string | undefined
+}
+
+/** Requests may depend on these: a company's certificates, and the proxy of its network. */
+const VARIABLES = [
+  "NODE_EXTRA_CA_CERTS",
+  "NODE_USE_SYSTEM_CA",
+  "HTTPS_PROXY",
+  "ALL_PROXY",
+  "NO_PROXY",
+]
+
+/**
+ * Returns the variables of this process that a service needs too. Leaves out a proxy's address that
+ * contains a password, because other users may be able to read the service's file.
+ */
+function serviceVariables(): readonly (readonly [name: string, value: string])[] {
+  return VARIABLES.flatMap((name) => {
+    const value = process.env[name] ?? process.env[name.toLowerCase()] ?? ""
+    return value === "" || value.includes("@") ? [] : [[name, value] as const]
+  })
+}
+
+export function serviceOf({ command, isDefault, profile, unitFolder }: ServiceOptions): Service {
+  const hash = createHash("sha256").update(profile).digest("hex").slice(0, 8)
+  const name = isDefault ? "quorate" : `quorate-${hash}`
+  const words = [...command, "run", "--profile", profile]
+  if (process.platform === "darwin") return launchAgent(name, words)
+  return process.platform === "win32"
+    ? windowsTask(name, words)
+    : systemdUnit(name, words, unitFolder)
+}
+
+function systemdUnit(
+  name: string,
+  words: readonly string[],
+  unitFolder = join(homedir(), ".config", "systemd", "user"),
+): Service {
+  const unit = `${name}.service`
+  const systemctl = (...args: readonly string[]): Call => ["systemctl", "--user", ...args]
+  return {
+    name,
+    path: join(unitFolder, unit),
+    text: `[Unit]
+Description=quorate: shares a login between programs and devices
+# Without its program the service would fail again and again.
+ConditionFileIsExecutable=${words[0]?.replaceAll("%", "%%")}
+
+[Service]
+ExecStart=${words.map((word) => systemdWord(word)).join(" ")}
+${serviceVariables()
+  .map(([name, value]) => `Environment=${systemdWord(`${name}=${value}`, false)}\n`)
+  .join("")}Restart=on-failure
+RestartSec=5
+# It was ended with \`kill\`, for example by \`apt remove\`.
+SuccessExitStatus=143
+# The profile is missing or can't be used. Starting again wouldn't help.
+RestartPreventExitStatus=2 3
+# A separate process finishes a refresh that is in progress.
+KillMode=process
+
+[Install]
+WantedBy=default.target
+`,
+    install: [
+      systemctl("daemon-reload"),
+      systemctl("enable", unit),
+      // Also restarts a running service, because its program may have changed.
+      systemctl("restart", unit),
+    ],
+    // A shell that was opened by cron or `sudo` has no session, so `loginctl` can't know the user
+    // there.
+    always: ["loginctl", "--no-ask-password", "enable-linger", userInfo().username],
+    uninstall: [systemctl("disable", "--now", unit)],
+    stop: systemctl("stop", unit),
+    log: `journalctl --user --unit ${unit} --lines 20`,
+    status: systemctl("is-active", "--quiet", unit),
+  }
+}
+
+/**
+ * Quotes one word for a unit file (systemd.service(5)), so that systemd expands nothing in it.
+ * systemd replaces variables in command lines only, so `$` is only escaped there.
+ */
+function systemdWord(word: string, isCommand = true): string {
+  const escaped = word
+    .replaceAll(/["\\]/g, String.raw`\$&`)
+    .replaceAll("%", "%%")
+    .replaceAll("\n", String.raw`\n`)
+  return `"${isCommand ? escaped.replaceAll("$", "$$$$") : escaped}"`
+}
+
+function launchAgent(name: string, words: readonly string[]): Service {
+  const label = `${AGENT}${name}`
+  const domain = `gui/${process.getuid?.()}`
+  const path = join(homedir(), "Library", "LaunchAgents", `${label}.plist`)
+  const strings = words.map((word) => `    <string>${xmlText(word)}</string>`).join("\n")
+  const environment = serviceVariables()
+    .map(([key, value]) => `    <key>${key}</key>\n    <string>${xmlText(value)}</string>\n`)
+    .join("")
+  return {
+    name,
+    path,
+    text: `<?xml version="1.0" encoding="UTF-8"?>
+<!DOCTYPE plist PUBLIC "-//Apple//DTD PLIST 1.0//EN" "http://www.apple.com/DTDs/PropertyList-1.0.dtd">
+<plist version="1.0">
+<dict>
+  <key>Label</key>
+  <string>${label}</string>
+  <key>ProgramArguments</key>
+  <array>
+${strings}
+  </array>
+  <key>EnvironmentVariables</key>
+  <dict>
+${environment}  </dict>
+  <key>RunAtLoad</key>
+  <true/>
+  <key>KeepAlive</key>
+  <dict>
+    <key>SuccessfulExit</key>
+    <false/>
+  </dict>
+  <key>AbandonProcessGroup</key>
+  <true/>
+</dict>
+</plist>
+`,
+    install: [["launchctl", "bootstrap", domain, path]],
+    uninstall: [["launchctl", "bootout", `${domain}/${label}`]],
+    stop: ["launchctl", "bootout", `${domain}/${label}`],
+    // `launchctl list` also lists agents that have ended.
+    status: ["/bin/sh", "-c", `launchctl list "$0" | grep -q '"PID"'`, label],
+  }
+}
+
+function windowsTask(name: string, words: readonly string[]): Service {
+  const path = join(homedir(), "AppData", "Local", `${name}-task.xml`)
+  const schtasks = systemProgram("schtasks")
+  const { USERDOMAIN: domain = ".", USERNAME: user = "" } = process.env
+  const args = words.map((word) => `"${word.replaceAll('"', String.raw`\"`)}"`).join(" ")
+  return {
+    name,
+    path,
+    // Needs a byte order mark. Otherwise Windows reads the file in the machine's old code page, and
+    // doesn't find paths with accents.
+    encoding: "utf16le",
+    text: `\uFEFF<?xml version="1.0" encoding="UTF-16"?>
+<Task version="1.2" xmlns="http://schemas.microsoft.com/windows/2004/02/mit/task">
+  <Triggers>
+    <LogonTrigger>
+      <UserId>${xmlText(`${domain}\\${user}`)}</UserId>
+    </LogonTrigger>
+  </Triggers>
+  <Settings>
+    <DisallowStartIfOnBatteries>false</DisallowStartIfOnBatteries>
+    <StopIfGoingOnBatteries>false</StopIfGoingOnBatteries>
+    <ExecutionTimeLimit>PT0S</ExecutionTimeLimit>
+    <RestartOnFailure>
+      <Interval>PT1M</Interval>
+      <Count>10</Count>
+    </RestartOnFailure>
+  </Settings>
+  <Actions>
+    <Exec>
+      <Command>${xmlText(systemProgram("conhost"))}</Command>
+      <Arguments>--headless ${xmlText(args)}</Arguments>
+    </Exec>
+  </Actions>
+</Task>
+`,
+    install: [
+      [schtasks, "/Create", "/F", "/TN", name, "/XML", path],
+      [schtasks, "/Run", "/TN", name],
+    ],
+    uninstall: [
+      [schtasks, "/End", "/TN", name],
+      [schtasks, "/Delete", "/F", "/TN", name],
+    ],
+    stop: [schtasks, "/End", "/TN", name],
+    // `schtasks /Query` answers in the system's language, so it can't be parsed.
+    status: [
+      systemProgram("WindowsPowerShell\\v1.0\\powershell"),
+      "-NoProfile",
+      "-NonInteractive",
+      "-Command",
+      `exit [int]((Get-ScheduledTask -TaskName '${name}').State -ne 'Running')`,
+    ],
+  }
+}
+
+function xmlText(text: string): string {
+  return text.replaceAll("&", "&amp;").replaceAll("<", "&lt;").replaceAll(">", "&gt;")
+}

@@ -1,0 +1,163 @@
+/**
+ * Has the system start `quorate run` for a profile, and asks whether it runs. `files.ts` has the
+ * files and commands for it.
+ */
+
+import { spawnSync } from "node:child_process"
+import { existsSync, mkdirSync, rmdirSync, rmSync, writeFileSync } from "node:fs"
+import { dirname } from "node:path"
+
+import { codeOf } from "../../../../src/core/base/errors.ts"
+import { ownCommand } from "../../../../src/io/machine/own-program.ts"
+import { defaultProfileDirectory, systemSpelling } from "../../../../src/io/machine/profile.ts"
+import { FOR_WAITING } from "../own-process.ts"
+import { type Call, type Service, serviceOf } from "./files.ts"
+
+/** The longest wait for a service manager, in ms. It answers quickly or not at all. */
+const ANSWER_MS = 20_000
+/**
+ * launchd needs about 5 s to forget an agent that has ended. Until then it refuses a new one of the
+ * same name ("5: Input/output error").
+ */
+const LAUNCHD_BUSY = { ms: 20_000, pauseMs: 250, refusal: /^launchctl ended with (?:5|37)\b/ }
+
+export type Installed =
+  | {
+      readonly type: "installed"
+      readonly service: Service
+      /** The service starts with the machine, before its user logs in. */
+      readonly always: boolean
+    }
+  | { readonly type: "refused"; readonly why: string }
+
+/**
+ * False in most containers, for instance. Nothing can then start quorate together with the machine.
+ */
+export function hasServiceManager(): boolean {
+  return process.platform !== "linux" || run(["systemctl", "--user", "show-environment"]) === null
+}
+
+export function ownService(named: string): Service {
+  const profile = systemSpelling(named)
+  return serviceOf({
+    profile,
+    isDefault: profile === systemSpelling(defaultProfileDirectory()),
+    command: ownCommand(FOR_WAITING),
+    unitFolder: unitFolder(),
+  })
+}
+
+/**
+ * Asks systemd where it looks for the user's own units. The shell's `XDG_CONFIG_HOME` doesn't say
+ * it, because the user's service manager has an environment of its own.
+ */
+function unitFolder(): string | undefined {
+  if (process.platform !== "linux") return undefined
+  const { output } = call(["systemctl", "--user", "show", "--property=UnitPath", "--value"])
+  // A path with a space is in quotes. Those below /run are gone after a restart.
+  const paths = output.match(/"[^"]+"|[^\s"]+/g)?.map((path) => path.replaceAll('"', ""))
+  return paths?.find((path) => /^\/(?!run\/).*\/systemd\/user$/.test(path))
+}
+
+/**
+ * Installs the service and starts it. Replaces an earlier one. If the system refuses, nothing is
+ * left behind.
+ */
+export function installService(profile: string): Installed {
+  const service = ownService(profile)
+  const { always, encoding = "utf8", install, path, text, uninstall } = service
+  // A loaded launch agent can't be loaded again. systemd needs no such step, because it can restart
+  // a unit.
+  if (process.platform !== "linux" && existsSync(path)) uninstall.forEach(run)
+  mkdirSync(dirname(path), { recursive: true })
+  writeFileSync(path, text, { encoding, mode: 0o600 })
+  for (const call of install) {
+    const why = runPatiently(call)
+    if (why === null) continue
+    removeFile(path)
+    return { type: "refused", why }
+  }
+  return { type: "installed", service, always: always !== undefined && run(always) === null }
+}
+
+/** @returns false if there was no service. */
+export function uninstallService(profile: string): boolean {
+  const { path, uninstall } = ownService(profile)
+  if (!existsSync(path)) return false
+  uninstall.forEach(run)
+  removeFile(path)
+  return true
+}
+
+/**
+ * Also removes the folder `systemd/user` if it is empty now: a user without other services didn't
+ * have it before.
+ */
+function removeFile(path: string): void {
+  rmSync(path, { force: true })
+  const folder = dirname(path)
+  if (process.platform !== "linux") return
+  try {
+    rmdirSync(folder)
+    rmdirSync(dirname(folder))
+  } catch {
+    // There are other services.
+  }
+}
+
+/** Ends the service until `installService` starts it again. */
+export function stopService(profile: string): void {
+  run(ownService(profile).stop)
+}
+
+export function serviceState(profile: string): {
+  readonly service: Service
+  readonly installed: boolean
+  readonly running: boolean
+} {
+  const service = ownService(profile)
+  const installed = existsSync(service.path)
+  return { service, installed, running: installed && run(service.status) === null }
+}
+
+function runPatiently(call: Call): string | null {
+  const endsAtMs = performance.now() + LAUNCHD_BUSY.ms
+  for (;;) {
+    const why = run(call)
+    if (!LAUNCHD_BUSY.refusal.test(why ?? "") || performance.now() > endsAtMs) return why
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, LAUNCHD_BUSY.pauseMs)
+  }
+}
+
+/** @returns null, or the reason for the failure. */
+function run(words: Call): string | null {
+  return call(words).why
+}
+
+function call([program, ...args]: Call): { readonly output: string; readonly why: string | null } {
+  const {
+    error,
+    status: code,
+    stderr,
+    stdout,
+  } = spawnSync(program, args, {
+    encoding: "utf8",
+    timeout: ANSWER_MS,
+    windowsHide: true,
+    env: { ...process.env, ...runtimeDirectory() },
+  })
+  if (error !== undefined) return { output: "", why: `${program} ${codeOf(error) ?? "failed"}` }
+  const [line = ""] = stderr.trim().split(/\r?\n/)
+  const why = `${program} ended with ${code}${line === "" ? "" : ` (${line})`}`
+  return { output: stdout, why: code === 0 ? null : why }
+}
+
+/**
+ * Returns the variable that says where the user's service manager listens, if it is missing. A
+ * shell that was opened by `sudo` or cron doesn't have it.
+ */
+function runtimeDirectory(): Readonly<Record<string, string>> {
+  const path = `/run/user/${process.getuid?.()}`
+  const isNeeded = process.platform === "linux" && (process.env["XDG_RUNTIME_DIR"] ?? "") === ""
+  return isNeeded && existsSync(path) ? { XDG_RUNTIME_DIR: path } : {}
+}

@@ -1,0 +1,167 @@
+/**
+ * Asks the user for a yes, a line or a secret. If something could be lost, everything except a
+ * clear yes means no.
+ */
+
+import { createInterface } from "node:readline/promises"
+import { Writable } from "node:stream"
+
+import { refusedError } from "../../../../src/core/base/errors.ts"
+import type { Context } from "../context.ts"
+import { usage } from "../failure.ts"
+import { COLUMNS, withoutTerminalCommands } from "./output.ts"
+import { folded } from "./text.ts"
+
+export interface Terminal {
+  readonly stdin: NodeJS.ReadableStream & { readonly isTTY?: boolean }
+  readonly stderr: NodeJS.WritableStream & { readonly columns?: number }
+}
+
+/** False in scripts: without a terminal, or with `--json`. */
+export function canAsk({ json }: Context["output"]): boolean {
+  return !json && process.stdin.isTTY === true
+}
+
+/**
+ * @throws QuorateError kind `usage` with the question if there is no terminal; the signal's reason.
+ */
+export async function confirmed(
+  question: string,
+  signal: AbortSignal,
+  terminal: Terminal = process,
+  /** Whether Enter alone means yes. Only for things that are easy to undo. */
+  isUsual = false,
+): Promise<boolean> {
+  if (terminal.stdin.isTTY !== true) {
+    throw usage(
+      `--yes is needed, because there is no terminal to ask at. ${question.split("\n")[0] ?? ""}`,
+      HINT,
+    )
+  }
+  const choice = isUsual ? "[Y/n]" : "[y/N]"
+  const text = `${withoutTerminalCommands(question)} ${choice} `
+  const answer = (await asked(text, signal, terminal))?.trim()
+  return (isUsual && answer === "") || /^y(?:es)?$/i.test(answer ?? "no")
+}
+
+/**
+ * Thrown to stop before anything has changed, because the user has to be asked first. Its message
+ * is the question.
+ */
+class Unanswered extends Error {}
+
+/** Goes on if the user has agreed to exactly this text, which says what happens next. */
+export type Agree = (text: string) => void
+
+/**
+ * Does something that the user has to agree to. `act` looks at the state, calls `agree` with what
+ * it is about to do, and then does it. If the user hasn't agreed to that yet, `agree` ends `act`,
+ * the user is asked, and `act` begins again. So an answer never counts for a state that has changed
+ * while the question was open.
+ *
+ * @param yes true if the user isn't asked, but told.
+ * @param declined what the user is told after "no" or Ctrl-C.
+ * @throws QuorateError `DECLINED`, and what `confirmed` throws.
+ */
+export async function whenAgreed<T>(
+  { output, signal }: Context,
+  yes: boolean,
+  act: (agree: Agree) => Promise<T>,
+  declined = "nothing was changed",
+  terminal: Terminal = process,
+): Promise<T> {
+  let agreed: string | null = null
+  const agree = (text: string): void => {
+    if (text === agreed) return
+    if (!yes) throw new Unanswered(text)
+    output.note(text)
+    agreed = text
+  }
+  for (;;) {
+    try {
+      return await act(agree)
+    } catch (error) {
+      if (!(error instanceof Unanswered)) throw error
+      if (agreed !== null) output.note("Something has changed since you were asked.")
+      const answer = confirmed(`${error.message}\nGo on?`, signal, terminal)
+      answer.catch(() => void (signal.aborted && output.note(declined)))
+      if (!(await answer)) throw refusedError("DECLINED", declined)
+      agreed = error.message
+    }
+  }
+}
+
+const HINT = "to accept this, repeat the command with --yes"
+
+/**
+ * Asks for a line that isn't a secret.
+ *
+ * @returns "" at the end of the input.
+ * @throws the signal's reason.
+ */
+export async function answered(
+  question: string,
+  signal: AbortSignal,
+  terminal: Terminal = process,
+): Promise<string> {
+  return (await asked(`${question} `, signal, terminal))?.trim() ?? ""
+}
+
+/**
+ * Asks for a secret, such as a ticket. It isn't shown, doesn't end up in the shell's history, and
+ * isn't among the arguments that other users can see.
+ *
+ * @returns one line, or "" at the end of the input.
+ * @throws the signal's reason.
+ */
+export async function askSecret(
+  question: string,
+  signal: AbortSignal,
+  terminal: Terminal = process,
+): Promise<string> {
+  const text = folded(
+    `${question} (what you paste stays hidden):`,
+    terminal.stderr.columns || COLUMNS,
+  )
+  return (await asked(`${text} `, signal, terminal, true)) ?? ""
+}
+
+/**
+ * Asks on stderr, because stdout is for the command's result.
+ *
+ * @returns null at the end of the input.
+ */
+async function asked(
+  question: string,
+  signal: AbortSignal,
+  { stderr, stdin }: Terminal,
+  isSecret = false,
+): Promise<string | null> {
+  signal.throwIfAborted()
+  const lines = createInterface(
+    // `terminal` turns off the terminal's line editing: macOS would cut a line after 1,024
+    // characters, and a ticket with many addresses is longer.
+    isSecret
+      ? { input: stdin, output: nowhere(), terminal: true, historySize: 0 }
+      : { input: stdin, output: stderr },
+  )
+  // `readline` receives Ctrl-C itself and would treat it as an empty answer.
+  lines.on("SIGINT", () => void process.emit("SIGINT", "SIGINT"))
+  const ended = new Promise<null>((resolve) => lines.once("close", () => resolve(null)))
+  if (isSecret) stderr.write(question)
+  try {
+    const answer = await Promise.race([lines.question(question, { signal }), ended])
+    if (isSecret) stderr.write("\n")
+    return answer
+  } catch (error) {
+    stderr.write("\n")
+    signal.throwIfAborted()
+    throw error
+  } finally {
+    lines.close()
+  }
+}
+
+function nowhere(): Writable {
+  return new Writable({ write: (_chunk, _encoding, done) => done() })
+}

@@ -1,0 +1,74 @@
+/** Where other devices reach this one, as `HOST:PORT`. */
+
+import { networkInterfaces } from "node:os"
+
+import { openProfileDirectory } from "../../../../src/io/machine/profile.ts"
+import type { JsonObject } from "../../../../src/session/json.ts"
+import {
+  openKey,
+  type ProfileRecord,
+  readRecord,
+} from "../../../../src/session/profile/settings.ts"
+import { sqliteView } from "../../../../src/io/storage/sqlite.ts"
+import { blobText } from "../../../../src/session/profile/blob-text.ts"
+
+export interface Reach {
+  /** The addresses at which the member listens, as multiaddrs. */
+  readonly listen: readonly string[]
+  /** `192.0.2.1:4001`, for each address that other machines can call. */
+  readonly places: readonly string[]
+}
+
+const ANYWHERE = /^\/ip4\/0\.0\.0\.0\/|^\/ip6\/::\//
+
+/** Returns where the profile's member listens, including the port that it chose. */
+export async function reachOf(profile: string): Promise<Reach> {
+  const configured = await listenOf(profile)
+  // The member chooses a free port once, as soon as there is another device.
+  const chosen = blobText(sqliteView(openProfileDirectory(profile).stateDb), "port")
+  const listen = configured.map((address) =>
+    chosen === null ? address : address.replace(/\/tcp\/0$/, `/tcp/${chosen}`),
+  )
+  return { listen, places: placesOf(listen) }
+}
+
+/** Returns the addresses in the profile's settings. Empty if it has none yet. */
+export async function listenOf(profile: string): Promise<readonly string[]> {
+  return (await recordOf(profile))?.listen ?? []
+}
+
+/** Returns the profile's settings, or null if it has none yet. */
+export async function recordOf(profile: string): Promise<ProfileRecord | null> {
+  const directory = openProfileDirectory(profile)
+  return readRecord(sqliteView(directory.stateDb), await openKey(directory))
+}
+
+export function placesOf(
+  listen: readonly string[],
+  interfaces: ReturnType<typeof networkInterfaces> = networkInterfaces(),
+): readonly string[] {
+  const own = Object.values(interfaces)
+    .flatMap((list = []) => list)
+    // A link-local address is only valid in one network, and doesn't say which.
+    .filter(({ address, internal }) => !internal && !/^fe80:/i.test(address))
+  return listen.flatMap((entry) => {
+    const [, family = "", host = "", , port = "0"] = entry.split("/")
+    if (port === "0" || /^127\.|^::1$/.test(host)) return []
+    const version = family === "ip6" ? "IPv6" : "IPv4"
+    const hosts = ANYWHERE.test(entry)
+      ? own.filter((at) => at.family === version).map(({ address }) => address)
+      : [host]
+    return hosts.map((at) => (version === "IPv6" ? `[${at}]:${port}` : `${at}:${port}`))
+  })
+}
+
+export function reachText({ listen, places }: Reach): string {
+  if (places.length > 0) return `Other devices reach this one at ${places.join(" and ")}.`
+  return listen.some((multiaddr) => ANYWHERE.test(multiaddr))
+    ? "Other devices can reach this one as soon as there are any."
+    : "Other machines cannot reach this device; to change that: quorate set listen 4001"
+}
+
+export function reachJson({ listen, places }: Reach): JsonObject {
+  return { listen, reached_at: places }
+}

@@ -1,0 +1,238 @@
+/**
+ * Lays out a status and a list of devices for a terminal. Voters, generations and IDs are left out,
+ * because `--json` has them. The sentences for stages, causes, and what happens when this device
+ * closes come from `core/refresh/status`. The caller passes in the time and the colours.
+ */
+
+import { inLine } from "../../../../src/core/base/errors.ts"
+import { describeStage } from "../../../../src/core/refresh/status/describe.ts"
+import { endsSoon } from "../../../../src/core/refresh/status/status.ts"
+import {
+  describeLogin,
+  describeOutlook,
+} from "../../../../src/core/refresh/status/if-closed-texts.ts"
+import type { ClusterStatus, MemberStatus, Stage } from "../../../../src/session/types.ts"
+import type { Paint } from "./output.ts"
+import { waysOut } from "./ways-out.ts"
+import {
+  ago,
+  ahead,
+  durationText,
+  momentText,
+  type Painter,
+  tableText,
+  untilText,
+  wrapped,
+} from "./text.ts"
+
+const PAINT: Readonly<Record<Stage, Paint>> = {
+  ready: "good",
+  refreshing: "good",
+  retrying: "good",
+  connecting: "warning",
+  relogin: "bad",
+}
+
+export interface StatusLook {
+  readonly nowMs: number
+  readonly paint: Painter
+  /** What texts call this device, such as "this laptop". */
+  readonly self: string
+  /** Where the profile's key is kept. */
+  readonly key: string
+  /** The longest line, in columns. */
+  readonly columns: number
+}
+
+/** Shown if this host can't start a courier process. */
+const INLINE = "none: if this profile's program is killed during a refresh, the login may end"
+
+const INVITE = "quorate invite --witness"
+/**
+ * Devices find each other within this time after a start, in ms. Until then, advice about lost ones
+ * would only frighten.
+ */
+const LOOKING_MS = 30_000
+const LABEL_COLUMNS = 15
+
+/** Returns the text of `quorate status`, without a final line feed. */
+export function statusText(status: ClusterStatus, look: StatusLook): string {
+  const { columns, nowMs, paint } = look
+  const indent = " ".repeat(LABEL_COLUMNS)
+  const rows = rowsOf(status, look).flatMap(([label, text]) =>
+    text === null
+      ? []
+      : wrapped(inLine(text), columns - LABEL_COLUMNS).map(
+          (line, at) => (at === 0 ? `  ${paint("faint", label.padEnd(13))}` : indent) + line,
+        ),
+  )
+  const table = devicesText(status.members, { columns, nowMs, paint })
+  return [...headOf(status, look), "", ...rows, "", table].join("\n")
+}
+
+/** Returns whose login it is, its state, and what happens if this device closes. */
+export function headOf(status: ClusterStatus, look: StatusLook): readonly string[] {
+  const { columns, nowMs, paint, self } = look
+  const { silent, title } = describeStage(status)
+  const time = (ms: number): string => untilText(ms, nowMs)
+  const { closes, remedy, vanishes } = describeOutlook(status, { language: "en", self, time })
+  const lines = (text: string): readonly string[] => wrapped(inLine(text), columns)
+  const login = describeLogin(status, "en")
+  const { stopsAt } = status
+  const colour = stopsAt === undefined ? PAINT[status.stage] : "warning"
+  const coloured = (text: string): string => paint(colour, text)
+  // If the user has to do something, that comes first, and alone.
+  const state =
+    silent && closes !== null && stopsAt === undefined
+      ? lines(`${title}. ${closes}`).map((line) => line.replace(title, coloured))
+      : lines(title).map(coloured)
+  const risk = silent && stopsAt === undefined ? [vanishes, remedy && `${remedy}: ${INVITE}`] : []
+  return [
+    ...(login === null ? [] : lines(login).map((line) => paint("strong", line))),
+    ...state,
+    ...risk.flatMap((text) => (text === null ? [] : lines(text))),
+  ]
+}
+
+function rowsOf(
+  status: ClusterStatus,
+  { key, nowMs }: StatusLook,
+): readonly (readonly [label: string, text: string | null])[] {
+  const { cause, courier, distrusted, holder, lostScope, members } = status
+  const { inDoubtSince, nextAttemptAt, outdated, since } = status
+  const { detail, silent } = describeStage(status)
+  const isLooking = cause === "no_quorum" && nowMs - since < LOOKING_MS
+  const [first = null, ...others] = isLooking ? [] : waysOut(status)
+  const names = (ids: readonly string[]): string =>
+    ids.map((id) => members.find((one) => one.id === id)?.name ?? "an unknown device").join(", ")
+  // Only the holder of a turn in doubt may send again.
+  const isWaiting = inDoubtSince !== null && nextAttemptAt !== null && holder !== null
+  const by = isWaiting ? `, by ${names([holder])}` : ""
+  return [
+    [
+      cause === null ? "but" : "because",
+      isLooking ? "it is looking for your other devices" : detail,
+    ],
+    ["next attempt", nextAttemptAt === null ? null : ahead(nextAttemptAt, nowMs) + by],
+    [isWaiting ? "or now" : "what to do", first],
+    ...others.map((way) => ["or", way] as const),
+    ["since", silent ? null : ago(since, nowMs)],
+    ["token", tokenRowText(status, nowMs)],
+    ["login", loginEndText(status, nowMs)],
+    ["lost", lostScope === undefined ? null : lostText(lostScope)],
+    ["not ended", unendedText(status)],
+    [
+      "refreshes",
+      holder === null || isWaiting || cause === "login_awaited" ? null : names([holder]),
+    ],
+    ["not followed", distrusted === undefined ? null : names(distrusted)],
+    ...members.flatMap(({ name, turnedAway }) =>
+      turnedAway === undefined
+        ? []
+        : [["turned away", `${name}: ${turnedAwayText(turnedAway)}`] as const],
+    ),
+    ["too old", outdated === undefined ? null : updateText(status)],
+    ["courier", courier === "inline" ? INLINE : null],
+    ["key", key],
+  ]
+}
+
+/** Returns one line for `run`, and for `status --watch` if the terminal can't redraw. */
+export function statusLine(status: ClusterStatus): string {
+  const { detail, title } = describeStage(status)
+  return inLine(detail === null ? title : `${title} (${detail})`)
+}
+
+/** Why a device was refused, and what to do about it. */
+export function turnedAwayText(reason: string): string {
+  switch (reason) {
+    case "wrong_cluster":
+    case "wrong_genesis":
+      return "it belongs to another login, or its members.json is different"
+    case "wrong_identity":
+      return "it uses this device's key under another name"
+    case "wrong_version":
+      return "its quorate is too old"
+    default:
+      return `this program can't read its answer (${reason})`
+  }
+}
+
+/** `update quorate on desk and phone`. */
+export function updateText({ members, outdated = [] }: ClusterStatus): string {
+  const names = members.filter(({ id }) => outdated.includes(id)).map(({ name }) => name)
+  return `update quorate on ${names.join(" and ")}`
+}
+
+/**
+ * Says when the server ends the login. Returns null if the server didn't say, or if the end is far
+ * away.
+ */
+export function loginEndText(status: ClusterStatus, nowMs: number = Date.now()): string | null {
+  const { loginEndsAt = 0 } = status
+  if (!endsSoon(status, nowMs)) return null
+  return `the server ends it ${ahead(loginEndsAt, nowMs)}, unless a refresh extends it`
+}
+
+/** Says what becomes of a login that the user has ended and the server still accepts. */
+export function unendedText({ epoch, generation, unendedSince }: ClusterStatus): string | null {
+  if (unendedSince === undefined) return null
+  const what = `the server may still accept the login that you ended on ${momentText(unendedSince)}`
+  return epoch > 0 && generation > 0
+    ? `${what}. End it on the provider's page for connected apps`
+    : `${what}. quorate ends it there as soon as the server answers`
+}
+
+/** Says which permissions the login has lost, on servers that reduce them with a refresh. */
+export function lostText(scope: string): string {
+  return `the server no longer lets this login do ${scope}: log in again for that`
+}
+
+export function tokenRowText(
+  { expiresAt, members, stage }: ClusterStatus,
+  nowMs: number = Date.now(),
+): string {
+  if (members.some(({ capability, self }) => self && capability === "witness"))
+    return "none: this device only votes"
+  if (expiresAt === null) return "none"
+  if (expiresAt > nowMs) return `valid for ${durationText(expiresAt - nowMs)}`
+  const next = stage === "ready" ? "; it is refreshed when you next use it" : ""
+  return `expired ${ago(expiresAt, nowMs)}${next}`
+}
+
+interface DevicesLook {
+  readonly columns: number
+  readonly nowMs: number
+  readonly paint: Painter
+  /** If absent, the table has no column with fingerprints. */
+  readonly fingerprintOf?: (id: string) => string
+}
+
+const MAY = { full: "refresh", "owner-only": "use tokens", witness: "vote" } as const
+
+/** The table of `devices`. */
+export function devicesText(
+  members: readonly MemberStatus[],
+  { columns, fingerprintOf, nowMs, paint }: DevicesLook,
+): string {
+  const newest = Math.max(...members.map(({ generation }) => generation ?? 0))
+  // Usually every device may refresh. Then this column is left out.
+  const isMixed = members.some(({ capability }) => capability !== "full")
+  const stateOf = (member: MemberStatus): string => {
+    const { capability, connected, generation, lastSeen, self } = member
+    if (self) return "here"
+    if (!connected) return lastSeen === null ? "away" : `away for ${durationText(nowMs - lastSeen)}`
+    const isBehind = capability !== "witness" && generation !== null && generation < newest
+    return isBehind ? "catching up" : "connected"
+  }
+  const rows = members.map((member) => [
+    member.name,
+    stateOf(member),
+    ...(isMixed ? [MAY[member.capability]] : []),
+    member.release ?? "-",
+    ...(fingerprintOf === undefined ? [] : [fingerprintOf(member.id)]),
+  ])
+  const heading = ["DEVICE", "STATE", ...(isMixed ? ["MAY"] : []), "VERSION"]
+  const last = fingerprintOf === undefined ? [] : ["FINGERPRINT"]
+  return tableText([[...heading, ...last], ...rows], paint, columns)
+}

@@ -1,0 +1,61 @@
+/** What `status` and `doctor` say about a login in a store. */
+
+import { describeStage } from "../../../../src/core/refresh/status/describe.ts"
+import { describeLogin } from "../../../../src/core/refresh/status/if-closed-texts.ts"
+import { inspectStore } from "../../../../src/fleet/inspect.ts"
+import type { FleetSessionOptions } from "../../../../src/fleet/types.ts"
+import type { ClusterStatus } from "../../../../src/session/types.ts"
+import { type Check, check, faultFrom } from "../doctor/check.ts"
+import { checkServer } from "../doctor/server.ts"
+import { tokenRowText } from "./status-text.ts"
+import { ahead, linesText } from "./text.ts"
+
+/** Returns a few lines, without a final line feed. */
+export function storeStatusText(status: ClusterStatus): string {
+  const { action, detail, title } = describeStage(status)
+  const { nextAttemptAt, quorum } = status
+  const rows = [
+    ["because", detail],
+    ["what to do", action],
+    ["next attempt", nextAttemptAt !== null && ahead(nextAttemptAt, Date.now())],
+    ["token", tokenRowText(status)],
+    ["store", quorum ? "reachable" : "out of reach"],
+  ] as const
+  const printed = rows.map(([label, text]) => text && `  ${label.padEnd(13)}${text}`)
+  return linesText([describeLogin(status, "en"), title, "", ...printed])
+}
+
+/**
+ * Lists what could cost the login, each with a remedy. Empty if there is nothing, or the store
+ * doesn't answer.
+ */
+export async function storeWarnings(options: FleetSessionOptions): Promise<string> {
+  const findings = await inspectStore(options).catch(() => [])
+  return findings
+    .filter(({ isSound }) => !isSound)
+    .map(({ detail, hint, name }) => `\n  ${name.padEnd(13)}${detail}\n${" ".repeat(15)}${hint}`)
+    .join("")
+}
+
+/**
+ * Checks a login in a store. Opens it like every other process, so the check fails in the same
+ * cases.
+ */
+export async function checkStore(options: FleetSessionOptions): Promise<readonly Check[]> {
+  try {
+    const { inspectFleetLogin } = await import("../../../../src/fleet/open.ts")
+    const { settings: client, status } = await inspectFleetLogin(options)
+    if (!status.quorum)
+      return [check("fault", "store", "does not answer", "check its URL, and the network")]
+    const store = check("ok", "store", "answers, and the key opens the login")
+    const settings = (await inspectStore(options)).map(({ detail, hint, isSound, name }) =>
+      check(isSound ? "ok" : "warn", name, detail, hint),
+    )
+    const server = client === null ? [] : await checkServer(client)
+    const { action, detail, silent, title } = describeStage(status)
+    const text = detail === null ? title : `${title} (${detail})`
+    return [store, ...settings, check(silent ? "ok" : "warn", "login", text, action), ...server]
+  } catch (error) {
+    return [faultFrom("store", error)]
+  }
+}

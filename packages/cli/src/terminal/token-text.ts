@@ -1,0 +1,30 @@
+/** What `token` prints: the token alone, a header, or an object. */
+
+import { tokenJson } from "../../../../src/session/json.ts"
+import { authorizationOf, isBound } from "../../../../src/io/http/fetch.ts"
+import type { Token, Unmet } from "../../../../src/session/types.ts"
+import type { Output } from "./output.ts"
+
+export function printToken(output: Output, token: Token, header: boolean): void {
+  const text = header ? `Authorization: ${authorizationOf(token)}` : token.accessToken
+  const { refreshableAt = 0, unmet } = token
+  if (unmet !== undefined) {
+    const seconds = Math.ceil((refreshableAt - Date.now()) / 1_000)
+    const next = seconds < 1 ? "" : `; the next refresh is possible in ${seconds} s`
+    output.note(UNMET[unmet] + next)
+  }
+  if (isBound(token)) output.note(BOUND)
+  output.answer(tokenJson(token), text)
+}
+
+const BOUND =
+  "this token is bound to a key (DPoP), so an API only accepts it with a proof. `quorate gateway` adds the proof"
+
+/** Why the token is not what was asked for. */
+const UNMET: Readonly<Record<Unmet, string>> = {
+  minTtlMs:
+    "this token expires earlier than --min-ttl asks for, because the server issues none that lives longer",
+  rejected:
+    "this is the rejected token again, because there were too many refreshes in the last minute",
+  force: "this is the same token again, because quorate refreshes at most five times a minute",
+}

@@ -1,0 +1,118 @@
+/** Prints on stderr what a command is waiting for, if it takes longer than users expect. */
+
+import { quote, quotedNames } from "../../../../src/core/base/errors.ts"
+import type { ClusterStatus, Session } from "../../../../src/session/types.ts"
+import type { Output } from "./output.ts"
+import { clockText } from "./text.ts"
+
+/** Only mention what has lasted this long (ms). */
+const SILENT_MS = 1_000
+/** Every refresh waits for the authorization server, so mention that later (ms). */
+const SERVER_MS = 3_000
+const LOOK_MS = 250
+/** How long closing may take, in ms. */
+const CLOSING_MS = 10_000
+/** The same while a refresh is in progress. No request takes longer than two minutes. */
+const LAST_ANSWER_MS = 130_000
+
+interface Reason {
+  readonly text: string
+  /**
+   * Only one reason of each kind is printed. Their texts alone would differ each time, because they
+   * count the seconds.
+   *
+   * @defaultValue the text
+   */
+  readonly kind?: string
+  /** How long the reason must have lasted, in ms. Most are over soon. */
+  readonly afterMs?: number
+}
+
+/**
+ * When the next refresh begins and why it has to wait, as a sentence. Returns null if no earlier
+ * request holds it back.
+ */
+export function nextRefreshText(
+  { cause, nextAttemptAt }: Pick<ClusterStatus, "cause" | "nextAttemptAt">,
+  nowMs: number,
+): string | null {
+  if (cause !== "earlier_request" || nextAttemptAt === null || nextAttemptAt <= nowMs) return null
+  const seconds = Math.ceil((nextAttemptAt - nowMs) / 1_000)
+  return `The next refresh begins at ${clockText(nextAttemptAt)}, in ${seconds} s: an earlier request may still be on its way to the server, and a second one could end the login.`
+}
+
+/** Returns what a command is waiting for. Null if that doesn't concern the user. */
+function waitsFor(status: ClusterStatus): Reason | null {
+  const { cause, holder, members, quorum, stage } = status
+  if (stage === "relogin" || cause === "starting" || cause === "login_awaited") return null
+  const next = nextRefreshText(status, Date.now())
+  if (next !== null) return { text: next, kind: "earlier_request" }
+  if (cause === "host_silent")
+    return { text: "waiting for the program that runs this login here, which doesn't answer" }
+  if (cause === "store_unreachable")
+    return { text: "waiting for the login's store, which cannot be reached" }
+  const others = members.filter(({ self }) => !self)
+  if (!quorum && others.length > 0) {
+    const silent = others.filter(({ connected }) => !connected)
+    return { text: `trying to reach ${quotedNames(silent.length > 0 ? silent : others)}` }
+  }
+  const refreshing = members.find(({ id }) => id === holder)
+  if (refreshing === undefined) return null
+  if (!refreshing.self)
+    return { text: `waiting for ${quote(refreshing.name)}, which renews the token` }
+  return cause === "in_doubt"
+    ? { text: "the answer of the last refresh was lost; waiting in case it still comes" }
+    : { text: "waiting for the authorization server's answer", afterMs: SERVER_MS }
+}
+
+/**
+ * Closes the session, for 10 s at most. If this process is refreshing, it says so and waits up to
+ * 130 s for the server's answer. Ending now could lose the answer, and with it the login.
+ */
+export async function closeAfterAnswer(
+  session: Pick<Session, "close" | "status">,
+  output: Pick<Output, "json" | "note">,
+): Promise<void> {
+  const refreshes = (): boolean => {
+    const { holder, members } = session.status()
+    return members.some(({ id, self }) => self && id === holder)
+  }
+  const note = setTimeout(() => {
+    if (refreshes() && !output.json) output.note("waiting for the server's answer to a refresh")
+  }, SILENT_MS)
+  const timers = [note]
+  const isOver = new Promise<void>((resolve) => {
+    timers.push(setTimeout(() => refreshes() || resolve(), CLOSING_MS))
+    timers.push(setTimeout(resolve, LAST_ANSWER_MS))
+  })
+  try {
+    await Promise.race([session.close(), isOver])
+  } finally {
+    for (const timer of timers) clearTimeout(timer)
+  }
+}
+
+/** What each command has printed. Commands such as `up` open several sessions. */
+const printedReasons = new WeakMap<object, Set<string>>()
+
+/** Prints each reason once. @returns a function that stops this. */
+export function printWaits(
+  output: Pick<Output, "json" | "note">,
+  status: () => ClusterStatus,
+): () => void {
+  if (output.json) return () => {}
+  const noted = printedReasons.get(output) ?? new Set<string>()
+  printedReasons.set(output, noted)
+  let present = { kind: "", sinceMs: 0 }
+  const timer = setInterval(() => {
+    const reason = waitsFor(status())
+    const kind = reason?.kind ?? reason?.text ?? ""
+    const nowMs = performance.now()
+    if (present.kind !== kind) present = { kind, sinceMs: nowMs }
+    const lastedMs = nowMs - present.sinceMs
+    if (reason === null || noted.has(kind) || lastedMs < (reason.afterMs ?? SILENT_MS)) return
+    noted.add(kind)
+    output.note(reason.text)
+  }, LOOK_MS)
+  return () => clearInterval(timer)
+}

@@ -1,0 +1,144 @@
+/**
+ * What the user can do about the current state, as commands to type. Safe commands come first, and
+ * then those that give up a device.
+ */
+
+import { quote } from "../../../../src/core/base/errors.ts"
+import { shellWord } from "../../../../src/core/base/typed.ts"
+import { othersToLogIn } from "../../../../src/core/refresh/status/permissions.ts"
+import { describeStage, reasonOf } from "../../../../src/core/refresh/status/describe.ts"
+import type { Reason } from "../../../../src/core/refresh/status/texts.ts"
+import type { ClusterStatus, MemberStatus } from "../../../../src/session/types.ts"
+import { momentText } from "./text.ts"
+
+/**
+ * Shown if a device that joined while this one was away is connecting to it now. `recover` would
+ * end the login on that device, so waiting is the only way.
+ */
+const WAIT_FOR_CALLER =
+  "wait: a device that joined while this one was away has the login, and is connecting"
+
+const WAYS: Readonly<Partial<Record<Reason, (status: ClusterStatus) => readonly string[]>>> = {
+  no_quorum: withoutMajority,
+  restored: afterBackup,
+  never_logged_in: toLogIn,
+  logged_out: toLogIn,
+  login_ended: toLogIn,
+  login_awaited: (status) => [loginAdvice(status)],
+  stuck: openOrLogIn,
+  in_doubt: orTakeOver,
+  holder_away: orTakeOver,
+  spent_elsewhere: openOrLogIn,
+  removed: () => ["run `quorate invite` on another device, then here: quorate up"],
+}
+
+/** The server refuses the client or the request. It may accept them the next time. */
+const REFUSED: ReadonlySet<Reason> = new Set([
+  "client_refused",
+  "grant_refused",
+  "request_refused",
+  "unclear_refusal",
+  "refused_here",
+])
+
+/** Returns an empty list if all is well, or if quorate continues by itself. */
+export function waysOut(status: ClusterStatus): readonly string[] {
+  const { cause, inDoubtSince, nextAttemptAt, stage, stopsAt } = status
+  const { action, silent } = describeStage(status)
+  if (cause === null && status.copied === true) return [INVITE_COPY]
+  if (cause === null || (silent && stopsAt === undefined)) return []
+  // The cause of a doubt may be the server's last answer.
+  const isDoubt = stage !== "relogin" && cause !== "restored" && inDoubtSince !== null
+  const reason = isDoubt ? "in_doubt" : reasonOf(stage, cause)
+  const ways = WAYS[reason]
+  if (ways !== undefined) return ways(status)
+  if (REFUSED.has(reason)) return action === null ? [TRY_NOW] : [action, TRY_NOW]
+  if (action !== null) return [action]
+  // With `stopsAt` the token still works, but no new one will come by itself, for example because
+  // the only device was restored from a backup.
+  if (stopsAt !== undefined) return openOrLogIn(status)
+  // Nothing is planned, for example because the device has just joined.
+  return stage === "connecting" && nextAttemptAt === null ? [TRY_NOW] : []
+}
+
+const INVITE_COPY = "to use both, run `quorate invite` here, then on the other one: quorate up"
+const TRY_NOW = "try again at once: quorate token --force"
+
+function openOrLogIn(status: ClusterStatus): readonly string[] {
+  const { members, suspects } = status
+  const suspected = members.filter(
+    (one) => !one.self && !one.connected && suspects.includes(one.id),
+  )
+  return [...suspected.map(({ name }) => startAdvice(quote(name))), loginAdvice(status)]
+}
+
+/** The refresh token may be used up. Sending it again shows whether it is. */
+function orTakeOver(status: ClusterStatus): readonly string[] {
+  return [...openOrLogIn(status), "try again at once: quorate takeover"]
+}
+
+/** For a device that cannot reach enough others to agree with. */
+export function withoutMajority(status: ClusterStatus): readonly string[] {
+  if (status.callers !== undefined) return [WAIT_FOR_CALLER]
+  const others = status.members.filter(({ self }) => !self)
+  const restored = others.find((one) => one.isRestored === true)
+  if (restored !== undefined) {
+    return [
+      `${quote(restored.name)} was restored from a backup. To continue from this device: quorate recover`,
+    ]
+  }
+  const away = others.filter(({ connected }) => !connected)
+  const [first] = away
+  // A device that sleeps may still look connected.
+  if (first === undefined) return others.length === 0 ? [] : [startAdvice(namesOf(others))]
+  return [
+    startAdvice(namesOf(away)),
+    "if it runs there, but the devices don't find each other, run this on both at the same time: quorate up",
+    "if it is lost for good: quorate recover",
+    `if it was stolen: quorate remove --compromised ${away.length === 1 ? shellWord(first.name) : "NAME"}`,
+  ]
+}
+
+const ALL_RESTORED =
+  "the other device was restored from a backup, too. On the one that was used last: quorate recover"
+
+/** A login needs a majority, like a refresh. */
+function toLogIn(status: ClusterStatus): readonly string[] {
+  const [first, ...others] = status.quorum ? [] : withoutMajority(status)
+  const login = loginAdvice(status)
+  return first === undefined ? [login] : [`${first}; then ${login}`, ...others]
+}
+
+function afterBackup({ members, restoredFrom }: ClusterStatus): readonly string[] {
+  const others = members.filter(({ self }) => !self)
+  const start =
+    others.length === 0
+      ? "start your other devices: they find this one within a minute or two"
+      : startAdvice(namesOf(others))
+  const isAlone = "if there is no other device: quorate login"
+  if (restoredFrom !== undefined) {
+    const wasMoved = `if no device has used the login after ${momentText(restoredFrom)}: quorate takeover`
+    return [start, wasMoved, isAlone]
+  }
+  if (others.length === 0) return [start, isAlone]
+  const there = others.filter(({ capability, connected }) => connected && capability === "full")
+  if (there.some(({ isRestored }) => isRestored === true)) return [ALL_RESTORED]
+  return there.length === 0
+    ? [start, "if the others are lost for good: quorate recover"]
+    : [`if this lasts, run it on ${namesOf(there)}: quorate recover`]
+}
+
+function loginAdvice({ members }: ClusterStatus): string {
+  const able = othersToLogIn(members).map((name) => quote(name))
+  return able.length === 0
+    ? "log in: quorate login"
+    : `log in on ${able.join(" or ")}: quorate login`
+}
+
+function startAdvice(names: string): string {
+  return `start quorate on ${names}: quorate up`
+}
+
+function namesOf(members: readonly MemberStatus[]): string {
+  return members.map(({ name }) => quote(name)).join(" or ")
+}

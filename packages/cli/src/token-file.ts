@@ -1,0 +1,226 @@
+/**
+ * Keeps a file with the current access token, for programs that can only read a file. Decides what
+ * is written and when. Readers see the old file or the new one, never half of it, unless the file
+ * is written in place.
+ */
+
+import { createHash, randomBytes } from "node:crypto"
+import {
+  chmodSync,
+  chownSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from "node:fs"
+import { join } from "node:path"
+import { setTimeout as sleep } from "node:timers/promises"
+
+import { authorizationOf } from "../../../src/io/http/fetch.ts"
+import { attempt, codeOf } from "../../../src/core/base/errors.ts"
+import { TIMER_MS_MAX } from "../../../src/core/base/wait.ts"
+import { replaceFile } from "../../../src/io/files/name-draft.ts"
+import { namedDirectory } from "../../../src/io/machine/profile.ts"
+import { unixSeconds } from "../../../src/session/json.ts"
+import type { Session, Token } from "../../../src/session/types.ts"
+import type { Context } from "./context.ts"
+import { usage } from "./failure.ts"
+
+interface TokenFile {
+  readonly path: string
+  /** Builds the file's text for a token. */
+  readonly text: (token: Token) => string
+  /**
+   * Write the new text into the same file. A container that has only the file mounted would go on
+   * reading the old one if it were replaced.
+   */
+  readonly isInPlace: boolean
+}
+
+/**
+ * How long to wait after a token could not be fetched or written, in ms. A new token ends the wait
+ * at once.
+ */
+const WRITE_RETRY_MS = 10_000
+/** Replace a token this long before it expires, in ms, if the member has not renewed it earlier. */
+const BEFORE_END_MS = 10_000
+/** The folder in a profile that names the files which were written. */
+export const WRITTEN_TOKENS = "written-tokens"
+
+const ENDED: ReadonlySet<unknown> = new Set(["LOGIN_REQUIRED", "NOT_A_MEMBER"])
+
+/** @param format - `plain`, `header`, or a template. @throws QuorateError kind `usage`. */
+export function tokenFile(file: string, format = "plain", isInPlace = false): TokenFile {
+  if (file === "") throw usage("--write-token must name a file")
+  const named = namedDirectory(file)
+  const stat = statSync(named, { throwIfNoEntry: false })
+  if (stat !== undefined && !stat.isFile()) throw usage(`--write-token: ${named} isn't a file`)
+  // Replace the file that a link points to, not the link.
+  const path = stat === undefined ? named : realpathSync(named)
+  return { path, text: formatter(format), isInPlace }
+}
+
+function formatter(format: string): TokenFile["text"] {
+  if (format === "plain") return ({ accessToken }) => accessToken
+  if (format === "header") return (token) => `Authorization: ${authorizationOf(token)}`
+  const names = [...format.matchAll(PLACE)].map(([, name = ""]) => name)
+  const wrong = names.find((name) => !Object.hasOwn(VALUES, name))
+  if (wrong !== undefined || !names.includes("access_token")) {
+    const what = wrong === undefined ? "has no {access_token}" : `has an unknown {${wrong}}`
+    const hint = `say plain, header, or a text that contains {access_token}. It may also contain {token_type} and {expires_at}`
+    throw usage(`--token-format ${what}`, hint)
+  }
+  const isJson = /^\s*[[{]\s*["{[]/.test(format)
+  return (token) =>
+    format.replaceAll(PLACE, (_, name: keyof typeof VALUES) => {
+      const value = VALUES[name](token)
+      return isJson ? JSON.stringify(value).slice(1, -1) : value
+    })
+}
+
+const PLACE = /\{([a-z_]+)\}/g
+const VALUES = {
+  access_token: ({ accessToken }: Token) => accessToken,
+  token_type: ({ tokenType }: Token) => tokenType,
+  expires_at: ({ expiresAt }: Token) => String(unixSeconds(expiresAt)),
+}
+
+/**
+ * Keeps the file current until `signal` is aborted, and removes it when the login ends. The profile
+ * gets a note of the file for {@link removeTokenFiles}.
+ *
+ * @param report - is called with each failure, and with null once the file is current again.
+ */
+export async function keepTokenFile(
+  session: Session,
+  file: TokenFile,
+  { profile, signal }: Pick<Context, "profile" | "signal">,
+  report: (error: unknown) => void,
+): Promise<void> {
+  const { isInPlace, path, text } = file
+  let written: string | null = null
+  const remove = (): void => {
+    written = null
+    try {
+      discard(path, isInPlace)
+    } catch (error) {
+      if (codeOf(error) !== "ENOENT") report(error)
+    }
+  }
+  while (!signal.aborted) {
+    // Listens from now on, so that no token is missed while the last one is written.
+    const news = new AbortController()
+    let hasEnded = false
+    const unsubscribe = session.subscribe((event) => {
+      if (event.type !== "token") return
+      hasEnded = event.token === null
+      news.abort()
+    })
+    let waitMs = WRITE_RETRY_MS
+    try {
+      // This call counts as use of the login, so the member renews the token before it expires.
+      const token = await session.getToken({ signal, minTtlMs: BEFORE_END_MS })
+      const next = `${text(token)}\n`
+      if (next !== written) {
+        noteFile(profile, path, next)
+        write(file, next)
+      }
+      written = next
+      report(null)
+      const leftMs = token.expiresAt - Date.now()
+      // A token with a very short lifetime is replaced only when it expires.
+      waitMs = Math.max(leftMs > BEFORE_END_MS ? leftMs - BEFORE_END_MS : leftMs, 0) + 10
+    } catch (error) {
+      if (!signal.aborted) report(error)
+      // The login may have ended, or the device may have been removed, while no process was keeping
+      // the file current.
+      if (ENDED.has(codeOf(error))) remove()
+    }
+    const until = AbortSignal.any([signal, news.signal])
+    await sleep(Math.min(waitMs, TIMER_MS_MAX), undefined, { signal: until }).catch(() => {})
+    unsubscribe()
+    if (hasEnded) remove()
+  }
+}
+
+interface WrittenFile {
+  readonly path: string
+  /** The SHA-256 of what was written last. */
+  readonly digest: string
+}
+
+const digestOf = (text: string): string => createHash("sha256").update(text).digest("hex")
+const notesOf = (profile: string): string => join(profile, WRITTEN_TOKENS)
+
+function noteFile(profile: string, path: string, text: string): void {
+  const notes = notesOf(profile)
+  mkdirSync(notes, { recursive: true, mode: 0o700 })
+  const content: WrittenFile = { path, digest: digestOf(text) }
+  writeFileSync(join(notes, digestOf(path).slice(0, 16)), JSON.stringify(content), { mode: 0o600 })
+}
+
+/**
+ * Removes the files with an access token that `run --write-token` has left. Files that were changed
+ * since then are left alone.
+ */
+export function removeTokenFiles(profile: string): void {
+  const notes = notesOf(profile)
+  for (const name of attempt(() => readdirSync(notes)) ?? []) {
+    attempt(() => {
+      const { digest, path } = JSON.parse(readFileSync(join(notes, name), "utf8")) as WrittenFile
+      if (digestOf(readFileSync(path, "utf8")) === digest) discard(path)
+    })
+  }
+}
+
+/**
+ * Removes the token. Empties the file first, for containers that have only the file mounted. They
+ * still see it after its removal.
+ */
+function discard(path: string, isKept = false): void {
+  truncateSync(path)
+  if (!isKept) attempt(() => rmSync(path))
+}
+
+/**
+ * These errors mean that a file can't be replaced, because it is mounted by itself, its folder is
+ * read-only, or another user owns it.
+ */
+const IRREPLACEABLE: ReadonlySet<unknown> = new Set(["EACCES", "EBUSY", "EPERM", "EROFS"])
+
+function write(file: Pick<TokenFile, "isInPlace" | "path">, text: string): void {
+  const { isInPlace, path } = file
+  const draft = `${path}.${randomBytes(6).toString("hex")}.new`
+  const before = statSync(path, { throwIfNoEntry: false })
+  // If every user may read the file, its permissions weren't made for tokens, and its group may
+  // contain all users of the machine. Otherwise the group keeps its rights.
+  const isOpen = before !== undefined && (before.mode & 0o007) !== 0
+  const rightsOfGroup = isOpen ? 0 : (before?.mode ?? 0) & 0o060
+  try {
+    if (isInPlace && before !== undefined) {
+      if (isOpen) chmodSync(path, 0o600)
+      return writeFileSync(path, text, { mode: 0o600 })
+    }
+    writeFileSync(draft, text, { mode: 0o600, flag: "wx" })
+    if (before !== undefined) {
+      const keepOwner = (): void => chownSync(draft, before.uid, before.gid)
+      // A file that was open to everybody belongs to this user from now on, if this user may not
+      // give it to its owner.
+      if (isOpen) attempt(keepOwner)
+      else keepOwner()
+    }
+    // Only now, so that this user's own group never gets the rights of the file's group.
+    chmodSync(draft, 0o600 | rightsOfGroup)
+    replaceFile(draft, path)
+  } catch (error) {
+    rmSync(draft, { force: true })
+    const code = codeOf(error) ?? "unknown"
+    if (!isInPlace && before !== undefined && IRREPLACEABLE.has(code))
+      return write({ path, isInPlace: true }, text)
+    throw usage(`${path} cannot be written (${code})`, "name a file in a directory of your own")
+  }
+}

@@ -1,0 +1,78 @@
+/**
+ * Gets a valid token for a command: from the profile's files if they have one, otherwise from a
+ * running member.
+ */
+
+import { retryableError } from "../../../src/core/base/errors.ts"
+import {
+  cachedToken,
+  readStoredLogin,
+  type StoredLogin,
+} from "../../../src/session/profile/cached-token.ts"
+import { targetOf } from "../../../src/session/check-options.ts"
+import { tokenFits } from "../../../src/session/token-match.ts"
+import type { GetTokenOptions, IdToken, Token } from "../../../src/session/types.ts"
+import type { Context } from "./context.ts"
+import { requireLogin, withSession } from "./with-session.ts"
+
+/**
+ * @param use - gets the token as soon as it is known. The session is closed afterwards, which takes
+ *   several syncs of the disk.
+ * @throws the same errors as `getToken`.
+ */
+export async function validToken(
+  context: Context,
+  options: GetTokenOptions,
+  use: (token: Token) => void = () => {},
+): Promise<Token> {
+  const used = (token: Token): Token => (use(token), token)
+  const { mode, timeoutMs } = options
+  const target = targetOf(options)
+  const required = { ...options, force: mode === "force" }
+  const cachedOnly = mode === "cached-only"
+  requireLogin(context)
+  const stored = await storedLogin(context)
+  const cached = stored && cachedToken(stored, target)
+  if (cached !== null && tokenFits(cached.accessToken, cached.leftMs, required)) return used(cached)
+  if (cachedOnly && context.store === undefined && cached?.isSure !== false)
+    throw retryableError(
+      "NO_VALID_TOKEN",
+      "there is no valid token here",
+      "leave out --cached-only to refresh it",
+    )
+  const best = cached?.best(required) ?? null
+  if (best !== null) return used(best)
+  const sinceMs = performance.now()
+  const refreshes = !cachedOnly
+  return withSession({ ...context, stored, patienceMs: timeoutMs, refreshes }, async (session) => {
+    const token = await session.getToken({
+      ...options,
+      signal: context.signal,
+      // Opening the session has used up some of the time.
+      timeoutMs: timeoutMs && Math.max(1, timeoutMs - (performance.now() - sinceMs)),
+    })
+    return used(token)
+  })
+}
+
+/**
+ * Like {@link validToken}, for the login's ID token. @throws the same errors as `Session.idToken`.
+ */
+export async function validIdToken(context: Context, minTtlMs: number): Promise<IdToken> {
+  requireLogin(context)
+  const stored = await storedLogin(context)
+  const knownToken = stored && (cachedToken(stored)?.idToken(minTtlMs) ?? null)
+  if (knownToken !== null) return knownToken
+  return withSession({ ...context, stored }, (session) =>
+    session.idToken({ minTtlMs, signal: context.signal }),
+  )
+}
+
+/** Reads the login from the profile's files. Returns null for a login in a store. */
+export async function storedLogin({
+  profile,
+  store,
+  stored,
+}: Context): Promise<StoredLogin | null> {
+  return store === undefined ? (stored ?? readStoredLogin(profile)) : null
+}

@@ -1,0 +1,156 @@
+/**
+ * Opens the profile's session for as long as a command needs it. Decides how long a short-lived
+ * member waits for the cluster's current state. Never creates a profile.
+ */
+
+import { statSync } from "node:fs"
+import { basename, dirname } from "node:path"
+
+import { attempt, loginError } from "../../../src/core/base/errors.ts"
+import {
+  loginsDirectory,
+  openProfileDirectory,
+  refuseWindowsShare,
+} from "../../../src/io/machine/profile.ts"
+import { sharedFolder } from "../../../src/io/machine/shared-folder.ts"
+import { notInitialized } from "../../../src/session/profile/settings.ts"
+import type { ClusterStatus, Session } from "../../../src/session/types.ts"
+import { isComplete, isReady, waitUntil } from "../../../src/session/wait-for-status.ts"
+import type { ClusterOptions } from "../../../src/io/wire/options/session.ts"
+import type { Context } from "./context.ts"
+import { orAborted } from "../../../src/session/keep-alive.ts"
+import { closeAfterAnswer, printWaits } from "./terminal/waiting.ts"
+
+/**
+ * How long a member that has just started waits for the cluster's current state, in ms. If most
+ * members are away, an election takes longer (up to 2 s), but then waiting doesn't help.
+ */
+const CATCH_UP_MS = 1_000
+/**
+ * The same for a command that changes the cluster. It waits longer, so that it doesn't treat a
+ * device as missing that it just hasn't found yet.
+ */
+export const FIND_DEVICES_MS = 5_000
+
+/** Refuses a profile that does not exist, unless the login is in a store. */
+export function requireLogin({ profile, store }: Context): void {
+  if (store === undefined) requireProfile(profile)
+}
+
+/** @throws QuorateError `NOT_INITIALIZED` if there is no such directory. */
+export function requireProfile(path: string): void {
+  if (isProfile(path)) return
+  if (dirname(path) !== loginsDirectory()) throw notInitialized(path)
+  throw loginError(
+    "NOT_INITIALIZED",
+    `no login is named ${basename(path)}`,
+    "`quorate logins` lists yours; `quorate up` makes this one",
+  )
+}
+
+/** True if there is anything at the path. */
+export function isProfile(path: string): boolean {
+  refuseWindowsShare(path)
+  // If the path can't be examined, opening the session says why.
+  return attempt(() => statSync(path, { throwIfNoEntry: false })) !== undefined
+}
+
+/**
+ * Opens the session, runs `work` until it is done or a signal ends the command, and always closes
+ * the session.
+ */
+export async function withSession<T>(
+  context: Context,
+  work: (session: Session) => Promise<T>,
+): Promise<T> {
+  return keepSession(context, async (session) => {
+    const stop = printWaits(context.output, () => session.status())
+    try {
+      return await orAborted(work(session), context.signal)
+    } finally {
+      stop()
+    }
+  })
+}
+
+/** Like {@link withSession}, for `work` that ends by itself when a signal comes. */
+export async function keepSession<T>(
+  { output, patienceMs, profile, refreshes, signal, store, stored }: Context,
+  work: (session: Session) => Promise<T>,
+  /** Whether the command runs until a signal. Other processes may then leave long work to it. */
+  stays = false,
+  cluster: ClusterOptions = {},
+): Promise<T> {
+  let session: Session
+  if (store === undefined) {
+    requireProfile(profile)
+    // The warning is for users at a terminal, and for the log of a service.
+    if (stays || process.stderr.isTTY) warnOfCopies(output, openProfileDirectory(profile).path)
+    const { openSession } = await import("../../../src/session/process/open-profile.ts")
+    session = await openSession(
+      { profile, cluster, signal },
+      !stays,
+      patienceMs,
+      true,
+      refreshes ?? (stays ? null : false),
+      stored?.key,
+    )
+  } else {
+    const { openFleetSession } = await import("../../../src/fleet/open.ts")
+    session = await orAborted(openFleetSession(store), signal)
+  }
+  try {
+    return await work(session)
+  } finally {
+    await closeAfterAnswer(session, output)
+  }
+}
+
+/**
+ * Warns if a program copies the profile's folder to other machines. quorate refuses to make a new
+ * profile in such a folder. An existing profile still works, but if a second machine uses a copy of
+ * it, the login ends.
+ */
+function warnOfCopies(output: Context["output"], path: string): void {
+  const folder = sharedFolder(path)
+  if (folder?.type !== "synced") return
+  output.note(
+    `the profile ${path} is in ${folder.name}, which copies it to other machines. If one of them uses it, the login can end. ` +
+      "Move the folder to another place, or name another --profile and log in there",
+  )
+}
+
+/** Waits until the member knows what its cluster knows, or `patienceMs` have passed. */
+export async function waitForClusterState(
+  session: Session,
+  signal: AbortSignal,
+  patienceMs: number = CATCH_UP_MS,
+): Promise<boolean> {
+  return waitUntil(session, signal, patienceMs, isReady)
+}
+
+/**
+ * Waits until the member knows everything that was on its disk, or `patienceMs` have passed. For
+ * decisions that would be wrong if a device or a login were missing.
+ */
+export async function waitForWholeState(
+  session: Session,
+  { profile, signal }: Context,
+  patienceMs: number,
+): Promise<boolean> {
+  const { onDisk } = await import("../../../src/session/profile/inspect.ts")
+  const saved = onDisk(openProfileDirectory(profile))
+  await waitForClusterState(session, signal, patienceMs)
+  return waitUntil(session, signal, patienceMs, (now) => isComplete(now, saved))
+}
+
+/** Returns the member's state after {@link waitForWholeState}. */
+export async function wholeStatus(
+  context: Context,
+  patienceMs: number,
+): Promise<{ readonly status: ClusterStatus; readonly isWhole: boolean }> {
+  return withSession(context, async (session) => {
+    const isWhole = await waitForWholeState(session, context, patienceMs)
+    return { status: session.status(), isWhole }
+  })
+}

@@ -1,0 +1,159 @@
+import { expect, test } from "vitest"
+
+import { check, checksJson, checkText } from "../src/doctor/check.ts"
+import { whoCanRead, writable } from "../src/doctor/disk.ts"
+import {
+  checkLifetimes,
+  loginCheck,
+  membersCheck,
+  recordingsCheck,
+  releasesCheck,
+} from "../src/doctor/login.ts"
+import { clockCheck } from "../src/doctor/server.ts"
+import { keychainAsks } from "../../../src/io/machine/keys/keychain.ts"
+import { SETTLED } from "./samples.ts"
+import { isPosix, pretend } from "../../../test/helpers/portable.ts"
+
+const plain = (_: string, text: string): string => text
+const HOUR_MS = 3_600_000
+
+test("`doctor` prints each check in one line: result, name, finding and hint", () => {
+  const bad = check("fault", "key", "it is gone", "restore it")
+
+  expect(checkText(bad, plain)).toBe("fault  key                     it is gone (restore it)")
+  expect(checkText(check("ok", "clock", "agrees"), plain)).toBe(
+    "ok     clock                   agrees",
+  )
+  expect(checksJson([bad])).toEqual({
+    ok: false,
+    checks: [{ name: "key", result: "fault", detail: "it is gone", hint: "restore it" }],
+  })
+  expect(checksJson([check("warn", "clock", "x")])).toMatchObject({ ok: true })
+})
+
+test.each([
+  [null, "warn", "the server's answer had no time to compare with"],
+  [{ offsetMs: 400, uncertaintyMs: 600 }, "ok", "agrees with the server's"],
+  [{ offsetMs: -20_000, uncertaintyMs: 600 }, "ok", "20 s ahead of the server's"],
+  [{ offsetMs: -30_601, uncertaintyMs: 600 }, "warn", "30 s ahead of the server's"],
+  [{ offsetMs: 7_200_000, uncertaintyMs: 600 }, "warn", "2 h behind the server's"],
+])("`doctor` rates a clock offset of %j as %s", (offset, result, detail) => {
+  expect(clockCheck(offset)).toMatchObject({ result, detail })
+})
+
+test.each([
+  [HOUR_MS, 30 * 24 * HOUR_MS, "ok ok"],
+  [HOUR_MS + 1, null, "warn ok"],
+  [299_999, 30 * 24 * HOUR_MS - 1, "warn warn"],
+  [300_000, 1, "ok warn"],
+])(
+  "`doctor` rates token lifetimes of %i ms (access) and %j ms (refresh) as %s",
+  (accessMs, refreshMs, results) => {
+    const checks = checkLifetimes({ accessMs, refreshMs })
+
+    expect(checks.map(({ result }) => result).join(" ")).toBe(results)
+    for (const { hint, result } of checks) expect(hint === null).toBe(result === "ok")
+  },
+)
+
+test("`doctor` checks no token lifetimes without a login", () => {
+  expect(checkLifetimes(null)).toEqual([])
+})
+
+test.each([
+  ["ready", null, "ok"],
+  ["retrying", "http_503", "ok"],
+  ["connecting", "no_quorum", "warn"],
+  ["relogin", "never_logged_in", "warn"],
+  ["relogin", "logged_out", "warn"],
+  ["relogin", "invalid_grant", "fault"],
+  ["relogin", "stuck", "fault"],
+] as const)("`doctor` rates a login that is %s because of %j as %s", (stage, cause, result) => {
+  expect(loginCheck({ ...SETTLED, stage, cause }).result).toBe(result)
+})
+
+const DEVICES = SETTLED.members.map(({ id }) => id)
+
+test.each([
+  ["before harden", {}, "could read", "`quorate harden` prevents that"],
+  ["after harden", { hardened: true }, "even a future quantum computer can't read", ""],
+  ["of a device that was away", { withoutHybridKey: DEVICES.slice(1) }, "could read", "on desk"],
+  ["before the next refresh", { withoutHybridKey: [] }, "could read", "the next refresh"],
+  ["in a large cluster", { withoutHybridKey: [], members: many(17) }, "could read", "16 devices"],
+])(
+  "doctor says %s whether a quantum computer could read recorded traffic, and never warns",
+  (_, changes, detail, todo) => {
+    const hardened = "withoutHybridKey" in changes ? { hardened: true } : {}
+    const { hint, ...found } = recordingsCheck({ ...SETTLED, ...hardened, ...changes })
+
+    expect(found).toMatchObject({ result: "ok", detail: expect.stringContaining(detail) })
+    expect(hint ?? "").toContain(todo)
+  },
+)
+
+function many(count: number): typeof SETTLED.members {
+  return Array.from({ length: count }, () => SETTLED.members)
+    .flat()
+    .slice(0, count)
+}
+
+test("`doctor` lists the devices, and says which are away or still lack the newest token", () => {
+  const [laptop, desk] = SETTLED.members
+  if (laptop === undefined || desk === undefined) throw new Error("two are there")
+  const behind = { ...desk, connected: true, generation: 2 }
+
+  expect(membersCheck(SETTLED)).toMatchObject({
+    result: "ok",
+    detail: "laptop (this one), desk away",
+  })
+  expect(membersCheck({ ...SETTLED, members: [laptop, behind] })).toMatchObject({
+    result: "warn",
+    detail: "laptop (this one), desk catching up",
+  })
+  expect(membersCheck({ ...SETTLED, quorum: false })).toMatchObject({
+    result: "warn",
+    hint: expect.stringMatching(
+      /^too few are reachable to agree; start quorate on "desk": quorate up;.* quorate recover;/,
+    ),
+  })
+})
+
+test("`doctor` warns about a device whose quorate is outdated, and names it", () => {
+  const [laptop, desk] = SETTLED.members
+  const status = { ...SETTLED, members: [laptop!, { ...desk!, release: "0.1.0" }] }
+
+  expect(releasesCheck(status)).toMatchObject({ result: "ok" })
+  expect(releasesCheck({ ...status, outdated: ["z6MkB.1"] })).toEqual({
+    name: "releases",
+    result: "warn",
+    detail: "laptop unknown, desk 0.1.0",
+    hint: "update quorate on desk",
+  })
+})
+
+test("`doctor` says who can read a profile on Windows, and whether the keychain of each system asks the user", () => {
+  const path = "D:\\quorate"
+
+  expect(whoCanRead(path, [])).toMatchObject({ result: "ok", detail: `only you can read ${path}` })
+  expect(whoCanRead(path, null)).toMatchObject({ result: "warn" })
+  expect(whoCanRead(path, ["every user of this machine"])).toMatchObject({
+    result: "warn",
+    detail: `every user of this machine can read ${path}`,
+    hint: expect.stringContaining(`icacls "${path}" /inheritance:r`),
+  })
+  const asks = { darwin: /^macOS asks you/, win32: /without a question$/, linux: /is locked$/ }
+  for (const system of ["darwin", "win32", "linux"] as const) {
+    pretend(system)
+    expect(keychainAsks()).toMatch(asks[system])
+  }
+})
+
+test.runIf(isPosix)(
+  "`doctor` reports a directory that cannot be written, with the system's error code",
+  () => {
+    expect(writable("/proc/no/such")).toMatchObject({
+      result: "fault",
+      detail: expect.stringMatching(/ENOENT/),
+    })
+  },
+)

@@ -1,0 +1,25 @@
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
+
+import { expect, onTestFinished, test } from "vitest"
+
+import { loginIn } from "../src/nearby-login.ts"
+
+test("a command without a login finds the one that an application keeps in a subfolder, and ignores subfolders without a whole profile", () => {
+  const directory = mkdtempSync(join(tmpdir(), "quorate-nearby-"))
+  onTestFinished(() => rmSync(directory, { recursive: true }))
+  const add = (folder: string, ...files: readonly string[]): void => {
+    mkdirSync(join(directory, folder))
+    for (const file of files) writeFileSync(join(directory, folder, file), "")
+  }
+
+  add("browser", "state.db")
+  add("src", "key")
+  const before = loginIn(directory)
+  add("login", "state.db", "key")
+
+  expect(before).toBeNull()
+  expect(loginIn(directory)).toBe("login")
+  expect(loginIn(join(directory, "none"))).toBeNull()
+})

@@ -1,0 +1,70 @@
+// The tests of what `quorate release` writes into the file of a program.
+
+import { writeFileSync } from "node:fs"
+import { join } from "node:path"
+
+import { expect, test } from "vitest"
+
+import { withFormerUrls, withLogin } from "../src/commands/gateway/released-file.ts"
+import { remotesIn } from "../../gateway/src/program-file.ts"
+import { directory } from "../../../test/session/profiles.ts"
+
+const GATEWAY = "http://127.0.0.1:7867/oauth/token?before=https://auth.example/token"
+const [OURS, OTHER] = ["quorate-refresh-ours", "quorate-refresh-of-another-account"]
+
+/** The settings of rclone with three remotes, of which the first two share a login. */
+function settings(ours = OURS): string {
+  const file = join(directory(), "rclone.conf")
+  const remote = (name: string, token: string): string =>
+    `[${name}]\ntoken = ${JSON.stringify({ refresh_token: token })}\ntoken_url = ${GATEWAY}\n`
+  writeFileSync(file, remote("a", ours) + remote("b", ours) + remote("c", OTHER))
+  return file
+}
+
+test.each([
+  ["one of the remotes that shared it if the server accepts it once", false, "", ["b"]],
+  ["all remotes that shared it if the server accepts it any number of times", true, "login", []],
+])("a released login goes to %s", (_, isShared, second, without) => {
+  const file = settings()
+
+  const released = withLogin(
+    file,
+    { at: "/a/token/refresh_token", placeholder: OURS },
+    "login",
+    isShared,
+  )
+
+  const tokens = /refresh_token":"([^"]*)"/g
+  expect([...released.after.matchAll(tokens)].map(([, token]) => token)).toEqual([
+    "login",
+    second,
+    OTHER,
+  ])
+  expect(released.without).toEqual(without)
+  expect(released.after.match(/token_url = .*/g)).toEqual([
+    "token_url = https://auth.example/token",
+    "token_url = https://auth.example/token",
+    `token_url = ${GATEWAY}`,
+  ])
+})
+
+test("a released file loses the lifetime that the program has saved from the gateway's answer", () => {
+  const file = join(directory(), "token.json")
+  const textOf = (token: string, life: string): string =>
+    `{\n  "refresh_token": "${token}",\n  "url": "${token === OURS ? GATEWAY : "https://auth.example/token"}"${life}\n}\n`
+  writeFileSync(file, textOf(OURS, ',\n  "refresh_token_expires_in": 15552000'))
+
+  const { after } = withLogin(file, { at: "/refresh_token", placeholder: OURS }, "login", false)
+
+  expect(after).toBe(textOf("login", ""))
+})
+
+test("a program that has logged in by itself gets its former token URL back", () => {
+  const { after } = withFormerUrls(settings("own"))
+
+  expect(remotesIn(after).map(({ tokenUrl }) => tokenUrl)).toEqual([
+    "https://auth.example/token",
+    "https://auth.example/token",
+    GATEWAY,
+  ])
+})

@@ -1,0 +1,106 @@
+import { spawnSync } from "node:child_process"
+import { mkdirSync, writeFileSync } from "node:fs"
+import { dirname, join } from "node:path"
+
+import { expect, test, vi } from "vitest"
+
+import { type Service, serviceOf } from "../../src/service/files.ts"
+import { isPosix, pretend } from "../../../../test/helpers/portable.ts"
+import { directory } from "../../../../test/session/profiles.ts"
+
+/** A path that people may really have. Without quotes it would end a word or name a variable. */
+const PROFILE = `/home/ada/My "files" & 100% $HOME/<q>`
+const COMMAND = ["/usr/bin/node", "/opt/quorate/entry.cjs"]
+
+function service(platform: NodeJS.Platform): Service {
+  vi.stubEnv("HOME", "/home/ada/")
+  pretend(platform)
+  return serviceOf({ profile: PROFILE, isDefault: false, command: COMMAND })
+}
+
+test.runIf(isPosix)(
+  "a systemd unit passes the profile's path unchanged, and does not stop the courier with the service",
+  () => {
+    const { install, name, path, text } = service("linux")
+
+    expect(path).toBe(`/home/ada/.config/systemd/user/${name}.service`)
+    expect(text).toContain(
+      String.raw`ExecStart="/usr/bin/node" "/opt/quorate/entry.cjs" "run" "--profile" "/home/ada/My \"files\" & 100%% $$HOME/<q>"`,
+    )
+    expect(text).toContain("KillMode=process")
+    expect(install.slice(1)).toEqual([
+      ["systemctl", "--user", "enable", `${name}.service`],
+      ["systemctl", "--user", "restart", `${name}.service`],
+    ])
+  },
+)
+
+test.skipIf(spawnSync("systemd-analyze", ["--version"]).status !== 0)(
+  "`systemd-analyze verify` accepts the unit",
+  () => {
+    const home = directory()
+    vi.stubEnv("HOME", home)
+    const { path, text } = serviceOf({
+      profile: join(home, `100% "$HOME"`),
+      isDefault: true,
+      command: [process.execPath, "entry.cjs"],
+    })
+    mkdirSync(dirname(path), { recursive: true })
+    writeFileSync(path, text)
+
+    const { status, stderr } = spawnSync("systemd-analyze", ["verify", "--man=no", path], {
+      encoding: "utf8",
+    })
+
+    expect({ status, stderr: stderr.split("\n").filter((line) => line.includes(path)) }).toEqual({
+      status: 0,
+      stderr: [],
+    })
+  },
+)
+
+test("the service inherits the variables that requests depend on, except those with a password", () => {
+  const environment = {
+    NODE_EXTRA_CA_CERTS: "/etc/ssl/100% mine.pem",
+    NODE_USE_SYSTEM_CA: undefined,
+    HTTPS_PROXY: undefined,
+    https_proxy: "http://ada:secret@proxy.example:8080",
+    ALL_PROXY: undefined,
+    all_proxy: undefined,
+    NO_PROXY: "10.0.0.1",
+  }
+  for (const [name, value] of Object.entries(environment)) vi.stubEnv(name, value)
+
+  const unit = service("linux").text
+  expect(unit).toContain('Environment="NODE_EXTRA_CA_CERTS=/etc/ssl/100%% mine.pem"\n')
+  expect(unit).not.toContain("secret")
+  expect(service("darwin").text).toMatch(/<key>NO_PROXY<\/key>\s*<string>10\.0\.0\.1<\/string>/)
+})
+
+test("a launch agent has a string of its own for each argument", () => {
+  const { install, path, text } = service("darwin")
+
+  expect(text).toContain(`<string>/home/ada/My "files" &amp; 100% $HOME/&lt;q&gt;</string>`)
+  expect(text).toMatch(/<key>AbandonProcessGroup<\/key>\s*<true\/>/)
+  expect(install).toEqual([["launchctl", "bootstrap", `gui/${process.getuid?.()}`, path]])
+})
+
+test("a Windows task starts when its user logs in, and has no time limit", () => {
+  const { encoding, install, name, path, status, text } = service("win32")
+
+  expect(Buffer.from(text, encoding).subarray(0, 4).toString("hex")).toBe("fffe3c00")
+  expect(text).toContain("<LogonTrigger>")
+  expect(text).toContain("<ExecutionTimeLimit>PT0S</ExecutionTimeLimit>")
+  expect(status.at(-1)).toBe(
+    `exit [int]((Get-ScheduledTask -TaskName '${name}').State -ne 'Running')`,
+  )
+  expect(install[0]?.slice(1)).toEqual(["/Create", "/F", "/TN", name, "/XML", path])
+})
+
+test("a Windows service uses absolute paths, so it never starts a program from the working directory", () => {
+  const { install, status, stop, text, uninstall } = service("win32")
+  const [, command] = /<Command>(.+)<\/Command>/.exec(text) ?? []
+
+  for (const program of [command, ...[...install, ...uninstall, stop, status].map(([one]) => one)])
+    expect(program).toMatch(/^[A-Z]:\\Windows\\System32\\.+\.exe$/i)
+})

@@ -1,0 +1,85 @@
+import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs"
+import { join, sep } from "node:path"
+
+import { expect, test, vi } from "vitest"
+
+import { FOR_WAITING } from "../../src/own-process.ts"
+import { installService, ownService, serviceState } from "../../src/service/system.ts"
+import { pretend } from "../../../../test/helpers/portable.ts"
+import { directory } from "../../../../test/session/profiles.ts"
+
+test.runIf(process.platform === "linux")(
+  "the service starts Node with little memory for new objects, because an idle member creates few",
+  () => {
+    const words = [process.execPath, ...FOR_WAITING, process.argv[1], "run"]
+
+    expect(ownService(directory()).text).toContain(
+      `ExecStart=${words.map((word) => `"${word}"`).join(" ")}`,
+    )
+  },
+)
+
+test.runIf(process.platform === "linux")(
+  "if the service manager refuses a service, the first line of its answer is shown and no file is left behind",
+  () => {
+    const at = directory()
+    vi.stubEnv("HOME", at)
+    vi.stubEnv("PATH", `${at}:${process.env["PATH"]}`)
+    // Windows' programs end a line with two characters, and neither may end up in the quoted line.
+    const refusing = `#!/bin/sh\nprintf 'ERROR: Access is denied.\\r\\nSee the log.\\r\\n' >&2\nexit 1\n`
+    writeFileSync(join(at, "systemctl"), refusing, { mode: 0o700 })
+
+    expect(installService(join(at, "p"))).toEqual({
+      type: "refused",
+      why: "systemctl ended with 1 (ERROR: Access is denied.)",
+    })
+    expect(existsSync(ownService(join(at, "p")).path)).toBe(false)
+    expect(existsSync(join(at, ".config/systemd"))).toBe(false)
+  },
+)
+
+test.runIf(process.platform === "linux")(
+  "on macOS a new service is installed even if launchd still needs a moment to remove the old one, and a stopped service is not reported as running",
+  () => {
+    const at = directory()
+    pretend("darwin")
+    vi.stubEnv("HOME", at)
+    vi.stubEnv("PATH", `${at}:${process.env["PATH"]}`)
+    const launchctl = `#!/bin/sh
+cd '${at}'
+echo "$1" >> calls
+[ "$1" = list ] && cat state && exit 0
+[ "$1" = bootstrap ] || exit 0
+[ -e going ] && rm going && echo 'Bootstrap failed: 5: Input/output error' >&2 && exit 5
+touch going
+`
+    writeFileSync(join(at, "launchctl"), launchctl, { mode: 0o700 })
+
+    expect(installService(join(at, "p"))).toMatchObject({ type: "installed" })
+    expect(installService(join(at, "p"))).toMatchObject({ type: "installed" })
+    expect(readFileSync(join(at, "calls"), "utf8")).toBe(
+      "bootstrap\nbootout\nbootstrap\nbootstrap\n",
+    )
+    writeFileSync(join(at, "state"), `{ "LastExitStatus" = 0; "PID" = 4711; };`)
+    expect(serviceState(join(at, "p"))).toMatchObject({ installed: true, running: true })
+    writeFileSync(join(at, "state"), `{ "LastExitStatus" = 0; };`)
+    expect(serviceState(join(at, "p"))).toMatchObject({ installed: true, running: false })
+  },
+)
+
+test("on Windows a profile has only one service, however its path is spelled", () => {
+  const at = directory()
+  const [ordinary, other] = [join(at, "quorate"), join(at, "Other")]
+  for (const path of [ordinary, other]) mkdirSync(path)
+  // If the file system distinguishes capitals, links stand for the other spellings.
+  const isSame = existsSync(join(at, "OTHER"))
+  if (!isSame) symlinkSync(ordinary, join(at, "QUORATE"))
+  if (!isSame) symlinkSync(other, join(at, "OTHER"))
+  vi.stubEnv("LOCALAPPDATA", at)
+  pretend("win32")
+
+  for (const spelled of [`${other}${sep}`, `${at}/OTHER`])
+    expect(ownService(spelled)).toEqual(ownService(other))
+  expect(ownService(`${at}/QUORATE`).name).toBe("quorate")
+  expect(ownService(other).name).toMatch(/^quorate-/)
+})

@@ -1,0 +1,77 @@
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
+
+import { expect, onTestFinished, test, vi } from "vitest"
+
+import { storeOf } from "../src/store.ts"
+
+function withVariables(variables: Readonly<Record<string, string>>): void {
+  for (const name of ["QUORATE_STORE", "QUORATE_KEY"]) vi.stubEnv(name, variables[name] ?? "")
+  onTestFinished(() => void vi.unstubAllEnvs())
+}
+
+const KEY = Buffer.alloc(32, 7).toString("base64")
+
+test.each([
+  ["redis://db:6379", "redis"],
+  ["rediss://db", "redis"],
+  ["redis+sentinel://a:26379,b:26379/main", "redis"],
+  ["postgresql://db/app", "postgres"],
+  ["https://a:2379,https://b:2379", "etcd"],
+])("the command recognizes the kind of store from %s", (url, store) => {
+  withVariables({ QUORATE_STORE: url, QUORATE_KEY: KEY })
+
+  expect(storeOf({ account: "a" }, "token")).toEqual({
+    cluster: { [store]: url, account: "a" },
+    key: "env:QUORATE_KEY",
+  })
+})
+
+test("the command reads the store's URL from a file, and the key from the place that QUORATE_KEY names", () => {
+  withVariables({ QUORATE_KEY: "file:/run/secrets/key" })
+  const directory = mkdtempSync(join(tmpdir(), "quorate-store-"))
+  onTestFinished(() => rmSync(directory, { recursive: true }))
+  const storeFile = join(directory, "url")
+  writeFileSync(storeFile, "postgres://u:p@db/app\n", { mode: 0o600 })
+
+  expect(storeOf({ storeFile }, "status")).toEqual({
+    cluster: { postgres: "postgres://u:p@db/app", account: undefined },
+    key: "file:/run/secrets/key",
+  })
+})
+
+test("the command looks for a fleet's login under the prefix in QUORATE_PREFIX", () => {
+  withVariables({ QUORATE_STORE: "redis://db", QUORATE_KEY: KEY })
+  vi.stubEnv("QUORATE_PREFIX", "app1")
+
+  expect(storeOf({}, "status")).toMatchObject({ cluster: { prefix: "app1" } })
+})
+
+test("`--profile` takes precedence over the store in the environment", () => {
+  withVariables({ QUORATE_STORE: "redis://db", QUORATE_KEY: KEY })
+
+  expect(storeOf({ profile: "here" }, "token")).toBeNull()
+})
+
+test("without a store, `--account` names a login on this machine", () => {
+  withVariables({})
+
+  expect(storeOf({ account: "work" }, "token")).toBeNull()
+})
+
+test.each([
+  [{ QUORATE_KEY: KEY }, { account: "a" }, "token", /no store is named/],
+  [{ QUORATE_STORE: "redis://db" }, {}, "token", /needs its key/],
+  [{ QUORATE_STORE: "user:secret@db", QUORATE_KEY: KEY }, {}, "token", /not the URL of a store/],
+  [{ QUORATE_STORE: "redis://db", QUORATE_KEY: KEY }, {}, "invite", /logins that devices share/],
+  [{ QUORATE_KEY: KEY }, { account: "a", profile: "p" }, "token", /leave out/],
+])(
+  "the command refuses a store that it cannot use: variables %j, options %j, command %s",
+  (variables, choice, command, said) => {
+    withVariables(variables)
+
+    expect(() => storeOf(choice, command)).toThrow(said)
+    expect(() => storeOf(choice, command)).not.toThrow(/secret/)
+  },
+)

@@ -1,0 +1,58 @@
+import { PassThrough } from "node:stream"
+
+import { expect, onTestFinished, test, vi } from "vitest"
+
+import { askSecret, answered, confirmed } from "../../src/terminal/confirm.ts"
+
+function terminal(): { stdin: PassThrough; stderr: PassThrough; shown: () => string } {
+  const stderr = new PassThrough()
+  return { stdin: new PassThrough(), stderr, shown: () => String(stderr.read()) }
+}
+
+const { signal } = new AbortController()
+
+test("a ticket that is pasted at the prompt is read completely and not shown", async () => {
+  const at = terminal()
+  const ticket = "QUORATE1".padEnd(4_096, "A")
+
+  const asked = askSecret("ticket", signal, at)
+  at.stdin.write(`${ticket}\r`)
+
+  expect(await asked).toBe(ticket)
+  expect(at.shown()).toBe("ticket (what you paste stays hidden): \n")
+})
+
+test("a prompt for a secret returns nothing at the end of the input, and ends at a signal", async () => {
+  const [ended, interrupted] = [terminal(), terminal()]
+  const controller = new AbortController()
+
+  const nothing = askSecret("ticket", signal, ended)
+  ended.stdin.end()
+  const never = askSecret("ticket", controller.signal, interrupted)
+  controller.abort(new Error("interrupted"))
+
+  expect(await nothing).toBe("")
+  await expect(never).rejects.toThrow("interrupted")
+})
+
+test.each([
+  ["a question", answered],
+  ["a question that wants yes or no", confirmed],
+] as const)("Ctrl-C at %s ends the command and does not count as an answer", async (_, ask) => {
+  const { stderr, stdin } = terminal()
+  const controller = new AbortController()
+  const heard = (event: string): boolean => {
+    if (event === "SIGINT") controller.abort(new Error("interrupted"))
+    return true
+  }
+  const emit = vi.spyOn(process, "emit").mockImplementation(heard as never)
+  onTestFinished(() => emit.mockRestore())
+
+  const never = ask("Go on?", controller.signal, {
+    stderr: Object.assign(stderr, { isTTY: true }),
+    stdin: Object.assign(stdin, { isTTY: true }),
+  })
+  stdin.write("\u0003")
+
+  await expect(never).rejects.toThrow("interrupted")
+})

@@ -1,0 +1,113 @@
+// The tests of what a command tells a user who is waiting for it.
+
+import { afterEach, beforeEach, expect, test, vi } from "vitest"
+
+import { closeAfterAnswer, printWaits } from "../../src/terminal/waiting.ts"
+import type { ClusterStatus } from "../../../../src/session/types.ts"
+
+const member = (name: string, more: object = {}) => ({ id: name, name, connected: true, ...more })
+const DESK = member("desk", { self: true })
+const WELL = {
+  stage: "refreshing",
+  cause: null,
+  quorum: true,
+  holder: null,
+  members: [DESK, member("laptop")],
+}
+
+/** What the command has said `ms` after it began to wait. */
+function toldAfter(ms: number, status: object, json = false): readonly string[] {
+  const notes: string[] = []
+  const output = { json, note: (text: string) => void notes.push(text) }
+  const stop = printWaits(output, () => ({ ...WELL, ...status }) as unknown as ClusterStatus)
+  vi.advanceTimersByTime(ms)
+  stop()
+  return notes
+}
+
+beforeEach(() => void vi.useFakeTimers())
+afterEach(() => void vi.useRealTimers())
+
+test.each([
+  [
+    "devices that do not answer",
+    { quorum: false, members: [DESK, member("laptop", { connected: false }), member("tower")] },
+    'trying to reach "laptop"',
+  ],
+  [
+    "another device's refresh",
+    { holder: "laptop" },
+    'waiting for "laptop", which renews the token',
+  ],
+  [
+    "the answer to a refresh that was probably lost",
+    { cause: "in_doubt", holder: "desk" },
+    "the answer of the last refresh was lost; waiting in case it still comes",
+  ],
+  [
+    "a host that does not answer",
+    { cause: "host_silent" },
+    "waiting for the program that runs this login here, which doesn't answer",
+  ],
+  [
+    "a store that cannot be reached",
+    { cause: "store_unreachable" },
+    "waiting for the login's store, which cannot be reached",
+  ],
+])("a command that waits for %s says so once, after a second", (_, status, text) => {
+  expect(toldAfter(900, status)).toEqual([])
+  expect(toldAfter(60_000, status)).toEqual([text])
+})
+
+test("a command that opens several sessions mentions each reason once", () => {
+  const notes: string[] = []
+  const output = { json: false, note: (text: string) => void notes.push(text) }
+  const status = { ...WELL, holder: "laptop" } as unknown as ClusterStatus
+  for (let opened = 0; opened < 3; opened += 1) {
+    const stop = printWaits(output, () => status)
+    vi.advanceTimersByTime(5_000)
+    stop()
+  }
+
+  expect(notes).toHaveLength(1)
+})
+
+test("a command does not mention an ordinary refresh, and with --json it reports no waiting at all", () => {
+  expect(toldAfter(2_500, { holder: "desk" })).toEqual([])
+  expect(toldAfter(60_000, { quorum: false }, true)).toEqual([])
+  // After a recovery the lost device counts as the holder until the user has logged in.
+  expect(toldAfter(60_000, { cause: "login_awaited", holder: "laptop" })).toEqual([])
+})
+
+test("a command that waits for the authorization server says so after three seconds", () => {
+  expect(toldAfter(5_000, { holder: "desk" })).toEqual([
+    "waiting for the authorization server's answer",
+  ])
+})
+
+test("a command that ends during its refresh says that it waits, and gives up if no answer can come", async () => {
+  const notes: string[] = []
+  const session = {
+    status: () => ({ ...WELL, holder: "desk" }) as unknown as ClusterStatus,
+    close: () => new Promise<void>(() => {}),
+  }
+
+  const ended = closeAfterAnswer(session, { json: false, note: (text) => void notes.push(text) })
+  vi.advanceTimersByTime(1_000)
+  expect(notes).toEqual(["waiting for the server's answer to a refresh"])
+  vi.advanceTimersByTime(130_000)
+
+  await ended
+})
+
+test("a command whose session can't be closed ends after ten seconds, if it waits for no answer", async () => {
+  const session = {
+    status: () => WELL as unknown as ClusterStatus,
+    close: () => new Promise<void>(() => {}),
+  }
+
+  const ended = closeAfterAnswer(session, { json: false, note: () => {} })
+  vi.advanceTimersByTime(10_000)
+
+  await expect(ended).resolves.toBeUndefined()
+})

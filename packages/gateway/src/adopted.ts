@@ -1,0 +1,153 @@
+/**
+ * The programs on this device that get their tokens from quorate, although they only know OAuth.
+ * Each one has a client of the gateway and a note with the path of its file. `moves/mover.ts` moves
+ * their logins.
+ */
+
+import { hash } from "node:crypto"
+import { readFileSync, rmSync } from "node:fs"
+import { basename, join } from "node:path"
+
+import { attempt } from "../../../src/core/base/errors.ts"
+import { loadPart } from "../../../src/core/base/late.ts"
+import { isJsonObject, parseJson } from "../../../src/core/oauth/json.ts"
+import { writeDurably } from "../../../src/io/files/change-file.ts"
+import { ADOPTED, hasNewPrograms } from "../../../src/io/machine/keys/shared-programs.ts"
+import type { ProfileDirectory } from "../../../src/io/machine/profile.ts"
+import type { Session } from "../../../src/session/types.ts"
+import { namesIn, removeClient } from "./clients.ts"
+import { hasMoves } from "./moves/records.ts"
+
+const NOTE = ".program."
+/** How long to wait for a token that tells the other devices about a program, in ms. */
+const TELLING_MS = 10_000
+
+/** What `adopt` notes about a program. The note holds no secret. */
+interface ProgramNote {
+  readonly file: string
+}
+
+interface AdoptedProgram {
+  readonly client: string
+  /** Null if 0.3.0 adopted the program, which noted only a name. */
+  readonly file: string | null
+}
+
+/** Returns the name of the gateway's client for the program with this file. */
+export function clientForFile(path: string): string {
+  const digest = hash("sha256", path, "hex").slice(0, 8)
+  return `${ADOPTED}${basename(path)
+    .replaceAll(/[^\w.-]/g, "_")
+    .slice(0, 40)}.${digest}`
+}
+
+/** Returns the adopted programs of a profile. */
+export function adoptedPrograms({ gatewayClients }: ProfileDirectory): readonly AdoptedProgram[] {
+  return namesIn(gatewayClients)
+    .filter((name) => name.startsWith(ADOPTED))
+    .map((client) => ({ client, file: noteOf(gatewayClients, client)?.file ?? null }))
+}
+
+function noteOf(clients: string, client: string): ProgramNote | null {
+  const text = attempt(() => readFileSync(join(clients, NOTE + client), "utf8"))
+  const note = text === null ? null : parseJson(text)
+  return isJsonObject(note) ? (note as unknown as ProgramNote) : null
+}
+
+export function writeNote(clients: string, client: string, note: ProgramNote): void {
+  writeDurably(join(clients, NOTE + client), JSON.stringify(note))
+}
+
+/** The note about the program that has taken the login back. */
+const GIVEN_BACK = "given-back"
+
+interface GivenBack extends ProgramNote {
+  /** The cluster's epoch since then. A later login has another one. */
+  readonly epoch: number
+}
+
+export function writeGivenBack(clients: string, note: GivenBack): void {
+  writeNote(clients, GIVEN_BACK, note)
+}
+
+/** Returns null if no program has ever taken the profile's login back. */
+export function givenBack(clients: string): GivenBack | null {
+  return noteOf(clients, GIVEN_BACK) as GivenBack | null
+}
+
+/** Removes a program's client and its note. */
+export function removeProgram(clients: string, client: string): void {
+  removeClient(clients, client)
+  rmSync(join(clients, NOTE + client), { force: true })
+}
+
+/**
+ * Finishes interrupted moves of logins. The gateway calls this before it answers a program.
+ * @param shown the placeholder that the program has sent.
+ * @throws QuorateError `NO_QUORUM` (retryable) if there is no login yet because one is still being
+ *   moved.
+ */
+export async function finishCutOffMoves(
+  clients: string,
+  session: Session,
+  shown: string | null = null,
+): Promise<void> {
+  if (!hasMoves(clients)) return
+  const { Mover } = await loadPart(import("./moves/mover.ts"))
+  let waiting: readonly unknown[]
+  try {
+    waiting = await Mover.run(clients, session, (mover) => mover.settle(shown))
+  } catch (error) {
+    waiting = [error]
+  }
+  // As long as the cluster has a login, programs don't have to wait for another one.
+  if (waiting.length > 0 && session.status().stage === "relogin") throw waiting[0]
+}
+
+/**
+ * Finishes interrupted moves of logins as soon as the cluster can be asked.
+ * @returns a function that stops trying.
+ */
+export function finishMoves(clients: string, session: Session): () => void {
+  if (!hasMoves(clients)) return () => {}
+  let isBusy = false
+  const tryNow = (): void => {
+    if (isBusy) return
+    isBusy = true
+    finishCutOffMoves(clients, session)
+      .finally(() => {
+        isBusy = false
+        if (!hasMoves(clients)) stop()
+      })
+      // A move that can't be finished yet is tried again when the cluster's state changes.
+      .catch(() => {})
+  }
+  const stop = session.subscribe(tryNow)
+  tryNow()
+  return stop
+}
+
+/**
+ * Lets the other devices know that they have to accept the placeholders of this device's programs.
+ * They learn it with the next token, so this asks for one.
+ */
+export async function tellOtherDevices(clients: string, session: Session): Promise<void> {
+  const { members, stage } = session.status()
+  const canTell = members.some(({ capability, self }) => self && capability === "full")
+  if (!canTell || members.length === 1 || stage === "relogin" || !hasNewPrograms(clients)) return
+  // If there is no token now, they learn it later.
+  await session.getToken({ mode: "force", timeoutMs: TELLING_MS }).catch(() => null)
+}
+
+/**
+ * Makes each adopted program ask for a new access token soon, by changing the expiry time in its
+ * file to the past. Called after a new login, because the old access tokens no longer work.
+ */
+export async function expireProgramTokens(directory: ProfileDirectory): Promise<void> {
+  const files = adoptedPrograms(directory).flatMap(({ file }) => (file === null ? [] : [file]))
+  if (files.length === 0) return
+  const { expireToken } = await loadPart(import("./program-file.ts"))
+  // If a file is gone or can't be changed now, its program asks when its old token's expiry time
+  // comes.
+  for (const file of files) attempt(() => expireToken(file))
+}

@@ -1,0 +1,315 @@
+/**
+ * The gateway's clients. Each one has a name, and a file with its secret. A new file admits a
+ * client, and removing the file revokes its secret. Both take effect without a restart.
+ */
+
+import { randomBytes, timingSafeEqual } from "node:crypto"
+import { existsSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs"
+import { join } from "node:path"
+
+import { attempt, usageError } from "../../../src/core/base/errors.ts"
+import { readKeyFile, writeOnce } from "../../../src/io/machine/keys/key-file.ts"
+import {
+  derivedFrom,
+  digestOf,
+  placeholderId,
+  placeholdersWith,
+  placeholderWith,
+} from "../../../src/io/machine/keys/placeholders.ts"
+import { KEY_CHARACTERS, programKeysIn } from "../../../src/io/machine/keys/program-keys.ts"
+import { ADOPTED, othersPlaceholders } from "../../../src/io/machine/keys/shared-programs.ts"
+import { isWindows } from "../../../src/io/machine/windows/access.ts"
+
+/** The name of the client that is made at the first start. */
+export const DEFAULT_CLIENT = "default"
+/**
+ * 256 bits in base64url. That is also a valid WebSocket subprotocol, the only place where a browser
+ * can send a secret.
+ */
+const SECRET_BYTES = 32
+/**
+ * What keys are derived for: `dashboard` for a read-only key (see {@link passWith}), and `owner`
+ * for the key with which the client's owner can act on the dashboard. Neither key reveals the
+ * secret.
+ */
+export type KeyPurpose = "dashboard" | "owner"
+const NAME = /^[A-Za-z0-9][A-Za-z0-9_.-]{0,63}$/
+const CLIENTS_MAX = 256
+/** A program on another device is counted and logged under a name that begins with this. */
+const OTHER_DEVICE = "program-"
+/**
+ * Read the files again after this time, in ms, even if the folder seems unchanged. A changed mode
+ * doesn't show there, and some file systems don't record when a folder changes.
+ */
+const LOOK_EVERY_MS = 500
+
+/**
+ * Returns the secret of the client `name`. Makes one if there is none.
+ *
+ * @throws QuorateError `USAGE` if no client can have this name. `KEY_UNUSABLE`, which names the
+ *   file, if the file can't be used.
+ */
+export function secretOf(directory: string, name: string): string {
+  checkName(name)
+  mkdirSync(directory, { recursive: true, mode: 0o700 })
+  const path = join(directory, name)
+  refuseOtherCase(directory, name, path)
+  const secret = randomBytes(SECRET_BYTES).toString("base64url")
+  let kept = readKeyFile(path, KEY_CHARACTERS)
+  try {
+    if (kept === null) writeOnce(path, Buffer.from(secret, "latin1"))
+  } catch (error) {
+    // Another process may have made it at the same moment.
+    kept = readKeyFile(path, KEY_CHARACTERS)
+    if (kept === null) throw error
+  }
+  return kept === null ? secret : Buffer.from(kept).toString("latin1")
+}
+
+/**
+ * Returns a read-only key that is derived from a client's secret. It opens metrics, status and the
+ * dashboard, but no tokens. It is revoked together with the secret.
+ */
+export function passWith(secret: string): string {
+  return derivedFrom(digestOf(secret), "dashboard")
+}
+
+/**
+ * Returns the placeholder that a program has instead of the login's refresh token. It opens only
+ * the token endpoint, and ends with the client.
+ *
+ * @param name the program's client.
+ * @throws QuorateError `USAGE`, `KEY_UNUSABLE`.
+ */
+export function placeholderFor(directory: string, name: string): string {
+  return placeholderWith(secretOf(directory, name))
+}
+
+/**
+ * Removes a client, whose secret then opens nothing. Returns false if there was none.
+ *
+ * @throws QuorateError `USAGE`.
+ */
+export function removeClient(directory: string, name: string): boolean {
+  checkName(name)
+  // Compare the exact name first, because the file of `editor` may also open as `Editor`.
+  if (!namesIn(directory).includes(name)) return false
+  rmSync(join(directory, name), { force: true })
+  return true
+}
+
+/**
+ * Like {@link removeClient}, and also tells the client's program that its login has ended.
+ *
+ * @throws QuorateError `USAGE`.
+ */
+export function revokeClient(directory: string, name: string): boolean {
+  checkName(name)
+  const secret = namesIn(directory).includes(name) ? readSecret(directory, name) : null
+  const keys = programKeysIn(directory)
+  if (secret !== null)
+    for (const one of placeholdersWith(secret, keys))
+      revokePlaceholder(directory, placeholderId(one))
+  return removeClient(directory, name)
+}
+
+/** The empty files that name revoked placeholders begin with this. */
+const REVOKED = ".revoked."
+
+function revokePlaceholder(directory: string, id: string): void {
+  writeFileSync(join(directory, `${REVOKED}${id}`), "", { mode: 0o600 })
+}
+
+/**
+ * Returns null if the file may not be used. `quorate gateway secret` says what is wrong with it.
+ */
+function readSecret(directory: string, name: string): Uint8Array | null {
+  return attempt(() => readKeyFile(join(directory, name), KEY_CHARACTERS))
+}
+
+/** Returns why no client can have this name, or null if one can. */
+export function problemOfName(name: string): string | null {
+  if (!NAME.test(name)) return "a client's name has 1 to 64 letters, digits, _ . -"
+  const isTaken = isWindows() && /^(?:con|prn|aux|nul|com\d|lpt\d)(?:\.|$)|\.$/i.test(name)
+  return isTaken ? `Windows allows no file with the name ${name}` : null
+}
+
+/** @throws QuorateError `USAGE` if no client can have this name. */
+export function checkName(name: string): void {
+  const problem = problemOfName(name)
+  if (problem !== null) throw usageError("USAGE", problem)
+}
+
+/**
+ * Refuses a name that differs from a known one only in capitals. On Windows and macOS `Editor` and
+ * `editor` are the same file, so the two clients would share a secret.
+ */
+function refuseOtherCase(directory: string, name: string, path: string): void {
+  if (!existsSync(path)) return
+  const names = namesIn(directory)
+  const known = names.find((other) => other.toLowerCase() === name.toLowerCase())
+  if (known === undefined || names.includes(name)) return
+  throw usageError(
+    "USAGE",
+    `there is a client ${known} already`,
+    "name it as it is, or choose a name that differs in more than capitals",
+  )
+}
+
+export function namesIn(directory: string): readonly string[] {
+  try {
+    return readdirSync(directory).filter((name) => NAME.test(name))
+  } catch {
+    return []
+  }
+}
+
+/**
+ * What a secret allows:
+ *
+ * - `read`: what is the same for everybody.
+ * - `look`: the state of a login, but no tokens.
+ * - `use`: tokens, and the APIs that they open.
+ * - `act`: to log in on the dashboard.
+ * - `refresh`: to get a token at the OAuth token endpoint.
+ */
+export type Right = "read" | "look" | "use" | "act" | "refresh"
+
+/**
+ * The client whose secret was sent, and what that secret allows. After its secret was replaced, a
+ * client with the same name counts as another one.
+ */
+export interface Client {
+  readonly name: string
+  readonly digest: Buffer
+  readonly rights: readonly Right[]
+  /**
+   * In a gateway with several accounts, the accounts that a secret with the right `use` opens.
+   * Absent if it opens all.
+   */
+  readonly accounts?: readonly string[]
+  /** True if only programs on this machine may send this secret. */
+  readonly isForHere?: boolean
+  /**
+   * The login that the secret belongs to, if the gateway serves several logins of a user. The
+   * secret opens no other login.
+   */
+  readonly login?: string
+}
+
+/** The rights of a client's own secret. */
+export const ALL_RIGHTS: readonly Right[] = ["read", "look", "use"]
+export const ONLY_LOOK: readonly Right[] = ["look"]
+export const ONLY_REFRESH: readonly Right[] = ["refresh"]
+
+/** Knows the gateway's clients. */
+export interface Clients {
+  /**
+   * Returns the client with this secret, read-only key or owner's key, or null if there is none.
+   * Every wrong secret takes the same time.
+   */
+  clientWithSecret(secret: string): Client | null
+  /** Returns one of the client's keys, or null if there is no such client or key. */
+  keyFor(name: string, purpose: KeyPurpose): string | null
+  /** Returns false if the client's secret was revoked. */
+  has(client: Client): boolean
+  /** Revokes a client's secret. Absent if only a change of the fleet's key can do that. */
+  revoke?(client: Client): void
+  /** True if this placeholder was revoked. False if it is unknown. */
+  wasRevoked?(placeholder: string): boolean
+}
+
+/**
+ * The clients that have a file on the disk. The files are read again when their folder has changed,
+ * because a program may ask right after `adopt` has made its client.
+ */
+export class ClientFiles implements Clients {
+  readonly #directory: string
+  #digests: ReadonlyMap<string, Buffer> = new Map()
+  /** The digest of each valid secret and key, with what it opens. */
+  #shown: readonly (readonly [Buffer, Client])[] = []
+  #hasOthersPlaceholder: (placeholder: string) => boolean = () => false
+  #lookedAtMs = -Infinity
+  #changedAtMs: number | null = null
+
+  constructor(directory: string) {
+    this.#directory = directory
+  }
+
+  clientWithSecret(secret: string): Client | null {
+    this.#look()
+    const digest = digestOf(secret)
+    let found: Client | null = null
+    for (const [shown, client] of this.#shown) if (timingSafeEqual(shown, digest)) found = client
+    return found ?? this.#ofOtherDevice(secret, digest)
+  }
+
+  /** The program of another device may run here, too, because its file is synchronized. */
+  #ofOtherDevice(secret: string, digest: Buffer): Client | null {
+    if (!this.#hasOthersPlaceholder(secret) || this.wasRevoked(secret)) return null
+    const name = `${OTHER_DEVICE}${placeholderId(secret)}`
+    return { name, digest, rights: ONLY_REFRESH, isForHere: true }
+  }
+
+  keyFor(name: string, purpose: KeyPurpose): string | null {
+    this.#look()
+    const digest = this.#digests.get(name)
+    return digest === undefined ? null : derivedFrom(digest, purpose)
+  }
+
+  has(client: Client): boolean {
+    this.#look()
+    const id = this.#idOfOther(client)
+    return id === null
+      ? this.#digests.get(client.name)?.equals(client.digest) === true
+      : !this.#isRevoked(id)
+  }
+
+  revoke(client: Client): void {
+    const id = this.#idOfOther(client)
+    if (id === null) revokeClient(this.#directory, client.name)
+    else revokePlaceholder(this.#directory, id)
+  }
+
+  wasRevoked(placeholder: string): boolean {
+    return this.#isRevoked(placeholderId(placeholder))
+  }
+
+  #isRevoked(id: string): boolean {
+    return existsSync(join(this.#directory, `${REVOKED}${id}`))
+  }
+
+  /** Returns the placeholder's ID for another device's program. Null for any other client. */
+  #idOfOther({ name }: Client): string | null {
+    const isOther = name.startsWith(OTHER_DEVICE) && !this.#digests.has(name)
+    return isOther ? name.slice(OTHER_DEVICE.length) : null
+  }
+
+  #look(): void {
+    const now = performance.now()
+    const changedAtMs = attempt(() => statSync(this.#directory).mtimeMs)
+    if (changedAtMs === this.#changedAtMs && now - this.#lookedAtMs < LOOK_EVERY_MS) return
+    this.#changedAtMs = changedAtMs
+    this.#lookedAtMs = now
+    const digests = new Map<string, Buffer>()
+    const oldKeys = programKeysIn(this.#directory)
+    this.#shown = namesIn(this.#directory)
+      .slice(0, CLIENTS_MAX)
+      .flatMap((name): (readonly [Buffer, Client])[] => {
+        const secret = readSecret(this.#directory, name)
+        if (secret === null) return []
+        const digest = digestOf(secret)
+        digests.set(name, digest)
+        const owner = name === DEFAULT_CLIENT ? (["act"] as const) : []
+        const program = { name, digest, rights: ONLY_REFRESH, isForHere: name.startsWith(ADOPTED) }
+        return [
+          [digest, { name, digest, rights: ALL_RIGHTS }],
+          [digestOf(derivedFrom(digest, "dashboard")), { name, digest, rights: ONLY_LOOK }],
+          [digestOf(derivedFrom(digest, "owner")), { name, digest, rights: owner }],
+          ...placeholdersWith(secret, oldKeys).map((one) => [digestOf(one), program] as const),
+        ]
+      })
+    this.#digests = digests
+    this.#hasOthersPlaceholder = othersPlaceholders(this.#directory)
+  }
+}

@@ -1,0 +1,72 @@
+/**
+ * Reads from the member's store what happened to the login before the page was opened: logins,
+ * refreshes, and devices that came or went. The host may write to the store at the same time.
+ * Decides which entries of the audit log a visitor sees. `quorate audit` prints and checks all of
+ * them.
+ */
+
+import {
+  type EntryOrigin,
+  type EntrySummary,
+  auditLine,
+} from "../../../../src/core/refresh/state/audit-log.ts"
+import { NEWS_MAX } from "./chronicle.ts"
+import type { Event, News } from "./page/picture.ts"
+import { sqliteView } from "../../../../src/io/storage/sqlite.ts"
+import { decodeEntry, decodeState } from "../../../../src/io/wire/entries.ts"
+import { decodeSigned, readAuditLine } from "../../../../src/io/wire/signed.ts"
+
+const EVENTS: Readonly<Record<string, Event>> = {
+  login: "login",
+  logout: "logout",
+  result: "refreshed",
+  inherit: "refreshed",
+  admit: "joined",
+  remove: "removed",
+  renounce: "renounced",
+}
+
+type AuditEvent = EntrySummary & EntryOrigin
+
+/** Returns the oldest event first, or null if the store can't be read now. */
+export function historyOf(stateDb: string): readonly News[] | null {
+  try {
+    const persisted = sqliteView(stateDb).load()
+    if (persisted === null) return null
+    const { entries, snapshot } = persisted
+    const ledger = snapshot.data.length === 0 ? null : decodeState(snapshot.data).ledger
+    const texts = [...(ledger?.older ?? []), ...(ledger?.lines ?? [])].map(({ text }) => text)
+    const later = entries.flatMap((stored) =>
+      stored.type === "app" ? auditTextOf(stored.data) : [],
+    )
+    return newsOf([...texts, ...later].map(readAuditLine).filter((line) => line !== null))
+  } catch {
+    return null
+  }
+}
+
+/** Returns the text of an entry, or nothing for an entry of a newer version. */
+function auditTextOf(data: Uint8Array): readonly string[] {
+  try {
+    const { entry, mark } = decodeSigned(data)
+    return [auditLine(decodeEntry(entry, mark.level), mark, "unchecked")]
+  } catch {
+    return []
+  }
+}
+
+function newsOf(lines: readonly AuditEvent[]): readonly News[] {
+  const names = new Map(lines.map(({ member, name }) => [member, name]))
+  const seen = new Set<string>()
+  const news = lines.flatMap(({ atMs, by, epoch, generation, member, what }): readonly News[] => {
+    const event = EVENTS[what]
+    // Show each token only once, although two members may report it.
+    const key = [event, epoch, generation, generation === null ? `${member} ${atMs}` : ""].join(" ")
+    if (event === undefined || seen.has(key)) return []
+    seen.add(key)
+    const who = member ?? by
+    const number = event === "refreshed" ? generation : epoch
+    return [{ id: 0, atMs, what: event, who: names.get(who) ?? who, number, ms: null, ours: false }]
+  })
+  return news.slice(-NEWS_MAX).map((item, at) => ({ ...item, id: -NEWS_MAX + at }))
+}

@@ -1,0 +1,48 @@
+/**
+ * Lets the gateway's owner log in from the dashboard. Decides whether the dashboard's browser opens
+ * the login page, or the user types in a code on any device. A code is needed if the browser is on
+ * another machine, because the login page sends its result to this machine.
+ *
+ * Only the page that asked is told where to log in. Otherwise another visitor could log in there
+ * with their own account.
+ */
+
+import { usageError, refusedError } from "../../../../src/core/base/errors.ts"
+import type { LoginPlace } from "./page/picture.ts"
+import type { LoginStep, Session } from "../../../../src/session/types.ts"
+
+/**
+ * Returns a function that begins a login. An earlier one that isn't finished ends. The function
+ * throws a QuorateError with a message for the user.
+ *
+ * @param closed ends an unfinished login.
+ */
+export function dashboardLogin(
+  session: Session,
+  closed: AbortSignal,
+): (order: unknown) => Promise<LoginPlace> {
+  let open = new AbortController()
+  return async (order) => {
+    const { do: what, here } = (order ?? {}) as Readonly<Record<string, unknown>>
+    if (what !== "log-in") throw usageError("USAGE", "there is no such action here")
+    if (session.status().stage !== "relogin")
+      throw refusedError("DECLINED", "the login still works")
+    open.abort()
+    open = new AbortController()
+    const signal = AbortSignal.any([open.signal, closed])
+    return new Promise((resolve, reject) => {
+      const progress = (step: LoginStep): void => {
+        if (step.type === "page") resolve({ url: step.url, code: null })
+        if (step.type === "code")
+          resolve({ url: step.completeUrl ?? step.url, code: step.userCode })
+      }
+      // Don't open a browser on this machine, because the dashboard's page shows the user where to
+      // log in.
+      const openBrowser = (): void => {}
+      const way = here === true ? undefined : "device"
+      // An error only counts until the user is told where to log in. After that the status shows
+      // the result.
+      session.login({ way, openBrowser, progress, signal }).catch(reject)
+    })
+  }
+}

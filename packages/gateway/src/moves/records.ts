@@ -1,0 +1,116 @@
+/**
+ * Keeps on the disk which logins are on their way between a program's file and the cluster, one
+ * record for each file. A record holds a refresh token, so it is encrypted with the profile's key.
+ *
+ * 0.3.0 wrote a single record in clear text (`MOVING_LOGIN`). It may still do so if it hosts this
+ * profile, or runs a command for it.
+ */
+
+import { hash } from "node:crypto"
+import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs"
+import { dirname, join } from "node:path"
+
+import { attempt } from "../../../../src/core/base/errors.ts"
+import { isJsonObject, type JsonObject, parseJson } from "../../../../src/core/oauth/json.ts"
+import type { AtRest } from "../../../../src/core/ports/crypto.ts"
+import type { MovingLogin } from "../../../../src/core/ports/commands.ts"
+import { writeDurably } from "../../../../src/io/files/change-file.ts"
+import { MOVING_LOGIN, profileDirectory } from "../../../../src/io/machine/profile.ts"
+import { openKey } from "../../../../src/session/profile/settings.ts"
+import type { Edit } from "../program-file.ts"
+
+/** Who owns the login, and what comes next. `mover.ts` tells the whole story. */
+export type Step = "changing-file" | "held" | "proving" | "returning"
+
+export interface Move extends Omit<MovingLogin, "tokens"> {
+  readonly step: Step
+  /** Null if no login moves, because the program uses the one that the cluster has. */
+  readonly tokens: JsonObject | null
+  /**
+   * What was changed in the program's file, with its former refresh token. Empty if the file gets a
+   * login from the cluster.
+   */
+  readonly edits: readonly Edit[]
+  /**
+   * The file's bytes before and after the present change, as Latin-1. Absent if the file is not
+   * being changed.
+   */
+  readonly texts?: readonly [before: string, after: string]
+}
+
+const PREFIX = ".move."
+
+/** True while a login is on its way. Costs one look into the folder. */
+export function hasMoves(clients: string): boolean {
+  return recordsIn(clients).length > 0
+}
+
+function recordsIn(clients: string): readonly string[] {
+  const names = attempt(() => readdirSync(clients)) ?? []
+  return names.filter(
+    (name) => name === MOVING_LOGIN || (name.startsWith(PREFIX) && !name.endsWith(".new")),
+  )
+}
+
+export class MoveRecords {
+  readonly #clients: string
+  readonly #key: AtRest
+
+  private constructor(clients: string, key: AtRest) {
+    this.#clients = clients
+    this.#key = key
+  }
+
+  /**
+   * @param clients the folder of the gateway's clients in a profile. @throws QuorateError as
+   *   `openKey` does.
+   */
+  static async open(clients: string): Promise<MoveRecords> {
+    return new MoveRecords(clients, await openKey(profileDirectory(dirname(clients))))
+  }
+
+  /** Returns the records with their names. */
+  all(): readonly (readonly [name: string, move: Move])[] {
+    return recordsIn(this.#clients).flatMap((name) => {
+      const move = this.#read(name)
+      if (move !== null) return [[name, move] as const]
+      // This record is incomplete, because 0.3.0 was killed while it wrote the record. It hadn't
+      // changed the program's file yet.
+      this.write(name, null)
+      return []
+    })
+  }
+
+  /** @param move null removes the record. */
+  write(name: string, move: Move | null): void {
+    const path = join(this.#clients, name)
+    if (move === null) {
+      rmSync(path, { force: true })
+      // A process that was killed has left the draft of a record, which holds a refresh token, too.
+      for (const draft of readdirSync(this.#clients))
+        if (draft.startsWith(`${name}.`)) rmSync(join(this.#clients, draft), { force: true })
+      return
+    }
+    // A record of 0.3.0 gets a new name, so that 0.3.0 doesn't read it any more.
+    const next = name === MOVING_LOGIN ? recordName(move.file) : name
+    writeDurably(join(this.#clients, next), this.#key.seal(Buffer.from(JSON.stringify(move)), next))
+    if (next !== name) rmSync(path, { force: true })
+  }
+
+  #read(name: string): Move | null {
+    const path = join(this.#clients, name)
+    if (!existsSync(path)) return null
+    const bytes = readFileSync(path)
+    const isClear = name === MOVING_LOGIN
+    const plain = isClear ? bytes : this.#key.open(bytes, name)
+    const read = parseJson(Buffer.from(plain).toString("utf8"))
+    if (!isJsonObject(read)) return null
+    const old = { step: "changing-file", edits: [] } as const
+    return { ...old, ...(read as unknown as Partial<Move> & MovingLogin) }
+  }
+}
+
+/** The name of the record for a program's file. */
+export function recordName(file: string): string {
+  return PREFIX + hash("sha256", file, "hex").slice(0, 16)
+}

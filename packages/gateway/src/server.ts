@@ -1,0 +1,245 @@
+/**
+ * Starts the HTTP server of `quorate gateway` in front of a session. Decides what a connection may
+ * cost, so that no client can harm the member behind the session. The paths are in `routes.ts`, the
+ * events in `events.ts`.
+ */
+
+import {
+  createServer,
+  type IncomingMessage,
+  type RequestListener,
+  type Server,
+  type ServerOptions,
+  type ServerResponse,
+} from "node:http"
+import { createServer as createTlsServer } from "node:https"
+
+import { getRequestListener } from "@hono/node-server"
+
+import { openLog } from "../../../src/io/machine/log.ts"
+import { sessionMetrics } from "../../metrics/src/prometheus.ts"
+import type { Session } from "../../../src/session/types.ts"
+import { AccountServices, type AccountSource, serviceOf } from "./accounts.ts"
+import { type Guarded, opensWebSocket } from "./access.ts"
+import { requestCounter } from "./client-limits.ts"
+import { ClientFiles, type Clients } from "./clients.ts"
+import { limitConnections } from "./connections.ts"
+import { dashboardAccess } from "./dashboard/access.ts"
+import { DashboardContent } from "./dashboard/content.ts"
+import { Dashboard, DASHBOARD_PATH } from "./dashboard/server.ts"
+import { Successors } from "./gateway-proof.ts"
+import { type ListenAddress, listenIn, refuseClearText, type Tls } from "./listen-address.ts"
+import { alsoListenAt } from "./other-ports.ts"
+import { Upstream, type UpstreamOptions } from "./proxy.ts"
+import { gatewayApp, type Health } from "./routes.ts"
+import { serveSockets } from "./websockets.ts"
+
+export interface GatewayOptions {
+  readonly place: ListenAddress
+  readonly tls: Tls | null
+  /** The folder with the clients' secrets, or an object that knows the clients. */
+  readonly clients: string | Clients
+  /**
+   * The keys with which the gateway proves itself.
+   *
+   * @defaultValue none, for a gateway that belongs to no user
+   */
+  readonly proofKeys?: (() => readonly string[]) | undefined
+  /** Other ports of this machine at which the gateway answers, if they are free. */
+  readonly otherPorts?: readonly number[] | undefined
+  /** Opens the accounts besides the gateway's own login. @defaultValue there are none */
+  readonly accounts?: AccountSource | undefined
+  /** The profile's `state.db`, whose log the dashboard shows. Null if it shows none. */
+  readonly stateDb: string | null
+  /** Names by which clients may call the gateway, besides `localhost` and addresses. */
+  readonly hosts: readonly string[]
+  /** The web origins whose pages may send requests. */
+  readonly origins: readonly string[]
+  /** The API that gets all other requests, or null if there is none. */
+  readonly upstream: UpstreamOptions | null
+}
+
+export interface Gateway {
+  /** The address for clients: a URL, or `unix:PATH`. */
+  readonly url: string
+  /**
+   * The dashboard's address, with a code that admits one browser once. Null if the gateway listens
+   * at a socket file, which no browser can reach.
+   */
+  readonly dashboard: string | null
+  /** Ends every connection. The session stays open. */
+  close(): Promise<void>
+}
+
+/** The name of a gateway's only account. */
+const DEFAULT_ACCOUNT = "default"
+const CONNECTIONS_MAX = 4_096
+const HEADERS_MS = 10_000
+const REQUEST_MS = 30_000
+/** How long unfinished answers may take after the gateway was told to end, in ms. */
+const FAREWELL_MS = 500
+/**
+ * After this time without data, in ms, the operating system checks whether a client is still there.
+ * So the gateway needs no timer for that.
+ */
+const KEEP_ALIVE_MS = 60_000
+
+/**
+ * Serves `session` until closed.
+ *
+ * @throws QuorateError `USAGE` if clear text would leave the machine; `CANNOT_LISTEN`.
+ */
+export async function startGateway(session: Session, options: GatewayOptions): Promise<Gateway> {
+  const { accounts, clients: known, hosts, origins, place, tls } = options
+  refuseClearText(place, tls)
+  const clientFiles =
+    typeof known === "string" ? known : (accounts?.clientFiles?.(accounts.own) ?? null)
+  const clients = typeof known === "string" ? new ClientFiles(known) : known
+  const guarded: Guarded = {
+    clients,
+    countRequest: requestCounter(),
+    own: accounts?.own ?? DEFAULT_ACCOUNT,
+    hosts: place.type === "unix" ? null : new Set(hosts.map((host) => host.toLowerCase())),
+    origins: new Set(origins),
+    secure: tls !== null,
+  }
+  const service = await serviceOf(session, {
+    metrics: sessionMetrics(session, { clientType: "gateway" }),
+    upstream: options.upstream && new Upstream(session, options.upstream),
+    clientFiles,
+  })
+  const services = new AccountServices(service, accounts ?? null)
+  // With `clientFiles`, the accounts are the user's other logins. These have no paths of their own.
+  const hasAccounts = accounts !== undefined && accounts.clientFiles === undefined
+  const health = healthOf(session, hasAccounts)
+  const access = dashboardAccess(guarded)
+  const content = new DashboardContent(session, options.stateDb)
+  const dashboard = new Dashboard(content, access, guarded)
+
+  const hasUpstream = options.upstream !== null
+  const successors = new Successors()
+  const app = gatewayApp({
+    services,
+    hasAccounts,
+    hasUpstream,
+    proofKeys: options.proofKeys ?? (() => []),
+    successors,
+    health,
+    guarded,
+    dashboard,
+    log: openLog(undefined),
+  })
+  const server = serverOf(tls, getRequestListener(app.fetch, LISTENER))
+  // Requests to an API may take long. `proxy.ts` checks that they make progress.
+  if (hasUpstream) server.requestTimeout = 0
+  serveSockets(server, services, guarded, dashboard)
+  let leaveOthers = (): void => {}
+  const close = async (): Promise<void> => {
+    leaveOthers()
+    health.end()
+    successors.close()
+    services.close()
+    dashboard.close()
+    content.close()
+    await closeServer(server, [services, dashboard])
+  }
+  try {
+    const url = await listenIn(server, place, tls !== null)
+    leaveOthers = await alsoListenAt(options.otherPorts ?? [], server, successors)
+    const page = place.type === "unix" ? null : `${url}${DASHBOARD_PATH}#${access.invite()}`
+    return { url, dashboard: page, close }
+  } catch (error) {
+    await close()
+    throw error
+  }
+}
+
+/**
+ * The gateway is ready once the cluster or the store has answered. From then on, it can serve what
+ * it knows, even if there are no more answers.
+ */
+function healthOf(session: Session, isOfStore: boolean): Health & { readonly end: () => void } {
+  let hasAnswered = false
+  const look = (): void => {
+    hasAnswered ||= session.status().quorum
+    if (hasAnswered) stop()
+  }
+  let stop = (): void => {}
+  stop = session.subscribe(look)
+  look()
+  return {
+    get isLive() {
+      const { stage } = session.status()
+      return isOfStore || (stage !== "connecting" && stage !== "relogin")
+    },
+    get isReady() {
+      return hasAnswered
+    },
+    end() {
+      stop()
+      hasAnswered = false
+    },
+  }
+}
+
+/**
+ * Don't replace the application's own `Request` and `Response`, and let Node drop what isn't read
+ * of a body.
+ */
+const LISTENER = { overrideGlobalObjects: false, autoCleanupIncoming: false } as const
+
+function serverOf(tls: Tls | null, listener: ReturnType<typeof getRequestListener>): Server {
+  const options: ServerOptions = {
+    headersTimeout: HEADERS_MS,
+    requestTimeout: REQUEST_MS,
+    keepAlive: true,
+    keepAliveInitialDelay: KEEP_ALIVE_MS,
+    noDelay: true,
+    shouldUpgradeCallback: ({ headers }) => opensWebSocket(headers),
+  }
+  const onRequest = (...asked: Parameters<typeof listener>): void => void listener(...asked)
+  const server =
+    tls === null ? createServer(options, onRequest) : tlsServer(options, tls, onRequest)
+  server.on("checkContinue", (request, response) => {
+    askForBodyLate(request, response)
+    server.emit("request", request, response)
+  })
+  limitConnections(server, CONNECTIONS_MAX)
+  // The server continues after a connection that couldn't be accepted.
+  server.on("error", () => {})
+  return server
+}
+
+/**
+ * Tells a client that waits before it sends the body to go on, but only when the body is read. The
+ * API behind the gateway may refuse the request before that.
+ */
+function askForBodyLate(request: IncomingMessage, response: ServerResponse): void {
+  const read = request._read.bind(request)
+  request._read = (size) => {
+    request._read = read
+    if (!response.headersSent) response.writeContinue()
+    read(size)
+  }
+}
+
+/** Looks at the certificate's files before each connection, because they are renewed. */
+function tlsServer(options: ServerOptions, tls: Tls, onRequest: RequestListener): Server {
+  const secure = { ...tls, minVersion: "TLSv1.2" } as const
+  const server = createTlsServer({ ...options, ...secure }, onRequest)
+  return server.prependListener("connection", () => {
+    const { cert, key } = tls.renewed?.() ?? {}
+    if (cert !== undefined) server.setSecureContext({ ...secure, cert, key })
+  })
+}
+
+async function closeServer(server: Server, open: readonly { cut(): void }[]): Promise<void> {
+  if (!server.listening) return
+  const closed = new Promise((resolve) => server.close(resolve))
+  const late = setTimeout(() => {
+    server.closeAllConnections()
+    for (const one of open) one.cut()
+  }, FAREWELL_MS)
+  await closed
+  clearTimeout(late)
+}

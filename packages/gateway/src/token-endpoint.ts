@@ -1,0 +1,195 @@
+/**
+ * Answers programs that only know OAuth, like the token endpoint of their own server (RFC 6749 §6).
+ * Such a program has a placeholder instead of its refresh token. It gets the login's access token,
+ * and the same placeholder again.
+ *
+ * A program gives up when it hears that its login has ended. So the gateway says that only if it is
+ * certain. In all other cases it tells the program to ask again later.
+ */
+
+import { isQuorateError } from "../../../src/core/base/errors.ts"
+import { keyOfTarget } from "../../../src/core/oauth/targets.ts"
+import { isBound } from "../../../src/io/http/fetch.ts"
+import type { JsonObject } from "../../../src/session/json.ts"
+import { orAborted } from "../../../src/session/keep-alive.ts"
+import { loginFactsOf } from "../../../src/session/session.ts"
+import type { Token } from "../../../src/session/types.ts"
+import type { Permit } from "./access.ts"
+import type { AccountService } from "./accounts.ts"
+import { finishCutOffMoves } from "./adopted.ts"
+import { forCommand } from "./command-words.ts"
+import type { OAuthForm } from "./oauth-form.ts"
+import { asksForLess, targetForRequest } from "./requested-target.ts"
+import { commandFor } from "./user-logins.ts"
+
+export const TOKEN_PATH = "/oauth/token"
+export const REVOCATION_PATH = "/oauth/revoke"
+
+/**
+ * Programs ask up to five minutes before a token ends. If the new token ended sooner than that,
+ * they would ask again at once.
+ */
+const MIN_TTL_MS = 330_000
+/**
+ * How long to wait for a token before answering "try again later", in ms. Programs soon give up a
+ * request, and repeat it by themselves.
+ */
+const WAIT_MS = 5_000
+/** A program that asks again within this time, in ms, hasn't received the last answer. */
+const SEEN_MS = 60_000
+/**
+ * The lifetime of a placeholder, for programs that expect one. Some save it, and `release` removes
+ * it again.
+ */
+export const PLACEHOLDER_LIFE = { refresh_token_expires_in: 15_552_000 } as const
+
+export interface OAuthAnswer {
+  readonly status: number
+  readonly body: JsonObject
+}
+
+export function refusal(status: number, error: string, description: string): OAuthAnswer {
+  return { status, body: { error, error_description: description } }
+}
+
+/** The program has to ask again later. */
+function unavailable(description: string): OAuthAnswer {
+  return refusal(503, "temporarily_unavailable", description)
+}
+
+export const UNKNOWN_PLACEHOLDER: OAuthAnswer = refusal(
+  400,
+  "invalid_grant",
+  "this is not a placeholder of this gateway: run `quorate gateway secret NAME --refresh-token`",
+)
+
+/**
+ * For a program that was running when its login moved, and for a file from a device whose quorate
+ * doesn't tell the others about its programs. The login hasn't ended. A program that was told so
+ * might delete the one that its file has now.
+ */
+export const LOGIN_HAS_MOVED: OAuthAnswer = unavailable(
+  "this program's login has moved: start the program again. If that doesn't help, run `quorate adopt FILE` here",
+)
+
+/**
+ * For a program that uses quorate's login but wants to log in by itself, as
+ * `rclone config reconnect` does.
+ */
+export const LOGS_IN_ELSEWHERE: OAuthAnswer = refusal(
+  400,
+  "unsupported_grant_type",
+  "this program uses quorate's login. Run `quorate login` to renew it, or `quorate release FILE` to let the program log in by itself again",
+)
+
+/**
+ * The metadata of RFC 8414, for libraries that look for the endpoint.
+ *
+ * @param origin the gateway's address, as the client calls it.
+ */
+export function metadataOf(origin: string): JsonObject {
+  return {
+    issuer: origin,
+    token_endpoint: `${origin}${TOKEN_PATH}`,
+    revocation_endpoint: `${origin}${REVOCATION_PATH}`,
+    grant_types_supported: ["refresh_token"],
+    response_types_supported: ["none"],
+    token_endpoint_auth_methods_supported: ["none", "client_secret_basic", "client_secret_post"],
+  }
+}
+
+interface GivenToken {
+  readonly accessToken: string
+  readonly atMs: number
+  /** False if the program got this token because its API had refused the one before. */
+  readonly mayBeRefused: boolean
+}
+
+export class TokenEndpoint {
+  /** The last token that each client got for each target. */
+  readonly #given = new Map<string, GivenToken>()
+
+  async refresh(
+    form: OAuthForm,
+    placeholder: string,
+    entering: Promise<AccountService>,
+    permit: Permit,
+    signal: AbortSignal,
+  ): Promise<OAuthAnswer> {
+    const late = AbortSignal.timeout(WAIT_MS)
+    try {
+      // The gateway may have to open another login of the user first. If that takes too long, it
+      // continues in the background, and the next request finds it done.
+      const service = await orAborted(entering, late)
+      const { clientFiles, session } = service
+      if (clientFiles !== null)
+        await orAborted(finishCutOffMoves(clientFiles, session, placeholder), late)
+      if (form["grant_type"] !== "refresh_token")
+        return refusal(400, "unsupported_grant_type", "only refresh_token is served here")
+      return await this.#tokenFor(form, placeholder, service, permit, signal)
+    } catch (error) {
+      if (!isQuorateError(error)) return unavailable("the gateway failed")
+      if (error.code.startsWith("TARGET_")) return refusal(400, "invalid_target", error.message)
+      if (error.kind === "login") {
+        // The program may have got the login back while it waited.
+        if (!permit.holds) return LOGIN_HAS_MOVED
+        const hint = forCommand(error.hint ?? "run `quorate login`")
+        const named = hint.replaceAll("`quorate ", `\`${commandFor(permit.account)} `)
+        return refusal(400, "invalid_grant", `${error.message}: ${named}`)
+      }
+      return unavailable(error.message)
+    }
+  }
+
+  async #tokenFor(
+    form: OAuthForm,
+    placeholder: string,
+    service: AccountService,
+    permit: Permit,
+    signal: AbortSignal,
+  ): Promise<OAuthAnswer> {
+    const facts = loginFactsOf(service.session)
+    const target = targetForRequest(form, facts, service.tokens.current?.scope ?? null)
+    if (target === "unknown")
+      return refusal(400, "invalid_target", "the login does not name this API: see --target")
+    const { session, tokens } = await service.tokens.sourceFor(service.session, target)
+    const key = `${permit.account} ${permit.client} ${target === null ? "" : keyOfTarget(target)}`
+    const rejected = this.#tokenRefusedByApi(key, form)
+    const wish = { minTtlMs: MIN_TTL_MS, rejected, timeoutMs: WAIT_MS, signal }
+    const token = await session.getToken(wish)
+    if (!permit.holds) return LOGIN_HAS_MOVED
+    if (isBound(token))
+      return refusal(400, "invalid_request", "the login's tokens are bound to a key (DPoP)")
+    this.#rememberGiven(key, token, rejected !== undefined)
+    const body = {
+      ...loginFactsOf(service.session).serverFields,
+      access_token: token.accessToken,
+      token_type: token.tokenType,
+      // Go's library takes 0 for a token that never ends.
+      expires_in: Math.max(1, Number(tokens.json(token)["expires_in"])),
+      refresh_token: placeholder,
+      ...PLACEHOLDER_LIFE,
+      // Some libraries fail if the answer names more scopes than they asked for.
+      ...(token.scope !== null && !asksForLess(form, token.scope) && { scope: token.scope }),
+    }
+    return { status: 200, body }
+  }
+
+  /**
+   * Returns the token that an API has refused, as far as the request shows that. Codex says so in
+   * its request. Other programs just ask again while their token is still valid. A script that asks
+   * at each start does the same, and must not cause a refresh each time. So after a program got a
+   * token in place of a refused one, asking again no longer counts as a refusal.
+   */
+  #tokenRefusedByApi(key: string, form: OAuthForm): string | undefined {
+    const given = this.#given.get(key)
+    const isSaid = form["refresh_reason"] === "unauthorized_recovery"
+    const isLate = performance.now() - (given?.atMs ?? Infinity) >= SEEN_MS
+    return isSaid || (isLate && given?.mayBeRefused === true) ? given?.accessToken : undefined
+  }
+
+  #rememberGiven(key: string, { accessToken }: Token, inPlace: boolean): void {
+    if (this.#given.get(key)?.accessToken === accessToken) return
+    this.#given.set(key, { accessToken, atMs: performance.now(), mayBeRefused: !inPlace })
+  }
+}

@@ -1,0 +1,152 @@
+/**
+ * Keeps the tokens that the gateway's clients get. The rest of a token's lifetime is measured by
+ * the machine's uptime, from the moment when the gateway first saw the token. If it were measured
+ * by the machine's clock, every client would ask again at once when that clock is changed.
+ */
+
+import { isQuorateError } from "../../../src/core/base/errors.ts"
+import { within } from "../../../src/core/base/wait.ts"
+import { keyOfTarget, type TokenTarget } from "../../../src/core/oauth/targets.ts"
+import { isOlder } from "../../../src/core/refresh/types.ts"
+import type { Clock } from "../../../src/core/ports/clock.ts"
+import { type JsonObject, tokenJson } from "../../../src/session/json.ts"
+import { orAborted } from "../../../src/session/keep-alive.ts"
+import type { Session, Token } from "../../../src/session/types.ts"
+import { etagOf } from "../../../src/io/wire/gateway.ts"
+
+/** True if `If-None-Match` names the token. A proxy may have turned the tag into a weak one. */
+export function isKnown(ifNoneMatch: string, token: Token): boolean {
+  const etag = etagOf(token)
+  return ifNoneMatch.split(",").some((tag) => tag.trim().replace(/^W\//, "") === etag)
+}
+
+type TokenSession = Pick<Session, "getToken" | "subscribe">
+
+export class Tokens {
+  readonly #session: TokenSession
+  readonly #clock: Clock
+  readonly #unsubscribe: () => void
+  readonly #others = new Map<string, Promise<Source>>()
+  #newest: Token | null = null
+  /** True if the login has ended and there is no new one. */
+  hasLoginEnded = false
+  #endsAtUptimeMs = 0
+
+  /** When the promise resolves, the current token is known. */
+  static async of(session: TokenSession, clock: Clock): Promise<Tokens> {
+    const tokens = new Tokens(session, clock)
+    // If no token is valid, don't refresh yet, because no client has asked.
+    const token = await session.getToken({ mode: "cached-only" }).catch(() => null)
+    if (token !== null) tokens.#see(token)
+    return tokens
+  }
+
+  private constructor(session: TokenSession, clock: Clock) {
+    this.#session = session
+    this.#clock = clock
+    this.#unsubscribe = session.subscribe((event) => {
+      if (event.type !== "token") return
+      this.hasLoginEnded = event.token === null
+      if (event.token === null) this.#newest = null
+      else this.#see(event.token)
+    })
+  }
+
+  /** The newest token, while it is valid. */
+  get current(): Token | null {
+    return this.#newest !== null && this.#leftMs() > 0 ? this.#newest : null
+  }
+
+  /**
+   * Returns how long the token that `ifNoneMatch` names still lives, in ms. Infinity if it isn't
+   * the newest token.
+   */
+  remainingMs(ifNoneMatch: string): number {
+    const isNewest = this.#newest !== null && isKnown(ifNoneMatch, this.#newest)
+    return isNewest ? Math.max(0, this.#leftMs()) : Infinity
+  }
+
+  json(token: Token): JsonObject {
+    this.#see(token)
+    const { source: _, ...rest } = tokenJson(token)
+    const isNewest = this.#newest !== null && etagOf(this.#newest) === etagOf(token)
+    const leftMs = isNewest ? this.#leftMs() : token.expiresAt - this.#clock.wallMs()
+    const expiresIn = Math.max(0, Math.floor(leftMs / 1_000))
+    return { ...rest, expires_in: expiresIn, source: "gateway" }
+  }
+
+  /**
+   * Waits for a valid token other than the one that `ifNoneMatch` names. Causes no refresh.
+   *
+   * @returns null when the time is over or `signal` is aborted.
+   */
+  async next(ifNoneMatch: string, waitMs: number, signal: AbortSignal): Promise<Token | null> {
+    const { current } = this
+    if (current !== null && !isKnown(ifNoneMatch, current)) return current
+    let unsubscribe = (): void => {}
+    const news = new Promise<Token>((resolve) => {
+      unsubscribe = this.#session.subscribe((event) => {
+        if (event.type !== "token" || event.token === null) return
+        if (!isKnown(ifNoneMatch, event.token)) resolve(event.token)
+      })
+    })
+    try {
+      return await within(this.#clock, waitMs, orAborted(news, signal))
+    } catch {
+      return null
+    } finally {
+      unsubscribe()
+    }
+  }
+
+  /**
+   * Returns the source that answers requests for one target of the login. The first request creates
+   * it.
+   *
+   * @param target null for the login's first token.
+   * @throws QuorateError `TARGET_UNKNOWN`, `TARGET_REFUSED`.
+   */
+  async sourceFor(session: Session, target: TokenTarget | null): Promise<Source> {
+    if (target === null) return { session, tokens: this }
+    const key = keyOfTarget(target)
+    const existing = this.#others.get(key)
+    if (existing !== undefined) return existing
+    const own = session.for(target)
+    // Sources are only kept for targets that the login names, because clients may ask for anything.
+    await own.getToken({ mode: "cached-only" }).catch((error: unknown) => {
+      if (isQuorateError(error) && error.code.startsWith("TARGET_")) throw error
+    })
+    const made =
+      this.#others.get(key) ??
+      Tokens.of(own, this.#clock).then((tokens) => ({ session: own, tokens }))
+    this.#others.set(key, made)
+    return made
+  }
+
+  close(): void {
+    this.#unsubscribe()
+    for (const source of this.#others.values())
+      source.then(
+        ({ tokens }) => tokens.close(),
+        () => {},
+      )
+    this.#others.clear()
+  }
+
+  #see(token: Token): void {
+    // A newer token may have arrived while this one was on its way to its caller.
+    if (this.#newest !== null && !isOlder(this.#newest, token)) return
+    this.#newest = token
+    this.#endsAtUptimeMs = this.#clock.uptimeMs() + token.expiresAt - this.#clock.wallMs()
+  }
+
+  #leftMs(): number {
+    return this.#endsAtUptimeMs - this.#clock.uptimeMs()
+  }
+}
+
+/** The session and the tokens that answer requests for one target. */
+export interface Source {
+  readonly session: TokenSession
+  readonly tokens: Tokens
+}

@@ -1,0 +1,123 @@
+/**
+ * The address of this user's gateway. One gateway serves the programs of all the user's logins, so
+ * their files all have the same address.
+ *
+ * The port is 7867, unless another program than this user's gateway has that port when the first
+ * program is adopted. The port is then recorded and never changes, because the programs' files name
+ * it.
+ */
+
+import { mkdirSync, readFileSync } from "node:fs"
+import { createServer } from "node:net"
+import { join } from "node:path"
+
+import { attempt } from "../../../src/core/base/errors.ts"
+import type { MemberStatus } from "../../../src/core/ports/coordinator.ts"
+import { writeDurably } from "../../../src/io/files/change-file.ts"
+import { programKeyOf } from "../../../src/io/machine/keys/program-keys.ts"
+import { ADOPTED, haveOthersPrograms } from "../../../src/io/machine/keys/shared-programs.ts"
+import { namesIn } from "./clients.ts"
+import { askProof, type GatewayIdentity } from "./gateway-proof.ts"
+import { happens } from "./listen-address.ts"
+import { clientsOf, gatewayFolder, userLogins } from "./user-logins.ts"
+
+/** These are the keys for QUOR on a telephone. */
+const DEFAULT_PORT = 7_867
+const OTHER_PORTS = 32
+/** The first release whose devices accept the placeholders of other devices. */
+const SHARED_PLACEHOLDERS_SINCE = "0.5.0"
+
+/**
+ * Returns the address where this user's programs find the gateway: `http://127.0.0.1:PORT`. The
+ * first call chooses the port and records it.
+ */
+export async function gatewayAddress(): Promise<string> {
+  if (recordedPort() !== null) return currentAddress()
+  // Newer releases record the port when they adopt a program. The file of a program that 0.3.0 has
+  // adopted names the default port.
+  const hasOldPrograms = userLogins().some((profile) => hasAdopted(clientsOf(profile)))
+  const port = hasOldPrograms ? DEFAULT_PORT : await freePort()
+  mkdirSync(gatewayFolder(), { recursive: true, mode: 0o700 })
+  writeDurably(portFile(), String(port))
+  return currentAddress()
+}
+
+/**
+ * Like {@link gatewayAddress}, but never chooses a port. Returns the default port if none is
+ * recorded.
+ */
+export function currentAddress(): string {
+  return addressWithPort(recordedPort() ?? DEFAULT_PORT)
+}
+
+function addressWithPort(port: number): string {
+  return `http://127.0.0.1:${port}`
+}
+
+/** Tells the user that another program has the port that the adopted programs' files name. */
+export function strangerText(url: string): string {
+  return `FAILURE: another program listens at ${url}, where your programs send their client secrets. Find out which one it is and end it. If it is a gateway of quorate 0.3.0 or older, start it again with this version.`
+}
+
+/**
+ * The key with which this user's gateway proves itself to the user's other processes. It is on no
+ * other device, so not even a device that has the login can pose as the gateway.
+ */
+export function userKey(): string {
+  return programKeyOf(gatewayFolder())
+}
+
+/** Finds out whether the gateway at an address belongs to this user. */
+export function askGateway(address: string, signal?: AbortSignal): Promise<GatewayIdentity> {
+  return askProof(address, userKey(), signal)
+}
+
+/**
+ * Returns the names of the devices whose quorate is too old to accept placeholders of other
+ * devices.
+ */
+export function devicesWithOldPlaceholders(members: readonly MemberStatus[]): readonly string[] {
+  const isOld = ({ release, self }: MemberStatus): boolean =>
+    !self &&
+    release !== undefined &&
+    /^\d/.test(release) &&
+    release.localeCompare(SHARED_PLACEHOLDERS_SINCE, "en", { numeric: true }) < 0
+  return members.filter(isOld).map(({ name }) => name)
+}
+
+const portFile = (): string => join(gatewayFolder(), "port")
+
+function recordedPort(): number | null {
+  const port = Number(attempt(() => readFileSync(portFile(), "utf8")) ?? "")
+  return Number.isInteger(port) && port > 0 && port <= 65_535 ? port : null
+}
+
+/**
+ * True if programs on this device or another one use this login instead of their own. In that case
+ * a gateway has to run.
+ */
+export function hasPrograms(profile: string): boolean {
+  const clients = clientsOf(profile)
+  return hasAdopted(clients) || haveOthersPrograms(clients)
+}
+
+const hasAdopted = (clients: string): boolean =>
+  namesIn(clients).some((name) => name.startsWith(ADOPTED))
+
+/**
+ * Returns the first free port, beginning with the default one. The default port also counts as free
+ * if a gateway of this user has it.
+ */
+async function freePort(): Promise<number> {
+  if ((await askGateway(addressWithPort(DEFAULT_PORT))) === "own") return DEFAULT_PORT
+  for (let port = DEFAULT_PORT; port < DEFAULT_PORT + OTHER_PORTS; port += 1)
+    if (await isPortFree(port)) return port
+  return DEFAULT_PORT
+}
+
+async function isPortFree(port: number): Promise<boolean> {
+  const server = createServer().listen({ port, host: "127.0.0.1", exclusive: true })
+  const isFree = await happens(server, "listening")
+  server.close()
+  return isFree
+}

@@ -1,0 +1,58 @@
+import { expect, test } from "vitest"
+
+import { Chronicle, type ClusterView } from "../../src/dashboard/chronicle.ts"
+
+const CALM: ClusterView = {
+  epoch: 1,
+  generation: 4,
+  stage: "ready",
+  quorum: true,
+  holder: null,
+  life: { untilMs: 10_000 },
+  members: [
+    { id: "desktop", state: "up" },
+    { id: "laptop", state: "up" },
+  ],
+}
+
+/** Returns the messages that appear when the cluster goes through these states. */
+function told(
+  ...looks: readonly (readonly [atMs: number, view: Partial<ClusterView>])[]
+): string[] {
+  const chronicle = new Chronicle()
+  chronicle.viewChanged(CALM, 0)
+  for (const [atMs, view] of looks) chronicle.viewChanged({ ...CALM, ...view }, atMs)
+  return chronicle.story.map(({ ms, what, who }) => [what, who, ms].join(" ").trim())
+}
+
+test("the dashboard shows a refresh in one line, with the duration of its turn", () => {
+  const refresh = told([100, { holder: "laptop" }], [140, { generation: 5 }])
+
+  expect(refresh).toEqual(["refreshed laptop 40"])
+})
+
+test("the dashboard reports a lost majority if it lasts, but not during an election", () => {
+  const without = { quorum: false }
+
+  expect(told([100, without], [900, {}])).toEqual([])
+  expect(told([100, without], [6_000, without], [7_000, {}])).toEqual(["lost-quorum", "quorum"])
+})
+
+test("the dashboard reports that a member has gone", () => {
+  const members = [
+    { id: "desktop", state: "up" },
+    { id: "laptop", state: "away" },
+  ]
+
+  expect(told([100, { members }], [200, {}])).toEqual(["gone laptop", "back laptop"])
+})
+
+test("the dashboard says that all is well only when there is a valid token", () => {
+  const over = { life: { untilMs: 100 } }
+  const away = { ...over, stage: "connecting" as const }
+
+  expect(told([200, away], [300, over], [400, away], [500, over], [600, {}])).toEqual([
+    "stage",
+    "ready",
+  ])
+})

@@ -1,0 +1,98 @@
+// Who has which secret, as the tables of docs/concepts/security.md say it.
+
+import { createHash } from "node:crypto"
+import { readFileSync } from "node:fs"
+
+import { expect, test } from "vitest"
+
+import { memberClock, virtualScheduler } from "../../../cluster/simulate/world/clock.ts"
+import { memoryStorage } from "../../../cluster/simulate/world/storage.ts"
+import { CLUSTER } from "../../../cluster/simulate/world/world.ts"
+import type { ClusterState } from "../../../src/core/refresh/types.ts"
+import { ClientFiles, placeholderFor, secretOf } from "../src/clients.ts"
+import { identityFrom } from "../../../src/io/crypto/identity.ts"
+import { nodeCrypto } from "../../../src/io/crypto/node-crypto.ts"
+import { encodeState } from "../../../src/io/wire/entries.ts"
+import { StateMachine } from "../../../src/member/state/state-machine.ts"
+import { ServerClock } from "../../../src/member/time/server-clock.ts"
+import { Cluster } from "../../../test/helpers/simulated-cluster.ts"
+import { directory } from "../../../test/session/profiles.ts"
+
+/** Returns the rows of the table whose first row begins with these names. */
+function table(...names: readonly string[]): readonly (readonly string[])[] {
+  const lines = readFileSync("docs/concepts/security.md", "utf8").split("\n")
+  const start = lines.indexOf(`| ${names.join(" | ")} | ends with |`)
+  expect(start).toBeGreaterThan(0)
+  const rows = lines.slice(start + 2, lines.indexOf("", start))
+  return rows.map((row) => row.split("|").map((cell) => cell.trim())).map((row) => row.slice(1, -2))
+}
+
+const yes = (has: boolean): string => (has ? "yes" : "no")
+
+test("each device can open what the manual says, also if it has kept its old keys and gets the newest log", async () => {
+  const cluster = await Cluster.loggedIn({ members: 2 })
+  const settings = { ...cluster.settings(), clientAuthentication: "client_secret_basic" } as const
+  await cluster.finish(cluster.at(0).configure(settings, "secret"))
+  const [reader, witness] = [
+    await cluster.admit(0, "owner-only"),
+    await cluster.admit(0, "witness"),
+  ]
+  await cluster.runFor(5_000)
+  const before = cluster.state(0)
+  await cluster.finish(cluster.at(0).remove(cluster.member(1).id, true))
+  await cluster.until("the login was refreshed", () => cluster.status(0).generation === 2)
+  const after = cluster.state(0)
+  const opened = (at: number): readonly string[] => {
+    const state = machine(cluster.member(at).id, at, [before, after])
+    const { pair } = state.state
+    const opens = (read: () => unknown): string => {
+      try {
+        return yes(read() !== null)
+      } catch {
+        return "no"
+      }
+    }
+    return [
+      opens(() => state.accessBox(pair!)),
+      opens(() => state.refreshToken(pair!)),
+      opens(() => state.clientSecret()),
+    ]
+  }
+  const devices = [0, reader, witness, 1].map(opened)
+
+  const rows = table("secret", "full device", "reader", "witness", "removed device")
+  expect(rows.map(([, ...cells]) => cells)).toEqual(
+    [0, 1, 2].map((row) => devices.map((cells) => cells[row])),
+  )
+})
+
+/** Returns what a device makes of these states of the log, one after the other. */
+function machine(self: string, at: number, states: readonly ClusterState[]): StateMachine {
+  const identity = identityFrom(createHash("sha512").update(`member ${at}`).digest())
+  const server = new ServerClock(memberClock(virtualScheduler()), memoryStorage())
+  const made = new StateMachine({ self, crypto: nodeCrypto, identity, server }, CLUSTER, [])
+  for (const state of states) made.restore(encodeState(state))
+  return made
+}
+
+test("each secret of the gateway opens what the manual says", () => {
+  const clients = directory()
+  const files = new ClientFiles(clients)
+  const secrets = [
+    secretOf(clients, "default"),
+    files.keyFor("default", "dashboard") ?? "",
+    files.keyFor("default", "owner") ?? "",
+    placeholderFor(clients, "adopted.rclone"),
+  ]
+
+  const rights = secrets.map((secret) => new ClientFiles(clients).clientWithSecret(secret)?.rights)
+
+  const rows = table("secret", "tokens", "state", "log in on the dashboard", "token endpoint")
+  expect(rows.map(([, ...cells]) => cells)).toEqual(
+    rights.map((has) =>
+      (["use", "look", "act", "refresh"] as const).map((right) =>
+        yes(has?.includes(right) === true),
+      ),
+    ),
+  )
+})

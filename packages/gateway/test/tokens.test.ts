@@ -1,0 +1,19 @@
+import { expect, test } from "vitest"
+
+import { Tokens } from "../src/tokens.ts"
+import { systemClock } from "../../../src/io/machine/clock.ts"
+import { loggedIn, server } from "../../../test/session/profiles.ts"
+
+test("the tokens of the gateway's clients don't expire early if the wall clock is changed", async () => {
+  const { session } = await loggedIn(await server({ accessTokenTtlSeconds: 300 }))
+  let aheadMs = 0
+  const clock = { ...systemClock, wallMs: () => systemClock.wallMs() + aheadMs }
+  const tokens = await Tokens.of(session, clock)
+  const token = await session.getToken()
+
+  aheadMs = 3_600_000
+
+  expect(tokens.current).toMatchObject({ generation: 1 })
+  expect(tokens.json(token)["expires_in"]).toBeGreaterThan(290)
+  tokens.close()
+})

@@ -1,0 +1,264 @@
+/**
+ * Logs the user in to a remote MCP server. Finds the authorization server, and keeps the login
+ * where every program of this machine finds it. This file decides whether a login is needed, what
+ * it asks for, and what happens to the earlier login.
+ */
+
+import { isQuorateError } from "../../../src/core/base/errors.ts"
+import type { KeyPlace } from "../../../src/core/base/key-place.ts"
+import { machineLock } from "../../../src/io/machine/lock.ts"
+import { TAKE_ACCESS_TOKEN, type TakesAccessToken } from "../../../src/session/login/log-in.ts"
+import { openSession } from "../../../src/session/open.ts"
+import { wasAdmitted } from "../../../src/session/profile/inspect.ts"
+import type { LoginOptions, LoginStep, Session } from "../../../src/session/types.ts"
+import { findLogin, type FoundLogin, type ServerHints } from "./find-login.ts"
+import { finishJoin } from "./finish-join.ts"
+import {
+  type ChosenClient,
+  earlierClient,
+  LOGIN_MS,
+  type LoginNeeds,
+  newClient,
+  replaceIfForgotten,
+} from "./own-client.ts"
+import type { LoginProgress, LoginFolder, RemoteRecord } from "./login-folder.ts"
+import type { LoginRequirements } from "./shared-login.ts"
+import { nameOfLogin, type RedirectChoice, redirectUris } from "./redirect-ports.ts"
+import { dropShortLogin, keepShortLogin, readShortLogin } from "./short-login.ts"
+import { isClientUnknown } from "./unknown-client.ts"
+import { endUnusedLogins } from "./unused-logins.ts"
+
+export interface RemoteLoginOptions extends RedirectChoice, ServerHints, LoginRequirements {
+  /** More client metadata for the registration (RFC 7591). */
+  readonly metadata?: Readonly<Record<string, unknown>> | undefined
+  /**
+   * Either in the browser, or with a code on another device.
+   *
+   * @defaultValue the browser if there is a display
+   */
+  readonly way?: "browser" | "device" | undefined
+  readonly openBrowser?: LoginOptions["openBrowser"]
+  /** Where the key of a new profile is kept, as in `SessionOptions.key`. */
+  readonly key?: KeyPlace | undefined
+}
+
+export type LoginResult =
+  | "done"
+  /** The server asks for no login. */
+  | "needless"
+  /** Another process is logging in to the same server. */
+  | "busy"
+
+/** @throws QuorateError like `session.login`, and if the server can't be used. */
+export async function logIn(
+  folder: LoginFolder,
+  options: RemoteLoginOptions,
+  progress: (step: LoginStep) => void,
+  signal: AbortSignal,
+): Promise<LoginResult> {
+  folder.create()
+  const lock = machineLock(folder.lock)
+  try {
+    if (!lock.tryAcquire()) return "busy"
+    folder.writeProgress({})
+    const show = (step: LoginStep): void => {
+      const task = taskOf(step)
+      if (task !== null) folder.writeProgress({ task })
+      progress(step)
+    }
+    const result = await makeLogin(folder, options, show, signal)
+    folder.writeProgress(result === "done" ? { end: "done" } : { end: "failed", reason: NEEDLESS })
+    // The programs that wait for the login already know how it ended.
+    await endUnusedLogins(folder, signal)
+    return result
+  } catch (error) {
+    folder.writeProgress(endAfterError(error, folder.progress()))
+    throw error
+  } finally {
+    lock.close()
+  }
+}
+
+const NEEDLESS = "the server asks for no login"
+
+/** Returns what the user has to do now, in one line. Returns null if that hasn't changed. */
+export function taskOf(step: LoginStep): string | null {
+  if (step.type === "page") return `log in at ${step.url}`
+  return step.type === "code" ? `open ${step.url} and enter the code ${step.userCode}` : null
+}
+
+/**
+ * Describes why a login failed. If an error is unexpected, only its kind is named, because its text
+ * may contain a secret.
+ */
+function endAfterError(
+  error: unknown,
+  before: LoginProgress | null,
+): Pick<LoginProgress, "end" | "reason"> {
+  if (!isQuorateError(error))
+    return { end: "failed", reason: `internal error (${(error as Error).name})` }
+  const { code, message } = error
+  // The user can only have declined if there was something to do. If there was nothing to do yet,
+  // the server was too slow.
+  const isDeclined = before?.task != null && (code === "DECLINED" || code === "TIMEOUT")
+  return { end: isDeclined ? "declined" : "failed", reason: message }
+}
+
+async function makeLogin(
+  folder: LoginFolder,
+  options: RemoteLoginOptions,
+  progress: (step: LoginStep) => void,
+  signal: AbortSignal,
+): Promise<LoginResult> {
+  if (await hasWorkingLogin(folder, options, signal)) return "done"
+  const found = await findLogin(new URL(options.url), options, signal)
+  if (found === null) return "needless"
+  // This machine may share the login of another one since a `mcp join` that was killed. The user
+  // needn't log in then.
+  const wanted = { found, login: options, folder }
+  if (folder.record() === null && (await finishJoin(wanted, wasAdmitted, signal))) return "done"
+  const scopes = scopesFor(found, options.scope, folder.record())
+  const needs: LoginNeeds = { found, options, folder, scopes, signal }
+  const before = earlierClient(needs)
+  const client = await (before === null ? newClient(needs) : replaceIfForgotten(before, needs))
+  try {
+    await logInAs(client, needs, progress)
+  } catch (error) {
+    const isForgotten = isQuorateError(error) && error.statusCause === "invalid_client"
+    if (client !== before || options.client !== undefined || !isForgotten) throw error
+    await logInAs(await newClient(needs), needs, progress)
+  }
+  return "done"
+}
+
+/**
+ * True if there is a login that works. Another process may have logged in while this one was
+ * starting. If the client was refused, that may have been a proxy, or a server that was just
+ * starting. So this refreshes once more: if that succeeds, the login works.
+ */
+async function hasWorkingLogin(
+  folder: LoginFolder,
+  { isClientRefused = false, rejected, scope }: LoginRequirements,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const known = folder.record()
+  const missing = scopeWords(scope).filter((word) => !known?.scopes.includes(word))
+  if (known === null || missing.length > 0) return false
+  const short = await readShortLogin(folder, known.profile, rejected)
+  if (short !== null) return short.isUsable
+  const session = await openSession({ profile: folder.profile(known.profile) })
+  try {
+    const mode = isClientRefused ? "force" : undefined
+    await session.getToken({ mode, rejected, signal, timeoutMs: GET_TOKEN_MS })
+    return true
+  } catch (error) {
+    if (isQuorateError(error) && (error.code === "LOGIN_REQUIRED" || isClientUnknown(error)))
+      return false
+    throw error
+  } finally {
+    await session.close()
+  }
+}
+
+/**
+ * The scopes in the server's challenge take precedence over those in its metadata. The scopes of
+ * the previous login are requested again (MCP, "Scope Selection Strategy").
+ */
+function scopesFor(
+  { api, challenge, server }: FoundLogin,
+  wanted: string | undefined,
+  previous: RemoteRecord | null,
+): readonly string[] {
+  const asked = scopeWords(challenge?.scope)
+  const usual = asked.length > 0 ? asked : api.scopes
+  const lasting = server.scopes_supported?.includes("offline_access") ? ["offline_access"] : []
+  return [...new Set([...(previous?.scopes ?? []), ...usual, ...scopeWords(wanted), ...lasting])]
+}
+
+async function logInAs(
+  { clientAuthentication, clientId, clientSecret, endsAtMs, profile }: ChosenClient,
+  { found, folder, options, scopes, signal }: LoginNeeds,
+  progress: (step: LoginStep) => void,
+): Promise<void> {
+  const { account = null, key, openBrowser, parameters, url, way } = options
+  const { api, endpoints, issuer, server } = found
+  // A profile that was used before knows its provider, with the client's secret. The same provider
+  // without the secret would be refused as another one.
+  const isComplete = folder.record()?.profile === profile && clientSecret === undefined
+  const provider = { clientAuthentication, clientId, clientSecret, issuer, ...endpoints }
+  const session = await openSession({
+    key,
+    profile: folder.profile(profile),
+    provider: isComplete ? undefined : provider,
+  })
+  const { resource = api.resource } = options
+  let isShort = false
+  // Called if the server gives an access token without a refresh token. The token is kept beside
+  // the profile, and `login` still throws.
+  const keepAccessToken = async (tokens: SingleToken): Promise<void> => {
+    await keepShortLogin(folder, profile, tokens)
+    isShort = true
+  }
+  try {
+    await atFreePort(redirectUris(options), session, {
+      // A token that is bound to a key is useless without the session, which has the key.
+      [TAKE_ACCESS_TOKEN]: api.isBound ? undefined : keepAccessToken,
+      way,
+      openBrowser,
+      dpop: api.isBound,
+      resource: resource ?? undefined,
+      scope: scopes.join(" ") || undefined,
+      parameters: { ...(account !== null && accountPrompt(server, scopes)), ...parameters },
+      progress,
+      signal,
+      timeoutMs: LOGIN_MS,
+    })
+  } catch (error) {
+    if (!isShort) throw error
+  } finally {
+    await session.close()
+  }
+  if (!isShort) dropShortLogin(folder)
+  const record = { url, account, profile, issuer, clientId, clientEndsAt: endsAtMs, scopes }
+  folder.writeRecord({ ...record, asked: nameOfLogin(options) })
+}
+
+/** Servers compare the whole address, so this takes the first registered port that is free. */
+async function atFreePort(
+  uris: readonly string[],
+  session: Session,
+  options: LoginOptions & TakesAccessToken,
+): Promise<void> {
+  for (const [at, redirectUri] of uris.entries()) {
+    try {
+      return void (await session.login({ ...options, redirectUri }))
+    } catch (error) {
+      const isTaken = isQuorateError(error) && error.code === "CANNOT_LISTEN"
+      if (!isTaken || at === uris.length - 1) throw error
+    }
+  }
+}
+
+type SingleToken = Parameters<NonNullable<TakesAccessToken[typeof TAKE_ACCESS_TOKEN]>>[0]
+
+/**
+ * Lets the user choose an account if the server supports that, because the browser may be logged in
+ * with another one (OpenID Connect Core §3.1.2.1).
+ */
+function accountPrompt(
+  server: FoundLogin["server"],
+  scopes: readonly string[],
+): Readonly<Record<string, string>> {
+  const supported = server["prompt_values_supported"]
+  const values = Array.isArray(supported) ? supported : []
+  const isOpenid = server.scopes_supported?.includes("openid") === true
+  const first = values.includes("select_account") ? "select_account" : isOpenid ? "login" : null
+  if (first === null) return {}
+  return { prompt: scopes.includes("offline_access") ? `${first} consent` : first }
+}
+
+/** How long an existing login may take to return its token, in ms. */
+const GET_TOKEN_MS = 10_000
+
+const scopeWords = (scope: string | null | undefined): readonly string[] =>
+  (scope ?? "").split(" ").filter((word) => word !== "")

@@ -1,0 +1,76 @@
+/**
+ * The journal is a file beside the tool's file, such as `.credentials.json.refresh` for
+ * `credentials.json`. It is locked during a refresh, also by 0.4.0, so both versions can run side
+ * by side. It has what is needed to finish a refresh that was cut off: the text of the tool's file
+ * from before, a hash of the refresh token that was sent, and the server's answer. Between
+ * refreshes it is empty.
+ */
+
+import { createHash } from "node:crypto"
+import type * as FileSystem from "node:fs"
+import { fsyncSync, ftruncateSync, writeSync } from "node:fs"
+import { basename, dirname, join } from "node:path"
+
+import { isJsonObject, parseJson } from "../../../../src/core/oauth/json.ts"
+import { readLocked } from "../record.ts"
+import type { Kept } from "../sender.ts"
+import type { NewTokens } from "./token-fields.ts"
+
+export interface JournalContent {
+  /**
+   * The hash of the refresh token that was sent, as long as its answer isn't in the tool's file.
+   */
+  readonly sent?: string | undefined
+  /**
+   * The text of the tool's file before the refresh, in case the new text gets there only in part.
+   */
+  readonly text?: string | undefined
+  readonly answer?: NewTokens | undefined
+}
+
+export function journalPath(file: string): string {
+  return join(dirname(file), `.${basename(file)}.refresh`)
+}
+
+export function refreshTokenHash(refreshToken: string): string {
+  return createHash("sha256").update(`token file of quorate\n${refreshToken}`).digest("hex")
+}
+
+/**
+ * Reads the journal. Each line adds to the ones before it. A line that was cut off by a power
+ * failure counts as not written.
+ */
+export function readJournal(descriptor: number): JournalContent {
+  const lines = readLocked(descriptor).split("\n").map(parseJson).filter(isJsonObject)
+  return Object.assign({}, ...lines) as JournalContent
+}
+
+/** Replaces the content, which is on the disk when this returns. @throws the system's error. */
+export function writeJournal(descriptor: number, content: JournalContent): void {
+  ftruncateSync(descriptor, 0)
+  if (content.sent !== undefined) writeSync(descriptor, `${JSON.stringify(content)}\n`, 0)
+  fsyncSync(descriptor)
+}
+
+/**
+ * Adds the server's answer to the journal. If this version of the tool is killed before it can
+ * write the tool's file, the next command may be one with 0.4.0, which looks only here.
+ */
+export const noteAnswer: Kept = (load, { body, next }, at, journal) => {
+  if (next === undefined) return
+  const { fstatSync, writeSync: write } = load("node:fs") as typeof FileSystem
+  try {
+    const { access_token, expires_in, id_token, scope } = JSON.parse(body) as Record<string, string>
+    const answer = {
+      accessToken: access_token ?? "",
+      refreshToken: next,
+      expiresInSeconds: Number(expires_in) || null,
+      scope: scope ?? null,
+      idToken: id_token,
+      issuedAtMs: at,
+    }
+    write(journal, `${JSON.stringify({ answer })}\n`, fstatSync(journal).size)
+  } catch {
+    // The answer is safe in its record, where this version finds it.
+  }
+}

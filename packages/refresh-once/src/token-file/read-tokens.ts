@@ -1,0 +1,44 @@
+/** Reads the tokens in the tool's file, which another program may be writing. */
+
+import { existsSync } from "node:fs"
+import { setTimeout as pause } from "node:timers/promises"
+
+import { QuorateError, quote } from "../../../../src/core/base/errors.ts"
+import { type FileTokens, readFileTokens } from "./token-fields.ts"
+import { readToolFile } from "./tool-file.ts"
+import type { TokenFields } from "./types.ts"
+
+/**
+ * Wait this long for another program, in ms. It may be saving the file in several steps, or logging
+ * out and in again.
+ */
+export const SETTLED_MS = 1_000
+export const LOOK_MS = 50
+
+export type ReadTokens = FileTokens & { readonly text: string }
+
+/**
+ * Returns the tokens. Returns null if there is no file, or if it is incomplete and no program
+ * completes it in time.
+ */
+export async function readTokensOf(path: string, fields: TokenFields): Promise<ReadTokens | null> {
+  for (let waitedMs = 0; waitedMs <= SETTLED_MS; waitedMs += LOOK_MS) {
+    const file = readToolFile(path)
+    if (file === null) return null
+    const tokens = readFileTokens(file.text, file.modifiedAtMs, fields)
+    if (tokens !== null) return { ...tokens, text: file.text }
+    await pause(LOOK_MS)
+  }
+  return null
+}
+
+export function noLogin(path: string): QuorateError {
+  const name = quote(path, 256)
+  const message = existsSync(path)
+    ? `${name} has no login, or isn't complete JSON`
+    : `there is no file ${name}`
+  return new QuorateError("LOGIN_REQUIRED", "login", message, {
+    hint: "log in first, and name the JSON file in which the tool keeps its tokens",
+    statusCause: "no_credentials",
+  })
+}

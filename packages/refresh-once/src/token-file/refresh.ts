@@ -1,0 +1,181 @@
+/**
+ * Refreshes the tokens in a token file. The process must have the file's lock.
+ *
+ * `refreshShared` sends the refresh token once, and keeps the answer until all processes have it.
+ * So a new refresh token is never only in this process, and here the file just has to follow: if a
+ * process is killed, the next one asks with the old token and gets the same answer.
+ */
+
+import { setTimeout as pause } from "node:timers/promises"
+
+import { QuorateError, storeError } from "../../../../src/core/base/errors.ts"
+import { meaningOfCause } from "../../../../src/core/oauth/answers/http-status.ts"
+import { classify } from "../../../../src/core/oauth/answers/outcome.ts"
+import type { Outcome } from "../../../../src/core/oauth/types.ts"
+import { proxyOf } from "../../../../src/io/http/proxy.ts"
+import { chooseSend } from "../choose-send.ts"
+import { refreshIn } from "../refresh-request.ts"
+import { sender as ownSender } from "../record.ts"
+import { refreshShared, type SharedAnswer } from "../shared-refresh.ts"
+import { noteAnswer, refreshTokenHash, writeJournal } from "./journal.ts"
+import { LOOK_MS, noLogin, type ReadTokens, readTokensOf } from "./read-tokens.ts"
+import { isGoodEnough, type TokenNeed } from "./token-need.ts"
+import { refreshRequest, serverUnreachable } from "./token-server.ts"
+import { checkWritable, FREE_SPACE } from "./tool-file.ts"
+import type { RefreshFileOptions } from "./types.ts"
+import { finishLastRefresh, saveTokens } from "./update-file.ts"
+
+/**
+ * How long to wait for an older version of the tool, in ms. It doesn't know the lock, so it may
+ * have used the refresh token before this process, and may still be saving the new tokens.
+ */
+const OTHER_PROGRAM_MS = 2_000
+
+export interface RefreshOrder {
+  /** The tool's file, without links. */
+  readonly path: string
+  readonly options: RefreshFileOptions
+  readonly need: TokenNeed
+  /**
+   * When the caller began to wait, epoch ms. A failure that came since then is the caller's, too.
+   */
+  readonly beganMs: number
+  /** The locked files. The first one is the journal. */
+  readonly locks: readonly [number, ...number[]]
+  readonly signal: AbortSignal
+}
+
+/** @throws QuorateError if there is no token for the caller; the signal's reason. */
+export async function refreshLocked(order: RefreshOrder): Promise<ReadTokens> {
+  const { locks, need, options, path } = order
+  const { fields = {} } = options
+  const lost = await finishLastRefresh(path, fields, locks[0])
+  // If another program has saved new tokens in the meantime, try once more with them.
+  for (let isLast = false; ;) {
+    const tokens = await readTokensOf(path, fields)
+    if (tokens !== null && isGoodEnough(tokens, need)) return tokens
+    if (tokens?.refreshToken == null) throw noLogin(path)
+    const { accessToken, refreshToken } = tokens
+    const ends = accessToken === need.rejected ? 0 : (tokens.endsAtMs ?? 0)
+    if (lost === refreshTokenHash(refreshToken) && ends > Date.now()) throw answerLost("in_doubt")
+    const outcome = await send(order, { ...tokens, refreshToken }, ends)
+    if (outcome === null) continue
+    if (outcome.type === "granted") {
+      const saved = await readTokensOf(path, fields)
+      if (saved === null || saved.accessToken === "") throw noLogin(path)
+      if (outcome.tokens.accessToken !== "" || isLast) return saved
+    } else {
+      if (outcome.type !== "rejected") throw errorAfter(outcome)
+      if (isLast || !(await hasOtherTokens(order, refreshToken))) throw loginRequired(outcome.cause)
+    }
+    isLast = true
+  }
+}
+
+/** @returns null if another program has changed the file. Nothing was sent then. */
+async function send(
+  { beganMs, locks, need, options, path, signal }: RefreshOrder,
+  { refreshToken, text }: ReadTokens & { readonly refreshToken: string },
+  ends: number,
+): Promise<Outcome | null> {
+  const { fields = {}, proxy, sender } = options
+  checkWritable(path)
+  const own = chooseSend((options.fetch as typeof fetch | undefined) ?? fetch, { sender })
+  const ask = own ?? ownSender.send.bind(ownSender)
+  const request = await refreshRequest(options, refreshToken, (one) =>
+    ask({ ...one, proxy: proxy ?? proxyOf(one.url) }, () => {}),
+  )
+  signal.throwIfAborted()
+  // An older version of the tool, which knows no lock, may have refreshed in the meantime.
+  if ((await readTokensOf(path, fields))?.refreshToken !== refreshToken) return null
+  const sent = refreshTokenHash(refreshToken)
+  writeJournal(locks[0], { sent, text })
+  const refresh = refreshIn({ ...request, text: request.body, signal })!
+  const rejected = need.rejected ?? "no token"
+  const settings = { beganMs, ends, kept: noteAnswer, locks, proxy, rejected, send: own, sender }
+  const shared = await refreshShared(refresh, settings)
+  const outcome = outcomeOf(shared)
+  if (outcome.type === "granted") {
+    const answer = { ...outcome.tokens, refreshToken: shared.newest, issuedAtMs: shared.at }
+    await saveTokens(path, fields, { answer, lastText: text, sent })
+  }
+  if (!mayBeSpent(outcome)) writeJournal(locks[0], {})
+  return outcome
+}
+
+/** True if the server may have replaced the refresh token although its answer was lost. */
+function mayBeSpent(outcome: Outcome): boolean {
+  return outcome.type === "in-doubt" || (outcome.type === "retry-later" && outcome.maybeSpent)
+}
+
+function outcomeOf({ answer, at }: SharedAnswer): Outcome {
+  const { body, error, headers, status } = answer
+  const code = error?.code ?? ""
+  return classify(
+    {
+      startedAtMs: at,
+      finishedAtMs: at,
+      connected: true,
+      bodySent: true,
+      response:
+        status === 0
+          ? null
+          : { status, headers, body: Buffer.from(body), complete: error === undefined },
+      failure: error ? { phase: error.isUnsent ? "connect" : "response", code } : null,
+    },
+    true,
+  )
+}
+
+/** Waits for new tokens in place of the refused ones. An older version may be saving them. */
+async function hasOtherTokens({ options, path }: RefreshOrder, refused: string): Promise<boolean> {
+  for (let waitedMs = 0; waitedMs <= OTHER_PROGRAM_MS; waitedMs += LOOK_MS) {
+    const tokens = await readTokensOf(path, options.fields ?? {})
+    if (tokens?.refreshToken !== refused) return tokens?.refreshToken != null
+    await pause(LOOK_MS)
+  }
+  return false
+}
+
+function errorAfter(outcome: Exclude<Outcome, { type: "granted" | "rejected" }>): QuorateError {
+  const { cause } = outcome
+  // In these two cases this machine has sent nothing.
+  if (cause === "IN_DOUBT") return answerLost("in_doubt")
+  if (cause === "ENOSPC") return storeError("STORE_FULL", "the disk is full", FREE_SPACE)
+  if (outcome.type === "unspent") return serverUnreachable(cause)
+  if (outcome.type === "misconfigured") {
+    const message = `the server refuses the client or its request (${cause})`
+    return new QuorateError("CLIENT_REFUSED", "refused", message, {
+      hint: "check the client ID and secret; the login is kept",
+      statusCause: cause,
+    })
+  }
+  const meaning = meaningOfCause(cause)
+  if (meaning === null && (outcome.type === "in-doubt" || outcome.maybeSpent))
+    return answerLost(cause)
+  const isBusy = outcome.type === "retry-later" && !outcome.maybeSpent
+  const message = isBusy
+    ? `the server asks to try again later (${cause})`
+    : `the server has a problem (${cause})`
+  const when = isBusy ? `in ${Math.ceil(outcome.delayMs / 1_000)} s` : "in a moment"
+  return new QuorateError("NO_VALID_TOKEN", "retryable", message, {
+    hint: `try again ${when}; the login is kept`,
+    statusCause: cause,
+  })
+}
+
+function answerLost(cause: string): QuorateError {
+  const message = `the answer to the last refresh did not come (${cause})`
+  return new QuorateError("NO_VALID_TOKEN", "retryable", message, {
+    hint: "try again; a new login may be needed",
+    statusCause: cause,
+  })
+}
+
+function loginRequired(cause: string): QuorateError {
+  const message = `the login has ended (${cause})`
+  return new QuorateError("LOGIN_REQUIRED", "login", message, {
+    hint: "log in again",
+    statusCause: cause,
+  })
+}

@@ -1,0 +1,109 @@
+/**
+ * Finds the endpoint of a token file's authorization server, and builds the request to it.
+ * `refresh.ts` sends it.
+ */
+
+import { QuorateError, quote } from "../../../../src/core/base/errors.ts"
+import { isJsonObject, type JsonObject, parseJson } from "../../../../src/core/oauth/json.ts"
+import type { ClientAuthentication } from "../../../../src/core/oauth/types.ts"
+import { basicAuthorization } from "../../../../src/io/http/headers.ts"
+import { mayNameEndpoint, parseTarget } from "../../../../src/io/http/target.ts"
+import { isSameIssuer } from "../../../../src/io/oauth/issuer.ts"
+import { documentAddresses } from "../../../../src/io/oauth/metadata-document.ts"
+import type { HttpAnswer, HttpRequest } from "../sender.ts"
+import type { TokenServer } from "./types.ts"
+
+interface Endpoint {
+  readonly url: string
+  readonly authentication: ClientAuthentication
+}
+
+/** Sends a request the same way as the refresh. */
+type Ask = (
+  request: Pick<HttpRequest, "body" | "headers" | "method" | "timeoutMs" | "url">,
+) => Promise<HttpAnswer>
+
+const METADATA_MS = 10_000
+
+/**
+ * Builds the request that refreshes the login.
+ *
+ * @throws QuorateError `DISCOVERY_FAILED` if the server's metadata cannot be used, and
+ *   `NO_VALID_TOKEN` if the server cannot be reached.
+ */
+export async function refreshRequest(
+  server: TokenServer,
+  refreshToken: string,
+  ask: Ask,
+): Promise<Pick<HttpRequest, "body" | "headers" | "url">> {
+  const { clientId, clientSecret = "", headers = {}, refreshParameters = {} } = server
+  const { authentication, url } = await findEndpoint(server, ask)
+  const isBasic = authentication === "client_secret_basic"
+  const body = new URLSearchParams({
+    grant_type: "refresh_token",
+    refresh_token: refreshToken,
+    ...refreshParameters,
+    ...(!isBasic && { client_id: clientId }),
+    ...(authentication === "client_secret_post" && { client_secret: clientSecret }),
+  })
+  const own = Object.entries(headers).map(([name, value]) => [name.toLowerCase(), value] as const)
+  return {
+    url,
+    headers: [
+      ["accept", "application/json"],
+      ["content-type", "application/x-www-form-urlencoded;charset=UTF-8"],
+      ...(isBasic ? [["authorization", basicAuthorization(clientId, clientSecret)] as const] : []),
+      ...own,
+    ],
+    body: body.toString(),
+  }
+}
+
+async function findEndpoint(server: TokenServer, ask: Ask): Promise<Endpoint> {
+  const { clientAuthentication, clientSecret, issuer = "", tokenEndpoint } = server
+  const usual = clientSecret === undefined ? "none" : "client_secret_basic"
+  if (tokenEndpoint !== undefined)
+    return { url: tokenEndpoint, authentication: clientAuthentication ?? usual }
+  const metadata = await readMetadata(issuer, ask)
+  const { token_endpoint: url, token_endpoint_auth_methods_supported: methods } = metadata
+  if (typeof url !== "string" || !mayNameEndpoint(issuer, url))
+    throw noEndpoint(issuer, "no_token_endpoint")
+  const wantsPost =
+    Array.isArray(methods) &&
+    methods.includes("client_secret_post") &&
+    !methods.includes("client_secret_basic")
+  const wanted = usual !== "none" && wantsPost ? "client_secret_post" : usual
+  return { url, authentication: clientAuthentication ?? wanted }
+}
+
+async function readMetadata(issuer: string, ask: Ask): Promise<JsonObject> {
+  if (typeof parseTarget(issuer) === "string") throw noEndpoint(issuer, "INSECURE_URL")
+  let cause = "no_metadata"
+  for (const url of documentAddresses(new URL(issuer))) {
+    const headers = [["accept", "application/json"]] as const
+    const answer = await ask({ method: "GET", url, headers, body: "", timeoutMs: METADATA_MS })
+    if (answer.status === 0) throw serverUnreachable(answer.error?.code ?? "UNKNOWN")
+    const metadata = parseJson(answer.body)
+    if (answer.status !== 200 || !isJsonObject(metadata)) continue
+    if (isSameIssuer(issuer, String(metadata["issuer"]))) return metadata
+    cause = "wrong_issuer"
+  }
+  throw noEndpoint(issuer, cause)
+}
+
+/** Makes the error for a request that has not reached the server. */
+export function serverUnreachable(cause: string): QuorateError {
+  const message = `the server cannot be reached (${cause})`
+  return new QuorateError("NO_VALID_TOKEN", "retryable", message, {
+    hint: "check the network, then try again; the login is kept",
+    statusCause: cause,
+  })
+}
+
+function noEndpoint(issuer: string, cause: string): QuorateError {
+  const message = `the metadata of ${quote(issuer, 256)} cannot be used (${cause})`
+  return new QuorateError("DISCOVERY_FAILED", "retryable", message, {
+    hint: "check `issuer`, or give `tokenEndpoint`",
+    statusCause: cause,
+  })
+}

@@ -1,0 +1,57 @@
+/**
+ * Reads the tool's own file, and checks whether it can be written. Other programs may use the file
+ * at the same time, and older versions of the tool don't know the lock.
+ */
+
+import { accessSync, closeSync, constants, fstatSync, openSync, readFileSync } from "node:fs"
+import { dirname } from "node:path"
+
+import { codeOf, QuorateError, quote } from "../../../../src/core/base/errors.ts"
+
+export interface ToolFile {
+  readonly text: string
+  readonly modifiedAtMs: number
+}
+
+/** @returns null if there is no such file. @throws QuorateError `STORE_UNUSABLE`. */
+export function readToolFile(path: string): ToolFile | null {
+  try {
+    const descriptor = openSync(path, "r")
+    try {
+      const modifiedAtMs = fstatSync(descriptor).mtimeMs
+      return { text: readFileSync(descriptor, "utf8"), modifiedAtMs }
+    } finally {
+      closeSync(descriptor)
+    }
+  } catch (error) {
+    if (codeOf(error) === "ENOENT") return null
+    throw toolFileUnusable(path, "cannot be read", error)
+  }
+}
+
+/**
+ * Call this before a refresh. If the new tokens could not be saved, the login would be lost.
+ *
+ * @throws QuorateError `STORE_UNUSABLE`.
+ */
+export function checkWritable(path: string): void {
+  for (const place of [path, dirname(path)]) {
+    try {
+      accessSync(place, constants.W_OK)
+    } catch (error) {
+      throw toolFileUnusable(place, "cannot be written", error)
+    }
+  }
+}
+
+export const FREE_SPACE = "free some disk space, then try again; the login is kept"
+
+export function toolFileUnusable(path: string, problem: string, cause: unknown): QuorateError {
+  const code = codeOf(cause)
+  const message = `${quote(path, 256)} ${problem}${code === null ? "" : ` (${code})`}`
+  const isFull = code === "ENOSPC" || code === "EDQUOT"
+  return new QuorateError(isFull ? "STORE_FULL" : "STORE_UNUSABLE", "store", message, {
+    cause,
+    hint: isFull ? FREE_SPACE : "check the permissions of file and folder; the login is kept",
+  })
+}

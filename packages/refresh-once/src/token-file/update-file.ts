@@ -1,0 +1,74 @@
+/**
+ * Changes the tokens in the tool's file. The caller has the lock, but older versions of the tool
+ * don't know it, so each change starts from the file's text of that moment.
+ */
+
+import { setTimeout as pause } from "node:timers/promises"
+
+import { changeFile } from "../../../../src/io/files/change-file.ts"
+import { readJournal, refreshTokenHash, writeJournal } from "./journal.ts"
+import { LOOK_MS, SETTLED_MS } from "./read-tokens.ts"
+import { type NewTokens, placeOf, readFileTokens, withNewTokens } from "./token-fields.ts"
+import { readToolFile, toolFileUnusable } from "./tool-file.ts"
+import type { TokenFields } from "./types.ts"
+
+/**
+ * Replaces a refresh token and everything that came with it.
+ *
+ * @param sent the hash of the old refresh token. If the file doesn't have it any more, the user has
+ *   logged in or out, and the file stays as it is.
+ * @param lastText what the file had before this refresh. It repairs a file that was cut off.
+ * @throws QuorateError of the kind `store` if the file can't be written.
+ */
+export async function saveTokens(
+  path: string,
+  fields: TokenFields,
+  { answer, lastText, sent }: { answer?: NewTokens; lastText: string; sent: string },
+): Promise<void> {
+  for (let waitedMs = 0; ; waitedMs += LOOK_MS) {
+    const file = readToolFile(path)
+    if (file === null) return
+    const isWhole = readFileTokens(file.text, 0, fields) !== null
+    if (isWhole || waitedMs >= SETTLED_MS) {
+      const text = isWhole ? file.text : lastText
+      // The file may have several logins, and this one may not be the caller's.
+      const at = placeOf(text, fields, (token) => refreshTokenHash(token) === sent)
+      if (at === null) return
+      const after = answer === undefined ? text : withNewTokens(text, { ...fields, at }, answer)
+      if (after === null || after === file.text || writeToolFile(path, file.text, after)) return
+    }
+    await pause(LOOK_MS)
+  }
+}
+
+/**
+ * @returns false if another program has changed the file. @throws QuorateError `STORE_UNUSABLE` or
+ *   `STORE_FULL`.
+ */
+export function writeToolFile(path: string, before: string, after: string): boolean {
+  try {
+    return changeFile(path, before, after)
+  } catch (error) {
+    throw toolFileUnusable(path, "cannot be written", error)
+  }
+}
+
+/**
+ * Finishes a refresh that was cut off, or whose answer couldn't be written: by this version, or by
+ * 0.4.0.
+ *
+ * @returns the hash of a refresh token whose answer was lost, if there is one.
+ */
+export async function finishLastRefresh(
+  path: string,
+  fields: TokenFields,
+  journal: number,
+): Promise<string | undefined> {
+  const { answer, sent, text: lastText } = readJournal(journal)
+  if (sent === undefined) return undefined
+  if (lastText !== undefined)
+    await saveTokens(path, fields, { lastText, sent, ...(answer && { answer }) })
+  const isLost = answer === undefined && readToolFile(path) !== null
+  if (!isLost) writeJournal(journal, {})
+  return isLost ? sent : undefined
+}

@@ -1,0 +1,293 @@
+import { once } from "node:events"
+import {
+  chmodSync,
+  linkSync,
+  mkdirSync,
+  readFileSync,
+  statSync,
+  symlinkSync,
+  unlinkSync,
+  writeFileSync,
+} from "node:fs"
+import { createServer } from "node:http"
+import type { AddressInfo } from "node:net"
+import { dirname, join } from "node:path"
+
+import { expect, onTestFinished, test, vi } from "vitest"
+
+import { isQuorateError } from "../../../../src/core/base/errors.ts"
+import { refreshFile, type RefreshFileOptions, takeFromFile } from "../../src/token-file/index.ts"
+import { tool } from "./tool.ts"
+
+const failure = async (work: Promise<unknown>) => {
+  const error = await work.catch((thrown: unknown) => thrown)
+  return isQuorateError(error) ? [error.code, error.statusCause] : error
+}
+
+test("an ended token is refreshed in the tool's own file, and unknown fields stay", async () => {
+  const { as, file, logIn, options, tokens } = await tool()
+  const old = await logIn()
+
+  const first = await refreshFile(file, options)
+  const second = await refreshFile(file, options)
+
+  expect(first).toEqual(tokens())
+  expect(second).toEqual(first)
+  expect(first).toMatchObject({ user_id: "ada" })
+  expect(first.refresh_token).not.toBe(old)
+  expect(statSync(file).mode & 0o777).toBe(0o600)
+  expect(readFileSync(join(dirname(file), ".credentials.json.refresh"), "utf8")).toBe("")
+  expect(as.counters()).toMatchObject({ refreshes: 1 })
+})
+
+test("calls at the same moment share one refresh, also by another path to the file", async () => {
+  const { as, file, logIn, options } = await tool()
+  await logIn()
+  const [link, name] = [`${file}.link`, `${file}.name`]
+  symlinkSync(file, link)
+  linkSync(file, name)
+
+  const all = await Promise.all([file, link, name, file].map((path) => refreshFile(path, options)))
+
+  expect(new Set(all.map(({ access_token }) => access_token)).size).toBe(1)
+  expect(statSync(name).ino).toBe(statSync(file).ino)
+  expect(as.counters()).toMatchObject({ refreshes: 1, tokensSentTwice: 0 })
+})
+
+test("a token that an API refused is refreshed once, whoever reports it", async () => {
+  const { as, file, logIn, options, tokens } = await tool()
+  await logIn({ expires_at: 4_000_000_000 })
+  const rejected = String(tokens()["access_token"])
+
+  const all = await Promise.all([1, 2].map(() => refreshFile(file, { ...options, rejected })))
+
+  expect(all.map(({ access_token }) => access_token)).not.toContain(rejected)
+  expect(await refreshFile(file, { ...options, rejected })).toEqual(all[0])
+  expect(as.counters()).toMatchObject({ refreshes: 1 })
+})
+
+test("a server that cannot be reached is named at once, and the next call waits for nothing", async () => {
+  const { as, file, logIn, options } = await tool()
+  await logIn()
+  await as.setOffline(true)
+  const code = await failure(refreshFile(file, options))
+  await as.setOffline(false)
+
+  expect(code).toEqual(["NO_VALID_TOKEN", "ECONNREFUSED"])
+  expect(await refreshFile(file, options)).toMatchObject({ user_id: "ada" })
+})
+
+test("after a lost answer and a call that waited in vain, the next call refreshes again", async () => {
+  const { as, file, logIn, options, tokens } = await tool({
+    dropReplyAfterCommit: 1,
+    rotate: false,
+  })
+  await logIn({ expires_at: 4_000_000_000 })
+  const force = { ...options, force: true }
+  const rejected = String(tokens()["access_token"])
+
+  const lost = await failure(refreshFile(file, force))
+  const inDoubt = await failure(refreshFile(file, force))
+  const { access_token } = await refreshFile(file, { ...options, rejected })
+
+  expect([lost, inDoubt]).toEqual([
+    ["NO_VALID_TOKEN", expect.any(String)],
+    ["NO_VALID_TOKEN", "in_doubt"],
+  ])
+  expect(access_token).not.toBe(rejected)
+  expect(as.counters()).toMatchObject({ posts: 2 })
+})
+
+test("without a lock nothing is sent", async () => {
+  const { as, file, logIn, options } = await tool()
+  await logIn()
+  mkdirSync(join(dirname(file), ".credentials.json.refresh"))
+
+  expect(await failure(refreshFile(file, options))).toEqual(["STORE_UNUSABLE", undefined])
+  expect(as.counters()).toMatchObject({ posts: 0 })
+})
+
+/** Root may write everywhere, except without this capability. */
+const AS_USER =
+  process.getuid?.() === 0
+    ? ["setpriv", "--bounding-set", "-dac_override", "--inh-caps", "-dac_override"]
+    : []
+
+test.each(["file", "folder"])("nothing is sent if the %s is read-only", async (what) => {
+  const { as, file, logIn, run } = await tool()
+  await logIn()
+  const [path, mode] = what === "file" ? [file, 0o400] : [dirname(file), 0o500]
+  chmodSync(path, mode)
+  onTestFinished(() => chmodSync(path, 0o700))
+
+  expect(await run({}, AS_USER).output).toMatch(/^STORE_UNUSABLE/)
+  expect(as.counters()).toMatchObject({ posts: 0 })
+})
+
+test("a login that the server has ended needs a new one, and so does a file without a refresh token", async () => {
+  const { as, file, logIn, options } = await tool()
+  as.revokeFamily(await logIn())
+
+  expect(await failure(refreshFile(file, options))).toEqual(["LOGIN_REQUIRED", "invalid_grant"])
+  writeFileSync(file, "{}", { mode: 0o600 })
+  expect(await failure(refreshFile(file, options))).toEqual(["LOGIN_REQUIRED", "no_credentials"])
+  unlinkSync(file)
+  expect(await failure(refreshFile(file, options))).toEqual(["LOGIN_REQUIRED", "no_credentials"])
+})
+
+test("tokens that an older version of the tool saves during a refusal are taken", async () => {
+  const { as, file, logIn, options } = await tool()
+  as.revokeFamily(await logIn())
+  const call = refreshFile(file, options)
+  await vi.waitFor(() => expect(as.counters().posts).toBe(1), { timeout: 20_000 })
+  await logIn({ expires_at: 4_000_000_000 })
+
+  expect(await call).toMatchObject({ expires_at: 4_000_000_000 })
+})
+
+test("a refresh by an older version of the tool, while this one connects, is taken without a request", async () => {
+  const { as, file, logIn, options } = await tool()
+  await logIn()
+  let looked = 0
+  const metadata = createServer((request, answer) => {
+    looked += 1
+    const issuer = `http://${request.headers.host}`
+    void logIn({ expires_at: 4_000_000_000 }).then(() =>
+      answer.end(JSON.stringify({ issuer, token_endpoint: `${as.issuer}/token` })),
+    )
+  })
+  await once(metadata.listen(0, "127.0.0.1"), "listening")
+  onTestFinished(() => void metadata.close())
+  const issuer = `http://127.0.0.1:${(metadata.address() as AddressInfo).port}`
+
+  const tokens = await refreshFile(file, { ...options, issuer })
+
+  expect(tokens).toMatchObject({ expires_at: 4_000_000_000 })
+  expect(looked).toBe(1)
+  expect(as.counters()).toMatchObject({ posts: 0 })
+})
+
+test("a call that runs out of time fails with TIMEOUT, or gets the file's token while that is valid", async () => {
+  const { as, file, logIn, options, tokens } = await tool({ delayBeforeCommitMs: 60_000 })
+  await logIn()
+  expect(await failure(refreshFile(file, { ...options, timeoutMs: 50 }))).toEqual([
+    "TIMEOUT",
+    undefined,
+  ])
+  await logIn({ expires_at: Math.floor(Date.now() / 1_000) + 1_000 })
+
+  const wish = { ...options, minTtlMs: 2_000_000, timeoutMs: 50 }
+
+  expect(await refreshFile(file, wish)).toEqual(tokens())
+  as.knobs.delayBeforeCommitMs = 0
+})
+
+test("a login moves out of the file under the lock, and everything else stays", async () => {
+  const { as, file, logIn, options, tokens } = await tool()
+  const refreshToken = await logIn()
+  chmodSync(file, 0o640)
+
+  const taken = await Promise.all(
+    [1, 2].map(() => takeFromFile(file, options, async (given) => given.refresh_token)),
+  )
+
+  expect(taken).toHaveLength(2)
+  expect(taken).toEqual(expect.arrayContaining([refreshToken, null]))
+  expect(tokens()).toMatchObject({ user_id: "ada" })
+  expect(tokens()).not.toHaveProperty("refresh_token")
+  expect(statSync(file).mode & 0o777).toBe(0o640)
+  expect(as.counters()).toMatchObject({ posts: 0 })
+})
+
+test.each([
+  ["clientId", { clientId: undefined }],
+  ["issuer", { issuer: undefined }],
+  ["tokenEndpoint", { tokenEndpoint: "example.com/token" }],
+  ["timeoutMs", { timeoutMs: Number.NaN }],
+  ["fields.at", { fields: { at: "tokens" } }],
+])("a wrong %s is refused by its name before the file is read", async (name, wrong) => {
+  const options = {
+    issuer: "https://login.example",
+    clientId: "app",
+    ...wrong,
+  } as RefreshFileOptions
+
+  const call = refreshFile("/nowhere", options)
+
+  await expect(call).rejects.toThrow(name)
+  await expect(call).rejects.toMatchObject({ code: "INVALID_OPTIONS" })
+})
+
+test("a refresh takes the tool's own headers, and its answer can come from a fetch of the tool", async () => {
+  const { as, file, logIn, options } = await tool()
+  await logIn()
+  const seen: Headers[] = []
+  const own = vi.fn<(url: string, init: RequestInit) => Promise<Response>>(async (url, init) => {
+    seen.push(new Headers(init.headers))
+    return fetch(url, init)
+  })
+  const headers = { "User-Agent": "my-tool/2.0" }
+
+  expect(await refreshFile(file, { ...options, headers, fetch: own })).toMatchObject({
+    user_id: "ada",
+  })
+  // The server's metadata, and the refresh.
+  expect(own).toHaveBeenCalledTimes(2)
+  expect(seen.at(-1)?.get("user-agent")).toBe("my-tool/2.0")
+  expect(as.counters()).toMatchObject({ refreshes: 1 })
+})
+
+test("a test of a tool needs no server: its fetch gives the answer", async () => {
+  const { file, logIn } = await tool()
+  await logIn()
+  const answer = { access_token: "new", refresh_token: "newer", expires_in: 3_600 }
+
+  const tokens = await refreshFile(file, {
+    tokenEndpoint: "https://login.example/token",
+    clientId: "my-tool",
+    fetch: async () => Response.json(answer),
+  })
+
+  expect(tokens).toMatchObject({ access_token: "new", refresh_token: "newer", user_id: "ada" })
+})
+
+test("a refresh goes through the proxy that the tool names", async () => {
+  const { file, logIn } = await tool()
+  await logIn()
+  const asked: string[] = []
+  const proxy = createServer().on("connect", (request, socket) => {
+    asked.push(`${request.url} ${request.headers["proxy-authorization"]}`)
+    socket.end("HTTP/1.1 407 Proxy Authentication Required\r\n\r\n")
+  })
+  await once(proxy.listen(0, "127.0.0.1"), "listening")
+  onTestFinished(() => void proxy.close())
+  const { port } = proxy.address() as AddressInfo
+
+  const refused = refreshFile(file, {
+    tokenEndpoint: "https://login.example/token",
+    clientId: "my-tool",
+    proxy: `http://ada:secret@127.0.0.1:${port}`,
+  })
+
+  expect(await failure(refused)).toEqual(["NO_VALID_TOKEN", "PROXY_AUTH"])
+  expect(asked).toEqual([`login.example:443 Basic ${btoa("ada:secret")}`])
+})
+
+test("a login that the session doesn't take stays in the file, and one that comes meanwhile is handed over", async () => {
+  const { file, logIn, options, tokens } = await tool()
+  const first = await logIn()
+
+  expect(await takeFromFile(file, options, async () => false)).toBeNull()
+  const other = { accessToken: "that of the session's own login" }
+  expect(await takeFromFile(file, options, async () => other)).toBeNull()
+  expect(tokens()).toMatchObject({ refresh_token: first })
+
+  const given: string[] = []
+  const taken = await takeFromFile(file, options, async ({ refresh_token }) => {
+    // An older version of the tool refreshes during the first call.
+    if (given.push(refresh_token) === 1) await logIn()
+    return refresh_token
+  })
+  expect(given).toEqual([first, taken])
+  expect(tokens()).not.toHaveProperty("refresh_token")
+})

@@ -1,0 +1,115 @@
+/**
+ * Builds what has changed. `npm install` and the tests run this for a checkout: it builds the
+ * programs that are started often into `dist/checkout`, together with their packages. If there is
+ * no current build, programs start from their TypeScript (`programs.ts`, `scripts/built.sh`).
+ * `npm pack` runs it with `--package`, which builds what the package contains.
+ */
+
+import {
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs"
+import { basename, join } from "node:path"
+
+import { bundled } from "./bundle.ts"
+import { BUILT, isBuilt, ROOT } from "../cluster/programs.ts"
+import { makeTypes } from "./types.ts"
+
+/** All programs are in one directory, where they find each other by name. */
+const PROGRAMS = [
+  "packages/cli/src/main.ts",
+  "src/io/machine/keys/keychain-program.ts",
+  "src/session/process/committer.ts",
+  "cluster/member.ts",
+  "cluster/nemesis/server.ts",
+  ...readdirSync(join(ROOT, "test/programs")).map((name) => `test/programs/${name}`),
+]
+
+const STAMP = join(BUILT, "made-of")
+/** Only the package needs types. Each build of a checkout removes them, which are old then. */
+const TYPES = join(ROOT, "dist/types")
+/** A build takes seconds. An older lock belongs to a process that has died. */
+const BUILDING_MS = 60_000
+/** Running programs of an older build may still load its files. */
+const KEPT_MS = 24 * 3_600_000
+
+async function make(): Promise<void> {
+  mkdirSync(BUILT, { recursive: true })
+  removeOlderThan(BUILDING_MS, [`${STAMP}.next`])
+  try {
+    // The time of this file becomes the time of the build. Sources that change during the build are
+    // newer than it.
+    writeFileSync(`${STAMP}.next`, `${ROOT}\n`, { flag: "wx" })
+  } catch {
+    return // Another process is building.
+  }
+  // From here until the end, programs start from their sources, because only some of the new files
+  // exist.
+  rmSync(STAMP, { force: true })
+  rmSync(TYPES, { recursive: true, force: true })
+  removeOlderThan(
+    KEPT_MS,
+    readdirSync(BUILT).map((name) => join(BUILT, name)),
+  )
+  const entries = Object.fromEntries(PROGRAMS.map((path) => [basename(path, ".ts"), path]))
+  const { files } = await bundled({ directory: BUILT, entries, external: [] })
+  for (const { path, contents } of files) {
+    writeFileSync(`${path}.next`, contents)
+    renameSync(`${path}.next`, path)
+  }
+  rmSync(join(BUILT, "page"), { force: true })
+  // On Windows every user may create a junction, but not every user may create a symbolic link.
+  symlinkSync(join(ROOT, "packages/gateway/src/dashboard/page"), join(BUILT, "page"), "junction")
+  // An application in this checkout imports the package by its name.
+  await import("./package.ts")
+  copyFileSync(join(ROOT, "package-lock.json"), join(BUILT, "package-lock.json"))
+  renameSync(`${STAMP}.next`, STAMP)
+}
+
+function removeOlderThan(ms: number, paths: readonly string[]): void {
+  for (const path of paths) {
+    const { mtimeMs = Infinity } = statSync(path, { throwIfNoEntry: false }) ?? {}
+    if (Date.now() - mtimeMs > ms) rmSync(path)
+  }
+}
+
+/**
+ * Makes the command of a checkout run its source after an edit. npm links the command of the
+ * package, which is only as new as the build.
+ */
+function linkCommand(): void {
+  const command = join(ROOT, "node_modules/.bin/quorate")
+  rmSync(command, { force: true })
+  if (process.platform !== "win32") return symlinkSync("../../scripts/quorate.sh", command)
+  // Otherwise PowerShell would use the `.ps1` file.
+  rmSync(`${command}.ps1`, { force: true })
+  writeFileSync(`${command}.cmd`, `@node "${join(ROOT, "packages/cli/src/entry.ts")}" %*\r\n`)
+}
+
+async function makePackage(): Promise<void> {
+  const isCurrent = isBuilt()
+  // The last file that `makeTypes` writes.
+  if (isCurrent && existsSync(join(TYPES, "index.d.cts"))) return
+  // npm says nothing until the package is there.
+  if (process.stderr.isTTY) process.stderr.write("Building the package. This takes a moment.\n")
+  if (!isCurrent) await import("./package.ts")
+  makeTypes()
+}
+
+const { _PACOTE_NO_PREPARE_: clone, npm_package_resolved: packed = "null" } = process.env
+// For a git URL npm makes a clone, installs the clone's packages, and packs it. It runs `prepare`
+// at each step, but only the last one matters, in which it names the folder.
+if (process.argv.includes("--package") || packed !== "null") await makePackage()
+else if (clone === undefined) {
+  if (!isBuilt()) await make()
+  // Only when npm runs this file. Tests run it too, and other processes may use the command at that
+  // time.
+  if (process.argv.includes("--installed")) linkCommand()
+}

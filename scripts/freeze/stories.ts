@@ -1,0 +1,83 @@
+/**
+ * Collects the complete logs of simulated clusters. A release and today's source must compute the
+ * same states from them.
+ */
+
+import type { AppEntry, Entry, Write } from "../../src/core/raft/types.ts"
+import { firstIdOf } from "../../src/core/refresh/state/members.ts"
+import { TODAY } from "../../cluster/simulate/world/member-program.ts"
+import type { Plan } from "../../cluster/simulate/story/plan.ts"
+import { type Listener, runSeed } from "../../cluster/simulate/story/story.ts"
+import { IGNORE_ALL, type SimulatedMember } from "../../cluster/simulate/world/watch.ts"
+import { CLUSTER, type World } from "../../cluster/simulate/world/world.ts"
+import { startOf, type Story } from "../../test/released/program.ts"
+
+/**
+ * Everything that one member wrote, as one log. Entries stay in it even if a snapshot has replaced
+ * them.
+ */
+class Log {
+  readonly #entries: Entry[] = []
+  /**
+   * False if another member's snapshot replaced the log, because the entries before it aren't
+   * known.
+   */
+  #isWhole = true
+
+  write({ append = [], snapshot, truncateFrom }: Write): void {
+    if (truncateFrom !== undefined) this.#entries.length = truncateFrom - 1
+    if (snapshot !== undefined && snapshot.value.index > this.#entries.length) this.#isWhole = false
+    for (const entry of append) {
+      if (entry.index !== this.#entries.length + 1) this.#isWhole = false
+      this.#entries.push(entry)
+    }
+  }
+
+  get entries(): readonly AppEntry[] {
+    if (!this.#isWhole) return []
+    return this.#entries.filter((entry): entry is AppEntry => entry.type === "app")
+  }
+}
+
+/**
+ * Runs a seed until its faults end, and returns the longest log of a member. Null if no member has
+ * a complete one.
+ *
+ * @param isHardened true if users raise the log to the newest level meanwhile.
+ */
+export async function storyOf(seed: number, isHardened: boolean): Promise<Story | null> {
+  const logs = new Map<number, Log>()
+  let plan: Plan | undefined
+  let members: readonly SimulatedMember[] = []
+  const listener: Listener = {
+    listen(drawn, world: () => World) {
+      plan = drawn
+      return {
+        ...IGNORE_ALL,
+        started: () => (members = world().members),
+        wrote(member, write) {
+          const log = logs.get(member.at) ?? new Log()
+          logs.set(member.at, log.write(write) ?? log)
+        },
+      }
+    },
+  }
+  // The simulated users only harden a cluster in which several programs take part.
+  await runSeed(seed, listener, isHardened ? [TODAY, TODAY] : undefined)
+  const [longest = []] = [...logs.values()]
+    .map(({ entries }) => entries)
+    .toSorted((a, b) => b.length - a.length)
+  if (plan === undefined || longest.length === 0) return null
+  const founders = members.slice(0, plan.voters + plan.learners).map(({ newcomer }) => ({
+    id: firstIdOf(newcomer.key),
+    name: newcomer.name,
+    capability: newcomer.capability,
+    encryptionKey: newcomer.encryptionKey,
+  }))
+  return {
+    clusterId: CLUSTER,
+    start: startOf(CLUSTER, founders),
+    isReal: plan.real,
+    entries: longest,
+  }
+}

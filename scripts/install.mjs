@@ -1,0 +1,87 @@
+/**
+ * Before `npm start` and `npm test`: installs the packages that package-lock.json names, unless
+ * they are there, and builds what has changed. A newcomer's own Node runs this file, which may be
+ * too old for all the other files here.
+ */
+
+import { spawn } from "node:child_process"
+import { existsSync, readFileSync } from "node:fs"
+import { createInterface } from "node:readline"
+
+/** The build, with which each installation ends, copies the lock file. */
+const BUILT_OF = "dist/checkout/package-lock.json"
+const LOOK_MS = 500
+/**
+ * Where nothing can be drawn over, such as in a log, there is a new line only at each of these
+ * steps.
+ */
+const STEP_PERCENT = 25
+const WIDTH = 40
+
+const isInstalled =
+  existsSync("node_modules/.package-lock.json") &&
+  existsSync(BUILT_OF) &&
+  readFileSync(BUILT_OF).equals(readFileSync("package-lock.json"))
+if (isInstalled) run("node scripts/build.ts", "inherit")
+else {
+  process.stdout.write("Setting up this checkout, once. It takes some minutes.\n")
+  const progress = showProgress()
+  const npm = run("npm install --no-progress --loglevel=http", "pipe")
+  createInterface({ input: npm.stderr }).on("line", (line) => progress.read(line))
+  npm.on("close", () => progress.stop())
+}
+
+/**
+ * npm is a script on Windows, which only a shell starts. The shell also finds the checkout's own
+ * Node first.
+ */
+function run(command, stderr) {
+  const child = spawn(command, { shell: true, stdio: ["inherit", "inherit", stderr] })
+  return child.on("close", (code) => (process.exitCode = code ?? 1))
+}
+
+/**
+ * npm itself shows only that it is busy. It first looks up each package, then unpacks them, then
+ * builds this one.
+ */
+function showProgress() {
+  const { packages } = JSON.parse(readFileSync("package-lock.json", "utf8"))
+  // Optional packages may be for another system, and links are no packages.
+  const files = Object.entries(packages)
+    .filter(([path, { link, optional }]) => path !== "" && !link && !optional)
+    .map(([path]) => `${path}/package.json`)
+  const { isTTY } = process.stdout
+  let lookedUp = 0
+  let last = ""
+  const show = () => {
+    const unpacked = files.filter((file) => existsSync(file)).length
+    const step =
+      unpacked === files.length
+        ? "Building quorate"
+        : unpacked > 0
+          ? `Unpacking packages: ${percentOf(unpacked)} %`
+          : `Looking up packages: ${Math.min(percentOf(lookedUp), 99)} %`
+    // npm may be silent for minutes on a busy machine. The seconds show that it isn't stuck.
+    const text = isTTY ? `${step} (${Math.floor(performance.now() / 1_000)} s)` : step
+    if (text === last) return
+    last = text
+    process.stdout.write(isTTY ? `\r${text.padEnd(WIDTH)}` : `${text}\n`)
+  }
+  const percentOf = (count) => {
+    const percent = Math.floor((100 * count) / files.length)
+    return isTTY ? percent : percent - (percent % STEP_PERCENT)
+  }
+  const timer = setInterval(show, LOOK_MS)
+  return {
+    /** Only errors of npm are shown. Most warnings are about Node, which npm installs as well. */
+    read(line) {
+      if (line.startsWith("npm http")) lookedUp += 1
+      else if (!/^npm (?:warn|notice)/i.test(line))
+        process.stderr.write(`${isTTY ? "\r" : ""}${line}\n`)
+    },
+    stop() {
+      clearInterval(timer)
+      if (isTTY) process.stdout.write(`\r${" ".repeat(WIDTH)}\r`)
+    },
+  }
+}

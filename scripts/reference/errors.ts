@@ -1,0 +1,71 @@
+/** Makes the tables of error codes and causes for docs/reference/errors.md. */
+
+import { globSync, readFileSync } from "node:fs"
+import { join } from "node:path"
+
+import { CAUSES } from "../../src/core/refresh/status/describe.ts"
+import { stageTexts } from "../../src/core/refresh/status/texts.ts"
+import { type GatewayCode, problem } from "../../packages/gateway/src/problem.ts"
+import { ROOT } from "../../cluster/programs.ts"
+import { declarationOf } from "./declarations.ts"
+import { inMarkdown, table } from "./markdown.ts"
+
+export function errorReference(): string {
+  const kinds = kindsOfCodes()
+  const own = codesOf("ErrorCode", "src/core/base/errors.ts").map(([code = "", about = ""]) => {
+    const thrown = kinds.get(code)
+    if (thrown === undefined) throw new Error(`nothing in src throws ${code}`)
+    return [`\`${code}\``, [...thrown].join(", "), about]
+  })
+  const ofGateway = codesOf("GatewayCode", "packages/gateway/src/problem.ts").map(
+    ([code = "", about = ""]) => [
+      `\`${code}\``,
+      String(problem(code as GatewayCode, "").status),
+      about,
+    ],
+  )
+  return [
+    table("code", own),
+    "Only the gateway answers with these, and their HTTP status:",
+    table("code", ofGateway),
+  ].join("\n\n")
+}
+
+/** Returns the members of a union type, each with the comment after it. */
+function codesOf(type: string, file: string): readonly (readonly string[])[] {
+  const { text } = declarationOf(type, file)
+  const codes = [...text.matchAll(/^ {2}\| "(\w+)" \/\/ (.+)$/gm)]
+  if (codes.length !== text.split('| "').length - 1) throw new Error(`${type}: a code says nothing`)
+  return codes.map(([, code = "", about = ""]) => [code, inMarkdown(about)])
+}
+
+/**
+ * Finds the kinds with which the source throws each code: `new QuorateError("TIMEOUT", "retryable"`
+ * or `retryableError("TIMEOUT"`.
+ */
+function kindsOfCodes(): ReadonlyMap<string, ReadonlySet<string>> {
+  const kinds = new Map<string, Set<string>>()
+  const kind = "(usage|login|retryable|store|refused|internal)"
+  const made = new RegExp(`"([A-Z_]+)",\\s*"${kind}"|\\b${kind}Error\\(\\s*"([A-Z_]+)"`, "g")
+  for (const path of globSync("{src,packages/*/src}/**/*.ts", { cwd: ROOT }).toSorted()) {
+    for (const found of readFileSync(join(ROOT, path), "utf8").matchAll(made)) {
+      const [, code = found[4] ?? "", named = found[3] ?? ""] = found
+      kinds.set(code, (kinds.get(code) ?? new Set()).add(named))
+    }
+  }
+  return kinds
+}
+
+/** Makes the table with the texts that users see for each cause. */
+export function causeReference(): string {
+  const { actions, details } = stageTexts()
+  const rows = (Object.keys(CAUSES) as (keyof typeof CAUSES)[]).map((reason) => [
+    (CAUSES[reason] ?? "")
+      .split(/\s+/)
+      .map((cause) => `\`${cause}\``)
+      .join(", "),
+    inMarkdown(details[reason].replace(/ \(\{code\}\)/, "")),
+    inMarkdown((actions[reason] ?? "").replace("{device}", "that device")),
+  ])
+  return table("cause", rows)
+}

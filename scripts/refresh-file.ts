@@ -1,0 +1,25 @@
+/**
+ * Builds the packages `refresh-once` and `refresh-file`, which have the same code as
+ * `quorate/fetch` and `quorate/file`. npm runs it before it packs one of them.
+ */
+
+import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { join } from "node:path"
+
+import { ROOT } from "../cluster/programs.ts"
+import { builtModules } from "./token-file.ts"
+import { makeTypes } from "./types.ts"
+
+makeTypes()
+/** The module that each package has as its index. */
+const PACKAGES = { "refresh-once": "index", "refresh-file": "file" } as const
+for (const [name, module] of Object.entries(PACKAGES)) {
+  const folder = join(ROOT, "packages", name)
+  const types = readFileSync(join(ROOT, `dist/types/${module}.d.ts`), "utf8")
+  const files = { ...(await builtModules(module)), "index.d.ts": types, "index.d.cts": types }
+  rmSync(join(folder, "dist"), { recursive: true, force: true })
+  mkdirSync(join(folder, "dist"))
+  for (const [file, text] of Object.entries(files))
+    writeFileSync(join(folder, "dist", file.replace(`${module}.`, "index.")), text)
+  copyFileSync(join(ROOT, "LICENSE"), join(folder, "LICENSE"))
+}

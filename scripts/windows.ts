@@ -1,0 +1,45 @@
+/**
+ * `npm run windows`: runs the tests that `.github/workflows/ci.yml` runs on Windows, with Windows'
+ * own Node under Wine. Arguments choose tests, as for Vitest: `npm run windows -- test/io/machine`.
+ * Needs Debian's `wine`. The first run installs everything in `WINEPREFIX`.
+ */
+
+import { readFileSync } from "node:fs"
+import { join } from "node:path"
+
+import { ROOT } from "../cluster/programs.ts"
+import { Windows } from "./windows/machine.ts"
+
+/**
+ * Returns the arguments of each call of Vitest in the workflow. The only quotation marks in such a
+ * line are those around arguments.
+ */
+function runsOfCi(): readonly (readonly string[])[] {
+  const workflow = readFileSync(join(ROOT, ".github/workflows/ci.yml"), "utf8")
+  return [...workflow.matchAll(/run: npx vitest run (.+)/g)].map(([, args = ""]) =>
+    [...args.matchAll(/"([^"]*)"|\S+/g)].map(([word, quoted]) => quoted ?? word),
+  )
+}
+
+const windows = new Windows(process.env["WINEPREFIX"] ?? join(ROOT, "node_modules/.cache/windows"))
+const [, , ...named] = process.argv
+for (const signal of ["SIGINT", "SIGTERM"] as const) {
+  process.once(signal, () => {
+    windows.end()
+    process.exit(1)
+  })
+}
+try {
+  windows.install()
+  for (const args of named.length > 0 ? [named] : runsOfCi()) {
+    const code = await windows.node(
+      "node_modules/vitest/vitest.mjs",
+      "run",
+      "--maxWorkers=1",
+      ...args,
+    )
+    if (code !== 0) process.exitCode = 1
+  }
+} finally {
+  windows.end()
+}

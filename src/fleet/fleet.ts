@@ -1,0 +1,224 @@
+/**
+ * What a process needs to take part in a fleet, once for all its logins: a connection to the store,
+ * a subscription, and the places from which it sends. Decides what a login is called in the store.
+ */
+
+import { createHash, randomBytes } from "node:crypto"
+import { hostname } from "node:os"
+import { setTimeout as pause } from "node:timers/promises"
+
+import { wrongOptions } from "../session/check-options.ts"
+import { invariant } from "../core/base/assert.ts"
+import { fleetKeys, withinRecord } from "../io/crypto/fleet-key.ts"
+import { nodeCrypto } from "../io/crypto/node-crypto.ts"
+import { sendExchange } from "../io/oauth/exchange.ts"
+import { MetadataCache } from "../io/oauth/metadata-cache.ts"
+import { tokenEndpoint } from "../io/oauth/token-endpoint.ts"
+import { etcdEngine } from "./stores/etcd.ts"
+import type { PostgresPool } from "./stores/postgres-pool.ts"
+import { postgresEngine } from "./stores/postgres.ts"
+import type { RedisClient } from "./stores/redis-link.ts"
+import { redisEngine } from "./stores/redis.ts"
+import { systemClock } from "../io/machine/clock.ts"
+import { withFields } from "../io/machine/log.ts"
+import { currentNetwork } from "../io/machine/network-name.ts"
+import { FLEET_KEY, isFleetKey, readFleetKey } from "../io/machine/keys/fleet-secret.ts"
+import { FleetLogin } from "./member/login.ts"
+import type { FleetParts } from "./member/types.ts"
+import { TurnOrder } from "./member/turn-order.ts"
+import { ServerClock } from "../member/time/server-clock.ts"
+import type { Engine } from "../core/ports/engine.ts"
+import type { Log } from "../core/ports/log.ts"
+import type { FleetSettings } from "../io/wire/options/fleet.ts"
+import { placesIn, type SpoolPlaces } from "./spool.ts"
+
+const HOST_LENGTH_MAX = 64
+/** If no caller has named the account, the log shows this many characters of the record's name. */
+const NAME_SHOWN = 12
+/**
+ * Pauses between two checks whether an answer has been handed in, in ms. They grow, because the
+ * store may be away for hours.
+ */
+const HAND_IN_CHECK_MS = { min: 50, max: 10_000 } as const
+
+export class Fleet {
+  readonly settings: FleetSettings
+  readonly log: Log | null
+  readonly #parts: FleetParts
+  readonly #places: SpoolPlaces
+  /** By their names in the store. */
+  readonly #logins = new Map<string, FleetLogin>()
+  /** Names of logins that are open only to hand in answers. No caller has asked for them. */
+  readonly #openToHandIn = new Set<string>()
+  readonly #stopWatching: () => void
+
+  /** @param keys 32 bytes each. */
+  constructor(
+    settings: FleetSettings,
+    engine: Engine,
+    keys: readonly Uint8Array[],
+    log: Log | null,
+  ) {
+    this.settings = settings
+    this.log = log
+    const { identity, records } = fleetKeys(keys)
+    const places = (this.#places = placesIn({
+      path: settings.spool,
+      identity,
+      log,
+      handIn: (name) => this.#handIn(name),
+    }))
+    const metadata = new MetadataCache()
+    const endpoints = settings.provider?.endpoints
+    this.#parts = {
+      engine,
+      records,
+      identity,
+      crypto: withinRecord(nodeCrypto),
+      clock: systemClock,
+      random: Math.random,
+      // The clocks of servers are usually right, so the authorization server's time is only
+      // remembered until the process ends.
+      server: new ServerClock(systemClock, { readBlob: () => null, writeBlob: () => {} }),
+      claimant: {
+        run: randomBytes(9).toString("base64url"),
+        host: hostname().slice(0, HOST_LENGTH_MAX),
+      },
+      places,
+      endpoint: (client, clientSecret) =>
+        tokenEndpoint({ settings: client, clientSecret, metadata, endpoints }),
+      send: sendExchange,
+      lives: new Map(),
+      network: () => currentNetwork(identity.memberKey),
+      turnOrder: new TurnOrder(Math.random),
+      lastResort: settings.lastResort,
+      // A login that no caller uses is not kept alive.
+      idleLimitMs: 0,
+      refreshesMax: Number(process.env["QUORATE_REFRESHES_PER_MINUTE"]) || undefined,
+      log,
+    }
+    this.#stopWatching = engine.watch(
+      (name, record) => this.#logins.get(name)?.recordChanged(record),
+      () => {
+        this.#parts.turnOrder.subscribed()
+        for (const login of this.#logins.values()) login.recordChanged()
+      },
+    )
+  }
+
+  /**
+   * Opens the login of an account, until {@link Fleet.forget}. If it is already open to hand in
+   * answers, returns the open login, because a second one would read the same journal.
+   */
+  login(account: string): FleetLogin {
+    const name = nameInStore(account)
+    const left = this.#openToHandIn.delete(name) ? this.#logins.get(name) : undefined
+    return left ?? this.#open(name, account)
+  }
+
+  /**
+   * Returns a log that names the account in each line. A process may have thousands of accounts.
+   */
+  logFor(account: string): Log | null {
+    return this.log && withFields(this.log, { account })
+  }
+
+  /** Called when the account's session was closed. */
+  forget(account: string): void {
+    this.#logins.delete(nameInStore(account))
+  }
+
+  /**
+   * Hands in the answers that killed processes of this machine have left in the spool. Other
+   * processes may be waiting for these answers, even if no caller here asks for the accounts.
+   */
+  handInLeft(): void {
+    this.#places
+      .takeOverLeft()
+      .catch((error: unknown) =>
+        this.log?.info("what was left in the spool cannot be handed in", { error }),
+      )
+  }
+
+  async #handIn(name: string): Promise<void> {
+    const opened = this.#logins.get(name)
+    const login = opened ?? this.#open(name)
+    if (opened === undefined) this.#openToHandIn.add(name)
+    try {
+      await (opened === undefined ? login.start() : login.handIn())
+      // Keep waiting while the store is away, because no other process can hand in the answer.
+      let waitMs: number = HAND_IN_CHECK_MS.min
+      while (this.#logins.get(name) === login && (login.isBusy || !login.status().quorum)) {
+        await pause(waitMs, undefined, { ref: false })
+        waitMs = Math.min(2 * waitMs, HAND_IN_CHECK_MS.max)
+      }
+      // The answer had no tokens. The login stays open, because only this process can send again.
+      if (this.settings.lastResort === null && login.hasEachRequest) return login.used()
+    } catch (error) {
+      this.log?.info("an answer that was left in the spool cannot be handed in", { error })
+    }
+    if (this.#openToHandIn.has(name)) await this.#closeAfterHandIn(name)
+  }
+
+  async #closeAfterHandIn(name: string): Promise<void> {
+    const login = this.#logins.get(name)
+    this.#openToHandIn.delete(name)
+    this.#logins.delete(name)
+    await login?.close()
+  }
+
+  /**
+   * @param account null if the login is open only to hand in an answer, and no caller has named it.
+   */
+  #open(name: string, account: string | null = null): FleetLogin {
+    invariant(!this.#logins.has(name), "an account is open once")
+    const log = this.logFor(account ?? `#${name.slice(0, NAME_SHOWN)}`)
+    const login = new FleetLogin({ ...this.#parts, name, log })
+    this.#logins.set(name, login)
+    return login
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([...this.#openToHandIn].map((name) => this.#closeAfterHandIn(name)))
+    this.#stopWatching()
+    this.#places.close()
+    await this.#parts.engine.close()
+  }
+}
+
+/** @throws QuorateError `INVALID_OPTIONS`, `KEY_UNUSABLE`. */
+export async function openFleet(settings: FleetSettings, log: Log | null): Promise<Fleet> {
+  const unfit = settings.keys.find((key) => !isFleetKey(key))
+  // The message doesn't repeat the option, because it may be the key itself.
+  if (unfit !== undefined) throw wrongOptions(`key: ${FLEET_KEY}`)
+  const keys = settings.keys.filter(isFleetKey)
+  const read = await Promise.all(keys.map(readFleetKey))
+  return new Fleet(settings, engineOf(settings.store), read, log)
+}
+
+/**
+ * Returns an account's name in the store. Readers of the store can't see the account's name, but
+ * they can test a guess. These names must never change, or records would not be found.
+ */
+function nameInStore(account: string): string {
+  return createHash("sha256").update(`quorate account\0${account}`).digest("base64url")
+}
+
+/** @throws QuorateError `INVALID_OPTIONS` */
+export function engineOf(store: FleetSettings["store"]): Engine {
+  const { address, type } = store
+  if (store.replicas !== undefined && type !== "redis")
+    throw wrongOptions("cluster.replicas: only for redis")
+  if (store.listen !== undefined && type !== "postgres")
+    throw wrongOptions("cluster.listen: only for postgres")
+  switch (type) {
+    case "redis":
+      return redisEngine(address as string | RedisClient, store)
+    case "postgres":
+      return postgresEngine(address as string | PostgresPool, store)
+    case "etcd":
+      return etcdEngine(address as string, store)
+    default:
+      return type satisfies never
+  }
+}

@@ -1,0 +1,60 @@
+/**
+ * The commands of a login in a store. Commands that admit, remove or recover devices are refused,
+ * because such a login has no devices.
+ */
+
+import { QuorateError } from "../../core/base/errors.ts"
+import { noClient } from "../../core/refresh/status/permissions.ts"
+import { previewTakeOver } from "../../core/refresh/status/takeover-risk.ts"
+import type { CommandTable } from "../../core/ports/commands.ts"
+import type { LoginRunner } from "../../member/login-runner.ts"
+import { revokeLogin } from "../../member/revocation.ts"
+import { FLEET_MEMBER } from "./compare-records.ts"
+import type { Parts } from "../../member/types.ts"
+
+interface FleetCommandOptions extends Parts<"endpoint" | "send" | "server" | "stateMachine"> {
+  readonly login: LoginRunner
+  /** True if another process of the fleet may be using the refresh token now. */
+  readonly isElsewhere: () => boolean
+  readonly isReached: () => boolean
+}
+
+export function fleetCommands(options: FleetCommandOptions): CommandTable {
+  const { isElsewhere, isReached, login, server, stateMachine } = options
+  const { commands } = login
+  const logout = (revokes: boolean): Promise<void> => commands.logout(true, revokes)
+  return {
+    configure: ({ clientSecret, settings }) => commands.configure(settings, clientSecret),
+    login: async ({ login: tokens }) => {
+      if (stateMachine.state.provider === null) throw noClient()
+      return commands.login({ ...tokens, issuedAtMs: server.dateOf(tokens) })
+    },
+    logout: ({ heir, refused }) =>
+      heir === undefined && refused !== true ? logout(false) : noDevices(),
+    revoke: () => revokeLogin({ ...options, logout: () => logout(true) }),
+    "take-over": ({ preview }) => {
+      const self = isElsewhere() ? "" : FLEET_MEMBER
+      const takeOverPreview = previewTakeOver(stateMachine.state, self, isReached())
+      if (!preview && takeOverPreview.type !== "hopeless") login.decide({ type: "consent" })
+      return Promise.resolve(takeOverPreview)
+    },
+    // A program that wants to leave a ticket for others asks first whether it can.
+    "leave-ticket": () => Promise.resolve(null),
+    admit: noDevices,
+    harden: noDevices,
+    leave: noDevices,
+    recover: noDevices,
+    remove: noDevices,
+    renounce: noDevices,
+  }
+}
+
+/** Refuses commands that only devices have. */
+export function noDevices(): Promise<never> {
+  const message = "a login in a store has no devices"
+  return Promise.reject(
+    new QuorateError("USAGE", "usage", message, {
+      hint: "every program with the store's address and the key takes part",
+    }),
+  )
+}

@@ -1,0 +1,453 @@
+/**
+ * One login of a fleet, as a session sees it (`Coordinator`). The whole fleet is one member, and
+ * this is one of its processes. This file connects the parts: the log is in `record-log.ts`, and
+ * the refresh rules are the same as for every member.
+ */
+
+import { attempt, isQuorateError, QuorateError } from "../../core/base/errors.ts"
+import type { TokenTarget } from "../../core/oauth/targets.ts"
+import type { ProviderSettings } from "../../core/oauth/types.ts"
+import type { QueueRank } from "../../core/refresh/planner/schedule.ts"
+import type { Instant, LogEntry, Turn, Demand } from "../../core/refresh/types.ts"
+import type { Answer, Argument, CommandName } from "../../core/ports/commands.ts"
+import type {
+  ClusterStatus,
+  Coordinator,
+  CoordinatorEvent,
+  CurrentToken,
+} from "../../core/ports/coordinator.ts"
+import type { EngineRecord } from "../../core/ports/engine.ts"
+import type { TokenEndpoint } from "../../core/ports/token-endpoint.ts"
+import { type LoginOwner, LoginRunner, type SharedLog } from "../../member/login-runner.ts"
+import { plannerOf } from "../../member/refresh/earliest.ts"
+import { endpointOfCluster } from "../../member/refresh/send.ts"
+import { StateMachine } from "../../member/state/state-machine.ts"
+import type { StageInput } from "../../member/status.ts"
+import { ClaimedCourier } from "./claimed-courier.ts"
+import { fleetCommands } from "./commands.ts"
+import { OtherSenders } from "./other-senders.ts"
+import { FLEET_MEMBER } from "./compare-records.ts"
+import { ReadAgain } from "./read-again.ts"
+import { isOpen, RecordLog, type RecordLogHandlers } from "./record-log.ts"
+import { fleetStatus, stageInputOf } from "./status.ts"
+import { pause, within } from "../../core/base/wait.ts"
+import { LoginOrder } from "./turn-order.ts"
+import type { FleetLoginOptions } from "./types.ts"
+
+/**
+ * Read a changed record this many times while the store fails. After that, wait until the store
+ * reports that it is back.
+ */
+const READS_WHILE_FAILING = 6
+/** How long the start waits for the store, in ms. After that, each caller waits by itself. */
+const START_MS = 5_000
+/**
+ * How long a closing process waits for the answer to its refresh, in ms. Without the answer, the
+ * other processes would take the login for lost.
+ */
+const LAST_ANSWER_MS = 120_000
+/** How long a closing process checks whether the store still has the login, in ms. */
+const LAST_READ_MS = 2_000
+
+export class FleetLogin implements Coordinator, LoginOwner {
+  readonly #options: FleetLoginOptions
+  readonly #stateMachine: StateMachine
+  readonly #log: RecordLog
+  readonly #login: LoginRunner
+  readonly #courier: ClaimedCourier
+  readonly #elsewhere: OtherSenders
+  readonly #order: LoginOrder
+  readonly #commands: ReturnType<typeof fleetCommands>
+  readonly #readAgain: ReadAgain
+  #sequence = 0
+  #isAskingForTurn = false
+  #isReached = false
+  #readsLeft = 0
+  #trouble: unknown = null
+  #hasStopped = false
+  #closing: Promise<void> | null = null
+
+  constructor(options: FleetLoginOptions) {
+    this.#options = options
+    const { clock, name } = options
+    const parts = { ...options, self: FLEET_MEMBER }
+    const stateMachine = (this.#stateMachine = new StateMachine(parts, name, []))
+    const record = (this.#log = this.#recordLog())
+    const elsewhere = (this.#elsewhere = new OtherSenders({
+      ...options,
+      log: record,
+      stateMachine,
+    }))
+    const read = (): Promise<void> => this.#read()
+    const order = (this.#order = new LoginOrder({ ...options, log: record, read }))
+    this.#courier = new ClaimedCourier(options.places, name, record, elsewhere)
+    this.#readAgain = new ReadAgain(clock, (why) => {
+      // Another process gives notice of its refresh, and the notice is rarely lost. So this read
+      // can wait until those of other logins are done.
+      const look = async (): Promise<void> => void (this.#waitsForOther() && (await this.#read()))
+      const isUrgent = why === "now" || why === "away"
+      const done = isUrgent ? this.#read() : options.turnOrder.oneAfterTheOther(look)
+      void done.then(() => this.#login.decide({ type: "wake" }))
+    })
+    const rank = (): QueueRank => order.rank(stateMachine.state.pair)
+    const planning = {
+      ...parts,
+      lastResort: options.lastResort ?? (() => this.hasEachRequest),
+      fallback: "proof",
+      elsewhereUntil: (turn: Turn) => elsewhere.until(turn),
+      queueRank: rank,
+    } as const
+    const endpoint = endpointOfCluster(stateMachine, options.endpoint)
+    this.#login = new LoginRunner({
+      ...parts,
+      carryOver: { isPending: false, readDisk: () => stateMachine },
+      courier: this.#courier,
+      endpoint,
+      owner: this,
+      planner: plannerOf(planning, stateMachine),
+      proposer: this.#sharedLog(),
+      rank,
+      stateMachine,
+      // A logout is written to the record. It never ends the login in this process alone.
+      storage: { readBlob: () => null, writeBlob: () => {} },
+      // A fleet is a single member, so there is no other member to write to.
+      transport: { send: () => {} },
+      unanswered: storeUnreachable,
+    })
+    this.#commands = this.#commandsTable(endpoint)
+  }
+
+  #sharedLog(): SharedLog {
+    const { run } = this.#options.claimant
+    return {
+      name: () => `${run}.${(this.#sequence += 1)}`,
+      propose: (id, entry) => void this.#propose(id, entry),
+      check: () => this.#readAgain.now(),
+    }
+  }
+
+  #recordLog(): RecordLog {
+    const options = {
+      ...this.#options,
+      stateMachine: this.#stateMachine,
+      readyToSend: () => this.#readyToSend(),
+      spool: () => this.#courier.spool,
+    }
+    return new RecordLog(options, this.#recordHandlers())
+  }
+
+  #recordHandlers(): RecordLogHandlers {
+    const { log, turnOrder } = this.#options
+    return {
+      followed: (state, ours) => this.#login.followed(state, ours),
+      applied: (id, entry, verdict) => {
+        if (entry.type === "turn") turnOrder.turnRequested(verdict.type === "ignored")
+        if (verdict.type === "applied") this.#stateMachine.noteLogout(id, entry)
+        this.#login.applied(id, { entry, verdict }, true)
+      },
+      ended: (id, result) => {
+        this.#login.proposalEnded(id, result)
+        this.#changed()
+      },
+      reached: () => this.#reached(),
+      failed: (error) => this.#failed(error),
+      putBack: () => log?.info("the store had forgotten this login, and has it again"),
+    }
+  }
+
+  #commandsTable(endpoint: () => TokenEndpoint | null): ReturnType<typeof fleetCommands> {
+    const { clock, send, server } = this.#options
+    return fleetCommands({
+      endpoint,
+      isElsewhere: () => {
+        const { turn } = this.#stateMachine.state
+        return turn !== null && this.#elsewhere.until(turn) > clock.nowMs()
+      },
+      isReached: () => this.#isReached,
+      login: this.#login,
+      send,
+      server,
+      stateMachine: this.#stateMachine,
+    })
+  }
+
+  /**
+   * Resolves when the record was read, or when the store can't be reached.
+   *
+   * @throws QuorateError `KEY_UNUSABLE`, and other errors that waiting can't fix, such as a wrong
+   *   password for the store.
+   */
+  async start(): Promise<void> {
+    await within(this.#options.clock, START_MS, this.#read())
+    if (this.#log.isMissing) void this.#log.askOthers().then(() => this.#changed())
+    if (isQuorateError(this.#trouble) && this.#trouble.kind !== "retryable") throw this.#trouble
+    await this.#login.effectRunner.offerFoundPairs()
+  }
+
+  /** Hands in the answer that a killed process left in a place that this process has taken over. */
+  async handIn(): Promise<void> {
+    await this.#read()
+    this.#login.decide({ type: "wake" })
+    await this.#login.effectRunner.offerFoundPairs()
+  }
+
+  /** Resolves when it is known whether there is a login. */
+  async whenKnown(): Promise<void> {
+    while (this.#log.isAskingOthers) await pause(this.#options.clock, 20)
+  }
+
+  token(): CurrentToken | null {
+    return this.#login.token()
+  }
+
+  demand(demand: Demand): void {
+    this.#order.isAwaited = true
+    this.#login.targets.demand(demand)
+  }
+
+  used(target?: TokenTarget): void {
+    this.#login.used(target)
+  }
+
+  provider(): ProviderSettings | null {
+    return this.#login.commands.provider()
+  }
+
+  /** Returns null if the client has no secret. */
+  clientSecret(): string | null {
+    return this.#stateMachine.clientSecret()
+  }
+
+  run<C extends CommandName>(command: C, argument: Argument<C>): Promise<Answer<C>> {
+    return this.#commands[command](argument)
+  }
+
+  suspend(): Promise<void> {
+    return Promise.resolve()
+  }
+
+  resume(): void {
+    this.recordChanged()
+  }
+
+  status(): ClusterStatus {
+    return fleetStatus(this.#view(), this.#login.stage(), this.token())
+  }
+
+  confirm(): Promise<void> {
+    return this.#read()
+  }
+
+  stageInput(): StageInput {
+    return stageInputOf(this.#view())
+  }
+
+  subscribe(listener: (event: CoordinatorEvent) => void): () => void {
+    return this.#login.subscribe(listener)
+  }
+
+  /**
+   * Waits for the answer to a refresh that this process has started, because no other process could
+   * hand it in.
+   */
+  close(): Promise<void> {
+    return (this.#closing ??= this.#close())
+  }
+
+  /**
+   * Called when a process has changed the record, or when notices from the store were interrupted.
+   */
+  recordChanged(record: EngineRecord | null = null): void {
+    this.#readsLeft = READS_WHILE_FAILING
+    if (record === null) this.#readAgain.now()
+    else void this.#log.receiveRecord(record).catch(() => this.#readAgain.now())
+  }
+
+  /**
+   * True while a refresh is in progress, or while its answer is missing in the record. The refresh
+   * belongs to this process, or to an ended one whose journal this process has.
+   */
+  get isBusy(): boolean {
+    const { claim } = this.#log
+    const { state } = this.#stateMachine
+    const isUnderWay = claim !== null && isOpen(claim, state)
+    const isOver = this.#hasStopped || this.#courier.isUnsent
+    return isUnderWay && !isOver && !this.#elsewhere.has(claim.turn)
+  }
+
+  /**
+   * True if the journals of this process have each request of the open turn. Then no other process
+   * can have an answer, so this one may send again by itself.
+   */
+  get hasEachRequest(): boolean {
+    const { turn } = this.#stateMachine.state
+    const isKnown = turn?.replaces === null && !this.#log.isPutBack
+    return isKnown && this.#login.sender.sentAgoMs(turn) !== null
+  }
+
+  /**
+   * True if the request in progress left from this process, and not from one whose journal it has
+   * taken over.
+   */
+  get #isSending(): boolean {
+    return this.isBusy && this.#order.refreshedLast
+  }
+
+  async #close(): Promise<void> {
+    const { clock } = this.#options
+    const untilMs = clock.nowMs() + LAST_ANSWER_MS
+    while (this.isBusy && clock.nowMs() < untilMs) await pause(clock, 20)
+    // If the store has forgotten the login, this process may be the last one that knows it.
+    const knowsLogin = !this.#hasStopped && this.#stateMachine.state.pair !== null
+    if (knowsLogin) await within(clock, LAST_READ_MS, this.#read())
+    this.#stop()
+    this.#login.close()
+  }
+
+  #stop(): void {
+    this.#hasStopped = true
+    this.#log.close()
+    this.#readAgain.stop()
+    this.#courier.leave()
+  }
+
+  async #propose(id: string, entry: LogEntry): Promise<void> {
+    if (entry.type !== "turn") return this.#log.propose(id, entry)
+    this.#isAskingForTurn = true
+    const isFree = entry.consent || (await this.#order.letOthersAsk(entry))
+    if (isFree) await this.#log.propose(id, entry)
+    else this.#recordHandlers().ended(id, "refused")
+    this.#isAskingForTurn = false
+    this.#changed()
+  }
+
+  /**
+   * Prepares the request and waits for a place before it asks for a turn, because a turn has to be
+   * used at once.
+   */
+  async #readyToSend(): Promise<void> {
+    await this.#login.sender.prepared()
+    await this.#courier.takePlace(this.#stateMachine.state.pair)
+    if (this.#hasStopped) this.#courier.leave()
+  }
+
+  now(): Instant {
+    return this.#options.server.instant(false)
+  }
+
+  get isOver(): boolean {
+    return this.#hasStopped
+  }
+
+  /**
+   * Stops the login in this process. Without its journal, the process doesn't know what it has
+   * sent. The other processes go on.
+   */
+  stop(error: unknown): void {
+    if (this.#hasStopped) return
+    this.#options.log?.info("a login of the fleet has stopped", { error })
+    this.#trouble = error
+    this.#stop()
+    this.#login.end(isQuorateError(error) ? error : undefined)
+  }
+
+  mayDecide(): boolean {
+    return !this.#hasStopped
+  }
+
+  decided(): void {
+    if (this.#login.planner.needsLeader) this.#readAgain.later("away")
+    else if (this.#waitsForOther()) {
+      const isDoubtful = this.#stateMachine.state.turn?.doubt != null
+      this.#readAgain.later(isDoubtful ? "doubtful" : "waiting")
+    }
+    this.#changed()
+  }
+
+  /**
+   * The store sends the new token to every process. Only look for it as well if a caller waits:
+   * on a busy machine, the questions of all processes would delay the refresh that they ask for.
+   */
+  #waitsForOther(): boolean {
+    const { turn } = this.#stateMachine.state
+    const { needsRefresh } = this.#login.planner
+    const { isAwaited } = this.#order
+    return isAwaited && needsRefresh && turn !== null && !this.isBusy
+  }
+
+  /** Called after each change of the state, no matter which process made it. */
+  #changed(): void {
+    const { proposals, targets } = this.#login
+    proposals.progress()
+    targets.stateChanged()
+    if (this.#login.pairChanged()) {
+      this.#order.isAwaited = false
+      this.#readAgain.somethingChanged()
+      this.#login.forgetHistory()
+    }
+    if (!this.#isSending && !this.#isAskingForTurn) this.#courier.leave()
+    this.#login.updateStage()
+  }
+
+  async #read(): Promise<void> {
+    try {
+      await this.#log.read()
+      this.#readsLeft = 0
+    } catch (error) {
+      this.#failed(error)
+      // Try again, because this process may be the only one that knows what the store has
+      // forgotten.
+      if (this.#readsLeft > 0) this.#readAgain.later("away")
+      this.#readsLeft -= 1
+    }
+  }
+
+  #reached(): void {
+    if (this.#isReached) return
+    this.#isReached = true
+    this.#trouble = null
+    this.#readAgain.somethingChanged()
+    this.#login.decide({ type: "leader", leader: FLEET_MEMBER })
+    this.#login.decide({ type: "caught-up" })
+  }
+
+  #failed(error: unknown): void {
+    if (this.#trouble === null) this.#options.log?.info("the store is out of reach", { error })
+    this.#trouble = error
+    // Waiting can't fix this error.
+    if (isQuorateError(error) && error.kind !== "retryable") this.#login.proposals.fail(error)
+    if (!this.#isReached) return this.#changed()
+    this.#isReached = false
+    this.#login.decide({ type: "leader", leader: null })
+  }
+
+  #view(): Parameters<typeof stageInputOf>[0] {
+    const { claimant, lastResort, server } = this.#options
+    const isInDoubt = this.#stateMachine.state.turn?.doubt != null
+    // This reads the journal, which may be closed or broken. A status must not fail.
+    const isHolder = isInDoubt && this.#isReached && attempt(() => this.hasEachRequest) === true
+    return {
+      at: this.now(),
+      courier: this.#courier.kind,
+      holderResends: isHolder ? lastResort !== "ask" : undefined,
+      hasStopped: this.#hasStopped && this.#closing === null,
+      host: claimant.host,
+      isReached: this.#isReached,
+      isRead: this.#log.isRead && !this.#log.isAskingOthers,
+      // If the request was another process's, that process goes on.
+      lastResort: lastResort ?? (({ replaces }) => replaces === null),
+      planner: this.#login.planner,
+      server,
+      stateMachine: this.#stateMachine,
+      trouble: this.#trouble,
+    }
+  }
+}
+
+function storeUnreachable(): QuorateError {
+  const message = "the store that keeps the login did not answer within 30 s"
+  return new QuorateError("STORE_UNREACHABLE", "retryable", message, {
+    hint: "check the store and the network",
+    statusCause: "store_unreachable",
+  })
+}

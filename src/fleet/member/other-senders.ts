@@ -1,0 +1,64 @@
+/**
+ * Decides for how long another process counts as using the refresh token. Its claim is in the
+ * record, but the process may be dead.
+ */
+
+import { REQUEST_LIFE_MS, UNKNOWN_SENDS } from "../../core/refresh/planner/resend-rules.ts"
+import type { Turn, TurnNumber } from "../../core/refresh/types.ts"
+import type { Claim } from "../../io/wire/fleet-record.ts"
+import type { FleetParts } from "./types.ts"
+import { isOpen, type RecordLog } from "./record-log.ts"
+import type { StateMachine } from "../../member/state/state-machine.ts"
+
+interface OtherSendersOptions extends Pick<FleetParts, "claimant" | "places" | "clock" | "server"> {
+  readonly log: Pick<RecordLog, "claim">
+  readonly stateMachine: Pick<StateMachine, "state">
+}
+
+export class OtherSenders {
+  readonly #options: OtherSendersOptions
+  /** The newest attempt of another process, and when it started, on the pacing clock. */
+  #attempt: { readonly name: string; readonly sinceMs: number } | null = null
+
+  constructor(options: OtherSendersOptions) {
+    this.#options = options
+  }
+
+  /**
+   * Returns true if another process made the newest attempt of that turn, and this process can't
+   * read its journal.
+   */
+  has(turn: TurnNumber): boolean {
+    const { claim } = this.#options.log
+    return claim?.turn === turn && !this.#isOurs(claim)
+  }
+
+  /**
+   * Returns until when another process may be using that turn, on the pacing clock, or -Infinity if
+   * no other process is. Only the process that has sent the token several times may go on with it.
+   */
+  until(turn: Turn): number {
+    const { clock, log, server, stateMachine } = this.#options
+    const { claim } = log
+    if (claim === null || this.#isOurs(claim)) return -Infinity
+    if (claim.turn === turn.number && (turn.doubt?.sends ?? 0) > UNKNOWN_SENDS) return Infinity
+    if (!isOpen(claim, { ...stateMachine.state, turn })) return -Infinity
+    // The process sends again, and its server may be out of reach for hours.
+    if (turn.doubt !== null) return Infinity
+    const name = `${claim.turn}.${claim.attempt}`
+    if (this.#attempt?.name !== name) {
+      const ageMs = Math.max(server.nowMs() - claim.atMs, 0)
+      this.#attempt = { name, sinceMs: clock.nowMs() - ageMs }
+    }
+    return this.#attempt.sinceMs + REQUEST_LIFE_MS
+  }
+
+  /**
+   * Returns true if this process has the claim's journal. Either the claim is its own, or an ended
+   * run has left the journal on this machine.
+   */
+  #isOurs({ run, spool }: Claim): boolean {
+    const { claimant, places } = this.#options
+    return spool === null ? run === claimant.run : places.has(spool)
+  }
+}

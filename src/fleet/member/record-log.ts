@@ -1,0 +1,411 @@
+/**
+ * The log of a fleet's login: one record in a store, which every entry changes by compare-and-set.
+ * This file decides what happens when another process was faster, when an answer is lost, and when
+ * the store has forgotten something that this process knows.
+ *
+ * A lock with a time-out would not be safe: if its holder is stopped for longer than that, the
+ * refresh token is sent twice. Here, no turn ends just because time has passed.
+ */
+
+import { QuorateError } from "../../core/base/errors.ts"
+import { pause, within } from "../../core/base/wait.ts"
+import type { ProposalEnd } from "../../core/raft/types.ts"
+import { loggedSends, UNKNOWN_SENDS } from "../../core/refresh/planner/resend-rules.ts"
+import type { ApplyResult, ClusterState, EntryOf, LogEntry } from "../../core/refresh/types.ts"
+import type { EngineRecord } from "../../core/ports/engine.ts"
+import {
+  type Claim,
+  decodeFleetRecord,
+  encodeFleetRecord,
+  type FleetRecord,
+} from "../../io/wire/fleet-record.ts"
+import type { StateMachine } from "../../member/state/state-machine.ts"
+import type { FleetLoginOptions } from "./types.ts"
+import {
+  datedLogin,
+  emptyRecord,
+  knowsMore,
+  sharing,
+  withFewerLines,
+  withSuspect,
+} from "./compare-records.ts"
+import { currentLife, LOST_PREFIX } from "./store-life.ts"
+
+/** What identifies this process in a claim. */
+export type Claimant = Pick<Claim, "host" | "run">
+
+interface RecordLogOptions extends Pick<
+  FleetLoginOptions,
+  "engine" | "name" | "records" | "clock" | "claimant" | "lives" | "server" | "turnOrder"
+> {
+  /** The spool from which this process would send now. See {@link Claim}. */
+  readonly spool: () => string | null
+  readonly stateMachine: StateMachine
+  /**
+   * Resolves when a turn can be used at once, because the request is prepared and there is a place
+   * to send it from.
+   */
+  readonly readyToSend: () => Promise<void>
+}
+
+export interface RecordLogHandlers {
+  /**
+   * Another process has changed the state. `ours` is true if the state has the turn that this run
+   * asked for.
+   */
+  followed(state: ClusterState, ours: boolean): void
+  /** An entry of this process took effect, or was ignored. */
+  applied(id: string, entry: LogEntry, verdict: ApplyResult): void
+  ended(id: string, result: ProposalEnd): void
+  /** The store answers. */
+  reached(): void
+  /** The store doesn't answer, or its record can't be read. */
+  failed(error: unknown): void
+  /** The store had forgotten something, and this process has put it back. */
+  putBack(): void
+}
+
+/** How long callers wait for other processes to put the login back, in ms. */
+const PUT_BACK_MS = 500
+/** How long it may take to secure a turn, in ms. After that, the turn isn't used. */
+const SECURE_MS = 5_000
+const SECURE_TRIES = 3
+
+export class RecordLog {
+  readonly #options: RecordLogOptions
+  readonly #handlers: RecordLogHandlers
+  #record: FleetRecord
+  /**
+   * The revision of {@link #record} in the store. Null if the store has no record, undefined before
+   * the first read.
+   */
+  #revision: string | null | undefined
+  /** The last piece of work on the record. The next one waits for it. */
+  #lastWork: Promise<unknown> = Promise.resolve()
+  #reading: Promise<void> | null = null
+  /** The proposal for the turn that this process asked for last. */
+  #proposedTurn: string | null = null
+  #closed = false
+  /** True while it is unknown whether there is a login, because another process may know it. */
+  isAskingOthers = false
+
+  constructor(options: RecordLogOptions, handlers: RecordLogHandlers) {
+    this.#options = options
+    this.#handlers = handlers
+    this.#record = emptyRecord(options.name)
+    options.stateMachine.replaceState(this.#record.state)
+  }
+
+  get claim(): Claim | null {
+    return this.#record.claim
+  }
+
+  /** True if the store has answered at least once. */
+  get isRead(): boolean {
+    return this.#revision !== undefined
+  }
+
+  /** True if the store had forgotten the record's turn, and perhaps a later one. */
+  get isPutBack(): boolean {
+    return this.#record.life?.startsWith(LOST_PREFIX) === true
+  }
+
+  /** True if the store has no record of this login, and this process knows none either. */
+  get isMissing(): boolean {
+    return this.#revision === null
+  }
+
+  /**
+   * Asks the other processes for a login that the store doesn't have. The store may have forgotten
+   * it, while another process still knows it. Resolves when the login is back, or when no other
+   * process seems to know it.
+   */
+  async askOthers(): Promise<void> {
+    const { clock, engine, name } = this.#options
+    if (engine.notify === undefined) return
+    this.isAskingOthers = true
+    const untilMs = clock.nowMs() + PUT_BACK_MS
+    const asked = engine.notify(name).catch((error: unknown) => this.#handlers.failed(error))
+    await within(clock, PUT_BACK_MS, asked)
+    while (this.isMissing && clock.nowMs() < untilMs) await pause(clock, 20)
+    this.isAskingOthers = false
+  }
+
+  /**
+   * Reads the record again. Calls at the same time share one read.
+   *
+   * @throws QuorateError `KEY_UNUSABLE`, or the store's error.
+   */
+  read(): Promise<void> {
+    this.#reading ??= this.#afterLastWork(() => {
+      this.#reading = null
+      return this.#readStore()
+    })
+    return this.#reading
+  }
+
+  /** Takes a record that the store sent along with a notice. It may be late. */
+  receiveRecord(record: EngineRecord): Promise<void> {
+    return this.#afterLastWork(() => this.#readStore(record))
+  }
+
+  async propose(id: string, entry: LogEntry): Promise<void> {
+    try {
+      if (entry.type === "turn") {
+        await this.#options.readyToSend()
+        // Another process was faster. The planner knows that, and asks again if necessary.
+        if (!this.canBeTaken(entry)) return this.#handlers.ended(id, "refused")
+      }
+      for (let isFresh = false, isOver = false; !isOver; isFresh = true) {
+        // Only logins and turns note the store's life (`store-life.ts`).
+        let life: string | null = null
+        if (entry.type === "turn") life = await this.#lifeWhenTurnAllowed()
+        if (entry.type === "login") life = await this.#options.engine.life()
+        const from = this.#record.life
+        isOver = await this.#afterLastWork(() => {
+          // This process has put back what the store had forgotten, so it has to look at the
+          // store's life again.
+          if (entry.type === "turn" && this.#record.life !== from) return Promise.resolve(false)
+          return this.#commit(id, entry, life, isFresh)
+        })
+      }
+    } catch (error) {
+      this.#handlers.failed(error)
+      this.#handlers.ended(id, "unknown")
+    }
+  }
+
+  /** Returns true if the turn can still be taken, as far as this process knows. */
+  canBeTaken({ epoch, generation, replaces }: EntryOf<"turn">): boolean {
+    const { pair, turn } = this.#record.state
+    const isCurrent = pair?.epoch === epoch && pair.generation === generation
+    return isCurrent && (turn?.number ?? null) === replaces
+  }
+
+  /**
+   * Makes sure that only this process sends, before the first byte leaves: the claim is in the
+   * record, and a failover can't forget it.
+   *
+   * @returns why the request must not be sent, or null if it may be sent.
+   */
+  async secure(turn: number, attempt: number): Promise<string | null> {
+    try {
+      if (attempt > 1) await this.#lifeWhenTurnAllowed()
+      // `within` returns null if there was no time, and that must not look like a permission.
+      const securing = this.#afterLastWork(async () => ({
+        refusal: await this.#secure(turn, attempt),
+      }))
+      const secured = await within(this.#options.clock, SECURE_MS, securing)
+      return secured === null ? "store_unsecured" : secured.refusal
+    } catch {
+      return "store_unreachable"
+    }
+  }
+
+  close(): void {
+    this.#closed = true
+  }
+
+  #afterLastWork<T>(work: () => Promise<T>): Promise<T> {
+    const done = this.#lastWork.then(work)
+    this.#lastWork = done.catch(() => {})
+    return done
+  }
+
+  async #secure(turn: number, attempt: number): Promise<string | null> {
+    const { engine, name } = this.#options
+    for (let tries = 0; tries < SECURE_TRIES; tries += 1) {
+      if (!(await this.#isClaimed(turn, attempt))) return "claimed_elsewhere"
+      if (typeof this.#revision !== "string") return "store_unsecured"
+      if (await engine.secure(name, this.#revision)) return null
+      const before = this.#revision
+      await this.#readStore()
+      // No other process has changed the record, so the store itself can't keep it safely now.
+      if (this.#revision === before) break
+    }
+    return "store_unsecured"
+  }
+
+  /**
+   * The first attempt is claimed together with its turn. Each later attempt is claimed separately,
+   * after the outcome of the previous one is known.
+   */
+  async #isClaimed(turn: number, attempt: number): Promise<boolean> {
+    const { run } = this.#options.claimant
+    for (;;) {
+      const { claim, state } = this.#record
+      if (claim === null || claim.turn !== turn || state.turn?.number !== turn) return false
+      if (claim.attempt === attempt && claim.run === run) return true
+      // If the journal is here, it has shown that the claimed attempt is over, or wasn't sent.
+      const { spool } = claim
+      const isHere = spool === null ? claim.run === run : spool === this.#options.spool()
+      if (!isHere && (claim.attempt !== attempt - 1 || isOpen(claim, state))) return false
+      const next = {
+        ...this.#record,
+        index: this.#record.index + 1,
+        claim: this.#newClaim(turn, attempt),
+      }
+      if (await this.#swap(next, false)) continue
+      await this.#readStore()
+    }
+  }
+
+  #newClaim(turn: number, attempt: number): Claim {
+    const { claimant, server, spool } = this.#options
+    return { ...claimant, spool: spool(), turn, attempt, atMs: server.nowMs() }
+  }
+
+  /** Waits until a turn may be taken, and returns the store's life at that time. */
+  async #lifeWhenTurnAllowed(): Promise<string | null> {
+    const { clock } = this.#options
+    for (;;) {
+      const { fromMs, life } = await currentLife(this.#options, this.#record.life)
+      if (fromMs <= clock.nowMs() || this.#closed) return life
+      await pause(clock, fromMs - clock.nowMs())
+      await this.read()
+    }
+  }
+
+  /**
+   * @param isFresh the record was read after the entry was proposed.
+   * @returns false if another process was faster, or this one knew too little. The caller tries
+   *   again.
+   */
+  async #commit(
+    id: string,
+    entry: LogEntry,
+    life: string | null,
+    isFresh: boolean,
+  ): Promise<boolean> {
+    const isTurn = entry.type === "turn"
+    if (isTurn) this.#proposedTurn = id
+    if (!this.isRead) await this.#readStore()
+    if (this.#closed) {
+      this.#handlers.ended(id, "refused")
+      return true
+    }
+    const before = this.#record
+    const isLogin = entry.type === "login"
+    const nowMs = Math.floor(this.#options.server.nowMs())
+    // Turns are numbered by time, because a turn that the store has forgotten must not have a
+    // higher number than a later one.
+    const index = Math.max(before.index + 1, isTurn ? nowMs : 0)
+    const preview = this.#options.stateMachine.preview(id, index, entry)
+    const { text, verdict } = preview
+    const state = isLogin
+      ? datedLogin(preview.state, nowMs)
+      : withSuspect(preview.state, before.claim, this.#options.claimant)
+    // This process may only know an old state, and another process may have gone on.
+    if (verdict.type === "ignored" && !isFresh) return this.#readAgain()
+    if (verdict.type === "ignored") return this.#reportApplied(id, entry, verdict)
+    const claim = isTurn ? this.#newClaim(index, 1) : before.claim
+    const next = {
+      index,
+      life: isTurn || isLogin ? life : before.life,
+      claim,
+      state: withFewerLines(state),
+    }
+    try {
+      // Other processes are always notified when a turn ends, and rarely when it starts.
+      const tell = !isTurn || this.#options.turnOrder.isContested
+      if (await this.#swap(next, tell)) return this.#reportApplied(id, entry, verdict)
+    } catch {
+      await this.#readStore()
+      const isDone = this.#record.state.ledger.lines.some((line) => line.text === text)
+      return isDone && this.#reportApplied(id, entry, verdict)
+    }
+    return this.#readAgain()
+  }
+
+  async #readAgain(): Promise<false> {
+    await this.#readStore()
+    return false
+  }
+
+  #reportApplied(id: string, entry: LogEntry, verdict: ApplyResult): true {
+    this.#handlers.reached()
+    this.#handlers.applied(id, entry, verdict)
+    this.#handlers.ended(id, "committed")
+    return true
+  }
+
+  /** Writes the record, unless another process was faster. */
+  async #swap(next: FleetRecord, tell: boolean): Promise<boolean> {
+    const { engine, name, records, stateMachine } = this.#options
+    const bytes = records.seal(encodeFleetRecord(next), name)
+    const revision = await engine.swap(name, this.#revision ?? null, bytes, tell)
+    if (revision === null) return false
+    this.#revision = revision
+    this.#record = next
+    stateMachine.replaceState(next.state)
+    return true
+  }
+
+  /** Reads the store's record, or puts back what the store has forgotten. */
+  async #readStore(notice: EngineRecord | null = null): Promise<void> {
+    const { engine, name, stateMachine } = this.#options
+    for (let isNotice = notice !== null; ; isNotice = false) {
+      const stored = isNotice ? notice : await engine.read(name)
+      const revision = stored?.revision ?? null
+      const known = this.#record
+      if (revision === this.#revision && revision !== null) return this.#handlers.reached()
+      const theirs = stored === null ? emptyRecord(name) : this.#open(stored.bytes)
+      if (!knowsMore(known, theirs)) {
+        const before = known.state
+        const state = sharing(before, theirs.state)
+        this.#revision = revision
+        this.#record = { ...theirs, state }
+        stateMachine.replaceState(state)
+        this.#handlers.reached()
+        const ours = this.#proposedTurn !== null && state.turn?.proposal === this.#proposedTurn
+        return this.#handlers.followed(state, ours)
+      }
+      // The notice is probably late, and the store has forgotten nothing.
+      if (isNotice) continue
+      this.#revision = revision
+      const index = Math.max(known.index, theirs.index) + 1
+      // A turn may be lost with the missing record, although the store reports the same life. So
+      // all processes wait as after a failover. If this turn is in doubt, only the user decides.
+      const lost =
+        stored === null || known.state.turn?.doubt != null
+          ? `${LOST_PREFIX} ${this.#options.claimant.run}.${index}`
+          : theirs.life
+      const life = lost?.startsWith(LOST_PREFIX) === true ? lost : known.life
+      if (await this.#swap({ ...known, index, life }, true)) {
+        this.#handlers.putBack()
+        return this.#handlers.reached()
+      }
+    }
+  }
+
+  #open(bytes: Uint8Array): FleetRecord {
+    const { name, records } = this.#options
+    let plain
+    try {
+      plain = records.open(bytes, name)
+    } catch (error) {
+      const message = "the key does not open the login's record in the store"
+      throw new QuorateError("KEY_UNUSABLE", "store", message, {
+        cause: error,
+        hint: "give the key with which the fleet logged in; while you replace it, give the new key first, then the old one",
+      })
+    }
+    try {
+      return decodeFleetRecord(plain)
+    } catch (error) {
+      // The key proves that a process of the fleet wrote the record, so that process must have a
+      // newer quorate.
+      const message = "a newer quorate has written the login's record in the store"
+      const hint = "Update quorate on this machine, then start this program again."
+      throw new QuorateError("OUTDATED", "store", message, { cause: error, hint })
+    }
+  }
+}
+
+/** Returns true while the outcome of the newest attempt is unknown. */
+export function isOpen(claim: Claim, { turn }: ClusterState): boolean {
+  if (turn === null || turn.number !== claim.turn) return false
+  if (turn.doubt === null) return true
+  const { sends } = turn.doubt
+  return sends !== UNKNOWN_SENDS && sends < loggedSends(claim.attempt)
+}

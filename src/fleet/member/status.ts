@@ -1,0 +1,86 @@
+/**
+ * Builds the status of a fleet's login. The stage comes from `core/refresh/status/status.ts`, as
+ * everywhere.
+ */
+
+import { isQuorateError } from "../../core/base/errors.ts"
+import type { LastResort } from "../../core/refresh/planner/resend-rules.ts"
+import type { ClusterStatus, CurrentToken } from "../../core/ports/coordinator.ts"
+import type { Courier } from "../../core/ports/courier.ts"
+import {
+  loginStage,
+  loginStatus,
+  type LoginView,
+  resendMs,
+  type StageInput,
+  type StageSince,
+} from "../../member/status.ts"
+import { FLEET_MEMBER } from "./compare-records.ts"
+
+/** Why the record can't be used although the store answers, by error code. */
+const AWAY: Readonly<Record<string, string>> = {
+  KEY_UNUSABLE: "key_unusable",
+  OUTDATED: "record_outdated",
+}
+
+interface FleetView extends LoginView {
+  readonly courier: Courier["kind"]
+  readonly hasStopped: boolean
+  /** The name of the machine that this process runs on. */
+  readonly host: string
+  readonly isReached: boolean
+  /** True if the record was read at least once. */
+  readonly isRead: boolean
+  readonly lastResort: LastResort
+  /** Why the record can't be used, or null if it can. */
+  readonly trouble: unknown
+}
+
+export function stageInputOf(view: FleetView): StageInput {
+  const { hasStopped, isReached, isRead, lastResort, planner, stateMachine, trouble } = view
+  const { state } = stateMachine
+  const away = (isQuorateError(trouble) && AWAY[trouble.code]) || "store_unreachable"
+  return {
+    ...loginStage(view, () => true, lastResort),
+    state: planner.uncommittedPair === null ? state : { ...state, pair: planner.uncommittedPair },
+    quorum: isReached,
+    ...(trouble !== null && { causeWithoutQuorum: away }),
+    caughtUp: isRead,
+    stopped: hasStopped,
+    reachable: () => true,
+  }
+}
+
+export function fleetStatus(
+  view: FleetView,
+  since: StageSince,
+  token: CurrentToken | null,
+): ClusterStatus {
+  const { at, courier, host, isReached, lastResort, planner, stateMachine } = view
+  const { failures, provider, turn } = stateMachine.state
+  const isWanted = planner.needsRefresh || failures > 0
+  const usualMs = isWanted ? (planner.heldUntil(at) ?? planner.nextWakeAt) : null
+  const nextMs = turn?.doubt == null ? usualMs : resendMs(view, () => true, lastResort)
+  const login = loginStatus(view, since, token, provider?.settings ?? null, nextMs)
+  return {
+    ...login,
+    quorum: isReached,
+    leader: isReached ? FLEET_MEMBER : null,
+    leaderSeenAt: null,
+    suspects: [],
+    role: "leader",
+    courier,
+    members: [
+      {
+        id: FLEET_MEMBER,
+        name: host,
+        role: "voter",
+        capability: "full",
+        connected: true,
+        generation: login.generation,
+        lastSeen: null,
+        self: true,
+      },
+    ],
+  }
+}

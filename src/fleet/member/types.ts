@@ -1,0 +1,42 @@
+/** The options of a fleet's login. */
+
+import type { AtRest, Crypto } from "../../core/ports/crypto.ts"
+import type { Engine } from "../../core/ports/engine.ts"
+import type { FleetSettings } from "../../io/wire/options/fleet.ts"
+import type { MemberOptions, Parts } from "../../member/types.ts"
+import type { Claimant } from "./record-log.ts"
+import type { Places } from "./sending-places.ts"
+import type { TurnOrder } from "./turn-order.ts"
+
+/** What all logins of a process share. */
+export interface FleetParts extends Parts<
+  | "identity"
+  | "clock"
+  | "random"
+  | "server"
+  | "send"
+  | "idleLimitMs"
+  | "refreshesMax"
+  | "network"
+  | "log"
+> {
+  readonly engine: Engine
+  readonly lastResort: FleetSettings["lastResort"]
+  readonly records: AtRest
+  /** See `withinRecord` of `io/crypto/fleet-key.ts`. */
+  readonly crypto: Crypto
+  readonly claimant: Claimant
+  readonly places: Places
+  readonly turnOrder: TurnOrder
+  readonly endpoint: MemberOptions["endpoint"]
+  /**
+   * When this process first saw each life of the store, on the pacing clock. The entry with
+   * `-Infinity` has the noted signs instead of a life (`store-life.ts`). Shared by all logins.
+   */
+  readonly lives: Map<string, number>
+}
+
+export interface FleetLoginOptions extends FleetParts {
+  /** The name of the login's record in the store. */
+  readonly name: string
+}

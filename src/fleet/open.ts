@@ -1,0 +1,100 @@
+/**
+ * Opens a session for a login in a store. Decides what is checked first, and what is released when
+ * the session closes.
+ */
+
+import { QuorateError } from "../core/base/errors.ts"
+import type { ProviderSettings } from "../core/oauth/types.ts"
+import { systemClock } from "../io/machine/clock.ts"
+import { openLog } from "../io/machine/log.ts"
+import { noDevices } from "./member/commands.ts"
+import { parseFleetOptions } from "../io/wire/options/fleet.ts"
+import { wantedLog } from "../session/check-options.ts"
+import { keepAliveDuring } from "../session/keep-alive.ts"
+import { logEvents } from "../session/log-events.ts"
+import { isSameClient } from "../session/login/provider.ts"
+import { offerSecret } from "../session/process/client-secret.ts"
+import { ClusterSession } from "../session/session.ts"
+import type { ClusterStatus, Session } from "../session/types.ts"
+import { type Fleet, openFleet } from "./fleet.ts"
+
+/**
+ * @throws QuorateError `INVALID_OPTIONS`, `KEY_UNUSABLE`, `PROVIDER_MISMATCH`, and errors of the
+ *   store that waiting can't fix.
+ */
+export async function openFleetSession(options: object): Promise<Session> {
+  const settings = parseFleetOptions(options, false)
+  const log = openLog(wantedLog(options))
+  const fleet = await keepAliveDuring(openFleet(settings, log))
+  const session = await sessionOf(fleet, settings.account, () => fleet.close())
+  fleet.handInLeft()
+  return session
+}
+
+/**
+ * Returns the status and the settings of a login, for `doctor`.
+ *
+ * @throws the same errors as {@link openFleetSession}.
+ */
+export async function inspectFleetLogin(
+  options: object,
+): Promise<{ readonly status: ClusterStatus; readonly settings: ProviderSettings | null }> {
+  const settings = parseFleetOptions(options, false)
+  const fleet = await openFleet(settings, openLog(wantedLog(options)))
+  const login = fleet.login(settings.account)
+  try {
+    await login.start()
+    await login.whenKnown()
+    return { status: login.status(), settings: login.provider() }
+  } finally {
+    await login.close()
+    await fleet.close()
+  }
+}
+
+/**
+ * @param released called once, when the session was closed or could not be opened.
+ * @param closes called once, when the session starts to close.
+ */
+export async function sessionOf(
+  fleet: Fleet,
+  account: string,
+  released: () => Promise<void> | void,
+  closes: () => void = () => {},
+): Promise<Session> {
+  const { provider } = fleet.settings
+  const coordinator = fleet.login(account)
+  const release = async (): Promise<void> => {
+    fleet.forget(account)
+    await released()
+  }
+  logEvents(coordinator, fleet.logFor(account))
+  try {
+    await keepAliveDuring(coordinator.start())
+    const stored = coordinator.provider()
+    if (provider !== null && stored !== null && !isSameClient(stored, provider.settings))
+      throw otherClient()
+  } catch (error) {
+    await coordinator.close()
+    await release()
+    throw error
+  }
+  const mayMend = provider === null ? undefined : offerSecret(coordinator, provider)
+  return new ClusterSession({
+    coordinator,
+    clock: systemClock,
+    provider,
+    sharedSecret: () => coordinator.clientSecret(),
+    ...(mayMend && { mayMend }),
+    invite: noDevices,
+    closes,
+    release,
+  })
+}
+
+function otherClient(): QuorateError {
+  const message = "the account has logged in to another authorization server or client"
+  return new QuorateError("PROVIDER_MISMATCH", "usage", message, {
+    hint: "use the same settings, or another `account`",
+  })
+}

@@ -1,0 +1,317 @@
+/** Checks the layering of the source, where each dependency is used, and how secrets are handled. */
+
+import { globSync, readdirSync, readFileSync } from "node:fs"
+import { basename, join, posix, sep } from "node:path"
+
+import { describe, expect, test } from "vitest"
+
+import { NEEDED } from "./desktop/programs.ts"
+
+const ROOT = join(import.meta.dirname, "..")
+
+/**
+ * The layer of each folder. A file may import its own folder and lower layers, so folders of one
+ * layer don't know each other. The library is below all packages.
+ */
+const LAYER: Readonly<Record<string, number>> = {
+  core: 0,
+  "io/wire": 1,
+  "io/files": 1,
+  "io/http": 1,
+  "io/oauth": 2,
+  "io/storage": 2,
+  "io/machine": 2,
+  "io/network": 2,
+  "io/crypto": 2,
+  "fleet/stores": 2,
+  member: 3,
+  "member/courier": 3,
+  "fleet/member": 4,
+  session: 5,
+  index: 6,
+  "packages/refresh-once": 7,
+  "packages/metrics": 7,
+  "packages/adapters": 8,
+  "packages/server-plugin": 8,
+  "packages/browser": 8,
+  "packages/gateway": 8,
+  "packages/mcp": 8,
+  "packages/cli": 9,
+}
+/** The only folder in which each dependency may be used. The product may import no others. */
+const HOME: readonly (readonly [pattern: RegExp, folder: string])[] = [
+  [/^msgpackr\//, "io/wire"],
+  [/^zod$/, "io/wire"],
+  [/^oauth4webapi$/, "io/oauth"],
+  [/^(?:libp2p|@libp2p\/.+|@chainsafe\/libp2p-.+|@multiformats\/multiaddr)$/, "io/network"],
+  [/^(?:multiformats\/.+|@serenity-kit\/opaque|@noble\/(?:hashes|post-quantum)\/.+)$/, "io/crypto"],
+  [/^@napi-rs\/keyring$/, "io/machine"],
+  [/^(?:prom-client|@opentelemetry\/api)$/, "packages/metrics"],
+  [/^(?:commander|qr)$/, "packages/cli"],
+  [/^(?:axios|google-auth-library|@modelcontextprotocol\/sdk\/.+)$/, "packages/adapters"],
+  [/^(?:hono|@hono\/node-server(?:\/.+)?|ws)$/, "packages/gateway"],
+  [/^(?:smol-toml|yaml)$/, "packages/gateway"],
+  [/^eventsource-parser$/, "packages/mcp"],
+  [/^(?:ioredis|pg)$/, "fleet/stores"],
+]
+
+const STATIC = /^(?:import|export)\b[^"';]*?\bfrom\s+["']([^"']+)["']|^import\s+["']([^"']+)["']/gm
+const DYNAMIC = /\bimport\(\s*["']([^"']+)["']\s*\)/g
+const IMPURE = /\bDate\.now\b|\bnew Date\b|\bMath\.random\b|\bsetTimeout\b|\bperformance\./
+
+/** True for the source of the library and of the packages. */
+const isProduct = (path: string): boolean => /^(?:packages\/[^/]+\/)?src\//.test(path)
+
+/** The folder of a file that {@link LAYER} names, such as `core` or `packages/cli`. */
+function folderOf(path: string): string {
+  const [top = "", second = "", third = ""] = path.split("/")
+  if (top === "packages") return `${top}/${second}`
+  if (top !== "src") return top
+  if (second.endsWith(".ts")) return second.slice(0, -3)
+  if (LAYER[`${second}/${third}`] !== undefined) return `${second}/${third}`
+  // The top of `src/fleet` opens a session, and `openSession` loads it.
+  return second === "fleet" ? "session" : second
+}
+
+/** What each folder of the core may import. Raft, for example, knows nothing about refreshes. */
+const CORE_MAY: Readonly<Record<string, readonly string[]>> = {
+  base: ["base"],
+  raft: ["base", "raft"],
+  oauth: ["base", "oauth"],
+  refresh: ["base", "raft", "oauth", "refresh"],
+  ports: ["base", "raft", "oauth", "refresh", "ports"],
+}
+
+/** Everything that is wrong in a file. */
+function problemsOf(path: string, text: string): readonly string[] {
+  const problems: string[] = []
+  const complain = (what: string): void => void problems.push(`${path}: ${what}`)
+  if (!isProduct(path)) return problems
+  if (path.startsWith("src/core/") && IMPURE.test(withoutComments(text))) complain("is not pure")
+  for (const match of text.matchAll(STATIC)) {
+    importProblem(path, match[1] ?? match[2] ?? "", complain)
+  }
+  for (const [, target = ""] of text.matchAll(DYNAMIC)) {
+    importProblem(path, target, complain)
+  }
+  return problems
+}
+
+function importProblem(path: string, target: string, complain: (what: string) => void): void {
+  const folder = folderOf(path)
+  if (!target.startsWith(".")) {
+    if (target.startsWith("node:")) {
+      if (folder === "core") complain(`imports ${target}`)
+      return
+    }
+    const home = HOME.find(([pattern]) => pattern.test(target))?.[1]
+    if (home !== folder) complain(`imports ${target}, which lives in ${home ?? "no folder"}`)
+    return
+  }
+  const file = posix.join(posix.dirname(path), target)
+  const to = folderOf(file)
+  if (folder === "core" && to === "core") {
+    const [from = "", into = ""] = [path, file].map((each) => each.split("/")[2])
+    if (CORE_MAY[from]?.includes(into) !== true) complain(`core/${from} imports core/${into}`)
+  }
+  if (to === folder) return
+  const [mine = 99, theirs = 99] = [LAYER[folder], LAYER[to]]
+  if (theirs >= mine) complain(`imports up or across into ${to}`)
+}
+
+function withoutComments(text: string): string {
+  return text.replaceAll(/\/\*[\s\S]*?\*\//g, "").replaceAll(/\/\/.*$/gm, "")
+}
+
+/** Finds commands and options of `quorate` in a text, by the names in the command's folder. */
+function commandLine(): RegExp {
+  const cli = join(ROOT, "packages/cli/src")
+  const files = readdirSync(join(cli, "commands"), { recursive: true, encoding: "utf8" })
+  const groups = files.filter((path) => basename(path) === "options.ts")
+  const commands = files
+    .filter((path) => path.endsWith(".ts") && !groups.includes(path))
+    .map((path) => basename(path, ".ts"))
+  const declared = ["program.ts", ...groups.map((path) => `commands/${path}`)]
+    .map((path) => readFileSync(join(cli, path), "utf8"))
+    .join("\n")
+  const flags = [...declared.matchAll(/"(?:-\w, )?(--[a-z-]+)/g)].map(([, flag = ""]) => flag)
+  // `quorate join 1` is not a command, but names the version of a signed text.
+  return new RegExp(
+    `quorate (?:${commands.join("|")})\\b(?! \\d)|(?<![\\w-])(?:${flags.join("|")})(?![\\w-])`,
+  )
+}
+
+/** The strings in a file, without its comments. */
+function stringsIn(text: string): readonly string[] {
+  const code = text.replaceAll(/\/\*[\s\S]*?\*\//g, "").replaceAll(/(?<!:)\/\/.*$/gm, "")
+  return code.match(/"(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)*'|`(?:[^`\\]|\\.)*`/g) ?? []
+}
+
+const TYPESCRIPT: readonly string[] = globSync(
+  "{src,packages,test,cluster,scripts,bench,examples}/**/*.ts",
+  {
+    cwd: ROOT,
+    exclude: ["**/node_modules", "**/dist"],
+  },
+).map((path) => path.replaceAll(sep, "/"))
+
+describe("the source", () => {
+  test("every file imports only its own layer, lower layers and its own dependencies", () => {
+    const files = TYPESCRIPT
+    const problems = files.flatMap((path) =>
+      problemsOf(path, readFileSync(join(ROOT, path), "utf8")),
+    )
+
+    expect(files.length).toBeGreaterThan(50)
+    expect(problems).toEqual([])
+  })
+
+  // The authors and users of an application cannot run commands for it. The command has its own
+  // texts for its users in `packages/gateway/src/command-words.ts`.
+  test("only the command and its gateway speak of commands and their options", () => {
+    const spoken = commandLine()
+    const found = TYPESCRIPT.filter(
+      (path) => isProduct(path) && !/^packages\/(?:cli|gateway)\//.test(path),
+    ).flatMap((path) =>
+      stringsIn(readFileSync(join(ROOT, path), "utf8"))
+        .filter((text) => spoken.test(text))
+        .map((text) => `${path}: ${text}`),
+    )
+
+    expect("run `quorate login`").toMatch(spoken)
+    expect("name another --profile").toMatch(spoken)
+    expect(found).toEqual([])
+  })
+
+  // Every user of a machine can read the arguments of its programs. `echo` is different, because it
+  // is a part of the shell.
+  test("no example puts a secret among curl's arguments", () => {
+    const shown = /\bcurl\b[^|\n]* (?:-[Hdu]|--(?:data|header|user)) ['"]?[^@"'\n]*\$/
+    const texts = ["docs", "examples", "src", "packages"].flatMap((top) =>
+      readdirSync(join(ROOT, top), { recursive: true, withFileTypes: true })
+        .filter((entry) => entry.isFile() && /\.(?:md|py|sh|ts|ya?ml)$/.test(entry.name))
+        .map((entry) => join(entry.parentPath, entry.name)),
+    )
+
+    expect('curl -H "Authorization: Bearer $TOKEN" https://api.example').toMatch(shown)
+    expect(texts.filter((path) => shown.test(readFileSync(path, "utf8")))).toEqual([])
+  })
+
+  test("a hint's command has foreign words as a shell takes them", () => {
+    const bare = /\b(?:chmod \d+|quorate mcp \w+) \$\{(?!shellWord\()/
+
+    expect("Run: chmod 600 ${path}").toMatch(bare)
+    expect(
+      TYPESCRIPT.filter(
+        (path) => isProduct(path) && bare.test(readFileSync(join(ROOT, path), "utf8")),
+      ),
+    ).toEqual([])
+  })
+
+  test("each file that the product writes is closed to other users from the start", () => {
+    const open = /\bwriteFileSync\((?![^\n]*\bmode: 0o600)/
+
+    expect("writeFileSync(path, text)").toMatch(open)
+    expect(
+      TYPESCRIPT.filter(
+        (path) => isProduct(path) && open.test(readFileSync(join(ROOT, path), "utf8")),
+      ),
+    ).toEqual([])
+  })
+
+  // Windows first looks for a program in the working directory, which may be a folder with
+  // downloads.
+  test("programs of Windows are started by their whole path", () => {
+    const names = "cmd|conhost|icacls|powershell|reg|rundll32|schtasks|taskkill|whoami"
+    const bare = new RegExp(`(?<!systemProgram\\()"(?:${names})(?:\\.exe)?"`)
+
+    expect('spawn("schtasks", [])').toMatch(bare)
+    expect(
+      TYPESCRIPT.filter(
+        (path) => isProduct(path) && bare.test(readFileSync(join(ROOT, path), "utf8")),
+      ),
+    ).toEqual([])
+  })
+
+  test("no file names a path of somebody's machine", () => {
+    // Ada does not exist. The examples in the manual use her home directory.
+    const homes = ["work", "home(?!/ada/)", "root", "Users"].join("|")
+    const machine = new RegExp(`["'\`(\\s]/(?:${homes})/\\w`)
+    const named = TYPESCRIPT.filter((path) => machine.test(readFileSync(join(ROOT, path), "utf8")))
+
+    expect(named).toEqual([])
+  })
+
+  // Node's own function ends without an error if a file disappears meanwhile, and leaves the rest.
+  // That can happen, because a courier may still be closing its store.
+  test("a directory that others may still write in is removed by `rm`, which looks again", () => {
+    const hasty = TYPESCRIPT.filter((path) =>
+      /rmSync\([^;]*?maxRetries/.test(readFileSync(join(ROOT, path), "utf8")),
+    )
+
+    expect(hasty).toEqual([])
+  })
+
+  test("package-lock.json has no `libc` fields: npm 10 removes them, and the next `git pull` fails", () => {
+    expect(readFileSync(join(ROOT, "package-lock.json"), "utf8")).not.toContain('"libc": [')
+  })
+
+  test("the gate installs what the tests of a desktop need: a machine that has it by chance hides that it is missing", () => {
+    const installed = /^desktop="(.+)"$/m.exec(readFileSync(join(ROOT, ".ci/run"), "utf8"))?.[1]
+    const needed = Object.values(NEEDED).flatMap((programs) => Object.values(programs))
+
+    expect(installed?.split(" ")).toEqual(
+      expect.arrayContaining(needed.map((name) => name.replace(/ \(.+\)$/, ""))),
+    )
+  })
+})
+
+describe("the layering check", () => {
+  test.each([
+    ["src/core/raft/x.ts", 'import * as z from "zod"', "lives in io/wire"],
+    [
+      "src/core/raft/x.ts",
+      'import { fold } from "../refresh/state/apply.ts"',
+      "core/raft imports core/refresh",
+    ],
+    ["src/core/base/x.ts", 'import { readFileSync } from "node:fs"', "imports node:fs"],
+    ["src/core/base/x.ts", "export const now = (): number => Date.now()", "not pure"],
+    [
+      "src/core/ports/x.ts",
+      'import type { Hello } from "../../io/wire/messages.ts"',
+      "up or across into io/wire",
+    ],
+    [
+      "src/io/storage/x.ts",
+      'import { nodeCrypto } from "../crypto/node-crypto.ts"',
+      "up or across into io/crypto",
+    ],
+    [
+      "src/io/storage/x.ts",
+      'export { nodeCrypto } from "../crypto/node-crypto.ts"',
+      "up or across into io/crypto",
+    ],
+    [
+      "src/io/network/x.ts",
+      'import "../../session/process/open-profile.ts"',
+      "up or across into session",
+    ],
+    ["src/session/x.ts", 'import { createLibp2p } from "libp2p"', "lives in io/network"],
+    ["src/io/crypto/x.ts", 'import left from "left-pad"', "lives in no folder"],
+    ["src/session/x.ts", 'import("../../packages/cli/src/main.ts")', "into packages/cli"],
+    [
+      "src/session/x.ts",
+      'import { startAuthorizationServer } from "../../cluster/authorization-server/start.ts"',
+      "into cluster",
+    ],
+  ])("the layering check rejects %s with %j", (path, text, expected) => {
+    expect(problemsOf(path, text).join()).toContain(expected)
+  })
+
+  test("the layering check accepts an import of a lower layer", () => {
+    const text =
+      'import { fold } from "../core/refresh/state/apply.ts"\n// Date.now() in a comment\n'
+
+    expect(problemsOf("src/member/x.ts", text)).toEqual([])
+  })
+})
