@@ -6,6 +6,7 @@ import {
   ftruncateSync,
   mkdirSync,
   readdirSync,
+  readFileSync,
   rmSync,
   statSync,
   utimesSync,
@@ -17,7 +18,7 @@ import { attempt } from "../../../src/core/base/errors.ts"
 import { sharedFolder } from "../../../src/io/machine/shared-folder.ts"
 import { runTool } from "../../../src/io/machine/system-program.ts"
 import { lockFile } from "./file-lock.ts"
-import { isOwn, readLocked, sender } from "./record.ts"
+import { isOwn, readLocked, recordFolders, sender } from "./record.ts"
 
 const DAY_MS = 86_400_000
 /** An answer makes an old refresh token worth something, so it is removed if no program uses it. */
@@ -25,10 +26,12 @@ const ANSWER_MS = 14 * DAY_MS
 /** Without its first line a record's token would be sent again. It may be valid this long. */
 const RECORD_MS = 90 * DAY_MS
 const BUSY_MS = 2_000
-/**
- * Backup programs leave out a folder with this file (https://bford.info/cachedir). Its time is that
- * of the last clean-up.
- */
+/** The time of this file is that of the last clean-up. */
+const STAMP = ".refresh-once"
+const RECORD_NAME = /^[0-9a-f]{40}$/
+/** The first line of a record. The folder may also hold the application's own files. */
+const RECORD_START = /^\{(?:"(?:ends|sent|at|spent)":[\w.+]+,?)+\}\n/
+/** Backup programs leave out a folder with this file (https://bford.info/cachedir). */
 const TAG = "CACHEDIR.TAG"
 const TAG_TEXT = "Signature: 8a477f597d28d172789f06886806bc55\n"
 
@@ -42,8 +45,10 @@ export function prepareFolder(path: string): void {
   // A lock on a network drive, or in a folder that is copied, keeps no other machine out.
   if (!isOwn(path) || sharedFolder(path) !== null) throw new Error("not this user's own folder")
   prepared.add(path)
+  attempt(() => writeFileSync(join(path, STAMP), "", { flag: "wx", mode: 0o600 }))
   const tag = join(path, TAG)
-  if (existsSync(tag)) return
+  // A folder that the application has named may hold files that need a backup.
+  if (existsSync(tag) || !recordFolders().includes(path)) return
   attempt(() => writeFileSync(tag, TAG_TEXT, { mode: 0o600 }))
   if (process.platform === "darwin")
     attempt(() => runTool("/usr/bin/tmutil", ["addexclusion", path]))
@@ -51,14 +56,16 @@ export function prepareFolder(path: string): void {
 
 /** Once a day, removes old answers and old records. */
 export async function cleanUp(folder: string): Promise<void> {
-  const tag = join(folder, TAG)
+  const stamp = join(folder, STAMP)
   const now = Date.now()
   const ageMs = (path: string): number => now - statSync(path).mtimeMs
-  if (ageMs(tag) < DAY_MS) return
-  utimesSync(tag, now / 1_000, now / 1_000)
+  if (ageMs(stamp) < DAY_MS) return
+  utimesSync(stamp, now / 1_000, now / 1_000)
   const old = readdirSync(folder)
+    .filter((name) => RECORD_NAME.test(name))
     .map((name) => join(folder, name))
-    .filter((path) => path !== tag && (attempt(() => ageMs(path)) ?? 0) > ANSWER_MS)
+    .filter((path) => (attempt(() => ageMs(path)) ?? 0) > ANSWER_MS)
+    .filter((path) => RECORD_START.test(attempt(() => readFileSync(path, "utf8")) ?? ""))
   for (const path of old)
     await changeRecord(path, (descriptor) => {
       // Another process may have used the record while this one was waiting for the lock.

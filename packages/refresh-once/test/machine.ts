@@ -70,7 +70,7 @@ export async function machine(knobs: AuthorizationServerOptions = {}): Promise<M
     folder,
     start,
     refresh,
-    records: () => readdirSync(folder).filter((name) => name !== "CACHEDIR.TAG"),
+    records: () => readdirSync(folder).filter((name) => name !== ".refresh-once"),
     age: (days) => {
       for (const path of readdirSync(folder).map((name) => join(folder, name))) {
         const then = statSync(path).mtimeMs / 1_000 - days * DAY_SECONDS

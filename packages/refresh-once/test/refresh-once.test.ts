@@ -3,7 +3,7 @@
 
 import { spawn } from "node:child_process"
 import { once as event } from "node:events"
-import { readFileSync, statSync, writeFileSync } from "node:fs"
+import { existsSync, readFileSync, statSync, writeFileSync } from "node:fs"
 import { createServer } from "node:http"
 import type { AddressInfo } from "node:net"
 import { join } from "node:path"
@@ -11,6 +11,7 @@ import { join } from "node:path"
 import { expect, onTestFinished, test, vi } from "vitest"
 
 import { isPosix } from "../../../test/helpers/portable.ts"
+import { recordFolders } from "../src/record.ts"
 import { machine } from "./machine.ts"
 
 const LIBRARY = join(import.meta.dirname, "../src/index.ts")
@@ -51,7 +52,7 @@ test("a program that is killed while the answer is on its way leaves it to the n
   expect(as.counters()).toMatchObject({ posts: 1, tokensSentTwice: 0 })
 })
 
-test("what is kept has no token in clear text, and is closed to others and left out of backups", async () => {
+test("what is kept has no token in clear text, and is closed to others", async () => {
   const { first, folder, records, refresh, start } = await machine()
   const { access_token, refresh_token } = await refresh(await start())
 
@@ -59,7 +60,6 @@ test("what is kept has no token in clear text, and is closed to others and left 
   expect(texts.join()).toMatch(/"spent":true\}\n[\w+/=]{100,}\n/)
   for (const token of [first, access_token, refresh_token])
     expect([...texts, ...records()].join()).not.toContain(token)
-  expect(readFileSync(join(folder, "CACHEDIR.TAG"), "utf8")).toMatch(/^Signature: 8a477f597d28d172/)
   const modes = records().map((name) => statSync(join(folder, name)).mode & 0o777)
   expect(isPosix ? modes : []).toEqual(isPosix ? [0o600, 0o600] : [])
 })
@@ -274,4 +274,31 @@ test("a program that never saves its new token is told so", async () => {
       .map((name) => readFileSync(join(folder, name), "utf8"))
       .join(),
   ).toContain("\n....")
+})
+
+test("the clean-up leaves the application's own files alone", async () => {
+  const { age, as, folder, records, refresh, start } = await machine()
+  const own = {
+    "account.json": '{\n  "token": "t"\n}\n',
+    ["a".repeat(40)]: '{"token":"t"}\nmore\n',
+  }
+  for (const [name, text] of Object.entries(own)) writeFileSync(join(folder, name), text)
+  await refresh(await start())
+
+  age(100)
+  await refresh(await start(), (await as.mint()).refresh_token)
+
+  await vi.waitFor(() => expect(records()).toHaveLength(4))
+  for (const [name, text] of Object.entries(own))
+    expect(readFileSync(join(folder, name), "utf8")).toBe(text)
+})
+
+test("the default folder is left out of backups, and the application's folder is not", async () => {
+  const { as, folder, refresh, start } = await machine()
+  await refresh(await start())
+  await refresh(await start({ folder: undefined }), (await as.mint()).refresh_token)
+
+  expect(existsSync(join(folder, "CACHEDIR.TAG"))).toBe(false)
+  const tag = readFileSync(join(recordFolders()[0]!, "CACHEDIR.TAG"), "utf8")
+  expect(tag).toMatch(/^Signature: 8a477f597d28d172/)
 })
