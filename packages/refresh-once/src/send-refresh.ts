@@ -203,7 +203,8 @@ export async function sendUnprotected(
   const { kind, place, refreshToken } = refresh
   const request = requestWith(refreshToken, refresh, settings)
   const answer = await (settings.send ?? sender.send.bind(sender))(request, () => {})
-  return { answer: { ...answer, kind, place }, at: Date.now(), newest: refreshToken }
+  const newest = sender.field(answer.body, "refresh_token") ?? refreshToken
+  return { answer: { ...answer, kind, place }, at: Date.now(), newest }
 }
 
 function requestWith(

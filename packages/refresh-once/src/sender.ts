@@ -300,7 +300,7 @@ export class Sender {
   }
 
   /** Finds a field of an answer, also in one that was cut off. Some servers answer with a form. */
-  private field(body: string, name: string): string | undefined {
+  field(body: string, name: string): string | undefined {
     const json = new RegExp(`"${name}"\\s*:\\s*("(?:[^"\\\\]|\\\\.)+"|\\d+)`).exec(body)?.[1]
     const value = json === undefined ? new URLSearchParams(body).get(name) : JSON.parse(json)
     return value ? String(value) : undefined

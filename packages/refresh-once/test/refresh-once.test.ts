@@ -76,17 +76,17 @@ test("a folder that can't be used is replaced by one on this machine's own disk"
 })
 
 test("without any folder the token is sent as without this library, and one warning says so", async () => {
-  const { as, folder, refresh, start } = await machine({ rotate: false })
+  const { as, folder, refresh, start } = await machine()
   writeFileSync(join(folder, "file"), "")
   vi.stubEnv("TMPDIR", join(folder, "file"))
   const warn = vi.spyOn(process, "emitWarning").mockReturnValue()
   onTestFinished(() => warn.mockRestore())
   const program = await start({ folder: join(folder, "file/records") })
 
-  expect(await refresh(program)).toMatchObject({ status: 200 })
-  expect(await refresh(program)).toMatchObject({ status: 200 })
+  const { refresh_token } = await refresh(program)
+  expect(await refresh(program, refresh_token)).toMatchObject({ status: 200 })
 
-  expect(as.counters()).toMatchObject({ posts: 2 })
+  expect(as.counters()).toMatchObject({ posts: 2, tokensSentTwice: 0 })
   expect(warn.mock.calls.map(([, options]) => options)).toEqual([
     { code: "REFRESH_ONCE_UNPROTECTED" },
   ])
