@@ -9,6 +9,9 @@ import { refreshShared } from "./shared-refresh.ts"
 import type { RefreshOnceOptions } from "./types.ts"
 import { untilAborted } from "./wait-limit.ts"
 
+/** The path of a revocation (RFC 7009) or a logout. An introspection (RFC 7662) has the same body. */
+const LOGOUT = /(?:revo[ck]|log-?out)[^/]*\/?$/i
+
 export interface FoundRequest {
   readonly base: typeof globalThis.fetch
   readonly input: Parameters<typeof globalThis.fetch>[0]
@@ -41,7 +44,8 @@ export async function answerOnce(found: FoundRequest): Promise<Response> {
   const response = await base(input, init)
   const form = new URLSearchParams(text)
   const token = form.get("refresh_token") ?? form.get("token")
-  if (response.ok && token !== null && !text.includes("grant_type"))
+  const isLogout = LOGOUT.test(new URL(url).pathname) && !text.includes("grant_type")
+  if (response.ok && token !== null && isLogout)
     await endLogin(recordFolders(options.folder), token)
   return response
 }

@@ -302,3 +302,12 @@ test("the default folder is left out of backups, and the application's folder is
   const tag = readFileSync(join(recordFolders()[0]!, "CACHEDIR.TAG"), "utf8")
   expect(tag).toMatch(/^Signature: 8a477f597d28d172/)
 })
+
+test("introspecting a refresh token is not a logout", async () => {
+  const { as, first, refresh, start } = await machine()
+  const program = await start({}, async () => Response.json({ active: true }))
+  const body = new URLSearchParams({ token: first, token_type_hint: "refresh_token" })
+  await program(`${as.issuer}/introspect`, { method: "POST", body })
+
+  expect(await refresh(await start())).toMatchObject({ status: 200 })
+})
