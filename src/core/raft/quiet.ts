@@ -31,6 +31,8 @@ const ANSWER_SHARE = 0.5
  */
 const PAUSE_AFTER_FAILURE_TIMEOUTS = 4
 const PAUSE_TIMEOUTS_MAX = 64
+/** An ordinary failover succeeds within this many attempts, and doesn't involve the learners. */
+const ATTEMPTS_WITHOUT_LEARNERS = 2
 
 /** When a node that isn't the leader starts looking for one. Infinity if it doesn't need one. */
 export function nextSearchAt(s: State): Millis {
@@ -70,6 +72,7 @@ export function tryToFindLeader(s: State): void {
   if (hopeless && !isLoneVoter(s)) giveUpSearch(s)
   else if (isPromotable(s)) preCampaign(s)
   else askNextVoter(s)
+  if (s.hasOwnDemand && (hopeless || s.attempts > ATTEMPTS_WITHOUT_LEARNERS)) callLearners(s)
 }
 
 /**
@@ -81,6 +84,17 @@ function giveUpSearch(s: State): void {
   becomeFollower(s)
   s.searchUntil = null
   s.waitingForLeaderSince = null
+}
+
+/**
+ * This node's configuration may be outdated, and its learners may be voters by now. They would not
+ * campaign unasked. A node that was only called calls no learners, so calls can't circulate.
+ */
+function callLearners(s: State): void {
+  s.hasOwnDemand = false
+  for (const id of s.log.config.learners) {
+    if (id !== s.options.self && !s.down.has(id)) sendCall(s, id)
+  }
 }
 
 /**
@@ -122,7 +136,13 @@ function isTooSoon({ failedSearches, options, now }: State): boolean {
  * This node needs a decision but has no proposal to send, so it asks the leader whether it is
  * alive.
  */
-export function callLeader(s: State): void {
+export function demandLeader(s: State): void {
+  s.hasOwnDemand = true
+  callLeader(s)
+  s.hasOwnDemand &&= s.waitingForLeaderSince !== null
+}
+
+function callLeader(s: State): void {
   const waited = s.waitingForLeaderSince !== null
   if (!needLeader(s) || waited || s.leader === null || s.role.type === "leader") return
   sendCall(s, s.leader)

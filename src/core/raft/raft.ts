@@ -28,7 +28,7 @@ import {
 } from "./proposals.ts"
 import { becomeFollower, searchLeader } from "./role.ts"
 import {
-  callLeader,
+  demandLeader,
   hasQuorum,
   peerConnected,
   peerDisconnected,
@@ -159,7 +159,7 @@ function handle(s: State, input: Input): void {
       propose(s, input.id, input.data)
       break
     case "demand":
-      callLeader(s)
+      demandLeader(s)
       break
     case "change-config":
       changeConfig(s, input.id, input.config)

@@ -32,6 +32,7 @@ export function searchLeader(s: State): void {
 export function hasLeader(s: State): void {
   if (s.waitingForLeaderSince !== null) answered(s, s.waitingForLeaderSince)
   s.waitingForLeaderSince = null
+  s.hasOwnDemand = false
   s.failedSearches = NO_FAILED_SEARCHES
   if (s.attempts === 0) return
   s.attempts = 0

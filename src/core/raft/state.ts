@@ -133,6 +133,8 @@ export interface State {
   leaderDurable: { readonly term: Term; readonly index: Index }
   /** Since when this node has waited for its leader's answer. Null if it isn't waiting. */
   waitingForLeaderSince: Millis | null
+  /** True if this node's driver waits for a leader, and not only a peer that called. */
+  hasOwnDemand: boolean
   /**
    * Until when this node looks for a leader, or waits for its leader to finish something. Null if
    * it rests.
@@ -193,6 +195,7 @@ export function openState(
     leaderSeenAt: null,
     leaderDurable: { term: 0, index: 0 },
     waitingForLeaderSince: null,
+    hasOwnDemand: false,
     searchUntil: null,
     attempts: 0,
     failedSearches: NO_FAILED_SEARCHES,

@@ -141,6 +141,19 @@ describe("a node that needs a leader", () => {
     expect(lab.at("d").settled).toMatchObject([{ id: "x", result: "committed" }])
   })
 
+  test("a node that reaches no voter calls the learners, and the calls don't circulate", () => {
+    const lab = idle("a+bcd")
+    kill(lab, "a")
+    lab.passTime(HOUR)
+    const before = lab.delivered
+
+    lab.at("b").step({ type: "demand" })
+    lab.passTime(HOUR)
+
+    expect(lab.delivered - before).toBe(2)
+    expect(timers(lab).filter((at) => at !== null)).toEqual([])
+  })
+
   test("when two nodes need a leader at once, the first by name is elected without delay", () => {
     for (let seed = 0; seed < 20; seed += 1) {
       const lab = Lab.of("abc", { seed })
