@@ -45,6 +45,8 @@ interface StoredPeers {
   readonly acknowledged: Readonly<Record<MemberId, Acknowledged>>
   /** Absent if 0.1.0 wrote it. */
   readonly programs?: Readonly<Record<MemberId, PeerProgram>>
+  /** Absent if a release before 0.6.0 wrote it. */
+  readonly voted?: readonly MemberId[]
 }
 
 function withNewIds<T>(
@@ -73,6 +75,8 @@ export class Peers {
    * The program that each member ran when it last connected, also in earlier runs of this member.
    */
   readonly #programs: Record<MemberId, PeerProgram>
+  /** The members that this one has seen as voters, also in earlier runs. */
+  readonly #voted: Set<MemberId>
   #hasNews = false
   /**
    * Why this member refused a peer's connection, by the peer's key. The peer's id isn't proved yet
@@ -117,6 +121,7 @@ export class Peers {
       this.#hasNews ? { ...withNewIds(records, incarnationOf(self)), ...records } : records
     this.#lastSeenOnDisk = withCurrentIds(memory.seen)
     this.#acknowledged = { ...memory.acknowledged }
+    this.#voted = new Set(memory.voted)
     this.#programs = { ...withCurrentIds(programs), [self]: { release, level: LEVEL_MAX } }
   }
 
@@ -134,6 +139,18 @@ export class Peers {
     if (isDeepStrictEqual(this.#programs[id], program)) return
     this.#programs[id] = program
     this.#hasNews = true
+  }
+
+  rememberVoters(voters: readonly MemberId[]): void {
+    for (const id of voters) {
+      this.#hasNews ||= !this.#voted.has(id)
+      this.#voted.add(id)
+    }
+  }
+
+  /** Returns true if the member votes, or has voted before. */
+  hasVoted(id: MemberId): boolean {
+    return this.#voted.has(id)
   }
 
   /**
@@ -260,7 +277,12 @@ export class Peers {
     const programs = Object.fromEntries(
       Object.entries(this.#programs).filter(([id]) => members.includes(id)),
     )
-    const memory: StoredPeers = { seen: lastSeenMs, acknowledged: this.#acknowledged, programs }
+    const memory: StoredPeers = {
+      seen: lastSeenMs,
+      acknowledged: this.#acknowledged,
+      programs,
+      voted: members.filter((id) => this.#voted.has(id)),
+    }
     const text = JSON.stringify(memory)
     this.#storage.writeBlob("seen", Buffer.from(text, "utf8"))
   }

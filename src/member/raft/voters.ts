@@ -5,6 +5,7 @@
 
 import type { ProposalEnd } from "../../core/raft/types.ts"
 import {
+  AWAY_MS,
   type MemberPresence,
   othersOnSameMachine,
   nextConfig,
@@ -224,8 +225,9 @@ export class Voting {
    * @param appliedTerm the term of the newest applied entry.
    */
   update(appliedTerm: number): void {
-    const { clock, runner, proposer, self } = this.#options
+    const { clock, peers, runner, proposer, self } = this.#options
     const { applied, config, role, term } = runner.status
+    peers.rememberVoters(config.voters)
     // A leader knows what is committed only after an entry of its own term was committed.
     if (role !== "leader" || appliedTerm !== term) {
       this.#ledFromMs = null
@@ -288,13 +290,14 @@ export class Voting {
   }
 
   #presenceOf(id: MemberId): MemberPresence {
-    const { clock, runner, peers, self, transport } = this.#options
+    const { clock, levels, runner, peers, self, transport } = this.#options
     const isSelf = id === self
     const { bootMinute, machine } = isSelf ? transport : peers.programOf(id)
     const nowMs = clock.nowMs()
     const ledMs = nowMs - (this.#ledFromMs ?? Infinity)
     const leaving = this.isLeaving(id) ? this.#leaving.get(id) : undefined
     const upMs = isSelf ? 0 : this.isMissing(id) ? null : peers.upMs(id)
+    const canVote = levels.canRead(id) && !this.#lostLogs.has(id)
     return {
       id,
       upMs: upMs !== null && leaving !== undefined ? leaving.untilMs - nowMs : upMs,
@@ -306,6 +309,7 @@ export class Voting {
       bootMinute,
       // A container on the same machine lasts as long as this member.
       isNew: bootMinute === null && machine !== transport.machine && this.#ageMs(id) < NEW_MS,
+      hasVoted: canVote && peers.hasVoted(id) && (isSelf || peers.awayMs(id) < AWAY_MS),
     }
   }
 }

@@ -354,9 +354,14 @@ test("a member whose old backup says that it decides alone believes the device t
   await cluster.until("all vote", () => voters(cluster) === 3, 900_000)
   for (const asleep of [restored, laptop]) {
     await cluster.finish(cluster.at(asleep).suspend())
+    cluster.member(asleep).sleep()
     await cluster.runFor(5_000)
+  }
+  for (const asleep of [restored, laptop]) {
+    cluster.member(asleep).wake()
     cluster.at(asleep).resume()
   }
+  await cluster.runFor(5_000)
   expect(cluster.status(0).leader).toBe(cluster.member(phone).id)
   cluster.demand(restored, true)
   await cluster.until("all have the next pair", () => cluster.all("1.2"))

@@ -35,6 +35,11 @@ export interface MemberPresence {
   readonly bootMinute?: number | null | undefined
   /** True if the member runs in a container and joined a few minutes ago. */
   readonly isNew?: boolean | undefined
+  /**
+   * True if the member has been a voter, and was last seen less than {@link AWAY_MS} ago. It may
+   * then regain its vote while it is absent.
+   */
+  readonly hasVoted?: boolean | undefined
 }
 
 export interface VotersView {
@@ -45,7 +50,7 @@ export interface VotersView {
 }
 
 /** A member that was away for this long (ms) doesn't count until it is back. */
-const AWAY_MS = 72 * 3_600_000
+export const AWAY_MS: number = 72 * 3_600_000
 /** An even number of voters can't lose more of them than one voter less. */
 const SIZES: readonly number[] = [1, 3, 5]
 
@@ -68,8 +73,9 @@ function nextVoters(view: VotersView): readonly MemberId[] {
   const ranked = rankedMembers(view)
   const best = bestVoters(view, ranked)
   const added = best.filter((one) => !voters.includes(one.id))
-  // A new voter without the whole log could confirm nothing yet.
-  if (!added.every((one) => one.caughtUp)) return voters
+  // A connected member catches up before it votes. An absent one can't, so `canConfirm` requires a
+  // majority without it.
+  if (!added.every(({ caughtUp, upMs }) => caughtUp || upMs === null)) return voters
   const present = ranked.filter(({ id }) => voters.includes(id))
   const removed = present.filter((one) => !best.includes(one)).toReversed()
   const steps = [
@@ -97,12 +103,15 @@ function rankedMembers({ config, members, self }: VotersView): readonly MemberPr
     (config.voters.includes(one.id) ? 2 : 0) +
     (one.upMs === null ? 0 : 1) +
     (one.id === self ? 0.5 : 0)
-  return members.toSorted((a, b) => rank(b) - rank(a) || (b.upMs ?? 0) - (a.upMs ?? 0))
+  return members.toSorted(
+    (a, b) => rank(b) - rank(a) || (b.upMs ?? 0) - (a.upMs ?? 0) || a.awayMs - b.awayMs,
+  )
 }
 
 /**
  * Returns the one, three or five best members, whichever can lose the most. If that is equal, the
- * number of voters changes as little as possible.
+ * number closest to the current and former voters wins. So three voters that became one while a
+ * member slept become three again, and any two of them have a quorum.
  */
 function bestVoters(
   { config, members }: VotersView,
@@ -110,10 +119,11 @@ function bestVoters(
 ): readonly MemberPresence[] {
   const { voters } = config
   const candidates = ranked.filter(
-    ({ awayMs, id, leaving, upMs }) =>
+    ({ awayMs, hasVoted = false, id, leaving, upMs }) =>
       (leaving === null || leaving === "for-now") &&
-      (upMs !== null || (voters.includes(id) && awayMs < AWAY_MS)),
+      (upMs !== null || (voters.includes(id) ? awayMs < AWAY_MS : hasVoted)),
   )
+  const formerVoters = candidates.filter(({ hasVoted, id }) => hasVoted && !voters.includes(id))
   // A voter that has not connected yet may be on the same machine, too. If it is elsewhere, the
   // voters change when it says so.
   const known = members.filter(({ machine }) => machine !== undefined)
@@ -130,7 +140,11 @@ function bestVoters(
   })
   // If all members are closing, no number of voters is better than another.
   const spare = (one: readonly MemberPresence[]): number => Math.max(spareVotes(one), -0.5)
-  const change = ({ length }: readonly MemberPresence[]): number => Math.abs(length - voters.length)
+  const change = (one: readonly MemberPresence[]): number => {
+    // Former voters only return to a configuration that keeps its quorum.
+    const returning = spare(one) < 0 ? 0 : formerVoters.length
+    return Math.abs(one.length - voters.length - returning)
+  }
   const [best] = choices.toSorted((a, b) => spare(b) - spare(a) || change(a) - change(b))
   return best ?? ranked.filter(({ id, leaving }) => leaving !== "removed" && voters.includes(id))
 }

@@ -25,6 +25,7 @@ const HOUR = 3_600_000
  * - `a!`, `a!-`: was removed; was removed and is away.
  * - `a?`: a command, or a program that has just started.
  * - `a~`: its log is behind.
+ * - `a*`, `a*-`: has been a voter before.
  */
 function presenceOf(given: string): MemberPresence {
   const id = given[0] ?? ""
@@ -43,6 +44,7 @@ function presenceOf(given: string): MemberPresence {
     machine,
     bootMinute: started === undefined ? null : 10 * Number(started),
     isNew: given.endsWith("+"),
+    hasVoted: given.includes("*") && !sign.endsWith("--"),
   }
 }
 
@@ -96,6 +98,18 @@ describe("the choice of voters", () => {
     ["ab", "a b-", "ab a"],
     ["abcde", "a b c d e-", "abcde"],
     ["abcde", "a b c d- e-", "abcde abcd abc"],
+    // An absent member regains the vote that it lost while a second member was away too.
+    ["a", "a b* c*-", "a ab abc"],
+    ["ab", "a b c*-", "ab abc"],
+    ["abc", "a b c d* e*-", "abc abcd abcde"],
+    ["a", "a b* c-", "a"],
+    ["a", "a b* c*--", "a"],
+    ["a", "a b*- c*-", "a"],
+    ["a", "a b*? c*-", "a"],
+    ["a", "a b*~ c*-", "a"],
+    ["a", "a< b*? c*-", "a"],
+    ["a", "a< b* c*-", "a ab b"],
+    ["a", "aX bX* cY*-", "a"],
     // A voter that only runs a command is about to be away.
     ["abc", "a b? c", "abc"],
     ["abc", "a b? c-", "abc ab a"],
@@ -169,7 +183,7 @@ describe("the choice of voters", () => {
   })
 
   test("the choice of voters takes legal steps, ends at an odd number, and then stays as it is, whoever comes and goes", () => {
-    const one = fc.constantFrom("", "+", "-", "--", "<", "?", "X", "Y")
+    const one = fc.constantFrom("", "+", "-", "--", "<", "?", "X", "Y", "*", "*-", "*?")
     const ids = "abcdefgh".split("")
     const all = fc.tuple(
       fc.array(one, { minLength: 8, maxLength: 8 }),
@@ -182,7 +196,7 @@ describe("the choice of voters", () => {
           .filter((id) => members.includes(id))
           .map((id) => id + (marks[ids.indexOf(id)] ?? ""))
         const voters = voting.filter((id) => members.includes(id))
-        const there = voters.filter((id) => !marks[ids.indexOf(id)]?.startsWith("-"))
+        const there = voters.filter((id) => !marks[ids.indexOf(id)]?.endsWith("-"))
         // Without a quorum no member leads.
         fc.pre(there.length >= majority(voters.length))
         // The leader is the first voter.
