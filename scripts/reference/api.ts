@@ -1,100 +1,115 @@
-/**
- * Makes the reference of the library for docs/reference/api.md, from the exported types and their comments.
- */
+/** Makes the API reference from the exports of each entry of the package and their doc comments. */
 
-import { type Declaration, declarationOf, membersOf, withTypesSpelledOut } from "./declarations.ts"
-import { inMarkdown, table } from "./markdown.ts"
+import { globSync } from "node:fs"
+import { basename, sep } from "node:path"
+
+import { ROOT } from "../../cluster/programs.ts"
+import packageJson from "../../package.json" with { type: "json" }
+import {
+  type Declaration,
+  declarationsOf,
+  exportsOf,
+  membersOf,
+  withTypesSpelledOut,
+} from "./declarations.ts"
+import { commentAsLine, commentAsParagraphs } from "./doc-comment.ts"
+import { table } from "./markdown.ts"
 
 const INDEX = "src/index.ts"
+/** What most applications need comes first. The other exports follow in alphabetical order. */
+const FIRST = [
+  "openSession",
+  "SessionOptions",
+  "ProviderOptions",
+  "ClusterOptions",
+  "Session",
+  "GetTokenOptions",
+  "Token",
+  "LoginOptions",
+  "InviteOptions",
+  "joinCluster",
+  "JoinClusterOptions",
+]
 
-/**
- * What readers look up by hand, in the order in which they need it. All other exported types have
- * the same comments in the package, where an editor shows them.
- */
-const SECTIONS: Readonly<Record<string, string>> = {
-  "Open a session": "openSession SessionOptions ClusterOptions ProviderOptions",
-  "The session": "Session GetTokenOptions LoginOptions",
-}
-
-/** Few applications call these, because the command does the same. */
-const RARE = /^(?:admitMember|becomeWitness|leaveTicket)\(/
-
+/** The exports of `quorate`. */
 export function apiReference(): string {
-  return Object.entries(SECTIONS)
-    .flatMap(([title, names]) => [`## ${title}`, ...names.split(" ").flatMap(section)])
-    .join("\n\n")
+  const others = exportsOf(INDEX)
+    .filter((name) => !FIRST.includes(name))
+    .toSorted((a, b) => a.localeCompare(b, "en"))
+  const index = [...FIRST, ...others].map((name) => `[\`${name}\`](#${name.toLowerCase()})`)
+  return [
+    index.join(", "),
+    "## Sessions, logins and members",
+    ...FIRST.flatMap((name) => section(name, INDEX)),
+    "## Other exports",
+    ...others.flatMap((name) => section(name, INDEX)),
+  ].join("\n\n")
 }
 
-function section(name: string): readonly string[] {
-  const declaration = declarationOf(name, INDEX)
+/** The exports of all other entries, such as `quorate/fetch`. */
+export function entryReference(): string {
+  const shown = new Set(exportsOf(INDEX).map((name) => identityOf(name, INDEX)))
+  const parts = otherEntries().flatMap(([entry, file]) => {
+    const names = exportsOf(file)
+    const repeated = names.filter((name) => shown.has(identityOf(name, file)))
+    const own = names.filter((name) => !repeated.includes(name))
+    for (const name of own) shown.add(identityOf(name, file))
+    const also = `Also exports ${repeated.map((name) => `\`${name}\``).join(", ")}.`
+    return [
+      `## \`${entry}\``,
+      ...(repeated.length > 0 ? [also] : []),
+      ...own.flatMap((name) => section(name, file)),
+    ]
+  })
+  return parts.join("\n\n")
+}
+
+const identityOf = (name: string, file: string): string =>
+  `${declarationsOf(name, file)[0].file} ${name}`
+
+/** Each entry's import path and source file. */
+function otherEntries(): readonly (readonly [entry: string, file: string])[] {
+  return Object.entries(packageJson.exports).flatMap(([path, conditions]) => {
+    if (path === "." || typeof conditions === "string") return []
+    const files = globSync(conditions["quorate-source"], { cwd: ROOT }).toSorted()
+    return files.map((file) => {
+      const entry = path.replace(".", "quorate").replace("*", basename(file, ".ts"))
+      return [entry, file.replaceAll(sep, "/")] as const
+    })
+  })
+}
+
+function section(name: string, file: string): readonly string[] {
+  return [`### \`${name}\``, ...declarationsOf(name, file).flatMap(describe)]
+}
+
+function describe(declaration: Declaration): readonly string[] {
   const { comment, text } = declaration
-  // The first paragraph is enough here. An editor shows the rest.
-  const about =
-    comment === ""
-      ? []
-      : comment
-          .split(/^ \*\n/m)
-          .slice(0, 1)
-          .map(proseOf)
-  const head = `### \`${name}\``
-  if (text.startsWith("export interface")) return [head, ...about, tableOf(declaration)]
-  const code = text.includes("function ") ? signatureOf(text) : text.replace("export ", "")
-  return [
-    head,
-    `\`\`\`typescript\n${code.replaceAll(/\breadonly (?=\w+\??:)| \| undefined\b/g, "").trim()}\n\`\`\``,
-    ...about,
-  ]
+  const about = commentAsParagraphs(comment)
+  if (/^export (?:interface|class) /.test(text)) return [...about, ...tableOf(declaration)]
+  const code = /^export (?:async )?function/.test(text) ? signatureOf(text) : text
+  const plain = code
+    .replace(/^export /, "")
+    .replaceAll(/\breadonly (?=\w+\??:)| \| undefined\b/g, "")
+  return [`\`\`\`typescript\n${plain.trim()}\n\`\`\``, ...about]
 }
 
 /** Returns the signature of a function, with the line breaks of oxfmt. */
 function signatureOf(text: string): string {
-  return text.slice(0, text.indexOf(" {\n")).replace(/^export (?:async )?function /, "")
+  const [signature = text] =
+    /^[^]*?^(?:export |[)}]).*\): .*(?= \{$)|^[^]*?^\): .*(?= \{$)/m.exec(text) ?? []
+  return signature.replace(/^export (?:async )?function /, "")
 }
 
-function tableOf(declaration: Declaration): string {
+function tableOf(declaration: Declaration): readonly string[] {
   const rows = membersOf(declaration)
-    .filter((one) => !one.comment.includes("@internal") && !RARE.test(withTypesSpelledOut(one)))
-    .map((one) => {
-      const signature = withTypesSpelledOut(one).replaceAll("|", String.raw`\|`)
+    .filter((member) => !member.comment.includes("@internal"))
+    .map((member) => {
+      const signature = withTypesSpelledOut(member).replaceAll("|", String.raw`\|`)
       return [
         signature.includes("`") ? `\`\` ${signature} \`\`` : `\`${signature}\``,
-        briefly(proseOf(one.comment)),
+        commentAsLine(member.comment),
       ]
     })
-  return table("", rows)
-}
-
-/** Returns the first sentence and the default. An editor shows the rest. */
-export function briefly(text: string): string {
-  const [first = ""] = /^.*?[.:](?= [A-Z`]|$)/.exec(text) ?? [text]
-  const [usual = ""] = /(?<=. )Default: .*?\.(?= |$)/.exec(text) ?? []
-  return `${first.replace(/:$/, ".")} ${first.startsWith("Default") ? "" : usual}`.trim()
-}
-
-/** Returns a comment as running text. Examples are left out, because other pages have them. */
-export function proseOf(comment: string): string {
-  const text = comment
-    .replaceAll(/^ *\* ?/gm, "")
-    .replace(/[:.]?\s*@example[^]*$/, ".")
-    .replace(/:\s*```[^]*?```/, ".")
-    .replaceAll(/\{@link ([\w.]+)\}/g, "`$1`")
-    .replaceAll(/\s+/g, " ")
-    .trim()
-  const [first = "", ...tags] = text.split(/ ?@(?=defaultValue|param|returns|throws)/)
-  return inMarkdown([first, ...tags.map(sentenceOf)].filter((one) => one !== "").join(" "))
-}
-
-function sentenceOf(tag: string): string {
-  const [, name = "", rest = ""] = /^(\w+) (.*)$/.exec(tag) ?? []
-  const text = rest.replace(/\.?$/, ".")
-  switch (name) {
-    case "defaultValue":
-      return `Default: ${text.replace(/^(".*"|[\d_]+|true|false)\.$/, "`$1`.")}`
-    case "throws":
-      return `Throws ${text.replace(/^QuorateError,? ?/, "")}`
-    case "returns":
-      return `Returns ${text}`
-    default:
-      return text.replace(/^(\S+) (?:- )?/, "`$1`: ")
-  }
+  return rows.length === 0 ? [] : [table("member", rows)]
 }

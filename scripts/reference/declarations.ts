@@ -5,7 +5,7 @@
  */
 
 import { readFileSync } from "node:fs"
-import { dirname, join } from "node:path"
+import { join, posix } from "node:path"
 
 import { ROOT } from "../../cluster/programs.ts"
 
@@ -26,27 +26,50 @@ export interface Member {
 
 const COMMENT = String.raw`(?:^ *\/\*\*((?:(?!\*\/)[^])*)\*\/\n)?`
 
-/** Finds the declaration that `file` exports or imports by that name. */
-export function declarationOf(name: string, file: string): Declaration {
-  const found = findDeclaration(name, file)
-  if (found === null) throw new Error(`${file} does not know ${name}`)
-  return found
+const read = (file: string): string => readFileSync(join(ROOT, file), "utf8")
+const resolve = (file: string, from: string): string => posix.join(posix.dirname(file), from)
+
+/** The files from which `file` exports everything. */
+function starExportsOf(file: string): readonly string[] {
+  const found = read(file).matchAll(/^export (?:type )?\* from "(.+)"/gm)
+  return [...found].map(([, from = ""]) => resolve(file, from))
 }
 
-function findDeclaration(name: string, file: string): Declaration | null {
-  const source = readFileSync(join(ROOT, file), "utf8")
+/** Returns every name that `file` exports. */
+export function exportsOf(file: string): readonly string[] {
+  const statements = read(file).matchAll(
+    /^export (?:(?:type )?\{([^}]*)\}|(?:async )?(?:class|const|function|interface|type) (\w+))/gm,
+  )
+  const own = [...statements].flatMap(
+    ([, list, name = ""]) => list?.match(/\w+(?=\s*(?:,|$))/g) ?? [name],
+  )
+  return [...new Set([...own, ...starExportsOf(file).flatMap(exportsOf)])]
+}
+
+/** Finds what `file` exports or imports by that name. A function has one for each overload. */
+export function declarationsOf(
+  name: string,
+  file: string,
+): readonly [Declaration, ...Declaration[]] {
+  const [first, ...others] = findDeclarations(name, file)
+  if (first === undefined) throw new Error(`${file} does not know ${name}`)
+  // The last declaration of an overloaded function is its implementation.
+  return [first, ...others.slice(0, -1)]
+}
+
+function findDeclarations(name: string, file: string): readonly Declaration[] {
+  const source = read(file)
   const declared = new RegExp(
-    String.raw`${COMMENT}^(export (?:class ${name}\b[^]*?^\}|(?:async )?(?:interface|type|function) ${name}\b[^]*?)\n)(?=\n|\/\*\*|export |$(?![^]))`,
+    String.raw`${COMMENT}^(export (?:(?:class|interface) ${name}\b[^]*?(?:\{\}|^\})|(?:async )?(?:const|type|function) ${name}\b[^]*?)\n)(?=\n(?! )|\/\*\*|export |$(?![^]))`,
     "gm",
   )
-  const own = [...source.matchAll(declared)].find(([text]) => !text.includes("@deprecated"))
-  if (own !== undefined) return { file, text: own[2] ?? "", comment: own[1] ?? "" }
+  const own = [...source.matchAll(declared)]
+  if (own.length > 0) return own.map(([, comment = "", text = ""]) => ({ file, text, comment }))
   for (const [, names = "", from = ""] of source.matchAll(/\{([^{}]*)\} from "(\.[^"]+)"/g)) {
-    if (new RegExp(String.raw`\b${name}\b`).test(names)) {
-      return findDeclaration(name, join(dirname(file), from))
-    }
+    const found = new RegExp(String.raw`(?:(\w+) as )?\b${name}\b`).exec(names)
+    if (found !== null) return findDeclarations(found[1] ?? name, resolve(file, from))
   }
-  return null
+  return starExportsOf(file).flatMap((other) => findDeclarations(name, other))
 }
 
 /**
@@ -54,22 +77,38 @@ function findDeclaration(name: string, file: string): Declaration | null {
  * object are named like `cluster.gateway`.
  */
 export function membersOf({ file, text }: Declaration): readonly Member[] {
-  const [, base = ""] = /^export interface \w+(?: extends ([^{]+))? \{\n/.exec(text) ?? []
-  const own = membersIn(text.slice(text.indexOf("{\n") + 2), "").map((one) => ({ ...one, file }))
+  const [, base = ""] = /^export interface \w+(?:<.*>)?\s+extends ([^{]+) \{/.exec(text) ?? []
+  const body = text.includes("{\n") ? text.slice(text.indexOf("{\n") + 2) : ""
+  const declared = text.startsWith("export class") ? publicPartOf(body) : body
+  const own = membersIn(declared, "").map((one) => ({ ...one, file }))
   const names = new Set(own.map(nameOf))
   return [...own, ...inherited(base, file).filter((one) => !names.has(nameOf(one)))]
+}
+
+/** Returns the body of a class without its private members and its code. */
+function publicPartOf(body: string): string {
+  const isPrivate = String.raw`(?:(?:async|get|readonly|static) )*#`
+  return body
+    .replaceAll(/^( {2}(?:\S.*)?\)(?:: .*)?) \{\n(?:(?: {4}.*)?\n)*? {2}\}$/gm, "$1")
+    .replaceAll(
+      new RegExp(String.raw`${COMMENT}^ {2}${isPrivate}.*\n(?:(?: {4}|  [)}]).*\n)*`, "gm"),
+      "",
+    )
+    .replaceAll(/^ {2}(?:(?:async|declare|override) )+/gm, "  ")
 }
 
 const nameOf = ({ signature }: Omit<Member, "file">): string => /^[\w.]+/.exec(signature)?.[0] ?? ""
 
 /** Returns the members that come from `Other`, `Omit<Other, "x">` or `Pick<Other, "x" | "y">`. */
 function inherited(base: string, file: string): readonly Member[] {
-  const [, part, name = ""] = /(?:(Omit|Pick)<\s*)?(\w+)/.exec(base) ?? []
-  if (name === "" || name === "Closable") return []
-  const listed = [...base.matchAll(/"(\w+)"/g)].map(([, member = ""]) => member)
-  return membersOf(declarationOf(name, file)).filter(
-    (one) => part === undefined || listed.includes(nameOf(one)) === (part === "Pick"),
-  )
+  const bases = base.matchAll(/(Omit|Pick)<\s*(\w+)([^>]*)>|(\w+)/g)
+  return [...bases].flatMap(([, part, narrowed, keys = "", name = narrowed ?? ""]) => {
+    const listed = [...keys.matchAll(/"(\w+)"/g)].map(([, member = ""]) => member)
+    return findDeclarations(name, file)
+      .filter(({ text }) => text.startsWith("export interface"))
+      .flatMap(membersOf)
+      .filter((one) => part === undefined || listed.includes(nameOf(one)) === (part === "Pick"))
+  })
 }
 
 function membersIn(body: string, prefix: string): readonly Omit<Member, "file">[] {
@@ -90,6 +129,7 @@ function membersIn(body: string, prefix: string): readonly Omit<Member, "file">[
 function oneLine(text: string): string {
   return text
     .replaceAll(/\/\*\*[^]*?\*\//g, "")
+    .replaceAll(/ \/\/ (.*)/g, " /* $1 */")
     .replaceAll(/\breadonly (?=\w+\??:)/g, "")
     .replaceAll(/(?<=[^{(,|\s])\n\s+(?=\w+\??:)/g, "; ")
     .replaceAll(/ \| undefined\b/g, "")
@@ -107,9 +147,9 @@ function oneLine(text: string): string {
 export function withTypesSpelledOut({ file, signature }: Member): string {
   const short = /^export type \w+ = ((?:[\w"]|`\w).*)\n$/
   return signature.replaceAll(/(?<=[:|] |readonly )[A-Z]\w+(?=$| \||\[\])/g, (name) => {
-    const found = findDeclaration(name, file)
+    const [found] = findDeclarations(name, file)
     const [, type = ""] = short.exec(found?.text ?? "") ?? []
-    if (found === null || type === "" || /[<(]|(?<!\$)\{/.test(type)) return name
+    if (found === undefined || type === "" || /[<(]|(?<!\$)\{/.test(type)) return name
     return withTypesSpelledOut({ file: found.file, signature: `: ${type}`, comment: "" }).slice(2)
   })
 }

@@ -7,7 +7,7 @@ import { CAUSES } from "../../src/core/refresh/status/describe.ts"
 import { stageTexts } from "../../src/core/refresh/status/texts.ts"
 import { type GatewayCode, problem } from "../../packages/gateway/src/problem.ts"
 import { ROOT } from "../../cluster/programs.ts"
-import { declarationOf } from "./declarations.ts"
+import { declarationsOf } from "./declarations.ts"
 import { inMarkdown, table } from "./markdown.ts"
 
 export function errorReference(): string {
@@ -33,7 +33,7 @@ export function errorReference(): string {
 
 /** Returns the members of a union type, each with the comment after it. */
 function codesOf(type: string, file: string): readonly (readonly string[])[] {
-  const { text } = declarationOf(type, file)
+  const [{ text }] = declarationsOf(type, file)
   const codes = [...text.matchAll(/^ {2}\| "(\w+)" \/\/ (.+)$/gm)]
   if (codes.length !== text.split('| "').length - 1) throw new Error(`${type}: a code says nothing`)
   return codes.map(([, code = "", about = ""]) => [code, inMarkdown(about)])
