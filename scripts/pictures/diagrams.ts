@@ -1,40 +1,40 @@
-/** Two diagrams for the README: a refresh, and a refresh whose member is killed. */
+/** The sequence diagrams of the README and the manual: a refresh, and a crash during one. */
 
 import type { Sequence } from "./sequence.ts"
 
 const SERVER = "authorization server"
+const LEADER = "desktop (leader)"
+const WORKER = "laptop's worker"
 
 export const REFRESH: Sequence = {
-  title: "One refresh: one member gets the turn, one request leaves, all have the new token",
-  actors: ["phone", "laptop (leads)", "desktop", "desktop's courier", SERVER],
+  title: "One refresh: commit the lock, journal the intent, send the request, commit the result",
+  actors: ["devbox (follower)", LEADER, "laptop (follower)", SERVER],
   steps: [
-    { from: "desktop", to: "laptop (leads)", text: "may I refresh?" },
-    { from: "laptop (leads)", to: "phone", text: "desktop's turn" },
-    { all: "a majority has written it down: this refresh token may be spent, by desktop alone" },
-    { from: "desktop", to: "desktop's courier", text: "go" },
-    { from: "desktop's courier", to: SERVER, text: "POST, once", strong: true },
-    { from: SERVER, to: "desktop's courier", text: "the next pair", strong: true },
-    { at: "desktop's courier", text: "writes it down, sealed" },
-    { from: "desktop's courier", to: "desktop", text: "the answer" },
-    { from: "desktop", to: "laptop (leads)", text: "the result" },
-    { from: "laptop (leads)", to: "phone", text: "the result" },
-    { all: "a majority has written it down: everybody uses the new token" },
+    { from: "laptop (follower)", to: LEADER, text: "propose: lock" },
+    { from: LEADER, to: "devbox (follower)", text: "AppendEntries" },
+    { all: "1. A quorum commits the refresh lock: only laptop may send this refresh token" },
+    { at: "laptop (follower)", text: "2. journal the intent" },
+    { from: "laptop (follower)", to: SERVER, text: "3. POST /token, once", strong: true },
+    { from: SERVER, to: "laptop (follower)", text: "new token pair", strong: true },
+    { from: "laptop (follower)", to: LEADER, text: "propose: result" },
+    { from: LEADER, to: "devbox (follower)", text: "AppendEntries" },
+    { all: "4. A quorum commits the result: every member serves the new access token" },
   ],
 }
 
 export const FAILOVER: Sequence = {
-  title: "The holder of the turn is killed while its request is under way",
-  actors: ["phone", "laptop (leads)", "desktop", "desktop's courier", SERVER],
+  title: "The lock holder is killed while its request is in flight",
+  actors: ["devbox (follower)", LEADER, "laptop (follower)", WORKER, SERVER],
   steps: [
-    { from: "desktop", to: "desktop's courier", text: "go" },
-    { from: "desktop's courier", to: SERVER, text: "POST, once", strong: true },
-    { at: "desktop", text: "kill -9", bad: true },
-    { from: SERVER, to: "desktop's courier", text: "the next pair", strong: true },
-    { at: "desktop's courier", text: "writes it down, sealed" },
-    { all: "nobody guesses: the others go on with the old token, and send nothing" },
-    { from: "desktop's courier", to: "desktop", text: "starts a host" },
-    { from: "desktop", to: "laptop (leads)", text: "the result" },
-    { from: "laptop (leads)", to: "phone", text: "the result" },
-    { all: "everybody uses the new token; nobody has to log in" },
+    { from: "laptop (follower)", to: WORKER, text: "refresh" },
+    { from: WORKER, to: SERVER, text: "POST /token, once", strong: true },
+    { at: "laptop (follower)", text: "kill -9", bad: true },
+    { from: SERVER, to: WORKER, text: "new token pair", strong: true },
+    { at: WORKER, text: "journal the response" },
+    { all: "The lock doesn't expire: the others serve the cached token and send nothing" },
+    { from: WORKER, to: "laptop (follower)", text: "start a member" },
+    { from: "laptop (follower)", to: LEADER, text: "propose: result" },
+    { from: LEADER, to: "devbox (follower)", text: "AppendEntries" },
+    { all: "Every member serves the new access token, and nobody has to log in" },
   ],
 }

@@ -229,3 +229,29 @@ test("the first program of the manual logs a user in at its server, and prints t
   expect(second.stdout).toMatch(new RegExp(`^${answers.source}`))
   expect([first.stderr, second.stderr]).toEqual(["", ""])
 })
+
+test("the quickstart forms a cluster of three, which refreshes after one member is killed", async () => {
+  const home = directory()
+  const script = blocks("bash", ["docs/getting-started/quickstart.md"])
+    .map(({ text }) => text)
+    .join("")
+    .replaceAll("8765", String(await freePort()))
+  const browser = join(home, "browser")
+  const person = join(import.meta.dirname, "cli/browser.ts")
+  writeFileSync(browser, `#!/bin/sh\nexec '${process.execPath}' '${person}' "$1"\n`, {
+    mode: 0o700,
+  })
+  const env = { PATH: process.env["PATH"], HOME: home, TMPDIR: home, DISPLAY: ":0" }
+
+  // The trap ends the members if a command fails before the page's own clean-up.
+  const guarded = `trap 'kill $(jobs -p) 2>/dev/null || true' EXIT\n${script}`
+  const { stdout } = await promisify(execFile)("bash", ["-c", guarded], {
+    cwd: ROOT,
+    env: { ...env, BROWSER: browser },
+    timeout: 240_000,
+  })
+
+  const lines = stdout.trim().split("\n")
+  expect(lines.at(-1)).toMatch(/^[\w-]{20,}$/)
+  expect(lines.filter((line) => line === lines.at(-1))).toHaveLength(2)
+})
