@@ -24,3 +24,15 @@ export interface RefreshOnceOptions {
    */
   readonly sender?: boolean | readonly [string, ...string[]] | undefined
 }
+
+/** How one refresh was protected. */
+export interface RefreshReport {
+  /** True if this call sent nothing, and got the result of another call. */
+  readonly shared: boolean
+  /** True if no other caller could send the refresh token at the same time. */
+  readonly locked: boolean
+  /** True if the response would have been kept even if this process had been killed. */
+  readonly crashSafe: boolean
+  /** Why `locked` or `crashSafe` is false. */
+  readonly reason?: string
+}

@@ -1,0 +1,160 @@
+/**
+ * Refreshes once for all callers that have the same refresh token, or an older one.
+ *
+ * Each kept response names the token that replaced the one that was sent. The records form a chain,
+ * which a caller follows to the newest token. The invariants:
+ *
+ * 1. A refresh token is sent only under its claim, and only if its record is unchanged.
+ * 2. A spent token is never sent to the origin that rotated it.
+ * 3. A response is stored before its claim is released.
+ * 4. A kept response goes only to an equal request, and a newer token only to the same origin.
+ * 5. A caller that waited for an attempt shares its failure. Only a later call sends again.
+ */
+
+import { jwtPart, replaceToken, tokenFields, tokenOf } from "./fields.ts"
+import type { Claim, KeptResponse, Outcome, Refresh, Send, Storage, TokenRecord } from "./types.ts"
+
+/** The assumed lifetime of an access token without `expires_in`. */
+const UNKNOWN_LIFETIME_MS = 300_000
+/** A kept access token must be valid for this long, or for a quarter of its lifetime. */
+const MARGIN_MS = 60_000
+/** The error for a refresh token that was rotated or revoked (RFC 6749 §5.2). */
+const INVALID_GRANT =
+  '{"error":"invalid_grant","error_description":"this refresh token was used or revoked"}'
+
+/** @throws the storage's error. The token that it concerns has not been sent. */
+export async function settle<R extends TokenRecord>(
+  refresh: Refresh,
+  storage: Storage<R>,
+  send: Send,
+): Promise<Outcome> {
+  const { beganMs = Infinity, place } = refresh
+  const kind = await storage.digest(refresh.kind)
+  const isSameOrigin = (other: KeptResponse): boolean =>
+    new URL(other.place).origin === new URL(place).origin
+  const passed = new Set<string>()
+  let token = refresh.token
+  /** The latest response to an equal request. */
+  let kept: KeptResponse | undefined
+  /** The record of `token` before this caller waited for its claim. */
+  let before: R | undefined
+  const shared = (response: KeptResponse): Outcome => ({
+    response,
+    newest: token,
+    shared: true,
+    locked: true,
+  })
+  const unprotected = async (reason: string): Promise<Outcome> => ({
+    response: await send({ ...refresh, kind }),
+    shared: false,
+    locked: false,
+    reason,
+  })
+
+  while (!passed.has(token)) {
+    const record = await storage.read(token)
+    const { response } = record
+    if (response?.next !== undefined) {
+      if (!isSameOrigin(response)) return unprotected("the token was used at another origin")
+      if (response.kind === kind) kept = response
+      passed.add(token)
+      token = response.next
+      before = undefined
+      continue
+    }
+    if (record.spent) {
+      const headers = [["content-type", "application/json"]] as const
+      return shared({ status: 400, headers, body: INVALID_GRANT, place, kind, at: Date.now() })
+    }
+    if (kept && (await isUsable(kept, storage))) return shared(kept)
+    if (response && isSameOrigin(response) && isForWaiter(response, kind)) {
+      const { at } = response
+      const hasWaited = before ? before.response?.at !== at : false
+      // A result from the future was stored while the clock was wrong.
+      if (hasWaited || (at > beganMs && at <= Date.now())) return shared(response)
+    }
+
+    before = record
+    const claim = await storage.claim(token, record)
+    if (claim === null) continue
+    const result = await sendClaimed({ ...refresh, kind }, token, claim, send)
+    // A response that was cut off may still have the new refresh token. Go on with that, once.
+    if (!result.error || !result.next || passed.size > 0)
+      return { response: result, newest: result.next ?? token, shared: false, locked: true }
+  }
+  return unprotected("the server issued an earlier refresh token again")
+}
+
+/** Sends the request with the newest token, and stores the result. */
+async function sendClaimed(
+  { kind, place, request, token: old }: Refresh,
+  token: string,
+  claim: Claim,
+  send: Send,
+): Promise<KeptResponse> {
+  const url = replaceToken(request.url, old, token)
+  const body = request.body && replaceToken(request.body, old, token)
+  let response: KeptResponse | undefined
+  try {
+    response = await (claim.send ?? send)({
+      request: { ...request, url, body },
+      token,
+      place,
+      kind,
+    })
+    return response
+  } finally {
+    await claim.finish(response && { response, ...(response.next && { spent: true }) })
+  }
+}
+
+/** True if the server may have rotated the token, although no new token arrived. */
+export function isLost({ error, status }: KeptResponse): boolean {
+  return error ? !error.isUnsent : status === 502 || status === 504
+}
+
+/** True if the result of an attempt is also the result for a caller that waited for it. */
+export function isForWaiter(response: KeptResponse, kind: string): boolean {
+  if (response.error || isLost(response)) return true
+  // The waiter's DPoP proof may already have the nonce (RFC 9449 §8).
+  return response.kind === kind && !response.body.includes("use_dpop_nonce")
+}
+
+/** True if the response's tokens are still valid, by the local clock, and were not revoked. */
+async function isUsable<R extends TokenRecord>(
+  response: KeptResponse,
+  storage: Storage<R>,
+): Promise<boolean> {
+  const fields = tokenFields(response.body)
+  const ageMs = Date.now() - response.at
+  const lifetimeMs = Number(fields["expiresin"]) * 1_000 || UNKNOWN_LIFETIME_MS
+  const { exp, iat } = jwtPart(fields["idtoken"], 1)
+  const idLifetimeMs = (Number(exp) - Number(iat)) * 1_000 || Infinity
+  const usableMs = Math.min(lifetimeMs - Math.min(MARGIN_MS, lifetimeMs / 4), idLifetimeMs)
+  // The clocks of two servers may differ a little. More means that a clock was set back.
+  if (response.error || ageMs < -5_000 || ageMs >= usableMs) return false
+  if (storage.accepts?.(response) === false) return false
+  const accessToken = tokenOf(fields["accesstoken"])
+  return accessToken === undefined || !(await storage.read(accessToken)).spent
+}
+
+/**
+ * Marks an access or refresh token as revoked, and erases the responses of its chain. Spent tokens
+ * stay spent. A newer refresh token is not blocked: only the server knows whether it still works.
+ */
+export async function logOut<R extends TokenRecord>(
+  revoked: string,
+  storage: Storage<R>,
+): Promise<void> {
+  let token: string | undefined = revoked
+  while (token !== undefined) {
+    const record: R = await storage.read(token)
+    const next = record.response?.next
+    if (token !== revoked && next === undefined) break
+    const claim = await storage.claim(token, record)
+    if (claim === null) continue
+    await claim.finish({ spent: true })
+    token = next
+  }
+  await storage.erase?.(revoked)
+}

@@ -1,0 +1,88 @@
+/** Reads the arguments of `fetch` without consuming them. */
+
+import { readText } from "./read-text.ts"
+import type { HttpRequest } from "./types.ts"
+
+/** A longer body is not a refresh or a logout, in bytes. */
+const BODY_MAX = 65_536
+/** How long a stream may take to end. An open stream may be waiting for the response. */
+const STREAM_MS = 50
+const TOKEN_STREAM_MS = 1_000
+const OPTIONS = ["credentials", "mode", "redirect", "referrerPolicy"] as const
+
+type Input = Parameters<typeof fetch>[0]
+
+export interface Call {
+  /** What to pass on in place of the caller's `init`, whose stream may have been split. */
+  readonly init: RequestInit | undefined
+  readonly url: string
+  readonly signal: AbortSignal | undefined
+  /** Returns the request. Its body is null if it has none, or if that is too long or too slow. */
+  readonly request: () => HttpRequest
+  readonly body: string | null
+}
+
+export async function readCall(input: Input, init: RequestInit | undefined): Promise<Call> {
+  const given = typeof input === "object" && "url" in input ? input : undefined
+  const url = given?.url ?? String(input as string | URL)
+  const method = (init?.method ?? given?.method ?? "GET").toUpperCase()
+  const headersOf = (): Headers => new Headers(init?.headers ?? given?.headers)
+  const waitMs = /token|auth/i.test(url) ? TOKEN_STREAM_MS : STREAM_MS
+  const mayBeForm = (): boolean => /^$|json|form|plain/i.test(headersOf().get("content-type") ?? "")
+  const source: unknown = init?.body
+  let passed = init
+  let body: string | null = null
+  let type: string | null = null
+
+  if (typeof source === "string") body = source
+  else if (source instanceof URLSearchParams) {
+    body = String(source)
+    type = "application/x-www-form-urlencoded;charset=UTF-8"
+  } else if (source instanceof ReadableStream) {
+    if (mayBeForm() && !source.locked) {
+      const [ours, theirs] = source.tee()
+      passed = { ...init, body: theirs }
+      body = await peek(new Response(ours), waitMs)
+    }
+  } else if (isSmall(source)) {
+    const encoded = new Response(source as Blob)
+    type = encoded.headers.get("content-type")
+    body = await peek(encoded, TOKEN_STREAM_MS)
+  } else if (source == null && given && given.body !== null && !given.bodyUsed && mayBeForm())
+    body = await peek(given.clone(), waitMs)
+  if (body !== null && body.length > BODY_MAX) body = null
+
+  const request = (): HttpRequest => {
+    const headers = headersOf()
+    if (type !== null && !headers.has("content-type")) headers.set("content-type", type)
+    // The body may get another token, of another length.
+    headers.delete("content-length")
+    const options = OPTIONS.map((name) => [name, init?.[name] ?? given?.[name]] as const)
+    return {
+      url: new URL(url, (globalThis as { location?: URL }).location?.href).href,
+      method,
+      headers: [...headers],
+      body,
+      isBinary: typeof source !== "string" && !headers.has("content-type"),
+      options: Object.fromEntries(options.filter(([, value]) => value)),
+    }
+  }
+  return { init: passed, url, signal: init?.signal ?? given?.signal, request, body }
+}
+
+/** True for bytes within the limit, and for a multipart form without files. */
+function isSmall(body: unknown): boolean {
+  if (body instanceof FormData)
+    return [...body.values()].every((value) => typeof value === "string")
+  const { byteLength, size } = (body ?? {}) as { byteLength?: number; size?: number }
+  return (byteLength ?? size ?? Infinity) <= BODY_MAX
+}
+
+/** Returns the body, or null if it is too long, too slow, or not text. */
+async function peek(message: Request | Response, waitMs: number): Promise<string | null> {
+  const abort = new AbortController()
+  const timer = setTimeout(() => abort.abort(), waitMs)
+  const { error, text } = await readText(message, BODY_MAX, abort.signal)
+  clearTimeout(timer)
+  return error !== undefined || text.includes("\uFFFD") ? null : text
+}

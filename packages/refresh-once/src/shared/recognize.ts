@@ -1,0 +1,84 @@
+/** Recognizes refreshes and logouts, in the forms that real services use. */
+
+import { type Field, type Fields, fieldsIn, jwtPart, tokenOf } from "./fields.ts"
+import type { HttpRequest, Refresh } from "./types.ts"
+
+/** A quick test of the URL and the body. A request that fails it is not parsed. */
+export const MAY_MATTER: RegExp = /token|refresh|revo[ck]|(?:log|sign)[_-]?out|deauthorize/i
+
+/** The path of a revocation (RFC 7009) or a logout. An introspection has the same body. */
+const LOGOUT = /(?:revoke|revocation|(?:log|sign)[_-]?out|deauthorize)(?:[_-]?token)?\/?$/i
+/** GitHub revokes with a `DELETE` of these paths. */
+const DELETED = /\/applications\/[^/]+\/(?:token|grant)$/
+/** The path of a refresh without `grant_type`, such as `/auth/refresh`. */
+const REFRESH = /\/refresh(?:[_-]?(?:access[_-]?)?token)?\/?$/i
+const TOKEN_PATH = /(?:token|auth\/refresh|refresh[_-]?session)\/?$/i
+
+/** Fields that are compared separately, or that only describe the library (MSAL). */
+const IGNORED_FIELD =
+  /^(?:refreshtoken$|clientassertion$|clientrequestid$|clientinfo$|xclient|xms|xapp)/
+/**
+ * Headers that describe the connection, the library or a trace. Any other header may select a
+ * tenant or prove who the client is, so it must be equal.
+ */
+const IGNORED_HEADER =
+  /^(?:accept-|content-|x-forwarded-|x-b3-|x-datadog-|x-stainless-|x-ms-|amz-sdk-|x-client-(?:sku|ver|os|cpu|info)$|(?:b3|baggage|connection|dpop|newrelic|auth0-client|x-goog-api-client)$)|trace|telemetry|user-agent|(?:request|correlation)-?id|idempotency|\bdate$/
+
+export interface Recognized {
+  readonly refresh?: Refresh
+  /** The tokens that the request revokes if it succeeds. */
+  readonly revoked?: readonly string[]
+  /** The endpoint, if the request looks like a refresh that cannot be protected. */
+  readonly missed?: string
+}
+
+export function recognize(request: HttpRequest): Recognized {
+  const { body, headers, method } = request
+  const { origin, pathname, search } = new URL(request.url)
+  const place = origin + pathname
+  const all = [...fieldsIn(search), ...fieldsIn(body ?? "")]
+  const fields: Fields = Object.fromEntries(all)
+  const grant = fields["granttype"]
+  const token = tokenOf(fields["refreshtoken"])
+  const isRefresh =
+    grant === undefined ? REFRESH.test(pathname) : /^refresh_?token$/i.test(grant as string)
+  if (isRefresh && token !== undefined)
+    return { refresh: { request, token, place, kind: kindOf(place, all, request) } }
+  if (grant !== undefined) return isRefresh ? { missed: place } : {}
+
+  const bearer = bearerToken(Object.fromEntries(headers)["authorization"])
+  if (LOGOUT.test(pathname) || (method === "DELETE" && DELETED.test(pathname))) {
+    const named = [token, fields["token"], fields["accesstoken"]].flatMap(
+      (one) => tokenOf(one) ?? [],
+    )
+    return { revoked: named.length > 0 || bearer === undefined ? named : [bearer] }
+  }
+  const mentionsToken = /refresh_?token"?\s*[:=]|"refresh_token"\s*[,}]/i.test(body ?? "")
+  const isMissed = TOKEN_PATH.test(pathname)
+    ? body === null || mentionsToken
+    : mentionsToken && /refresh|graphql/i.test(pathname)
+  return method === "POST" && isMissed ? { missed: place } : {}
+}
+
+/** Returns the access token of an `Authorization` header (RFC 6750 §2.1, RFC 9449 §7.1). */
+export function bearerToken(authorization: string | null | undefined): string | undefined {
+  return /^(?:Bearer|DPoP|token) (.+)/i.exec(authorization ?? "")?.[1]
+}
+
+function kindOf(place: string, all: readonly Field[], { headers }: HttpRequest): string {
+  const assertion = all.find(([name]) => name === "clientassertion")?.[1]
+  const { iss, sub } = jwtPart(assertion, 1)
+  const compared = all
+    .filter(([name]) => !IGNORED_FIELD.test(name))
+    .map(([name, value]) => [name, name === "scope" ? String(value).split(" ").sort() : value])
+  return JSON.stringify([
+    place,
+    compared.map((field) => JSON.stringify(field)).sort(),
+    headers.filter(([name]) => !IGNORED_HEADER.test(name)),
+    // Each client assertion (RFC 7523) and DPoP proof (RFC 9449) is new, but names the same key.
+    [iss, sub, jwtPart(assertion, 0)],
+    Object.entries(jwtPart(Object.fromEntries(headers)["dpop"], 0)["jwk"] ?? {})
+      .map(String)
+      .sort(),
+  ])
+}

@@ -1,0 +1,34 @@
+/** Turns an outcome into what `fetch` would have returned. */
+
+import { replaceToken } from "./fields.ts"
+import type { Outcome } from "./types.ts"
+
+const EXPIRES_IN = /(expires[_-]?in"?\s*[:=]\s*"?)([1-9]\d*)/gi
+
+/** @throws TypeError, as `fetch` does, if no complete response arrived. */
+export function toResponse({ newest, response, shared }: Outcome, url: string): Response {
+  const { at, error, next, status, statusText = "" } = response
+  if (error) {
+    const cause = Object.assign(new Error(error.message), { code: error.code })
+    throw new TypeError("fetch failed", { cause })
+  }
+  const headers = new Headers(response.headers as [string, string][])
+  let { body } = response
+  if (shared) {
+    const ageSeconds = Math.max(0, Math.round((Date.now() - at) / 1_000))
+    if (next && newest) body = replaceToken(body, next, newest)
+    body = body.replace(EXPIRES_IN, (_, name: string, seconds: string) =>
+      name.concat(String(Math.max(1, Number(seconds) - ageSeconds))),
+    )
+    // Some libraries add `expires_in` to this header.
+    const date = Date.parse(headers.get("date") ?? "")
+    if (date) headers.set("date", new Date(date + ageSeconds * 1_000).toUTCString())
+    for (const name of ["content-encoding", "content-length", "set-cookie"]) headers.delete(name)
+  }
+  // A 204 must not have a body, and a string would add a `Content-Type`.
+  const bytes = body === "" ? null : new TextEncoder().encode(body)
+  return Object.defineProperties(new Response(bytes, { status, statusText, headers }), {
+    url: { value: response.url ?? url },
+    redirected: { value: response.url !== undefined },
+  })
+}

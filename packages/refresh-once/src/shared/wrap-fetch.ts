@@ -1,0 +1,85 @@
+/** Builds the `fetch` that an application gets. It passes refreshes and logouts to a back end. */
+
+import type { RefreshReport } from "../types.ts"
+import { isForWaiter } from "./algorithm.ts"
+import { IS_SENT } from "./exchange.ts"
+import { type Call, readCall } from "./read-request.ts"
+import { MAY_MATTER, recognize, type Recognized } from "./recognize.ts"
+import { toResponse } from "./to-response.ts"
+import type { Outcome, Refresh } from "./types.ts"
+import { untilAborted } from "./until-aborted.ts"
+
+export interface Platform {
+  /** Sends all requests that are not refreshes. */
+  readonly fetch: typeof globalThis.fetch
+  /** A request that has left must go on after the caller's signal is aborted. */
+  readonly refresh: (refresh: Refresh, call: Pick<Call, "init" | "signal">) => Promise<Outcome>
+  readonly logOut: (token: string) => Promise<void>
+  /** Called at most once for each code. */
+  readonly warn: (message: string, code: string) => void
+  readonly onRefresh?: ((report: RefreshReport) => void) | undefined
+}
+
+export function wrapFetch(platform: Platform): typeof globalThis.fetch {
+  const { fetch, onRefresh } = platform
+  const running = new Map<string, Promise<Outcome>>()
+  let hasWarned = false
+
+  /** Equal requests of this process share one run of the algorithm. */
+  async function run(refresh: Refresh, call: Call): Promise<Outcome> {
+    const { signal } = call
+    const key = refresh.kind + refresh.token
+    for (let first; (first = running.get(key));) {
+      // If the first caller gives up, the next one takes its place.
+      const outcome = await untilAborted(
+        first.catch(() => {}),
+        signal,
+      )
+      if (outcome && isForWaiter(outcome.response, outcome.response.kind))
+        return { ...outcome, shared: true }
+    }
+    signal?.throwIfAborted()
+    const work = platform.refresh(refresh, call).catch((cause: unknown) => {
+      throw new TypeError("fetch failed", { cause })
+    })
+    const own = untilAborted(work, signal).finally(() => running.delete(key))
+    running.set(key, own)
+    return own
+  }
+
+  return async (input, init) => {
+    if (init && IS_SENT in init) return fetch(input, init)
+    const call = await readCall(input, init)
+    const { missed, refresh, revoked = [] } = recognizeCall(call)
+    if (refresh) {
+      const outcome = await run(refresh, call)
+      const { crashSafe = false, locked, reason, shared } = outcome
+      try {
+        onRefresh?.({ shared, locked, crashSafe, ...(reason && { reason }) })
+      } catch {
+        // The caller must get the new tokens even if the callback fails.
+      }
+      return toResponse(outcome, refresh.request.url)
+    }
+    if (missed && !hasWarned) {
+      hasWarned = true
+      platform.warn(
+        `a request to ${missed} looks like a refresh, but is not protected: it needs the top-level fields grant_type and refresh_token`,
+        "REFRESH_ONCE_NOT_RECOGNIZED",
+      )
+    }
+    const response = await fetch(input, call.init)
+    // The logout has succeeded at the server, whatever happens to the records.
+    for (const token of revoked) if (response.ok) await platform.logOut(token).catch(() => {})
+    return response
+  }
+}
+
+function recognizeCall({ body, request, url }: Call): Recognized {
+  try {
+    return MAY_MATTER.test(url) || MAY_MATTER.test(body ?? "") ? recognize(request()) : {}
+  } catch {
+    // The underlying `fetch` reports an invalid URL or header, or knows how to resolve it.
+    return {}
+  }
+}
