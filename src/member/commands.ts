@@ -10,13 +10,12 @@ import type { TakeOverPreview } from "../core/refresh/status/takeover-risk.ts"
 import { isRefusedUnused } from "../core/refresh/state/first-refusal.ts"
 import { NO_TURN, type Demand } from "../core/refresh/types.ts"
 import type { CommandTable, Heir, MakeTicket, MovingLogin } from "../core/ports/commands.ts"
-import type { Member } from "./member.ts"
-import { harden } from "./membership/harden.ts"
-import { type GracefulLeave, refreshStillOpen } from "./membership/leave.ts"
-import { recoverQuorum } from "./membership/recover-quorum.ts"
-import { remove, renounce } from "./membership/remove.ts"
+import type { ClusterLogin } from "./cluster-login.ts"
+import { refreshStillOpen } from "./membership/leave.ts"
+import type { Membership } from "./membership/membership.ts"
+import type { LogParts } from "./raft/replicated-log.ts"
 import { attemptKey } from "./refresh/result.ts"
-import type { MemberOptions } from "./types.ts"
+import type { MemberContext } from "./types.ts"
 
 /** What commands need from the process in which the member runs. */
 export interface CommandHooks {
@@ -37,18 +36,24 @@ export interface CommandHooks {
   readonly handOut?: ((login: MovingLogin) => void) | undefined
 }
 
-export interface CommandOptions extends MemberOptions, CommandHooks {
-  readonly member: Member
-  readonly gracefulLeave: GracefulLeave
+export interface CommandOptions
+  extends
+    CommandHooks,
+    Pick<MemberContext, "courier" | "server">,
+    Pick<LogParts, "peers" | "proposals" | "runner" | "snapshots" | "stateMachine"> {
+  readonly login: ClusterLogin
+  readonly membership: Membership
   /** Asks for a newer token than the one that the demand names. */
   readonly demand: (demand: Demand) => void
 }
 
 export function memberCommands(options: CommandOptions): CommandTable {
-  const { configured, gracefulLeave, makeTicket, member, self } = options
-  const { admissions, login, stateMachine } = member
+  const { configured, makeTicket, membership, peers, proposals, runner, server, stateMachine } =
+    options
+  const { admissions, gracefulLeave, versionAnnouncer } = membership
+  const { runner: login, unendedLogin } = options.login
   const endLogin = async (revokes: boolean): Promise<void> => {
-    const done = login.commands.logout(member.runner.status.quorum, revokes)
+    const done = login.commands.logout(runner.status.quorum, revokes)
     login.tokenChanged()
     return done
   }
@@ -58,7 +63,6 @@ export function memberCommands(options: CommandOptions): CommandTable {
       configured?.(settings, clientSecret)
     },
     login: ({ login: given }) => {
-      const { versionAnnouncer, peers, server } = member
       const issuedAtMs = server.dateOf(given)
       // Peers get the time before the pair, because the pair's lifetime counts by it. A peer with
       // another clock must not take the pair for expired.
@@ -71,21 +75,21 @@ export function memberCommands(options: CommandOptions): CommandTable {
       if (heir !== undefined) handOut(options, heir)
       return endLogin(false)
     },
-    revoke: () => member.unendedLogin.end(() => endLogin(true)),
-    "take-over": ({ preview }) => takeOver(member, preview),
-    recover: (argument) => recoverQuorum(options, argument),
+    revoke: () => unendedLogin.end(() => endLogin(true)),
+    "take-over": ({ preview }) => takeOver(options, preview),
+    recover: (argument) => membership.recoverQuorum(argument),
     admit: ({ newcomer }) => admissions.admit(newcomer),
     "leave-ticket": async ({ lifetimeMs }) =>
       makeTicket?.(lifetimeMs, (newcomer) => admissions.admit(newcomer)) ?? null,
     renounce: async () => {
       // The log accepts no pair from a witness.
-      await login.proposals.until(() => member.planner.uncommittedPair === null)
-      if (await renounce(member, self)) supersede(options)
+      await proposals.until(() => login.planner.uncommittedPair === null)
+      if (await membership.renounce()) supersede(options)
     },
-    harden: ({ preview }) => harden(options, preview),
+    harden: ({ preview }) => membership.harden(preview),
     leave: () => gracefulLeave.leave(),
     remove: async ({ holderIsGone, member: id }) => {
-      await remove(options, id, holderIsGone)
+      await membership.remove(id, holderIsGone)
       supersede(options)
     },
   }
@@ -97,8 +101,9 @@ export function memberCommands(options: CommandOptions): CommandTable {
  * killed before the logout, the cluster keeps the login. If it is killed after the logout, the heir
  * has the login.
  */
-function handOut({ courier, handOut: writeDown, member }: CommandOptions, heir: Heir): void {
-  const { planner, runner, stateMachine } = member
+function handOut(options: CommandOptions, heir: Heir): void {
+  const { courier, handOut: writeDown, runner, stateMachine } = options
+  const { planner } = options.login.runner
   const { epoch, members, pair, turn } = stateMachine.state
   if (pair === null) return
   if (writeDown === undefined || members.length > 1 || !runner.status.quorum)
@@ -120,8 +125,10 @@ function handOut({ courier, handOut: writeDown, member }: CommandOptions, heir: 
   writeDown({ ...heir, tokens, epoch: epoch + 1 })
 }
 
-async function takeOver(member: Member, preview: boolean): Promise<TakeOverPreview> {
-  const { login, rejoin, runner, stateMachine, snapshots } = member
+async function takeOver(options: CommandOptions, preview: boolean): Promise<TakeOverPreview> {
+  const { proposals, runner, snapshots, stateMachine } = options
+  const { rejoin } = options.membership
+  const login = options.login.runner
   const previous = snapshots.previousTokens.untriedPrevious()
   const knowsAll = runner.status.quorum && !rejoin.waitsForOthers
   const risk = login.commands.previewTakeOver(knowsAll, previous !== null)
@@ -131,10 +138,10 @@ async function takeOver(member: Member, preview: boolean): Promise<TakeOverPrevi
     throw new QuorateError("NO_QUORUM", "retryable", message, { hint: "try again in a minute" })
   }
   if (previous !== null && stateMachine.state.dead !== null) {
-    member.decide({ type: "found-pairs", results: [previous] })
-    await login.proposals.until(() => stateMachine.state.dead === null)
+    login.decide({ type: "found-pairs", results: [previous] })
+    await proposals.until(() => stateMachine.state.dead === null)
   }
-  member.decide({ type: "consent" })
+  login.decide({ type: "consent" })
   return risk
 }
 
@@ -142,10 +149,10 @@ async function takeOver(member: Member, preview: boolean): Promise<TakeOverPrevi
  * Has the token pair refreshed, because a member that may no longer open tokens has a copy of it.
  * That member can't open the next pair.
  */
-function supersede({ demand, member }: CommandOptions): void {
+function supersede({ demand, stateMachine }: CommandOptions): void {
   // If a member may have spent the pair already, its answer may still come, and a second use can
   // end the login. The refresh is then left to the next caller that needs a token.
-  const { epoch, pair, spenders } = member.stateMachine.state
+  const { epoch, pair, spenders } = stateMachine.state
   if (pair !== null && spenders.length === 0)
     demand({ epoch, generation: pair.generation, force: false })
 }

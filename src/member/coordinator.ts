@@ -6,7 +6,6 @@
 import type { Coordinator } from "../core/ports/coordinator.ts"
 import { type CommandHooks, memberCommands } from "./commands.ts"
 import { Member } from "./member.ts"
-import { GracefulLeave } from "./membership/leave.ts"
 import type { MemberOptions } from "./types.ts"
 
 /** While a caller waits without a quorum, all peers are called again at most this often, in ms. */
@@ -17,8 +16,11 @@ export interface ClusterCoordinatorOptions extends MemberOptions, CommandHooks {
 /** @throws QuorateError kind `store` when the store cannot be read, or was never bootstrapped. */
 export function clusterCoordinator(options: ClusterCoordinatorOptions): Coordinator {
   const member = new Member(options)
-  const { clock, login, runner, snapshots } = member
-  const gracefulLeave = new GracefulLeave({ ...options, member })
+  const { context, membership, replicatedLog } = member
+  const { clock } = context
+  const { runner, snapshots } = replicatedLog.parts
+  const { gracefulLeave } = membership
+  const login = member.login.runner
   let closing: Promise<void> | null = null
   let kickAtMs = -Infinity
   const demand: Coordinator["demand"] = (wanted) => {
@@ -30,7 +32,14 @@ export function clusterCoordinator(options: ClusterCoordinatorOptions): Coordina
     if (wanted.target === undefined) snapshots.previousTokens.tokenDoubted()
     login.targets.demand(wanted)
   }
-  const commands = memberCommands({ ...options, member, gracefulLeave, demand })
+  const commands = memberCommands({
+    ...options,
+    ...replicatedLog.parts,
+    demand,
+    login: member.login,
+    membership,
+    server: context.server,
+  })
   return {
     start: () => member.start(),
     token: () => login.token(),
@@ -39,7 +48,7 @@ export function clusterCoordinator(options: ClusterCoordinatorOptions): Coordina
       login.used(target)
       snapshots.tokenUsed()
     },
-    hurry: () => member.decide({ type: "hurry" }),
+    hurry: () => login.decide({ type: "hurry" }),
     provider: () => login.commands.provider(),
     run: (command, argument) => commands[command](argument),
     status: () => member.status(),

@@ -4,13 +4,16 @@
  * choose that pair instead (`planner.uncommittedPair`).
  */
 
+import type { RefreshPlanner } from "../core/refresh/planner/planner.ts"
 import type { TokenPair } from "../core/refresh/types.ts"
 import type { CurrentToken, RefusedTarget } from "../core/ports/coordinator.ts"
 import type { LoginCommands } from "./login.ts"
 import { sameToken } from "./remote/guest.ts"
-import type { Parts } from "./types.ts"
+import type { StateMachine } from "./state/state-machine.ts"
 
-export interface CallersTokenOptions extends Parts<"stateMachine" | "planner"> {
+export interface CallersTokenOptions {
+  readonly planner: Pick<RefreshPlanner, "uncommittedPair">
+  readonly stateMachine: StateMachine
   readonly loginCommands: LoginCommands
   readonly isRemoved: () => boolean
   /** Targets that the server gives no token for. */

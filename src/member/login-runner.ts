@@ -1,25 +1,26 @@
 /**
  * Runs one login: gives the refresh planner its inputs, has its decisions performed, and serves the
  * callers. Devices and fleets share this code. They differ in the log on which all of them agree
- * ({@link SharedLog}), and in who runs the login ({@link LoginOwner}): `member.ts` or
- * `fleet/login.ts`.
+ * ({@link SharedLog}), and in who runs the login ({@link LoginOwner}):
+ * `cluster-login.ts` or `fleet/login.ts`.
  */
 
 import { Announcer } from "../core/base/announcer.ts"
 import type { QuorateError } from "../core/base/errors.ts"
 import type { TokenTarget } from "../core/oauth/targets.ts"
 import type { ProposalEnd } from "../core/raft/types.ts"
+import type { RefreshPlanner } from "../core/refresh/planner/planner.ts"
 import type { PlannerInput } from "../core/refresh/planner/types.ts"
 import type { QueueRank } from "../core/refresh/planner/schedule.ts"
 import { keyOf } from "../core/refresh/state/members.ts"
 import { endsSoon, loginEnd } from "../core/refresh/status/status.ts"
-import type { ClusterState, Instant, LogEntry, TokenPair } from "../core/refresh/types.ts"
+import type { ClusterState, Instant, TokenPair } from "../core/refresh/types.ts"
 import type { Clock } from "../core/ports/clock.ts"
 import type { ClusterStatus, CoordinatorEvent, CurrentToken } from "../core/ports/coordinator.ts"
 import { CallersToken } from "./current-token.ts"
 import { logApplied, logPlannerInput, logRetry } from "./log.ts"
 import { LoginCommands, type LoginCommandsOptions } from "./login.ts"
-import { Proposals } from "./raft/proposals.ts"
+import type { Proposals, SharedLog } from "./raft/proposals.ts"
 import { journalCleanup, JournalReader } from "./refresh/records.ts"
 import { ResultBuilder, type SenderOptions } from "./refresh/result.ts"
 import { EffectRunner, type EffectRunnerOptions } from "./refresh/run-effects.ts"
@@ -28,20 +29,8 @@ import { RefreshSender } from "./refresh/send.ts"
 import { TargetRenewals, Targets, type TargetsOptions } from "./refresh/targets.ts"
 import { wakeUpTimer } from "./refresh/wake-up.ts"
 import type { AppliedEntry } from "./state/state-machine.ts"
-import { type StageInput, type StageSince, StatusChanges } from "./status.ts"
-import type { Parts } from "./types.ts"
-
-/**
- * The log on which all devices or processes of a login agree. It reports back through
- * {@link LoginRunner.applied} and {@link LoginRunner.proposalEnded}.
- */
-export interface SharedLog {
-  /** Returns a name for the next proposal. */
-  name(entry?: LogEntry): string
-  propose(id: string, entry: LogEntry): void
-  /** A caller waits for the log, so find out whether it can still decide. */
-  check(): void
-}
+import { type StageInput, type StageSince, StatusChanges } from "./status-changes.ts"
+import type { MemberContext } from "./types.ts"
 
 /** The member that runs a login, or the process of a fleet. */
 export interface LoginOwner {
@@ -68,9 +57,13 @@ export interface LoginRunnerOptions
     Omit<LoginCommandsOptions, "carryOver" | "identity">,
     Pick<EffectRunnerOptions, "rejoin" | "transport">,
     Pick<TargetsOptions, "peers">,
-    Parts<"clock" | "log" | "planner" | "random" | "send"> {
+    Pick<MemberContext, "clock" | "log" | "random" | "send"> {
   readonly carryOver: EffectRunnerOptions["carryOver"] & LoginCommandsOptions["carryOver"]
   readonly owner: LoginOwner
+  readonly planner: RefreshPlanner
+  /** For commands that wait for their entry. Whoever runs the log reports the outcomes to it. */
+  readonly proposals: Proposals
+  /** It reports back through {@link LoginRunner.applied} and {@link LoginRunner.proposalEnded}. */
   readonly proposer: SharedLog
   /** For wake-ups that may be late. @defaultValue `clock` */
   readonly patientClock?: Clock
@@ -79,8 +72,6 @@ export interface LoginRunnerOptions
    * the others find the new token.
    */
   readonly rank: () => QueueRank
-  /** The error if the log doesn't answer a caller in time. @defaultValue `NO_QUORUM` */
-  readonly unanswered?: () => QuorateError
 }
 
 export class LoginRunner extends Announcer<CoordinatorEvent> {
@@ -88,8 +79,7 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
   readonly effectRunner: EffectRunner
   /** See `refresh/records.ts`. */
   readonly forgetHistory: () => boolean
-  readonly planner: LoginRunnerOptions["planner"]
-  readonly proposals: Proposals
+  readonly planner: RefreshPlanner
   readonly sender: RefreshSender
   readonly targets: Targets
   readonly #options: LoginRunnerOptions
@@ -109,11 +99,19 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
   constructor(options: LoginRunnerOptions) {
     super()
     this.#options = options
-    const { clock, owner, patientClock = clock, planner, proposer, stateMachine } = options
+    const { clock, owner, patientClock = clock, planner, proposals, stateMachine } = options
     this.planner = planner
-    const targets = (this.targets = new Targets({ ...options, member: this }))
+    const member = {
+      planner,
+      decide: (input: PlannerInput): void => this.decide(input),
+      stop: (error: unknown): void => owner.stop(error),
+      get isOver(): boolean {
+        return owner.isOver
+      },
+    }
+    const targets = (this.targets = new Targets({ ...options, member }))
     targets.stateChanged()
-    const parts = { ...options, member: this, targets }
+    const parts = { ...options, member, targets }
     const resultBuilder = new ResultBuilder(parts)
     const forgetHistory = (this.forgetHistory = journalCleanup(parts))
     this.sender = new RefreshSender(parts, resultBuilder)
@@ -127,8 +125,7 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
       sendOffline: (pair, consent) => sendOffline(parts, resultBuilder, pair, consent),
       sender: this.sender,
     })
-    this.proposals = new Proposals(clock, proposer, options.unanswered)
-    this.commands = new LoginCommands(options, stateMachine, this.proposals)
+    this.commands = new LoginCommands(options, stateMachine, proposals)
     this.#callersToken = new CallersToken({
       ...options,
       loginCommands: this.commands,
@@ -162,10 +159,6 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
     })
   }
 
-  get isOver(): boolean {
-    return this.#options.owner.isOver
-  }
-
   // -- the planner ------------------------------------------------------------------------------
 
   decide(input: PlannerInput): void {
@@ -186,19 +179,14 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
     this.#laterWakeUpAt(this.planner.laterWakeAt)
   }
 
-  stop(error?: unknown): void {
-    this.#options.owner.stop(error)
-  }
-
   // -- the log ----------------------------------------------------------------------------------
 
   /** @param ours true if this run proposed the entry. */
-  applied(id: string, { entry, verdict }: AppliedEntry, ours: boolean): void {
+  applied({ entry, verdict }: AppliedEntry, ours: boolean): void {
     const { log, stateMachine } = this.#options
     logApplied(log, entry, verdict)
     if (verdict.type === "applied") this.targets.applied(entry)
     this.decide({ type: "applied", state: stateMachine.state, entry, verdict, ours })
-    this.proposals.applied(id, verdict)
   }
 
   /**
@@ -211,7 +199,6 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
 
   proposalEnded(id: string, result: ProposalEnd): void {
     this.effectRunner.proposalEnded(id, result)
-    this.proposals.proposalEnded(id, result)
   }
 
   /**
@@ -324,6 +311,6 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
     this.stopWakeUps()
     this.#statusChanges.stop()
     this.#renewals.stop()
-    this.proposals.close(error)
+    this.#options.proposals.close(error)
   }
 }

@@ -16,7 +16,6 @@ import type { Crypto, Identity } from "../core/ports/crypto.ts"
 import type { SharedPrograms } from "../core/ports/shared-programs.ts"
 import type { Storage } from "../core/ports/storage.ts"
 import { differingSetting } from "../io/wire/options/settings.ts"
-import type { CarryOver } from "./membership/carry-over.ts"
 import type { Proposals } from "./raft/proposals.ts"
 import { type AccessBox, fitTokens, newFacts } from "./state/access-box.ts"
 import { encryptTokenPair } from "./state/encrypted-tokens.ts"
@@ -30,7 +29,7 @@ export interface LoginCommandsOptions {
   readonly identity: Pick<Identity, "sign">
   readonly storage: Pick<Storage, "readBlob" | "writeBlob">
   /** Reads the state that the disk holds, including entries that may not be committed. */
-  readonly carryOver: Pick<CarryOver, "readDisk">
+  readonly carryOver: { readDisk(): StateMachine }
   /**
    * Returns the cluster's members. Absent if unknown processes refresh the login too, perhaps with
    * an older release.

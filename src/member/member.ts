@@ -1,7 +1,13 @@
 /**
- * One member of the cluster at work. It owns the parts, gives each its inputs, and performs what
- * they ask for. To follow a refresh, start at `decide`: the planner in core/refresh/planner
- * decides, refresh/run-effects.ts performs. Commands and status for callers are in coordinator.ts.
+ * One member of the cluster. It consists of three units, which this file builds, connects, starts
+ * and stops:
+ *
+ * - the replicated log (raft/replicated-log.ts), which depends on neither of the others;
+ * - membership (membership/membership.ts), which uses the log;
+ * - the login (cluster-login.ts), which uses the log, and membership only through interfaces.
+ *
+ * A unit gets the finished units below it, and reports upwards through a listener. Commands and
+ * status for callers are in coordinator.ts.
  *
  * Everything but requests to the token endpoint is synchronous. Nothing here reads a real clock,
  * because the simulator runs this file too.
@@ -9,223 +15,139 @@
 
 import { isQuorateError, QuorateError, removed } from "../core/base/errors.ts"
 import type { Persisted } from "../core/raft/types.ts"
-import type { RefreshPlanner } from "../core/refresh/planner/planner.ts"
-import type { PlannerInput } from "../core/refresh/planner/types.ts"
-import { queueRankOf } from "../core/refresh/planner/schedule.ts"
-import type { Instant, MemberId } from "../core/refresh/types.ts"
-import type { Clock } from "../core/ports/clock.ts"
 import type { ClusterStatus } from "../core/ports/coordinator.ts"
 import type { Storage } from "../core/ports/storage.ts"
-import type { TokenEndpoint } from "../core/ports/token-endpoint.ts"
-import { foundingMembers } from "../io/wire/members.ts"
-import type { MemberOptions } from "./types.ts"
+import { ClusterLogin } from "./cluster-login.ts"
 import { logRefused } from "./log.ts"
-import { type LoginOwner, LoginRunner } from "./login-runner.ts"
-import { AddressBook } from "./membership/address-book.ts"
-import { Admissions } from "./membership/admit.ts"
-import { Surrender } from "./membership/surrender.ts"
-import { Peers, VersionAnnouncer } from "./membership/peers.ts"
-import { CarryOver } from "./membership/carry-over.ts"
-import { Rejoin } from "./membership/rejoin.ts"
-import { UnendedLogin } from "./revocation.ts"
-import { Trust } from "./membership/trust.ts"
-import { RaftRunner, type RaftRunnerHandlers } from "./raft/runner.ts"
-import { EntryApplier } from "./raft/apply-entries.ts"
-import { LogLevels } from "./raft/levels.ts"
-import { Proposer } from "./raft/proposals.ts"
-import { Snapshots } from "./raft/snapshots.ts"
-import { Voting } from "./raft/voters.ts"
+import { Membership, type MembershipListener } from "./membership/membership.ts"
+import type { LogListener } from "./raft/log-listener.ts"
+import { ReplicatedLog } from "./raft/replicated-log.ts"
 import { MessageReceiver } from "./receive.ts"
-import { endpointOfCluster } from "./refresh/send.ts"
-import { plannerOf } from "./refresh/earliest.ts"
-import { StateMachine } from "./state/state-machine.ts"
-import { type StageInput, StatusReport } from "./status.ts"
+import { StatusReport } from "./status.ts"
 import { ServerClock } from "./time/server-clock.ts"
 import { SleepDetector } from "./time/sleep.ts"
+import type { MemberContext, MemberOptions, RunState } from "./types.ts"
 
 /** After a stop because of a full disk, the profile is opened again after this time, in ms. */
 const REOPEN_AFTER_MS = 5_000
 
-export class Member implements LoginOwner {
-  readonly login: LoginRunner
-  readonly admissions: Admissions
-  readonly stateMachine: StateMachine
-  readonly planner: RefreshPlanner
-  readonly runner: RaftRunner
-  readonly peers: Peers
-  readonly levels: LogLevels
-  readonly versionAnnouncer: VersionAnnouncer
-  readonly server: ServerClock
-  readonly snapshots: Snapshots
-  readonly addressBook: AddressBook
-  readonly voting: Voting
-  readonly carryOver: CarryOver
-  readonly rejoin: Rejoin
-  readonly trust: Trust
-  readonly unendedLogin: UnendedLogin
-  readonly proposer: Proposer
-  /** Returns null until the cluster knows its provider. */
-  readonly endpoint: () => TokenEndpoint | null
-  /** The clock with timers that check for a sleep of the machine before they fire. */
-  readonly clock: Clock
-  /** True if this member has stopped because the others use a newer quorate. */
-  isOutdated = false
+export class Member {
+  readonly context: MemberContext
+  readonly replicatedLog: ReplicatedLog
+  readonly membership: Membership
+  readonly login: ClusterLogin
   readonly #options: MemberOptions
-  /**
-   * Timers of this clock don't check for a sleep, because a stopped member has nothing to do after
-   * one.
-   */
-  readonly #machineClock: Clock
-  readonly #entries = new EntryApplier(this)
+  readonly #run: { -readonly [Name in keyof RunState]: RunState[Name] }
   readonly #receiver: MessageReceiver
-  readonly #surrender: Surrender
   readonly #statusReport: StatusReport
-  readonly #sleep: SleepDetector
-  #leader: MemberId | null = null
-  #stopped = false
-  #removed: boolean
-  #closed = false
-  #handsOver: boolean
   #cancelReopen: () => void = () => {}
 
   /** @throws QuorateError kind `store` when the store cannot be read, or was never bootstrapped. */
-  constructor(given: MemberOptions) {
-    const sleep = (this.#sleep = new SleepDetector(given.clock, () => this.#sleepEnded()))
-    const clock = (this.clock = sleep.clock)
-    this.#machineClock = given.clock
-    const parts = (this.#options = { ...given, clock })
-    const { self, crypto, storage } = parts
-    const persisted = loaded(storage)
-    this.#removed = storage.readBlob("removed")?.[0] === 1
-    const run = crypto.randomBytes(9)
-    const server = (this.server = new ServerClock(clock, storage))
-    const peers = (this.peers = new Peers(self, clock, storage, parts.release, parts.oldestLevel))
-    const stateMachine = (this.stateMachine = new StateMachine(
-      { ...parts, server, newerRelease: () => peers.newerRelease() },
-      parts.founders.clusterId,
-      foundingMembers(parts.founders),
-    ))
-    stateMachine.keysOpened = () => this.#entries.currentPairChanged()
-    stateMachine.restore(persisted.snapshot.data)
-    const addressBook = (this.addressBook = new AddressBook(
-      self,
-      parts.transport,
-      parts.contacts,
-      persisted.snapshot.config,
-    ))
-    stateMachine.checkLevels(persisted.entries)
-    const levels = (this.levels = new LogLevels({ ...parts, addressBook, peers, stateMachine }))
-    this.planner = plannerOf(parts, stateMachine)
-    const options = { ...parts.raft, self }
-    const runner = (this.runner = new RaftRunner(
-      { ...parts, options },
-      persisted,
-      this.#raftHandlers(levels),
-    ))
-    const proposer = (this.proposer = new Proposer(run, runner, stateMachine))
-    const endpoint = (this.endpoint = endpointOfCluster(stateMachine, parts.endpoint))
-    const raft = { levels, peers, proposer, runner }
-    const partsSoFar = { ...parts, ...raft, addressBook, endpoint, member: this, server, sleep }
-    const trust = (this.trust = new Trust({ ...partsSoFar, stateMachine }))
-    const shared = { ...partsSoFar, stateMachine, trust }
-    this.unendedLogin = new UnendedLogin(shared)
-    const versionAnnouncer = (this.versionAnnouncer = new VersionAnnouncer(shared))
-    const voting = (this.voting = new Voting(shared))
-    const carryOver = (this.carryOver = new CarryOver(shared))
-    const rejoin = (this.rejoin = new Rejoin({ ...shared, carryOver, voting }))
-    const login = (this.login = new LoginRunner({
-      ...shared,
+  constructor(options: MemberOptions) {
+    this.#options = options
+    const persisted = loaded(options.storage)
+    const handsOver = options.handsOver !== false
+    const run = (this.#run = { isClosed: false, hasStopped: false, isOutdated: false, handsOver })
+    const sleep = new SleepDetector(options.clock, () => this.#sleepEnded())
+    const server = new ServerClock(sleep.clock, options.storage)
+    const context = (this.context = { ...options, clock: sleep.clock, server, sleep })
+
+    const replicatedLog = new ReplicatedLog(context, persisted, this.#logListener())
+    const listener = this.#membershipListener()
+    const membership = new Membership({ ...context, listener, replicatedLog, run })
+    const { carryOver, rejoin, trust, versionAnnouncer } = membership
+    const login = new ClusterLogin({
+      ...context,
       carryOver,
-      members: () => this.status().members,
-      owner: this,
-      patientClock: sleep.patientClock,
-      planner: this.planner,
-      rank: () => queueRankOf(self, this.#leader, stateMachine.state.members),
       rejoin,
-    }))
-    for (const entry of persisted.entries) this.#entries.entryWritten(entry)
-    addressBook.updateTransport(stateMachine.state, persisted.snapshot.index)
-    const { targets } = login
-    this.#receiver = new MessageReceiver({ ...shared, rejoin, targets, versionAnnouncer, voting })
-    this.#surrender = new Surrender({ ...shared, targets })
-    this.#handsOver = parts.handsOver !== false
-    this.#statusReport = new StatusReport({
-      ...shared,
-      handsOver: () => this.#handsOver,
+      replicatedLog,
+      member: {
+        get isOver() {
+          return isOver(run, membership)
+        },
+        get isRemoved() {
+          return membership.isRemoved
+        },
+        stageInput: () => this.#statusReport.stageInput(),
+        status: () => this.status(),
+        stop: (error) => this.#stop(error),
+      },
     })
-    this.admissions = new Admissions(parts, this)
-    this.snapshots = new Snapshots({ ...shared, versionAnnouncer })
-    if (!this.#removed) return
-    runner.close()
-    login.proposals.close(removed())
+    this.replicatedLog = replicatedLog
+    this.membership = membership
+    this.login = login
+
+    const parts = { ...context, ...replicatedLog.parts }
+    this.#statusReport = new StatusReport({ ...parts, login, membership, replicatedLog, run })
+    this.#receiver = new MessageReceiver({
+      ...parts,
+      failed: (error) => this.#stop(error),
+      login: login.runner,
+      rejoin,
+      trust,
+      versionAnnouncer,
+    })
+    replicatedLog.replay(persisted)
+    if (!membership.isRemoved) return
+    replicatedLog.stop()
+    parts.proposals.close(removed())
   }
 
-  #raftHandlers(levels: LogLevels): RaftRunnerHandlers {
-    const { transport } = this.#options
+  #logListener(): LogListener {
     return {
-      send: (to, message) => {
-        if (levels.maySend(to, message)) transport.send(to, { type: "raft", message })
+      written: (entry, read) => this.login.written(entry, read),
+      applied: (applied, ours) => this.login.applied(applied, ours),
+      restored: () => this.login.restored(),
+      proposalEnded: (id, result) => this.login.runner.proposalEnded(id, result),
+      leaderChanged: (leader) => this.login.runner.decide({ type: "leader", leader }),
+      caughtUp: () => this.login.runner.decide({ type: "caught-up" }),
+      checkPair: () => this.login.runner.pairChanged(),
+      pairSettled: () => {
+        const { voters } = this.replicatedLog.parts.runner.status.config
+        this.membership.versionAnnouncer.announceToAll(voters)
       },
-      levelOf: (write) => levels.levelOfWrite(write),
-      written: (entry) => this.#entries.written(entry),
-      restore: (snapshot) => this.#entries.restore(snapshot),
-      apply: (entry) => this.#entries.apply(entry),
-      proposalEnded: (id, result) => {
-        this.login.proposalEnded(id, result)
-        this.voting.proposalEnded(id, result)
+      compacted: () => this.login.compacted(),
+      replacementFound: (result) =>
+        this.login.runner.decide({ type: "found-pairs", results: [result] }),
+      removed: () => this.membership.end(),
+      batchDone: () => {
+        this.membership.batchDone()
+        this.login.batchDone()
       },
-      batchDone: () => this.#batchDone(),
-      stopped: (error) => this.stop(error),
+      failed: (error) => this.#stop(error),
     }
   }
 
-  /** This member lost its log. It stops voting until another member has admitted it again. */
-  logLost(): void {
-    this.#options.log?.info("stops voting until another member has admitted it again")
-    this.#stopParts()
-    this.login.updateStage()
+  #membershipListener(): MembershipListener {
+    return {
+      logLost: () => {
+        this.#options.log?.info("stops voting until another member has admitted it again")
+        this.#stopUnits()
+        this.login.runner.updateStage()
+      },
+      removed: () => {
+        this.#stopUnits()
+        void this.login.finalResults.start(() => Promise.resolve())
+        this.login.runner.end(removed())
+      },
+      failed: (error) => this.#stop(error),
+    }
   }
 
-  /**
-   * The leader as the planner knows it. A new leader is named only after the entries that it
-   * brought were applied.
-   */
-  get leader(): MemberId | null {
-    return this.#leader
+  status(): ClusterStatus {
+    return this.#statusReport.status(this.login.runner.stage(), this.login.runner.token())
   }
 
-  /** Term of the newest applied entry. */
-  get appliedTerm(): number {
-    return this.#entries.appliedTerm
-  }
-
-  get hasStopped(): boolean {
-    return this.#stopped
-  }
-
-  /**
-   * True if this member no longer votes or refreshes, because it was closed or removed, has stopped
-   * or waits to rejoin.
-   */
-  get isOver(): boolean {
-    return this.#closed || this.#stopped || this.#removed || this.rejoin.waitsToRejoin
-  }
-
-  get isRemoved(): boolean {
-    return this.#removed
-  }
+  // -- start and stop ---------------------------------------------------------------------------
 
   async start(): Promise<void> {
-    if (this.#removed) return void this.#surrender.start(() => this.#listen())
+    const { isRemoved, oldDisk, rejoin } = this.membership
+    if (isRemoved) return void this.login.finalResults.start(() => this.#listen())
     await this.#listen()
-    if (this.rejoin.looksForOthers()) return
-    if (this.rejoin.oldDisk.hasLostLog) return this.rejoin.startRejoin()
-    this.runner.input({ type: "wake" })
-    this.decide({ type: "wake" })
-    this.snapshots.scheduleCleanUp()
-    // A short command ends before the server has answered.
-    if (this.#options.isShortLived !== true) this.unendedLogin.start()
-    await this.login.effectRunner.offerFoundPairs()
+    if (rejoin.looksForOthers()) return
+    if (oldDisk.hasLostLog) return rejoin.startRejoin()
+    this.replicatedLog.parts.runner.input({ type: "wake" })
+    await this.login.start()
   }
 
   /**
@@ -233,49 +155,31 @@ export class Member implements LoginOwner {
    * the others lack.
    */
   #listen(): Promise<void> {
-    return this.#options.transport.start({
-      resends: this.#options.lastResort === "resend",
+    const { lastResort, log, transport } = this.#options
+    const { login, membership } = this
+    const { peers } = this.replicatedLog.parts
+    return transport.start({
+      resends: lastResort === "resend",
       message: (from, message) => {
-        if (!this.#removed) this.#receiver.message(from, message)
+        if (!membership.isRemoved) this.#receiver.message(from, message)
       },
       peer: (id, up, program) => {
-        if (this.#removed) return
-        if (program !== undefined) this.peers.rememberProgram(id, program)
+        if (membership.isRemoved) return
+        if (program !== undefined) peers.rememberProgram(id, program)
         this.#receiver.peer(id, up)
-        this.login.emit({ type: "member", id, connected: up })
+        login.runner.emit({ type: "member", id, connected: up })
       },
       refused: (reason, key) => {
-        logRefused(this.#options.log, reason, key)
-        if (key !== undefined) this.peers.refused(reason, key)
-        this.login.updateStage()
+        logRefused(log, reason, key)
+        if (key !== undefined) peers.refused(reason, key)
+        login.runner.updateStage()
       },
       dismissed: (by) => {
-        if (this.trust.believesRemovalBy(by)) this.endMembership()
-        return this.#removed ? this.#surrender.pairs : Promise.resolve([])
+        if (membership.trust.believesRemovalBy(by)) membership.end()
+        return membership.isRemoved ? login.finalResults.pairs : Promise.resolve([])
       },
-      surrendered: (from, result) => {
-        if (this.#surrender.accepts(from, result))
-          this.decide({ type: "found-pairs", results: [result] })
-      },
+      surrendered: (from, result) => login.finalResultReceived(from, result),
     })
-  }
-
-  /**
-   * Called before the machine sleeps. No refresh starts until the machine has woken up, or has
-   * stayed awake after all.
-   */
-  pauseForSleep(): void {
-    this.#options.log?.info("the machine is about to sleep")
-    // The application announces sleeps, so it will also announce the next one.
-    this.#handsOver = true
-    this.login.effectRunner.pauseForSleep()
-  }
-
-  /** Called when the system reports that the machine woke up or has other addresses. */
-  woke(): void {
-    this.#sleep.woke()
-    this.unendedLogin.start()
-    this.#options.transport.kick()
   }
 
   /**
@@ -283,27 +187,33 @@ export class Member implements LoginOwner {
    * and storage are closed.
    */
   async close(): Promise<void> {
-    this.snapshots.cleanUp()
-    this.#closed = true
-    this.#stopParts()
-    this.rejoin.stop()
+    this.replicatedLog.parts.snapshots.cleanUp()
+    this.#run.isClosed = true
+    this.#stopUnits()
+    this.membership.rejoin.stop()
     this.#cancelReopen()
-    this.login.close()
+    this.login.runner.close()
     await this.#options.transport.close()
     this.#options.courier.close()
     this.#options.storage.close()
   }
 
-  stop(error: unknown): void {
-    if (this.isOver) return
+  /** The store failed or an invariant broke. */
+  #stop(error: unknown): void {
+    if (isOver(this.#run, this.membership)) return
     this.#options.log?.info("the member has stopped", { error })
-    this.#stopped = true
-    this.isOutdated = isQuorateError(error) && error.code === "OUTDATED"
-    this.#stopParts()
-    void this.#options.transport.close()
     const known = isQuorateError(error) ? error : undefined
+    this.#run.hasStopped = true
+    this.#run.isOutdated = known?.code === "OUTDATED"
+    this.#stopUnits()
+    void this.#options.transport.close()
     if (known?.code === "STORE_FULL") this.#reopenLater()
-    this.login.end(known)
+    this.login.runner.end(known)
+  }
+
+  #stopUnits(): void {
+    this.login.stop()
+    this.replicatedLog.stop()
   }
 
   /**
@@ -312,125 +222,50 @@ export class Member implements LoginOwner {
    * is unknown what is on the disk, so the member stays stopped.
    */
   #reopenLater(): void {
-    const clock = this.#machineClock
-    this.#cancelReopen = clock.timer(clock.nowMs() + REOPEN_AFTER_MS, this.#options.reopen)
-  }
-
-  /**
-   * This member was removed from its cluster. It stops deciding and refreshing, also after a
-   * restart.
-   */
-  endMembership(): void {
-    const { waitsToRejoin, mayBeReadmitted } = this.rejoin
-    if (waitsToRejoin ? mayBeReadmitted || this.#removed : this.isOver) return
-    try {
-      this.#options.storage.writeBlob("removed", new Uint8Array([1]))
-    } catch (error) {
-      return this.stop(error)
-    }
-    this.#options.log?.info("this device was removed")
-    // Another machine with the same disk has asked for the new ID.
-    if (!waitsToRejoin && this.addressBook.newerId(this.#options.self, this.stateMachine.state))
-      this.rejoin.oldDisk.noteCopy()
-    this.#removed = true
-    this.#stopParts()
-    void this.#surrender.start(() => Promise.resolve())
-    this.login.end(removed())
-  }
-
-  /**
-   * Replaces this member's log, then has the profile opened again.
-   *
-   * @throws QuorateError kind `store`.
-   */
-  replaceLog(persisted: Persisted, admission: Uint8Array): void {
-    this.rejoin.stopVoting()
-    this.rejoin.replaceLog(persisted, admission)
-  }
-
-  #stopParts(): void {
-    this.unendedLogin.stop()
-    this.runner.close()
-    this.login.stopWakeUps()
-    this.snapshots.stop()
-  }
-
-  #batchDone(): void {
-    const { leader } = this.runner.status
-    if (leader !== this.#leader) {
-      // The old leader or its followers don't answer, although their connections may be open. A
-      // machine that is gone or has another address closes no connection, so the transport has to
-      // probe them.
-      if (leader === null && this.peers.connected().length > 0) this.#options.transport.kick()
-      this.#leader = leader
-      this.decide({ type: "leader", leader })
-    }
-    this.#entries.batchDone()
-    if (this.#sleep.hasCaughtUp(this.runner.status)) this.decide({ type: "caught-up" })
-    this.voting.update(this.appliedTerm)
-    if (
-      this.runner.status.role !== "leader" &&
-      this.addressBook.isSelfRemoved(this.stateMachine.state)
-    ) {
-      this.endMembership()
-    }
-    const { commands, proposals } = this.login
-    const { quorum, term } = this.runner.status
-    proposals.progress()
-    this.carryOver.progress(proposals, this.#leader !== null && this.appliedTerm === term)
-    commands.progress(quorum)
-    this.login.updateStage()
-  }
-
-  // -- the planner ------------------------------------------------------------------------------
-
-  now(): Instant {
-    return this.server.instant(this.stateMachine.state.members.length === 1)
-  }
-
-  decide(input: PlannerInput): void {
-    this.login.decide(input)
-  }
-
-  mayDecide(): boolean {
-    if (this.isOver) return false
-    this.#sleep.check()
-    return true
-  }
-
-  decided(): void {
-    if (!this.planner.needsLeader) return
-    this.runner.input({ type: "demand" })
-    // Start a courier now, because that takes about as long as electing a leader.
-    if (this.planner.needsRefresh) this.login.sender.prepareCourier()
-  }
-
-  tokenGiven(): void {
-    this.snapshots.scheduleCleanUp()
-  }
-
-  status(): ClusterStatus {
-    return this.#statusReport.status(this.login.stage(), this.login.token())
-  }
-
-  stageInput(): StageInput {
-    return this.#statusReport.stageInput()
+    // This clock doesn't check for a sleep, because a stopped member has nothing to do after one.
+    const { clock, reopen } = this.#options
+    this.#cancelReopen = clock.timer(clock.nowMs() + REOPEN_AFTER_MS, reopen)
   }
 
   // -- sleep ------------------------------------------------------------------------------------
+
+  /**
+   * Called before the machine sleeps. No refresh starts until the machine has woken up, or has
+   * stayed awake after all.
+   */
+  pauseForSleep(): void {
+    this.#options.log?.info("the machine is about to sleep")
+    // The application announces sleeps, so it will also announce the next one.
+    this.#run.handsOver = true
+    this.login.runner.effectRunner.pauseForSleep()
+  }
+
+  /** Called when the system reports that the machine woke up or has other addresses. */
+  woke(): void {
+    this.context.sleep.woke()
+    this.login.unendedLogin.start()
+    this.#options.transport.kick()
+  }
 
   /**
    * After a sleep, nothing that this member knew before counts as current, neither the leader nor
    * what its turn allows.
    */
   #sleepEnded(): void {
-    this.#options.log?.info("woke from a sleep, or moved")
-    this.login.effectRunner.resume()
-    this.voting.memberStays(this.#options.self)
-    this.decide({ type: "resumed" })
-    this.runner.input({ type: "resumed" })
-    this.#options.transport.kick()
+    const { log, self, transport } = this.#options
+    const { runner, voting } = this.replicatedLog.parts
+    log?.info("woke from a sleep, or moved")
+    this.login.runner.effectRunner.resume()
+    voting.memberStays(self)
+    this.login.runner.decide({ type: "resumed" })
+    runner.input({ type: "resumed" })
+    transport.kick()
   }
+}
+
+/** Returns true if the member no longer votes or refreshes. */
+function isOver({ hasStopped, isClosed }: RunState, membership: Membership): boolean {
+  return isClosed || hasStopped || !membership.isActive
 }
 
 function loaded(storage: Storage): Persisted {

@@ -6,28 +6,20 @@
 
 import type { MemberId } from "../core/refresh/types.ts"
 import type { WireMessage } from "../core/ports/transport.ts"
-import type { Member } from "./member.ts"
-import type { Parts } from "./types.ts"
+import type { LoginRunner } from "./login-runner.ts"
+import type { Membership } from "./membership/membership.ts"
 import { isRejoinMessage } from "./membership/rejoin.ts"
-import type { Targets } from "./refresh/targets.ts"
-import type { SleepDetector } from "./time/sleep.ts"
+import type { LogParts } from "./raft/replicated-log.ts"
+import type { MemberContext } from "./types.ts"
 
-export interface MessageReceiverOptions extends Parts<
-  | "clock"
-  | "transport"
-  | "runner"
-  | "levels"
-  | "stateMachine"
-  | "peers"
-  | "addressBook"
-  | "trust"
-  | "rejoin"
-  | "voting"
-  | "versionAnnouncer"
-> {
-  readonly member: Pick<Member, "decide" | "login" | "stop">
-  readonly sleep: SleepDetector
-  readonly targets: Pick<Targets, "demand">
+export interface MessageReceiverOptions
+  extends
+    Pick<MemberContext, "clock" | "sleep" | "transport">,
+    Pick<LogParts, "addressBook" | "levels" | "peers" | "runner" | "stateMachine" | "voting">,
+    Pick<Membership, "rejoin" | "trust" | "versionAnnouncer"> {
+  readonly login: Pick<LoginRunner, "decide" | "targets" | "timeChanged">
+  /** The store failed. The member has to stop. */
+  readonly failed: (error: unknown) => void
 }
 
 /** A member that connects with an old id has this long to say that it lost its log, in ms. */
@@ -49,7 +41,7 @@ export class MessageReceiver {
   }
 
   message(from: MemberId, message: WireMessage): void {
-    const { addressBook, member, peers, rejoin, runner, sleep, stateMachine, trust, voting } =
+    const { addressBook, login, peers, rejoin, runner, sleep, stateMachine, trust, voting } =
       this.#options
     sleep.check()
     peers.heard(from)
@@ -66,7 +58,7 @@ export class MessageReceiver {
     }
     if (message.type === "need") {
       const { target, ...wanted } = message
-      return this.#options.targets.demand({ ...wanted, force: false, target: target ?? undefined })
+      return login.targets.demand({ ...wanted, force: false, target: target ?? undefined })
     }
     if (message.type === "leads") {
       if (trust.mayLead(from)) {
@@ -80,7 +72,7 @@ export class MessageReceiver {
     // signed it.
     if (message.type === "show" && !stateMachine.verifies(message.result)) return
     if (message.type === "newest") this.#receiveVersion(from, message)
-    member.decide({ type: "message", from, message })
+    login.decide({ type: "message", from, message })
   }
 
   /**
@@ -101,11 +93,11 @@ export class MessageReceiver {
   }
 
   #receiveVersion(from: MemberId, message: Extract<WireMessage, { type: "newest" }>): void {
-    const { member, versionAnnouncer } = this.#options
+    const { failed, login, versionAnnouncer } = this.#options
     try {
-      if (versionAnnouncer.received(from, message)) member.login.timeChanged()
+      if (versionAnnouncer.received(from, message)) login.timeChanged()
     } catch (error) {
-      member.stop(error)
+      failed(error)
     }
   }
 

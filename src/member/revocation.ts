@@ -9,11 +9,15 @@ import { attempt } from "../core/base/errors.ts"
 import { isRevoked } from "../core/oauth/answers/revocation.ts"
 import { serverOfSettings } from "../core/oauth/servers/find.ts"
 import type { Epoch } from "../core/refresh/types.ts"
-import type { Member } from "./member.ts"
+import type { LoginCommands } from "./login.ts"
+import type { LogParts, ReplicatedLog } from "./raft/replicated-log.ts"
 import type { RefreshSecret } from "./state/refresh-secret.ts"
-import type { Parts } from "./types.ts"
+import type { StateMachine } from "./state/state-machine.ts"
+import type { CurrentEndpoint, MemberContext } from "./types.ts"
 
-export interface RevocationOptions extends Parts<"stateMachine" | "endpoint" | "send"> {
+export interface RevocationOptions extends Pick<MemberContext, "send"> {
+  readonly endpoint: CurrentEndpoint
+  readonly stateMachine: StateMachine
   readonly logout: () => Promise<void>
 }
 
@@ -54,10 +58,14 @@ async function revoked(
   }
 }
 
-export interface UnendedLoginOptions extends Parts<
-  "clock" | "crypto" | "endpoint" | "identity" | "runner" | "send" | "stateMachine" | "storage"
-> {
-  readonly member: Pick<Member, "appliedTerm" | "isOver" | "leader" | "login">
+export interface UnendedLoginOptions
+  extends
+    Pick<MemberContext, "clock" | "crypto" | "identity" | "send" | "storage">,
+    Pick<LogParts, "proposals" | "runner" | "stateMachine"> {
+  readonly commands: Pick<LoginCommands, "isLoggedOut">
+  readonly endpoint: CurrentEndpoint
+  readonly member: { readonly isOver: boolean }
+  readonly replicatedLog: Pick<ReplicatedLog, "isCaughtUp">
 }
 
 interface Unended {
@@ -100,11 +108,11 @@ export class UnendedLogin {
     this.stop()
     this.#forget((login) => this.#isTooOld(login))
     if (this.#logins.length === 0) return
-    const { member, runner } = this.#options
+    const { proposals, replicatedLog, runner } = this.#options
     runner.input({ type: "demand" })
     // Only the log knows whether a login was ended, and whether there is a newer one.
-    member.login.proposals
-      .until(() => member.leader !== null && member.appliedTerm === runner.status.term)
+    proposals
+      .until(() => replicatedLog.isCaughtUp)
       .then(async () => {
         this.#forget((login) => this.#isInUse(login))
         if (this.#endable().length > 0) await this.#try()
@@ -144,8 +152,8 @@ export class UnendedLogin {
 
   /** True if the logout has failed, or the process was killed before it. */
   #isInUse({ epoch }: Unended): boolean {
-    const { member, stateMachine } = this.#options
-    return stateMachine.state.pair?.epoch === epoch && !member.login.commands.isLoggedOut()
+    const { commands, stateMachine } = this.#options
+    return stateMachine.state.pair?.epoch === epoch && !commands.isLoggedOut()
   }
 
   /**
@@ -153,10 +161,10 @@ export class UnendedLogin {
    * user with the same client. An imported login may even be the same one.
    */
   #endable(): readonly Unended[] {
-    const { member, stateMachine } = this.#options
+    const { commands, stateMachine } = this.#options
     const { pair, provider } = stateMachine.state
     if (provider === null) return []
-    const isAlone = pair === null || member.login.commands.isLoggedOut()
+    const isAlone = pair === null || commands.isLoggedOut()
     const endsOne = serverOfSettings(provider.settings)?.endsOneLogin === true
     if (!isAlone && !(endsOne && stateMachine.token?.isOwn === true)) return []
     return this.#logins.filter((login) => !this.#isTooOld(login) && !this.#isInUse(login))

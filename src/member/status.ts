@@ -8,15 +8,8 @@ import { type LastResort, nextResendMs } from "../core/refresh/planner/resend-ru
 import { hasHybridTokens, withoutHybridKey } from "../core/refresh/state/token-keys.ts"
 import { levelOf } from "../core/refresh/state/levels.ts"
 import { memberOf } from "../core/refresh/state/members.ts"
-import {
-  deriveStage,
-  loginEnd,
-  type Stage,
-  type StageOf,
-  type StageView,
-  suspectsOf,
-} from "../core/refresh/status/status.ts"
-import type { ClusterState, Instant, MemberId, TurnNumber } from "../core/refresh/types.ts"
+import { loginEnd, suspectsOf } from "../core/refresh/status/status.ts"
+import type { ClusterState, Instant, MemberId } from "../core/refresh/types.ts"
 import {
   type ClusterStatus,
   type CurrentToken,
@@ -24,21 +17,32 @@ import {
   lacksAccessToken,
 } from "../core/ports/coordinator.ts"
 import type { ProviderSettings } from "../core/oauth/types.ts"
-import type { Member } from "./member.ts"
-import { STEADY_MS } from "./time/server-clock.ts"
-import type { Clock } from "../core/ports/clock.ts"
+import type { RefreshPlanner } from "../core/refresh/planner/planner.ts"
+import { type ServerClock, STEADY_MS } from "./time/server-clock.ts"
 import type { MemberPresence } from "../core/refresh/planner/voters.ts"
 import { irreplaceable, outlookOf, type OutlookView } from "../core/refresh/status/if-closed.ts"
-import type { Parts } from "./types.ts"
+import type { ClusterLogin } from "./cluster-login.ts"
+import type { Membership } from "./membership/membership.ts"
+import type { LogParts, ReplicatedLog } from "./raft/replicated-log.ts"
+import type { StateMachine } from "./state/state-machine.ts"
+import type { StageInput, StageSince } from "./status-changes.ts"
+import type { MemberContext, RunState } from "./types.ts"
 
-export interface StatusReportOptions extends Parts<"self" | "courier" | "fallback" | "lastResort"> {
-  readonly member: Member
-  /** See `MemberOptions`. */
-  readonly handsOver: () => boolean
+export interface StatusReportOptions
+  extends
+    Pick<MemberContext, "clock" | "courier" | "fallback" | "lastResort" | "self" | "server">,
+    Pick<LogParts, "peers" | "runner" | "stateMachine" | "voting"> {
+  readonly login: ClusterLogin
+  readonly membership: Membership
+  readonly replicatedLog: Pick<ReplicatedLog, "appliedTerm" | "leader">
+  readonly run: RunState
 }
 
 /** What a member, or a process of a fleet, knows about its login. */
-export type LoginView = Pick<Member, "planner" | "server" | "stateMachine"> & {
+export interface LoginView {
+  readonly planner: RefreshPlanner
+  readonly server: ServerClock
+  readonly stateMachine: StateMachine
   readonly at: Instant
   /** See `nextResendMs`. */
   readonly holderResends: boolean | undefined
@@ -138,8 +142,9 @@ export class StatusReport {
   }
 
   status(since: StageSince, token: CurrentToken | null): ClusterStatus {
-    const { courier, member, self } = this.#options
-    const { peers, runner, server, stateMachine, trust, voting } = member
+    const { courier, login, membership, replicatedLog, run, self, server } = this.#options
+    const { peers, runner, stateMachine, voting } = this.#options
+    const { oldDisk, trust } = membership
     const { state } = stateMachine
     const raft = runner.status
     const view = this.#view()
@@ -150,15 +155,15 @@ export class StatusReport {
     const role = raft.role === "pre-candidate" ? "candidate" : raft.role
     const isHardened = levelOf(state) >= 2
     return {
-      ...loginStatus(view, since, token, member.login.commands.provider(), this.#nextMs(view)),
-      quorum: raft.quorum && !member.hasStopped,
-      leader: member.leader,
+      ...loginStatus(view, since, token, login.runner.commands.provider(), this.#nextMs(view)),
+      quorum: raft.quorum && !run.hasStopped,
+      leader: replicatedLog.leader,
       leaderSeenAt: leaderSeenMs === null ? null : Math.round(wallMs - (at.now - leaderSeenMs)),
       suspects: suspectsOf(state),
       ...defined({
-        restoredFrom: member.rejoin.oldDisk.restoredFromMs ?? undefined,
-        copied: member.rejoin.oldDisk.isCopied || undefined,
-        unendedSince: member.unendedLogin.sinceMs ?? undefined,
+        restoredFrom: oldDisk.restoredFromMs ?? undefined,
+        copied: oldDisk.isCopied || undefined,
+        unendedSince: login.unendedLogin.sinceMs ?? undefined,
         callers: unlessEmpty(trust.strangers.callers),
         distrusted: unlessEmpty(trust.distrusted),
         outdated: unlessEmpty(peers.outdated(state)),
@@ -168,7 +173,7 @@ export class StatusReport {
             ? withoutHybridKey(state).map(({ id }) => id)
             : undefined,
       }),
-      ...outlook(member, self, this.#options.handsOver()),
+      ...outlook(this.#options),
       role: learner ? "learner" : role,
       courier: courier.kind,
       members: peers.list(state, raft.config).map((one) => {
@@ -179,20 +184,21 @@ export class StatusReport {
 
   /** Everything that the stage depends on. */
   stageInput(): StageInput {
-    const { fallback, lastResort, member, self } = this.#options
-    const { peers, runner, stateMachine, trust } = member
+    const { fallback, lastResort, membership, replicatedLog, run, self } = this.#options
+    const { peers, runner, stateMachine } = this.#options
+    const { rejoin, trust } = membership
     const { term, quorum } = runner.status
     const policy = stateMachine.state.provider?.settings.replayPolicy.type ?? null
     return {
       ...loginStage(this.#view(), this.#isThere, lastResort),
       state: this.#stateInUse(),
       quorum,
-      caughtUp: term > 0 && member.appliedTerm === term,
-      stopped: member.hasStopped,
-      isOutdated: member.isOutdated,
+      caughtUp: term > 0 && replicatedLog.appliedTerm === term,
+      stopped: run.hasStopped,
+      isOutdated: run.isOutdated,
       isWitness: memberOf(stateMachine.state, self)?.capability === "witness",
-      removed: member.isRemoved,
-      restored: member.rejoin.waitsForOthers,
+      removed: membership.isRemoved,
+      restored: rejoin.waitsForOthers,
       refreshesAlone: fallback === "eager" || (fallback !== "never" && policy === "multi-use"),
       gotImpossibleState: trust.distrusted.length > 0,
       hasOutdated: peers.incompatible(stateMachine.state).length > 0,
@@ -201,23 +207,23 @@ export class StatusReport {
   }
 
   #view(): LoginView {
-    const { lastResort, member, self } = this.#options
-    const { peers, planner, runner, server, stateMachine } = member
+    const { lastResort, login, peers, runner, self, server, stateMachine } = this.#options
+    const { planner } = login.runner
     const holder = stateMachine.state.turn?.holder ?? self
     const resends = holder === self ? lastResort === "resend" : peers.programOf(holder).resends
     // Without a quorum the holder sends nothing, whatever it has said.
     const holderResends = runner.status.quorum ? resends : undefined
-    return { at: member.now(), holderResends, planner, server, stateMachine }
+    return { at: login.now(), holderResends, planner, server, stateMachine }
   }
 
   readonly #isThere = (id: MemberId): boolean =>
-    id === this.#options.self || this.#options.member.peers.isConnected(id)
+    id === this.#options.self || this.#options.peers.isConnected(id)
 
   /** The state of the log, but with the pair that callers get here. */
   #stateInUse(): ClusterState {
-    const { login, planner, stateMachine } = this.#options.member
-    const { state } = stateMachine
-    const pair = login.commands.isLoggedOut() ? null : (planner.uncommittedPair ?? state.pair)
+    const { commands, planner } = this.#options.login.runner
+    const { state } = this.#options.stateMachine
+    const pair = commands.isLoggedOut() ? null : (planner.uncommittedPair ?? state.pair)
     return pair === state.pair ? state : { ...state, pair }
   }
 
@@ -226,11 +232,11 @@ export class StatusReport {
    * progress, or if it depends on another member or the user.
    */
   #nextMs(view: LoginView): number | null {
-    const { lastResort, member } = this.#options
-    const { hasStopped, planner, runner, stateMachine } = member
+    const { lastResort, run, runner, stateMachine } = this.#options
+    const { planner } = view
     const { needsRefresh, nextWakeAt } = planner
     const wanted = needsRefresh || stateMachine.state.failures > 0
-    if (!wanted || hasStopped) return null
+    if (!wanted || run.hasStopped) return null
     // Without a leader, the next attempt is an election.
     const electionMs = runner.status.leader === null ? runner.wakeAt : null
     if (stateMachine.state.turn?.doubt == null)
@@ -243,126 +249,24 @@ function unlessEmpty<T>(list: readonly T[]): readonly T[] | undefined {
   return list.length > 0 ? list : undefined
 }
 
-// Tells subscribers when the stage of the login changes, and remembers since when the stage holds.
-// The stages themselves are derived by core/refresh/status/status.ts.
-
-/** All inputs of a stage except the start of the turn, which is remembered here. */
-export type StageInput = Omit<StageView, "turnSinceMs">
-
-export interface StageSince extends StageOf {
-  /** Since when the stage holds, in ms since 1970, even if its cause has changed. */
-  readonly sinceMs: number
-}
-
-/**
- * Announce bad news only after it has lasted this long (ms). A machine that wakes from a long sleep
- * lacks its quorum, then the leader's answer, then its token, all within a moment.
- */
-const BAD_NEWS_AFTER_MS = 250
-
-function isBadNews({ stage }: StageOf): boolean {
-  return stage === "connecting" || stage === "relogin"
-}
-
-export class StatusChanges {
-  readonly #clock: Clock
-  readonly #readInput: () => StageInput
-  readonly #changed: () => void
-  #lastStage: { readonly stage: Stage; readonly sinceMs: number } | null = null
-  /** `sinceMs` is on the pacing clock. */
-  #turn: { readonly number: TurnNumber; readonly sinceMs: number } | null = null
-  #announced: StageOf | null = null
-  /**
-   * Since when there is bad news that was not announced yet, on the pacing clock. Null if there is
-   * none.
-   */
-  #badNewsSinceMs: number | null = null
-  #cancel: () => void = () => {}
-
-  /**
-   * @param changed called by {@link StatusChanges.reportChanges} when stage or cause differ from
-   *   the last call.
-   */
-  constructor(clock: Clock, update: () => StageInput, changed: () => void) {
-    this.#clock = clock
-    this.#readInput = update
-    this.#changed = changed
-  }
-
-  /**
-   * Remembers when a turn was first seen open, on the pacing clock, because the server's time may
-   * be corrected later.
-   */
-  rememberTurn({ state }: Pick<StageInput, "state">): void {
-    const number = state.turn?.number ?? null
-    if (number === null) this.#turn = null
-    else if (this.#turn?.number !== number) this.#turn = { number, sinceMs: this.#clock.nowMs() }
-  }
-
-  current(): StageSince {
-    const watched = this.#readInput()
-    this.rememberTurn(watched)
-    const { wallMs } = watched
-    const openMs = this.#turn === null ? 0 : this.#clock.nowMs() - this.#turn.sinceMs
-    const derived = deriveStage({ ...watched, turnSinceMs: wallMs - openMs })
-    const lastStage = this.#lastStage
-    const sinceMs = lastStage?.stage === derived.stage ? lastStage.sinceMs : this.#clock.wallMs()
-    this.#lastStage = { stage: derived.stage, sinceMs }
-    return { ...derived, sinceMs }
-  }
-
-  /**
-   * Reports a change once it has lasted, and sets a timer for the next change that needs no event,
-   * such as an expiry.
-   */
-  reportChanges(): void {
-    const now = this.current()
-    const nowMs = this.#clock.nowMs()
-    const isNews = this.#announced?.stage !== now.stage || this.#announced.cause !== now.cause
-    // A new subscriber gets the present stage at once.
-    if (!isNews || !isBadNews(now) || this.#announced === null) this.#badNewsSinceMs = null
-    else this.#badNewsSinceMs ??= nowMs
-    const tellAtMs =
-      this.#badNewsSinceMs === null ? nowMs : this.#badNewsSinceMs + BAD_NEWS_AFTER_MS
-    const leftMs =
-      now.untilMs === null ? Infinity : Math.max(now.untilMs - this.#readInput().wallMs, 1)
-    const lookAtMs = Math.min(nowMs + leftMs, tellAtMs > nowMs ? tellAtMs : Infinity)
-    this.#cancel()
-    if (lookAtMs < Infinity) this.#cancel = this.#clock.timer(lookAtMs, () => this.reportChanges())
-    if (!isNews || tellAtMs > nowMs) return
-    this.#badNewsSinceMs = null
-    this.#announced = now
-    this.#changed()
-  }
-
-  stop(): void {
-    this.#cancel()
-  }
-}
-
 // Finds out which device would carry on with the refreshes if this one closed now, as far as this
 // member knows the others. If no device could do so yet, finds out from when on one can. The rules
 // are in core/refresh/status/if-closed.ts.
 
-/** @param handsOver true if this device hands its vote over before it closes. */
-export function outlook(
-  member: Member,
-  self: MemberId,
-  handsOver: boolean,
-): Pick<ClusterStatus, "ifClosed" | "irreplaceable"> {
-  const { clock, runner, stateMachine, voting } = member
+function outlook(options: StatusReportOptions): Pick<ClusterStatus, "ifClosed" | "irreplaceable"> {
+  const { clock, replicatedLog, run, runner, self, server, stateMachine, voting } = options
   const { config, leader, term } = runner.status
   const { state } = stateMachine
   // Until this member has heard from a leader, what it knows about the others is older than its own
   // start.
-  const isCurrent = leader === null ? member.appliedTerm > 0 : member.appliedTerm === term
-  if (member.hasStopped || !isCurrent) return {}
-  const members = voting.presences().map((presence) => judgedByToken(member, self, presence))
-  const view: OutlookView = { self, config, members, state, handsOver }
+  const isCurrent =
+    leader === null ? replicatedLog.appliedTerm > 0 : replicatedLog.appliedTerm === term
+  if (run.hasStopped || !isCurrent) return {}
+  const members = voting.presences().map((presence) => judgedByToken(options, presence))
+  const view: OutlookView = { self, config, members, state, handsOver: run.handsOver }
   const now = outlookOf(view)
   if (now === null) return {}
-  const fromMs = now.cause === "command" ? whenOthersCarryOn(view, member) : null
-  const { server } = member
+  const fromMs = now.cause === "command" ? whenOthersCarryOn(view, options) : null
   return {
     ifClosed: {
       successors: now.successors,
@@ -378,8 +282,7 @@ export function outlook(
  * they use that instead.
  */
 function judgedByToken(
-  { peers, runner, stateMachine }: Member,
-  self: MemberId,
+  { peers, runner, self, stateMachine }: StatusReportOptions,
   presence: MemberPresence,
 ): MemberPresence {
   const { id } = presence
@@ -391,7 +294,7 @@ function judgedByToken(
  * When another device would carry on, on the pacing clock. A program that has just started counts
  * as long-lived only a few seconds later.
  */
-function whenOthersCarryOn(view: OutlookView, { voting }: Member): number | null {
+function whenOthersCarryOn(view: OutlookView, { voting }: StatusReportOptions): number | null {
   const moments = view.members
     .map(({ id }) => voting.staysFromMs(id))
     .filter(Number.isFinite)

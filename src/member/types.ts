@@ -13,7 +13,8 @@ import type { SendExchange, TokenEndpoint } from "../core/ports/token-endpoint.t
 import type { Transport } from "../core/ports/transport.ts"
 import type { Admission } from "../io/wire/admission.ts"
 import type { PlannerOptions } from "../core/refresh/planner/types.ts"
-import type { Member } from "./member.ts"
+import type { ServerClock } from "./time/server-clock.ts"
+import type { SleepDetector } from "./time/sleep.ts"
 
 export interface MemberOptions
   extends Omit<PlannerOptions, "elsewhereUntil" | "queueRank">, Omit<Admission, "member"> {
@@ -92,10 +93,24 @@ export interface MemberOptions
 }
 
 /**
- * What a part of a member is given: some of what the member is built from, and some of its other
- * parts.
+ * What the three units of a member share. `clock` is that of `sleep`: its timers check for a sleep
+ * of the machine before they fire.
  */
-export type Parts<Name extends keyof Member | keyof MemberOptions> = Pick<
-  Member & Omit<MemberOptions, "endpoint">,
-  Name
->
+export interface MemberContext extends Omit<MemberOptions, "endpoint"> {
+  readonly server: ServerClock
+  readonly sleep: SleepDetector
+}
+
+/** Returns the token endpoint of the login. Null until the log names a provider. */
+export type CurrentEndpoint = () => TokenEndpoint | null
+
+/** The state of one run of a member. Only `Member` changes it. */
+export interface RunState {
+  readonly isClosed: boolean
+  /** True after a failure of the store or a broken invariant. */
+  readonly hasStopped: boolean
+  /** True if the member has stopped because the others use a newer quorate. */
+  readonly isOutdated: boolean
+  /** See `handsOver` of {@link MemberOptions}. */
+  readonly handsOver: boolean
+}

@@ -10,9 +10,12 @@ import type { CommandTable } from "../../core/ports/commands.ts"
 import type { LoginRunner } from "../../member/login-runner.ts"
 import { revokeLogin } from "../../member/revocation.ts"
 import { FLEET_MEMBER } from "./compare-records.ts"
-import type { Parts } from "../../member/types.ts"
+import type { StateMachine } from "../../member/state/state-machine.ts"
+import type { CurrentEndpoint, MemberContext } from "../../member/types.ts"
 
-interface FleetCommandOptions extends Parts<"endpoint" | "send" | "server" | "stateMachine"> {
+interface FleetCommandOptions extends Pick<MemberContext, "send" | "server"> {
+  readonly endpoint: CurrentEndpoint
+  readonly stateMachine: StateMachine
   readonly login: LoginRunner
   /** True if another process of the fleet may be using the refresh token now. */
   readonly isElsewhere: () => boolean

@@ -18,11 +18,12 @@ import type {
 } from "../../core/ports/coordinator.ts"
 import type { EngineRecord } from "../../core/ports/engine.ts"
 import type { TokenEndpoint } from "../../core/ports/token-endpoint.ts"
-import { type LoginOwner, LoginRunner, type SharedLog } from "../../member/login-runner.ts"
+import { type LoginOwner, LoginRunner } from "../../member/login-runner.ts"
+import { Proposals, type SharedLog } from "../../member/raft/proposals.ts"
 import { plannerOf } from "../../member/refresh/earliest.ts"
 import { endpointOfCluster } from "../../member/refresh/send.ts"
 import { StateMachine } from "../../member/state/state-machine.ts"
-import type { StageInput } from "../../member/status.ts"
+import type { StageInput } from "../../member/status-changes.ts"
 import { ClaimedCourier } from "./claimed-courier.ts"
 import { fleetCommands } from "./commands.ts"
 import { OtherSenders } from "./other-senders.ts"
@@ -54,6 +55,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
   readonly #stateMachine: StateMachine
   readonly #log: RecordLog
   readonly #login: LoginRunner
+  readonly #proposals: Proposals
   readonly #courier: ClaimedCourier
   readonly #elsewhere: OtherSenders
   readonly #order: LoginOrder
@@ -98,6 +100,8 @@ export class FleetLogin implements Coordinator, LoginOwner {
       queueRank: rank,
     } as const
     const endpoint = endpointOfCluster(stateMachine, options.endpoint)
+    const proposer = this.#sharedLog()
+    const proposals = (this.#proposals = new Proposals(clock, proposer, storeUnreachable))
     this.#login = new LoginRunner({
       ...parts,
       carryOver: { isPending: false, readDisk: () => stateMachine },
@@ -105,14 +109,14 @@ export class FleetLogin implements Coordinator, LoginOwner {
       endpoint,
       owner: this,
       planner: plannerOf(planning, stateMachine),
-      proposer: this.#sharedLog(),
+      proposals,
+      proposer,
       rank,
       stateMachine,
       // A logout is written to the record. It never ends the login in this process alone.
       storage: { readBlob: () => null, writeBlob: () => {} },
       // A fleet is a single member, so there is no other member to write to.
       transport: { send: () => {} },
-      unanswered: storeUnreachable,
     })
     this.#commands = this.#commandsTable(endpoint)
   }
@@ -143,10 +147,12 @@ export class FleetLogin implements Coordinator, LoginOwner {
       applied: (id, entry, verdict) => {
         if (entry.type === "turn") turnOrder.turnRequested(verdict.type === "ignored")
         if (verdict.type === "applied") this.#stateMachine.noteLogout(id, entry)
-        this.#login.applied(id, { entry, verdict }, true)
+        this.#login.applied({ entry, verdict }, true)
+        this.#proposals.applied(id, verdict)
       },
       ended: (id, result) => {
         this.#login.proposalEnded(id, result)
+        this.#proposals.proposalEnded(id, result)
         this.#changed()
       },
       reached: () => this.#reached(),
@@ -377,8 +383,8 @@ export class FleetLogin implements Coordinator, LoginOwner {
 
   /** Called after each change of the state, no matter which process made it. */
   #changed(): void {
-    const { proposals, targets } = this.#login
-    proposals.progress()
+    const { targets } = this.#login
+    this.#proposals.progress()
     targets.stateChanged()
     if (this.#login.pairChanged()) {
       this.#order.isAwaited = false
@@ -415,7 +421,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
     if (this.#trouble === null) this.#options.log?.info("the store is out of reach", { error })
     this.#trouble = error
     // Waiting can't fix this error.
-    if (isQuorateError(error) && error.kind !== "retryable") this.#login.proposals.fail(error)
+    if (isQuorateError(error) && error.kind !== "retryable") this.#proposals.fail(error)
     if (!this.#isReached) return this.#changed()
     this.#isReached = false
     this.#login.decide({ type: "leader", leader: null })

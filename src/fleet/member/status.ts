@@ -7,14 +7,8 @@ import { isQuorateError } from "../../core/base/errors.ts"
 import type { LastResort } from "../../core/refresh/planner/resend-rules.ts"
 import type { ClusterStatus, CurrentToken } from "../../core/ports/coordinator.ts"
 import type { Courier } from "../../core/ports/courier.ts"
-import {
-  loginStage,
-  loginStatus,
-  type LoginView,
-  resendMs,
-  type StageInput,
-  type StageSince,
-} from "../../member/status.ts"
+import { loginStage, loginStatus, type LoginView, resendMs } from "../../member/status.ts"
+import type { StageInput, StageSince } from "../../member/status-changes.ts"
 import { FLEET_MEMBER } from "./compare-records.ts"
 
 /** Why the record can't be used although the store answers, by error code. */

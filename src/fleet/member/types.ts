@@ -3,13 +3,14 @@
 import type { AtRest, Crypto } from "../../core/ports/crypto.ts"
 import type { Engine } from "../../core/ports/engine.ts"
 import type { FleetSettings } from "../../io/wire/options/fleet.ts"
-import type { MemberOptions, Parts } from "../../member/types.ts"
+import type { MemberContext, MemberOptions } from "../../member/types.ts"
 import type { Claimant } from "./record-log.ts"
 import type { Places } from "./sending-places.ts"
 import type { TurnOrder } from "./turn-order.ts"
 
 /** What all logins of a process share. */
-export interface FleetParts extends Parts<
+export interface FleetParts extends Pick<
+  MemberContext,
   | "identity"
   | "clock"
   | "random"

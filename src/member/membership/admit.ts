@@ -13,11 +13,14 @@ import type { EntryOf, MemberId, MemberInfo, Refusal } from "../../core/refresh/
 import type { Newcomer } from "../../core/ports/commands.ts"
 import { encodeAdmission } from "../../io/wire/admission.ts"
 import { checkNewcomer } from "../../io/wire/pairing.ts"
-import type { Member } from "../member.ts"
+import type { LogParts } from "../raft/replicated-log.ts"
 import { wrapsFor } from "../state/token-keys.ts"
-import type { Parts } from "../types.ts"
+import type { MemberContext } from "../types.ts"
 
-export type AdmissionOptions = Parts<"self" | "founders" | "transport">
+export interface AdmissionOptions
+  extends
+    Pick<MemberContext, "clock" | "founders" | "incarnation" | "self" | "server" | "transport">,
+    Pick<LogParts, "addressBook" | "levels" | "proposals" | "runner" | "stateMachine"> {}
 
 /**
  * Try an admission this many times, because another change may be committed between reading the
@@ -30,23 +33,29 @@ const TRIES = 5
  */
 const READMIT_EVERY_MS = 30_000
 
+/** Returns the number of the cluster's newest recovery that this member knows of. */
+export function newestIncarnation({
+  incarnation,
+  stateMachine,
+}: Pick<AdmissionOptions, "incarnation" | "stateMachine">): number {
+  return Math.max(incarnation, stateMachine.state.incarnation ?? 0)
+}
+
 export class Admissions {
   readonly #options: AdmissionOptions
-  readonly #member: Member
   /** When each member was last admitted again, by key. */
   readonly #readmittedAtMs = new Map<string, number>()
 
-  constructor(options: AdmissionOptions, member: Member) {
+  constructor(options: AdmissionOptions) {
     this.#options = options
-    this.#member = member
   }
 
   async admit(uncheckedNewcomer: Newcomer): Promise<Uint8Array> {
     const { level = Infinity, ...newcomer } = checkNewcomer(uncheckedNewcomer)
-    const { transport } = this.#options
-    await this.#member.login.proposals.until(() => this.#isReady())
-    throwIfForbiddenHere("invite", this.#member.stateMachine.devices())
-    if (level < levelOf(this.#member.stateMachine.state)) throw tooOld(newcomer)
+    const { proposals, stateMachine, transport } = this.#options
+    await proposals.until(() => this.#isReady())
+    throwIfForbiddenHere("invite", stateMachine.devices())
+    if (level < levelOf(stateMachine.state)) throw tooOld(newcomer)
     const member = await this.#proposeAdmission(newcomer)
     await transport.listening()
     return this.admission(member)
@@ -54,7 +63,7 @@ export class Admissions {
 
   /** Another member lost its log and asks this one to admit it again. */
   async readmissionRequested(id: MemberId): Promise<void> {
-    this.#member.addressBook.allowRejoin(id)
+    this.#options.addressBook.allowRejoin(id)
     try {
       const admission = await this.readmit(id)
       if (admission !== null) this.#options.transport.send(id, { type: "returned", admission })
@@ -74,17 +83,17 @@ export class Admissions {
     // Look for the member's key and not for its id. It may not know its newest id, because the
     // answer to an earlier request may have been lost.
     const key = keyOf(id)
-    const { clock, stateMachine } = this.#member
+    const { clock, stateMachine } = this.#options
     const formerMember = deviceOf(stateMachine.state, id)
     if (formerMember === undefined || !isFull(stateMachine.state, this.#options.self)) return null
-    if (!this.#member.levels.canRead(id)) return null
+    if (!this.#options.levels.canRead(id)) return null
     const lastMs = this.#readmittedAtMs.get(key) ?? -Infinity
     if (clock.nowMs() - lastMs < READMIT_EVERY_MS) return null
     this.#readmittedAtMs.set(key, clock.nowMs())
     const { name, encryptionKey, hybridKey, capability, addresses = [] } = formerMember
     const newcomer = { key, name, encryptionKey, hybridKey, capability, addresses }
     const entry = this.#entry(newcomer)
-    await this.#member.login.proposals.submit(entry)
+    await this.#options.proposals.submit(entry)
     const { id: next } = entry.member
     // After a long time without a quorum, the entry for an earlier request may be committed first.
     // Then the id in that entry counts, although no member waits for it any more.
@@ -96,7 +105,7 @@ export class Admissions {
    * yet.
    */
   #isReady(): boolean {
-    const { keys, members } = this.#member.stateMachine.state
+    const { keys, members } = this.#options.stateMachine.state
     return keys.length > 0 && members.some(({ id }) => id === this.#options.self)
   }
 
@@ -105,7 +114,7 @@ export class Admissions {
    * same answer again.
    */
   #earlierAdmission({ key, encryptionKey, capability }: Newcomer): MemberId | null {
-    const { runner, stateMachine } = this.#member
+    const { runner, stateMachine } = this.#options
     const known = deviceOf(stateMachine.state, key)
     if (known === undefined || runner.status.config.voters.includes(known.id)) return null
     const same = Buffer.from(known.encryptionKey).equals(encryptionKey)
@@ -119,12 +128,12 @@ export class Admissions {
       const known = this.#earlierAdmission(newcomer)
       if (known !== null) return known
       const entry = this.#entry(newcomer)
-      const verdict = await this.#member.login.proposals.submit(entry)
+      const verdict = await this.#options.proposals.submit(entry)
       if (verdict.type === "applied") return entry.member.id
       refusal = verdict.refusal
       if (refusal === "too-many") break
     }
-    const { length } = this.#member.stateMachine.state.members
+    const { length } = this.#options.stateMachine.state.members
     const message =
       refusal === "too-many"
         ? `the cluster has ${length} members, and room for no more`
@@ -135,7 +144,7 @@ export class Admissions {
   }
 
   #entry(newcomer: Newcomer): EntryOf<"admit"> {
-    const { stateMachine, server } = this.#member
+    const { stateMachine, server } = this.#options
     const { state } = stateMachine
     const { hybridKey, key, ...info } = newcomer
     const former = deviceOf(state, key)
@@ -154,9 +163,9 @@ export class Admissions {
    * Returns everything that a new member needs to start: its id, the cluster's founders and where
    * to find the others.
    */
-  admission(member: MemberId, incarnation: number = this.#member.rejoin.incarnation): Uint8Array {
+  admission(member: MemberId, incarnation: number = newestIncarnation(this.#options)): Uint8Array {
     const { founders, self, transport } = this.#options
-    const { addressBook, runner, stateMachine } = this.#member
+    const { addressBook, runner, stateMachine } = this.#options
     const { voters } = runner.status.config
     const { level } = stateMachine.state
     return encodeAdmission({

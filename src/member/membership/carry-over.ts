@@ -20,9 +20,12 @@ import type { Proposals } from "../raft/proposals.ts"
 import { reencrypted } from "../state/encrypted-tokens.ts"
 import { signResult } from "../state/signed-entries.ts"
 import { StateMachine, type StateMachineOptions } from "../state/state-machine.ts"
-import type { Parts } from "../types.ts"
+import type { MemberContext } from "../types.ts"
 
-export type CarryOverOptions = StateMachineOptions & Parts<"founders" | "storage" | "stateMachine">
+export interface CarryOverOptions
+  extends StateMachineOptions, Pick<MemberContext, "founders" | "storage"> {
+  readonly stateMachine: StateMachine
+}
 
 const NOTHING = new Uint8Array()
 

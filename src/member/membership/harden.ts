@@ -9,11 +9,14 @@ import { levelOf, RELEASES } from "../../core/refresh/state/levels.ts"
 import { memberOf } from "../../core/refresh/state/members.ts"
 import { throwIfForbiddenHere } from "../../core/refresh/status/permissions.ts"
 import type { MemberId } from "../../core/refresh/types.ts"
-import type { Member } from "../member.ts"
+import type { LogParts, ReplicatedLog } from "../raft/replicated-log.ts"
 
-export interface HardenOptions {
+export interface HardenOptions extends Pick<
+  LogParts,
+  "levels" | "peers" | "proposals" | "runner" | "stateMachine"
+> {
+  readonly replicatedLog: Pick<ReplicatedLog, "leader">
   readonly self: MemberId
-  readonly member: Member
 }
 
 /** The level at which members vouch for each other. */
@@ -31,14 +34,13 @@ const COMMIT_TIMEOUT_MS = 5_000
  * @throws QuorateError `UPDATE_NEEDED` (retryable), naming the devices; `DECLINED` (refused) where
  *   this member does not hold the login; `NO_QUORUM`.
  */
-export async function harden({ member, self }: HardenOptions, isPreview: boolean): Promise<void> {
-  const { levels, login, runner, stateMachine } = member
-  const { proposals } = login
+export async function harden(options: HardenOptions, isPreview: boolean): Promise<void> {
+  const { levels, proposals, runner, self, stateMachine } = options
   await proposals.until(() => memberOf(stateMachine.state, self) !== undefined)
   if (levelOf(stateMachine.state) >= LEVEL) return
   throwIfForbiddenHere("harden", stateMachine.devices())
   const behind = levels.behind(LEVEL)
-  if (behind.length > 0) throw updateNeeded(behind, member)
+  if (behind.length > 0) throw updateNeeded(behind, options)
   if (isPreview) return
   try {
     const verdict = await proposals.submit({ type: "level", level: LEVEL }, COMMIT_TIMEOUT_MS)
@@ -46,7 +48,7 @@ export async function harden({ member, self }: HardenOptions, isPreview: boolean
   } catch (error) {
     // The leader refuses as long as it has not heard from every member itself.
     if (!runner.status.quorum || levelOf(stateMachine.state) >= LEVEL) throw error
-    throw notHeard(member)
+    throw notHeard(options)
   }
   throw new QuorateError("DECLINED", "refused", "the cluster changed meanwhile", {
     hint: "see `status()`, then try again",
@@ -54,8 +56,8 @@ export async function harden({ member, self }: HardenOptions, isPreview: boolean
 }
 
 /** Names each device that is too old, and why it counts as one. */
-function updateNeeded(behind: readonly MemberId[], member: Member): QuorateError {
-  const { peers, runner, stateMachine } = member
+function updateNeeded(behind: readonly MemberId[], options: HardenOptions): QuorateError {
+  const { peers, runner, stateMachine } = options
   const members = peers.list(stateMachine.state, runner.status.config)
   const names = behind.map((id) => {
     const { name = id, release } = members.find((device) => device.id === id) ?? {}
@@ -67,8 +69,9 @@ function updateNeeded(behind: readonly MemberId[], member: Member): QuorateError
   })
 }
 
-function notHeard({ leader, stateMachine }: Member): QuorateError {
-  const name = memberOf(stateMachine.state, leader ?? "")?.name ?? "the leading device"
+function notHeard({ replicatedLog, stateMachine }: HardenOptions): QuorateError {
+  const name =
+    memberOf(stateMachine.state, replicatedLog.leader ?? "")?.name ?? "the leading device"
   const message = `${quote(name)} has not heard from every device yet`
   return new QuorateError("UPDATE_NEEDED", "retryable", message, {
     hint: "open each device once while that one runs, then try again",

@@ -8,8 +8,9 @@
 import { QuorateError } from "../../core/base/errors.ts"
 import { areNeededForQuorum } from "../../core/refresh/planner/voters.ts"
 import type { MemberId } from "../../core/refresh/types.ts"
-import type { Member } from "../member.ts"
-import type { Parts } from "../types.ts"
+import type { LogParts } from "../raft/replicated-log.ts"
+import type { MemberContext } from "../types.ts"
+import type { Trust } from "./trust.ts"
 
 /**
  * How long each step may take, in ms. Some steps run at the same time, so all of them end within
@@ -23,8 +24,12 @@ const GIVE_UP_VOTE_MS = 1_000
 const GIVE_UP_LEADERSHIP_MS = 500
 const FIND_LEADER_MS = 300
 
-export interface GracefulLeaveOptions extends Parts<"self" | "transport" | "isShortLived"> {
-  readonly member: Member
+export interface GracefulLeaveOptions
+  extends
+    Pick<MemberContext, "clock" | "isShortLived" | "self" | "transport">,
+    Pick<LogParts, "peers" | "proposals" | "runner" | "stateMachine" | "voting"> {
+  readonly isRemoved: () => boolean
+  readonly trust: Pick<Trust, "isLeaving">
 }
 
 export class GracefulLeave {
@@ -40,10 +45,10 @@ export class GracefulLeave {
    * answer would be lost, and the token would be in doubt.
    */
   async finishRefresh(): Promise<void> {
-    const { member, self } = this.#options
+    const { self, stateMachine } = this.#options
     this.#sleeps = true
     await this.#until(() => {
-      const { turn } = member.stateMachine.state
+      const { turn } = stateMachine.state
       return turn?.holder !== self || turn.doubt !== null
     }, FINISH_REFRESH_MS)
   }
@@ -54,8 +59,7 @@ export class GracefulLeave {
    * connected, because the vote would soon end with them.
    */
   async stepDown(how: "for-now" | "for-good" = "for-now"): Promise<void> {
-    const { member, self } = this.#options
-    const { peers, runner, voting } = member
+    const { peers, runner, self, voting } = this.#options
     const peerIds = this.#connected()
     if (peerIds.length === 0) return
     const sendLog = async (): Promise<void> => {
@@ -76,7 +80,7 @@ export class GracefulLeave {
   }
 
   #connected(): readonly MemberId[] {
-    const { peers, runner } = this.#options.member
+    const { peers, runner } = this.#options
     const { learners, voters } = runner.status.config
     return [...voters, ...learners].filter((id) => peers.isConnected(id))
   }
@@ -87,12 +91,11 @@ export class GracefulLeave {
    * moment, each counting on the other's vote, and the third one would be left without a quorum.
    */
   async #tell(connectedIds: readonly MemberId[]): Promise<void> {
-    const { isShortLived, member } = this.#options
+    const { clock, isShortLived, voting } = this.#options
     const sleeps = this.#sleeps
     this.#sleeps = false
     // The quorum of the others never counted on a command.
     if (isShortLived === true) return
-    const { clock, voting } = member
     voting.announceLeave(connectedIds, sleeps)
     await Promise.all([
       new Promise<void>((resolve) => clock.timer(clock.nowMs() + TELL_MS, resolve)),
@@ -107,7 +110,7 @@ export class GracefulLeave {
    * have to come back before anything can be decided.
    */
   #isFree(how: "for-now" | "for-good"): boolean {
-    const { runner, voting } = this.#options.member
+    const { runner, voting } = this.#options
     const hasHeir =
       how === "for-good" ||
       this.#connected().some((id) => voting.isLongLived(id) && !voting.isLeaving(id))
@@ -116,21 +119,21 @@ export class GracefulLeave {
 
   /** Only a leader can change who votes, so this asks the leader if it is another member. */
   async #handOver(how: "for-now" | "for-good"): Promise<void> {
-    const { member, self, transport } = this.#options
+    const { runner, self, transport, voting } = this.#options
     // A cluster without work may not have noticed that its leader is gone.
     await this.#until(() => this.#isLeaderInReach(), FIND_LEADER_MS)
-    const { leader } = member.runner.status
+    const { leader } = runner.status
     if (leader === self) {
-      member.voting.memberLeaves(self, how)
-      member.runner.input({ type: "wake" })
+      voting.memberLeaves(self, how)
+      runner.input({ type: "wake" })
     } else if (leader !== null) transport.send(leader, { type: "leaving" })
     await this.#until(() => this.#isFree(how), GIVE_UP_VOTE_MS)
   }
 
   #isLeaderInReach(): boolean {
-    const { member, self } = this.#options
-    const { leader } = member.runner.status
-    return leader !== null && (leader === self || member.peers.isConnected(leader))
+    const { peers, runner, self } = this.#options
+    const { leader } = runner.status
+    return leader !== null && (leader === self || peers.isConnected(leader))
   }
 
   /**
@@ -138,9 +141,8 @@ export class GracefulLeave {
    * with it.
    */
   #isNeeded(): boolean {
-    const { member, self } = this.#options
-    const { config } = member.runner.status
-    const { voting } = member
+    const { runner, self, voting } = this.#options
+    const { config } = runner.status
     return areNeededForQuorum(
       config,
       [self, ...voting.leavingWith(self)],
@@ -153,16 +155,14 @@ export class GracefulLeave {
    * member could go on.
    */
   async leave(): Promise<void> {
-    const { member, self } = this.#options
-    const { proposals } = member.login
-    const { members, turn } = member.stateMachine.state
+    const { isRemoved, peers, proposals, runner, self, stateMachine, trust } = this.#options
+    const { members, turn } = stateMachine.state
     if (turn?.holder === self) throw refreshStillOpen(turn.doubt !== null)
-    const { voters } = member.runner.status.config
-    const isLast =
-      voters.length === 1 && voters[0] === self && member.peers.connected().length === 0
+    const { voters } = runner.status.config
+    const isLast = voters.length === 1 && voters[0] === self && peers.connected().length === 0
     if (isLast) throw lastVoter(members.length === 1)
     await this.stepDown("for-good")
-    member.trust.isLeaving = true
+    trust.isLeaving = true
     try {
       const verdict = await proposals.submit({
         type: "remove",
@@ -172,19 +172,19 @@ export class GracefulLeave {
       if (verdict.type === "ignored" && verdict.refusal === "holds-turn")
         throw refreshStillOpen(false)
       if (verdict.type === "ignored" && verdict.refusal === "last-member") throw lastVoter(true)
-      await proposals.until(() => member.isRemoved)
+      await proposals.until(isRemoved)
     } catch (error) {
       // Once this member is removed, its pending proposals fail. Here that isn't an error, because
       // the removal is what this method waits for.
-      if (!member.isRemoved) throw error
+      if (!isRemoved()) throw error
     } finally {
-      member.trust.isLeaving = false
+      trust.isLeaving = false
     }
   }
 
   async #until(holds: () => boolean, withinMs: number): Promise<void> {
     // If the time is over or the member was closed, go on with the next step.
-    await this.#options.member.login.proposals.until(holds, withinMs).catch(() => {})
+    await this.#options.proposals.until(holds, withinMs).catch(() => {})
   }
 }
 

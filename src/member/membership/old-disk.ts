@@ -8,19 +8,18 @@
 import { attempt } from "../../core/base/errors.ts"
 import { allowsTakeover } from "../../core/oauth/policy.ts"
 import { NO_TURN, type TokenVersion } from "../../core/refresh/types.ts"
-import type { Storage } from "../../core/ports/storage.ts"
-import type { Parts } from "../types.ts"
+import type { LogParts } from "../raft/replicated-log.ts"
+import type { MemberContext } from "../types.ts"
+import type { CarryOver } from "./carry-over.ts"
+import { readMark, writeMark } from "./mark.ts"
 
-export type OldDiskOptions = Parts<
-  "carryOver" | "isRestored" | "journal" | "peers" | "self" | "server" | "stateMachine" | "storage"
->
+export interface OldDiskOptions
+  extends
+    Pick<MemberContext, "isRestored" | "journal" | "self" | "server" | "storage">,
+    Pick<LogParts, "peers" | "stateMachine"> {
+  readonly carryOver: Pick<CarryOver, "readDisk">
+}
 
-/**
- * First byte of the stored blob `removed` if this member lost its log. The byte 1 means that it was
- * removed. If the disk was put back to a time when the member was alone, the number of its login
- * and of its token follow, for example `1.4`.
- */
-export const LOST_LOG_MARK = 2
 /** How long the user is told that another machine uses this disk (ms). */
 const COPY_SHOWN_MS = 86_400_000
 
@@ -68,8 +67,7 @@ export class OldDisk {
    */
   get hasLostLog(): boolean {
     const { isRestored = false, storage } = this.#options
-    const [mark, ...token] = storage.readBlob("removed") ?? []
-    return (isRestored || (mark === LOST_LOG_MARK && token.length === 0)) && this.knowsOthers
+    return (isRestored || readMark(storage).type === "log-lost") && this.knowsOthers
   }
 
   /** True if the disk names another member that could admit this one. */
@@ -120,8 +118,7 @@ export class OldDisk {
     if (parent !== undefined)
       for (const attempt of [1, 2])
         journal?.claim({ epoch, generation, parent, turn: NO_TURN, attempt })
-    const text = Buffer.from(`${epoch}.${generation}`)
-    storage.writeBlob("removed", Uint8Array.of(LOST_LOG_MARK, ...text))
+    writeMark(storage, { type: "restored", token: { epoch, generation } })
     this.#token = { epoch, generation }
   }
 
@@ -131,23 +128,9 @@ export class OldDisk {
    */
   readMark(): void {
     const { carryOver, storage } = this.#options
-    const token = tokenWhenPutBack(storage)
-    if (token === null) return
-    if (token.epoch === carryOver.readDisk().state.epoch) this.#token = token
-    else storage.writeBlob("removed", new Uint8Array())
+    const mark = readMark(storage)
+    if (mark.type !== "restored") return
+    if (mark.token.epoch === carryOver.readDisk().state.epoch) this.#token = mark.token
+    else writeMark(storage, { type: "none" })
   }
-}
-
-/**
- * Returns the token of a store that was put back to a time when its member was alone, if other
- * devices may have joined since. Otherwise returns null.
- */
-export function tokenWhenPutBack(storage: Pick<Storage, "readBlob">): TokenVersion | null {
-  const blob = storage.readBlob("removed")
-  if (blob?.[0] !== LOST_LOG_MARK || blob.length === 1) return null
-  const [epoch = 0, generation = 0] = Buffer.from(blob.subarray(1))
-    .toString()
-    .split(".")
-    .map(Number)
-  return { epoch, generation }
 }

@@ -15,15 +15,24 @@ import { nextRecovery, recovered, idAfterRecovery } from "../../core/refresh/sta
 import type { ClusterState, MemberId } from "../../core/refresh/types.ts"
 import type { Argument, RecoverPreview, Survivor } from "../../core/ports/commands.ts"
 import { encodeState } from "../../io/wire/entries.ts"
-import type { Member } from "../member.ts"
+import type { LogParts } from "../raft/replicated-log.ts"
 import { lineStatement } from "../state/signed-entries.ts"
 import { wrapsFor } from "../state/token-keys.ts"
-import type { Parts } from "../types.ts"
+import type { MemberContext } from "../types.ts"
+import type { Admissions } from "./admit.ts"
+import type { CarryOver } from "./carry-over.ts"
+import type { Rejoin } from "./rejoin.ts"
+import type { Trust } from "./trust.ts"
 
-export interface QuorumRecoveryOptions extends Parts<
-  "self" | "random" | "storage" | "crypto" | "identity"
-> {
-  readonly member: Member
+export interface QuorumRecoveryOptions
+  extends
+    Pick<MemberContext, "crypto" | "identity" | "random" | "self" | "server" | "storage">,
+    Pick<LogParts, "runner" | "stateMachine"> {
+  readonly admissions: Pick<Admissions, "admission">
+  readonly carryOver: Pick<CarryOver, "readDisk">
+  readonly isRemoved: () => boolean
+  readonly rejoin: Rejoin
+  readonly trust: Pick<Trust, "strangers">
 }
 
 /** @throws QuorateError `NOT_A_MEMBER` once removed; kind `store`. */
@@ -36,12 +45,13 @@ export async function recoverQuorum(
   return findings
 }
 
-async function previewOf({ member, self }: QuorumRecoveryOptions): Promise<RecoverPreview> {
-  if (member.isRemoved) throw removed()
-  const { survey, waitsToRejoin } = member.rejoin
+async function previewOf(options: QuorumRecoveryOptions): Promise<RecoverPreview> {
+  const { isRemoved, rejoin, runner, self, stateMachine, trust } = options
+  if (isRemoved()) throw removed()
+  const { survey, waitsToRejoin } = rejoin
   const answers = await survey.ask()
-  const { members, turn } = member.stateMachine.state
-  const { voters } = member.runner.status.config
+  const { members, turn } = stateMachine.state
+  const { voters } = runner.status.config
   const own: Survivor = { id: self, ...survey.position }
   const survivors = [own, ...[...answers].map(([id, position]) => ({ id, ...position }))]
   const isFull = (id: MemberId): boolean => deviceOf({ members }, id)?.capability === "full"
@@ -49,7 +59,7 @@ async function previewOf({ member, self }: QuorumRecoveryOptions): Promise<Recov
   const best = able.toSorted(furthestFirst)[0] ?? own
   const deciding = voters.filter((id) => answers.has(id) || (id === self && !waitsToRejoin))
   // A device that joined while this one was away has the login, and would lose it.
-  const [caller] = member.trust.strangers.callers
+  const [caller] = trust.strangers.callers
   const isElsewhere = isFurther(best, own) || (waitsToRejoin && best !== own)
   const type =
     deciding.length >= majority(voters.length)
@@ -66,15 +76,15 @@ async function previewOf({ member, self }: QuorumRecoveryOptions): Promise<Recov
 
 /** Replaces this member's log. No input may reach the old log after this. */
 function rewriteLog(options: QuorumRecoveryOptions, awaitsLogin: boolean): void {
-  const { member, random, self, storage } = options
+  const { admissions, carryOver, random, rejoin, self, server, storage } = options
   const disk = storage.load()
   if (disk === null) throw new QuorateError("STORE_UNUSABLE", "store", "the store is empty")
   // This includes entries that may not be committed, because the lost members may have committed
   // them.
-  const whole = member.carryOver.readDisk()
+  const whole = carryOver.readDisk()
   const me = memberOf(whole.state, self)
   if (me === undefined) throw removed()
-  const { incarnation: oldIncarnation, oldDisk, waitsToRejoin } = member.rejoin
+  const { incarnation: oldIncarnation, oldDisk, waitsToRejoin } = rejoin
   const incarnation = nextRecovery(oldIncarnation, random)
   const id = idAfterRecovery(self, incarnation)
   const state = recovered(whole.state, {
@@ -83,10 +93,13 @@ function rewriteLog(options: QuorumRecoveryOptions, awaitsLogin: boolean): void 
     wraps: whole.state.keys.length === 0 ? [] : wrapsFor(whole.state, whole.keyring, { ...me, id }),
     isRestored: oldDisk.hasLostLog || waitsToRejoin,
     awaitsLogin,
-    atMs: member.server.nowMs(),
+    atMs: server.nowMs(),
   })
   const newState = withAuditLine(options, whole.state, state, id)
-  member.replaceLog(diskOf(disk, newState, id), member.admissions.admission(id, incarnation))
+  const newDisk = diskOf(disk, newState, id)
+  const admission = admissions.admission(id, incarnation)
+  rejoin.stopVoting()
+  rejoin.replaceLog(newDisk, admission)
 }
 
 /**
@@ -94,13 +107,13 @@ function rewriteLog(options: QuorumRecoveryOptions, awaitsLogin: boolean): void 
  * and when.
  */
 function withAuditLine(
-  { crypto, identity, member }: QuorumRecoveryOptions,
+  { crypto, identity, server }: QuorumRecoveryOptions,
   before: ClusterState,
   state: ClusterState,
   by: MemberId,
 ): ClusterState {
   const { clusterId, incarnation, ledger, level } = state
-  const origin = { by, atMs: member.server.nowMs(), after: newestPosition(ledger) }
+  const origin = { by, atMs: server.nowMs(), after: newestPosition(ledger) }
   const mark = level === undefined ? origin : { ...origin, level }
   const text = recoveryLine(state, mark, crypto.digest(`recovery ${incarnation}`))
   const signature = identity.sign(lineStatement(clusterId, text))

@@ -15,34 +15,38 @@ import type { MemberId } from "../../core/refresh/types.ts"
 import type { Position, WireMessage } from "../../core/ports/transport.ts"
 import { decodeAdmission } from "../../io/wire/admission.ts"
 import { emptyLog, genesisText } from "../../io/wire/members.ts"
-import type { Member } from "../member.ts"
-import type { Parts } from "../types.ts"
+import type { LogParts } from "../raft/replicated-log.ts"
+import type { MemberContext } from "../types.ts"
 import { saveClient } from "../state/snapshot-check.ts"
-import { LOST_LOG_MARK, OldDisk } from "./old-disk.ts"
+import { type Admissions, newestIncarnation } from "./admit.ts"
+import type { CarryOver } from "./carry-over.ts"
+import { writeMark } from "./mark.ts"
+import type { OldDisk } from "./old-disk.ts"
 import { Survey } from "./survey.ts"
+import type { Trust } from "./trust.ts"
 
-export interface RejoinOptions extends Parts<
-  | "self"
-  | "founders"
-  | "incarnation"
-  | "isRestored"
-  | "isMoved"
-  | "isCurrent"
-  | "journal"
-  | "clock"
-  | "server"
-  | "storage"
-  | "transport"
-  | "runner"
-  | "peers"
-  | "stateMachine"
-  | "trust"
-  | "addressBook"
-  | "voting"
-  | "carryOver"
-  | "reopen"
-> {
-  readonly member: Pick<Member, "admissions" | "logLost">
+export interface RejoinOptions
+  extends
+    Pick<
+      MemberContext,
+      | "clock"
+      | "founders"
+      | "incarnation"
+      | "isCurrent"
+      | "isMoved"
+      | "isRestored"
+      | "reopen"
+      | "self"
+      | "storage"
+      | "transport"
+    >,
+    Pick<LogParts, "addressBook" | "peers" | "runner" | "stateMachine" | "voting"> {
+  readonly admissions: Pick<Admissions, "readmissionRequested">
+  readonly carryOver: Pick<CarryOver, "keepForNewCluster">
+  readonly oldDisk: OldDisk
+  readonly trust: Pick<Trust, "believes">
+  /** Called when this member stops voting until another member has admitted it again. */
+  readonly logLost: () => void
 }
 
 type Standing = Extract<WireMessage, { type: "standing" }>
@@ -117,7 +121,7 @@ export class Rejoin {
     this.#options = options
     this.#atStart = options.runner.status
     this.survey = new Survey(options)
-    const oldDisk = (this.oldDisk = new OldDisk(options))
+    const oldDisk = (this.oldDisk = options.oldDisk)
     // Set this from the start. A member that decides alone would otherwise lead, and refresh, as
     // soon as a caller asks for a token.
     if (oldDisk.hasLostLog) this.#hopefulSinceMs = options.clock.nowMs()
@@ -173,7 +177,7 @@ export class Rejoin {
     this.#cancelAsking()
     try {
       if (mayBeOld) this.oldDisk.mark()
-      else storage.writeBlob("removed", new Uint8Array())
+      else writeMark(storage, { type: "none" })
       this.#isLooking = false
       clock.timer(clock.nowMs(), reopen)
     } catch {
@@ -213,8 +217,7 @@ export class Rejoin {
   }
 
   get incarnation(): number {
-    const { incarnation, stateMachine } = this.#options
-    return Math.max(incarnation, stateMachine.state.incarnation ?? 0)
+    return newestIncarnation(this.#options)
   }
 
   /**
@@ -248,7 +251,7 @@ export class Rejoin {
    */
   received(from: MemberId, message: WireMessage): void {
     const { type } = message
-    const { addressBook, member, trust, voting } = this.#options
+    const { addressBook, admissions, trust, voting } = this.#options
     if (type === "raft") {
       this.#recordAcknowledged(from, message.message)
       this.#repeatLost(from)
@@ -267,7 +270,7 @@ export class Rejoin {
       addressBook.allowRejoin(from)
       voting.lostLog(from)
     }
-    if (type === "return" && !this.waitsToRejoin) void member.admissions.readmissionRequested(from)
+    if (type === "return" && !this.waitsToRejoin) void admissions.readmissionRequested(from)
     if (type === "returned" && this.waitsToRejoin && trust.believes(from))
       this.#readmitted(message.admission)
     if (type === "copied" && trust.believes(from)) this.oldDisk.noteCopy()
@@ -329,7 +332,7 @@ export class Rejoin {
     this.#hasStopped = true
     this.#isLooking = false
     this.#hopefulSinceMs ??= this.#options.clock.nowMs()
-    this.#options.member.logLost()
+    this.#options.logLost()
   }
 
   /**
@@ -341,7 +344,7 @@ export class Rejoin {
     // A member that doesn't know the others needs the mark of a disk that was put back.
     if (this.oldDisk.isMarked && !this.oldDisk.knowsOthers) return true
     try {
-      this.#options.storage.writeBlob("removed", Uint8Array.of(LOST_LOG_MARK))
+      writeMark(this.#options.storage, { type: "log-lost" })
       return true
     } catch {
       this.#cannotAsk = true
@@ -441,7 +444,7 @@ export class Rejoin {
   replaceLog(persisted: Persisted, admission: Uint8Array): void {
     const { clock, reopen, storage } = this.#options
     storage.replace(persisted, admission)
-    storage.writeBlob("removed", new Uint8Array())
+    writeMark(storage, { type: "none" })
     this.#cancelAsking()
     // Reopen in the next turn of the event loop, so that the caller gets its answer first.
     clock.timer(clock.nowMs(), reopen)

@@ -10,10 +10,13 @@ import { deviceOf, memberOf, removalRisks } from "../../core/refresh/state/membe
 import { throwIfForbiddenHere } from "../../core/refresh/status/permissions.ts"
 import type { ClusterState, LogEntry, MemberId } from "../../core/refresh/types.ts"
 import type { Crypto } from "../../core/ports/crypto.ts"
-import type { Member } from "../member.ts"
+import type { LogParts } from "../raft/replicated-log.ts"
 import { nextKeys } from "../state/token-keys.ts"
 import { refreshStillOpen, lastVoter } from "./leave.ts"
-import type { Parts } from "../types.ts"
+import type { MemberContext } from "../types.ts"
+
+export interface RemovalOptions
+  extends Pick<MemberContext, "crypto" | "self">, Pick<LogParts, "proposals" | "stateMachine"> {}
 
 /**
  * How often to try an entry. Other members may come and go between reading the state and proposing
@@ -30,11 +33,10 @@ const TRIES = 5
  *   `NO_QUORUM`.
  */
 export async function remove(
-  { crypto, member }: Parts<"crypto"> & { readonly member: Member },
+  { crypto, proposals, stateMachine }: RemovalOptions,
   id: MemberId,
   holderIsGone: boolean,
 ): Promise<void> {
-  const { login, stateMachine } = member
   for (let tries = 0; tries < TRIES; tries += 1) {
     const toRemove = deviceOf(stateMachine.state, id)
     if (toRemove === undefined) {
@@ -44,7 +46,7 @@ export async function remove(
     if (removalRisks(stateMachine.state, toRemove.id) && !holderIsGone)
       throw mayRefresh(toRemove.name)
     const entry = removal(stateMachine.state, crypto, toRemove.id, holderIsGone)
-    const verdict = await login.proposals.submit(entry)
+    const verdict = await proposals.submit(entry)
     if (verdict.type === "applied") return
     // The member took the turn while the removal was on its way.
     if (verdict.refusal === "holds-turn") throw mayRefresh(toRemove.name)
@@ -71,8 +73,11 @@ function removal(
  * @returns false if it was one already.
  * @throws as `remove` does.
  */
-export async function renounce({ login, stateMachine }: Member, self: MemberId): Promise<boolean> {
-  const { proposals } = login
+export async function renounce({
+  proposals,
+  self,
+  stateMachine,
+}: RemovalOptions): Promise<boolean> {
   await proposals.until(() => memberOf(stateMachine.state, self) !== undefined)
   for (let tries = 0; tries < TRIES; tries += 1) {
     if (memberOf(stateMachine.state, self)?.capability === "witness") return false

@@ -12,13 +12,15 @@ import type { AdmissionLine, Caller, Introductions } from "../../core/ports/tran
 import { ADMISSIONS_MAX } from "../../io/wire/messages.ts"
 import { readAuditLine } from "../../io/wire/signed.ts"
 import { keysOfMembers, withAdmittedKeys } from "../state/vouched.ts"
-import type { Member } from "../member.ts"
-import type { Parts } from "../types.ts"
+import type { LogParts } from "../raft/replicated-log.ts"
+import type { MemberContext } from "../types.ts"
+import type { OldDisk } from "./old-disk.ts"
 
-export interface StrangersOptions extends Parts<
-  "self" | "addressBook" | "clock" | "crypto" | "runner" | "stateMachine"
-> {
-  readonly member: Pick<Member, "rejoin">
+export interface StrangersOptions
+  extends
+    Pick<MemberContext, "clock" | "crypto" | "self">,
+    Pick<LogParts, "addressBook" | "runner" | "stateMachine"> {
+  readonly oldDisk: Pick<OldDisk, "mayHaveForgottenOthers">
 }
 
 /** How long a caller is remembered (ms). A caller that was refused calls again within a minute. */
@@ -51,10 +53,8 @@ export class Strangers implements Introductions {
    * names all members, unless this member's disk was put back to a time before some of them joined.
    */
   hearsCallers(): boolean {
-    const { member, runner } = this.#options
-    return (
-      !runner.isClosed && (!runner.status.quorum || member.rejoin.oldDisk.mayHaveForgottenOthers)
-    )
+    const { oldDisk, runner } = this.#options
+    return !runner.isClosed && (!runner.status.quorum || oldDisk.mayHaveForgottenOthers)
   }
 
   /**
@@ -62,7 +62,7 @@ export class Strangers implements Introductions {
    * proved that it may hold the login.
    */
   isForgottenMember(id: MemberId): boolean {
-    return this.#proven.has(keyOf(id)) && this.#options.member.rejoin.oldDisk.mayHaveForgottenOthers
+    return this.#proven.has(keyOf(id)) && this.#options.oldDisk.mayHaveForgottenOthers
   }
 
   /** The audit lines that say who admitted this member, who admitted that member, and so on. */

@@ -4,9 +4,13 @@
 
 import type { MemberId } from "../../core/refresh/types.ts"
 import type { Position, WireMessage } from "../../core/ports/transport.ts"
-import type { Parts } from "../types.ts"
+import type { LogParts } from "../raft/replicated-log.ts"
+import type { MemberContext } from "../types.ts"
 
-export type SurveyOptions = Parts<"clock" | "transport" | "runner" | "peers" | "stateMachine">
+export interface SurveyOptions
+  extends
+    Pick<MemberContext, "clock" | "transport">,
+    Pick<LogParts, "peers" | "runner" | "stateMachine"> {}
 
 /** How long to wait for answers (ms). An open connection may lead to a machine that is gone. */
 const ANSWER_MS = 1_000

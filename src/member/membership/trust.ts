@@ -18,22 +18,14 @@ import { levelOfImage } from "../../io/wire/entries.ts"
 import { savedClient, isPossible, stateIn } from "../state/snapshot-check.ts"
 import { isVouchedFor, keysOfMembers } from "../state/vouched.ts"
 import { Strangers, type StrangersOptions } from "./strangers.ts"
-import type { Parts } from "../types.ts"
+import type { LogParts } from "../raft/replicated-log.ts"
+import type { MemberContext } from "../types.ts"
 
-export type TrustOptions = Pick<StrangersOptions, "member"> &
-  Parts<
-    | "self"
-    | "level"
-    | "clock"
-    | "crypto"
-    | "storage"
-    | "transport"
-    | "addressBook"
-    | "runner"
-    | "peers"
-    | "stateMachine"
-    | "log"
-  >
+export interface TrustOptions
+  extends
+    StrangersOptions,
+    Pick<MemberContext, "level" | "log" | "storage" | "transport">,
+    Pick<LogParts, "peers"> {}
 
 /** Messages that only a leader sends. */
 const LEADER_MESSAGES: ReadonlySet<RaftMessage["type"]> = new Set([

@@ -1,21 +1,40 @@
 /**
- * Applies the entries and snapshots of Raft's log to this member's state, and tells the login and
- * the address book about them. What an entry does is decided by core/refresh/state/apply.ts.
+ * Applies the entries and snapshots of Raft's log to this member's state, and tells the listener
+ * and the address book about them. What an entry does is decided by core/refresh/state/apply.ts.
  */
 
 import type { Entry, RaftStatus, Snapshot, Term } from "../../core/raft/types.ts"
 import { levelOf } from "../../core/refresh/state/levels.ts"
-import type { Member } from "../member.ts"
-import { cameFromRemoved } from "../membership/surrender.ts"
-import type { AppliedEntry } from "../state/state-machine.ts"
+import type { StateMachine } from "../state/state-machine.ts"
+import type { AddressBook } from "./address-book.ts"
+import type { LogLevels } from "./levels.ts"
+import type { LogListener } from "./log-listener.ts"
+import type { Peers } from "./peers.ts"
+import type { Proposals, Proposer } from "./proposals.ts"
+import type { RaftRunner } from "./runner.ts"
+import type { Snapshots } from "./snapshots.ts"
+
+export interface EntryApplierOptions {
+  readonly addressBook: AddressBook
+  readonly levels: LogLevels
+  readonly listener: Pick<
+    LogListener,
+    "applied" | "caughtUp" | "checkPair" | "restored" | "written"
+  >
+  readonly peers: Peers
+  readonly proposals: Proposals
+  readonly proposer: Proposer
+  readonly runner: RaftRunner
+  readonly snapshots: Snapshots
+  readonly stateMachine: StateMachine
+}
 
 export class EntryApplier {
-  readonly #member: Member
+  readonly #options: EntryApplierOptions
   readonly #catchUp = new CatchUp()
 
-  /** @param member is still being built, so its parts are read only when they are needed. */
-  constructor(member: Member) {
-    this.#member = member
+  constructor(options: EntryApplierOptions) {
+    this.#options = options
   }
 
   /** The term of the newest applied entry. */
@@ -24,14 +43,13 @@ export class EntryApplier {
   }
 
   restore(snapshot: Snapshot): void {
-    const { addressBook, login, stateMachine } = this.#member
+    const { addressBook, listener, stateMachine } = this.#options
     const levelBefore = levelOf(stateMachine.state)
     stateMachine.restore(snapshot.data)
-    login.targets.stateChanged()
     this.#levelChanged(levelBefore)
     addressBook.configCommitted(snapshot.config)
     addressBook.updateTransport(stateMachine.state, snapshot.index)
-    login.decide({ type: "restored", state: stateMachine.state })
+    listener.restored()
     this.currentPairChanged()
   }
 
@@ -40,22 +58,22 @@ export class EntryApplier {
    * at that time anyway.
    */
   written(entry: Entry): void {
-    const { addressBook, runner, stateMachine } = this.#member
+    const { addressBook, runner, stateMachine } = this.#options
     this.entryWritten(entry)
     addressBook.updateTransport(stateMachine.state, runner.status.applied)
   }
 
   /** The disk has this entry. It may not be committed. */
   entryWritten(entry: Entry): void {
-    const { addressBook, login, stateMachine } = this.#member
+    const { addressBook, listener, stateMachine } = this.#options
     const read = entry.type === "app" ? stateMachine.read(entry) : null
     addressBook.entryWritten(entry, read)
-    login.targets.entryWritten(entry, read)
-    login.sender.entryWritten(entry.index, read?.entry)
+    listener.written(entry, read)
   }
 
   apply(entry: Entry): void {
-    const { addressBook, login, proposer, runner, snapshots, stateMachine } = this.#member
+    const { addressBook, listener, proposals, proposer, runner, snapshots, stateMachine } =
+      this.#options
     // Checked first, so that no decision follows from a state that the others do not have.
     if (entry.type === "app") stateMachine.checkLevel(entry)
     const before = stateMachine.state
@@ -69,8 +87,8 @@ export class EntryApplier {
       this.#levelChanged(levelOf(before))
       if (applied !== null) {
         addressBook.updateTransport(stateMachine.state, entry.index)
-        login.applied(entry.id, applied, proposer.isOurs(entry.id))
-        if (runner.status.role === "leader") this.#replaceKnownToken(applied)
+        listener.applied(applied, proposer.isOurs(entry.id))
+        proposals.applied(entry.id, applied.verdict)
         this.currentPairChanged()
       }
     }
@@ -79,14 +97,14 @@ export class EntryApplier {
 
   /** Called after each batch of inputs. A snapshot may leave no entry to apply. */
   batchDone(): void {
-    if (this.#catchUp.caughtUpBySnapshot(this.#member.runner.status)) this.#caughtUp()
+    if (this.#catchUp.caughtUpBySnapshot(this.#options.runner.status)) this.#caughtUp()
   }
 
   /** There may be another current pair, or keys have arrived that open it. */
   currentPairChanged(): void {
-    const { login, snapshots } = this.#member
+    const { listener, snapshots } = this.#options
     // This also cleans up after a token that callers got before the log had it.
-    if (login.pairChanged()) snapshots.scheduleCleanUp(true)
+    if (listener.checkPair()) snapshots.scheduleCleanUp(true)
   }
 
   /**
@@ -94,31 +112,15 @@ export class EntryApplier {
    * the user can be told.
    */
   #levelChanged(levelBefore: number): void {
-    const { levels, peers, runner, stateMachine } = this.#member
+    const { levels, peers, runner, stateMachine } = this.#options
     if (levelOf(stateMachine.state) === levelBefore) return
     for (const id of peers.connected())
       if (!levels.canRead(id)) runner.input({ type: "peer", id, up: false })
   }
 
   #caughtUp(): void {
-    this.#member.addressBook.caughtUp()
-    this.#member.decide({ type: "caught-up" })
-  }
-
-  /**
-   * The leader has a token pair refreshed that came from a removed device, since that device knows
-   * it.
-   */
-  #replaceKnownToken(applied: AppliedEntry): void {
-    const { state } = this.#member.stateMachine
-    const { epoch, pair } = state
-    if (!cameFromRemoved(applied, state)) return
-    this.#member.decide({
-      type: "demand",
-      epoch,
-      generation: pair?.generation ?? 0,
-      force: false,
-    })
+    this.#options.addressBook.caughtUp()
+    this.#options.listener.caughtUp()
   }
 }
 

@@ -13,9 +13,15 @@ import type { Entry, RaftMessage, Write } from "../../core/raft/types.ts"
 import { LEVEL_MAX, levelOfProposal, levelOf } from "../../core/refresh/state/levels.ts"
 import type { MemberId } from "../../core/refresh/types.ts"
 import { levelOfImage } from "../../io/wire/entries.ts"
-import type { Parts } from "../types.ts"
+import type { StateMachine } from "../state/state-machine.ts"
+import type { AddressBook } from "./address-book.ts"
+import type { Peers } from "./peers.ts"
 
-export type LogLevelsOptions = Parts<"addressBook" | "peers" | "stateMachine">
+export interface LogLevelsOptions {
+  readonly addressBook: AddressBook
+  readonly peers: Peers
+  readonly stateMachine: StateMachine
+}
 
 export class LogLevels {
   readonly #options: LogLevelsOptions

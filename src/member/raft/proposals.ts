@@ -9,9 +9,17 @@ import type { ProposalEnd } from "../../core/raft/types.ts"
 import type { ApplyResult, LogEntry } from "../../core/refresh/types.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import { proposalPrefix } from "../../core/refresh/state/levels.ts"
-import type { SharedLog } from "../login-runner.ts"
 import type { StateMachine } from "../state/state-machine.ts"
 import type { RaftRunner } from "./runner.ts"
+
+/** The log on which all devices or processes of a login agree: Raft's, or the record of a fleet. */
+export interface SharedLog {
+  /** Returns a name for the next proposal. */
+  name(entry?: LogEntry): string
+  propose(id: string, entry: LogEntry): void
+  /** A caller waits for the log, so find out whether it can still decide. */
+  check(): void
+}
 
 interface Waiting {
   readonly entry: LogEntry

@@ -25,7 +25,7 @@ import type { Clock } from "../../core/ports/clock.ts"
 import type { Log } from "../../core/ports/log.ts"
 import type { Storage } from "../../core/ports/storage.ts"
 import { logRaft } from "../log.ts"
-import type { Parts } from "../types.ts"
+import type { MemberContext } from "../types.ts"
 
 export interface RaftRunnerHandlers {
   send(to: NodeId, message: RaftMessage): void
@@ -50,7 +50,10 @@ export interface RaftRunnerHandlers {
   stopped(error: unknown): void
 }
 
-export interface RaftRunnerOptions extends Parts<"storage" | "clock" | "random" | "log"> {
+export interface RaftRunnerOptions extends Pick<
+  MemberContext,
+  "storage" | "clock" | "random" | "log"
+> {
   readonly options: RaftOptions
 }
 

@@ -1,25 +1,29 @@
 /**
  * Decides when a snapshot is taken. That is 50 ms after each refresh, because it removes the old
- * refresh token from the disk, and otherwise every 32 entries. After a refresh, this file also
- * announces the new version to the peers and has the courier's journal cleaned up. All of that
- * writes to the disk, so it waits until callers have the new token.
+ * refresh token from the disk, and otherwise every 32 entries. After a refresh, the listener also
+ * announces the new version to the peers and cleans up the courier's journal. All of that writes to
+ * the disk, so it waits until callers have the new token.
  */
 
 import { levelOf } from "../../core/refresh/state/levels.ts"
 import { isFull, wasRemoved } from "../../core/refresh/state/members.ts"
 import { hasNewRoster } from "../../core/refresh/state/roster.ts"
 import type { ClusterState } from "../../core/refresh/types.ts"
-import type { Member } from "../member.ts"
-import type { Parts } from "../types.ts"
+import type { MemberContext } from "../types.ts"
+import type { LogListener } from "./log-listener.ts"
+import type { Peers } from "./peers.ts"
+import type { Proposer } from "./proposals.ts"
+import type { RaftRunner } from "./runner.ts"
 import { PreviousTokens, type PreviousTokensOptions } from "../state/previous-tokens.ts"
 import { isVouchedBy, keysOfMembers } from "../state/vouched.ts"
 import { readAuditLine } from "../../io/wire/signed.ts"
 
 export interface SnapshotsOptions
-  extends
-    PreviousTokensOptions,
-    Parts<"clock" | "runner" | "proposer" | "versionAnnouncer" | "peers" | "server"> {
-  readonly member: Pick<Member, "decide" | "login" | "stop">
+  extends PreviousTokensOptions, Pick<MemberContext, "clock" | "server"> {
+  readonly listener: Pick<LogListener, "compacted" | "failed" | "pairSettled" | "replacementFound">
+  readonly peers: Peers
+  readonly proposer: Proposer
+  readonly runner: RaftRunner
 }
 
 /** How long after a refresh the clean-up begins, in ms. */
@@ -51,7 +55,7 @@ export class Snapshots {
   }
 
   cleanUp(): void {
-    const { member, peers, runner, server, stateMachine, versionAnnouncer } = this.#options
+    const { listener, peers, runner, server, stateMachine } = this.#options
     if (runner.isClosed) return
     try {
       server.save()
@@ -59,14 +63,12 @@ export class Snapshots {
       if (this.#hasNewRoster) this.#vouchForChanges()
       if (!this.#currentPairChanged) return
       this.#currentPairChanged = false
-      versionAnnouncer.announceToAll(runner.status.config.voters)
+      listener.pairSettled()
       // If there is no snapshot, the journal stays as it is. The next run finds the old turn in the
       // log, and only the journal tells how the turn ended.
-      if (!this.#takeSnapshot()) return
-      // An answer for the current pair is left in the journal, and the log may lack the pair in it.
-      if (member.login.forgetHistory()) void member.login.effectRunner.offerFoundPairs()
+      if (this.#takeSnapshot()) listener.compacted()
     } catch (error) {
-      member.stop(error)
+      listener.failed(error)
     }
   }
 
@@ -75,12 +77,12 @@ export class Snapshots {
    * See `PreviousTokens`.
    */
   applied(before: ClusterState, index: number): void {
-    const { member, runner, stateMachine } = this.#options
+    const { listener, runner, stateMachine } = this.#options
     const { state } = stateMachine
     this.#hasNewRoster ||= levelOf(state) >= 2 && hasNewRoster(before, state)
     if (this.#isPostponed || this.#hasNewRoster) this.scheduleCleanUp(this.#isPostponed)
     const result = this.previousTokens.applied(before)
-    if (result !== null) member.decide({ type: "found-pairs", results: [result] })
+    if (result !== null) listener.replacementFound(result)
     const { applied, snapshotIndex } = runner.status
     if (index === applied && applied - snapshotIndex >= SNAPSHOT_AFTER_ENTRIES) this.#takeSnapshot()
   }

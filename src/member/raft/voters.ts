@@ -12,20 +12,23 @@ import {
 } from "../../core/refresh/planner/voters.ts"
 import type { MemberId } from "../../core/refresh/types.ts"
 import type { WireMessage } from "../../core/ports/transport.ts"
-import type { Parts } from "../types.ts"
+import type { StateMachine } from "../state/state-machine.ts"
+import type { MemberContext } from "../types.ts"
+import type { LogLevels } from "./levels.ts"
+import type { Peers } from "./peers.ts"
+import type { Proposer } from "./proposals.ts"
+import type { RaftRunner } from "./runner.ts"
 
-export type VotingOptions = Parts<
-  | "self"
-  | "clock"
-  | "runner"
-  | "levels"
-  | "peers"
-  | "server"
-  | "stateMachine"
-  | "transport"
-  | "isShortLived"
-  | "proposer"
->
+export interface VotingOptions extends Pick<
+  MemberContext,
+  "self" | "clock" | "server" | "transport" | "isShortLived"
+> {
+  readonly levels: LogLevels
+  readonly peers: Peers
+  readonly proposer: Proposer
+  readonly runner: RaftRunner
+  readonly stateMachine: StateMachine
+}
 
 /**
  * A member takes part for this long after it announced that it leaves, in ms. Then it counts as

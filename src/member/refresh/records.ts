@@ -27,9 +27,13 @@ import {
   type ResultBuilder,
   type SenderOptions,
 } from "./result.ts"
-import type { Parts } from "../types.ts"
+import type { StateMachine } from "../state/state-machine.ts"
+import type { CurrentEndpoint, MemberContext } from "../types.ts"
 
-export type JournalCleanupOptions = Parts<"courier" | "stateMachine" | "endpoint" | "send">
+export interface JournalCleanupOptions extends Pick<MemberContext, "courier" | "send"> {
+  readonly endpoint: CurrentEndpoint
+  readonly stateMachine: StateMachine
+}
 
 const REVOCATION_TIMEOUT_MS = 30_000
 

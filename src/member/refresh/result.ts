@@ -43,7 +43,8 @@ import { newestTokenEndsMs } from "./earliest.ts"
 import { nextTokens } from "./next-tokens.ts"
 import type { Targets } from "./targets.ts"
 import type { Reading } from "../time/server-clock.ts"
-import type { Parts } from "../types.ts"
+import type { StateMachine } from "../state/state-machine.ts"
+import type { CurrentEndpoint, MemberContext } from "../types.ts"
 
 /**
  * `busy` means that a courier is still at work. `unsent` means that this request didn't leave.
@@ -55,9 +56,12 @@ export type AttemptResult =
   | "busy"
   | { readonly type: "unsent"; readonly cause: CauseCode }
 
-export interface SenderOptions extends Parts<
-  "self" | "server" | "courier" | "crypto" | "identity" | "stateMachine" | "endpoint" | "network"
+export interface SenderOptions extends Pick<
+  MemberContext,
+  "self" | "server" | "courier" | "crypto" | "identity" | "network"
 > {
+  readonly endpoint: CurrentEndpoint
+  readonly stateMachine: StateMachine
   readonly targets: Pick<Targets, "maySend" | "ofTurn">
   /** Once the member has stopped, a request that is still being prepared is not sent. */
   readonly member?: { readonly isOver?: boolean }

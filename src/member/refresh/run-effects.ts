@@ -21,11 +21,9 @@ import type { Clock } from "../../core/ports/clock.ts"
 import type { AttemptEvent } from "../../core/ports/coordinator.ts"
 import type { Identity } from "../../core/ports/crypto.ts"
 import type { Transport } from "../../core/ports/transport.ts"
-import type { Member } from "../member.ts"
-import type { Parts } from "../types.ts"
-import type { CarryOver } from "../membership/carry-over.ts"
-import type { Rejoin } from "../membership/rejoin.ts"
-import type { Proposer } from "../raft/proposals.ts"
+import type { MemberContext } from "../types.ts"
+import type { SharedLog } from "../raft/proposals.ts"
+import type { StateMachine } from "../state/state-machine.ts"
 import { logPlannerEffect } from "../log.ts"
 import { nextKeys } from "../state/token-keys.ts"
 import type { JournalReader } from "./records.ts"
@@ -35,9 +33,11 @@ import type { RefreshSender } from "./send.ts"
 import type { Targets } from "./targets.ts"
 import type { OfflineEnd } from "../../core/refresh/planner/offline.ts"
 
-export interface EffectRunnerOptions extends Parts<
-  "clock" | "crypto" | "log" | "stateMachine" | "self"
+export interface EffectRunnerOptions extends Pick<
+  MemberContext,
+  "clock" | "crypto" | "log" | "self"
 > {
+  readonly stateMachine: StateMachine
   readonly identity: Pick<Identity, "hybridKey">
   readonly sender: RefreshSender
   readonly sendOffline: (pair: TokenPair, consent: boolean) => Promise<OfflineResult>
@@ -45,12 +45,13 @@ export interface EffectRunnerOptions extends Parts<
   /** See `records.ts`. */
   readonly forgetHistory: () => boolean
   readonly transport: Pick<Transport, "send">
-  readonly proposer: Pick<Proposer, "name" | "propose">
-  readonly carryOver: Pick<CarryOver, "isPending">
-  /** Absent if there are no other members. */
-  readonly rejoin?: Pick<Rejoin, "hearOthers">
+  readonly proposer: Pick<SharedLog, "name" | "propose">
+  /** No refresh starts while the pair of an old cluster is being carried over. */
+  readonly carryOver: { readonly isPending: boolean }
+  /** A request waits for the promise, if there is one. Absent if there are no other members. */
+  readonly rejoin?: { hearOthers(): Promise<void> | null }
   readonly targets: Pick<Targets, "choose" | "suffix">
-  readonly member: Pick<Member, "decide" | "stop">
+  readonly member: { decide(input: PlannerInput): void; stop(error: unknown): void }
   readonly attempted: (event: AttemptEvent) => void
 }
 

@@ -36,10 +36,10 @@ import {
 } from "../../core/ports/coordinator.ts"
 import type { Crypto } from "../../core/ports/crypto.ts"
 import type { Transport } from "../../core/ports/transport.ts"
-import type { Peers } from "../membership/peers.ts"
+import type { Peers } from "../raft/peers.ts"
 import type { StateMachine } from "../state/state-machine.ts"
 import { type QueueRank, renewalShareOf } from "../../core/refresh/planner/schedule.ts"
-import type { Parts } from "../types.ts"
+import type { MemberContext } from "../types.ts"
 
 export interface TargetsOptions {
   readonly crypto: Pick<Crypto, "digest">
@@ -309,7 +309,8 @@ export class Targets {
 // came, after 60 to 75 % of their own life. The others are left to expire. The login's first token
 // is renewed by the planner (`core/refresh/planner/schedule.ts`).
 
-export interface TargetRenewalOptions extends Parts<"clock" | "random" | "stateMachine"> {
+export interface TargetRenewalOptions extends Pick<MemberContext, "clock" | "random"> {
+  readonly stateMachine: StateMachine
   /**
    * The order in which members renew a token. Usually the first one does it, and the others find
    * the new token.

@@ -24,9 +24,12 @@ import { allowsTakeover } from "../../core/oauth/policy.ts"
 import type { ClusterState, ResultEntry, TokenPair } from "../../core/refresh/types.ts"
 import { moveTokenPair } from "./encrypted-tokens.ts"
 import { signResult } from "./signed-entries.ts"
-import type { Parts } from "../types.ts"
+import type { StateMachine } from "./state-machine.ts"
+import type { MemberContext } from "../types.ts"
 
-export type PreviousTokensOptions = Parts<"self" | "crypto" | "identity" | "stateMachine">
+export interface PreviousTokensOptions extends Pick<MemberContext, "self" | "crypto" | "identity"> {
+  readonly stateMachine: StateMachine
+}
 
 /**
  * A new token counts as good after it was in use for this long, in ms. A caller whose token is

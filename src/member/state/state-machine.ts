@@ -40,15 +40,16 @@ import type { EncryptionContext, Keyring } from "../../core/ports/crypto.ts"
 import { decodeImage, encodeState, levelOfImage } from "../../io/wire/entries.ts"
 import { type AccessBox, readAccessBox, type TokenLife } from "./access-box.ts"
 import { openRefresh, type RefreshSecret } from "./refresh-secret.ts"
-import { refreshableFromMs } from "../refresh/earliest.ts"
+import { refreshableFromMs } from "./refresh-window.ts"
 import { isResult, readEntry, signEntry } from "./signed-entries.ts"
 import { KEYS_IN_WRAP, sealedKeys, wrapContext } from "./token-keys.ts"
-import type { Parts } from "../types.ts"
+import type { MemberContext } from "../types.ts"
 
 /** At most this many tokens of a login raise the limit of refreshes. */
 const TOKENS_COUNTED = 3
 
-export interface StateMachineOptions extends Parts<
+export interface StateMachineOptions extends Pick<
+  MemberContext,
   "self" | "crypto" | "identity" | "server" | "refreshesMax"
 > {
   /**

@@ -26,7 +26,7 @@ import { keyOf } from "../../core/refresh/state/members.ts"
 import { currentNetwork } from "../../io/machine/network-name.ts"
 import { packageVersion } from "../../io/machine/version.ts"
 import { clusterCoordinator, type ClusterCoordinatorOptions } from "../../member/coordinator.ts"
-import { tokenWhenPutBack } from "../../member/membership/old-disk.ts"
+import { readMark } from "../../member/membership/mark.ts"
 import { answerQuestions, askNetwork } from "../../io/network/mdns.ts"
 import type { MakeTicket, MovingLogin } from "../../core/ports/commands.ts"
 import type { Coordinator } from "../../core/ports/coordinator.ts"
@@ -81,7 +81,7 @@ function network(
   })
   return new LazyTransport({
     isShortLived,
-    mayHaveForgottenPeers: () => tokenWhenPutBack(storage) !== null,
+    mayHaveForgottenPeers: () => readMark(storage).type === "restored",
     listen: [atPort(listen, before), listen],
     open: async (addresses, peers) => {
       const { p2pTransport } = await loadPart(import("../../io/network/transport.ts"))

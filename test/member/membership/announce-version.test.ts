@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest"
 import type { PeerMessage } from "../../../src/core/refresh/types.ts"
-import { VersionAnnouncer } from "../../../src/member/membership/peers.ts"
+import { VersionAnnouncer } from "../../../src/member/membership/version-announcer.ts"
 
 /**
  * Returns the time that a member with the current pair tells its peers, depending on what it knows

@@ -3,6 +3,7 @@
 import { expect, test } from "vitest"
 
 import { memberClock, virtualScheduler } from "../../../cluster/simulate/world/clock.ts"
+import { OldDisk, type OldDiskOptions } from "../../../src/member/membership/old-disk.ts"
 import { Rejoin, type RejoinOptions } from "../../../src/member/membership/rejoin.ts"
 import { Cluster } from "../../helpers/simulated-cluster.ts"
 
@@ -112,7 +113,7 @@ test("a member that lost its log believes that it was removed 70 s after it last
   const scheduler = virtualScheduler()
   let connected = ["other.1"]
   const members = [{ id: "other.1", capability: "full" }]
-  const rejoin = new Rejoin({
+  const options = {
     self: "own.1",
     clock: memberClock(scheduler),
     runner: { status: {} },
@@ -121,8 +122,9 @@ test("a member that lost its log believes that it was removed 70 s after it last
     peers: { connected: () => connected },
     transport: { send: () => {} },
     trust: { believes: () => true },
-    member: { logLost: () => {} },
-  } as unknown as RejoinOptions)
+    logLost: () => {},
+  } as unknown as RejoinOptions & OldDiskOptions
+  const rejoin = new Rejoin({ ...options, oldDisk: new OldDisk(options) })
   rejoin.startRejoin()
 
   // The member asks every 35 s. The member that admitted it refuses its old ID, and the answer may

@@ -2,7 +2,7 @@ import { expect, test } from "vitest"
 
 import { genesis } from "../../../src/core/refresh/state/apply.ts"
 import { LEVEL_MAX } from "../../../src/core/refresh/state/levels.ts"
-import { Peers } from "../../../src/member/membership/peers.ts"
+import { Peers } from "../../../src/member/raft/peers.ts"
 import { memberClock, virtualScheduler } from "../../../cluster/simulate/world/clock.ts"
 import { memoryDisk } from "../../../cluster/simulate/world/storage.ts"
 import { member } from "../../core/refresh/fixtures.ts"

@@ -15,12 +15,17 @@ import { keyOf, wasRemoved } from "../../core/refresh/state/members.ts"
 import type { ClusterState, MemberId, ResultEntry, TokenPair } from "../../core/refresh/types.ts"
 import { encodeEntry } from "../../io/wire/entries.ts"
 import { ENTRY_BYTES_MAX } from "../../io/wire/schemas.ts"
-import { JournalReader } from "../refresh/records.ts"
-import { ResultBuilder, type SenderOptions } from "../refresh/result.ts"
+import { JournalReader } from "./records.ts"
+import { ResultBuilder, type SenderOptions } from "./result.ts"
 import type { AppliedEntry } from "../state/state-machine.ts"
-import type { Parts } from "../types.ts"
+import type { MemberContext } from "../types.ts"
+import type { LogParts } from "../raft/replicated-log.ts"
 
-export type SurrenderOptions = SenderOptions & Parts<"clock" | "runner" | "storage" | "transport">
+export interface FinalResultsOptions
+  extends
+    SenderOptions,
+    Pick<MemberContext, "clock" | "storage" | "transport">,
+    Pick<LogParts, "runner"> {}
 
 const LOOK_MS = 500
 /**
@@ -32,13 +37,13 @@ const PAIRS_MAX = 16
 /** Room in an entry for what its proposer adds: author, time and signature. */
 const MARK_BYTES = 4_096
 
-export class Surrender {
-  readonly #options: SurrenderOptions
+export class FinalResults {
+  readonly #options: FinalResultsOptions
   readonly #journalReader: JournalReader
   readonly #accepted = new Map<MemberId, number>()
   #pairs: Promise<readonly ResultEntry[]> = Promise.resolve([])
 
-  constructor(options: SurrenderOptions) {
+  constructor(options: FinalResultsOptions) {
     this.#options = options
     this.#journalReader = new JournalReader(options, new ResultBuilder(options))
   }

@@ -17,14 +17,11 @@ import type {
   Epoch,
   Generation,
   MemberId,
-  PeerMessage,
 } from "../../core/refresh/types.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import type { MemberStatus } from "../../core/ports/coordinator.ts"
 import type { Storage } from "../../core/ports/storage.ts"
 import type { PeerProgram } from "../../core/ports/transport.ts"
-import type { SleepDetector } from "../time/sleep.ts"
-import type { Parts } from "../types.ts"
 
 interface PeerRecord {
   connected: boolean
@@ -365,72 +362,5 @@ export class Peers {
       this.#records.set(id, peer)
     }
     return peer
-  }
-}
-
-// Announces the version (epoch and generation) of this member's newest token pair to its peers,
-// together with the server's time. Decides whose time counts: the server's, or else that of the
-// member that received the pair.
-
-/**
- * With up to this many peers, all are told about a new pair. With more, the number of messages
- * would grow with the square of the members.
- */
-const ALL_PEERS_MAX = 8
-
-export interface VersionAnnouncerOptions extends Parts<
-  "self" | "transport" | "peers" | "stateMachine" | "server" | "trust"
-> {
-  readonly sleep: SleepDetector
-}
-
-export class VersionAnnouncer {
-  readonly #options: VersionAnnouncerOptions
-
-  constructor(options: VersionAnnouncerOptions) {
-    this.#options = options
-  }
-
-  /**
-   * Called when there is a new current pair. The member that received it tells the time to all
-   * peers. If there are many peers, the others tell their version only to the voters.
-   *
-   * @param voters the current voters.
-   */
-  announceToAll(voters: readonly MemberId[]): void {
-    const { peers, stateMachine, self } = this.#options
-    const connected = peers.connected()
-    const tellsAll = connected.length <= ALL_PEERS_MAX || stateMachine.state.pair?.by === self
-    this.announce(tellsAll ? connected : connected.filter((id) => voters.includes(id)))
-  }
-
-  /**
-   * @param loggingIn true if this member is about to propose a new login. The token's expiry will
-   *   count by this member's clock, unless that is a guess.
-   */
-  announce(to: readonly MemberId[], loggingIn = false): void {
-    const { stateMachine, self, server, transport } = this.#options
-    const { epoch, pair } = stateMachine.state
-    // After a restart with a changed wall clock, the time is a guess. A peer that believed it could
-    // end a wait too early.
-    const counts = server.sure && (loggingIn || server.learnt || pair?.by === self)
-    const serverMs = counts ? server.nowMs() : null
-    const generation = pair?.generation ?? 0
-    for (const id of to) transport.send(id, { type: "newest", epoch, generation, serverMs })
-  }
-
-  /**
-   * @returns true if the server's time was corrected, and with it the expiry of this member's
-   *   token.
-   * @throws QuorateError kind `store`.
-   */
-  received(from: MemberId, message: Extract<PeerMessage, { type: "newest" }>): boolean {
-    const { peers, stateMachine, server, sleep, trust } = this.#options
-    peers.newest(from, message)
-    // After a sleep, a message may be as old as the sleep was long.
-    if (message.serverMs === null || sleep.justWoke || !trust.believes(from)) return false
-    if (!server.acceptPeerTime(message.serverMs)) return false
-    stateMachine.timeChanged()
-    return stateMachine.token !== null
   }
 }

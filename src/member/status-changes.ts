@@ -1,0 +1,107 @@
+/**
+ * Tells subscribers when the stage of the login changes, and remembers since when the stage holds.
+ * The stages themselves are derived by core/refresh/status/status.ts.
+ */
+
+import {
+  deriveStage,
+  type Stage,
+  type StageOf,
+  type StageView,
+} from "../core/refresh/status/status.ts"
+import type { TurnNumber } from "../core/refresh/types.ts"
+import type { Clock } from "../core/ports/clock.ts"
+
+/** All inputs of a stage except the start of the turn, which is remembered here. */
+export type StageInput = Omit<StageView, "turnSinceMs">
+
+export interface StageSince extends StageOf {
+  /** Since when the stage holds, in ms since 1970, even if its cause has changed. */
+  readonly sinceMs: number
+}
+
+/**
+ * Announce bad news only after it has lasted this long (ms). A machine that wakes from a long sleep
+ * lacks its quorum, then the leader's answer, then its token, all within a moment.
+ */
+const BAD_NEWS_AFTER_MS = 250
+
+function isBadNews({ stage }: StageOf): boolean {
+  return stage === "connecting" || stage === "relogin"
+}
+
+export class StatusChanges {
+  readonly #clock: Clock
+  readonly #readInput: () => StageInput
+  readonly #changed: () => void
+  #lastStage: { readonly stage: Stage; readonly sinceMs: number } | null = null
+  /** `sinceMs` is on the pacing clock. */
+  #turn: { readonly number: TurnNumber; readonly sinceMs: number } | null = null
+  #announced: StageOf | null = null
+  /**
+   * Since when there is bad news that was not announced yet, on the pacing clock. Null if there is
+   * none.
+   */
+  #badNewsSinceMs: number | null = null
+  #cancel: () => void = () => {}
+
+  /**
+   * @param changed called by {@link StatusChanges.reportChanges} when stage or cause differ from
+   *   the last call.
+   */
+  constructor(clock: Clock, update: () => StageInput, changed: () => void) {
+    this.#clock = clock
+    this.#readInput = update
+    this.#changed = changed
+  }
+
+  /**
+   * Remembers when a turn was first seen open, on the pacing clock, because the server's time may
+   * be corrected later.
+   */
+  rememberTurn({ state }: Pick<StageInput, "state">): void {
+    const number = state.turn?.number ?? null
+    if (number === null) this.#turn = null
+    else if (this.#turn?.number !== number) this.#turn = { number, sinceMs: this.#clock.nowMs() }
+  }
+
+  current(): StageSince {
+    const watched = this.#readInput()
+    this.rememberTurn(watched)
+    const { wallMs } = watched
+    const openMs = this.#turn === null ? 0 : this.#clock.nowMs() - this.#turn.sinceMs
+    const derived = deriveStage({ ...watched, turnSinceMs: wallMs - openMs })
+    const lastStage = this.#lastStage
+    const sinceMs = lastStage?.stage === derived.stage ? lastStage.sinceMs : this.#clock.wallMs()
+    this.#lastStage = { stage: derived.stage, sinceMs }
+    return { ...derived, sinceMs }
+  }
+
+  /**
+   * Reports a change once it has lasted, and sets a timer for the next change that needs no event,
+   * such as an expiry.
+   */
+  reportChanges(): void {
+    const now = this.current()
+    const nowMs = this.#clock.nowMs()
+    const isNews = this.#announced?.stage !== now.stage || this.#announced.cause !== now.cause
+    // A new subscriber gets the present stage at once.
+    if (!isNews || !isBadNews(now) || this.#announced === null) this.#badNewsSinceMs = null
+    else this.#badNewsSinceMs ??= nowMs
+    const tellAtMs =
+      this.#badNewsSinceMs === null ? nowMs : this.#badNewsSinceMs + BAD_NEWS_AFTER_MS
+    const leftMs =
+      now.untilMs === null ? Infinity : Math.max(now.untilMs - this.#readInput().wallMs, 1)
+    const lookAtMs = Math.min(nowMs + leftMs, tellAtMs > nowMs ? tellAtMs : Infinity)
+    this.#cancel()
+    if (lookAtMs < Infinity) this.#cancel = this.#clock.timer(lookAtMs, () => this.reportChanges())
+    if (!isNews || tellAtMs > nowMs) return
+    this.#badNewsSinceMs = null
+    this.#announced = now
+    this.#changed()
+  }
+
+  stop(): void {
+    this.#cancel()
+  }
+}
