@@ -129,7 +129,7 @@ test("a rate limit with an unknown error code does not end the login", async () 
   server.setFaults({ isLimited: false })
   await useFor(cluster, 2 * HOUR_MS)
 
-  expect(posts).toBeLessThanOrEqual(3)
+  expect(posts).toBeLessThanOrEqual(6)
   expect(server.counts.rejected).toBe(0)
   expect(cluster.stages()).toEqual(["ready", "ready"])
 })

@@ -3,8 +3,8 @@
  * against the refresh token. Salesforce does so outside the company's network.
  *
  * The login stays, and callers get the current access token while it lives. The next attempt is
- * made when that token ends, and then four more in the whole cluster, an hour apart. After those
- * there is one attempt a day, unless the network changes or the user insists.
+ * made when that token expires. Later ones follow {@link BACKOFF_MS}, and after those there is one
+ * attempt a day, unless the network changes or the user forces a refresh.
  * `core/refresh/refusal-cause.ts` tells how the log keeps the count.
  */
 
@@ -15,18 +15,23 @@ import { renewalTimes } from "../state/refresh-limit.ts"
 import { expiresAtMs } from "../status/status.ts"
 import type { ClusterState } from "../types.ts"
 
-/**
- * After this many refused attempts in the whole cluster, the next ones are a day apart. They are:
- * one while the access token lives, one when it ends, and four more.
- */
-export const ATTEMPTS_MAX = 6
+const MINUTE_MS = 60_000
 export const HOUR_MS = 3_600_000
 const DAY_MS = 24 * HOUR_MS
 /**
- * If the server says that the access token still lives after it has ended here, its clock is a
- * little behind. Ask again after this time.
+ * The backoff after each refusal once the access token has expired, counted across the cluster.
+ *
+ * - `place`: only another network helps, and a change of network causes an attempt anyway.
+ * - `early`: the server's clock is a little behind, so it still considers the token valid.
+ * - `unclear`: often a rate limit that lasts minutes, during which callers have no token.
  */
-const SERVER_CLOCK_BEHIND_MS = 60_000
+const BACKOFF_MS: Readonly<Record<RefusalReason, readonly number[]>> = {
+  place: [HOUR_MS, HOUR_MS, HOUR_MS, HOUR_MS],
+  early: [MINUTE_MS, MINUTE_MS, HOUR_MS, HOUR_MS],
+  unclear: [MINUTE_MS, 3 * MINUTE_MS, 10 * MINUTE_MS, 30 * MINUTE_MS, HOUR_MS, HOUR_MS, HOUR_MS],
+}
+/** The number of the first attempt after the access token has expired. */
+const FIRST_ATTEMPT_AFTER_EXPIRY = 2
 /**
  * A request that is sent at the very moment the access token ends may arrive while the server still
  * counts the token as valid. So wait this much longer.
@@ -81,12 +86,15 @@ function ownReport(
   // for.
   const endsMs = reason === "early" ? (newestEndsMs ?? firstEndsMs) : firstEndsMs
   const livesMs = endsMs - atMs
-  const attempts = Math.max((before?.attempts ?? 0) + 1, livesMs > 0 ? 1 : 2)
+  const attempts = Math.max(
+    (before?.attempts ?? 0) + 1,
+    livesMs > 0 ? 1 : FIRST_ATTEMPT_AFTER_EXPIRY,
+  )
   const own = network === null || reason === "early" ? [] : [network]
   const others = before?.networks.filter((name) => name !== network) ?? []
   const cause = causeOf({ attempts, code, isOlder: false, networks: [...own, ...others], reason })
   if (livesMs > 0) return { cause, delayMs: Math.min(livesMs, HOUR_MS) }
-  return { cause, delayMs: reason === "early" && attempts <= 3 ? SERVER_CLOCK_BEHIND_MS : HOUR_MS }
+  return { cause, delayMs: BACKOFF_MS[reason][attempts - FIRST_ATTEMPT_AFTER_EXPIRY] ?? HOUR_MS }
 }
 
 /**
@@ -120,12 +128,15 @@ export function refusedUntilMs(state: ClusterState, view: RefusalView): number |
   const { attempts, isOlder, reason } = refusals
   const { force, network, nowMs, pausedUntilMs } = view
   const endMs = expiresAtMs(pair) + AFTER_TOKEN_END_MS
-  // Programs can force a refresh too, so the number of forced attempts is limited.
-  if (force && nowMs >= endMs && !isOlder) return renewalTimes(pair, state, FORCED_MAX).onDemandMs
+  // Applications can force a refresh too, so forced attempts have a rate limit.
+  const forcedMs = (): number =>
+    isOlder ? pausedUntilMs : renewalTimes(pair, state, FORCED_MAX).onDemandMs
+  if (force && nowMs >= endMs) return forcedMs()
   if (reason !== "early" && isOtherNetwork(refusals, network))
     return isOlder || refusals.networks.length > 1 ? pausedUntilMs : -Infinity
-  const longer = attempts >= ATTEMPTS_MAX ? DAY_MS - HOUR_MS : 0
-  return Math.max(endMs, pausedUntilMs + longer)
+  if (force) return Math.max(endMs, forcedMs())
+  const isDaily = attempts - FIRST_ATTEMPT_AFTER_EXPIRY >= BACKOFF_MS[reason].length
+  return Math.max(endMs, pausedUntilMs + (isDaily ? DAY_MS - HOUR_MS : 0))
 }
 
 /** The most forced attempts in a minute. */

@@ -7,7 +7,6 @@ import { describe, expect, test } from "vitest"
 
 import type { RefusalReason } from "../../../../src/core/oauth/types.ts"
 import {
-  ATTEMPTS_MAX,
   HOUR_MS,
   causeOfEarlierRefusals,
   refusalReport,
@@ -55,6 +54,32 @@ describe("attempts after a refusal that says nothing against the refresh token",
     expect(pauses).toEqual([HOUR_MS, HOUR_MS, HOUR_MS, HOUR_MS, day, day, day])
   })
 
+  test("after an unclear refusal, the backoff grows from a minute to a day", () => {
+    let now = LOGGED_IN
+    const minutes = []
+    for (let atMs = END_MS + 1_000; minutes.length < 9; atMs = untilMs(now) ?? 0) {
+      now = refused(now, atMs, CAFE, "unclear")
+      minutes.push(((untilMs(now) ?? 0) - atMs) / 60_000)
+    }
+
+    expect(minutes).toEqual([1, 3, 10, 30, 60, 60, 60, 1_440, 1_440])
+  })
+
+  test("a refresh that is forced in the second after the token's expiry is sent when that second is over", () => {
+    const now = refused(LOGGED_IN, END_MS + 100)
+
+    expect(untilMs(now, { force: true, nowMs: END_MS + 200 })).toBe(END_MS + 1_000)
+  })
+
+  test("a forced refresh after a network failure only waits for that failure's backoff", () => {
+    let now = LOGGED_IN
+    for (let times = 0; times < 6; times += 1) now = refused(now, END_MS)
+    const offline = { ...now, lastFailure: causeOfEarlierRefusals(now.lastFailure) }
+    const view = { force: true, nowMs: END_MS + 5_000, pausedUntilMs: END_MS + 6_000 }
+
+    expect(untilMs(offline, view)).toBe(END_MS + 6_000)
+  })
+
   test("a device in another network tries at once, and after its refusal once an hour", () => {
     const once = refused(LOGGED_IN, END_MS - 1_000)
     const twice = refused(once, END_MS - 500, OFFICE)
@@ -67,7 +92,7 @@ describe("attempts after a refusal that says nothing against the refresh token",
 
   test("another network causes an attempt at once, also when there is only one a day", () => {
     let now = LOGGED_IN
-    for (let times = 0; times < ATTEMPTS_MAX; times += 1) now = refused(now, END_MS)
+    for (let times = 0; times < 6; times += 1) now = refused(now, END_MS)
 
     expect(untilMs(now)).toBe(END_MS + 24 * HOUR_MS)
     expect(untilMs(now, { network: OFFICE })).toBe(-Infinity)
