@@ -6,6 +6,7 @@
 import { type QuorateError, retryableError, loginError } from "../core/base/errors.ts"
 import type { Clock } from "../core/ports/clock.ts"
 import type { Coordinator, CurrentToken } from "../core/ports/coordinator.ts"
+import { wasIssuedBefore } from "./token-match.ts"
 import type { GetTokenOptions, IdToken, IdTokenOptions, Session } from "./types.ts"
 
 export interface IdTokenSource {
@@ -37,6 +38,7 @@ export function validIdToken(
 export async function idTokenFrom(
   { clock, coordinator, getToken }: IdTokenSource,
   { minTtlMs, ...wait }: IdTokenOptions,
+  isFirstRound = true,
 ): Promise<IdToken> {
   const current = (): IdToken | null => validIdToken(coordinator.token(), clock, minTtlMs)
   const valid = current()
@@ -46,7 +48,13 @@ export async function idTokenFrom(
   // one at the login, and a refresh for each call would be useless.
   if (token?.idToken === null && token.generation > 1) throw noIdToken()
   const options: GetTokenOptions = { ...wait, rejected: token?.accessToken }
+  const startedAt = clock.uptimeMs()
   const { refreshableAt = clock.wallMs(), unmet } = await getToken(options)
+  const arrived = coordinator.token()
+  // A lagging process has only caught up. The refresh that brings a new ID token is still to come.
+  if (arrived !== null && unmet === undefined && isFirstRound)
+    if (token === null || wasIssuedBefore(arrived, startedAt) === true)
+      return idTokenFrom({ clock, coordinator, getToken }, { minTtlMs, ...wait }, false)
   const next = current() ?? validIdToken(coordinator.token(), clock)
   if (next !== null) return next
   if (unmet === undefined) throw noIdToken()

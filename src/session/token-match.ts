@@ -1,22 +1,24 @@
 /**
- * Decides whether the current token is good enough for a caller (`minTtlMs`, `rejected`, `force`),
- * or at least the best one for now. Sessions use this rule, and so do commands that read a profile
- * without a session.
+ * Applies the rule of `core/refresh/token-request.ts` to a session's tokens, together with the
+ * refresh rate limit. The CLI also uses it when it reads a profile without a session.
  */
 
 import { createHash } from "node:crypto"
 
 import { HOLD_MS } from "../core/refresh/state/refresh-limit.ts"
+import {
+  type Candidate,
+  type TokenRequirement,
+  type Unmet,
+  unmetBy,
+} from "../core/refresh/token-request.ts"
 import type { Clock } from "../core/ports/clock.ts"
-import type { CurrentToken } from "../core/ports/coordinator.ts"
+import type { ClusterStatus, CurrentToken } from "../core/ports/coordinator.ts"
 import { publicToken } from "./token-types.ts"
-import type { Token, Unmet } from "./types.ts"
+import type { Token } from "./types.ts"
 
-export interface TokenRequirement {
-  readonly minTtlMs?: number | undefined
-  readonly rejected?: string | undefined
-  readonly force?: boolean | undefined
-}
+/** The issue time of a token is only known to a second, the resolution of the `Date` header. */
+const ISSUE_TIME_ERROR_MS = 1_000
 
 /** Returns true if this caller needs no refresh. The token lives for another `leftMs`. */
 export function tokenFits(
@@ -24,17 +26,30 @@ export function tokenFits(
   leftMs: number,
   requirement: TokenRequirement,
 ): boolean {
-  return leftMs > 0 && unmetBy(accessToken, leftMs, requirement) === null
+  return leftMs > 0 && unmetBy(candidateOf(accessToken, leftMs, requirement), requirement) === null
 }
 
-/** Returns what a valid token lacks for this caller, or null. */
-function unmetBy(accessToken: string, leftMs: number, requirement: TokenRequirement): Unmet | null {
-  const { force = false, minTtlMs = 0, rejected } = requirement
-  if (force) return "force"
-  if (isRejected(accessToken, rejected)) return "rejected"
-  // If `minTtlMs` is not a number, no token is good enough. `checkGetTokenOptions` refuses it
-  // later.
-  return leftMs >= minTtlMs ? null : "minTtlMs"
+export function candidateOf(
+  accessToken: string,
+  leftMs: number,
+  { rejected }: TokenRequirement,
+): Candidate {
+  return { leftMs, isRejected: isRejected(accessToken, rejected) }
+}
+
+/** True if other members may have a newer token than this process. */
+export function mayLag({ generation, members, quorum }: ClusterStatus): boolean {
+  return !quorum || members.some((member) => (member.generation ?? 0) > generation)
+}
+
+/**
+ * True if another member obtained the token before `uptimeMs`. Null if the issue time is unknown,
+ * as it is for tokens from a gateway.
+ */
+export function wasIssuedBefore(token: CurrentToken, uptimeMs: number): boolean | null {
+  if (token.refreshedHere) return false
+  if (token.held === undefined) return null
+  return token.held.forLifeMs - HOLD_MS < uptimeMs - ISSUE_TIME_ERROR_MS
 }
 
 /**
@@ -67,7 +82,7 @@ export function bestToken(
   requirement: TokenRequirement,
   clock: Clock,
 ): Token | null {
-  const unmet = unmetBy(token.accessToken, leftMs, requirement)
+  const unmet = unmetBy(candidateOf(token.accessToken, leftMs, requirement), requirement)
   const isUsable = leftMs > 0 && token.accessToken !== ""
   if (!isUsable || unmet === null || heldMs(token, unmet, clock) === 0) return null
   return answerOf(token, "cache", leftMs, requirement, clock)
@@ -81,13 +96,13 @@ export function answerOf(
   requirement: TokenRequirement,
   clock: Clock,
 ): Token {
-  const unmet = unmetBy(token.accessToken, leftMs, requirement)
+  const unmet = unmetBy(candidateOf(token.accessToken, leftMs, requirement), requirement)
   if (unmet === null) return publicToken(token, source)
   const refreshableAt = Math.round(clock.wallMs() + heldMs(token, unmet, clock))
   return { ...publicToken(token, source), unmet, refreshableAt }
 }
 
-function isRejected(accessToken: string, rejected: string | undefined): boolean {
+export function isRejected(accessToken: string, rejected: string | undefined): boolean {
   if (rejected === undefined) return false
   if (!rejected.startsWith("sha256:")) return rejected === accessToken
   const digest = createHash("sha256").update(accessToken).digest("hex")

@@ -2,6 +2,7 @@
 
 import type { TokenTarget } from "../core/oauth/targets.ts"
 import type { CurrentToken } from "../core/ports/coordinator.ts"
+import type { Unmet } from "../core/refresh/token-request.ts"
 import { bound } from "../io/http/fetch.ts"
 import { proverFor } from "../io/oauth/proofs.ts"
 
@@ -34,7 +35,7 @@ export interface Token {
   readonly refreshableAt?: number | undefined
 }
 
-export type Unmet = "minTtlMs" | "rejected" | "force"
+export type { Unmet }
 
 /**
  * Without `resource`, `audience` and `scope` you get the login's own token. With them you get the

@@ -11,6 +11,7 @@ import {
   sessionClosed,
 } from "../core/base/errors.ts"
 import type { TokenTarget } from "../core/oauth/targets.ts"
+import { CATCH_UP_MS, stillUnmetBy } from "../core/refresh/token-request.ts"
 import { isOlder, type TokenVersion } from "../core/refresh/types.ts"
 import {
   type ClusterStatus,
@@ -23,26 +24,30 @@ import {
 } from "../core/ports/coordinator.ts"
 import { callListener } from "./call-listener.ts"
 import { checkGetTokenOptions, targetOf } from "./check-options.ts"
-import { keepAliveDuring } from "./keep-alive.ts"
+import { keepAliveDuring, orAborted } from "./keep-alive.ts"
 import type { SessionDependencies } from "./session.ts"
 import {
-  attemptFailed,
   tokensAlreadyExpired,
-  failureOf,
   witnessHasNoTokens,
   loginRequired,
   noAccessToken,
-  noTokenComes,
   noValidToken,
   targetRefused,
   targetUnknown,
-  timedOut,
 } from "./token-errors.ts"
-import { answerOf, bestToken, heldMs, tokenFits } from "./token-match.ts"
+import {
+  answerOf,
+  bestToken,
+  candidateOf,
+  heldMs,
+  isRejected,
+  mayLag,
+  tokenFits,
+  wasIssuedBefore,
+} from "./token-match.ts"
 import { publicToken } from "./token-types.ts"
-import type { AttemptEvent, GetTokenOptions, SessionEvent, TargetSession, Token } from "./types.ts"
-import { isFruitless, isUnreadable } from "../core/refresh/status/fruitless.ts"
-import type { Clock } from "../core/ports/clock.ts"
+import { TokenWait } from "./token-wait.ts"
+import type { GetTokenOptions, SessionEvent, TargetSession, Token } from "./types.ts"
 
 const TIMEOUT_MS = 30_000
 /**
@@ -55,6 +60,10 @@ const WITHOUT_ACCESS_TOKEN_MS = 60_000
  * that the account is used.
  */
 const USED_EVERY_MS = 5_000
+/** How many access tokens a session remembers, to recognize an outdated one in `rejected`. */
+const SEEN_TOKENS_MAX = 16
+/** No event reports that a process has caught up, so a waiting call checks at this interval. */
+const CATCH_UP_POLL_MS = 25
 
 type Parts = Pick<SessionDependencies, "clock" | "coordinator" | "mayMend" | "via">
 
@@ -69,6 +78,7 @@ export class TokenSession {
   /** The last token whose use the member was told about, and when that was, by the uptime clock. */
   #used: { readonly token: CurrentToken | null; readonly at: number } = { token: null, at: 0 }
   #lastAnnounced: CurrentToken | null = null
+  readonly #seenTokens = new Set<string>()
 
   constructor(parts: Parts) {
     this.#parts = parts
@@ -105,7 +115,7 @@ export class TokenSession {
     return () => void this.#listeners.delete(listener)
   }
 
-  /** @param isConfirmed true if the coordinator has just checked that its status is up to date. */
+  /** @param isConfirmed true if this call has already waited for the coordinator to catch up. */
   async #get(options: GetTokenOptions, isConfirmed: boolean): Promise<Token> {
     this.alive(options)
     options.signal?.throwIfAborted()
@@ -117,6 +127,8 @@ export class TokenSession {
     const requirement = { ...options, force: mode === "force" }
     const leftMs = (token?.endsAtUptimeMs ?? 0) - at
     if (token !== null && tokenFits(token.accessToken, leftMs, requirement)) {
+      if (!isConfirmed && mode !== "cached-only" && this.#mayRejectNewer(options.rejected))
+        return this.#getAfterCatchUp(options)
       // A caller that only accepts a saved token is no reason to keep the login fresh.
       if (mode !== "cached-only") this.#use(token, target, at)
       return publicToken(token, "cache")
@@ -136,13 +148,41 @@ export class TokenSession {
       coordinator.used(target ?? undefined)
       return best
     }
-    const isHeld = token !== null && heldMs(token, "force", clock) > 0
-    const wanted = { ...options, target }
-    const next = await keepAliveDuring(this.#usable(token, wanted, requirement.force && !isHeld))
+    const { next, replaced } = await keepAliveDuring(this.#satisfying({ ...options, target }))
     coordinator.used(target ?? undefined)
-    const force = requirement.force && isSameVersion(token, next)
+    const force = requirement.force && isSameVersion(replaced, next)
     const nextLeftMs = next.endsAtUptimeMs - clock.uptimeMs()
     return answerOf(next, this.#sourceOf(next), nextLeftMs, { ...requirement, force }, clock)
+  }
+
+  /** True if `rejected` may name a token that is newer than the cached one. */
+  #mayRejectNewer(rejected: string | undefined): boolean {
+    if (rejected === undefined) return false
+    const { coordinator } = this.#parts
+    if (coordinator.confirm === undefined && !mayLag(coordinator.status())) return false
+    return ![...this.#seenTokens].some((seen) => isRejected(seen, rejected))
+  }
+
+  async #getAfterCatchUp(options: GetTokenOptions): Promise<Token> {
+    checkGetTokenOptions(options)
+    const { clock } = this.#parts
+    const endsMs = clock.nowMs() + (options.timeoutMs ?? TIMEOUT_MS)
+    await keepAliveDuring(this.#catchUp(options))
+    return this.#get({ ...options, timeoutMs: Math.max(endsMs - clock.nowMs(), 1) }, true)
+  }
+
+  /** Gives a lagging process a moment to learn the login's current token. */
+  async #catchUp({ signal, timeoutMs = TIMEOUT_MS }: GetTokenOptions): Promise<void> {
+    const { clock, coordinator } = this.#parts
+    const untilMs = clock.nowMs() + Math.min(CATCH_UP_MS, timeoutMs / 2)
+    let isReading = coordinator.confirm !== undefined
+    void coordinator.confirm?.().then(() => (isReading = false))
+    const isPending = (): boolean => !this.#isClosed && (isReading || mayLag(coordinator.status()))
+    while (clock.nowMs() < untilMs && isPending()) {
+      const pause = new Promise<void>((wake) => clock.timer(clock.nowMs() + CATCH_UP_POLL_MS, wake))
+      await (signal === undefined ? pause : orAborted(pause, signal))
+    }
+    this.alive()
   }
 
   #peek(target: TokenTarget | null): Token {
@@ -197,13 +237,22 @@ export class TokenSession {
     const first = tokenFor(token, null)
     const isKnown = token?.since !== undefined && isSameVersion(this.#lastAnnounced, first)
     this.#lastAnnounced = first
+    if (first !== null) this.#remember(first.accessToken)
     return isKnown
       ? null
       : { type: "token", token: first && publicToken(first, this.#sourceOf(first)) }
   }
 
   #token(target: TokenTarget | null): CurrentToken | null {
-    return tokenFor(this.#parts.coordinator.token(), target)
+    const token = tokenFor(this.#parts.coordinator.token(), target)
+    if (token !== null) this.#remember(token.accessToken)
+    return token
+  }
+
+  #remember(accessToken: string): void {
+    if (this.#seenTokens.add(accessToken).size <= SEEN_TOKENS_MAX) return
+    const [oldest = ""] = this.#seenTokens
+    this.#seenTokens.delete(oldest)
   }
 
   #refuseTarget(target: TokenTarget | null): void {
@@ -212,6 +261,57 @@ export class TokenSession {
     if (!isTargetOfLogin(token, target)) throw targetUnknown(target)
     const refusal = refusalOf(token, target)
     if (refusal !== null) throw targetRefused(target, refusal)
+  }
+
+  /**
+   * Waits for a token that satisfies the caller, or for the best one that the refresh rate limit
+   * allows. `replaced` is the token that the last round was to replace.
+   */
+  async #satisfying(
+    options: Wanted,
+  ): Promise<{ readonly next: CurrentToken; readonly replaced: CurrentToken | null }> {
+    const { clock, coordinator } = this.#parts
+    const { target, timeoutMs = TIMEOUT_MS } = options
+    const force = options.mode === "force"
+    const startedAt = clock.uptimeMs()
+    const endsMs = clock.nowMs() + timeoutMs
+    const inTime = (): Wanted => ({ ...options, timeoutMs: Math.max(endsMs - clock.nowMs(), 0) })
+    const status = coordinator.status()
+    let wasLagging = mayLag(status) && status.holder === null
+    // Nothing can be demanded without a version, so first learn the login's current token.
+    const wasEmpty = coordinator.token() === null
+    if (wasEmpty) await this.#newerThan(null, { ...options, target: null }, false)
+    if (wasEmpty) this.#refuseTarget(target)
+    let replaced = wasEmpty ? null : this.#token(target)
+    let next = wasEmpty ? this.#token(target) : null
+    let predatesCall = wasEmpty
+    for (;;) {
+      // More tokens may be on their way, and the rejected one may be among them.
+      if (next !== null && !next.refreshedHere && this.#mayRejectNewer(options.rejected)) {
+        await this.#catchUp(inTime())
+        next = this.#token(target)
+      }
+      if (next !== null) {
+        const leftMs = lacksAccessToken(next) ? 0 : next.endsAtUptimeMs - clock.uptimeMs()
+        const isReissued = next.accessToken === replaced?.accessToken
+        const candidate = candidateOf(next.accessToken, leftMs, options)
+        const arrival = { ...candidate, isReissued, predatesCall }
+        const unmet = stillUnmetBy(arrival, { ...options, force })
+        if (leftMs > 0 && unmet === null) return { next, replaced }
+        replaced = next
+        if (leftMs > 0 && unmet !== null && heldMs(next, unmet, clock) > 0)
+          return { next, replaced }
+      }
+      const isHeld = replaced !== null && heldMs(replaced, "force", clock) > 0
+      next = await this.#usable(replaced, inTime(), force && !isHeld)
+      const isOlderThanCall = wasIssuedBefore(next, startedAt)
+      // A process that was up to date may share a refresh that was already in progress.
+      predatesCall = force
+        ? wasLagging && isOlderThanCall === true
+        : (isOlderThanCall ?? wasLagging)
+      if (isSameVersion(next, replaced)) return { next, replaced }
+      wasLagging &&= isOlderThanCall === true
+    }
   }
 
   /**
@@ -251,17 +351,20 @@ export class TokenSession {
     options: Wanted,
     force: boolean,
   ): Promise<CurrentToken> {
-    const { failFast, signal, target, timeoutMs } = options
+    const { failFast, signal, target, timeoutMs = TIMEOUT_MS } = options
     const { clock, coordinator, mayMend = () => false } = this.#parts
     // Two tokens may come at the same moment. The first one ended the wait, so the second is
     // already here.
     const newest = this.#token(target)
-    if (seen !== null && newest !== null && isOlder(seen, newest)) return newest
+    if (newest !== null && (seen === null || isOlder(seen, newest))) return newest
     const status = (): ClusterStatus => coordinator.status()
     // A gateway may answer with the token that it was asked to replace.
     const best = (): CurrentToken | null => {
       const token = this.#token(target)
-      if (token === null || !isSameVersion(token, seen)) return null
+      if (token === null) return null
+      // A gateway reports an expired token only in its status, without a `token` event.
+      if (seen === null) return token.expiresAtMs <= clock.wallMs() ? token : null
+      if (!isSameVersion(token, seen)) return null
       const leftMs = token.endsAtUptimeMs - clock.uptimeMs()
       return bestToken(token, leftMs, { ...options, force }, clock) && token
     }
@@ -316,136 +419,4 @@ type Wanted = GetTokenOptions & { readonly target: TokenTarget | null }
 
 function isSameVersion(a: TokenVersion | null, b: TokenVersion | null): boolean {
   return a?.epoch === b?.epoch && a?.generation === b?.generation
-}
-
-/**
- * Ignore an earlier problem for this long, in ms. A session that has just opened may not know yet
- * that the problem is over.
- */
-const OLD_PROBLEM_MS = 250
-
-interface TokenWaitOptions extends Pick<GetTokenOptions, "failFast" | "signal" | "timeoutMs"> {
-  readonly clock: Clock
-  /** What the token is for. Null for the login's first token. */
-  readonly target: TokenTarget | null
-  /** The token that the caller has seen, or null. */
-  readonly seen: TokenVersion | null
-  /** The caller forces a refresh, so an earlier refusal by the server does not end the wait. */
-  readonly force: boolean
-  readonly status: () => ClusterStatus
-  /**
-   * Returns the token that the caller has seen if no refresh may be made now, and null if one may.
-   */
-  readonly best: () => CurrentToken | null
-  /** Returns true if this program may still resolve a refusal with this cause by itself. */
-  readonly mayMend: (cause: string) => boolean
-}
-
-/** One caller's wait for a newer token than the one it has seen. Decides when to give up. */
-class TokenWait {
-  readonly token: Promise<CurrentToken>
-  readonly #options: TokenWaitOptions
-  readonly #untilMs: number
-  readonly #cancelTimeout: () => void
-  readonly #onAbort = (): void => this.fail(this.#options.signal?.reason)
-  #resolve: (token: CurrentToken) => void = () => {}
-  #reject: (error: unknown) => void = () => {}
-  #insists: boolean
-  #pauseMs = OLD_PROBLEM_MS
-  #isOver = false
-  #cancelLook: () => void = () => {}
-
-  constructor(options: TokenWaitOptions) {
-    this.#options = options
-    this.#insists = options.force
-    this.token = new Promise((resolve, reject) => {
-      this.#resolve = resolve
-      this.#reject = reject
-    })
-    const { clock, signal, status, timeoutMs = TIMEOUT_MS } = options
-    this.#untilMs = clock.wallMs() + timeoutMs
-    this.#cancelTimeout = clock.timer(clock.nowMs() + timeoutMs, () =>
-      this.fail(timedOut(status())),
-    )
-    signal?.addEventListener("abort", this.#onAbort, { once: true })
-    this.#lookAfter(OLD_PROBLEM_MS)
-  }
-
-  happened(event: CoordinatorEvent): void {
-    if (this.#isOver) return
-    if (event.type === "status") this.#check(event.status)
-    else if (event.type === "attempt" && event.outcome !== "granted") this.#attempted(event)
-    else if (event.type === "token" && event.token !== null) this.#tokenCame(event.token)
-  }
-
-  fail(error: unknown): void {
-    this.#end()
-    this.#reject(error)
-  }
-
-  #tokenCame(newest: CurrentToken): void {
-    const { seen, target } = this.#options
-    const token = tokenFor(newest, target)
-    if (token !== null && isOlder(seen ?? { epoch: 0, generation: 0 }, token))
-      return this.#succeed(token)
-    if (target === null) return
-    const refusal = refusalOf(newest, target)
-    if (refusal !== null) this.fail(targetRefused(target, refusal))
-    else if (!isTargetOfLogin(newest, target)) this.fail(targetUnknown(target))
-  }
-
-  #succeed(token: CurrentToken): void {
-    this.#end()
-    this.#resolve(token)
-  }
-
-  #check(status: ClusterStatus): void {
-    if (status.stage === "relogin") return this.fail(loginRequired(status))
-    const best = this.#options.best()
-    if (best !== null) return this.#succeed(best)
-    if (this.#insists && !isUnreadable(status.cause)) return
-    const isVain = isFruitless(status, this.#untilMs)
-    if (isVain && !this.#mayMend(status.cause)) return this.fail(noTokenComes(status))
-    // This program's own settings may mend the problem long before the next attempt.
-    const waitMs = isVain ? 0 : (status.nextAttemptAt ?? 0) - this.#options.clock.wallMs()
-    this.#lookAfter(waitMs + OLD_PROBLEM_MS)
-  }
-
-  #attempted(event: AttemptEvent): void {
-    const { failFast = false, status } = this.#options
-    // An attempt without a duration was made before this call. If the login has ended, another
-    // error says so.
-    const isOver = event.durationMs !== null && event.outcome !== "rejected"
-    if (failFast && isOver && event.cause !== null)
-      return this.fail(attemptFailed(status(), event.cause))
-    const error = failureOf(event, this.#options.status())
-    if (error === null) return
-    if (!this.#mayMend(event.cause)) return this.fail(error)
-    // The forced attempt has been made. From now on the status decides.
-    this.#insists = false
-    this.#lookAfter(OLD_PROBLEM_MS)
-  }
-
-  #end(): void {
-    this.#isOver = true
-    this.#cancelTimeout()
-    this.#cancelLook()
-    this.#options.signal?.removeEventListener("abort", this.#onAbort)
-  }
-
-  #mayMend(cause: string | null): boolean {
-    return cause !== null && this.#options.mayMend(cause)
-  }
-
-  /**
-   * Checks the status again later. Some changes cause no event, such as the start of the next
-   * attempt.
-   */
-  #lookAfter(ms: number): void {
-    const { clock, status } = this.#options
-    this.#cancelLook()
-    const atMs = clock.nowMs() + Math.max(ms, this.#pauseMs)
-    this.#cancelLook = clock.timer(atMs, () => this.#check(status()))
-    this.#pauseMs *= 2
-  }
 }

@@ -14,6 +14,12 @@ import {
 } from "../../../src/core/base/errors.ts"
 import { TIMER_MS_MAX } from "../../../src/core/base/wait.ts"
 import { isLoopback } from "../../../src/core/oauth/loopback.ts"
+import {
+  type Candidate,
+  CATCH_UP_MS,
+  stillUnmetBy,
+  unmetBy,
+} from "../../../src/core/refresh/token-request.ts"
 import { isOlder, type Demand } from "../../../src/core/refresh/types.ts"
 import { fetchWith } from "../../../src/io/http/fetch.ts"
 import { connect, type GatewayAddress } from "./gateway-connection.ts"
@@ -113,17 +119,37 @@ export class TabSession {
     this.#closed.signal.throwIfAborted()
     refuseUnlessObject(options)
     options.signal?.throwIfAborted()
-    const { minTtlMs = 0, mode, rejected } = options
-    const { token } = this.#state
-    const serves = isValid(token) && token.expiresAt - Date.now() >= minTtlMs
-    if (serves && mode !== "force" && !(await isRejected(token, rejected))) {
-      return this.#use(token, mode !== "cached-only")
-    }
+    const { minTtlMs, mode, rejected, signal, timeoutMs = TIMEOUT_MS } = options
+    const requirement = { minTtlMs, force: mode === "force" }
+    const late = lazyTimeout(timeoutMs)
+    const wait = <T>(result: () => T | null): Promise<T> =>
+      this.#until(result, late(), timeoutMs, signal)
+    const candidateOf = async (token: Token): Promise<Candidate> => ({
+      leftMs: token.expiresAt - Date.now(),
+      isRejected: await isRejected(token, rejected),
+    })
+    // The rejected token may be newer than the one that this tab has.
+    if (rejected !== undefined && mode !== "cached-only" && this.#lags())
+      await this.#catchUp(Math.min(CATCH_UP_MS, timeoutMs / 2), wait)
+    let { token: replaced } = this.#state
+    if (isValid(replaced) && unmetBy(await candidateOf(replaced), requirement) === null)
+      return this.#use(replaced, mode !== "cached-only")
     if (mode === "cached-only") {
       throw retryableError("NO_VALID_TOKEN", "there is no valid token here")
     }
-    if (isBest(token)) return token
-    return this.#newer(token, options)
+    if (replaced !== null && isBest(replaced)) return replaced
+    // A tab that has not heard from the gateway yet first receives the login's current token.
+    let predatesCall = this.#state.status.epoch === 0
+    for (;;) {
+      const seen: Token | null = replaced
+      this.#tabs.demand(this.#demand(seen, requirement.force))
+      const next: Token = await wait(() => this.#newerThan(seen))
+      const isReissued = next.accessToken === seen?.accessToken
+      const arrival = { ...(await candidateOf(next)), isReissued, predatesCall }
+      if (isBest(next) || stillUnmetBy(arrival, requirement) === null) return next
+      replaced = next
+      predatesCall = false
+    }
   }
 
   /**
@@ -184,42 +210,57 @@ export class TabSession {
     return { epoch, generation, force }
   }
 
-  /** Waits for a token newer than `seen`. */
-  #newer(
-    seen: Token | null,
-    { mode, signal, timeoutMs = TIMEOUT_MS }: GetTokenOptions,
-  ): Promise<Token> {
-    const force = mode === "force"
-    const late = AbortSignal.timeout(timeoutMs)
+  /** True if this tab has a valid token, but the gateway may have a newer one. */
+  #lags(): boolean {
+    const { token, trouble } = this.#state
+    return isValid(token) && (trouble === "starting" || trouble === "gateway_lost")
+  }
+
+  /** Waits until the gateway is back and has sent its current token, but at most `ms`. */
+  async #catchUp(ms: number, wait: <T>(result: () => T | null) => Promise<T>): Promise<void> {
+    let isOver = false
+    const timer = setTimeout(() => {
+      isOver = true
+      for (const look of this.#waiting) look()
+    }, ms)
+    const isCurrent = ({ status, token } = this.#state): boolean =>
+      !this.#lags() && (token === null || !isOlder(token, status))
+    await wait(() => isOver || isCurrent() || null).finally(() => clearTimeout(timer))
+  }
+
+  /** Returns a token that is newer than `seen` or the best one available. Null if there is none. */
+  #newerThan(seen: Token | null): Token | null {
+    const { status, token, trouble } = this.#state
+    if (isValid(token) && (seen === null || isOlder(seen, token))) return token
+    if (isBest(token)) return token
+    if (trouble === "gateway_refused") throw tokenRefused()
+    if (trouble === null && status.stage === "relogin") throw loginRequired(status)
+    return null
+  }
+
+  /** Calls `result` after each message from the gateway, until it returns a value or throws. */
+  async #until<T>(
+    result: () => T | null,
+    late: AbortSignal,
+    timeoutMs: number,
+    signal: AbortSignal | undefined,
+  ): Promise<T> {
     const ended = AbortSignal.any([late, this.#closed.signal, ...(signal ? [signal] : [])])
-    let old = seen
-    // A forced refresh has to replace the current token. If this tab doesn't know that one yet, it
-    // is the first token that comes.
-    let isBlind = force && this.#state.status.epoch === 0
-    return new Promise((resolve, reject) => {
-      ended.throwIfAborted()
-      const look = (): void => {
-        const { status, token, trouble } = this.#state
-        if (isBlind && isValid(token)) {
-          isBlind = false
-          old = token
-          this.#tabs.demand(this.#demand(old, force))
-        }
-        const isNew = isValid(token) && (old === null || isOlder(old, token))
-        if (isNew || isBest(token)) resolve(token)
-        else if (trouble === "gateway_refused") reject(tokenRefused())
-        else if (trouble === null && status.stage === "relogin") reject(loginRequired(status))
-        else return
-        this.#waiting.delete(look)
+    let wake = (): void => {}
+    const look = (): void => wake()
+    ended.addEventListener("abort", look)
+    this.#waiting.add(look)
+    try {
+      while (!ended.aborted) {
+        const value = result()
+        if (value !== null) return value
+        await new Promise<void>((resolve) => (wake = resolve))
       }
-      ended.addEventListener("abort", () => {
-        this.#waiting.delete(look)
-        reject(ended.reason === late.reason ? timedOut(timeoutMs, this.status()) : ended.reason)
-      })
-      this.#waiting.add(look)
-      this.#tabs.demand(this.#demand(old, force))
-      look()
-    })
+      throw ended.reason === late.reason ? timedOut(timeoutMs, this.status()) : ended.reason
+    } finally {
+      this.#waiting.delete(look)
+      ended.removeEventListener("abort", look)
+    }
   }
 
   #hear(state: State): void {
@@ -264,8 +305,14 @@ export class TabSession {
  * True if `token` is the best that the gateway can give now: it was asked for a better one, and
  * won't refresh before `refreshableAt`.
  */
-function isBest(token: Token | null): token is Token {
+function isBest(token: Token | null): boolean {
   return isValid(token) && (token.refreshableAt ?? 0) > Date.now()
+}
+
+/** Starts the timeout on first use, so that a call that is served from the cache sets no timer. */
+function lazyTimeout(ms: number): () => AbortSignal {
+  let signal: AbortSignal | undefined
+  return () => (signal ??= AbortSignal.timeout(ms))
 }
 
 /** Pages and workers have an event for when the network is back. Node has none. */

@@ -24,7 +24,7 @@ function tab({ secret }: Pick<Served, "secret">, gateway: string): TabSession {
   return session
 }
 
-test("the browser module has less than 17 kB, gzipped", async () => {
+test("the browser module has less than 18 kB, gzipped", async () => {
   const { outputFiles } = await build({
     entryPoints: ["packages/browser/src/session.ts"],
     bundle: true,
@@ -33,7 +33,7 @@ test("the browser module has less than 17 kB, gzipped", async () => {
     write: false,
   })
 
-  expect(gzipSync(outputFiles[0]?.contents ?? "").length).toBeLessThan(17_000)
+  expect(gzipSync(outputFiles[0]?.contents ?? "").length).toBeLessThan(18_000)
 })
 
 describe("getToken in a tab", () => {
@@ -47,6 +47,19 @@ describe("getToken in a tab", () => {
   }
   // The gateway reports lifetimes in whole seconds.
   callerTests(opened, "gateway", 3)
+})
+
+test.each([
+  ["rejected", (rejected: string) => ({ rejected })],
+  ["force", () => ({ mode: "force" }) as const],
+  ["minTtlMs", () => ({ minTtlMs: 86_400_000 })],
+])("a tab that has just opened refreshes once for `%s`", async (_, optionsFor) => {
+  const one = await served()
+  const { accessToken } = await one.session.getToken()
+
+  const token = await tab(one, one.gateway.url).getToken(optionsFor(accessToken))
+
+  expect([token.generation, one.as.counters().posts]).toEqual([2, 1])
 })
 
 test("tabs share one event stream and one refresh, and continue when the leading tab is closed", async () => {

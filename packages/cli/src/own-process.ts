@@ -12,7 +12,7 @@ import { isJsonObject, parseJson } from "../../../src/core/oauth/json.ts"
 import { openLog } from "../../../src/io/machine/log.ts"
 import { ownCommand } from "../../../src/io/machine/own-program.ts"
 import { readCachedToken } from "../../../src/session/profile/cached-token.ts"
-import type { TokenRequirement } from "../../../src/session/token-match.ts"
+import type { TokenRequirement } from "../../../src/core/refresh/token-request.ts"
 import type { Token } from "../../../src/session/types.ts"
 
 /** Gets a token from `quorate token`. @throws QuorateError the error that the command printed. */

@@ -33,7 +33,10 @@ export async function validToken(
   requireLogin(context)
   const stored = await storedLogin(context)
   const cached = stored && cachedToken(stored, target)
-  if (cached !== null && tokenFits(cached.accessToken, cached.leftMs, required)) return used(cached)
+  // The rejected token may be newer than the stored one. Only a running member can tell.
+  const mayBeOutdated = options.rejected !== undefined && !cachedOnly
+  if (cached !== null && !mayBeOutdated && tokenFits(cached.accessToken, cached.leftMs, required))
+    return used(cached)
   if (cachedOnly && context.store === undefined && cached?.isSure !== false)
     throw retryableError(
       "NO_VALID_TOKEN",

@@ -418,7 +418,11 @@ async function answerRefreshRequest(
   const order = await refreshOrder(asked.env.incoming)
   const { signal } = asked.req.raw
   const { current } = tokens
-  const newest = await session.getToken({ signal, ...wantedVersion(current, order) })
+  let newest = await session.getToken({ signal, ...wantedVersion(current, order) })
+  // A gateway that lagged behind its client has only caught up with the token to be replaced.
+  const isNamed = newest.epoch === order.epoch && newest.generation === order.generation
+  if (isNamed && newest.unmet === undefined)
+    newest = await session.getToken({ signal, ...wantedVersion(newest, order) })
   return answerToken(asked, newest, source)
 }
 

@@ -1,0 +1,156 @@
+/** One caller's wait for a newer token, and the conditions under which it fails early. */
+
+import type { TokenTarget } from "../core/oauth/targets.ts"
+import type { Clock } from "../core/ports/clock.ts"
+import {
+  type ClusterStatus,
+  type CoordinatorEvent,
+  type CurrentToken,
+  isTargetOfLogin,
+  refusalOf,
+  tokenFor,
+} from "../core/ports/coordinator.ts"
+import { isFruitless, isUnreadable } from "../core/refresh/status/fruitless.ts"
+import { isOlder, type TokenVersion } from "../core/refresh/types.ts"
+import {
+  attemptFailed,
+  failureOf,
+  loginRequired,
+  noTokenComes,
+  targetRefused,
+  targetUnknown,
+  timedOut,
+} from "./token-errors.ts"
+import type { AttemptEvent, GetTokenOptions } from "./types.ts"
+
+/**
+ * Ignore an earlier problem for this long, in ms. A session that has just opened may not know yet
+ * that the problem is over.
+ */
+const OLD_PROBLEM_MS = 250
+
+interface TokenWaitOptions extends Pick<GetTokenOptions, "failFast" | "signal"> {
+  readonly timeoutMs: number
+  readonly clock: Clock
+  /** What the token is for. Null for the login's first token. */
+  readonly target: TokenTarget | null
+  /** The token that the caller has seen, or null. */
+  readonly seen: TokenVersion | null
+  /** The caller forces a refresh, so an earlier refusal by the server does not end the wait. */
+  readonly force: boolean
+  readonly status: () => ClusterStatus
+  /**
+   * Returns the token that the caller has seen if no refresh may be made now, and null if one may.
+   */
+  readonly best: () => CurrentToken | null
+  /** Returns true if this program may still resolve a refusal with this cause by itself. */
+  readonly mayMend: (cause: string) => boolean
+}
+
+export class TokenWait {
+  readonly token: Promise<CurrentToken>
+  readonly #options: TokenWaitOptions
+  readonly #untilMs: number
+  readonly #cancelTimeout: () => void
+  readonly #onAbort = (): void => this.fail(this.#options.signal?.reason)
+  #resolve: (token: CurrentToken) => void = () => {}
+  #reject: (error: unknown) => void = () => {}
+  #insists: boolean
+  #pauseMs = OLD_PROBLEM_MS
+  #isOver = false
+  #cancelLook: () => void = () => {}
+
+  constructor(options: TokenWaitOptions) {
+    this.#options = options
+    this.#insists = options.force
+    this.token = new Promise((resolve, reject) => {
+      this.#resolve = resolve
+      this.#reject = reject
+    })
+    const { clock, signal, status, timeoutMs } = options
+    this.#untilMs = clock.wallMs() + timeoutMs
+    this.#cancelTimeout = clock.timer(clock.nowMs() + timeoutMs, () =>
+      this.fail(timedOut(status())),
+    )
+    signal?.addEventListener("abort", this.#onAbort, { once: true })
+    this.#lookAfter(OLD_PROBLEM_MS)
+  }
+
+  happened(event: CoordinatorEvent): void {
+    if (this.#isOver) return
+    if (event.type === "status") this.#check(event.status)
+    else if (event.type === "attempt" && event.outcome !== "granted") this.#attempted(event)
+    else if (event.type === "token" && event.token !== null) this.#tokenCame(event.token)
+  }
+
+  fail(error: unknown): void {
+    this.#end()
+    this.#reject(error)
+  }
+
+  #tokenCame(newest: CurrentToken): void {
+    const { seen, target } = this.#options
+    const token = tokenFor(newest, target)
+    if (token !== null && isOlder(seen ?? { epoch: 0, generation: 0 }, token))
+      return this.#succeed(token)
+    if (target === null) return
+    const refusal = refusalOf(newest, target)
+    if (refusal !== null) this.fail(targetRefused(target, refusal))
+    else if (!isTargetOfLogin(newest, target)) this.fail(targetUnknown(target))
+  }
+
+  #succeed(token: CurrentToken): void {
+    this.#end()
+    this.#resolve(token)
+  }
+
+  #check(status: ClusterStatus): void {
+    if (status.stage === "relogin") return this.fail(loginRequired(status))
+    const best = this.#options.best()
+    if (best !== null) return this.#succeed(best)
+    if (this.#insists && !isUnreadable(status.cause)) return
+    const isVain = isFruitless(status, this.#untilMs)
+    if (isVain && !this.#mayMend(status.cause)) return this.fail(noTokenComes(status))
+    // This program's own settings may mend the problem long before the next attempt.
+    const waitMs = isVain ? 0 : (status.nextAttemptAt ?? 0) - this.#options.clock.wallMs()
+    this.#lookAfter(waitMs + OLD_PROBLEM_MS)
+  }
+
+  #attempted(event: AttemptEvent): void {
+    const { failFast = false, status } = this.#options
+    // An attempt without a duration was made before this call. If the login has ended, another
+    // error says so.
+    const isOver = event.durationMs !== null && event.outcome !== "rejected"
+    if (failFast && isOver && event.cause !== null)
+      return this.fail(attemptFailed(status(), event.cause))
+    const error = failureOf(event, this.#options.status())
+    if (error === null) return
+    if (!this.#mayMend(event.cause)) return this.fail(error)
+    // The forced attempt has been made. From now on the status decides.
+    this.#insists = false
+    this.#lookAfter(OLD_PROBLEM_MS)
+  }
+
+  #end(): void {
+    this.#isOver = true
+    this.#cancelTimeout()
+    this.#cancelLook()
+    this.#options.signal?.removeEventListener("abort", this.#onAbort)
+  }
+
+  #mayMend(cause: string | null): boolean {
+    return cause !== null && this.#options.mayMend(cause)
+  }
+
+  /**
+   * Checks the status again later. Some changes cause no event, such as the start of the next
+   * attempt.
+   */
+  #lookAfter(ms: number): void {
+    const { clock, status } = this.#options
+    this.#cancelLook()
+    const atMs = clock.nowMs() + Math.max(ms, this.#pauseMs)
+    this.#cancelLook = clock.timer(atMs, () => this.#check(status()))
+    this.#pauseMs *= 2
+  }
+}
