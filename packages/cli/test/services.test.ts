@@ -64,3 +64,13 @@ test("if the usual port is taken, the redirect address keeps the host that the s
   expect(withAnyPort(redirectFor("https://api.notion.com"))).toBe("http://localhost/callback")
   expect(withAnyPort(redirectFor(null))).toBe("http://127.0.0.1/callback")
 })
+
+test.each([
+  ["https://github.com/login/oauth", { hasOneToken: true }],
+  ["https://www.figma.com", { hasOneToken: true }],
+  ["https://codeberg.org", { policyAdvice: expect.stringMatching(/^reject/) as string }],
+  ["https://gitea.com", { policyAdvice: expect.stringMatching(/^multi-use/) as string }],
+  ["https://bitbucket.org", { policyAdvice: expect.stringMatching(/^grace:600/) as string }],
+])("%s rotates tokens as its documentation says", (issuer, facts) => {
+  expect(findServer(issuer)).toMatchObject(facts)
+})

@@ -105,7 +105,7 @@ export function requestedAccess(options: TargetOptions): RequestedAccess {
  */
 export function refuseTargets(known: KnownServer | null, { targets = [] }: RequestedAccess): void {
   if (known?.hasOneToken === undefined || targets.length === 0) return
-  const message = `targets: ${known.name} has one token for a login, and a second one for ${quote(nameOfTarget(targets[0] ?? {}))} would end the login`
+  const message = `targets: ${known.name} has one token for a login, and a second one for ${quote(nameOfTarget(targets[0] ?? {}))} would revoke the first`
   throw usageError(
     "INVALID_OPTIONS",
     message,

@@ -100,6 +100,19 @@ test("LinkedIn gets the secret in the form, and no PKCE", async () => {
   expect((await refreshOnce(endpoint, "rt")).outcome.type).toBe("granted")
 })
 
+test("a public client of Slack requests user scopes, and a confidential one bot scopes", async () => {
+  const played = await playing("Slack", () => [200, { ok: true, authed_user: TOKENS }])
+  const settings = { ...played, scope: "chat:write users:read" }
+  const scopesOf = ({ searchParams }: URL): unknown =>
+    ["scope", "user_scope"].map((name) => searchParams.get(name))
+
+  const ofPublic = await logIn({ ...settings, clientAuthentication: "none" }, null)
+  const ofConfidential = await logIn(settings, "secret")
+
+  expect(scopesOf(ofPublic)).toEqual([null, "chat:write,users:read"])
+  expect(scopesOf(ofConfidential)).toEqual(["chat:write,users:read", null])
+})
+
 test("Slack gets PKCE only from clients without a secret", async () => {
   const settings = await playing("Slack", ({ authorization, form }) =>
     (authorization === undefined) === "code_verifier" in form ? [200, TOKENS] : REFUSED,

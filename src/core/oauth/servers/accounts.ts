@@ -14,12 +14,14 @@ export const ACCOUNTS: readonly KnownServer[] = [
     offer: {
       issuer: "https://accounts.spotify.com",
       page: "https://developer.spotify.com/dashboard",
+      caveat: "the app's owner needs Spotify Premium, and a login expires after six months",
       scope: "user-read-email",
     },
     from: [
       NANGO,
       "golang/oauth2 endpoints/endpoints.go",
       "developer.spotify.com on refreshing tokens, 'Redirect URIs'",
+      "developer.spotify.com/blog 2026-02-06 and 2026-06-18",
     ],
     read: "2026-12-21",
   },

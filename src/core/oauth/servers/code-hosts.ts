@@ -11,12 +11,17 @@ export const CODE_HOSTS: readonly KnownServer[] = [
     path: /^\/login\/oauth(?:\/|$)/,
     endpoints: { device: "https://github.com/login/device/code" },
     clientAuthentication: ["client_secret_post", "none"],
+    hasOneToken: true,
     offer: {
       issuer: "https://github.com/login/oauth",
       page: "https://github.com/settings/apps/new",
       choose: 'a GitHub App, and leave "Expire user authorization tokens" on',
     },
-    from: [GOLANG, "github/docs authorizing-oauth-apps.md, registering-a-github-app.md"],
+    from: [
+      GOLANG,
+      "github/docs authorizing-oauth-apps.md, registering-a-github-app.md",
+      "github/docs 'Refreshing user access tokens'",
+    ],
     read: "2026-12-21",
   },
   {
@@ -42,10 +47,18 @@ export const CODE_HOSTS: readonly KnownServer[] = [
     read: "2026-12-21",
   },
   {
-    name: "Forgejo, Gitea, Codeberg",
-    host: /^(?:codeberg\.org|gitea\.com)$/,
+    name: "Gitea",
+    host: /^gitea\.com$/,
     clientAuthentication: ["none", "client_secret_post"],
     policyAdvice: "multi-use unless the operator invalidates refresh tokens",
+    from: ["go-gitea/gitea modules/setting/oauth2.go, services/oauth2_provider/access_token.go"],
+    read: "2026-12-21",
+  },
+  {
+    name: "Forgejo, Codeberg",
+    host: /^codeberg\.org$/,
+    clientAuthentication: ["none", "client_secret_post"],
+    policyAdvice: "reject, because Forgejo invalidates a used refresh token by default",
     offer: {
       name: "Codeberg",
       issuer: "https://codeberg.org",
@@ -54,9 +67,9 @@ export const CODE_HOSTS: readonly KnownServer[] = [
     },
     from: [
       "forgejo.org/docs 'OAuth2 provider'",
-      "go-gitea/gitea modules/setting/oauth2.go, services/oauth2_provider/access_token.go",
+      "forgejo/forgejo modules/setting/oauth2.go: InvalidateRefreshTokens",
     ],
-    read: "2026-12-21",
+    read: "2026-12-26",
   },
   {
     name: "Bitbucket Cloud",
@@ -66,12 +79,13 @@ export const CODE_HOSTS: readonly KnownServer[] = [
       token: "https://bitbucket.org/site/oauth2/access_token",
     },
     clientAuthentication: ["client_secret_basic"],
+    policyAdvice: "grace:600, because a used refresh token expires after about ten minutes",
     fixedRedirect: true,
     needsLocalhost: true,
     offer: {
       issuer: "https://bitbucket.org",
       page: "https://bitbucket.org/account/workspaces/",
-      choose: 'your workspace, its settings, then "OAuth consumers"',
+      choose: 'your workspace, its settings, then "OAuth clients"',
     },
     from: [
       NANGO,
@@ -79,6 +93,7 @@ export const CODE_HOSTS: readonly KnownServer[] = [
       "confluence.atlassian.com 'OAuth on Bitbucket Cloud': curl -u client_id:secret",
       "confluence.atlassian.com 'Integrate another application through OAuth'",
       "git-ecosystem/git-credential-manager docs/bitbucket-development.md: redirects",
+      "git-ecosystem/git-credential-manager pull request 2433: rotating refresh tokens",
     ],
     read: "2026-12-22",
   },

@@ -37,6 +37,8 @@ export interface KnownServer {
   /** The scope to ask for if none is set, so that the server gives a refresh token. */
   readonly scope?: string
   readonly scopeSeparator?: string
+  /** The parameter in which a public client requests its scopes, if that is not `scope`. */
+  readonly publicScopeParameter?: string
   /** Parameters for the login page. */
   readonly parameters?: Readonly<Record<string, string>>
   /** Set if the server refuses a refresh that doesn't repeat the login's scope. */
@@ -52,9 +54,8 @@ export interface KnownServer {
   /** Advice for the user, if a setting of the server decides. */
   readonly policyAdvice?: string
   /**
-   * Set if a refresh ends the login's previous access token, and limits the login to the scope of
-   * the refresh. So there can only be one access token for each login, for everything that the
-   * login may do.
+   * Set if a refresh revokes the login's previous access token. Some of these servers also narrow
+   * the login to the scope of the refresh. So a login can only have one access token at a time.
    */
   readonly hasOneToken?: true
   /** The server accepts a refresh only in the last seconds of the access token: this many. */
@@ -88,6 +89,8 @@ export interface Offer {
   readonly page: string
   /** What to choose on that page. */
   readonly choose?: string
+  /** A limit of the service that users should know before they register a client. */
+  readonly caveat?: string
   /** The page asks for no redirect address: this kind of client may use any on its own machine. */
   readonly takesAnyRedirect?: true
   /** An example of a scope, for services that need one and have no useful default. */

@@ -51,11 +51,13 @@ export const SERVICES: readonly KnownServer[] = [
     scopeSeparator: ",",
     clientAuthentication: ["none", "client_secret_basic"],
     refusesPkceWithSecret: true,
+    publicScopeParameter: "user_scope",
     from: [
       NANGO,
       "a public copy of the server's metadata",
       "metadata for mcp.slack.com in public code",
       "docs.slack.dev 'Using PKCE': only apps with that setting may use it, and they are public",
+      "docs.slack.dev 'Using PKCE': desktop redirects may not request bot scopes",
     ],
     read: "2026-12-22",
   },
@@ -222,6 +224,7 @@ export const SERVICES: readonly KnownServer[] = [
     scopeSeparator: ",",
     clientAuthentication: ["client_secret_basic"],
     replayPolicy: "multi-use",
+    hasOneToken: true,
     needsLocalhost: true,
     offer: {
       issuer: "https://www.figma.com",

@@ -102,7 +102,10 @@ export async function loginServer(
     settings.issuer === null
       ? { known: findServer(issuer), server: { issuer, ...fieldsOf(endpoints) } }
       : await discover(issuer, { endpoints })
-  const scope = settings.scope ?? scopeOf(server) ?? known?.scope
+  const scopes = settings.scope ?? scopeOf(server) ?? known?.scope
+  const scope = scopes?.replaceAll(" ", known?.scopeSeparator ?? " ") ?? null
+  const scopeName = clientSecret === null ? known?.publicScopeParameter : undefined
+  const renamed = scopeName === undefined || scope === null ? null : { [scopeName]: scope }
   const insecure = isLoopback(new URL(issuer).hostname)
   return {
     server,
@@ -114,8 +117,8 @@ export async function loginServer(
       clientSecret,
       tokenEndpoint === null ? server : undefined,
     ),
-    scope: scope?.replaceAll(" ", known?.scopeSeparator ?? " ") ?? null,
-    parameters: known?.parameters ?? {},
+    scope: renamed === null ? scope : null,
+    parameters: { ...known?.parameters, ...renamed },
     request: { [allowInsecureRequests]: insecure, [customFetch]: send, signal },
   }
 }

@@ -24,6 +24,7 @@ export async function askForClient(context: Context): Promise<InitOptions> {
   const page = service === null ? "your server" : service.page.replace("*", choice.answer)
   output.note(`register quorate as a client at ${page}`)
   if (service?.choose !== undefined) output.note(`  choose ${service.choose}`)
+  if (service?.caveat !== undefined) output.note(`  note that ${service.caveat}`)
   if (service?.takesAnyRedirect !== true)
     output.note(`  redirect address (callback URL): ${redirectFor(issuer)}`)
   const clientId = await answerOrThrow("The client ID that you get there:", signal)
