@@ -3,7 +3,7 @@
  * imported.
  */
 
-import { storeError, usageError } from "../../../core/base/errors.ts"
+import { type QuorateError, storeError, usageError } from "../../../core/base/errors.ts"
 import type { KeyHolder } from "../../../core/ports/key-holder.ts"
 
 export type { KeyHolder } from "../../../core/ports/key-holder.ts"
@@ -29,10 +29,16 @@ export type SafeStorage = (AsyncSafeStorage | SyncSafeStorage) & {
 }
 
 /**
- * Pass this as the option `key` of `openSession`, after `app.whenReady()`. Only this application
- * can then open the profile. A command-line tool that shares the login can't.
+ * On Linux, Chromium's OSCrypt marks data with this prefix if it used its built-in password. On
+ * macOS and Windows the same prefix marks data that the system protects.
+ */
+const PUBLIC_PASSWORD_PREFIX = Buffer.from("v10")
+
+/**
+ * Pass this as the option `key` of `openSession`, after `app.whenReady()`. A command-line tool
+ * can then no longer open the profile. Only macOS also keeps the key from the user's other programs.
  *
- * On a Linux desktop without a keychain `safeStorage` encrypts with a password that everybody
+ * On a Linux desktop without a working keychain `safeStorage` encrypts with a password that everybody
  * knows. A new profile there keeps its key in a file.
  *
  * @example
@@ -45,17 +51,12 @@ export function safeStorageKey(safeStorage: SafeStorage): KeyHolder {
   return {
     name: "safeStorage",
     async seal(key) {
-      refusePublicPassword(safeStorage)
-      const text = Buffer.from(key).toString("base64")
-      if ("encryptStringAsync" in safeStorage) {
-        if (await safeStorage.isAsyncEncryptionAvailable())
-          return safeStorage.encryptStringAsync(text)
-      } else if (safeStorage.isEncryptionAvailable()) return safeStorage.encryptString(text)
-      throw storeError(
-        "KEYCHAIN_LOCKED",
-        "safeStorage cannot encrypt yet",
-        "open the session after `app.whenReady()`; if it was, unlock the keychain and try again",
-      )
+      const isLinux = process.platform === "linux"
+      if (isLinux && safeStorage.getSelectedStorageBackend?.() === "basic_text") throw noKeychain()
+      const sealed = await encrypt(safeStorage, Buffer.from(key).toString("base64"))
+      // The backend is named after the desktop, even if its keychain doesn't answer.
+      if (isLinux && PUBLIC_PASSWORD_PREFIX.equals(sealed.subarray(0, 3))) throw noKeychain()
+      return sealed
     },
     async open(sealed) {
       const bytes = Buffer.from(sealed)
@@ -79,10 +80,19 @@ function refuseMissing(safeStorage: SafeStorage | undefined): void {
   throw usageError("USAGE", message)
 }
 
-/** @throws QuorateError `KEYCHAIN_UNAVAILABLE`, so that a new profile keeps its key elsewhere. */
-function refusePublicPassword(safeStorage: SafeStorage): void {
-  const backend = process.platform === "linux" ? safeStorage.getSelectedStorageBackend?.() : null
-  if (backend !== "basic_text") return
-  const message = "this desktop has no keychain for safeStorage"
-  throw storeError("KEYCHAIN_UNAVAILABLE", message)
+/** @throws QuorateError `KEYCHAIN_LOCKED`. */
+async function encrypt(safeStorage: SafeStorage, text: string): Promise<Uint8Array> {
+  if ("encryptStringAsync" in safeStorage) {
+    if (await safeStorage.isAsyncEncryptionAvailable()) return safeStorage.encryptStringAsync(text)
+  } else if (safeStorage.isEncryptionAvailable()) return safeStorage.encryptString(text)
+  throw storeError(
+    "KEYCHAIN_LOCKED",
+    "safeStorage cannot encrypt yet",
+    "open the session after `app.whenReady()`; if it was, unlock the keychain and try again",
+  )
+}
+
+/** With this error a new profile keeps its key elsewhere. */
+function noKeychain(): QuorateError {
+  return storeError("KEYCHAIN_UNAVAILABLE", "this desktop has no keychain for safeStorage")
 }

@@ -17,7 +17,7 @@ const ASKING_MS = 1_000
 
 /** Tells a locked keychain from a missing one. Only the error texts show the difference. */
 export function soundsLocked(why: string): boolean {
-  return /locked|dismissed|denied|interaction|cancell?ed/i.test(why)
+  return /locked|dismissed|denied|interaction|cancell?ed|temporarily unavailable/i.test(why)
 }
 
 /**

@@ -4,6 +4,7 @@
 import { expect, test } from "vitest"
 
 import { type SafeStorage, safeStorageKey } from "../../../../src/io/machine/keys/electron.ts"
+import { openHeldKey } from "../../../../src/io/machine/keys/held-key.ts"
 
 const KEY = new Uint8Array(32).fill(7)
 const encrypt = (text: string): Buffer => Buffer.from(`sealed ${text}`)
@@ -60,6 +61,30 @@ test.runIf(process.platform === "linux")(
     })
   },
 )
+
+test.runIf(process.platform === "linux")(
+  "Electron's safeStorage seals no key after a silent fallback to that password, but still opens one",
+  async () => {
+    const fallenBack = {
+      ...NEWER,
+      getSelectedStorageBackend: () => "gnome_libsecret",
+      encryptStringAsync: async (text: string) => Buffer.from(`v10${text}`),
+      decryptStringAsync: async (sealed: Uint8Array) => ({ result: String(sealed).slice(3) }),
+    }
+    const holder = safeStorageKey(fallenBack)
+    const earlier = await fallenBack.encryptStringAsync(Buffer.from(KEY).toString("base64"))
+
+    await expect(holder.seal(KEY)).rejects.toMatchObject({ code: "KEYCHAIN_UNAVAILABLE" })
+    expect(await holder.open(earlier)).toEqual(Buffer.from(KEY))
+  },
+)
+
+test("a safeStorage that is temporarily unavailable counts as locked", async () => {
+  const why = "safeStorage.decryptStringAsync is temporarily unavailable. Please try again."
+  const holder = safeStorageKey({ ...NEWER, decryptStringAsync: () => Promise.reject(Error(why)) })
+
+  await expect(openHeldKey(holder, KEY, {})).rejects.toMatchObject({ code: "KEYCHAIN_LOCKED" })
+})
 
 test("safeStorageKey() outside of Electron's main process fails with a sentence", () => {
   const { safeStorage } = {} as { readonly safeStorage: SafeStorage }
