@@ -1,5 +1,5 @@
 /**
- * Lays out a status and a list of devices for a terminal. Voters, generations and IDs are left out,
+ * Lays out a status and a list of devices for a terminal. Generations and IDs are left out,
  * because `--json` has them. The sentences for stages, causes, and what happens when this device
  * closes come from `core/refresh/status`. The caller passes in the time and the colours.
  */
@@ -66,7 +66,7 @@ export function statusText(status: ClusterStatus, look: StatusLook): string {
           (line, at) => (at === 0 ? `  ${paint("faint", label.padEnd(13))}` : indent) + line,
         ),
   )
-  const table = devicesText(status.members, { columns, nowMs, paint })
+  const table = devicesText(status, { columns, nowMs, paint })
   return [...headOf(status, look), "", ...rows, "", table].join("\n")
 }
 
@@ -75,7 +75,11 @@ export function headOf(status: ClusterStatus, look: StatusLook): readonly string
   const { columns, nowMs, paint, self } = look
   const { silent, title } = describeStage(status)
   const time = (ms: number): string => untilText(ms, nowMs)
-  const { closes, remedy, vanishes } = describeOutlook(status, { language: "en", self, time })
+  const { caveat, closes, remedy, vanishes } = describeOutlook(status, {
+    language: "en",
+    self,
+    time,
+  })
   const lines = (text: string): readonly string[] => wrapped(inLine(text), columns)
   const login = describeLogin(status, "en")
   const { stopsAt } = status
@@ -86,7 +90,8 @@ export function headOf(status: ClusterStatus, look: StatusLook): readonly string
     silent && closes !== null && stopsAt === undefined
       ? lines(`${title}. ${closes}`).map((line) => line.replace(title, coloured))
       : lines(title).map(coloured)
-  const risk = silent && stopsAt === undefined ? [vanishes, remedy && `${remedy}: ${INVITE}`] : []
+  const risk =
+    silent && stopsAt === undefined ? [vanishes, remedy && `${remedy}: ${INVITE}`, caveat] : []
   return [
     ...(login === null ? [] : lines(login).map((line) => paint("strong", line))),
     ...state,
@@ -212,7 +217,7 @@ const MAY = { full: "refresh", "owner-only": "use tokens", witness: "vote" } as 
 
 /** The table of `devices`. */
 export function devicesText(
-  members: readonly MemberStatus[],
+  { leader, members, quorum }: Pick<ClusterStatus, "leader" | "members" | "quorum">,
   { columns, fingerprintOf, nowMs, paint }: DevicesLook,
 ): string {
   const newest = Math.max(...members.map(({ generation }) => generation ?? 0))
@@ -225,14 +230,25 @@ export function devicesText(
     const isBehind = capability !== "witness" && generation !== null && generation < newest
     return isBehind ? "catching up" : "connected"
   }
+  const hasRoles = members.length > 1
+  // An idle cluster replaces a leader that is gone only when it needs one.
+  const roleOf = ({ connected, id, role }: MemberStatus): string =>
+    id === leader && connected && quorum ? "leader" : role
   const rows = members.map((member) => [
     member.name,
     stateOf(member),
+    ...(hasRoles ? [roleOf(member)] : []),
     ...(isMixed ? [MAY[member.capability]] : []),
     member.release ?? "-",
     ...(fingerprintOf === undefined ? [] : [fingerprintOf(member.id)]),
   ])
-  const heading = ["DEVICE", "STATE", ...(isMixed ? ["MAY"] : []), "VERSION"]
+  const heading = [
+    "DEVICE",
+    "STATE",
+    ...(hasRoles ? ["ROLE"] : []),
+    ...(isMixed ? ["MAY"] : []),
+    "VERSION",
+  ]
   const last = fingerprintOf === undefined ? [] : ["FINGERPRINT"]
   return tableText([[...heading, ...last], ...rows], paint, columns)
 }

@@ -29,14 +29,16 @@ test("`status` begins with the account, the server, and which device would take 
     "ada@example.com at login.example",
     "Ready. If this laptop closes now, desk carries on.",
     "If this laptop loses power, no token is renewed until it is back.",
-    "A third device, such as a server, prevents that: quorate invite --witness",
+    "A third device that both can always reach prevents that:",
+    "quorate invite --witness",
+    "If it is only reachable at home, a laptop that travels becomes the minority.",
     "",
     "  token        valid for 42 min",
     "  key          in a file",
     "",
-    "DEVICE  STATE      VERSION",
-    "laptop  here       -",
-    "desk    connected  -",
+    "DEVICE  STATE      ROLE     VERSION",
+    "laptop  here       leader   -",
+    "desk    connected  learner  -",
   ])
 })
 
@@ -98,9 +100,9 @@ test("`status` shows first what the user has to do, and leaves out which device 
     "  refreshes    desk",
     "  key          in a file",
     "",
-    "DEVICE  STATE               VERSION",
-    "laptop  here                -",
-    "desk    away for 3 h 2 min  -",
+    "DEVICE  STATE               ROLE     VERSION",
+    "laptop  here                voter    -",
+    "desk    away for 3 h 2 min  learner  -",
   ])
 })
 
@@ -193,7 +195,7 @@ test("no line of `status` is longer than the terminal is wide", () => {
     expect(lines.filter((line) => line.length > 80)).toEqual([])
   }
   const fingerprintOf = (): string => "7f05-7129-af16-2f16-bb2e"
-  const table = devicesText(members, { ...look, fingerprintOf })
+  const table = devicesText({ ...WELL, members }, { ...look, fingerprintOf })
   expect(table.split("\n").filter((line) => line.length > 80)).toEqual([])
   expect(table).toContain("7f05-7129-af16-2f16-bb2e")
 })
@@ -205,12 +207,18 @@ test("`devices` shows what each device may do, if not all may do the same", () =
     { ...HERE[1]!, capability: "owner-only", generation: 2, name: "tv" } as const,
   ]
 
-  expect(devicesText(members, look).split("\n")).toEqual([
-    "DEVICE  STATE        MAY         VERSION",
-    "laptop  here         refresh     -",
-    "desk    connected    vote        -",
-    "tv      catching up  use tokens  -",
+  expect(devicesText({ ...WELL, members }, look).split("\n")).toEqual([
+    "DEVICE  STATE        ROLE     MAY         VERSION",
+    "laptop  here         leader   refresh     -",
+    "desk    connected    learner  vote        -",
+    "tv      catching up  learner  use tokens  -",
   ])
+})
+
+test("`devices` does not show an unreachable device as the leader", () => {
+  const members = [LAPTOP!, { ...DESK!, role: "voter" } as const]
+
+  expect(devicesText({ leader: DESK!.id, members, quorum: true }, look)).not.toContain("leader")
 })
 
 test("`status` explains what can happen if the profile's program cannot start a courier", () => {

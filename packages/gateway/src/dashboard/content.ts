@@ -49,9 +49,9 @@ function ownerAndOutlook(status: ClusterStatus): Pick<Picture, "isEnding" | "out
   const self = status.members.find((member) => member.self)?.name ?? "quorate"
   const time = (ms: number): string => new Date(ms).toTimeString().slice(0, 8)
   const outlook = inEachLanguage((language) => {
-    const { closes, remedy, vanishes } = describeOutlook(status, { language, self, time })
+    const { caveat, closes, remedy, vanishes } = describeOutlook(status, { language, self, time })
     const stop = language === "en" ? "." : "。"
-    return [closes, vanishes, remedy && `${remedy}${stop}`].filter((text) => text !== null)
+    return [closes, vanishes, remedy && `${remedy}${stop}`, caveat].filter((text) => text !== null)
   })
   const { en, zh } = inEachLanguage((language) => describeLogin(status, language))
   const isEnding = status.stopsAt !== undefined

@@ -34,6 +34,8 @@ export interface OutlookDescription {
   readonly vanishes: string | null
   /** What the user can do to prevent that, without a full stop. Null if nothing is needed. */
   readonly remedy: string | null
+  /** When that remedy does not help. Null if there is no remedy. */
+  readonly caveat: string | null
 }
 
 const EN = {
@@ -45,7 +47,8 @@ const EN = {
     soon: "If {self} closes now, {devices} can't carry on yet. Wait a moment.",
     noSuccessor: "If {self} closes now, no device carries on",
     vanishes: "If {devices} loses power, no token is renewed until it is back.",
-    remedy: "A third device, such as a server, prevents that",
+    remedy: "A third device that both can always reach prevents that",
+    caveat: "If it is only reachable at home, a laptop that travels becomes the minority.",
     or: " or ",
   },
   /** The end of the sentence `noSuccessor`, for each cause. */
@@ -71,7 +74,8 @@ const ZH: OutlookTexts = {
     soon: "如果{self}现在关闭，{devices} 还不能接手，但很快就可以。",
     noSuccessor: "如果{self}现在关闭，没有设备会接手",
     vanishes: "如果{devices}突然断电，在它恢复之前令牌无法续期。",
-    remedy: "第三台设备（例如服务器）可以避免这种情况",
+    remedy: "两台设备随时都能连接的第三台设备可以避免这种情况",
+    caveat: "如果它只能在家里连接，带出门的笔记本电脑就会成为少数。",
     or: " 或 ",
   },
   causes: {
@@ -98,7 +102,7 @@ export interface OutlookLook {
 
 export function describeOutlook(status: OutlookStatus, look: OutlookLook): OutlookDescription {
   const { ifClosed, irreplaceable = [], members } = status
-  if (ifClosed === undefined) return { closes: null, vanishes: null, remedy: null }
+  if (ifClosed === undefined) return { closes: null, vanishes: null, remedy: null, caveat: null }
   const { causes, sentences } = TEXTS[look.language]
   const { cause, from, successors } = ifClosed
   const named = (ids: readonly MemberId[]): string =>
@@ -122,13 +126,15 @@ export function describeOutlook(status: OutlookStatus, look: OutlookLook): Outlo
   }
   // If no device carries on anyway, a power failure changes nothing.
   const atRisk = successors.length === 0 ? [] : irreplaceable
+  const needsThird = atRisk.length > 0 && members.length <= 2
   return {
     closes:
       cause === null
         ? fill(sentences.successors, successors)
         : fill(sentenceOf(cause, from !== null, { causes, sentences }), heirs),
     vanishes: atRisk.length === 0 ? null : fill(sentences.vanishes, atRisk),
-    remedy: atRisk.length === 0 || members.length > 2 ? null : sentences.remedy,
+    remedy: needsThird ? sentences.remedy : null,
+    caveat: needsThird ? sentences.caveat : null,
   }
 }
 

@@ -15,12 +15,12 @@ export async function devices(context: Context): Promise<void> {
   const { output, signal } = context
   await withSession(context, async (session) => {
     await waitForClusterState(session, signal)
-    const { members } = session.status()
-    const text = devicesText(members, {
+    const status = session.status()
+    const text = devicesText(status, {
       ...lookOf(context),
       fingerprintOf: (id) => fingerprint(keyOf(id)),
     })
     // Print now, because closing the session may have to wait for a refresh.
-    output.answer({ members: members.map(memberJson) }, text)
+    output.answer({ leader: status.leader, members: status.members.map(memberJson) }, text)
   })
 }
