@@ -2,7 +2,9 @@ import { PassThrough } from "node:stream"
 
 import { expect, test } from "vitest"
 
-import { costText } from "../src/commands/repair/takeover.ts"
+import type { ClusterStatus } from "../../../src/session/types.ts"
+import type { Context } from "../src/context.ts"
+import { costText, waitWhileAsking } from "../src/commands/repair/takeover.ts"
 import { confirmed, type Terminal } from "../src/terminal/confirm.ts"
 import { SETTLED } from "./samples.ts"
 
@@ -70,4 +72,17 @@ test("the warning of `takeover` names the device that may have sent the token, a
   const alone = costText({ type: "risky", because: "no_quorum", holder: null }, SETTLED)
   expect(alone).toMatch(/^Too few devices .* you have to log in again\.$/)
   expect(costText({ type: "safe" }, SETTLED)).toContain("there is no risk")
+})
+
+test("the wait for a moved device outlasts the restart that follows its search", async () => {
+  const asking = { ...SETTLED, cause: "restored", leader: null }
+  const restarting = { ...SETTLED, cause: "no_quorum", leader: null }
+  const moved = { ...SETTLED, cause: "restored", restoredFrom: 1_000 }
+  const statuses: ClusterStatus[] = [asking, asking, restarting, restarting]
+  const session = { status: () => statuses.shift() ?? moved }
+  const context = { output: { note: () => {} }, signal: never } as unknown as Context
+
+  await waitWhileAsking(session, context)
+
+  expect(session.status()).toBe(moved)
 })

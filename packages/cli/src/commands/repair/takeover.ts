@@ -18,7 +18,7 @@ import type {
   TakeOverPreview,
   Token,
 } from "../../../../../src/session/types.ts"
-import { waitUntil } from "../../../../../src/session/wait-for-status.ts"
+import { isReady, waitUntil } from "../../../../../src/session/wait-for-status.ts"
 import { confirmed } from "../../terminal/confirm.ts"
 import type { Context } from "../../context.ts"
 import { orAborted } from "../../../../../src/session/keep-alive.ts"
@@ -55,19 +55,22 @@ export async function takeover(context: Context, { yes = false }: TakeoverOption
   })
 }
 
-/** How long a moved member asks the other devices before it restarts, in ms. */
-const ASKING_MS = 35_000
+/** How long a moved member asks the other devices and then restarts, at most, in ms. */
+const ASKING_MS = 40_000
 
-/** Waits while the member asks the other devices whether its own files are up to date. */
+/**
+ * Waits while the member asks the other devices whether its own files are up to date. It then
+ * restarts, and its status shows the result only after it has applied its log again.
+ */
 export async function waitWhileAsking(
-  session: Session,
+  session: Pick<Session, "status">,
   { output, signal }: Context,
 ): Promise<void> {
   const isAsking = ({ cause, restoredFrom }: ClusterStatus): boolean =>
     cause === "restored" && restoredFrom === undefined
   if (!isAsking(session.status())) return
   output.note("asking your other devices whether the files of this one are up to date")
-  await waitUntil(session, signal, ASKING_MS, (status) => !isAsking(status))
+  await waitUntil(session, signal, ASKING_MS, (status) => !isAsking(status) && isReady(status))
 }
 
 interface Outcome {
