@@ -5,7 +5,7 @@
  */
 
 import { existsSync, readFileSync } from "node:fs"
-import { basename, dirname, join, resolve } from "node:path"
+import { basename, dirname, isAbsolute, join, resolve } from "node:path"
 import { fileURLToPath } from "node:url"
 import { getCallSites } from "node:util"
 
@@ -35,6 +35,15 @@ export const isQuorateExecutable = (): boolean => typeof QUORATE_EXECUTABLE !== 
 export const PROGRAM_OPTION = "--quorate-program="
 
 /**
+ * The executable with which this process starts others. An upgrade of Node may have deleted its
+ * file since. The link through which this process was started then leads to the new one.
+ */
+export function currentExecutable(): string {
+  const { argv0, execPath } = process
+  return existsSync(execPath) || !isAbsolute(argv0) ? execPath : argv0
+}
+
+/**
  * The program and first arguments that start this `quorate` command again.
  *
  * @param flags - options for Node. The executable has its own inside and takes none on its command
@@ -42,7 +51,8 @@ export const PROGRAM_OPTION = "--quorate-program="
  */
 export function ownCommand(flags: readonly string[]): readonly [string, ...string[]] {
   const [, script = ""] = process.argv
-  return isQuorateExecutable() ? [process.execPath] : [process.execPath, ...flags, script]
+  const executable = currentExecutable()
+  return isQuorateExecutable() ? [executable] : [executable, ...flags, script]
 }
 
 /** Whether this executable contains its program and can't run another file. */

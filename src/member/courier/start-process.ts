@@ -12,6 +12,7 @@ import type { Socket } from "node:net"
 import { fileURLToPath } from "node:url"
 import {
   asNode,
+  currentExecutable,
   isElectron,
   isMacStore,
   programBeside,
@@ -89,7 +90,7 @@ export function startDetached(args: readonly string[], pipe: boolean = false): C
   // Loaded late, because the courier also loads this file but seldom starts a process, and callers
   // wait for the courier's own start.
   const { spawn } = process.getBuiltinModule("node:child_process")
-  const child = spawn(process.execPath, isNode ? asNode(args) : args, {
+  const child = spawn(currentExecutable(), isNode ? asNode(args) : args, {
     detached: true,
     windowsHide: true,
     cwd: "/",

@@ -1,9 +1,15 @@
+import { spawnSync } from "node:child_process"
 import { join } from "node:path"
 import { pathToFileURL } from "node:url"
 
 import { expect, onTestFinished, test } from "vitest"
 
-import { asNode, pathOf, programBeside } from "../../../src/io/machine/own-program.ts"
+import {
+  asNode,
+  currentExecutable,
+  pathOf,
+  programBeside,
+} from "../../../src/io/machine/own-program.ts"
 
 test("a program lies beside its file, in the language of that file, or there is none", () => {
   const beside = new URL("../../../src/member/courier/start-process.ts", import.meta.url).href
@@ -26,4 +32,20 @@ test("an Electron that may not run files as Node does gets arguments that make i
   onTestFinished(() => void Reflect.deleteProperty(process.versions, "electron"))
 
   expect(asNode(["program.cjs"])).toEqual(["program.cjs", "--type=relauncher", "--no-sandbox"])
+})
+
+test("after an upgrade has deleted this Node, other processes start through the link that started it", () => {
+  const module = new URL("../../../src/io/machine/own-program.ts", import.meta.url).href
+  const link = join(import.meta.dirname, "bin", "node")
+  const program = `import { currentExecutable } from "${module}"
+    process.execPath += ".deleted"
+    process.stdout.write(currentExecutable())`
+
+  const { stdout } = spawnSync(process.execPath, ["--input-type=module", "-e", program], {
+    argv0: link,
+    encoding: "utf8",
+  })
+
+  expect(stdout).toBe(link)
+  expect(currentExecutable()).toBe(process.execPath)
 })

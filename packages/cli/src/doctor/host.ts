@@ -9,6 +9,7 @@ import { connectToHost } from "../../../../src/io/machine/guests/guest-socket.ts
 import { machineLock } from "../../../../src/io/machine/lock.ts"
 import { processesWith } from "../../../../src/io/machine/lock-holder.ts"
 import type { ProfileDirectory } from "../../../../src/io/machine/profile.ts"
+import { brokenServiceText, REPAIR_SERVICE } from "../service/system.ts"
 import { type Check, check, faultFrom } from "./check.ts"
 
 const NAME = "host"
@@ -25,6 +26,12 @@ export interface Host {
 export async function checkHost(directory: ProfileDirectory): Promise<Host> {
   const found = await hostCheck(directory)
   return { check: found, answers: found.result === "ok" }
+}
+
+/** Returns nothing unless a service is installed and can't start. */
+export function checkService(profile: string): readonly Check[] {
+  const broken = brokenServiceText(profile)
+  return broken === null ? [] : [check("fault", "service", broken, REPAIR_SERVICE)]
 }
 
 async function hostCheck(directory: ProfileDirectory): Promise<Check> {

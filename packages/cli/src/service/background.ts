@@ -1,25 +1,15 @@
 /**
  * Keeps a profile's member running in a background process until the machine restarts. This is for
- * systems that can't start services, such as containers and Linux without systemd. The process
- * holds a lock, which shows that it is alive, and ends when the file `background` is removed.
+ * systems that can't start services, such as containers and Linux without systemd.
  */
 
-import { existsSync, watch, writeFileSync } from "node:fs"
-import { join } from "node:path"
+import { existsSync } from "node:fs"
 
 import { removeDraft } from "../../../../src/io/files/name-draft.ts"
-import { isFreeWithin, machineLock } from "../../../../src/io/machine/lock.ts"
+import { isFreeWithin } from "../../../../src/io/machine/lock.ts"
 import { startApart } from "../own-process.ts"
+import { isRunning, lockPath, requestStop } from "./stop-file.ts"
 
-const backgroundLock = (profile: string): string => join(profile, "background.lock")
-/**
- * Removing either file ends the process. quorate 0.2 removes the lock. Windows doesn't allow that
- * while the process has it open, so there is a second file.
- */
-const signsOf = (profile: string): readonly string[] => [
-  join(profile, "background"),
-  backgroundLock(profile),
-]
 /**
  * How long the process may take to release its lock, in ms. It does that before it stops the
  * member.
@@ -31,14 +21,7 @@ export function startBackground(profile: string): void {
 }
 
 export function runsInBackground(profile: string): boolean {
-  const path = backgroundLock(profile)
-  if (!existsSync(path)) return false
-  const lock = machineLock(path)
-  try {
-    return !lock.tryAcquire()
-  } finally {
-    lock.close()
-  }
+  return isRunning(profile, "background")
 }
 
 /**
@@ -46,40 +29,14 @@ export function runsInBackground(profile: string): boolean {
  * again.
  */
 export function ranInBackground(profile: string): boolean {
-  return existsSync(backgroundLock(profile))
+  return existsSync(lockPath(profile, "background"))
 }
 
 /** Asks the process to finish. @returns false if there was none. */
 export async function endBackground(profile: string): Promise<boolean> {
   const wasThere = runsInBackground(profile)
-  signsOf(profile).forEach((sign) => removeDraft(sign))
-  const lock = backgroundLock(profile)
+  requestStop(profile, "background")
+  const lock = lockPath(profile, "background")
   if (existsSync(lock) && (await isFreeWithin(lock, ENDING_MS))) removeDraft(lock)
   return wasThere
-}
-
-/**
- * For the background process: returns a signal that is aborted when the process should end, or null
- * if another one is running already.
- */
-export function backgroundSignal(profile: string): AbortSignal | null {
-  const path = backgroundLock(profile)
-  const lock = machineLock(path)
-  if (!lock.tryAcquire()) {
-    lock.close()
-    return null
-  }
-  const ended = new AbortController()
-  const [sign = ""] = signsOf(profile)
-  writeFileSync(sign, "", { mode: 0o600 })
-  const watchers = signsOf(profile).map((file) => watch(file, { persistent: false }, look))
-  return ended.signal
-
-  function look(): void {
-    if (signsOf(profile).every((file) => existsSync(file))) return
-    watchers.forEach((watcher) => watcher.close())
-    // Without this line the lock would be garbage-collected, and released, much earlier.
-    lock.close()
-    ended.abort()
-  }
 }

@@ -26,8 +26,8 @@ export interface Service {
    */
   readonly always?: Call
   readonly uninstall: readonly Call[]
-  /** Ends the service until it is installed again or the machine starts. */
-  readonly stop: Call
+  /** Ends the service until it is installed again. */
+  readonly stop: readonly Call[]
   /** The command that shows what the service printed. Missing if the system doesn't keep it. */
   readonly log?: string
   /** Exits with 0 while the service runs. */
@@ -72,8 +72,19 @@ export function serviceOf({ command, isDefault, profile, unitFolder }: ServiceOp
   const words = [...command, "run", "--profile", profile]
   if (process.platform === "darwin") return launchAgent(name, words)
   return process.platform === "win32"
-    ? windowsTask(name, words)
+    ? windowsTask(name, [...words, "--task"])
     : systemdUnit(name, words, unitFolder)
+}
+
+/** Reads the command line back from the text of an installed service. */
+export function commandIn(text: string): readonly string[] {
+  if (process.platform === "darwin") {
+    const [list = ""] = /<array>.*?<\/array>/s.exec(text) ?? []
+    return [...list.matchAll(/<string>([^<]*)/g)].map(([, word = ""]) => fromXmlText(word))
+  }
+  return process.platform === "win32"
+    ? quotedWords(fromXmlText(/<Arguments>([^<]*)/.exec(text)?.[1] ?? ""))
+    : quotedWords(/^ExecStart=(.*)/m.exec(text)?.[1]).map(fromSystemdWord)
 }
 
 function systemdUnit(
@@ -117,7 +128,7 @@ WantedBy=default.target
     // there.
     always: ["loginctl", "--no-ask-password", "enable-linger", userInfo().username],
     uninstall: [systemctl("disable", "--now", unit)],
-    stop: systemctl("stop", unit),
+    stop: [systemctl("stop", unit)],
     log: `journalctl --user --unit ${unit} --lines 20`,
     status: systemctl("is-active", "--quiet", unit),
   }
@@ -133,6 +144,10 @@ function systemdWord(word: string, isCommand = true): string {
     .replaceAll("%", "%%")
     .replaceAll("\n", String.raw`\n`)
   return `"${isCommand ? escaped.replaceAll("$", "$$$$") : escaped}"`
+}
+
+function fromSystemdWord(word: string): string {
+  return word.replaceAll(/\\.|%%|\$\$/g, (pair) => (pair === String.raw`\n` ? "\n" : pair.slice(1)))
 }
 
 function launchAgent(name: string, words: readonly string[]): Service {
@@ -173,12 +188,18 @@ ${environment}  </dict>
 `,
     install: [["launchctl", "bootstrap", domain, path]],
     uninstall: [["launchctl", "bootout", `${domain}/${label}`]],
-    stop: ["launchctl", "bootout", `${domain}/${label}`],
+    stop: [["launchctl", "bootout", `${domain}/${label}`]],
     // `launchctl list` also lists agents that have ended.
     status: ["/bin/sh", "-c", `launchctl list "$0" | grep -q '"PID"'`, label],
   }
 }
 
+/**
+ * The task runs `conhost --headless`, so that no window opens. That has two consequences.
+ * `schtasks /End` ends only `conhost` (syncthing/docs#582), so `system.ts` also removes the stop
+ * file of `run --task`. And `conhost` always exits with 0 (microsoft/terminal#17178), so
+ * `RestartOnFailure` never applies: a trigger starts the task every minute unless it is running.
+ */
 function windowsTask(name: string, words: readonly string[]): Service {
   const path = join(homedir(), "AppData", "Local", `${name}-task.xml`)
   const schtasks = systemProgram("schtasks")
@@ -196,15 +217,18 @@ function windowsTask(name: string, words: readonly string[]): Service {
     <LogonTrigger>
       <UserId>${xmlText(`${domain}\\${user}`)}</UserId>
     </LogonTrigger>
+    <TimeTrigger>
+      <Repetition>
+        <Interval>PT1M</Interval>
+      </Repetition>
+      <StartBoundary>2020-01-01T00:00:00</StartBoundary>
+    </TimeTrigger>
   </Triggers>
   <Settings>
     <DisallowStartIfOnBatteries>false</DisallowStartIfOnBatteries>
     <StopIfGoingOnBatteries>false</StopIfGoingOnBatteries>
     <ExecutionTimeLimit>PT0S</ExecutionTimeLimit>
-    <RestartOnFailure>
-      <Interval>PT1M</Interval>
-      <Count>10</Count>
-    </RestartOnFailure>
+    <MultipleInstancesPolicy>IgnoreNew</MultipleInstancesPolicy>
   </Settings>
   <Actions>
     <Exec>
@@ -222,7 +246,10 @@ function windowsTask(name: string, words: readonly string[]): Service {
       [schtasks, "/End", "/TN", name],
       [schtasks, "/Delete", "/F", "/TN", name],
     ],
-    stop: [schtasks, "/End", "/TN", name],
+    stop: [
+      [schtasks, "/Change", "/TN", name, "/DISABLE"],
+      [schtasks, "/End", "/TN", name],
+    ],
     // `schtasks /Query` answers in the system's language, so it can't be parsed.
     status: [
       systemProgram("WindowsPowerShell\\v1.0\\powershell"),
@@ -232,6 +259,15 @@ function windowsTask(name: string, words: readonly string[]): Service {
       `exit [int]((Get-ScheduledTask -TaskName '${name}').State -ne 'Running')`,
     ],
   }
+}
+
+/** Returns what is between each pair of double quotes. Escapes stay as they are. */
+function quotedWords(line = ""): readonly string[] {
+  return [...line.matchAll(/"((?:\\.|[^"\\])*)"/g)].map(([, word = ""]) => word)
+}
+
+function fromXmlText(text: string): string {
+  return text.replaceAll("&lt;", "<").replaceAll("&gt;", ">").replaceAll("&amp;", "&")
 }
 
 function xmlText(text: string): string {

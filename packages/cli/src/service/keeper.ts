@@ -10,9 +10,9 @@ import { shellWord } from "../../../../src/core/base/typed.ts"
 import { commandFor } from "../../../gateway/src/user-logins.ts"
 import { connectToHost } from "../../../../src/io/machine/guests/guest-socket.ts"
 import { isFreeWithin } from "../../../../src/io/machine/lock.ts"
-import { ownCommand } from "../../../../src/io/machine/own-program.ts"
 import { openProfileDirectory } from "../../../../src/io/machine/profile.ts"
 import { endBackground, runsInBackground, startBackground } from "./background.ts"
+import { lastingCommand } from "./lasting-command.ts"
 import type { Context } from "../context.ts"
 import { canAsk, confirmed } from "../terminal/confirm.ts"
 import {
@@ -113,7 +113,7 @@ async function waitForHostEnd(profile: string): Promise<void> {
  * /usr/bin and /bin.
  */
 function cronLine(profile: string): string {
-  const program = ownCommand([]).map(shellWord).join(" ")
+  const program = lastingCommand([]).map(shellWord).join(" ")
   const command = commandFor(profile).replace("quorate", () => program)
   // In a crontab `%` ends the command.
   return `@reboot ${command} up`.replaceAll("%", String.raw`\%`)

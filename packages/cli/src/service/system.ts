@@ -4,14 +4,15 @@
  */
 
 import { spawnSync } from "node:child_process"
-import { existsSync, mkdirSync, rmdirSync, rmSync, writeFileSync } from "node:fs"
-import { dirname } from "node:path"
+import { existsSync, mkdirSync, readFileSync, rmdirSync, rmSync, writeFileSync } from "node:fs"
+import { dirname, isAbsolute } from "node:path"
 
-import { codeOf } from "../../../../src/core/base/errors.ts"
-import { ownCommand } from "../../../../src/io/machine/own-program.ts"
+import { attempt, codeOf } from "../../../../src/core/base/errors.ts"
 import { defaultProfileDirectory, systemSpelling } from "../../../../src/io/machine/profile.ts"
 import { FOR_WAITING } from "../own-process.ts"
-import { type Call, type Service, serviceOf } from "./files.ts"
+import { type Call, commandIn, type Service, serviceOf } from "./files.ts"
+import { lastingCommand } from "./lasting-command.ts"
+import { isRunning, requestStop } from "./stop-file.ts"
 
 /** The longest wait for a service manager, in ms. It answers quickly or not at all. */
 const ANSWER_MS = 20_000
@@ -42,7 +43,7 @@ export function ownService(named: string): Service {
   return serviceOf({
     profile,
     isDefault: profile === systemSpelling(defaultProfileDirectory()),
-    command: ownCommand(FOR_WAITING),
+    command: lastingCommand(FOR_WAITING),
     unitFolder: unitFolder(),
   })
 }
@@ -68,7 +69,7 @@ export function installService(profile: string): Installed {
   const { always, encoding = "utf8", install, path, text, uninstall } = service
   // A loaded launch agent can't be loaded again. systemd needs no such step, because it can restart
   // a unit.
-  if (process.platform !== "linux" && existsSync(path)) uninstall.forEach(run)
+  if (process.platform !== "linux" && existsSync(path)) endService(profile, uninstall)
   mkdirSync(dirname(path), { recursive: true })
   writeFileSync(path, text, { encoding, mode: 0o600 })
   for (const call of install) {
@@ -84,7 +85,7 @@ export function installService(profile: string): Installed {
 export function uninstallService(profile: string): boolean {
   const { path, uninstall } = ownService(profile)
   if (!existsSync(path)) return false
-  uninstall.forEach(run)
+  endService(profile, uninstall)
   removeFile(path)
   return true
 }
@@ -107,7 +108,13 @@ function removeFile(path: string): void {
 
 /** Ends the service until `installService` starts it again. */
 export function stopService(profile: string): void {
-  run(ownService(profile).stop)
+  endService(profile, ownService(profile).stop)
+}
+
+/** The process of a Windows task outlives these calls, and has to be asked to end. */
+function endService(profile: string, calls: readonly Call[]): void {
+  calls.forEach(run)
+  requestStop(profile, "task")
 }
 
 export function serviceState(profile: string): {
@@ -117,8 +124,26 @@ export function serviceState(profile: string): {
 } {
   const service = ownService(profile)
   const installed = existsSync(service.path)
-  return { service, installed, running: installed && run(service.status) === null }
+  const running = installed && (isRunning(profile, "task") || run(service.status) === null)
+  return { service, installed, running }
 }
+
+/**
+ * Says that the installed service can't start, because Node or quorate is no longer where it was.
+ * Returns null if both are there, or if there is no service.
+ */
+export function brokenServiceText(profile: string): string | null {
+  const command = attempt(() => {
+    const { encoding = "utf8", path } = ownService(profile)
+    return commandIn(readFileSync(path, encoding))
+  })
+  const missing = command
+    ?.slice(0, command.indexOf("run"))
+    .find((word) => isAbsolute(word) && !existsSync(word))
+  return missing === undefined ? null : `the service can't start, because ${missing} is gone`
+}
+
+export const REPAIR_SERVICE = "to repair it: quorate service install"
 
 function runPatiently(call: Call): string | null {
   const endsAtMs = performance.now() + LAUNCHD_BUSY.ms

@@ -4,7 +4,7 @@ import { dirname, join } from "node:path"
 
 import { expect, test, vi } from "vitest"
 
-import { type Service, serviceOf } from "../../src/service/files.ts"
+import { commandIn, type Service, serviceOf } from "../../src/service/files.ts"
 import { isPosix, pretend } from "../../../../test/helpers/portable.ts"
 import { directory } from "../../../../test/session/profiles.ts"
 
@@ -97,10 +97,33 @@ test("a Windows task starts when its user logs in, and has no time limit", () =>
   expect(install[0]?.slice(1)).toEqual(["/Create", "/F", "/TN", name, "/XML", path])
 })
 
+test("a Windows task is started again after a crash, but not while it is stopped", () => {
+  const { name, stop, text } = service("win32")
+
+  expect(text).toMatch(/<TimeTrigger>\s*<Repetition>\s*<Interval>PT1M</)
+  expect(text).toContain("<MultipleInstancesPolicy>IgnoreNew<")
+  expect(stop[0]?.slice(1)).toEqual(["/Change", "/TN", name, "/DISABLE"])
+  expect(commandIn(text).at(-1)).toBe("--task")
+})
+
+test.each(["linux", "darwin", "win32"] as const)(
+  "the command can be read back from the service's file on %s",
+  (platform) => {
+    const command = [String.raw`C:\new & 100% $HOME\<node>`, "--no-opt", "/opt/entry.cjs"]
+    pretend(platform)
+    const { text } = serviceOf({ profile: "/p", isDefault: true, command })
+
+    expect(commandIn(text).slice(0, 4)).toEqual([...command, "run"])
+  },
+)
+
 test("a Windows service uses absolute paths, so it never starts a program from the working directory", () => {
   const { install, status, stop, text, uninstall } = service("win32")
   const [, command] = /<Command>(.+)<\/Command>/.exec(text) ?? []
 
-  for (const program of [command, ...[...install, ...uninstall, stop, status].map(([one]) => one)])
+  for (const program of [
+    command,
+    ...[...install, ...uninstall, ...stop, status].map(([one]) => one),
+  ])
     expect(program).toMatch(/^[A-Z]:\\Windows\\System32\\.+\.exe$/i)
 })

@@ -1,20 +1,29 @@
-import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs"
-import { join, sep } from "node:path"
+import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
+import { dirname, join, sep } from "node:path"
 
 import { expect, test, vi } from "vitest"
 
 import { FOR_WAITING } from "../../src/own-process.ts"
-import { installService, ownService, serviceState } from "../../src/service/system.ts"
+import { stopSignal } from "../../src/service/stop-file.ts"
+import {
+  brokenServiceText,
+  installService,
+  ownService,
+  serviceState,
+  stopService,
+  uninstallService,
+} from "../../src/service/system.ts"
+import { serviceOf } from "../../src/service/files.ts"
 import { pretend } from "../../../../test/helpers/portable.ts"
 import { directory } from "../../../../test/session/profiles.ts"
 
 test.runIf(process.platform === "linux")(
   "the service starts Node with little memory for new objects, because an idle member creates few",
   () => {
-    const words = [process.execPath, ...FOR_WAITING, process.argv[1], "run"]
+    const words = [...FOR_WAITING, process.argv[1], "run"]
 
     expect(ownService(directory()).text).toContain(
-      `ExecStart=${words.map((word) => `"${word}"`).join(" ")}`,
+      `" ${words.map((word) => `"${word}"`).join(" ")}`,
     )
   },
 )
@@ -82,4 +91,40 @@ test("on Windows a profile has only one service, however its path is spelled", (
     expect(ownService(spelled)).toEqual(ownService(other))
   expect(ownService(`${at}/QUORATE`).name).toBe("quorate")
   expect(ownService(other).name).toMatch(/^quorate-/)
+})
+
+/** Writes the file of the profile's service without calling a service manager. */
+function writeService(profile: string, command: readonly string[]): void {
+  const { encoding, path } = ownService(profile)
+  mkdirSync(dirname(path), { recursive: true })
+  writeFileSync(path, serviceOf({ command, isDefault: false, profile }).text, { encoding })
+}
+
+test.runIf(process.platform === "linux").each([stopService, uninstallService])(
+  "the process of a Windows task outlives `schtasks /End`, and %o ends it",
+  async (end) => {
+    const profile = directory()
+    vi.stubEnv("HOME", directory())
+    const stopped = stopSignal(profile, "task")
+    pretend("win32")
+    writeService(profile, ["node", "entry.cjs"])
+
+    end(profile)
+
+    await expect.poll(() => stopped?.aborted).toBe(true)
+  },
+)
+
+test.runIf(process.platform === "linux")("a service whose Node is gone is reported", () => {
+  const [profile, node] = [directory(), join(directory(), "node")]
+  vi.stubEnv("HOME", directory())
+  vi.stubEnv("PATH", "")
+  expect(brokenServiceText(profile)).toBeNull()
+  writeFileSync(node, "")
+  writeService(profile, [node, "--no-opt", import.meta.filename])
+  expect(brokenServiceText(profile)).toBeNull()
+
+  rmSync(node)
+
+  expect(brokenServiceText(profile)).toContain(`${node} is gone`)
 })

@@ -19,7 +19,7 @@ import type { PersonOptions } from "../../../core/ports/key-holder.ts"
 import { homeDirectory } from "../home.ts"
 import { isWindows } from "../windows/access.ts"
 import { answerWithin, soundsLocked, waitLimitMs } from "./key-wait.ts"
-import { asNode, isElectron, programBeside } from "../own-program.ts"
+import { asNode, currentExecutable, isElectron, programBeside } from "../own-program.ts"
 import { pickVariables } from "../program-environment.ts"
 
 /** What the program answers, with exit code 1, if the keychain doesn't have the key. */
@@ -207,7 +207,7 @@ function ownProgram(verb: string): readonly string[] {
     throw keychainUnavailable(null, "this build doesn't contain the program that reads it")
   if (process.platform === "linux" && sessionBus() === null)
     throw keychainUnavailable(null, "no session bus")
-  return [process.execPath, ...asNode([path, verb])]
+  return [currentExecutable(), ...asNode([path, verb])]
 }
 
 function environment(helper: string | null): Readonly<Record<string, string>> {

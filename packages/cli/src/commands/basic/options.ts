@@ -147,8 +147,9 @@ function addKeeping(program: Command, context: () => Context): void {
       "overwrite that file instead of replacing it, for containers that have only the file mounted",
     )
     .option("--until-stdin-ends", STDIN_HELP)
-    // Only `quorate up` uses it.
+    // Only `quorate up` and the service use these.
     .addOption(new Option("--background").hideHelp())
+    .addOption(new Option("--task").hideHelp())
     .addHelpText("after", RUN_EXAMPLE)
     .action(loadedAction(context, () => import("./run.ts"), "run"))
   const service = program

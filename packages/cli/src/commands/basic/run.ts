@@ -11,7 +11,7 @@ import { outdatedError } from "../../../../../src/core/refresh/state/levels.ts"
 import type { Session, SessionEvent } from "../../../../../src/session/types.ts"
 import type { ClusterOptions } from "../../../../../src/io/wire/options/session.ts"
 import { systemClock } from "../../../../../src/io/machine/clock.ts"
-import { backgroundSignal } from "../../service/background.ts"
+import { type ProcessKind, stopSignal } from "../../service/stop-file.ts"
 import { abortOf, type Context } from "../../context.ts"
 import { Interrupted } from "../../exit.ts"
 import { printedFailure, usage } from "../../failure.ts"
@@ -35,6 +35,8 @@ export type Tell = (event: PrintedEvent) => void
 interface RunOptions extends Pick<ClusterOptions, "mdns" | "relay"> {
   /** Set if another command started this process in the background, without a terminal. */
   readonly background?: boolean
+  /** Set if the service's task on Windows started this process. */
+  readonly task?: boolean
   readonly untilStdinEnds?: boolean
   readonly witness?: boolean
   readonly writeToken?: string
@@ -48,15 +50,16 @@ const WITNESS_RETRY_MS = 1_000
 const SERVING_MS = 5_000
 
 export async function run(base: Context, options: RunOptions): Promise<void> {
-  const { background, tokenFormat, tokenInPlace, untilStdinEnds, witness, writeToken, ...cluster } =
-    options
+  const { background, task, untilStdinEnds, ...others } = options
+  const { tokenFormat, tokenInPlace, witness, writeToken, ...cluster } = others
   if ((tokenFormat ?? tokenInPlace) !== undefined && writeToken === undefined) {
     throw usage(
       `--token-${tokenFormat === undefined ? "in-place" : "format"} needs --write-token FILE`,
     )
   }
   const file = writeToken === undefined ? null : tokenFile(writeToken, tokenFormat, tokenInPlace)
-  const context = background === true ? backgroundContext(base) : untilStopped(base, untilStdinEnds)
+  const kind = task === true ? "task" : background === true ? "background" : null
+  const context = kind === null ? untilStopped(base, untilStdinEnds) : withStopFile(base, kind)
   if (context === null) return
   const { output, signal } = context
   const tell = eventPrinter(output)
@@ -135,10 +138,10 @@ export function untilStopped(context: Context, withStdin = false): Context {
 
 const END_OF_STDIN = "the end of stdin"
 
-/** Returns the context of the background process. Null if another one is running already. */
-function backgroundContext(context: Context): Context | null {
+/** Returns the context of a process without a terminal. Null if another one is running already. */
+function withStopFile(context: Context, kind: ProcessKind): Context | null {
   requireProfile(context.profile)
-  const ended = backgroundSignal(context.profile)
+  const ended = stopSignal(context.profile, kind)
   return ended && { ...context, signal: AbortSignal.any([context.signal, ended]) }
 }
 

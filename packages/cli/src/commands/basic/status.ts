@@ -14,6 +14,7 @@ import { statusLine, type StatusLook, statusText } from "../../terminal/status-t
 import { storeStatusText, storeWarnings } from "../../terminal/store-status.ts"
 import { clockText, untilText } from "../../terminal/text.ts"
 import { isHosted } from "../../service/keeper.ts"
+import { brokenServiceText, REPAIR_SERVICE } from "../../service/system.ts"
 import { thisDevice } from "../../terminal/this-device.ts"
 import { isProfile, keepSession, waitForClusterState, withSession } from "../../with-session.ts"
 
@@ -37,7 +38,8 @@ export async function status(context: Context, options: StatusOptions): Promise<
     // Print before the session closes, because closing may have to wait for a refresh.
     const warnings = store === undefined ? "" : await storeWarnings(store)
     const programs = store === undefined ? await programStates(profile) : []
-    const idle = runsOn || now.stage === "relogin" ? "" : `\n${output.prose(NOT_RUNNING)}`
+    const idle =
+      runsOn || now.stage === "relogin" ? "" : `\n${output.prose(notRunningText(profile))}`
     const text = statusBlock(now, context) + idle + warnings + programsText(profile, programs)
     output.answer({ ...statusJson(now), ...programsJson(programs) }, text)
   })
@@ -45,6 +47,11 @@ export async function status(context: Context, options: StatusOptions): Promise<
 
 const NOT_RUNNING =
   "quorate doesn't keep running on this device. While no other one runs it, the login gets new tokens only when a command asks. To change that: quorate up"
+
+function notRunningText(profile: string): string {
+  const broken = brokenServiceText(profile)
+  return broken === null ? NOT_RUNNING : `quorate isn't running: ${broken}; ${REPAIR_SERVICE}`
+}
 
 function statusBlock(now: ClusterStatus, context: Context): string {
   if (context.store !== undefined) return storeStatusText(now)

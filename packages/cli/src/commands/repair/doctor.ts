@@ -8,7 +8,7 @@ import type { Context } from "../../context.ts"
 import { orAborted } from "../../../../../src/session/keep-alive.ts"
 import { type Check, printChecks } from "../../doctor/check.ts"
 import { checkDisk } from "../../doctor/disk.ts"
-import { checkHost } from "../../doctor/host.ts"
+import { checkHost, checkService } from "../../doctor/host.ts"
 import { checkLifetimes, checkMembers } from "../../doctor/login.ts"
 import { checkServer } from "../../doctor/server.ts"
 import { checkStore } from "../../terminal/store-status.ts"
@@ -32,6 +32,7 @@ async function findings(context: Context): Promise<readonly Check[]> {
   return [
     ...checks,
     host.check,
+    ...checkService(context.profile),
     ...server,
     ...checkLifetimes(lifetimes),
     ...members,

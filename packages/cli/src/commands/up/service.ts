@@ -6,7 +6,13 @@
 import { usageError } from "../../../../../src/core/base/errors.ts"
 import { endBackground, runsInBackground } from "../../service/background.ts"
 import type { Context } from "../../context.ts"
-import { installService, serviceState, uninstallService } from "../../service/system.ts"
+import {
+  brokenServiceText,
+  installService,
+  REPAIR_SERVICE,
+  serviceState,
+  uninstallService,
+} from "../../service/system.ts"
 import { requireProfile } from "../../with-session.ts"
 
 export async function install({ output, profile }: Context): Promise<void> {
@@ -52,7 +58,9 @@ export function status({ output, profile }: Context): void {
   const { installed, running, service } = serviceState(profile)
   const isApart = !running && runsInBackground(profile)
   output.answer({ installed, running: running || isApart }, textOf())
-  if (installed && !running && service.log !== undefined)
+  const broken = brokenServiceText(profile)
+  if (broken !== null) output.note(`${broken}; ${REPAIR_SERVICE}`)
+  else if (installed && !running && service.log !== undefined)
     output.note(`to see what it printed: ${service.log}`)
 
   function textOf(): string {

@@ -1,0 +1,67 @@
+/**
+ * Lets one command end a long-running `quorate run` on every system, because Windows has no signal
+ * for a clean shutdown. The process holds a lock in the profile, which shows that it is alive, and
+ * ends when its stop file is removed.
+ */
+
+import { existsSync, watch, writeFileSync } from "node:fs"
+import { join } from "node:path"
+
+import { removeDraft } from "../../../../src/io/files/name-draft.ts"
+import { machineLock } from "../../../../src/io/machine/lock.ts"
+
+/** The process that `quorate up` starts itself, or the one that a Windows task starts. */
+export type ProcessKind = "background" | "task"
+
+export function lockPath(profile: string, kind: ProcessKind): string {
+  return join(profile, `${kind}.lock`)
+}
+
+/**
+ * Removing either file ends the process. quorate 0.2 removes the lock. Windows doesn't allow that
+ * while the process has it open, so there is a second file.
+ */
+function stopFiles(profile: string, kind: ProcessKind): readonly [string, string] {
+  return [join(profile, kind), lockPath(profile, kind)]
+}
+
+export function isRunning(profile: string, kind: ProcessKind): boolean {
+  const path = lockPath(profile, kind)
+  if (!existsSync(path)) return false
+  const lock = machineLock(path)
+  try {
+    return !lock.tryAcquire()
+  } finally {
+    lock.close()
+  }
+}
+
+/** Asks the process to end, and doesn't wait for that. */
+export function requestStop(profile: string, kind: ProcessKind): void {
+  for (const file of stopFiles(profile, kind)) removeDraft(file)
+}
+
+/**
+ * For the process itself: returns a signal that is aborted when the process should end, or null if
+ * another one of its kind is running already.
+ */
+export function stopSignal(profile: string, kind: ProcessKind): AbortSignal | null {
+  const lock = machineLock(lockPath(profile, kind))
+  if (!lock.tryAcquire()) {
+    lock.close()
+    return null
+  }
+  const ended = new AbortController()
+  const files = stopFiles(profile, kind)
+  writeFileSync(files[0], "", { mode: 0o600 })
+  const watchers = files.map((file) => watch(file, { persistent: false }, check))
+  return ended.signal
+
+  function check(): void {
+    if (files.every((file) => existsSync(file))) return
+    watchers.forEach((watcher) => watcher.close())
+    // Without this line the lock would be garbage-collected, and released, much earlier.
+    lock.close()
+    ended.abort()
+  }
+}
