@@ -66,5 +66,6 @@ export const LATE_PARTS: Readonly<Record<string, string>> = {
   "session-process-open-profile": "src/session/process/open-profile.ts",
   "session-process-warm-up": "src/session/process/warm-up.ts",
   "session-profile-inspect": "src/session/profile/inspect.ts",
+  "session-standby-standby-profiles": "src/session/standby/standby-profiles.ts",
   "wire-options": "src/io/wire/options/session.ts",
 }

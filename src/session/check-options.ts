@@ -104,6 +104,8 @@ const WAYS: readonly unknown[] = ["browser", "device", undefined]
 /** Called before the user is asked to log in. @throws QuorateError `INVALID_OPTIONS`. */
 export function checkLoginOptions(options: LoginOptions): void {
   const { openBrowser, page, progress, timeoutMs, way } = options
+  if (options.standby !== undefined && typeof options.standby !== "boolean")
+    throw wrongOptions("standby: must be true or false")
   if (!WAYS.includes(way)) throw wrongOptions("way: must be browser or device")
   for (const [name, given] of Object.entries({ openBrowser, page, progress })) {
     if (given !== undefined && typeof given !== "function")

@@ -78,6 +78,18 @@ export interface LoginOptions extends TargetOptions {
    * Shows the user what to do. Required for a login with a code, and if no browser can be opened.
    */
   readonly progress?: ((step: LoginStep) => void) | undefined
+  /**
+   * Creates a standby login: a second grant for the same account, which only this device holds and
+   * uses while it has no quorum. Works with or without a quorum, and leaves the shared login alone.
+   * The scope, targets, refresh parameters and keys follow the shared login, so those options are
+   * ignored. Can't be combined with `tokens`.
+   *
+   * Warn the user first: a server that allows one grant for each user and client revokes the shared
+   * login on all devices when it issues this one.
+   *
+   * @defaultValue false
+   */
+  readonly standby?: boolean | undefined
   /** Logs in only if it is needed, and otherwise returns the current token. @defaultValue false */
   readonly ifNeeded?: boolean | undefined
   /** Cancels the login. */

@@ -33,6 +33,7 @@ import {
 } from "./login/provider.ts"
 import type { KnownProvider } from "./profile/inspect.ts"
 import { ofUnknownOrigin, removeInvited } from "./remove-invited.ts"
+import type { FallbackCoordinator } from "./standby/coordinator.ts"
 import { loginRequired } from "./token-errors.ts"
 import { TokenSession } from "./tokens.ts"
 import { publicToken } from "./token-types.ts"
@@ -99,6 +100,8 @@ export interface SessionDependencies {
    * Makes an invitation. Absent if this program isn't a member and so has no profile to invite to.
    */
   readonly invite?: (options: InviteOptions) => Promise<OpenInvitation>
+  /** Creates standby logins. Absent if this program has no profile. */
+  readonly fallback?: Pick<FallbackCoordinator, "createStandby" | "standbyTemplate">
   /** Called once, when the session begins to close. */
   readonly closes?: () => void
   /** Called once, when the coordinator has closed. */
@@ -149,6 +152,7 @@ export class ClusterSession extends TokenSession implements Session {
     const login = tokensIn(given, issuedAtMs, settings)
     const options = given as LoginOptions
     if (login === null) checkLoginOptions(options)
+    if (options.standby) return keepAliveDuring(this.#logInStandby(options, login))
     const token = options.ifNeeded === true ? await this.#tokenAtHand(options) : null
     if (token !== null) return token
     const newToken = await keepAliveDuring(
@@ -195,6 +199,30 @@ export class ClusterSession extends TokenSession implements Session {
     }
   }
 
+  async #logInStandby(options: LoginOptions, given: LoginTokens | null): Promise<Token> {
+    const { coordinator, fallback } = this.#parts
+    if (given !== null) {
+      // They may be tokens of the shared grant, whose reuse would revoke it.
+      const message = "a standby login needs a new authorization, so it takes no tokens"
+      throw usageError("USAGE", message, "call `login({ standby: true })`")
+    }
+    if (fallback === undefined)
+      throw usageError("USAGE", "only a device with a profile can have a standby login")
+    this.#refuseRemoved()
+    const { standby } = this.status()
+    if (options.ifNeeded === true && (standby === "ready" || standby === "active"))
+      return this.getToken({ signal: options.signal })
+    const { logInStandby } = await loadPart(import("./login/log-in.ts"))
+    const dependencies = { coordinator, fallback, inbox: this.#inbox, queue: this.#answers }
+    return publicToken(await logInStandby(this.#untilClosed(options), dependencies), "refresh")
+  }
+
+  #untilClosed(options: LoginOptions): LoginOptions {
+    const { signal: closed } = this.#closing
+    const signal = options.signal === undefined ? closed : AbortSignal.any([options.signal, closed])
+    return { ...options, signal }
+  }
+
   /** Asks the user to log in. */
   async #logIn(options: LoginOptions): Promise<CurrentToken> {
     const { coordinator, invite, provider, sharedSecret } = this.#parts
@@ -206,19 +234,14 @@ export class ClusterSession extends TokenSession implements Session {
       )
     }
     const { logIn } = await loadPart(import("./login/log-in.ts"))
-    const { signal: closed } = this.#closing
-    const signal = options.signal === undefined ? closed : AbortSignal.any([options.signal, closed])
-    return logIn(
-      { ...options, signal },
-      {
-        coordinator,
-        provider: () => currentProvider(provider, coordinator.provider(), sharedSecret),
-        inbox: this.#inbox,
-        queue: this.#answers,
-        refuse: () => this.#refuseRemoved(),
-        store: (login, policy) => this.#store(login, policy),
-      },
-    )
+    return logIn(this.#untilClosed(options), {
+      coordinator,
+      provider: () => currentProvider(provider, coordinator.provider(), sharedSecret),
+      inbox: this.#inbox,
+      queue: this.#answers,
+      refuse: () => this.#refuseRemoved(),
+      store: (login, policy) => this.#store(login, policy),
+    })
   }
 
   async setProvider(change: ProviderChange): Promise<void> {

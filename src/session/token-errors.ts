@@ -85,18 +85,21 @@ export function loginRequired(status: ClusterStatus): QuorateError {
   })
 }
 
+const STANDBY_HINT = "To continue on this device alone, call `login({ standby: true })`."
+
 export function timedOut(status: ClusterStatus): QuorateError {
   const { cause, stage } = status
   // The status may be older than the call, and still say `ready`.
   const now = stage === "ready" ? "refreshing" : stage
   const because = cause === null ? now : `${now}, ${cause}`
   const message = `no valid token came in time (${because})`
-  const { action, detail } = describeStage({ ...status, stage: "connecting" })
+  const { action, detail } = describeStage({ ...status, stage: "connecting", standby: undefined })
   const leftMs = (status.nextAttemptAt ?? 0) - Date.now()
   const next = leftMs < 1_000 ? null : `The next attempt begins in ${Math.ceil(leftMs / 1_000)} s.`
   // If the login is about to stop, no later attempt brings a token either.
   const login = action === null && status.stopsAt !== undefined ? "Call `login()`." : null
-  const advice = [detail && `${detail}.`, action, login, next]
+  const standby = status.standby === "possible" || status.standby === "needed" ? STANDBY_HINT : null
+  const advice = [detail && `${detail}.`, action, standby ?? login, next]
     .filter((text) => text !== null)
     .join(" ")
   return new QuorateError("TIMEOUT", "retryable", message, {

@@ -126,6 +126,7 @@ const status = shape<Status>({
   expiresAt: orNull(finite),
   stopsAt: maybe(finite),
   copied: maybe(flag),
+  standby: maybe(text),
   epoch: finite,
   generation: finite,
   suspects: listOf(text),

@@ -8,6 +8,7 @@ export const COMMAND_WORDS: Readonly<Record<string, string>> = {
   "openSession({ profile, provider })": "`quorate up`",
   "joinCluster()": "`quorate join`",
   "login()": "`quorate login`",
+  "login({ standby: true })": "`quorate login --standby`",
   "login(tokens)": "`quorate login --import FILE|-`",
   "logout()": "`quorate logout`",
   "status()": "`quorate status`",

@@ -255,6 +255,28 @@ export interface ClusterStatus {
    * that is safe.
    */
   readonly quorum: boolean
+  /**
+   * Since when this session has seen no quorum, in ms since 1970. Absent if there is one, or if this
+   * is the only device.
+   */
+  readonly noQuorumSince?: number | undefined
+  /**
+   * The standby login, which this device uses without a quorum. `active`: callers get its tokens.
+   * `ready`: it exists, and callers get the shared login's tokens. `possible`: there is no quorum
+   * and no working standby login, and `login({ standby: true })` would create one. `needed`: the
+   * same, and callers have waited for two minutes, so ask the user. Absent otherwise.
+   */
+  readonly standby?: "active" | "ready" | "possible" | "needed" | undefined
+  /**
+   * True if the server revoked the shared login when it issued a standby login, so it seems to allow
+   * one grant for each user and client. quorate then stops offering a standby login.
+   */
+  readonly singleGrant?: boolean | undefined
+  /**
+   * How many refreshes this session has seen this device make for its callers without the cluster:
+   * of the standby login, or of the shared login without a quorum. Absent if none.
+   */
+  readonly fallbackRefreshes?: number | undefined
   readonly leader: MemberId | null
   readonly leaderSeenAt: number | null
   /** The member whose turn it is to refresh. */
@@ -332,6 +354,8 @@ export interface AttemptEvent {
    * turn or already had it.
    */
   readonly waitedMs: number | null
+  /** True if the attempt was for the standby login. Absent for the shared login. */
+  readonly standby?: boolean | undefined
 }
 
 export type CoordinatorEvent =

@@ -1,5 +1,6 @@
 /** Revokes a login that no device uses any more, at its authorization server (RFC 7009). */
 
+import { isRevoked } from "../../core/oauth/answers/revocation.ts"
 import type { LoginTerms, ProviderSettings } from "../../core/oauth/types.ts"
 import { sendExchange } from "./exchange.ts"
 import { tokenEndpoint } from "./token-endpoint.ts"
@@ -7,18 +8,20 @@ import { tokenEndpoint } from "./token-endpoint.ts"
 const TIMEOUT_MS = 20_000
 
 /**
- * Does nothing if the server can't be reached, or can't revoke logins. The login then expires by
- * itself.
+ * @returns false if the server can't be reached, or can't revoke logins. The login then expires by
+ *   itself.
  */
 export async function revoke(
   provider: { readonly settings: ProviderSettings; readonly clientSecret: string | null },
   refreshToken: string,
   terms?: LoginTerms,
-): Promise<void> {
+): Promise<boolean> {
   try {
     const request = await tokenEndpoint(provider).revoke(refreshToken, terms)
-    if (request !== null) await sendExchange(request, { claim: () => true, timeoutMs: TIMEOUT_MS })
+    if (request === null) return false
+    return isRevoked(await sendExchange(request, { claim: () => true, timeoutMs: TIMEOUT_MS }))
   } catch {
     // The server's metadata can't be read, so we don't know where to revoke.
+    return false
   }
 }

@@ -1,62 +1,32 @@
 /**
- * Logs the user in, with the browser or with a code for another device. Decides whether the user is
- * asked at all. If the cluster does not take the new tokens, they are revoked, so that no unused
- * login stays at the server.
+ * Plans the two kinds of interactive login: the shared login, which needs a quorum, and this
+ * device's standby login. `authorize.ts` asks the user.
  */
 
-import {
-  isQuorateError,
-  type QuorateError,
-  retryableError,
-  refusedError,
-} from "../../core/base/errors.ts"
-import { withLifetime, readTokenImport } from "../../core/oauth/import.ts"
+import { isQuorateError, type QuorateError, retryableError } from "../../core/base/errors.ts"
+import { defined } from "../../core/base/defined.ts"
 import type { TermOptions } from "../../core/oauth/login-terms.ts"
-import { readTokens } from "../../core/oauth/answers/tokens.ts"
 import { scopeWith } from "../../core/oauth/targets.ts"
-import type { ReplayPolicy, TokenResponse } from "../../core/oauth/types.ts"
-import { TIMER_MS_MAX } from "../../core/base/wait.ts"
+import type { ReplayPolicy } from "../../core/oauth/types.ts"
 import { serverOfSettings } from "../../core/oauth/servers/find.ts"
 import { throwIfForbiddenHere } from "../../core/refresh/status/permissions.ts"
-import { checkParameters } from "../../io/oauth/login/browser.ts"
-import {
-  type LoginResponse,
-  type LoginServer,
-  loginServer,
-  withKeys,
-} from "../../io/oauth/login/login.ts"
-import { loopbackRedirect } from "../../io/oauth/login/loopback-redirect.ts"
-import { revoke } from "../../io/oauth/revoke.ts"
+import { type LoginServer, loginServer } from "../../io/oauth/login/login.ts"
+import { newSigningKey } from "../../io/oauth/proofs.ts"
 import type { LoginTokens } from "../../core/ports/commands.ts"
-import type { ClusterStatus, Coordinator, CurrentToken } from "../../core/ports/coordinator.ts"
-import type { LoginEnd, Redirect } from "../../core/ports/redirect.ts"
+import type { ClusterStatus, CurrentToken } from "../../core/ports/coordinator.ts"
 import type { KnownProvider } from "../profile/inspect.ts"
+import type { FallbackCoordinator } from "../standby/coordinator.ts"
+import { revokesOneGrant, standbyScope } from "../standby/matching.ts"
 import type { LoginOptions } from "../types.ts"
-import { orAborted } from "../keep-alive.ts"
-import { type AnswerQueue, loopbackUri, pageHelp, type RedirectInbox } from "./redirect-inbox.ts"
-import { askPerson, pageOf, wayOf } from "./ask-person.ts"
-import { requestedAccess, type RequestedAccess, refuseTargets } from "./given-tokens.ts"
-import { policyOf } from "./provider.ts"
+import { requestedAccess, refuseTargets } from "./given-tokens.ts"
+import { type AttemptDependencies, authorize, type TakesAccessToken } from "./authorize.ts"
 import { isReady, waitUntil } from "../wait-for-status.ts"
 
-/**
- * An option for callers in this package. The function gets an access token that came without a
- * refresh token, which no cluster can keep.
- */
-export const TAKE_ACCESS_TOKEN: unique symbol = Symbol("take an access token alone")
+export { TAKE_ACCESS_TOKEN, type TakesAccessToken } from "./authorize.ts"
 
-export interface TakesAccessToken {
-  readonly [TAKE_ACCESS_TOKEN]?:
-    | ((tokens: Omit<TokenResponse, "refreshToken">) => Promise<void>)
-    | undefined
-}
-
-export interface LogInDependencies {
-  readonly coordinator: Pick<Coordinator, "resume" | "status" | "subscribe" | "token">
+export interface LogInDependencies extends AttemptDependencies {
   /** The authorization server and the client, as far as this device knows them. */
   readonly provider: () => KnownProvider
-  readonly inbox: RedirectInbox
-  readonly queue: AnswerQueue
   /**
    * @throws if this device may not log in. That is known once the member has heard from the other
    *   members.
@@ -71,7 +41,6 @@ export interface LogInDependencies {
   readonly store: (login: LoginTokens, policy: ReplayPolicy | undefined) => Promise<CurrentToken>
 }
 
-const TIMEOUT_MS = 300_000
 /**
  * If there is no quorum after this time, the user is not asked to log in, because the cluster could
  * not store the login.
@@ -79,55 +48,98 @@ const TIMEOUT_MS = 300_000
 const QUORUM_MS = 10_000
 /** How long the server may take to end an earlier login, in ms. */
 const END_MS = 10_000
-const REDIRECT = "http://127.0.0.1/callback"
 
 /** See `Session.login`. */
 export async function logIn(
   options: LoginOptions & TakesAccessToken,
   dependencies: LogInDependencies,
 ): Promise<CurrentToken> {
-  const { parameters = {}, redirectUri = REDIRECT, signal, timeoutMs = TIMEOUT_MS } = options
-  checkParameters(parameters)
   // Checks the options before the user is asked.
   requestedAccess(options)
-  const isLoopback = loopbackUri(redirectUri)
-  const late = AbortSignal.timeout(Math.min(timeoutMs, TIMER_MS_MAX))
-  const ended = signal === undefined ? late : AbortSignal.any([signal, late])
-  const { coordinator, inbox } = dependencies
-  let redirect: Redirect | null = null
-  let help = "log in again"
-  try {
+  const { coordinator } = dependencies
+  return authorize(options, dependencies, async (ended) => {
     if (!(await waitUntil(coordinator, ended, QUORUM_MS, isReady).catch(() => false)))
-      throw noQuorum()
+      throw noQuorum(coordinator.status())
     dependencies.refuse()
     throwIfForbiddenHere("log in", coordinator.status().members)
     const provider = dependencies.provider()
-    const found = await loginServer(
-      provider.settings,
-      provider.clientSecret,
-      ended,
-      provider.endpoints,
-    )
+    const found = await serverOf(provider, ended)
     await endEarlierLogin(coordinator, ended)
     const asks = requestedAccess({ ...withOwnScope(options, provider), targets: options.targets })
     refuseTargets(found.known, asks)
     const scope = scopeWith(options.scope ?? found.scope, options.targets ?? [])
-    const server = withKeys({ ...found, scope }, asks.terms)
-    if (wayOf(server, options) === "browser") {
-      redirect = isLoopback
-        ? await loopbackRedirect({ uri: redirectUri, page: pageOf(options) })
-        : inbox.redirect(redirectUri)
-      help = `log in again; ${pageHelp(redirect.uri, scope)}`
-      if (redirect.uri !== redirectUri) help += ". The port changes each time"
+    const { epoch } = coordinator.status()
+    return {
+      provider,
+      server: { ...found, scope },
+      asks,
+      store: (login, policy, keep) =>
+        giveToCluster(dependencies, { login, policy, epoch, ended, keep }),
+      revokesUnused: true,
     }
-    // Tokens may have to be revoked after the session was closed. By then the session can no longer
-    // be asked for the provider.
-    const lasting = { ...dependencies, provider: () => provider }
-    return await new LoginAttempt(lasting, ended, redirect, asks).run(server, options)
-  } catch (error) {
-    redirect?.close()
-    signal?.throwIfAborted()
-    throw late.aborted && !isQuorateError(error) ? loginTimedOut(timeoutMs, help) : error
+  })
+}
+
+export interface StandbyLogInDependencies extends AttemptDependencies {
+  readonly fallback: Pick<FallbackCoordinator, "createStandby" | "standbyTemplate">
+}
+
+/** See `LoginOptions.standby`. Asks for the same access that the shared login has. */
+export function logInStandby(
+  options: LoginOptions,
+  dependencies: StandbyLogInDependencies,
+): Promise<CurrentToken> {
+  const { fallback } = dependencies
+  return authorize(options, dependencies, async (ended) => {
+    const shared = await fallback.standbyTemplate()
+    const { provider, target, targets, terms } = shared
+    const found = await serverOf(provider, ended)
+    const scope = standbyScope(shared, found.scope, found.known?.scopeSeparator)
+    const ownTerms = terms && {
+      parameters: terms.parameters,
+      ...defined({ clientKey: terms.clientKey, dpopKey: terms.dpopKey && newSigningKey() }),
+    }
+    return {
+      provider,
+      server: { ...found, scope: scopeWith(scope, [target ?? {}, ...(targets ?? [])]) },
+      asks: defined({ target, targets, terms: ownTerms ?? undefined }),
+      store: (login) => fallback.createStandby(login, shared),
+      revokesUnused: revokesOneGrant(provider.settings),
+    }
+  })
+}
+
+function serverOf(provider: KnownProvider, ended: AbortSignal): Promise<LoginServer> {
+  return loginServer(provider.settings, provider.clientSecret, ended, provider.endpoints)
+}
+
+interface NewLogin {
+  readonly login: LoginTokens
+  readonly policy: ReplayPolicy | undefined
+  /** The cluster's epoch before this login. */
+  readonly epoch: number
+  readonly ended: AbortSignal
+  readonly keep: () => void
+}
+
+/** Tries until the cluster has committed the login, or the login's time is over. */
+async function giveToCluster(
+  { coordinator, store }: LogInDependencies,
+  { ended, epoch, keep, login, policy }: NewLogin,
+): Promise<CurrentToken> {
+  for (;;) {
+    const hasQuorum = waitUntil(coordinator, ended, Infinity, ({ quorum }) => quorum)
+    if (!(await hasQuorum.catch(() => false))) throw noQuorum(coordinator.status())
+    try {
+      return await store(login, policy)
+    } catch (error) {
+      const token = coordinator.token()
+      if (token?.accessToken === login.tokens.accessToken && token.epoch > epoch) return token
+      if (!isQuorateError(error) || error.code !== "NO_QUORUM") throw error
+      // The cluster may still commit this login later. It would then replace a login that works, so
+      // its tokens must stay valid.
+      keep()
+    }
   }
 }
 
@@ -153,165 +165,11 @@ function withOwnScope(options: LoginOptions, { settings }: KnownProvider): TermO
   return isRepeated ? { ...options, refreshParameters: { scope, ...refreshParameters } } : options
 }
 
-/** One login of the user, at a page or with a code. */
-class LoginAttempt {
-  readonly #dependencies: LogInDependencies
-  readonly #ended: AbortSignal
-  readonly #redirect: Redirect | null
-  readonly #asks: RequestedAccess
-  readonly #epoch: number
-
-  constructor(
-    dependencies: LogInDependencies,
-    ended: AbortSignal,
-    redirect: Redirect | null,
-    asks: RequestedAccess,
-  ) {
-    this.#dependencies = dependencies
-    this.#asks = asks
-    this.#ended = ended
-    this.#redirect = redirect
-    this.#epoch = dependencies.coordinator.status().epoch
-  }
-
-  async run(server: LoginServer, options: LoginOptions & TakesAccessToken): Promise<CurrentToken> {
-    const needless = new AbortController()
-    const signal = AbortSignal.any([this.#ended, needless.signal])
-    const at = { ...server, request: { ...server.request, signal } }
-    const { coordinator } = this.#dependencies
-    const unsubscribe = coordinator.subscribe(() => {
-      if (this.#newerLogin() !== null) needless.abort()
-    })
-    let leaveQueue = (): void => {}
-    const hasLeft = new Promise<void>((resolve) => (leaveQueue = resolve))
-    const answered = askPerson(at, this.#redirect, { ...options, ...this.#asks }, async () => {
-      await this.#dependencies.queue.turn(hasLeft)
-      if (this.#newerLogin() !== null) needless.abort()
-    })
-    try {
-      const response = await orAborted(answered, signal).catch((error: unknown) => {
-        // The answer may still come. No device would have its tokens, so they are revoked.
-        if (signal.aborted) answered.then(({ text }) => this.#revoke(text)).catch(() => {})
-        throw error
-      })
-      unsubscribe()
-      await this.#takeAlone(response, options[TAKE_ACCESS_TOKEN])
-      return await this.#giveToCluster(response, server)
-    } catch (error) {
-      const newer = this.#newerLogin()
-      if (newer === null || this.#ended.aborted) {
-        await this.#showEnd(isDeclined(error) ? "declined" : "failed")
-        throw error
-      }
-      await this.#showEnd("elsewhere")
-      return newer
-    } finally {
-      unsubscribe()
-      leaveQueue()
-    }
-  }
-
-  /** Returns the token of a login that was made after this one had begun, or null. */
-  #newerLogin(): CurrentToken | null {
-    const token = this.#dependencies.coordinator.token()
-    return token !== null && token.epoch > this.#epoch ? token : null
-  }
-
-  async #giveToCluster(
-    { clockOffsetMs, issuedAtMs, text }: LoginResponse,
-    { known, server }: LoginServer,
-  ): Promise<CurrentToken> {
-    const { coordinator, store } = this.#dependencies
-    const parsed = readTokenImport(JSON.parse(text), true)
-    if (!parsed.ok) throw tokensUnusable(parsed.problem, server)
-    const repeats = server["refresh_concurrency_supported"] === true
-    const policy = repeats ? ({ type: "idempotent" } as const) : policyOf(known)
-    const { expiry, tokens } = parsed.value
-    const dated = { ...withLifetime(tokens, expiry, issuedAtMs), clockOffsetMs }
-    let isRevocable = true
-    try {
-      for (;;) {
-        const hasQuorum = waitUntil(coordinator, this.#ended, Infinity, ({ quorum }) => quorum)
-        if (!(await hasQuorum.catch(() => false))) throw noQuorum()
-        const token = await store({ ...dated, ...this.#asks, isOwn: true }, policy).catch(
-          (error: unknown) => {
-            const newer = this.#newerLogin()
-            if (newer?.accessToken === dated.tokens.accessToken) return newer
-            if (!isQuorateError(error) || error.code !== "NO_QUORUM") throw error
-            // The cluster may still commit this login later. It would then replace a login that
-            // works, so its tokens must stay valid.
-            isRevocable = false
-            return null
-          },
-        )
-        if (token === null) continue
-        await this.#showEnd("done")
-        return token
-      }
-    } catch (error) {
-      if (isRevocable) await this.#revoke(text)
-      throw error
-    }
-  }
-
-  /**
-   * Gives the caller an access token that came without a refresh token. The login fails all the
-   * same, because the cluster gets no token.
-   */
-  async #takeAlone(
-    { issuedAtMs, text }: LoginResponse,
-    take: TakesAccessToken[typeof TAKE_ACCESS_TOKEN],
-  ): Promise<void> {
-    const { hasAccessToken, tokens } = readTokens(JSON.parse(text), issuedAtMs)
-    if (take === undefined || !hasAccessToken || tokens.refreshToken !== null) return
-    await take(tokens)
-    await this.#showEnd("done")
-  }
-
-  async #revoke(text: string): Promise<void> {
-    const parsed = readTokenImport(JSON.parse(text), true)
-    if (parsed.ok)
-      await revoke(
-        this.#dependencies.provider(),
-        parsed.value.tokens.refreshToken,
-        this.#asks.terms,
-      )
-  }
-
-  async #showEnd(how: LoginEnd): Promise<void> {
-    await this.#redirect?.end(how)
-    // The user has logged in elsewhere, and may still come back to this page. It then says so.
-    if (how !== "elsewhere") this.#redirect?.close()
-    else this.#ended.addEventListener("abort", () => this.#redirect?.close(), { once: true })
-  }
-}
-
-const isDeclined = (error: unknown): boolean => isQuorateError(error) && error.code === "DECLINED"
-
-function noQuorum(): QuorateError {
+function noQuorum({ standby }: ClusterStatus): QuorateError {
   const message = "too few devices can be reached to agree on a new login"
-  return retryableError(
-    "NO_QUORUM",
-    message,
-    "start more of them, then log in again. `status()` names them, and says what to do if they are lost",
-  )
-}
-
-function loginTimedOut(timeoutMs: number, hint: string): QuorateError {
-  const message = `nobody logged in within ${Math.round(timeoutMs / 1_000)} s`
-  return retryableError("TIMEOUT", message, hint)
-}
-
-function tokensUnusable(
-  problem: string,
-  { grant_types_supported: grants }: LoginServer["server"],
-): QuorateError {
-  const hasNone = grants?.includes("refresh_token") === false
-  return refusedError(
-    "LOGIN_FAILED",
-    `the server's answer: ${problem}`,
-    hasNone
-      ? "this server gives no refresh tokens, so quorate has nothing to share. Let each program log in by itself"
-      : "ask for a scope that brings a refresh token, often offline_access",
-  )
+  const hint =
+    "start more of them, then log in again. `status()` names them, and says what to do if they are lost"
+  const alone = ". To continue on this device alone, call `login({ standby: true })`"
+  const isOffered = standby === "possible" || standby === "needed"
+  return retryableError("NO_QUORUM", message, isOffered ? hint + alone : hint)
 }

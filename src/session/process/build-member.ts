@@ -41,6 +41,7 @@ import { keepView } from "../profile/cached-token.ts"
 import { type FirstLog, firstLogOf } from "../profile/first-log.ts"
 import type { Profile } from "../profile/profile.ts"
 import { rememberChange } from "../profile/settings.ts"
+import { StandbyFiles } from "../standby/files.ts"
 import { LazyTransport } from "./lazy-network.ts"
 import { checkedStore } from "./restored-store.ts"
 
@@ -222,6 +223,7 @@ export function buildMember(
     // asked before the token is sent again.
     lastResort: checked.isRestored ? "ask" : settings.lastResort,
     fallback: settings.fallback,
+    hasStandby: () => new StandbyFiles(directory.path, profile.atRest).readBinding()?.id != null,
     idleLimitMs: settings.idleLimitMs,
     refreshesMax: Number(process.env["QUORATE_REFRESHES_PER_MINUTE"]) || undefined,
     isShortLived: options.isShortLived,

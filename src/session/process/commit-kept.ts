@@ -10,6 +10,8 @@ import { setTimeout as pause } from "node:timers/promises"
 import type { KeyPlace } from "../../core/base/key-place.ts"
 import { profileDirectory } from "../../io/machine/profile.ts"
 import { sqliteJournal } from "../../io/storage/sqlite-journal.ts"
+import { openKey } from "../profile/settings.ts"
+import { parentProfile } from "../standby/files.ts"
 import { openSession } from "./open-profile.ts"
 
 const LOOK_MS = 50
@@ -28,7 +30,11 @@ export async function commitKept(
   const { courierDb, stateDb } = profileDirectory(path)
   // If the profile was deleted meanwhile, opening it would create it again.
   if (!existsSync(courierDb) || !existsSync(stateDb)) return
-  const session = await openSession({ profile: path, cluster: { members }, key })
+  const parent = parentProfile(path)
+  // The profile of a standby login is encrypted with its parent's key.
+  const known = parent === null ? null : await openKey(profileDirectory(parent), { key })
+  const options = { profile: path, cluster: { members }, key }
+  const session = await openSession(options, false, Infinity, true, null, known)
   const journal = sqliteJournal(courierDb)
   try {
     const until = performance.now() + LIFE_MS

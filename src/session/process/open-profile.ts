@@ -37,9 +37,11 @@ import {
   refuseOtherProvider,
 } from "../profile/settings.ts"
 import { ClusterSession } from "../session.ts"
+import { FallbackCoordinator } from "../standby/coordinator.ts"
+import { ProfileStandbyStore } from "../standby/store.ts"
 import type { OpenInvitation, Session } from "../types.ts"
 import { offerSecret } from "./client-secret.ts"
-import type { hostProfile } from "./host.ts"
+import type { HostOptions, hostProfile } from "./host.ts"
 import { HostElection } from "./host-election.ts"
 import { yieldToOldPrograms } from "./old-programs.ts"
 
@@ -99,27 +101,12 @@ async function open(
   let key = known
   const keyOf = async (create: boolean): Promise<AtRest> =>
     (key ??= create ? await openOrCreateKey(directory, about) : await openKey(directory, about))
-  const election = new HostElection({
-    directory,
-    clock: systemClock,
-    random: Math.random,
-    patienceMs,
-    isShortLived,
-    log,
-    host: async (lock, reopen) => {
-      try {
-        const host = await loadHost(refreshes, directory, keyOf)
-        return await host({ directory, options, keyOf, isShortLived, reopen, log }, lock)
-      } catch (error) {
-        lock.close()
-        throw error
-      }
-    },
-    prepare: warmUp,
-  })
-  const { coordinator } = election
+  const joining = { directory, options, keyOf, isShortLived, patienceMs, refreshes, log }
+  const election = newElection(joining)
+  const { coordinator: shared } = election
+  let coordinator: Coordinator = shared
   log?.info("opens a profile", { quorate: packageVersion(), node: process.version })
-  logEvents(coordinator, log)
+  logEvents(shared, log)
   // Read the key before this process can become the host. The user may take minutes to type a
   // password, and a host that doesn't answer blocks all other processes.
   if (key === null && keyPlace(directory) !== null) await keepAliveDuring(keyOf(false))
@@ -127,24 +114,28 @@ async function open(
   try {
     const sealed = await keepAliveDuring(keyOf(false))
     const record = recordOf(directory, sealed)
-    if (election.role === null) coordinator.useSavedToken(tokenWithoutHost(directory, sealed))
-    yieldToOldPrograms(coordinator, record.provider)
+    if (election.role === null) shared.useSavedToken(tokenWithoutHost(directory, sealed))
+    yieldToOldPrograms(shared, record.provider)
     logTaken(log, record.provider)
     const wanted = wantedProvider(options)
     if (wanted !== null) {
-      const known = record.provider ?? (await agreedProvider(coordinator, directory, sealed))
+      const known = record.provider ?? (await agreedProvider(shared, directory, sealed))
       const withSecret = known && { clientSecret: wanted.clientSecret, ...known }
       refuseOtherProvider(withSecret, wanted, directory.path)
     }
+    const fallback = withFallback(shared, joining, sealed)
+    coordinator = fallback
+    await keepAliveDuring(fallback.start())
     const invitations = new Set<OpenInvitation>()
     return new ClusterSession({
       coordinator,
+      fallback,
       clock: systemClock,
       provider: record.provider,
-      ...(wanted !== null && { mayMend: offerSecret(coordinator, wanted) }),
+      ...(wanted !== null && { mayMend: offerSecret(shared, wanted) }),
       invite: async (given) => {
         const { openInvitation } = await loadPart(import("../invite/invite.ts"))
-        const admit: Admit = (newcomer) => coordinator.run("admit", { newcomer })
+        const admit: Admit = (newcomer) => shared.run("admit", { newcomer })
         const opened = await openInvitation({ directory, key: await keyOf(false), admit }, given)
         invitations.add(opened)
         return opened
@@ -157,6 +148,51 @@ async function open(
     await coordinator.close()
     throw error
   }
+}
+
+interface Joining extends Omit<HostOptions, "reopen">, Pick<Opening, "patienceMs" | "refreshes"> {}
+
+function newElection({ patienceMs, refreshes, ...hosting }: Joining): HostElection {
+  const { directory, isShortLived, keyOf, log } = hosting
+  return new HostElection({
+    directory,
+    clock: systemClock,
+    random: Math.random,
+    patienceMs,
+    isShortLived,
+    log,
+    host: async (lock, reopen) => {
+      try {
+        const host = await loadHost(refreshes, directory, keyOf)
+        return await host({ ...hosting, reopen }, lock)
+      } catch (error) {
+        lock.close()
+        throw error
+      }
+    },
+    prepare: warmUp,
+  })
+}
+
+/** The standby login has its own host election, so that it also works beside an older host. */
+function withFallback(shared: Coordinator, parent: Joining, key: AtRest): FallbackCoordinator {
+  const { cluster, fallback, idleLimitMs, lastResort } = parent.options
+  const openStandby = async (directory: ProfileDirectory): Promise<Coordinator> => {
+    const options = { profile: directory.path, idleLimitMs, lastResort }
+    const election = newElection({ ...parent, directory, options, refreshes: false, log: null })
+    await election.take()
+    return election.coordinator
+  }
+  const { directory, log } = parent
+  const members = cluster?.members ?? null
+  const store = new ProfileStandbyStore({ directory, key, members, open: openStandby })
+  return new FallbackCoordinator({
+    shared,
+    store,
+    clock: systemClock,
+    isEnabled: fallback !== "never",
+    log,
+  })
 }
 
 /**

@@ -9,13 +9,19 @@ import type { TokenTarget } from "../../core/oauth/targets.ts"
 import type { TokenRequirement } from "../../core/refresh/token-request.ts"
 import { isOlder } from "../../core/refresh/types.ts"
 import { systemClock } from "../../io/machine/clock.ts"
-import { openProfileDirectory, refuseWindowsShare } from "../../io/machine/profile.ts"
+import {
+  openProfileDirectory,
+  profileDirectory,
+  refuseWindowsShare,
+} from "../../io/machine/profile.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import { type Coordinator, type CurrentToken, tokenFor } from "../../core/ports/coordinator.ts"
 import type { AtRest } from "../../core/ports/crypto.ts"
 import type { Storage } from "../../core/ports/storage.ts"
 import { sqliteView } from "../../io/storage/sqlite.ts"
 import { validIdToken } from "../id-token.ts"
+import { StandbyFiles, standbyProfile } from "../standby/files.ts"
+import { withPublicVersion } from "../standby/versions.ts"
 import { bestToken } from "../token-match.ts"
 import { publicToken } from "../token-types.ts"
 import type { IdToken, Token } from "../types.ts"
@@ -61,7 +67,23 @@ export async function readStoredLogin(profile: string): Promise<StoredLogin> {
   const view = sqliteView(directory.stateDb)
   const bytes = view.readBlob("view")
   if (bytes === null && view.readBlob("profile") === null) throw notInitialized(directory.path)
-  return { key, token: openView(bytes, key) }
+  return { key, token: selectedToken(directory.path, key, openView(bytes, key)) }
+}
+
+/**
+ * Returns the saved token of the login that sessions serve, with the version that they give it. The
+ * shared token decides, because an older program may have logged out and left the standby login.
+ */
+function selectedToken(profile: string, key: AtRest, shared: KeptToken | null): KeptToken | null {
+  const files = new StandbyFiles(profile, key)
+  const binding = files.readBinding()
+  const selection = binding && files.readSelection()
+  if (shared === null || selection?.epoch !== shared.epoch) return shared
+  if (selection.standby === null) return withPublicVersion(shared, selection)
+  if (selection.standby !== binding?.id) return shared
+  const { stateDb } = profileDirectory(standbyProfile(profile, selection.standby))
+  const standby = attempt(() => openView(sqliteView(stateDb).readBlob("view"), key))
+  return standby === null ? shared : withPublicVersion(standby, selection)
 }
 
 /**

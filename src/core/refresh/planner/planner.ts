@@ -353,7 +353,8 @@ export class RefreshPlanner {
     const { need } = this.#needs
     const hopeless = dead !== null || refused !== null
     if (newest === null || need === null || hopeless) return
-    const { fallback } = this.#options
+    const { fallback: wanted, hasStandby } = this.#options
+    const fallback = wanted === "eager" && hasStandby?.() === true ? "proof" : wanted
     const policy = provider?.settings.replayPolicy ?? null
     // Without the log, a refresh only brings the token for the login's first target. So a need for
     // another target is no reason to hurry.

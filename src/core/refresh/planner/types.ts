@@ -137,6 +137,8 @@ export interface PlannerOptions {
   readonly lastResort: LastResort
   /** When this member may refresh without a quorum. */
   readonly fallback: Fallback
+  /** Returns true if this device has a standby login. `eager` then takes no risk. */
+  readonly hasStandby?: (() => boolean) | undefined
   /** How long after its last use the login is kept alive, in ms. */
   readonly idleLimitMs: number
   /**

@@ -25,6 +25,8 @@ export interface StageStatus {
   readonly stopsAt?: number | undefined
   /** See `ClusterStatus`. */
   readonly copied?: boolean | undefined
+  /** See `ClusterStatus`. */
+  readonly standby?: string | undefined
   /** @defaultValue none */
   readonly outdated?: readonly MemberId[] | undefined
   readonly members: readonly {
@@ -45,6 +47,13 @@ export interface StageDescription {
   readonly detail: string | null
   /** What the user can do. Null if nothing is needed. */
   readonly action: string | null
+  /**
+   * Present if the application should show a button for the action. For `standby-login` the button
+   * calls `login({ standby: true })`.
+   */
+  readonly button?: "standby-login"
+  /** What the user should know before pressing the button. Present only with `button`. */
+  readonly warning?: string
 }
 
 /**
@@ -59,6 +68,7 @@ export function describeStage(status: StageStatus, own: OwnTexts = {}): StageDes
   const reason = cause === null ? null : reasonOf(stage, cause)
   const isCopied = status.copied === true && (reason ?? "removed") === "removed"
   const why = isCopied ? "copied" : reason
+  if (status.standby === "needed" && !silent) return describeLastStage(status, texts, reason)
   const toOpen = reason !== null && WAITS_FOR_DEVICE.has(reason) ? devicesToOpen(status) : []
   const toLogIn = reason !== null && NEEDS_LOGIN.has(reason) ? othersToLogIn(status.members) : []
   const isNamed = toOpen.length > 0
@@ -79,6 +89,26 @@ export function describeStage(status: StageStatus, own: OwnTexts = {}): StageDes
     title: fill(texts.titles[isEnding ? "ending" : titleOfStage(stage, reason, isNamed)]),
     detail: why === null ? null : fill(texts.details[why]),
     action: action === null || (silent && !isEnding) ? null : fill(action),
+  }
+}
+
+/** Callers have waited for a quorum in vain. A standby login or another device would help. */
+function describeLastStage(
+  { members }: StageStatus,
+  texts: StageTexts,
+  reason: Reason | null,
+): StageDescription {
+  const others = members.filter(({ self }) => !self)
+  const unreachable = others.filter(({ connected }) => !connected)
+  // A device that sleeps may still look connected.
+  const names = (unreachable.length > 0 ? unreachable : others).map(({ name }) => name)
+  return {
+    silent: false,
+    title: texts.titles.standby.replaceAll("{device}", () => inLine(names.join(texts.or))),
+    detail: texts.details[reason ?? "no_quorum"],
+    action: texts.standby,
+    button: "standby-login",
+    warning: texts.standbyWarning,
   }
 }
 

@@ -11,6 +11,7 @@ export const EN = {
     login: "Log in to begin",
     relogin: "Log in again to restore the service",
     stuck: "Log in again to restore the service, or open {device}",
+    standby: "Log in on this device to continue, or open {device}",
     removed: "This device was removed",
     failed: "That did not work",
   },
@@ -181,5 +182,8 @@ export const EN = {
   },
   open: "Open {device}.",
   elsewhere: "Log in on {device}.",
+  standby: "Log in on this device, with the same account as on your other devices.",
+  standbyWarning:
+    "If your provider allows only one login per account, this logs your other devices out.",
   or: " or ",
 }

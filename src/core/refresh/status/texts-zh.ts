@@ -12,6 +12,7 @@ export const ZH_HANS: typeof EN = {
     login: "请登录",
     relogin: "请重新登录以恢复服务",
     stuck: "请重新登录以恢复服务，或打开 {device}",
+    standby: "请在此设备上登录以继续，或打开 {device}",
     removed: "此设备已被移除",
     failed: "操作未成功",
   },
@@ -165,5 +166,7 @@ export const ZH_HANS: typeof EN = {
   },
   open: "请打开 {device}。",
   elsewhere: "请在 {device} 上登录。",
+  standby: "请在此设备上登录，并使用与其他设备相同的账号。",
+  standbyWarning: "如果你的服务商只允许每个账号有一个登录，此操作会使其他设备退出登录。",
   or: " 或 ",
 }

@@ -16,7 +16,7 @@ export type Reason = keyof (typeof EN)["details"]
  */
 export interface StageTexts {
   readonly titles: Readonly<
-    Record<Stage | "ending" | "login" | "removed" | "stuck" | "failed", string>
+    Record<Stage | "ending" | "login" | "removed" | "stuck" | "standby" | "failed", string>
   >
   readonly details: Readonly<Record<Reason, string>>
   /** What the user can do. Null if the user only has to wait. */
@@ -25,6 +25,10 @@ export interface StageTexts {
   readonly open: string
   /** Replaces the action if the user can only log in on another device. */
   readonly elsewhere: string
+  /** Replaces the action if the user should create a standby login. */
+  readonly standby: string
+  /** The risk of a standby login. Shown before the user creates one. */
+  readonly standbyWarning: string
   /** The word between the names of two devices. */
   readonly or: string
 }

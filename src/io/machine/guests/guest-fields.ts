@@ -185,6 +185,8 @@ export const attempt: Check<AttemptEvent> = shape({
   generation: count,
   durationMs: orNull(finite),
   waitedMs: orNull(finite),
+  // Leaves out this field, because each session adds it.
+  standby: () => undefined,
 })
 
 const takeOverRisk = shape<Extract<TakeOverPreview, { type: "risky" }>>({

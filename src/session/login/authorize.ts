@@ -1,0 +1,237 @@
+/**
+ * Asks the user to authorize a login, with the browser or with a code for another device. Tokens
+ * that can't be stored are revoked, so that no unused grant stays at the server.
+ */
+
+import {
+  isQuorateError,
+  type QuorateError,
+  retryableError,
+  refusedError,
+} from "../../core/base/errors.ts"
+import { withLifetime, readTokenImport } from "../../core/oauth/import.ts"
+import { readTokens } from "../../core/oauth/answers/tokens.ts"
+import type { ReplayPolicy, TokenResponse } from "../../core/oauth/types.ts"
+import { TIMER_MS_MAX } from "../../core/base/wait.ts"
+import { checkParameters } from "../../io/oauth/login/browser.ts"
+import { type LoginResponse, type LoginServer, withKeys } from "../../io/oauth/login/login.ts"
+import { loopbackRedirect } from "../../io/oauth/login/loopback-redirect.ts"
+import { revoke } from "../../io/oauth/revoke.ts"
+import type { LoginTokens } from "../../core/ports/commands.ts"
+import type { Coordinator, CurrentToken } from "../../core/ports/coordinator.ts"
+import type { LoginEnd, Redirect } from "../../core/ports/redirect.ts"
+import type { KnownProvider } from "../profile/inspect.ts"
+import type { LoginOptions } from "../types.ts"
+import { orAborted } from "../keep-alive.ts"
+import { type AnswerQueue, loopbackUri, pageHelp, type RedirectInbox } from "./redirect-inbox.ts"
+import { askPerson, pageOf, wayOf } from "./ask-person.ts"
+import type { RequestedAccess } from "./given-tokens.ts"
+import { policyOf } from "./provider.ts"
+
+/**
+ * An option for callers in this package. The function gets an access token that came without a
+ * refresh token, which no cluster can keep.
+ */
+export const TAKE_ACCESS_TOKEN: unique symbol = Symbol("take an access token alone")
+
+export interface TakesAccessToken {
+  readonly [TAKE_ACCESS_TOKEN]?:
+    | ((tokens: Omit<TokenResponse, "refreshToken">) => Promise<void>)
+    | undefined
+}
+
+/** What a login asks the server for, and what becomes of its tokens. */
+export interface LoginPlan {
+  readonly provider: KnownProvider
+  readonly server: LoginServer
+  readonly asks: RequestedAccess
+  /** Stores the tokens. Calls `keep` once they must stay valid even if it fails. */
+  readonly store: (
+    login: LoginTokens,
+    policy: ReplayPolicy | undefined,
+    keep: () => void,
+  ) => Promise<CurrentToken>
+  /** False if revoking unused tokens could revoke the shared login with them. */
+  readonly revokesUnused: boolean
+}
+
+export interface AttemptDependencies {
+  readonly coordinator: Pick<Coordinator, "resume" | "status" | "subscribe" | "token">
+  readonly inbox: RedirectInbox
+  readonly queue: AnswerQueue
+}
+
+const TIMEOUT_MS = 300_000
+const REDIRECT = "http://127.0.0.1/callback"
+
+/** Makes the plan, then asks the user, all within the login's time limit. */
+export async function authorize(
+  options: LoginOptions & TakesAccessToken,
+  dependencies: AttemptDependencies,
+  makePlan: (ended: AbortSignal) => Promise<LoginPlan>,
+): Promise<CurrentToken> {
+  const { parameters = {}, redirectUri = REDIRECT, signal, timeoutMs = TIMEOUT_MS } = options
+  checkParameters(parameters)
+  const isLoopback = loopbackUri(redirectUri)
+  const late = AbortSignal.timeout(Math.min(timeoutMs, TIMER_MS_MAX))
+  const ended = signal === undefined ? late : AbortSignal.any([signal, late])
+  let redirect: Redirect | null = null
+  let help = "log in again"
+  try {
+    const plan = await makePlan(ended)
+    const server = withKeys(plan.server, plan.asks.terms)
+    if (wayOf(server, options) === "browser") {
+      redirect = isLoopback
+        ? await loopbackRedirect({ uri: redirectUri, page: pageOf(options) })
+        : dependencies.inbox.redirect(redirectUri)
+      help = `log in again; ${pageHelp(redirect.uri, server.scope)}`
+      if (redirect.uri !== redirectUri) help += ". The port changes each time"
+    }
+    return await new LoginAttempt(dependencies, ended, redirect, plan).run(server, options)
+  } catch (error) {
+    redirect?.close()
+    signal?.throwIfAborted()
+    throw late.aborted && !isQuorateError(error) ? loginTimedOut(timeoutMs, help) : error
+  }
+}
+
+/** One login of the user, at a page or with a code. */
+class LoginAttempt {
+  readonly #dependencies: AttemptDependencies
+  readonly #ended: AbortSignal
+  readonly #redirect: Redirect | null
+  readonly #plan: LoginPlan
+  readonly #epoch: number
+
+  constructor(
+    dependencies: AttemptDependencies,
+    ended: AbortSignal,
+    redirect: Redirect | null,
+    plan: LoginPlan,
+  ) {
+    this.#dependencies = dependencies
+    this.#plan = plan
+    this.#ended = ended
+    this.#redirect = redirect
+    this.#epoch = dependencies.coordinator.status().epoch
+  }
+
+  async run(server: LoginServer, options: LoginOptions & TakesAccessToken): Promise<CurrentToken> {
+    const needless = new AbortController()
+    const signal = AbortSignal.any([this.#ended, needless.signal])
+    const at = { ...server, request: { ...server.request, signal } }
+    const { coordinator } = this.#dependencies
+    const unsubscribe = coordinator.subscribe(() => {
+      if (this.#newerLogin() !== null) needless.abort()
+    })
+    let leaveQueue = (): void => {}
+    const hasLeft = new Promise<void>((resolve) => (leaveQueue = resolve))
+    const answered = askPerson(at, this.#redirect, { ...options, ...this.#plan.asks }, async () => {
+      await this.#dependencies.queue.turn(hasLeft)
+      if (this.#newerLogin() !== null) needless.abort()
+    })
+    try {
+      const response = await orAborted(answered, signal).catch((error: unknown) => {
+        // The answer may still come. No device would have its tokens, so they are revoked.
+        if (signal.aborted) answered.then(({ text }) => this.#revoke(text)).catch(() => {})
+        throw error
+      })
+      unsubscribe()
+      await this.#takeAlone(response, options[TAKE_ACCESS_TOKEN])
+      return await this.#store(response, server)
+    } catch (error) {
+      const newer = this.#newerLogin()
+      if (newer === null || this.#ended.aborted) {
+        await this.#showEnd(isDeclined(error) ? "declined" : "failed")
+        throw error
+      }
+      await this.#showEnd("elsewhere")
+      return newer
+    } finally {
+      unsubscribe()
+      leaveQueue()
+    }
+  }
+
+  /** Returns the token of a login that was made after this one had begun, or null. */
+  #newerLogin(): CurrentToken | null {
+    const token = this.#dependencies.coordinator.token()
+    return token !== null && token.epoch > this.#epoch ? token : null
+  }
+
+  async #store(
+    { clockOffsetMs, issuedAtMs, text }: LoginResponse,
+    { known, server }: LoginServer,
+  ): Promise<CurrentToken> {
+    const { asks, store } = this.#plan
+    const parsed = readTokenImport(JSON.parse(text), true)
+    if (!parsed.ok) throw tokensUnusable(parsed.problem, server)
+    const repeats = server["refresh_concurrency_supported"] === true
+    const policy = repeats ? ({ type: "idempotent" } as const) : policyOf(known)
+    const { expiry, tokens } = parsed.value
+    const login = {
+      ...withLifetime(tokens, expiry, issuedAtMs),
+      clockOffsetMs,
+      ...asks,
+      isOwn: true,
+    }
+    let isRevocable = true
+    try {
+      const token = await store(login, policy, () => (isRevocable = false))
+      await this.#showEnd("done")
+      return token
+    } catch (error) {
+      if (isRevocable) await this.#revoke(text)
+      throw error
+    }
+  }
+
+  /**
+   * Gives the caller an access token that came without a refresh token. The login fails all the
+   * same, because the cluster gets no token.
+   */
+  async #takeAlone(
+    { issuedAtMs, text }: LoginResponse,
+    take: TakesAccessToken[typeof TAKE_ACCESS_TOKEN],
+  ): Promise<void> {
+    const { hasAccessToken, tokens } = readTokens(JSON.parse(text), issuedAtMs)
+    if (take === undefined || !hasAccessToken || tokens.refreshToken !== null) return
+    await take(tokens)
+    await this.#showEnd("done")
+  }
+
+  async #revoke(text: string): Promise<void> {
+    const parsed = readTokenImport(JSON.parse(text), true)
+    const { asks, provider, revokesUnused } = this.#plan
+    if (parsed.ok && revokesUnused)
+      await revoke(provider, parsed.value.tokens.refreshToken, asks.terms)
+  }
+
+  async #showEnd(how: LoginEnd): Promise<void> {
+    await this.#redirect?.end(how)
+    // The user has logged in elsewhere, and may still come back to this page. It then says so.
+    if (how !== "elsewhere") this.#redirect?.close()
+    else this.#ended.addEventListener("abort", () => this.#redirect?.close(), { once: true })
+  }
+}
+
+const isDeclined = (error: unknown): boolean => isQuorateError(error) && error.code === "DECLINED"
+
+function loginTimedOut(timeoutMs: number, hint: string): QuorateError {
+  const message = `nobody logged in within ${Math.round(timeoutMs / 1_000)} s`
+  return retryableError("TIMEOUT", message, hint)
+}
+
+function tokensUnusable(
+  problem: string,
+  { grant_types_supported: grants }: LoginServer["server"],
+): QuorateError {
+  const hasNone = grants?.includes("refresh_token") === false
+  return refusedError(
+    "LOGIN_FAILED",
+    `the server's answer: ${problem}`,
+    hasNone
+      ? "this server gives no refresh tokens, so quorate has nothing to share. Let each program log in by itself"
+      : "ask for a scope that brings a refresh token, often offline_access",
+  )
+}

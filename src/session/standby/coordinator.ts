@@ -1,0 +1,328 @@
+/**
+ * The fallback of a device without a quorum. Presents the shared login and the standby login as one
+ * coordinator, so that callers notice a switch only as a `token` event. If there is no standby
+ * login, it passes everything through, and reports in the status when the user should create one.
+ *
+ * Nothing here touches a file or a real clock, because the simulator runs this code too.
+ */
+
+import { Announcer } from "../../core/base/announcer.ts"
+import { defined } from "../../core/base/defined.ts"
+import { sessionClosed } from "../../core/base/errors.ts"
+import type { TokenTarget } from "../../core/oauth/targets.ts"
+import type { ProviderSettings } from "../../core/oauth/types.ts"
+import type { Demand } from "../../core/refresh/types.ts"
+import type { Answer, Argument, CommandName, LoginTokens } from "../../core/ports/commands.ts"
+import {
+  type AttemptEvent,
+  type ClusterStatus,
+  type Coordinator,
+  type CoordinatorEvent,
+  type CurrentToken,
+  tokenFor,
+} from "../../core/ports/coordinator.ts"
+import { isValid, sameToken } from "../../member/remote/guest.ts"
+import { ASK_USER_AFTER_MS, FALL_BACK_AFTER_MS, isOpen, OpenDemands } from "./demands.ts"
+import { type RunningStandby, StandbyLogin, type StandbyOptions } from "./login.ts"
+import { Selector } from "./selector.ts"
+import { canRefresh, mergedStatus } from "./status.ts"
+import type { SavedLogin } from "./types.ts"
+import { publicGeneration } from "./versions.ts"
+
+interface Update {
+  /** The cluster's event that caused the update. */
+  readonly event?: CoordinatorEvent
+  /** True if the standby login should be used without waiting for the cluster. */
+  readonly switchesNow?: boolean
+}
+
+export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements Coordinator {
+  readonly #options: StandbyOptions
+  readonly #standby: StandbyLogin
+  readonly #selector: Selector
+  readonly #demands: OpenDemands
+  readonly #unsubscribe: () => void
+  /** The open demands that the standby login has got. */
+  #forwarded = new WeakSet<Demand>()
+  #announcedToken: CurrentToken | null = null
+  #announcedStatus = ""
+  #noQuorumSince: { readonly wallMs: number; readonly nowMs: number } | null = null
+  #fallbackRefreshes = 0
+  #stopWatching: (() => void) | null = null
+  /** The update that is running, and those that wait for it. */
+  readonly #updates: Update[] = []
+  #isClosed = false
+
+  constructor(options: StandbyOptions) {
+    super()
+    this.#options = options
+    this.#standby = new StandbyLogin(options, (event) => this.#standbyChanged(event))
+    this.#selector = new Selector(options)
+    this.#demands = new OpenDemands(options.clock, () => this.#update())
+    this.#unsubscribe = options.shared.subscribe((event) => this.#sharedChanged(event))
+  }
+
+  /** Opens the standby login, if there is one. The shared coordinator must be running. */
+  async start(): Promise<void> {
+    this.#standby.reload()
+    await this.#standby.settled()
+    this.#update()
+  }
+
+  token(): CurrentToken | null {
+    return this.#selector.token()
+  }
+
+  /** The cluster gets every demand, because an idle cluster elects no leader without one. */
+  demand(demand: Demand): void {
+    const { shared } = this.#options
+    const selector = this.#selector
+    const isCurrent = isOpen(demand, this.token())
+    if (isCurrent) this.#demands.add(demand)
+    if (selector.selection === null) shared.demand(demand)
+    else if (isCurrent && !(selector.active && selector.hasFreshSharedToken()))
+      demandNext(shared, demand)
+    this.#update()
+  }
+
+  used(target?: TokenTarget): void {
+    this.#selector.active?.coordinator.used(target)
+    this.#options.shared.used(target)
+    if (this.#selector.active !== null) this.#update()
+  }
+
+  hurry(): void {
+    this.#options.shared.hurry?.()
+    this.#usableStandby()?.coordinator.hurry?.()
+  }
+
+  provider(): ProviderSettings | null {
+    return this.#options.shared.provider()
+  }
+
+  /** Commands are for the cluster. The standby login follows what they change. */
+  async run<C extends CommandName>(command: C, argument: Argument<C>): Promise<Answer<C>> {
+    // Start this first. After the logout, any process would delete the standby login unrevoked.
+    const isStandbyRevoked = command === "revoke" ? this.#standby.revoke() : null
+    try {
+      const answer = await this.#options.shared.run(command, argument)
+      if (isStandbyRevoked !== null) return ((await isStandbyRevoked) && answer) as Answer<C>
+      // The tokens may be those of the current login, whose version callers know by another number.
+      const isRenumbered = command === "login" && this.#selector.selection !== null
+      return isRenumbered ? ((this.token() ?? answer) as Answer<C>) : answer
+    } finally {
+      await this.#standby.check()
+    }
+  }
+
+  /** See `StandbyLogin.template`. */
+  standbyTemplate(): Promise<SavedLogin> {
+    return this.#standby.template()
+  }
+
+  /**
+   * Stores a standby login. Switches to it at once if callers have no valid token.
+   *
+   * @returns the token that callers get now.
+   */
+  async createStandby(login: LoginTokens, template: SavedLogin): Promise<CurrentToken> {
+    await this.#standby.create(login, template)
+    this.#update({ switchesNow: !isValid(this.token(), this.#options.clock) })
+    const token = this.token()
+    if (token === null || this.#isClosed) throw sessionClosed()
+    return token
+  }
+
+  async suspend(): Promise<void> {
+    await Promise.all([
+      this.#options.shared.suspend(),
+      this.#usableStandby()?.coordinator.suspend(),
+    ])
+  }
+
+  resume(): void {
+    this.#demands.restart()
+    this.#options.shared.resume()
+    this.#usableStandby()?.coordinator.resume()
+  }
+
+  status(): ClusterStatus {
+    return this.#merged(this.#options.shared.status())
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true
+    this.#unsubscribe()
+    this.#demands.settle(null)
+    this.#stopWatching?.()
+    await Promise.all([this.#standby.close(), this.#options.shared.close()])
+  }
+
+  #usableStandby(): RunningStandby | null {
+    return this.#standby.binding && this.#standby.usable(this.#options.shared.status())
+  }
+
+  #sharedChanged(event: CoordinatorEvent): void {
+    if (event.type === "status") this.#noteQuorum(event.status)
+    if (event.type === "attempt") return this.#sharedAttempted(event)
+    if (event.type === "member") this.emit(event)
+    this.#update({ event })
+  }
+
+  #sharedAttempted(event: AttemptEvent): void {
+    const isGranted = event.outcome === "granted"
+    if (isGranted && this.#noQuorumSince !== null && !this.#options.shared.status().quorum)
+      this.#fallbackRefreshes += 1
+    // A failure of the idle login must not end a caller's wait for the other one.
+    if (this.#selector.active === null) this.emit(this.#renumbered(event))
+  }
+
+  #standbyChanged(event: CoordinatorEvent | null): void {
+    if (event?.type === "token" || event === null) this.#forwarded = new WeakSet()
+    if (event?.type !== "attempt") return this.#update()
+    const token = this.token()
+    // The idle standby login is refreshed too, to keep it alive.
+    if (token === null || (this.#selector.active === null && this.#demands.isEmpty)) return
+    if (event.outcome === "granted") this.#fallbackRefreshes += 1
+    const { epoch, generation } = this.#selector.active ? this.#renumbered(event) : token
+    this.emit({ ...event, epoch, generation, standby: true })
+  }
+
+  #renumbered(event: AttemptEvent): AttemptEvent {
+    const { active, selection } = this.#selector
+    if (selection === null || (active === null && event.epoch !== selection.epoch)) return event
+    const generation = publicGeneration(event.generation, selection)
+    return { ...event, epoch: selection.epoch, generation }
+  }
+
+  /** Listeners and the two coordinators may call back, so updates never nest. */
+  #update(update: Update = {}): void {
+    if (this.#updates.push(update) > 1) return
+    try {
+      for (const { event, switchesNow = false } of this.#updates) {
+        if (this.#isClosed) return
+        this.#select(switchesNow)
+        this.#announceToken(event)
+        this.#announceStatus(event)
+        this.#forwardDemands()
+        this.#watchWhileWaiting()
+      }
+    } finally {
+      this.#updates.length = 0
+    }
+  }
+
+  #select(switchesNow: boolean): void {
+    this.#standby.reload()
+    const { binding } = this.#standby
+    if (binding === null || !this.#options.isEnabled) return
+    const status = this.#options.shared.status()
+    if (this.#standby.isOpening(status)) return
+    this.#demands.settle(this.token())
+    const standby = this.#standby.usable(status)
+    const fallsBack = switchesNow || (!status.quorum && this.#hasWaitedForCluster(status))
+    this.#selector.update(
+      { status, standby, epoch: binding.epoch, fallsBack },
+      this.#announcedToken,
+    )
+  }
+
+  #hasWaitedForCluster({ members }: ClusterStatus): boolean {
+    if (this.#demands.isEmpty) return false
+    if (this.#demands.waitedMs() >= FALL_BACK_AFTER_MS) return true
+    // An idle cluster has no leader until one is needed, but then most voters are connected.
+    const voters = members.filter(({ role }) => role === "voter")
+    const reachable = voters.filter(({ connected, self }) => connected || self)
+    const lostMs = this.#options.clock.nowMs() - (this.#noQuorumSince?.nowMs ?? Infinity)
+    return lostMs >= FALL_BACK_AFTER_MS && reachable.length <= voters.length / 2
+  }
+
+  #forwardDemands(): void {
+    const standby = this.#usableStandby()
+    if (standby === null) return
+    const { shared } = this.#options
+    const status = shared.status()
+    const isActive = this.#selector.active !== null
+    const token = shared.token()
+    // The shared token may be valid but rejected, in which case no schedule refreshes it.
+    if (isActive && status.quorum && token !== null && !this.#selector.hasFreshSharedToken())
+      demandNext(shared, { force: false })
+    // With a quorum the cluster gets the first chance, so that the shared login takes over again.
+    const isDue = isActive
+      ? !status.quorum || this.#demands.waitedMs() >= FALL_BACK_AFTER_MS
+      : !status.quorum && this.#hasWaitedForCluster(status)
+    if (!isDue || !canRefresh(standby.coordinator.status())) return
+    for (const demand of this.#demands.all.filter((one) => !this.#forwarded.has(one))) {
+      this.#forwarded.add(demand)
+      demandNext(standby.coordinator, isActive ? demand : { force: demand.force })
+    }
+  }
+
+  #announceToken(event: CoordinatorEvent | undefined): void {
+    const [token, before] = [this.token(), this.#announcedToken]
+    this.#announcedToken = token
+    this.#demands.settle(token)
+    if (this.#standby.binding === null) {
+      if (event?.type === "token") this.emit(event)
+    } else if (!sameToken(token, before)) this.emit({ type: "token", token })
+  }
+
+  #announceStatus(event: CoordinatorEvent | undefined): void {
+    const shared = event?.type === "status" ? event.status : null
+    const mayDiffer =
+      this.#standby.binding !== null || this.#demands.waitedMs() >= FALL_BACK_AFTER_MS
+    if (shared === null && !mayDiffer) return
+    const status = shared === null ? this.status() : this.#merged(shared)
+    const summary = [status.stage, status.cause, status.standby, status.singleGrant].join()
+    const isNews = summary !== this.#announcedStatus
+    this.#announcedStatus = summary
+    if (isNews || (shared !== null && this.#selector.active === null))
+      this.emit({ type: "status", status })
+  }
+
+  /** The user may create the standby login in another process, such as the CLI. */
+  #watchWhileWaiting(): void {
+    const isWaiting = this.#noQuorumSince !== null && this.#demands.waitedMs() >= FALL_BACK_AFTER_MS
+    if (isWaiting && !this.#isClosed) {
+      this.#stopWatching ??= this.#options.store.watch(() => this.#update())
+      return
+    }
+    this.#stopWatching?.()
+    this.#stopWatching = null
+  }
+
+  #noteQuorum({ members, quorum }: ClusterStatus): void {
+    const { clock } = this.#options
+    if (quorum || members.length < 2) this.#noQuorumSince = null
+    else this.#noQuorumSince ??= { wallMs: clock.wallMs(), nowMs: clock.nowMs() }
+  }
+
+  #merged(shared: ClusterStatus): ClusterStatus {
+    const { clock, isEnabled } = this.#options
+    this.#noteQuorum(shared)
+    const { active, selection } = this.#selector
+    const token = this.token()
+    const singleGrant = this.#standby.binding?.isSingleGrant
+    const status = mergedStatus({
+      shared,
+      standby: this.#standby.usable(shared)?.coordinator.status() ?? null,
+      isActive: active !== null,
+      renumbered: token?.epoch === selection?.epoch ? token : null,
+      hasValidToken: isValid(token, clock),
+      isWaiting: !this.#demands.isEmpty,
+      isOverdue: this.#demands.waitedMs() >= ASK_USER_AFTER_MS,
+      mayOffer: isEnabled && singleGrant !== true && token !== null,
+    })
+    const noQuorumSince = this.#noQuorumSince?.wallMs
+    const fallbackRefreshes = this.#fallbackRefreshes || undefined
+    return { ...status, ...defined({ singleGrant, noQuorumSince, fallbackRefreshes }) }
+  }
+}
+
+/** Asks a login for the token after its current one, whatever version the caller knows that by. */
+function demandNext(login: Coordinator, { force, target }: Pick<Demand, "force" | "target">): void {
+  const token = login.token()
+  if (token === null) return
+  const generation = tokenFor(token, target ?? null)?.generation ?? 0
+  login.demand({ epoch: token.epoch, generation, force, target })
+}

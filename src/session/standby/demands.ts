@@ -1,0 +1,91 @@
+/** The demands for a token that are not met yet, and for how long callers have been waiting. */
+
+import { keyOfTarget } from "../../core/oauth/targets.ts"
+import { type Demand, isOlder } from "../../core/refresh/types.ts"
+import type { Clock } from "../../core/ports/clock.ts"
+import {
+  type CurrentToken,
+  isTargetOfLogin,
+  refusalOf,
+  tokenFor,
+} from "../../core/ports/coordinator.ts"
+
+/** An election takes up to three seconds. After this time the standby login is used, in ms. */
+export const FALL_BACK_AFTER_MS = 4_000
+/** After this time without a token the user is asked for a standby login, in ms. */
+export const ASK_USER_AFTER_MS = 120_000
+/** If a clock jumps or a timer is late by more than this, the machine has slept, in ms. */
+const SLEEP_MS = 10_000
+
+export class OpenDemands {
+  readonly #clock: Clock
+  readonly #due: () => void
+  /** The latest demand for each target. */
+  readonly #demands = new Map<string, Demand>()
+  #since: { readonly nowMs: number; readonly uptimeMs: number } | null = null
+  #cancelTimer: () => void = () => {}
+
+  /** @param due called when the wait reaches one of the two limits above. */
+  constructor(clock: Clock, due: () => void) {
+    this.#clock = clock
+    this.#due = due
+  }
+
+  get all(): readonly Demand[] {
+    return [...this.#demands.values()]
+  }
+
+  get isEmpty(): boolean {
+    return this.#demands.size === 0
+  }
+
+  /**
+   * The time since the first open demand, or since the machine woke up, in ms. If sleep counted,
+   * the user would be asked to log in each morning before the other devices are found.
+   */
+  waitedMs(): number {
+    if (this.#since === null) return 0
+    const waitedMs = this.#clock.nowMs() - this.#since.nowMs
+    if (this.#clock.uptimeMs() - this.#since.uptimeMs - waitedMs <= SLEEP_MS) return waitedMs
+    this.restart()
+    return 0
+  }
+
+  add(demand: Demand): void {
+    this.#demands.set(keyOfTarget(demand.target ?? {}), demand)
+    if (this.#since === null) this.restart()
+  }
+
+  /** Drops the demands that this token meets, or that can never be met. */
+  settle(token: CurrentToken | null): void {
+    for (const [key, demand] of this.#demands) if (!isOpen(demand, token)) this.#demands.delete(key)
+    if (this.isEmpty) this.restart()
+  }
+
+  /** Counts the wait from now. */
+  restart(): void {
+    this.#cancelTimer()
+    const [nowMs, uptimeMs] = [this.#clock.nowMs(), this.#clock.uptimeMs()]
+    this.#since = this.isEmpty ? null : { nowMs, uptimeMs }
+    if (!this.isEmpty) this.#wakeAt([nowMs + FALL_BACK_AFTER_MS, nowMs + ASK_USER_AFTER_MS])
+  }
+
+  #wakeAt([atMs, ...later]: readonly number[]): void {
+    if (atMs === undefined) return
+    this.#cancelTimer = this.#clock.timer(atMs, () => {
+      // On some systems the monotonic clock runs during sleep. Only a late timer shows it there.
+      if (this.#clock.nowMs() - atMs > SLEEP_MS) return this.restart()
+      this.#wakeAt(later)
+      this.#due()
+    })
+  }
+}
+
+/** True if the caller has seen the newest token for its target, and a refresh may bring another. */
+export function isOpen(demand: Demand, newest: CurrentToken | null): boolean {
+  const target = demand.target ?? null
+  if (newest?.epoch !== demand.epoch) return false
+  if (!isTargetOfLogin(newest, target) || refusalOf(newest, target) !== null) return false
+  const token = tokenFor(newest, target)
+  return token === null || !isOlder(demand, token)
+}

@@ -1,0 +1,290 @@
+/**
+ * The life cycle of the standby login: creates it, runs it while it is bound to the shared login,
+ * and deletes it afterwards. `coordinator.ts` decides when callers get its tokens.
+ */
+
+import {
+  loginError,
+  refusedError,
+  retryableError,
+  storeError,
+  usageError,
+} from "../../core/base/errors.ts"
+import { obstacleOf } from "../../core/refresh/status/fruitless.ts"
+import { throwIfForbiddenHere } from "../../core/refresh/status/permissions.ts"
+import type { Clock } from "../../core/ports/clock.ts"
+import type { LoginTokens } from "../../core/ports/commands.ts"
+import type { ClusterStatus, Coordinator, CoordinatorEvent } from "../../core/ports/coordinator.ts"
+import type { Log } from "../../core/ports/log.ts"
+import { accessOf, checkStandbyTokens, isStillBound, revokesOneGrant } from "./matching.ts"
+import type { Binding, SavedLogin, StandbyStore } from "./types.ts"
+
+export interface StandbyOptions {
+  readonly shared: Coordinator
+  readonly store: StandbyStore
+  readonly clock: Clock
+  /** False under `fallback: "never"`. A standby login is then never used, but still ended. */
+  readonly isEnabled: boolean
+  readonly log: Log | null
+}
+
+/** A standby login that runs in this process, as its host or as a guest. */
+export interface RunningStandby {
+  readonly id: string
+  readonly coordinator: Coordinator
+}
+
+export class StandbyLogin {
+  readonly #options: StandbyOptions
+  /** Gets the standby login's events, and null if it was opened or closed. */
+  readonly #changed: (event: CoordinatorEvent | null) => void
+  #binding: Binding | null = null
+  #running: (RunningStandby & { readonly unsubscribe: () => void }) | null = null
+  /** What the last check was based on. Null if it has to be repeated. */
+  #checked: string | null = null
+  /** Checks, creation and deletion run one after the other. */
+  #queue: Promise<unknown> = Promise.resolve()
+  #isClosed = false
+
+  constructor(options: StandbyOptions, changed: (event: CoordinatorEvent | null) => void) {
+    this.#options = options
+    this.#changed = changed
+  }
+
+  /** As of the last {@link StandbyLogin.reload}. Null if this device never had a standby login. */
+  get binding(): Binding | null {
+    return this.#binding
+  }
+
+  /** Returns the standby login if callers may get its tokens while the cluster has this status. */
+  usable(status: ClusterStatus): RunningStandby | null {
+    const [binding, running] = [this.#binding, this.#running]
+    if (running === null || running.id !== binding?.id) return null
+    return this.#mayHaveEnded(binding, status) || isRestored(running.coordinator.status())
+      ? null
+      : running
+  }
+
+  /** True while the standby login is being opened, and its tokens may be needed in a moment. */
+  isOpening(status: ClusterStatus): boolean {
+    const binding = this.#binding
+    if (binding?.id == null || this.#running?.id === binding.id) return false
+    return this.#checked !== null && !this.#mayHaveEnded(binding, status)
+  }
+
+  /** A lower epoch proves nothing: a member that starts without a quorum lags behind its disk. */
+  #mayHaveEnded({ epoch, member }: Binding, status: ClusterStatus): boolean {
+    const self = status.members.find((one) => one.self)
+    if (self !== undefined && (self.id !== member || self.capability !== "full")) return true
+    if (status.cause === "removed" || isRestored(status)) return true
+    return status.epoch > epoch || (status.epoch === epoch && this.#options.shared.token() === null)
+  }
+
+  /**
+   * Reads the binding again, because other processes change it. Starts a check of the shared login
+   * if anything that the binding depends on has changed.
+   */
+  reload(): void {
+    const { shared, store } = this.#options
+    const binding = (this.#binding = store.readBinding())
+    if (binding?.id == null && this.#running === null) return
+    const status = shared.status()
+    const own = this.#running?.coordinator.status()
+    // The disk may not show a restore, and the status shows it only until the member has rejoined.
+    const wasRestored = isRestored(status) || (own !== undefined && isRestored(own))
+    const basis = JSON.stringify([
+      binding,
+      binding && this.#mayHaveEnded(binding, status),
+      wasRestored,
+      [status.epoch, status.stage === "relogin", shared.provider()],
+      // A rejected client may need the secret that the cluster got since.
+      obstacleOf(own?.cause ?? null),
+    ])
+    if (basis === this.#checked) return
+    this.#checked = basis
+    void this.#checkInTurn(wasRestored ? (binding?.id ?? null) : null)
+  }
+
+  /** Checks the binding against the disk, whatever the status says. Never rejects. */
+  check(): Promise<void> {
+    this.reload()
+    return this.#binding?.id == null ? this.settled() : this.#checkInTurn(null)
+  }
+
+  /** Resolves when all work that has started is done. Never rejects. */
+  async settled(): Promise<void> {
+    await this.#queue
+  }
+
+  #checkInTurn(restoredId: string | null): Promise<void> {
+    return this.#inTurn(() => this.#check(restoredId)).then(
+      () => this.#changed(null),
+      (error: unknown) => {
+        this.#options.log?.info("cannot open the standby login", { error })
+        // The next event or demand tries again.
+        this.#checked = null
+      },
+    )
+  }
+
+  async #check(restoredId: string | null): Promise<void> {
+    const { isEnabled, shared, store } = this.#options
+    const id = store.readBinding()?.id ?? null
+    if (this.#running?.id !== id) await this.#stop()
+    if (id === null) return
+    // Another copy of the profile may have used the refresh token since, so it must not be sent.
+    if (id === restoredId) return void (await this.#delete(false))
+    const login = await store.readSharedLogin()
+    const binding = store.readBinding()
+    if (binding?.id !== id) return
+    if (login === null || !isStillBound(binding, login))
+      return void (await this.#delete(revokesOneGrant(shared.provider())))
+    this.#follow(binding, login)
+    if (!isEnabled || this.#isClosed) return
+    const coordinator = this.#running?.coordinator ?? (await this.#run(id))
+    if (coordinator === null) return void (await this.#delete(false))
+    // Not awaited, because the process that hosts the standby login may be suspended.
+    configure(coordinator, login).catch(() => (this.#checked = null))
+  }
+
+  /** Updates the binding of a standby login that stays. */
+  #follow(binding: Binding, login: SavedLogin): void {
+    const { shared, store } = this.#options
+    // The disk may have a login that is never committed, so wait until the member has applied it.
+    const epoch = shared.status().epoch >= login.epoch ? login.epoch : binding.epoch
+    // The shared login was rejected at its first refresh after the standby login was created.
+    const wasDisplaced = login.isRejected && login.issuedAtMs < binding.createdAtMs
+    const isSingleGrant = binding.isSingleGrant ?? (wasDisplaced || undefined)
+    if (epoch !== binding.epoch || isSingleGrant !== binding.isSingleGrant)
+      store.writeBinding({ ...binding, epoch, isSingleGrant })
+  }
+
+  async #run(id: string): Promise<Coordinator | null> {
+    const coordinator = await this.#options.store.open(id)
+    if (coordinator === null) return null
+    this.#running = { id, coordinator, unsubscribe: coordinator.subscribe(this.#changed) }
+    return coordinator
+  }
+
+  async #stop(): Promise<void> {
+    const running = this.#running
+    this.#running = null
+    running?.unsubscribe()
+    await running?.coordinator.close()
+  }
+
+  /**
+   * Returns the shared login that a new standby login has to match.
+   *
+   * @throws QuorateError `USAGE`, `DECLINED` or `LOGIN_REQUIRED` if this device can't have one.
+   */
+  async template(): Promise<SavedLogin> {
+    const { isEnabled, shared, store } = this.#options
+    if (!isEnabled)
+      throw usageError(
+        "USAGE",
+        '`fallback: "never"` turns the standby login off',
+        "remove that option",
+      )
+    const status = shared.status()
+    throwIfForbiddenHere("log in", status.members)
+    if (isRestored(status)) {
+      const message = "this device was restored or copied, so it can't have a standby login yet"
+      throw refusedError("DECLINED", message, "open another device of this login first")
+    }
+    const login = await store.readSharedLogin()
+    if (login !== null) return login
+    const message = "a standby login needs a shared login, and this device holds none"
+    throw loginError("LOGIN_REQUIRED", message, "call `login()`")
+  }
+
+  /**
+   * Stores the tokens of a fresh authorization as the standby login, in place of an earlier one.
+   *
+   * @param template what {@link StandbyLogin.template} returned before the user was asked.
+   */
+  create(login: LoginTokens, template: SavedLogin): Promise<void> {
+    return this.#inTurn(async () => {
+      const { clock, store } = this.#options
+      const shared = await this.template()
+      if (shared.epoch !== template.epoch || shared.member !== template.member) {
+        const message = "the shared login changed while the standby login was created"
+        throw retryableError("LOGIN_FAILED", message, "log in again")
+      }
+      for (const known of [template, shared]) checkStandbyTokens(login.tokens, known)
+      const id = await this.#newProfile(login, shared)
+      const earlier = store.readBinding()?.id ?? null
+      const { epoch, member } = shared
+      store.writeBinding({
+        id,
+        member,
+        epoch,
+        access: accessOf(shared),
+        createdAtMs: clock.wallMs(),
+      })
+      await this.#stop()
+      if (earlier !== null)
+        await store.delete(earlier, { revoke: revokesOneGrant(shared.provider.settings) })
+      await this.#run(id)
+    })
+  }
+
+  async #newProfile(login: LoginTokens, shared: SavedLogin): Promise<string> {
+    const { store } = this.#options
+    const id = await store.create(shared.provider)
+    try {
+      const coordinator = await store.open(id)
+      if (coordinator === null)
+        throw storeError("STORE_UNUSABLE", "the standby login's files are gone")
+      try {
+        await configure(coordinator, shared)
+        await coordinator.run("login", { login })
+      } finally {
+        await coordinator.close()
+      }
+      return id
+    } catch (error) {
+      await store.delete(id, { revoke: false })
+      throw error
+    }
+  }
+
+  /** Deletes the standby login and revokes it. @returns false if the server didn't confirm that. */
+  revoke(): Promise<boolean> {
+    return this.#inTurn(() => this.#delete(true)).catch(() => false)
+  }
+
+  async #delete(revoke: boolean): Promise<boolean> {
+    const { log, store } = this.#options
+    const binding = store.readBinding()
+    if (binding?.id == null) return true
+    log?.info("deletes the standby login", { revoke })
+    store.writeBinding({ ...binding, id: null, access: null })
+    await this.#stop()
+    return store.delete(binding.id, { revoke })
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true
+    await this.#inTurn(() => this.#stop())
+  }
+
+  #inTurn<T>(work: () => Promise<T>): Promise<T> {
+    const result = this.#queue.then(work)
+    this.#queue = result.catch(() => {})
+    return result
+  }
+}
+
+/** True if the member's files were restored from a backup, or are in use on another machine. */
+function isRestored({ cause, copied, restoredFrom }: ClusterStatus): boolean {
+  return cause === "restored" || restoredFrom !== undefined || copied === true
+}
+
+/** Gives the standby login the cluster's settings. Does nothing if it has them already. */
+function configure(standby: Coordinator, { provider }: SavedLogin): Promise<void> {
+  return standby.run("configure", {
+    settings: provider.settings,
+    clientSecret: provider.clientSecret,
+  })
+}

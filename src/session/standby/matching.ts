@@ -1,0 +1,94 @@
+/** Keeps a standby login interchangeable with the shared login: same account, same access. */
+
+import { refusedError } from "../../core/base/errors.ts"
+import { serverOfSettings } from "../../core/oauth/servers/find.ts"
+import { keyOfTarget } from "../../core/oauth/targets.ts"
+import type { ProviderSettings, TokenResponse } from "../../core/oauth/types.ts"
+import type { Binding, SavedLogin } from "./types.ts"
+
+/** These scopes ask for an ID token or a refresh token. Many servers omit them in a response. */
+const PROTOCOL_SCOPES: ReadonlySet<string> = new Set(["openid", "offline_access", "offline"])
+
+/** Some servers, such as GitHub, separate scopes with commas. */
+function scopesIn(scope: string | null): readonly string[] {
+  return scope?.split(/[ ,]+/).filter((name) => name !== "") ?? []
+}
+
+function apiScopesIn(scope: string | null): readonly string[] {
+  return scopesIn(scope).filter((name) => !PROTOCOL_SCOPES.has(name))
+}
+
+/**
+ * Returns the scope to request for a standby login: what the shared login was granted, which may
+ * differ from the provider's usual scope.
+ */
+export function standbyScope(
+  shared: SavedLogin,
+  usual: string | null,
+  separator = " ",
+): string | null {
+  if (scopesIn(shared.scope).length === 0) return usual
+  const protocol = scopesIn(usual).filter((name) => PROTOCOL_SCOPES.has(name))
+  return [...new Set([...protocol, ...scopesIn(shared.scope)])].join(separator)
+}
+
+/** Returns a text that is equal for interchangeable logins, or null if the subject is unknown. */
+export function accessOf({
+  scope,
+  subject,
+  target,
+  targets = [],
+  terms,
+}: SavedLogin): string | null {
+  if (subject === null) return null
+  return JSON.stringify([
+    subject,
+    apiScopesIn(scope).toSorted(),
+    [target ?? {}, ...targets].map(keyOfTarget),
+    terms?.parameters ?? [],
+    terms?.dpopKey !== undefined,
+  ])
+}
+
+/**
+ * True if the standby login may stay. It survives one new login for the same account and access. If
+ * the epoch rose by more, there may have been a logout in between.
+ */
+export function isStillBound(binding: Binding, shared: SavedLogin): boolean {
+  if (shared.member !== binding.member) return false
+  if (shared.epoch === binding.epoch) return true
+  const isSameAccess = binding.access !== null && accessOf(shared) === binding.access
+  return shared.epoch === binding.epoch + 1 && isSameAccess
+}
+
+/** False if revoking one grant may revoke all grants of the same user and client. */
+export function revokesOneGrant(settings: ProviderSettings | null): boolean {
+  return settings !== null && serverOfSettings(settings)?.endsOneLogin === true
+}
+
+/** @throws QuorateError `LOGIN_FAILED` if these tokens can't stand in for the shared login. */
+export function checkStandbyTokens(tokens: TokenResponse, shared: SavedLogin): void {
+  if (tokens.refreshToken === shared.refreshToken) {
+    throw refusedError(
+      "LOGIN_FAILED",
+      "the server returned the refresh token of the shared login, so it issues no second grant",
+      "open another device, or add an always-on witness to keep the quorum",
+    )
+  }
+  if (tokens.subject !== null && shared.subject !== null && tokens.subject !== shared.subject) {
+    throw refusedError(
+      "LOGIN_FAILED",
+      "the standby login is for another account than the shared login",
+      "log in again, and choose the account that your other devices use",
+    )
+  }
+  const granted = scopesIn(tokens.scope)
+  const missing = apiScopesIn(shared.scope).filter((name) => !granted.includes(name))
+  if (tokens.scope !== null && missing.length > 0) {
+    throw refusedError(
+      "LOGIN_FAILED",
+      "the standby login was granted fewer permissions than the shared login",
+      "log in again, and allow everything that the page asks for",
+    )
+  }
+}

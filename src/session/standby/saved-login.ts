@@ -1,0 +1,75 @@
+/**
+ * Reads a login from a member's disk. The running member can't provide it: it may be in another
+ * process or of an older release, and without a quorum it doesn't apply the newest log entries.
+ */
+
+import { isFull } from "../../core/refresh/state/members.ts"
+import type { MemberId } from "../../core/refresh/types.ts"
+import type { Clock } from "../../core/ports/clock.ts"
+import type { Crypto, Identity } from "../../core/ports/crypto.ts"
+import type { Storage } from "../../core/ports/storage.ts"
+import { foundingMembers, type MembersFile } from "../../io/wire/members.ts"
+import { readMark } from "../../member/membership/mark.ts"
+import { StateMachine } from "../../member/state/state-machine.ts"
+import { ServerClock } from "../../member/time/server-clock.ts"
+import { blobText } from "../profile/blob-text.ts"
+import type { SavedLogin } from "./types.ts"
+
+export interface MemberDisk {
+  readonly storage: Pick<Storage, "load" | "readBlob">
+  readonly self: MemberId
+  readonly founders: MembersFile
+  readonly identity: Identity
+  readonly crypto: Crypto
+  readonly clock: Clock
+}
+
+/**
+ * Returns null if the member doesn't hold a login. Changes nothing on the disk.
+ *
+ * @throws QuorateError kind `store`.
+ */
+export async function readSavedLogin(disk: MemberDisk): Promise<SavedLogin | null> {
+  const { clock, founders, identity, self, storage } = disk
+  const server = new ServerClock(clock, { readBlob: storage.readBlob, writeBlob: () => {} })
+  const replay = (): StateMachine => {
+    const machine = new StateMachine(
+      { ...disk, server },
+      founders.clusterId,
+      foundingMembers(founders),
+    )
+    const persisted = storage.load()
+    machine.restore(persisted?.snapshot.data ?? new Uint8Array())
+    for (const entry of persisted?.entries ?? []) if (entry.type === "app") machine.apply(entry)
+    return machine
+  }
+  let machine = replay()
+  if (machine.state.pair !== null && machine.token === null) {
+    // The token keys of a hardened cluster are wrapped to a key that is loaded on demand.
+    await identity.hybridKey()
+    machine = replay()
+  }
+  const { dead, epoch, pair, provider } = machine.state
+  if (pair === null || provider === null || !isFull(machine.state, self)) return null
+  if (isCutOff(storage, epoch)) return null
+  const { target, targets } = machine.token ?? {}
+  return {
+    ...machine.refreshSecret(pair),
+    member: self,
+    epoch,
+    subject: pair.subject,
+    scope: pair.scope,
+    target,
+    targets,
+    provider: { settings: provider.settings, clientSecret: machine.clientSecret() },
+    issuedAtMs: pair.issuedAtMs - (server.offsetMs ?? 0),
+    isRejected: dead !== null,
+  }
+}
+
+/** True if the member has logged out, was removed or lost its log. The log doesn't show these. */
+function isCutOff(storage: MemberDisk["storage"], epoch: number): boolean {
+  if (Number(blobText(storage, "logout")) >= epoch) return true
+  const mark = readMark(storage)
+  return mark.type === "restored" ? mark.token.epoch >= epoch : mark.type !== "none"
+}

@@ -1,0 +1,95 @@
+/** Merges the status of the cluster and of the standby login into the one that callers see. */
+
+import { defined } from "../../core/base/defined.ts"
+import { reasonOf } from "../../core/refresh/status/describe.ts"
+import type { Reason } from "../../core/refresh/status/texts.ts"
+import type { ClusterStatus, CurrentToken } from "../../core/ports/coordinator.ts"
+
+export interface StatusView {
+  readonly shared: ClusterStatus
+  /** Null if there is no standby login. */
+  readonly standby: ClusterStatus | null
+  /** True if callers get the standby login's tokens. */
+  readonly isActive: boolean
+  /** The token that callers get, if its version differs from the cluster's. */
+  readonly renumbered: CurrentToken | null
+  readonly hasValidToken: boolean
+  readonly isWaiting: boolean
+  /** True if callers have waited so long that the user should be asked. */
+  readonly isOverdue: boolean
+  /** False if the options or the server rule out a standby login. */
+  readonly mayOffer: boolean
+}
+
+/** The reasons that a standby login overcomes. It doesn't help if the server is unreachable. */
+const CLUSTER_REASONS: ReadonlySet<Reason> = new Set([
+  "no_quorum",
+  "outdated_member",
+  "false_state",
+  "in_doubt",
+  "holder_away",
+  "spent_elsewhere",
+  "stuck",
+])
+
+/** False once the server has rejected the standby login, or only the user could resend its token. */
+export function canRefresh(standby: ClusterStatus | null): standby is ClusterStatus {
+  return standby !== null && standby.stage !== "relogin"
+}
+
+export function mergedStatus(view: StatusView): ClusterStatus {
+  const { isActive, shared, standby } = view
+  const status = { ...shared, ...versionFields(view), ...stageFields(view) }
+  if (canRefresh(standby)) return { ...status, standby: isActive ? "active" : "ready" }
+  if (!view.mayOffer || !wouldHelp(shared)) return status
+  return { ...status, standby: view.isOverdue && !view.hasValidToken ? "needed" : "possible" }
+}
+
+function wouldHelp({ cause, members, quorum, stage }: ClusterStatus): boolean {
+  if (quorum || cause === null || !CLUSTER_REASONS.has(reasonOf(stage, cause))) return false
+  return members.length > 1 && members.some(({ capability, self }) => self && capability === "full")
+}
+
+/** Shifts the members' generations too, so that each is as far behind as in the cluster. */
+function versionFields({
+  isActive,
+  renumbered,
+  shared,
+  standby,
+}: StatusView): Partial<ClusterStatus> {
+  if (renumbered === null) return {}
+  const { epoch, generation } = renumbered
+  const shift = Math.max(generation - shared.generation, 0)
+  const members = shared.members.map((member) =>
+    member.generation ? { ...member, generation: member.generation + shift } : member,
+  )
+  return { epoch, generation, members, ...(isActive && { expiresAt: standby?.expiresAt ?? null }) }
+}
+
+function stageFields(view: StatusView): Partial<ClusterStatus> {
+  const { hasValidToken, isActive, isWaiting, renumbered, shared, standby } = view
+  if (!canRefresh(standby)) {
+    if (!isActive) return {}
+    // Losing the standby login never asks for a new shared login, which may be intact.
+    return hasValidToken
+      ? {
+          stage: "ready",
+          ...defined({ stopsAt: shared.quorum ? undefined : renumbered?.expiresAtMs }),
+        }
+      : {}
+  }
+  if (!isActive && shared.quorum) return {}
+  if (!isActive && hasValidToken) return { stopsAt: undefined }
+  const { cause, inDoubtSince, nextAttemptAt, since, stage, stopsAt } = standby
+  const self = shared.members.find((member) => member.self)?.id ?? null
+  return {
+    stage: stage === "ready" && isWaiting && !hasValidToken ? "refreshing" : stage,
+    cause: cause ?? (shared.quorum ? null : "no_quorum"),
+    since,
+    nextAttemptAt,
+    stopsAt,
+    inDoubtSince,
+    holder: standby.holder && self,
+    suspects: [],
+  }
+}

@@ -1,0 +1,83 @@
+/**
+ * A standby login is a second grant for the account of the shared login. Only this device holds it,
+ * so it can be refreshed without a quorum and never replays the shared refresh token. It runs as a
+ * cluster of one member. These types describe what is stored about it, and how it is reached.
+ */
+
+import type { LoginTerms } from "../../core/oauth/types.ts"
+import type { LoginTokens } from "../../core/ports/commands.ts"
+import type { Coordinator } from "../../core/ports/coordinator.ts"
+import type { Epoch, Generation, MemberId } from "../../core/refresh/types.ts"
+import type { KnownProvider } from "../profile/inspect.ts"
+
+/** Ties the standby login to the shared login. Stored, so the field names must not change. */
+export interface Binding {
+  /** Names the standby login's own profile. Null after it has ended. */
+  readonly id: string | null
+  readonly member: MemberId
+  /** The epoch of the shared login. */
+  readonly epoch: Epoch
+  /** The account and the access of the shared login. Null if its subject is unknown. */
+  readonly access: string | null
+  /** When the standby login was created, in ms since 1970. */
+  readonly createdAtMs: number
+  /** True if the server revoked the shared login when it issued this one. */
+  readonly isSingleGrant?: boolean | undefined
+}
+
+/**
+ * The last switch between the two logins. All processes of a profile follow it, so they serve the
+ * same token under the same version. Stored, so the field names must not change.
+ */
+export interface Selection {
+  /** The shared epoch in which the switch happened. It means nothing in another epoch. */
+  readonly epoch: Epoch
+  /** The standby login that is in use, or null for the shared login. */
+  readonly standby: string | null
+  /** The first generation that callers got after the switch. */
+  readonly first: Generation
+  /** Added to the generations of the login in use. */
+  readonly offset: number
+  /** The shared login takes over again with a generation above this one. */
+  readonly sharedGeneration: Generation
+}
+
+/** A login as a member's disk has it, including log entries that may not be committed. */
+export interface SavedLogin extends Pick<LoginTokens, "target" | "targets"> {
+  readonly member: MemberId
+  readonly epoch: Epoch
+  readonly subject: string | null
+  readonly scope: string | null
+  readonly refreshToken: string
+  readonly terms: LoginTerms | null
+  readonly provider: KnownProvider
+  /** When the newest token pair was issued, in ms since 1970 by this machine's clock. */
+  readonly issuedAtMs: number
+  /** True if the server has rejected the refresh token permanently. */
+  readonly isRejected: boolean
+}
+
+/** What the switching logic needs from the machine. The simulator has its own implementation. */
+export interface StandbyStore {
+  readBinding(): Binding | null
+  writeBinding(binding: Binding): void
+  readSelection(): Selection | null
+  writeSelection(selection: Selection): void
+  /** Reports that another process may have written the binding. @returns a function that stops. */
+  watch(changed: () => void): () => void
+  /**
+   * Returns null if this device doesn't hold the shared login, because there is none, or because
+   * the device is not a full member, was removed, or was restored from a backup.
+   */
+  readSharedLogin(): Promise<SavedLogin | null>
+  /** Creates an empty profile for a standby login. @returns its ID. */
+  create(provider: KnownProvider): Promise<string>
+  /** Returns the running member of that profile, or null if the profile no longer exists. */
+  open(id: string): Promise<Coordinator | null>
+  /**
+   * Deletes a standby login. With `revoke` it is also revoked at the server (RFC 7009).
+   *
+   * @returns false if the revocation was wanted and the server didn't confirm it.
+   */
+  delete(id: string, options: { readonly revoke: boolean }): Promise<boolean>
+}
