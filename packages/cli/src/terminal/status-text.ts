@@ -99,6 +99,13 @@ export function headOf(status: ClusterStatus, look: StatusLook): readonly string
   ]
 }
 
+function standbyText({ singleGrant, standby }: ClusterStatus): string | null {
+  if (singleGrant === true)
+    return `the server seems to allow only one login, so use an always-on device instead: ${INVITE}`
+  if (standby === "active") return "in use, until enough devices can be reached"
+  return standby === "ready" ? "ready for when too few devices can be reached" : null
+}
+
 function rowsOf(
   status: ClusterStatus,
   { key, nowMs }: StatusLook,
@@ -124,6 +131,7 @@ function rowsOf(
     ["since", silent ? null : ago(since, nowMs)],
     ["token", tokenRowText(status, nowMs)],
     ["login", loginEndText(status, nowMs)],
+    ["standby", standbyText(status)],
     ["lost", lostScope === undefined ? null : lostText(lostScope)],
     ["not ended", unendedText(status)],
     [

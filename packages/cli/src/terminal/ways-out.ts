@@ -43,6 +43,15 @@ const REFUSED: ReadonlySet<Reason> = new Set([
 
 /** Returns an empty list if all is well, or if quorate continues by itself. */
 export function waysOut(status: ClusterStatus): readonly string[] {
+  const ways = waysWithSharedLogin(status)
+  if (ways.length === 0 || (status.standby !== "possible" && status.standby !== "needed"))
+    return ways
+  return [...ways.slice(0, 1), LOG_IN_HERE, ...ways.slice(1)]
+}
+
+const LOG_IN_HERE = "continue on this device alone: quorate login --standby"
+
+function waysWithSharedLogin(status: ClusterStatus): readonly string[] {
   const { cause, inDoubtSince, nextAttemptAt, stage, stopsAt } = status
   const { action, silent } = describeStage(status)
   if (cause === null && status.copied === true) return [INVITE_COPY]

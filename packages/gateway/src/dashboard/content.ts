@@ -20,7 +20,7 @@ import type {
   SessionEvent,
 } from "../../../../src/session/types.ts"
 import { historyOf } from "./history.ts"
-import { dashboardLogin } from "./login.ts"
+import { dashboardLogin, withLastStage } from "./login.ts"
 import type { Show } from "./server.ts"
 
 const LOOK_EVERY_MS = 500
@@ -85,14 +85,14 @@ export class DashboardContent implements Show {
   }
 
   look(): Omit<Picture, "format"> {
-    const status = this.#session.status()
+    const status = withLastStage(this.#session.status())
     const view = this.#view(status)
     const self = status.members.find((member) => member.self)?.id ?? ""
     return {
       demo: false,
       ...ownerAndOutlook(status),
       mayLogIn:
-        status.stage === "relogin" &&
+        (status.stage === "relogin" || status.standby === "needed") &&
         status.cause !== "removed" &&
         othersToLogIn(status.members).length === 0,
       said: stageTextsOf(status),

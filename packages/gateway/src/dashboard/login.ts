@@ -8,8 +8,22 @@
  */
 
 import { usageError, refusedError } from "../../../../src/core/base/errors.ts"
+import { ASK_USER_AFTER_MS } from "../../../../src/session/standby/demands.ts"
 import type { LoginPlace } from "./page/picture.ts"
-import type { LoginStep, Session } from "../../../../src/session/types.ts"
+import type { ClusterStatus, LoginStep, Session } from "../../../../src/session/types.ts"
+
+/**
+ * A session asks for a standby login only after its own callers have waited. The dashboard also
+ * speaks for the other programs of this device, so it counts how long there has been no token.
+ */
+export function withLastStage(status: ClusterStatus, nowMs: number = Date.now()): ClusterStatus {
+  const { noQuorumSince = nowMs, since, stage, standby } = status
+  const hasNoToken = stage === "connecting" || stage === "relogin"
+  const isOverdue = nowMs - Math.max(noQuorumSince, since) >= ASK_USER_AFTER_MS
+  return standby === "possible" && hasNoToken && isOverdue
+    ? { ...status, standby: "needed" }
+    : status
+}
 
 /**
  * Returns a function that begins a login. An earlier one that isn't finished ends. The function
@@ -25,7 +39,9 @@ export function dashboardLogin(
   return async (order) => {
     const { do: what, here } = (order ?? {}) as Readonly<Record<string, unknown>>
     if (what !== "log-in") throw usageError("USAGE", "there is no such action here")
-    if (session.status().stage !== "relogin")
+    const status = withLastStage(session.status())
+    const standby = status.standby === "needed"
+    if (status.stage !== "relogin" && !standby)
       throw refusedError("DECLINED", "the login still works")
     open.abort()
     open = new AbortController()
@@ -42,7 +58,7 @@ export function dashboardLogin(
       const way = here === true ? undefined : "device"
       // An error only counts until the user is told where to log in. After that the status shows
       // the result.
-      session.login({ way, openBrowser, progress, signal }).catch(reject)
+      session.login({ way, standby, openBrowser, progress, signal }).catch(reject)
     })
   }
 }

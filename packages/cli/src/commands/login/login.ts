@@ -24,12 +24,14 @@ import { parametersIn, readFile, readInput } from "../../input.ts"
 import { durationText, untilText } from "../../terminal/text.ts"
 import { expireTokensOnce } from "../../programs-after-login.ts"
 import { issuerOf, redirectFor, withAnyPort } from "./redirect.ts"
+import { agreeToStandby, wantsStandbyInstead } from "./standby.ts"
 import { requireLogin, withSession } from "../../with-session.ts"
 
 export interface LoginOptions {
   readonly import?: string
   readonly browser?: boolean
   readonly device?: boolean
+  readonly standby?: boolean
   readonly clientKeyFile?: string
   readonly dpop?: boolean
   readonly redirectUri?: string
@@ -46,7 +48,7 @@ export interface LoggedIn {
 }
 
 export async function login(context: Context, options: LoginOptions): Promise<void> {
-  const { notes, token } = await logInHere(context, options)
+  const { isStandby, notes, token } = await logInOrStandBy(context, options)
   notes.forEach((note) => context.output.note(note))
   const { epoch, expiresAt, generation } = token
   const left = expiresAt - Date.now()
@@ -54,10 +56,44 @@ export async function login(context: Context, options: LoginOptions): Promise<vo
     left > 0
       ? `valid for ${durationText(left)}, until ${untilText(expiresAt)}`
       : "expired; the first use refreshes"
-  context.output.answer(
-    { epoch, generation, expires_at: unixSeconds(expiresAt), notes },
-    `Logged in. The access token is ${life}.`,
-  )
+  const answer = { epoch, generation, expires_at: unixSeconds(expiresAt), notes }
+  if (isStandby) context.output.answer({ ...answer, standby: true }, STANDBY_CREATED)
+  else context.output.answer(answer, `Logged in. The access token is ${life}.`)
+}
+
+const STANDBY_CREATED =
+  "This device has a standby login now. It is used whenever too few devices can be reached."
+
+/** The options that a standby login can't take, because it follows the shared login. */
+const NOT_WITH_STANDBY = {
+  import: "--import",
+  clientKeyFile: "--client-key-file",
+  dpop: "--dpop",
+  resource: "--resource",
+  target: "--target",
+  refreshParameter: "--refresh-parameter",
+} as const
+
+async function logInOrStandBy(
+  context: Context,
+  options: LoginOptions,
+): Promise<LoggedIn & { readonly isStandby: boolean }> {
+  const conflict = Object.entries(NOT_WITH_STANDBY).find(([name]) => name in options)?.[1]
+  if (options.standby === true) {
+    if (conflict !== undefined) {
+      const hint = "a standby login is a new authorization with the settings of the shared login"
+      throw usage(`--standby and ${conflict} exclude each other`, hint)
+    }
+    requireLogin(context)
+    await agreeToStandby(context)
+  } else {
+    try {
+      return { ...(await logInHere(context, options)), isStandby: false }
+    } catch (error) {
+      if (conflict !== undefined || !(await wantsStandbyInstead(context, error))) throw error
+    }
+  }
+  return { ...(await logInHere(context, { ...options, standby: true })), isStandby: true }
 }
 
 /** Logs in like {@link login}, but prints no result. */
@@ -91,6 +127,7 @@ export async function logInHere(context: Context, options: LoginOptions): Promis
       ...shared,
       openBrowser: browserOpener(),
       dpop: options.dpop,
+      standby: options.standby,
       way,
       progress,
       signal,
@@ -132,7 +169,8 @@ async function logIn(
     })
     return { token, old: hasTerms(options) ? withoutTerms(session.status()) : [] }
   })
-  if (context.store === undefined) await expireTokensOnce(context.profile, token.epoch)
+  if (context.store === undefined && options.standby !== true)
+    await expireTokensOnce(context.profile, token.epoch)
   const isUnbound = options.dpop === true && token.tokenType.toLowerCase() !== "dpop"
   return { token, notes: [...notes, ...old, ...(isUnbound ? [DPOP_IGNORED] : [])] }
 }

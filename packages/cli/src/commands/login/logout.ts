@@ -10,6 +10,7 @@ import { usage } from "../../failure.ts"
 import { finishEarlierMoves } from "../gateway/program.ts"
 import { unendedText } from "../../terminal/status-text.ts"
 import { FIND_DEVICES_MS, waitForClusterState, withSession } from "../../with-session.ts"
+import { STANDBY_NOT_REVOKED } from "./standby.ts"
 
 export interface LogoutOptions {
   readonly keepGrant?: boolean
@@ -43,6 +44,7 @@ export async function logout(context: Context, options: LogoutOptions): Promise<
       : `Logged out. ${away.join(", ")} will log out when it is back.`
   output.answer({ logged_out: true, epoch, ...(revoked === null ? {} : { revoked }) }, text)
   if (revoked === true) output.note("the server has ended it, too")
+  if (revoked === true && members.length > 1) output.note(STANDBY_NOT_REVOKED)
   if (wasLoggedIn && !keepGrant && revoked !== true)
     output.note(revoked === null ? NOT_REVOKED_AT_SERVER : (unendedText(done) ?? REVOCATION_FAILED))
 }

@@ -107,6 +107,7 @@ function addLogin(program: Command, context: () => Context): void {
       "the client's private key (private_key_jwt), which only you may read",
     )
     .option("--dpop", "bind the tokens to a key of this login (RFC 9449), if the server wants it")
+    .option("--standby", "a second login for this device only, used while it has no quorum")
     .option("--import <file>", "a token response with a refresh_token (RFC 6749 5.1); - for stdin")
     .addHelpText("after", LOGIN_EXAMPLE)
     .action(loadedAction(context, () => import("./login.ts"), "login"))
@@ -120,9 +121,12 @@ Without an option it uses the browser if there is a display, otherwise a code if
 Register http://127.0.0.1:8400/callback at the server as redirect URI, or name yours with --redirect-uri. At services that take only localhost
 it is http://localhost:8400/callback. If another program uses port 8400, the login takes a free port, which some servers refuse.
 An imported response may say when it expires (expires_at, expiry, ...). Otherwise expires_in counts from now.
+--standby works without the other devices, and takes the scope, targets and keys from the shared login. If the server allows only one login
+for each user and client, it ends the shared one.
 
 Example:
   quorate login
+  quorate login --standby
   my-login-tool --print-json | quorate login --import -`
 
 const LOGOUT_EXAMPLE = `

@@ -195,7 +195,10 @@ function heldRefreshMs(status: ClusterStatus): number | null {
   return nextRefreshText(status, Date.now()) === null ? null : status.nextAttemptAt
 }
 
-const REVOKED = "The server has ended the login, for every copy of it."
+const REVOKED = [
+  "The server has ended the login, for every copy of it.",
+  "If that device had a standby login, it may still work: end it at the provider's own pages, where it lists devices or applications.",
+].join("\n")
 const NOT_REVOKED =
   "The server did not end the login: do it at the provider's own pages, where it lists devices or applications."
 const CHANGE_SECRET =

@@ -22,6 +22,7 @@ import { hostLock } from "../../../../../src/session/profile/profile.ts"
 import { forgetStore } from "../../../../../src/session/process/restored-store.ts"
 import { onDisk } from "../../../../../src/session/profile/inspect.ts"
 import { hasRecord } from "../../../../../src/session/profile/settings.ts"
+import { BINDING_FILE, STANDBY_FOLDER } from "../../../../../src/session/standby/files.ts"
 import type { ClusterStatus } from "../../../../../src/session/types.ts"
 import { type Agree, whenAgreed } from "../../terminal/confirm.ts"
 import type { Context } from "../../context.ts"
@@ -218,6 +219,8 @@ export async function resetProfile(
  * opened if the user interrupts the command.
  */
 const PARTS = [
+  BINDING_FILE,
+  STANDBY_FOLDER,
   "state.db",
   "courier.db",
   "gateway",

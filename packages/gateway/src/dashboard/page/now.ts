@@ -28,12 +28,12 @@ export function nowPart(
   const placeLine = byId("place")
   button.addEventListener("click", () => void begin(button, placeLine, logIn))
   return ({ isEnding, mayLogIn = false, nextMs = null, nowMs, outlook, said, stage, whose }) => {
-    const { action, detail, title } = said[speaks()]
+    const { action, detail, title, warning = "" } = said[speaks()]
     const isOffered = mayLogIn && mayAct()
     // If the button is shown, the text leaves out the `action`, because the button says the same.
     const isLater = stage === "connecting" && nextMs !== null && nextMs > nowMs
     const next = isLater ? say("next", { time: timeOf(nextMs) }) : ""
-    const texts = [title, sentence(detail) + next, isOffered ? "" : (action ?? "")]
+    const texts = [title, sentence(detail) + next, isOffered ? warning : (action ?? "")]
     texts.forEach((text, at) => write(stageLine.children[at] ?? stageLine, text))
     put(stageLine, "data-stage", isEnding === true ? "connecting" : stage)
     put(stageLine, "data-said", texts[1] === "" && texts[2] === "" ? "all" : "more")

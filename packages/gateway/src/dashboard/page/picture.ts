@@ -66,6 +66,8 @@ export interface Said {
   readonly title: string
   readonly detail: string | null
   readonly action: string | null
+  /** Shown beside the button that logs in. */
+  readonly warning?: string
 }
 
 export interface Member {
