@@ -31,12 +31,12 @@ process.env["NODE_COMPILE_CACHE"] = COMPILED
 const config: ViteUserConfig = defineConfig({
   ssr: { resolve: { conditions: ["quorate-source", "node"] } },
   test: {
-    // `npm test` leaves them out; `npm run test:long` runs them, and Vitest itself both.
+    // `npm test` leaves them out; `npm run test:full` and Vitest itself run them.
     tags: [
       { name: "long", description: "left out by npm test", timeout: 1_800_000 },
       {
         name: "thorough",
-        description: "left out by npm run test:long too, which has a shorter test of the same",
+        description: "left out by npm run test:full too, which has a shorter test of the same",
         timeout: 1_800_000,
       },
     ],

@@ -1,12 +1,11 @@
 /**
- * `npm test` runs this. With `--long` it runs what a normal run leaves out: the tests with the tag
- * `long`, and those that need the programs of a desktop. It also decides which parts run at the
- * same time. At the end it prints a command that repeats each failed test alone, and how many have
- * passed.
+ * Runs the tests, and decides which of them run at the same time. `npm test` runs the static checks,
+ * the tests of the library, and a smoke test of each package. `npm run test:full` (`--full`) runs
+ * everything. The output ends with a command that repeats each failed test, and the totals.
  */
 
 import { type ChildProcess, spawn } from "node:child_process"
-import { mkdtempSync, rmSync } from "node:fs"
+import { existsSync, mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 
@@ -70,6 +69,37 @@ function staticChecks(): Part {
   return { title: "The static checks", ended, printed: printedBy(child) }
 }
 
+/** What `npm test` runs of the library. Slow searches and comparisons with releases are not in it. */
+const LIBRARY = [
+  "test/core/",
+  "test/member/",
+  ...["crypto", "files", "http", "storage", "wire"].map((folder) => `test/io/${folder}/`),
+  "test/session/session.test.ts",
+  "test/architecture.test.ts",
+]
+/** A cluster of three real processes, which also tries the CLI, and one file of each other package. */
+const SMOKE = [
+  "test/process/third-device.test.ts",
+  "packages/adapters/test/http.test.ts",
+  "packages/browser/test/state.test.ts",
+  "packages/gateway/test/client.test.ts",
+  "packages/mcp/test/tool-headers.test.ts",
+  "packages/metrics/test/prometheus.test.ts",
+  "packages/refresh-once/test/refresh-once.test.ts",
+  "packages/server-plugin/test/plugin.test.ts",
+]
+
+function quick(): readonly Part[] {
+  const projects = ["core", "unit", "process"].flatMap(project)
+  const missing = [...LIBRARY, ...SMOKE].filter((path) => !existsSync(join(ROOT, path)))
+  if (missing.length > 0) throw new Error(`These tests no longer exist: ${missing.join(", ")}`)
+  return [
+    staticChecks(),
+    tests("The library", false, ...projects, ...SHORT, "--maxWorkers=2", ...LIBRARY),
+    tests("The smoke tests", true, ...projects, ...SHORT, "--maxWorkers=2", ...SMOKE),
+  ]
+}
+
 const short = (): readonly Part[] => [
   // Measuring the coverage makes tests a third slower. So it is done only for the core, which must
   // reach a certain coverage by its own tests.
@@ -126,16 +156,18 @@ process.once("SIGINT", () => {
   }, STOPPING_MS)
 })
 const all: Counted[] = []
-for (const { ended, printed, title } of process.argv.includes("--long") ? long() : short()) {
-  const one = await ended
-  if (process.exitCode === STOPPED) continue
-  all.push(one)
-  // A part without failures is reported briefly, so that the end of a long log shows what has
-  // failed.
-  const said = one.failed.length > 0 ? printed() : lastLinesOf(printed())
-  if (said !== "") process.stdout.write(`\n${title}:\n${said}`)
+for (const stage of process.argv.includes("--full") ? [short, long] : [quick]) {
+  for (const { ended, printed, title } of stage()) {
+    const one = await ended
+    if (process.exitCode === STOPPED) continue
+    all.push(one)
+    // A part without failures is reported briefly, so that the end of a long log shows what has
+    // failed.
+    const said = one.failed.length > 0 ? printed() : lastLinesOf(printed())
+    if (said !== "") process.stdout.write(`\n${title}:\n${said}`)
+  }
+  if (process.exitCode === STOPPED) process.exit()
 }
-if (process.exitCode === STOPPED) process.exit()
 
 const failed = all.flatMap((one) => one.failed)
 if (notRun.length > 0) process.stdout.write(`\nNot run here:\n${notRun.join("\n")}\n`)

@@ -34,14 +34,10 @@ async function threeDevices(one: Lab): Promise<readonly Device[]> {
   return devices
 }
 
-test.each([
-  ["first", 0],
-  ["second", 1],
-  ["third", 2],
-])(
-  "the two others can refresh after `kill -9` of the %s of three devices that joined one after the other",
-  { tags: "long" },
-  async (_, victim) => {
+// `npm test` runs the first case as its smoke test of a real cluster.
+for (const [victim, name] of ["first", "second", "third"].entries()) {
+  const tags = victim === 0 ? [] : ["long"]
+  test(`two of three devices can refresh after \`kill -9\` of the ${name}`, { tags }, async () => {
     const one = await lab()
     const devices = await threeDevices(one)
     // The devices vote ten seconds after they started, and no later change depends on the time. So
@@ -62,5 +58,5 @@ test.each([
       expect({ code, value }).toMatchObject({ code: 0, value: { generation: 2 + index } })
     }
     expect(one.server.counters()).toMatchObject({ tokensSentTwice: 0, familiesRevoked: 0 })
-  },
-)
+  })
+}

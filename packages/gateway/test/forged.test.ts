@@ -15,6 +15,9 @@ import { served } from "./gateways.ts"
 async function forged(): Promise<{ readonly url: string; readonly heard: unknown[] }> {
   vi.stubEnv("NODE_TLS_REJECT_UNAUTHORIZED", "0")
   onTestFinished(() => void vi.unstubAllEnvs())
+  // Node warns about the variable.
+  const warning = vi.spyOn(process, "emitWarning").mockReturnValue()
+  onTestFinished(() => warning.mockRestore())
   const heard: unknown[] = []
   const server = createServer(selfSigned(), ({ headers }, answer) => {
     heard.push(headers.authorization)

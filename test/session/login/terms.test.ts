@@ -46,7 +46,12 @@ test("a login with a device code also names its API and its parameters to the se
   const as = await mockedServer(insists)
   const session = await app(as)
 
-  await session.login({ way: "device", resource: API, parameters: { audience: "x" } })
+  await session.login({
+    way: "device",
+    progress: () => {},
+    resource: API,
+    parameters: { audience: "x" },
+  })
   await session.getToken({ mode: "force" })
 
   const [device, ...others] = as.asked.map(({ form }) => form)
