@@ -24,7 +24,7 @@ export interface ClusterLoginOptions
   extends
     MemberContext,
     Pick<MemberOptions, "endpoint">,
-    Pick<LoginRunnerOptions, "carryOver" | "rejoin"> {
+    Pick<LoginRunnerOptions, "carryOver" | "oldDisk" | "rejoin"> {
   /** The member around this login. No constructor calls it. */
   readonly member: Pick<LoginOwner, "isOver" | "isRemoved" | "stageInput" | "status" | "stop">
   readonly replicatedLog: ReplicatedLog

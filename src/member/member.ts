@@ -55,10 +55,11 @@ export class Member {
     const replicatedLog = new ReplicatedLog(context, persisted, this.#logListener())
     const listener = this.#membershipListener()
     const membership = new Membership({ ...context, listener, replicatedLog, run })
-    const { carryOver, rejoin, trust, versionAnnouncer } = membership
+    const { carryOver, oldDisk, rejoin, trust, versionAnnouncer } = membership
     const login = new ClusterLogin({
       ...context,
       carryOver,
+      oldDisk,
       rejoin,
       replicatedLog,
       member: {

@@ -6,6 +6,7 @@
  */
 
 import { attempt } from "../../core/base/errors.ts"
+import { meaningOfStatus } from "../../core/oauth/answers/http-status.ts"
 import { allowsTakeover } from "../../core/oauth/policy.ts"
 import { NO_TURN, type TokenVersion } from "../../core/refresh/types.ts"
 import type { LogParts } from "../raft/replicated-log.ts"
@@ -15,7 +16,7 @@ import { readMark, writeMark } from "./mark.ts"
 
 export interface OldDiskOptions
   extends
-    Pick<MemberContext, "isRestored" | "journal" | "self" | "server" | "storage">,
+    Pick<MemberContext, "courier" | "isRestored" | "journal" | "self" | "server" | "storage">,
     Pick<LogParts, "peers" | "stateMachine"> {
   readonly carryOver: Pick<CarryOver, "readDisk">
 }
@@ -100,8 +101,12 @@ export class OldDisk {
    */
   get restoredFromMs(): number | null {
     const { pair } = this.#options.stateMachine.state
-    const isUnchanged = (pair?.generation ?? 0) <= (this.#token?.generation ?? -1)
-    return this.mayHaveForgottenOthers && isUnchanged ? (pair?.issuedAtMs ?? null) : null
+    return pair !== null && this.holds(pair) ? pair.issuedAtMs : null
+  }
+
+  /** True if the pair was already on the disk when it was restored, so it may have been used since. */
+  holds({ epoch, generation }: TokenVersion): boolean {
+    return epoch === this.#token?.epoch && generation <= this.#token.generation
   }
 
   /**
@@ -118,8 +123,22 @@ export class OldDisk {
     if (parent !== undefined)
       for (const attempt of [1, 2])
         journal?.claim({ epoch, generation, parent, turn: NO_TURN, attempt })
-    writeMark(storage, { type: "restored", token: { epoch, generation } })
-    this.#token = { epoch, generation }
+    const newest = this.#newestInJournal({ epoch, generation })
+    writeMark(storage, { type: "restored", token: newest })
+    this.#token = newest
+  }
+
+  /**
+   * A backup taken between a response and its commit has the newest pair only in the journal. That
+   * pair is as old as the rest of the disk.
+   */
+  #newestInJournal({ epoch, generation }: TokenVersion): TokenVersion {
+    const isGranted = this.#options.courier
+      .kept((key) => key.epoch === epoch && key.generation === generation)
+      .some(({ exchange }) => meaningOfStatus(exchange.response?.status ?? 0) === "success")
+    return isGranted
+      ? this.#newestInJournal({ epoch, generation: generation + 1 })
+      : { epoch, generation }
   }
 
   /**

@@ -66,6 +66,8 @@ export interface SenderOptions extends Pick<
   /** Once the member has stopped, a request that is still being prepared is not sent. */
   readonly member?: { readonly isOver?: boolean }
   readonly programs?: SharedPrograms | undefined
+  /** Knows the pairs that came from a restored disk. Absent in a fleet. */
+  readonly oldDisk?: { holds(pair: TokenPair): boolean }
 }
 
 /**

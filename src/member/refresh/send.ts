@@ -346,11 +346,11 @@ export class RefreshSender {
     endpoint: TokenEndpoint,
     consent: boolean,
   ): Promise<AttemptResult | null> {
-    const { courier, stateMachine } = this.#options
+    const { courier, oldDisk, stateMachine } = this.#options
     const sends = courier.sends(attemptKey(currentPair, NO_TURN, 1))
     if (sends === null) return "busy"
-    if (sends === 0) return null
-    let openSends = sends
+    let openSends = sends + (oldDisk?.holds(currentPair) === true ? UNKNOWN_SENDS : 0)
+    if (openSends === 0) return null
     for (const { key, exchange } of courier.kept()) {
       if (key.parent !== currentPair.lineage || key.generation !== currentPair.generation) continue
       const outcome = await endpoint.interpret(exchange)
