@@ -49,7 +49,9 @@ export class MessageReceiver {
     if (this.#silentWithOldId.delete(from)) this.#rejectLater(from)
     if (this.#mustIgnore(from, message)) return
     rejoin.received(from, message)
-    if (rejoin.waitsToRejoin || isRejoinMessage(message)) return
+    if (rejoin.waitsToRejoin) return
+    if (message.type === "survey") this.#options.versionAnnouncer.announce([from])
+    if (isRejoinMessage(message)) return
     if (message.type === "raft") {
       if (!trust.accepts(from, message.message)) return
       if (message.message.type === "call")

@@ -63,11 +63,15 @@ export class VersionAnnouncer {
    * @throws QuorateError kind `store`.
    */
   received(from: MemberId, message: Extract<PeerMessage, { type: "newest" }>): boolean {
-    const { peers, stateMachine, server, sleep, trust } = this.#options
+    const { peers, stateMachine, server, sleep, transport, trust } = this.#options
     peers.newest(from, message)
     // After a sleep, a message may be as old as the sleep was long.
     if (message.serverMs === null || sleep.justWoke || !trust.believes(from)) return false
+    const beforeMs = server.nowMs()
     if (!server.acceptPeerTime(message.serverMs)) return false
+    // An idle member can miss a sleep, and would then set its clock back by the age of the message.
+    // A peer answers `survey` with its current time, which corrects that.
+    if (message.serverMs < beforeMs) transport.send(from, { type: "survey" })
     stateMachine.timeChanged()
     return stateMachine.token !== null
   }
