@@ -330,8 +330,14 @@ export class StoryRecord implements WorldWatch {
     this.#pace.started(this.#world.members)
     // The machine may have died after it wrote these entries, and before it told another member.
     for (const epoch of this.#log.ended(member)) this.#ended.add(epoch)
-    const wrong = neverBack(member, this.#kept.get(member), versionOf(coordinator))
-    this.#complain(wrong === null ? null : `after a restart ${wrong}`)
+    // Callers are served once the member has started, which applies the committed entries.
+    const kept = this.#kept.get(member)
+    const { scheduler } = this.#world
+    scheduler.schedule(scheduler.nowMs + 1, () => {
+      if (member.coordinator !== coordinator || member.broken) return
+      const wrong = neverBack(member, kept, versionOf(coordinator))
+      this.#complain(wrong === null ? null : `after a restart ${wrong}`)
+    })
     this.#heads.delete(member)
     // A snapshot contains committed entries, including some that an earlier process had no time to
     // report.

@@ -19,6 +19,7 @@ import type { Persisted, Write } from "../raft/types.ts"
  * - `client`: the provider's client, for a member that was admitted again and is still reading the
  *   log.
  * - `copied`: when another member last said that a second machine uses this disk.
+ * - `committed`: the newest committed entry, while the snapshot has to stay behind it.
  * - `place`: where the store was when it was last written. It shows a move or a copy.
  * - `programs`: when an old release last used the profile.
  * - `unended`: logins that the server has not ended yet, although the user wants that. Encrypted.
@@ -36,6 +37,7 @@ export type BlobName =
   | "seen"
   | "removed"
   | "copied"
+  | "committed"
   | "place"
   | "whereabouts"
   | "estate"

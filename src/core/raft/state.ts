@@ -176,7 +176,7 @@ export function openState(
   random: Random,
   now: Millis,
 ): State {
-  const { hard, snapshot, entries } = persisted
+  const { committed, hard, snapshot, entries } = persisted
   invariant(snapshot.index > 0 || snapshot.term === 0, "the genesis has term 0")
   invariant(snapshot.index === 0 || isWellFormed(snapshot.config), "a snapshot's configuration")
   invariant(options.electionMs > 0 && options.heartbeatMs > 0, "pacing must be positive")
@@ -203,7 +203,8 @@ export function openState(
     timeoutMs: options.electionMs,
     electionDelay: 0,
     electionAt: now,
-    commit: snapshot.index,
+    commit:
+      committed && log.matches(committed.index, committed.term) ? committed.index : snapshot.index,
     applied: snapshot.index,
     restoring: null,
     forwards: new Map(),

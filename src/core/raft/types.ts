@@ -82,6 +82,8 @@ export interface Persisted {
   readonly hard: HardState
   readonly snapshot: Snapshot
   readonly entries: readonly Entry[]
+  /** An entry that is known to be committed. Without it, the commit index starts at the snapshot. */
+  readonly committed?: { readonly index: Index; readonly term: Term } | undefined
 }
 
 /**

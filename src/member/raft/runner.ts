@@ -70,6 +70,7 @@ export class RaftRunner {
   #busy = false
   #closed = false
   #written: WriteSeq = 0
+  #lastApplied: Entry | null = null
   #wakeAt: number | null = null
   #cancelTimer: () => void = () => {}
 
@@ -79,11 +80,35 @@ export class RaftRunner {
     this.#clock = parts.clock
     this.#log = parts.log ?? null
     this.#handlers = handlers
-    this.#core = RaftCore.open(persisted, parts.options, parts.random, parts.clock.nowMs())
+    this.#core = RaftCore.open(
+      { ...persisted, committed: this.#savedCommit() },
+      parts.options,
+      parts.random,
+      parts.clock.nowMs(),
+    )
   }
 
   get status(): RaftStatus {
     return this.#core.status(this.#clock.nowMs())
+  }
+
+  /**
+   * Persists that the log is committed as far as it was applied, so that the next run needs no
+   * leader to apply it. Usually a snapshot does that.
+   *
+   * @throws QuorateError kind `store`.
+   */
+  saveCommit(): void {
+    if (this.#lastApplied === null) return
+    const { index, term } = this.#lastApplied
+    this.#storage.writeBlob("committed", Buffer.from(`${this.#self} ${index} ${term}`))
+  }
+
+  /** A member that was admitted again has a new ID and a new log, for which the blob is void. */
+  #savedCommit(): Persisted["committed"] {
+    const text = Buffer.from(this.#storage.readBlob("committed") ?? []).toString()
+    const [, id, index, term] = /^(\S+) (\d+) (\d+)$/.exec(text) ?? []
+    return id === this.#self ? { index: Number(index), term: Number(term) } : undefined
   }
 
   get isClosed(): boolean {
@@ -186,6 +211,7 @@ export class RaftRunner {
       if (after > writtenBefore && !isCourtesy(message)) this.#handlers.send(to, message)
     }
     if (effects.restore !== null) this.#handlers.restore(effects.restore)
+    this.#lastApplied = effects.apply.at(-1) ?? this.#lastApplied
     for (const entry of effects.apply) this.#handlers.apply(entry)
     for (const { id, result } of effects.settled) this.#handlers.proposalEnded(id, result)
     for (const { to, message } of effects.send) {
