@@ -14,6 +14,7 @@ import type { Capability, ClusterState } from "../../src/core/refresh/types.ts"
 import type { ClusterStatus } from "../../src/core/ports/coordinator.ts"
 import { loginAnswer, providerSettings } from "../../cluster/simulate/story/login.ts"
 import { type MemberProgram, TODAY } from "../../cluster/simulate/world/member-program.ts"
+import type { MachineClock } from "../../cluster/simulate/world/member.ts"
 import type { SimulatedCoordinator } from "../../cluster/simulate/world/coordinator.ts"
 import {
   IGNORE_ALL,
@@ -44,6 +45,8 @@ export interface ClusterOptions {
   /** Uses real keys, and encodes every message as on the network. @defaultValue true */
   readonly real?: boolean
   readonly watch?: WorldWatch
+  /** The clock of each member. @defaultValue all are right */
+  readonly clocks?: readonly MachineClock[]
   /**
    * The programs of the members. Each start of a member chooses one of them. @defaultValue only
    * today's program
@@ -80,6 +83,7 @@ export class Cluster {
       courierSurvives: true,
       real: true,
       watch: IGNORE_ALL,
+      clocks: [],
       programs: [TODAY],
       machines: [],
       starts: [],

@@ -1,0 +1,112 @@
+// Violations that random simulations found, each reduced to the events that cause it.
+
+import { expect, test } from "vitest"
+
+import { IGNORE_ALL } from "../../cluster/simulate/world/watch.ts"
+import { Cluster } from "../helpers/simulated-cluster.ts"
+
+const MINUTE_MS = 60_000
+
+test("a restored sole voter does not send a token that its backup had only in the journal", async () => {
+  const cluster = await Cluster.loggedIn({ members: 1 })
+  const member = cluster.member(0)
+  const { counts } = cluster.world.server
+  cluster.demand(0, true)
+  await cluster.until("the request is on its way", () => counts.posts === 1)
+  // The courier outlives the application, and records the response.
+  member.crash()
+  await cluster.runFor(5_000)
+  const backup = member.disk.image()
+  member.start()
+  await cluster.until("the log has the pair", () => cluster.all("1.2"))
+  cluster.demand(0, true)
+  await cluster.until("that pair was used", () => cluster.all("1.3"))
+
+  member.restore(backup, false, true)
+  member.start()
+  await cluster.until("the log has the pair again", () => cluster.all("1.2"))
+  cluster.demand(0, true)
+  await cluster.runFor(20 * MINUTE_MS)
+
+  expect(counts).toMatchObject({ posts: 2, revoked: 0 })
+  expect(cluster.status(0)).toMatchObject({ cause: "restored", restoredFrom: expect.any(Number) })
+})
+
+test("a member that sleeps unnoticed does not keep the time of a message that waited for it", async () => {
+  const sentAtMs: number[] = []
+  const cluster: Cluster = new Cluster({
+    clocks: Array.from({ length: 3 }, () => ({ skewMs: 0, drift: 0, countsSleep: true })),
+    watch: { ...IGNORE_ALL, leaves: () => void sentAtMs.push(cluster.nowMs) },
+  })
+  for (const member of cluster.members) member.start()
+  await cluster.runFor(MINUTE_MS)
+  const sleeper = cluster.members.findIndex((_, at) => cluster.status(at).role === "follower")
+  const other = (sleeper + 1) % 3
+  cluster.member(sleeper).sleep()
+  await cluster.login(other)
+  await cluster.runFor(MINUTE_MS)
+  cluster.member(sleeper).wake()
+  await cluster.runFor(1_000)
+
+  cluster.world.server.setFaults({ throttled: true, retryAfterSeconds: 50 })
+  cluster.demand(sleeper, true)
+  await cluster.runFor(1_000)
+  cluster.demand(other, true)
+  await cluster.until("the server is asked again", () => sentAtMs.length === 2, 2 * MINUTE_MS)
+
+  const [first = 0, second = 0] = sentAtMs
+  expect(second - first).toBeGreaterThan(48_000)
+})
+
+test("a token that an idempotent server has kept is not used for another API while a duplicate may arrive", async () => {
+  const notes = { resource: "https://notes.example" }
+  const sentAtMs: number[] = []
+  const cluster: Cluster = await Cluster.loggedIn({
+    members: 1,
+    policy: { type: "idempotent" },
+    watch: { ...IGNORE_ALL, leaves: () => void sentAtMs.push(cluster.nowMs) },
+  })
+  await cluster.login(0, { parameters: [] }, [notes])
+  const { server } = cluster.world
+  server.setFaults({ keepsToken: true })
+  cluster.world.setRoute({ requestLost: 1 })
+  cluster.demand(0, true)
+  await cluster.until("the first request is stuck in the network", () => sentAtMs.length === 1)
+  cluster.world.setRoute({ requestLost: 0 })
+  await cluster.until("the second one is answered", () => cluster.all("2.2"))
+  server.setFaults({ keepsToken: false })
+  const kept = server.currentOf(2)
+
+  cluster.at(0).demand({ epoch: 2, generation: 0, force: false, target: notes })
+  await cluster.runFor(2 * MINUTE_MS)
+  server.setFaults({ keepsToken: true })
+  server.post(kept, cluster.nowMs)
+
+  expect(server.counts.revoked).toBe(0)
+  await cluster.until("the API has its token", () => cluster.all("2.3"), MINUTE_MS)
+})
+
+test("a read-only member that had to postpone its snapshot restarts with the newest token", async () => {
+  const cluster = await Cluster.loggedIn()
+  const reader = await cluster.admit(0, "owner-only")
+  await cluster.runFor(MINUTE_MS)
+  await cluster.finish(cluster.at(0).run("harden", { preview: false }))
+  await cluster.runFor(MINUTE_MS)
+  const before = cluster.status(reader).generation
+  cluster.demand(0, true)
+  await cluster.until("the reader has the pair", () => cluster.status(reader).generation > before)
+  // No full member lives long enough to vouch for the admission, so the reader takes no snapshot.
+  cluster
+    .at(0)
+    .admit(cluster.world.arrive().newcomer)
+    .catch(() => {})
+  await cluster.until("the reader knows of it", () => cluster.status(reader).members.length === 5)
+  for (const at of [0, 1, 2]) cluster.member(at).crash()
+  await cluster.runFor(5_000)
+
+  cluster.member(reader).crash()
+  cluster.member(reader).start()
+  await cluster.until("it has started", () => true)
+
+  expect(cluster.status(reader).generation).toBe(before + 1)
+})
