@@ -7,6 +7,7 @@
 import { availableParallelism } from "node:os"
 import { parseArgs } from "node:util"
 
+import { reportAvailability } from "./simulate/availability/report.ts"
 import { runSeed } from "./simulate/story/story.ts"
 import { type Coverage, coverageLines, progressLine } from "./simulate/coverage.ts"
 import { mixedPrograms } from "./simulate/programs.ts"
@@ -22,6 +23,9 @@ Usage: npm run simulate -- [options]
   --workers W   how many at once (default one per core)
   --replay S    run this seed alone and print its trace
   --mixed       each start of a member draws its program: today's or a released one
+  --availability
+                simulate weeks of ordinary use instead, and report the share of token
+                requests answered (default 2 seeds)
 `
 
 function print(line: string): void {
@@ -61,6 +65,7 @@ function readArguments() {
     from: text,
     replay: text,
     workers: text,
+    availability: { type: "boolean" },
     mixed: { type: "boolean" },
     help: { type: "boolean" },
   } as const
@@ -76,6 +81,11 @@ async function main(): Promise<number> {
   if (values.help === true) {
     process.stdout.write(USAGE)
     return 0
+  }
+  if (values.availability === true) {
+    const from = integer(values.from, "from", 1)
+    const seeds = Array.from({ length: integer(values.seeds, "seeds", 2) }, (_, at) => from + at)
+    return (await reportAvailability(seeds, print)) ? 0 : 1
   }
   const isMixed = values.mixed === true
   if (values.replay !== undefined) return replay(integer(values.replay, "replay", 1), isMixed)

@@ -14,12 +14,14 @@ import { firstIdOf } from "../../../src/core/refresh/state/members.ts"
 import type { MemberId } from "../../../src/core/refresh/types.ts"
 import type { Newcomer } from "../../../src/core/ports/commands.ts"
 import type { Crypto, Identity } from "../../../src/core/ports/crypto.ts"
-import type { Storage } from "../../../src/core/ports/storage.ts"
+import type { BlobName, Storage } from "../../../src/core/ports/storage.ts"
 import type { TokenEndpoint } from "../../../src/core/ports/token-endpoint.ts"
 import type { Transport } from "../../../src/core/ports/transport.ts"
 import { type Admission, decodeAdmission } from "../../../src/io/wire/admission.ts"
 import { emptyLog, type MembersFile } from "../../../src/io/wire/members.ts"
 import { decidesAlone } from "../../../src/session/process/restored-store.ts"
+import { readSavedLogin } from "../../../src/session/standby/saved-login.ts"
+import type { SavedLogin } from "../../../src/session/standby/types.ts"
 import { type MemberClock, memberClock } from "./clock.ts"
 import { type DiskImage } from "./disk.ts"
 import type { SimulatedNetwork } from "./network.ts"
@@ -48,6 +50,7 @@ export interface ProfileOptions {
   readonly lastResort: LastResort
   readonly fallback: Fallback
   readonly idleLimitMs: number
+  readonly hasStandby: () => boolean
 }
 
 /** How a machine's clocks differ from the world's time. */
@@ -202,6 +205,15 @@ export class Profile implements SimulatedMember {
     return Math.round(this.#world.scheduler.nowMs * rate + WORLD_EPOCH_MS + this.#skewMs)
   }
 
+  savedLogin(): Promise<SavedLogin | null> {
+    const { crypto, identity } = this.#options
+    const { blobs, persisted } = this.disk.content
+    const storage = { load: () => persisted, readBlob: (name: BlobName) => blobs.get(name) ?? null }
+    const clock = memberClock(this.#world.scheduler, { bootedAtMs: this.#bootedAtMs })
+    const { founders } = this.#enrolment
+    return readSavedLogin({ storage, self: this.id, founders, identity, crypto, clock })
+  }
+
   start(isShortLived = false): void {
     if (this.#host !== null || this.#asleep || !this.enrolled) return
     const program = this.#drawProgram()
@@ -256,6 +268,7 @@ export class Profile implements SimulatedMember {
         lastResort: checked.isRestored ? "ask" : lastResort,
         fallback,
         idleLimitMs,
+        hasStandby: this.#options.hasStandby,
         isShortLived,
         send: (request) => this.#revoke(request.body, life),
       })

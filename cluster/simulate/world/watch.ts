@@ -5,6 +5,7 @@ import type { Write } from "../../../src/core/raft/types.ts"
 import type { AttemptKey, MemberId } from "../../../src/core/refresh/types.ts"
 import type { Newcomer } from "../../../src/core/ports/commands.ts"
 import type { WireMessage } from "../../../src/core/ports/transport.ts"
+import type { SavedLogin } from "../../../src/session/standby/types.ts"
 import type { DiskImage } from "./disk.ts"
 import type { MemberProgram } from "./member-program.ts"
 import type { SimulatedCoordinator } from "./coordinator.ts"
@@ -42,6 +43,8 @@ export interface SimulatedMember {
    */
   enter(admission: Uint8Array): void
   wallMs(): number
+  /** The login on its disk. Null if it holds none. */
+  savedLogin(): Promise<SavedLogin | null>
   /** With `isShortLived`, the process ends after it has answered a command. */
   start(isShortLived?: boolean): void
   /** The application dies at once. */

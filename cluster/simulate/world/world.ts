@@ -43,6 +43,8 @@ export interface WorldOptions {
   readonly fallback?: Fallback | undefined
   /** How long an unused login is kept alive, in ms. @defaultValue 0 */
   readonly idleLimitMs?: number | undefined
+  /** Returns true if the member's device has a standby login. @defaultValue none has */
+  readonly hasStandby?: ((member: SimulatedMember) => boolean) | undefined
   /** How fast Raft elects a leader. @defaultValue as on a desktop */
   readonly pacing?: Omit<RaftOptions, "self"> | undefined
   /**
@@ -70,6 +72,8 @@ export interface World {
   readonly members: readonly SimulatedMember[]
   /** Makes a profile that belongs to no cluster yet. */
   arrive(): SimulatedMember
+  /** Makes a profile that is a cluster of its own, like a standby login. It is not in `members`. */
+  foundAlone(): SimulatedMember
   setRoute(faults: Partial<RouteFaults>): void
   /** New refresh tokens on their way to a living courier. */
   readonly coming: ReadonlySet<string>
@@ -113,6 +117,7 @@ class Simulation implements World, ProfileWorld {
   #route: RouteFaults = NO_ROUTE_FAULTS
   #stirred = false
   #asking = 0
+  #alone = 0
 
   constructor(options: WorldOptions) {
     const { random, watch = IGNORE_ALL, real = true, learners = 0 } = options
@@ -148,23 +153,37 @@ class Simulation implements World, ProfileWorld {
   }
 
   arrive(): Profile {
+    const at = this.members.length
+    const profile = this.#profile(at, identityOf(at), this.#founders)
+    this.members.push(profile)
+    return profile
+  }
+
+  foundAlone(): Profile {
+    // Negative numbers give identities that no member has.
+    const at = -(this.#alone += 1)
+    const founders = { clusterId: "a1".repeat(16), members: [founderOf(at, "voter")] }
+    const profile = this.#profile(at, identityOf(at), founders)
+    profile.disk.openStorage().bootstrap(emptyLog(founders))
+    return profile
+  }
+
+  #profile(at: number, identity: Identity, founders: MembersFile): Profile {
     const { clocks, courierSurvives, lastResort, real = true } = this.#options
     const { fallback = "proof", idleLimitMs = 0, pacing = PACING } = this.#options
-    const at = this.members.length
-    const identity = identityOf(at)
-    const profile = new Profile(this, {
+    const profile: Profile = new Profile(this, {
       at,
       identity: real ? identity : simulatedIdentity(identity),
       crypto: this.#crypto,
-      founders: this.#founders,
+      founders,
       clock: clocks?.[at] ?? { skewMs: 0, drift: 0, countsSleep: false },
       pacing,
       courierSurvives,
       lastResort,
       fallback,
       idleLimitMs,
+      hasStandby: () => this.#options.hasStandby?.(profile) ?? false,
     })
-    this.members.push(profile)
     return profile
   }
 
@@ -232,11 +251,14 @@ function identityOf(at: number): Identity {
   return namedIdentity(`member ${at}`, createHash("sha512").update(`member ${at}`).digest())
 }
 
+function founderOf(at: number, role: FoundingMember["role"]): FoundingMember {
+  const { memberKey: key, encryptionKey } = identityOf(at)
+  return { key, name: `m${at}`, encryptionKey, addresses: [], role, capability: "full" }
+}
+
 function foundersOf(voters: number, learners: number): MembersFile {
-  const members = Array.from({ length: voters + learners }, (_, at): FoundingMember => {
-    const { memberKey: key, encryptionKey } = identityOf(at)
-    const role = at < voters ? "voter" : "learner"
-    return { key, name: `m${at}`, encryptionKey, addresses: [], role, capability: "full" }
-  })
+  const members = Array.from({ length: voters + learners }, (_, at) =>
+    founderOf(at, at < voters ? "voter" : "learner"),
+  )
   return { clusterId: CLUSTER, members }
 }

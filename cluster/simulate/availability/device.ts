@@ -1,0 +1,119 @@
+/**
+ * A simulated device with an application on it. The session, the failover between hosts and the
+ * fallback to the standby login are the production code.
+ */
+
+import type { TokenResponse } from "../../../src/core/oauth/types.ts"
+import type { ClusterStatus, CoordinatorEvent } from "../../../src/core/ports/coordinator.ts"
+import { FailoverCoordinator } from "../../../src/session/process/failover.ts"
+import { FallbackCoordinator } from "../../../src/session/standby/coordinator.ts"
+import { TokenSession } from "../../../src/session/tokens.ts"
+import { type MemberClock, memberClock } from "../world/clock.ts"
+import type { SimulatedMember } from "../world/watch.ts"
+import type { World } from "../world/world.ts"
+import { SimulatedStandbyStore } from "./standby-store.ts"
+
+interface Application {
+  readonly clock: MemberClock
+  readonly shared: FailoverCoordinator
+  readonly coordinator: FallbackCoordinator
+  readonly session: TokenSession
+}
+
+export interface DeviceOptions {
+  readonly world: World
+  readonly member: SimulatedMember
+  /** False under `fallback: "never"`. */
+  readonly isEnabled: boolean
+  readonly happened: (device: Device, event: CoordinatorEvent) => void
+}
+
+export class Device {
+  readonly member: SimulatedMember
+  readonly store: SimulatedStandbyStore
+  /** Devices in the same place reach each other. */
+  place = "home"
+  readonly #options: DeviceOptions
+  #application: Application | null = null
+  #bootedAtMs = 0
+
+  constructor(options: DeviceOptions) {
+    this.#options = options
+    this.member = options.member
+    this.store = new SimulatedStandbyStore(options.world, options.member)
+  }
+
+  get isOn(): boolean {
+    return this.#application !== null && !this.member.asleep
+  }
+
+  /** @throws Error if the device is switched off. */
+  get application(): Application {
+    if (this.#application === null) throw new Error(`device ${this.member.at} is off`)
+    return this.#application
+  }
+
+  status(): ClusterStatus {
+    return this.application.coordinator.status()
+  }
+
+  async start(): Promise<void> {
+    const { happened, isEnabled, world } = this.#options
+    const clock = memberClock(world.scheduler, { bootedAtMs: this.#bootedAtMs })
+    const shared = new FailoverCoordinator(clock, async () => this.member.coordinator?.close())
+    this.member.start()
+    if (this.member.coordinator !== null) shared.connect(this.member.coordinator)
+    const coordinator = new FallbackCoordinator({
+      shared,
+      store: this.store,
+      clock,
+      isEnabled,
+      log: null,
+    })
+    const session = new TokenSession({ coordinator, clock })
+    this.#application = { clock, shared, coordinator, session }
+    await coordinator.start()
+    coordinator.subscribe((event) => happened(this, event))
+  }
+
+  /** Called when the member was built again, for example after it rejoined under a new ID. */
+  memberRestarted(): void {
+    const [shared, { coordinator }] = [this.#application?.shared, this.member]
+    shared?.disconnect()
+    if (coordinator !== null) shared?.connect(coordinator)
+  }
+
+  /** Closes the application, which may hand its vote over, and switches the machine off. */
+  async shutDown(): Promise<void> {
+    await this.application.coordinator.close()
+    this.losePower()
+  }
+
+  losePower(): void {
+    this.#application?.clock.stop()
+    this.#application = null
+    this.#bootedAtMs = this.#options.world.scheduler.nowMs
+    for (const profile of this.#profiles) profile.crashMachine()
+  }
+
+  sleep(): void {
+    this.application.clock.sleep()
+    for (const profile of this.#profiles) profile.sleep()
+  }
+
+  wake(): void {
+    this.application.clock.wake()
+    for (const profile of this.#profiles) profile.wake()
+  }
+
+  /** Does what `login({ standby: true })` does once the user has authorized it. */
+  async logInStandby(tokens: TokenResponse): Promise<void> {
+    const { clock, coordinator } = this.application
+    const template = await coordinator.standbyTemplate()
+    await coordinator.createStandby({ tokens, issuedAtMs: clock.wallMs(), isOwn: true }, template)
+  }
+
+  get #profiles(): readonly SimulatedMember[] {
+    return [this.member, ...this.store.profiles.values()]
+  }
+}

@@ -1,0 +1,162 @@
+/** The devices of one user in a simulated world: logged in, and joined by invitation. */
+
+import { seededRandom } from "../../../src/core/base/random.ts"
+import type { ReplayPolicy, TokenResponse } from "../../../src/core/oauth/types.ts"
+import type { Fallback } from "../../../src/core/refresh/planner/offline.ts"
+import type { Capability } from "../../../src/core/refresh/types.ts"
+import type { GetTokenOptions, Token } from "../../../src/session/types.ts"
+import { loginAnswer, providerSettings } from "../story/login.ts"
+import { IGNORE_ALL } from "../world/watch.ts"
+import { simulatedWorld, type World } from "../world/world.ts"
+import { Device } from "./device.ts"
+import { StandbyInvariants } from "./invariants.ts"
+
+export const HOUR_MS = 3_600_000
+/** A device in this place reaches all others, and relays between them. */
+export const EVERYWHERE = "everywhere"
+
+export interface HouseholdOptions {
+  /** The devices that the first one invites. */
+  readonly invited: readonly Capability[]
+  /** @defaultValue 1 */
+  readonly seed?: number
+  /** @defaultValue "proof" */
+  readonly fallback?: Fallback
+  /** @defaultValue strict */
+  readonly policy?: ReplayPolicy
+  /** The account, as ID tokens name it. @defaultValue "ada" */
+  readonly subject?: string | null
+}
+
+export class Household {
+  readonly world: World
+  readonly devices: Device[] = []
+  readonly invariants: StandbyInvariants = new StandbyInvariants(() => this.world)
+  readonly #options: Required<HouseholdOptions>
+
+  private constructor(options: HouseholdOptions) {
+    this.#options = {
+      seed: 1,
+      fallback: "proof",
+      policy: { type: "strict" },
+      subject: "ada",
+      ...options,
+    }
+    const { fallback, policy, seed } = this.#options
+    this.world = simulatedWorld({
+      random: seededRandom(seed),
+      voters: 1,
+      policy,
+      fallback,
+      lifetimeSeconds: HOUR_MS / 1_000,
+      idleLimitMs: 30 * 24 * HOUR_MS,
+      lastResort: "resend",
+      courierSurvives: true,
+      real: false,
+      hasStandby: (member) => this.devices[member.at]?.store.readBinding()?.id != null,
+      watch: {
+        ...IGNORE_ALL,
+        leaves: (sending) => this.invariants.requestLeft(sending),
+        started: (member) => this.devices.find((one) => one.member === member)?.memberRestarted(),
+      },
+    })
+  }
+
+  static async loggedIn(options: HouseholdOptions): Promise<Household> {
+    const household = new Household(options)
+    const { world } = household
+    const first = await household.#add()
+    await household.logIn(first)
+    for (const capability of options.invited) {
+      const member = world.arrive()
+      const newcomer = { ...member.newcomer, capability }
+      member.enter(await household.finish(first.application.shared.run("admit", { newcomer })))
+      await household.#add()
+      await household.runFor(3_000)
+    }
+    await household.runFor(60_000)
+    return household
+  }
+
+  async #add(): Promise<Device> {
+    const { world } = this
+    const member = world.members[this.devices.length]
+    if (member === undefined) throw new RangeError("there is no profile for another device")
+    world.network.house(member.id, `machine-${member.at}`)
+    const isEnabled = this.#options.fallback !== "never"
+    const happened = this.invariants.happened.bind(this.invariants)
+    const device = new Device({ world, member, isEnabled, happened })
+    this.devices.push(device)
+    await this.finish(device.start())
+    return device
+  }
+
+  get nowMs(): number {
+    return this.world.scheduler.nowMs
+  }
+
+  /** Makes a new shared login. @returns the grant's number at the server. */
+  async logIn(device: Device, changes: Partial<TokenResponse> = {}): Promise<number> {
+    const { clock, coordinator } = device.application
+    const { family, tokens } = this.#authorize(changes)
+    const settings = providerSettings(this.#options.policy)
+    await this.finish(coordinator.run("configure", { settings, clientSecret: null }))
+    const login = { tokens, issuedAtMs: clock.wallMs(), isOwn: true }
+    await this.finish(coordinator.run("login", { login }))
+    return family
+  }
+
+  /** Creates a standby login. @returns the grant's number at the server. */
+  async logInStandby(device: Device, changes: Partial<TokenResponse> = {}): Promise<number> {
+    const { family, tokens } = this.#authorize(changes)
+    await this.finish(
+      this.invariants.whileCreating(device, family, () => device.logInStandby(tokens)),
+    )
+    return family
+  }
+
+  #authorize(changes: Partial<TokenResponse>): { family: number; tokens: TokenResponse } {
+    const minted = this.world.server.mint(this.nowMs)
+    const { subject } = this.#options
+    return {
+      family: minted.family,
+      tokens: { ...loginAnswer(minted, HOUR_MS / 1_000), subject, ...changes },
+    }
+  }
+
+  getToken(device: Device, options?: GetTokenOptions): Promise<Token> {
+    return this.finish(device.application.session.getToken(options))
+  }
+
+  /** Call this after a device was switched on or off, or has moved. */
+  connect(): void {
+    const on = this.devices.filter(({ isOn }) => isOn)
+    const isRelayed = on.some(({ place }) => place === EVERYWHERE)
+    const places = [...new Set(on.map(({ place }) => place))]
+    const groups = isRelayed ? [on] : places.map((one) => on.filter(({ place }) => place === one))
+    this.world.network.partition(groups.map((group) => group.map(({ member }) => member.id)))
+  }
+
+  async runFor(ms: number): Promise<void> {
+    const { world } = this
+    const endMs = this.nowMs + ms
+    await settled()
+    while ((world.scheduler.nextAtMs() ?? Infinity) <= endMs) await world.step()
+    await world.runUntil(endMs)
+  }
+
+  /** Runs the simulation until the work is done. */
+  async finish<T>(work: Promise<T>): Promise<T> {
+    const progress = { isDone: false }
+    const noteEnd = (): void => void (progress.isDone = true)
+    work.then(noteEnd, noteEnd)
+    for (await settled(); !progress.isDone; await settled())
+      if (!(await this.world.step())) throw new Error("the work waits for nothing")
+    return work
+  }
+}
+
+/** Lets all promises settle, before the simulation jumps to an event that may be hours away. */
+function settled(): Promise<void> {
+  return new Promise((resolve) => setImmediate(resolve))
+}

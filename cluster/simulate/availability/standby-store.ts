@@ -1,0 +1,72 @@
+/** The standby logins of a simulated device. Each is a real member on a simulated disk. */
+
+import type { Coordinator } from "../../../src/core/ports/coordinator.ts"
+import type {
+  Binding,
+  SavedLogin,
+  Selection,
+  StandbyStore,
+} from "../../../src/session/standby/types.ts"
+import type { SimulatedMember } from "../world/watch.ts"
+import type { World } from "../world/world.ts"
+
+export class SimulatedStandbyStore implements StandbyStore {
+  /** The profiles that exist, by their ID. */
+  readonly profiles: Map<string, SimulatedMember> = new Map()
+  readonly #world: World
+  readonly #parent: SimulatedMember
+  #binding: Binding | null = null
+  #selection: Selection | null = null
+
+  constructor(world: World, parent: SimulatedMember) {
+    this.#world = world
+    this.#parent = parent
+  }
+
+  readBinding(): Binding | null {
+    return this.#binding
+  }
+
+  writeBinding(binding: Binding): void {
+    this.#binding = binding
+  }
+
+  readSelection(): Selection | null {
+    return this.#selection
+  }
+
+  writeSelection(selection: Selection): void {
+    this.#selection = selection
+  }
+
+  /** A simulated device has one process. */
+  watch(): () => void {
+    return () => {}
+  }
+
+  readSharedLogin(): Promise<SavedLogin | null> {
+    return this.#parent.savedLogin()
+  }
+
+  async create(): Promise<string> {
+    const profile = this.#world.foundAlone()
+    this.profiles.set(profile.id, profile)
+    return profile.id
+  }
+
+  async open(id: string): Promise<Coordinator | null> {
+    const profile = this.profiles.get(id)
+    profile?.start()
+    const coordinator = profile?.coordinator ?? null
+    return coordinator && { ...coordinator, close: async () => profile?.crash() }
+  }
+
+  async delete(id: string, { revoke }: { readonly revoke: boolean }): Promise<boolean> {
+    const { server } = this.#world
+    const login = await this.profiles.get(id)?.savedLogin()
+    const family = server.familyOf(login?.refreshToken ?? "")
+    this.profiles.delete(id)
+    if (revoke && family !== null) server.revoke(family)
+    return true
+  }
+}

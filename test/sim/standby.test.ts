@@ -1,0 +1,470 @@
+// The rules of the standby login, in virtual time. Real files and keys are tested in
+// test/session/standby.
+
+import { describe, expect, onTestFinished, test } from "vitest"
+
+import type { Device } from "../../cluster/simulate/availability/device.ts"
+import { HABITS } from "../../cluster/simulate/availability/habits.ts"
+import {
+  HOUR_MS,
+  Household,
+  type HouseholdOptions,
+} from "../../cluster/simulate/availability/household.ts"
+import { percentAnswered, TARGET } from "../../cluster/simulate/availability/report.ts"
+import { runWeek } from "../../cluster/simulate/availability/week.ts"
+import { refreshTokenOf } from "../../cluster/simulate/world/server.ts"
+import { describeStage } from "../../src/core/refresh/status/describe.ts"
+import { stageTexts } from "../../src/core/refresh/status/texts.ts"
+import { revokesOneGrant } from "../../src/session/standby/matching.ts"
+import type { SessionEvent, Token } from "../../src/session/types.ts"
+import { providerSettings } from "../../cluster/simulate/story/login.ts"
+
+const SHARED = 1
+
+/** The desk is the only voter. Each test also checks the simulator's invariants. */
+async function twoDevices(options: Partial<HouseholdOptions> = {}) {
+  const home = await Household.loggedIn({ invited: ["full"], ...options })
+  const [desk, laptop] = home.devices as [Device, Device]
+  const { server } = home.world
+  onTestFinished(() => {
+    expect(home.invariants.violations).toEqual([])
+    expect(server.counts).toMatchObject({ sentTwice: 0, revoked: 0 })
+  })
+  const move = async (place: string, forMs: number): Promise<void> => {
+    laptop.place = place
+    home.connect()
+    await home.runFor(forMs)
+  }
+  const grantOf = ({ accessToken }: Token): number | null =>
+    server.familyOf(refreshTokenOf(accessToken))
+  return {
+    home,
+    desk,
+    laptop,
+    server,
+    grantOf,
+    /** By default the laptop stays away until every access token has expired. */
+    leave: (forMs = 2 * HOUR_MS) => move("away", forMs),
+    comeBack: () => move("home", 60_000),
+    grantInUse: async () => grantOf(await home.getToken(laptop)),
+  }
+}
+
+function eventsOf({ application }: Device): SessionEvent[] {
+  const events: SessionEvent[] = []
+  application.session.subscribe((event) => events.push(event))
+  return events
+}
+
+describe("creating a standby login", () => {
+  test("a plain login without a quorum stays a login for all devices, and fails", async () => {
+    const { home, laptop, leave } = await twoDevices()
+    await leave()
+
+    await expect(home.logIn(laptop)).rejects.toMatchObject({ code: "NO_QUORUM" })
+
+    expect(laptop.store.readBinding()).toBeNull()
+  })
+
+  test("without a quorum it is used at once", async () => {
+    const { home, laptop, leave, grantOf } = await twoDevices()
+    await leave()
+
+    const grant = await home.logInStandby(laptop)
+
+    expect(grantOf(laptop.application.session.peekToken())).toBe(grant)
+  })
+
+  test("with a quorum callers notice nothing", async () => {
+    const { home, laptop, grantInUse } = await twoDevices()
+    const events = eventsOf(laptop)
+
+    await home.logInStandby(laptop)
+
+    expect(await grantInUse()).toBe(SHARED)
+    expect(events).toMatchObject([{ type: "status", status: { stage: "ready", standby: "ready" } }])
+  })
+
+  test.each([
+    ["another account", () => ({ subject: "grace" })],
+    ["fewer permissions", () => ({ scope: "read" })],
+    ["the refresh token of the shared login", (refreshToken: string) => ({ refreshToken })],
+  ])("tokens with %s are refused", async (text, changes) => {
+    const { home, desk, laptop, server } = await twoDevices()
+    const shared = await home.logIn(desk, { scope: "offline_access read write" })
+    await home.runFor(5_000)
+
+    const creating = home.logInStandby(laptop, changes(server.currentOf(shared)))
+
+    await expect(creating).rejects.toMatchObject({
+      code: "LOGIN_FAILED",
+      message: expect.stringContaining(text),
+    })
+    expect(laptop.store.profiles.size).toBe(0)
+  })
+
+  test.each(["owner-only", "witness"] as const)(
+    "a member that is %s has none, and is offered none",
+    async (capability) => {
+      const { home, laptop, leave } = await twoDevices({ invited: [capability] })
+      await leave()
+
+      await expect(home.logInStandby(laptop)).rejects.toMatchObject({ code: "DECLINED" })
+      expect(laptop.status().standby).toBeUndefined()
+    },
+  )
+
+  test('under `fallback: "never"` there is no last stage', async () => {
+    const { home, laptop, leave } = await twoDevices({ fallback: "never" })
+    await leave()
+
+    await expect(home.getToken(laptop, { timeoutMs: 300_000 })).rejects.toMatchObject({
+      code: "TIMEOUT",
+    })
+    expect(laptop.status().standby).toBeUndefined()
+  })
+})
+
+describe("switching", () => {
+  test("a valid shared token is served without a quorum, and doesn't seem to be the last", async () => {
+    const { home, laptop, leave, grantInUse } = await twoDevices()
+    await home.logInStandby(laptop)
+    await leave(HOUR_MS / 2)
+
+    expect(await grantInUse()).toBe(SHARED)
+    expect(laptop.status()).toMatchObject({
+      stage: "ready",
+      quorum: false,
+      standby: "ready",
+      stopsAt: undefined,
+    })
+  })
+
+  test("an expired or rejected token is replaced after four seconds without a leader", async () => {
+    const { home, laptop, leave, grantOf } = await twoDevices()
+    const grant = await home.logInStandby(laptop)
+    const { accessToken } = await home.getToken(laptop)
+    await leave(0)
+    const startMs = home.nowMs
+
+    const token = await home.getToken(laptop, { rejected: accessToken })
+
+    expect([grantOf(token), home.nowMs - startMs]).toEqual([grant, 4_000])
+  })
+
+  test("a shorter outage causes no switch", async () => {
+    const { home, laptop, leave, comeBack, grantOf } = await twoDevices()
+    await home.logInStandby(laptop)
+    await leave(0)
+    const token = laptop.application.session.getToken({ mode: "force" })
+
+    await home.runFor(1_000)
+    await comeBack()
+
+    expect([grantOf(await token), laptop.store.readSelection()]).toEqual([SHARED, null])
+  })
+
+  test("a shared token that was rejected isn't served again when the quorum returns", async () => {
+    const { home, laptop, leave, comeBack, grantOf } = await twoDevices()
+    await home.logInStandby(laptop)
+    const { accessToken } = await home.getToken(laptop)
+    await leave(0)
+    await home.getToken(laptop, { rejected: accessToken })
+    laptop.losePower()
+    await home.finish(laptop.start())
+
+    await comeBack()
+
+    const token = await home.getToken(laptop)
+    expect(grantOf(token)).toBe(SHARED)
+    expect(token.accessToken).not.toBe(accessToken)
+  })
+
+  test("each switch is one token event, and versions only rise", async () => {
+    const { home, desk, laptop, leave, comeBack, grantOf } = await twoDevices()
+    for (let count = 0; count < 4; count++) await home.getToken(desk, { mode: "force" })
+    const grant = await home.logInStandby(laptop)
+    await leave()
+    const events = eventsOf(laptop)
+    const { generation: last } = laptop.status()
+    expect(last).toBeGreaterThan(3)
+
+    await home.getToken(laptop)
+    await home.getToken(laptop, { mode: "force" })
+    await comeBack()
+
+    const tokens = events.flatMap((event) =>
+      event.type === "token" && event.token ? [event.token] : [],
+    )
+    expect(tokens.map((token) => [grantOf(token), token.epoch, token.generation])).toEqual([
+      [grant, 1, last + 1],
+      [grant, 1, last + 2],
+      [SHARED, 1, last + 3],
+    ])
+    expect(laptop.status()).toMatchObject({
+      generation: last + 3,
+      standby: "ready",
+      fallbackRefreshes: 2,
+    })
+    expect(await home.getToken(laptop, { mode: "force" })).toMatchObject({ generation: last + 4 })
+  })
+
+  test("a restart continues with the same token and version", async () => {
+    const { home, laptop, leave } = await twoDevices()
+    await home.logInStandby(laptop)
+    await leave()
+    const { accessToken, generation } = await home.getToken(laptop)
+
+    laptop.losePower()
+    await home.finish(laptop.start())
+
+    expect(laptop.application.session.peekToken()).toMatchObject({ accessToken, generation })
+  })
+
+  test("the idle standby login is kept alive without events", async () => {
+    const { home, laptop, server } = await twoDevices()
+    const grant = await home.logInStandby(laptop)
+    const first = server.currentOf(grant)
+    const events = eventsOf(laptop)
+
+    await home.runFor(7 * 24 * HOUR_MS)
+
+    expect(server.currentOf(grant)).not.toBe(first)
+    expect(events.filter((event) => event.type === "attempt" && event.standby)).toEqual([])
+    expect(laptop.store.readSelection()).toBeNull()
+  })
+
+  test("a server that is down is retried with backoff, and shows in the status", async () => {
+    const { home, laptop, server, leave, grantInUse } = await twoDevices()
+    const grant = await home.logInStandby(laptop)
+    await leave()
+    server.setFaults({ unavailable: true })
+
+    await expect(home.getToken(laptop, { timeoutMs: 180_000 })).rejects.toMatchObject({
+      code: "TIMEOUT",
+    })
+    expect(laptop.status()).toMatchObject({
+      stage: "connecting",
+      cause: "http_503",
+      standby: "ready",
+    })
+    expect(server.counts.posts).toBeLessThan(12)
+
+    server.setFaults({ unavailable: false })
+    await home.runFor(60_000)
+    expect(await grantInUse()).toBe(grant)
+  })
+
+  test("`eager` doesn't risk the shared token while there is a standby login", async () => {
+    const { home, desk, laptop, leave, grantInUse } = await twoDevices({ fallback: "eager" })
+    const grant = await home.logInStandby(laptop)
+    await leave()
+
+    expect(await grantInUse()).toBe(grant)
+    await home.runFor(60_000)
+    await home.getToken(desk)
+  })
+
+  test("a dead shared login asks for a login once there is a quorum", async () => {
+    const { home, laptop, server, leave, comeBack } = await twoDevices()
+    await home.logInStandby(laptop)
+    await leave()
+    await home.getToken(laptop)
+    server.revoke(SHARED)
+
+    await comeBack()
+
+    await expect(home.getToken(laptop)).rejects.toMatchObject({ code: "LOGIN_REQUIRED" })
+    expect(laptop.status()).toMatchObject({ stage: "relogin", epoch: 1 })
+  })
+})
+
+describe("the last stage", () => {
+  test("comes two minutes after the first failed demand, and is no `relogin`", async () => {
+    const { home, laptop, leave } = await twoDevices()
+    await leave()
+    const events = eventsOf(laptop)
+    expect(laptop.status()).toMatchObject({
+      standby: "possible",
+      noQuorumSince: expect.any(Number),
+    })
+
+    await expect(home.getToken(laptop, { timeoutMs: 119_000 })).rejects.toMatchObject({
+      code: "TIMEOUT",
+    })
+    expect(describeStage(laptop.status()).title).toBe("Connecting...")
+    await home.runFor(1_000)
+
+    expect(events.at(-1)).toMatchObject({ status: { stage: "connecting", standby: "needed" } })
+    expect(describeStage(laptop.status())).toMatchObject({
+      title: "Log in on this device to continue, or open m0",
+      button: "standby-login",
+      warning: expect.stringContaining("logs your other devices out"),
+    })
+    expect(describeStage(laptop.status(), stageTexts("zh-Hans")).title).toContain("m0")
+  })
+
+  test("doesn't count the time before a sleep", async () => {
+    const { home, laptop, leave } = await twoDevices()
+    await leave()
+    await home.getToken(laptop, { timeoutMs: 130_000 }).catch(() => {})
+
+    laptop.sleep()
+    await home.runFor(8 * HOUR_MS)
+    laptop.wake()
+
+    expect(laptop.status().standby).toBe("possible")
+  })
+
+  test("follows a dead standby login, which a new one replaces", async () => {
+    const { home, laptop, server, leave, grantInUse } = await twoDevices()
+    await leave()
+    server.revoke(await home.logInStandby(laptop))
+    await home.runFor(2 * HOUR_MS)
+
+    await expect(home.getToken(laptop, { timeoutMs: 130_000 })).rejects.toMatchObject({
+      code: "TIMEOUT",
+    })
+    expect(laptop.status()).toMatchObject({ stage: "connecting", standby: "needed" })
+
+    const grant = await home.logInStandby(laptop)
+    expect([await grantInUse(), laptop.store.profiles.size]).toEqual([grant, 1])
+  })
+
+  test("is no longer offered after a standby login has displaced the shared one", async () => {
+    const { home, desk, laptop, server, leave, comeBack } = await twoDevices()
+    await leave()
+    const grant = await home.logInStandby(laptop)
+    server.revoke(SHARED)
+    await home.getToken(laptop)
+    await comeBack()
+    await home.logIn(desk)
+    server.revoke(grant)
+    await home.runFor(5_000)
+    await leave()
+
+    await expect(home.getToken(laptop, { timeoutMs: 130_000 })).rejects.toMatchObject({
+      code: "TIMEOUT",
+    })
+
+    expect(laptop.status().singleGrant).toBe(true)
+    expect(describeStage(laptop.status()).button).toBeUndefined()
+  })
+})
+
+describe("ending", () => {
+  type Devices = Awaited<ReturnType<typeof twoDevices>>
+  const run = ({ application }: Device) => application.coordinator.run.bind(application.coordinator)
+
+  test.each<[string, (devices: Devices) => Promise<unknown>]>([
+    ["a logout here", ({ home, laptop }) => home.finish(run(laptop)("logout", {}))],
+    ["a logout elsewhere", ({ home, desk }) => home.finish(run(desk)("logout", {}))],
+    ["leaving", ({ home, laptop }) => home.finish(run(laptop)("leave", {}))],
+    ["becoming a witness", ({ home, laptop }) => home.finish(run(laptop)("renounce", {}))],
+    [
+      "a removal",
+      ({ home, desk, laptop }) =>
+        home.finish(run(desk)("remove", { member: laptop.member.id, holderIsGone: false })),
+    ],
+    ["a login for another account", ({ home, desk }) => home.logIn(desk, { subject: "grace" })],
+    ["a login for an unknown account", ({ home, desk }) => home.logIn(desk, { subject: null })],
+    ["a login with another scope", ({ home, desk }) => home.logIn(desk, { scope: "admin" })],
+  ])("%s deletes the standby login, and doesn't revoke it", async (_, end) => {
+    const devices = await twoDevices()
+    const { home, laptop, server } = devices
+    const grant = await home.logInStandby(laptop)
+
+    await end(devices)
+    await home.runFor(10_000)
+
+    expect([laptop.store.profiles.size, server.isRevoked(grant)]).toEqual([0, false])
+    expect(laptop.status().standby).toBeUndefined()
+  })
+
+  test("a logout without a quorum ends the standby login at once", async () => {
+    const { home, laptop, leave } = await twoDevices()
+    await leave()
+    await home.logInStandby(laptop)
+
+    await home.finish(run(laptop)("logout", {}))
+
+    expect([laptop.application.coordinator.token(), laptop.store.profiles.size]).toEqual([null, 0])
+  })
+
+  test("a device that uses its standby login hears of a logout when it comes back", async () => {
+    const { home, desk, laptop, leave, comeBack } = await twoDevices()
+    await leave()
+    await home.logInStandby(laptop)
+    await home.finish(run(desk)("logout", {}))
+
+    await comeBack()
+
+    await expect(home.getToken(laptop)).rejects.toMatchObject({ code: "LOGIN_REQUIRED" })
+    expect(laptop.store.profiles.size).toBe(0)
+  })
+
+  test.each([
+    [1, 1],
+    [2, 0],
+  ])("after %i new logins for the same account, %i standby login is left", async (logins, left) => {
+    const { home, desk, laptop, leave, comeBack, grantInUse } = await twoDevices()
+    await leave()
+    await home.logInStandby(laptop)
+    laptop.losePower()
+    let shared = SHARED
+    for (let count = 0; count < logins; count++) shared = await home.logIn(desk)
+    // A snapshot brings both logins at once.
+    await home.runFor(HOUR_MS / 2)
+    await home.finish(laptop.start())
+
+    await comeBack()
+
+    expect([await grantInUse(), laptop.store.profiles.size]).toEqual([shared, left])
+  })
+
+  test("revoking the shared login revokes this device's standby login too", async () => {
+    const { home, laptop, server } = await twoDevices()
+    const grant = await home.logInStandby(laptop)
+
+    expect(await home.finish(run(laptop)("revoke", {}))).toBe(true)
+
+    expect([server.isRevoked(SHARED), server.isRevoked(grant)]).toEqual([true, true])
+  })
+
+  test("only a server that is known to revoke single grants gets other revocations", () => {
+    const settings = providerSettings({ type: "strict" })
+
+    expect(revokesOneGrant(settings)).toBe(false)
+    expect(revokesOneGrant({ ...settings, issuer: "https://example.authkit.app" })).toBe(true)
+  })
+
+  test("a restored disk deletes the standby login unsent", async () => {
+    const { home, desk, laptop, server, leave } = await twoDevices()
+    await home.logInStandby(laptop)
+    const backup = laptop.member.disk.image()
+    await home.getToken(desk, { mode: "force" })
+    await leave()
+    laptop.losePower()
+    laptop.member.restore(backup, true)
+    const { posts } = server.counts
+
+    await home.finish(laptop.start())
+
+    await expect(home.getToken(laptop)).rejects.toMatchObject({ code: "TIMEOUT" })
+    expect([laptop.store.profiles.size, server.counts.posts]).toEqual([0, posts])
+  })
+})
+
+test("two devices reach the availability target in a week at the office", async () => {
+  const week = await runWeek({
+    habit: HABITS.office,
+    third: null,
+    isToldOfSleep: false,
+    followsPrompt: true,
+    seed: 1,
+  })
+
+  expect(week.violations).toEqual([])
+  expect(percentAnswered([week])).toBeGreaterThanOrEqual(TARGET.percent)
+  expect(week.logins).toBeLessThanOrEqual(TARGET.logins)
+})
