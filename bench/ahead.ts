@@ -195,7 +195,7 @@ export function measureEarlyRefreshes(): readonly Line[] {
     return {
       measured: `refreshes ahead of need, ${name}`,
       result: `${learnt.waits} uses waited, ${learnt.refreshes} refreshes`,
-      beside: `today's schedule: ${fixed.waits} waited, ${fixed.refreshes} refreshes`,
+      beside: { "The fixed schedule": `${fixed.waits} waited, ${fixed.refreshes} refreshes` },
     }
   })
 }

@@ -26,7 +26,7 @@ export async function calls(): Promise<readonly Line[]> {
       lines.push({
         measured: `\`getToken()\` with a valid token, in the ${who}`,
         result: `${short(medianOf(ns))} ns`,
-        beside: `an async function that compares a time and gives back a field: ${short(medianOf(plain))} ns`,
+        beside: { "A minimal async function": `${short(medianOf(plain))} ns` },
       })
       print(`    p99 ${percentile(ns, 0.99).toFixed(0)} ns, over ${BATCHES} batches of 1,000 calls`)
     }
@@ -38,7 +38,7 @@ export async function calls(): Promise<readonly Line[]> {
     lines.push({
       measured: "a guest's request to its host",
       result: `${medianOf(trips).toFixed(3)} ms`,
-      beside: `a byte there and back over a Unix socket: ${medianOf(echoes).toFixed(3)} ms`,
+      beside: { "A round trip over a Unix socket": `${medianOf(echoes).toFixed(3)} ms` },
     })
     return lines
   })

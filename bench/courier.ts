@@ -52,7 +52,7 @@ export async function couriers(rounds: number): Promise<readonly Line[]> {
     {
       measured: "a request carried by the courier: one that ran before; foreseen; started for it",
       result: [again, foreseen, cold].map(ms).join("; "),
-      beside: `by the host itself, where a kill loses the answer: ${ms(inline)}`,
+      beside: { "Without a worker process": ms(inline) },
     },
   ]
 }

@@ -14,6 +14,9 @@ import { openSession } from "../src/session/process/open-profile.ts"
 import type { Session, SessionOptions } from "../src/session/types.ts"
 import type { MintedTokens } from "../cluster/authorization-server/start.ts"
 import { machineMs } from "../cluster/demo/protocol.ts"
+import { ClientWithoutCluster } from "./bare.ts"
+import { Broker } from "./rivals/broker.ts"
+import { Carrier } from "./rivals/carrier.ts"
 import { openRival, type Rival, type RivalPlace } from "./rivals/rival.ts"
 
 export type CrowdOrder =
@@ -21,6 +24,8 @@ export type CrowdOrder =
   | { readonly type: "login"; readonly tokens: MintedTokens }
   /** Prepares another way to get a token, for later orders that name it in `from`. */
   | { readonly type: "rival"; readonly place: RivalPlace }
+  /** Runs a broker in this process. */
+  | { readonly type: "broker"; readonly place: RivalPlace; readonly refreshToken: string }
   /**
    * Asks for a token at the time `atMs`, and says that the present one was refused.
    *
@@ -82,6 +87,8 @@ async function obey(order: CrowdOrder): Promise<readonly number[]> {
     case "rival":
       rivals.set(order.place.type, await openRival(order.place))
       return []
+    case "broker":
+      return openBroker(order.place, order.refreshToken)
     case "get":
       return get(session, order)
     case "lose":
@@ -125,6 +132,16 @@ async function get(
   // still waiting for their token.
   await pause(REPORT_MS)
   return [askedAt, gotAt]
+}
+
+async function openBroker(place: RivalPlace, refreshToken: string): Promise<readonly number[]> {
+  const { at, clientId, tokenUrl, type } = place
+  const refresher =
+    type === "careful"
+      ? new Carrier({ tokenUrl, clientId, refreshToken, journal: `${at}.journal` })
+      : new ClientWithoutCluster(tokenUrl, clientId, refreshToken)
+  await Broker.open(at, refresher)
+  return []
 }
 
 async function login(into: Session, minted: MintedTokens): Promise<readonly number[]> {

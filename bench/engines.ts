@@ -51,9 +51,9 @@ export async function engines(rounds: number): Promise<readonly Line[]> {
     if (posts !== expected || spentTwice > 0) throw new Error("a token was refreshed twice")
     return [
       {
-        measured: `${SIZE} processes that share a login through Redis, from the demand of one until all have the token; the server takes ${SERVER_MS} ms`,
+        measured: `${SIZE} processes, until all have the new token`,
         result: `${short(medianOf(ours))} ms`,
-        beside: `a plain lock in Redis: ${short(medianOf(locks))} ms`,
+        beside: { "Redis lock": `${short(medianOf(locks))} ms` },
       },
     ]
   } finally {

@@ -47,11 +47,11 @@ export async function failovers(rounds: number): Promise<readonly Line[]> {
   row("in a refresh, until the last one has its token", busy)
   return [
     {
-      measured: `the host is killed with ${GUESTS} guests, until each has a host again`,
+      measured: `Until ${GUESTS} other processes have a new primary`,
       result: `median ${short(medianOf(idle))} ms, 95 % within ${short(percentile(idle, 0.95))}`,
     },
     {
-      measured: `the same ${MID_POST_MS} ms after a refresh began at a server of ${SERVER_MS} ms, until each has the token`,
+      measured: `Until they have the token, if it is killed ${MID_POST_MS} ms into a ${SERVER_MS} ms request`,
       result: `median ${short(medianOf(busy))} ms`,
     },
   ]

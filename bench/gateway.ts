@@ -62,18 +62,18 @@ export async function gateways(rounds: number): Promise<readonly Line[]> {
     )
     return [
       {
-        measured: `gateway: an event at ${CLIENTS.few} WebSocket clients; at ${short(CLIENTS.many)}`,
+        measured: `A new token reaches ${CLIENTS.few} WebSocket clients; and ${short(CLIENTS.many)}`,
         result: `${short(medianOf(few))} ms; ${short(medianOf(many))} ms`,
       },
       {
-        measured: "gateway: tokens a second",
-        result: short(perSecond),
-        beside: `answers of a Node server that does nothing else: ${short(most)}`,
+        measured: "Tokens per second",
+        result: `${short(perSecond)} (${(perSecond / most).toFixed(2)}×)`,
+        beside: { "Bare Node server": short(most) },
       },
       {
-        measured: `gateway with ${short(CLIENTS.many)} WebSocket clients`,
+        measured: `Memory with ${short(CLIENTS.many)} WebSocket clients`,
         result: `${short(crowded)} MB`,
-        beside: `before they came: ${short(alone)} MB`,
+        beside: { "Without clients": `${short(alone)} MB` },
       },
     ]
   })

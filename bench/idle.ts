@@ -8,8 +8,9 @@ import { setTimeout as pause } from "node:timers/promises"
 
 import { type Devices, PATIENCE_MS, withDevices } from "./devices.ts"
 import { becomesQuiet } from "./quiet.ts"
+import { etcdIdlePackets } from "./etcd.ts"
 import { cpuMsOf } from "./meters.ts"
-import { type Line, medianOf, print } from "./table.ts"
+import { type Line, medianOf, print, short } from "./table.ts"
 import { trafficSince, readTraffic, type Traffic } from "./traffic.ts"
 
 const MEMBERS = 5
@@ -50,9 +51,8 @@ async function refreshes(devices: Devices): Promise<Line> {
   const packets = medianOf(costs.map(({ filled }) => filled))
   print(`  messages of Raft: median ${medianOf(messages)}, at most ${Math.max(...messages)}`)
   return {
-    measured: `messages of Raft for a refresh of ${MEMBERS} devices`,
+    measured: `Raft messages for one refresh of ${MEMBERS} members`,
     result: `${medianOf(messages)}, in ${packets} packets`,
-    beside: " ",
   }
 }
 
@@ -63,7 +63,7 @@ async function rest(devices: Devices, minutes: number): Promise<Line> {
   // `readTraffic` costs the members processor time, which must not be measured. So the processor
   // time is read after that call here, and before it at the end.
   const cpuBefore = devices.members.map(cpuMsOf)
-  await pause(minutes * 60_000)
+  const [, ofEtcd] = await Promise.all([pause(minutes * 60_000), etcdIdlePackets(minutes * 60_000)])
   const cpuMs = devices.members.map((one, at) => cpuMsOf(one) - (cpuBefore[at] ?? 0))
   const { filled, messages, packets, timers } = trafficSince(await readTraffic(devices), before)
   print(`  ${messages} messages and ${timers} timers of Raft`)
@@ -71,8 +71,8 @@ async function rest(devices: Devices, minutes: number): Promise<Line> {
   const percent = cpuMs.map((ms) => ms / (minutes * 600))
   print(`  processor time of each: ${percent.map((one) => one.toFixed(4)).join(", ")} % of a core`)
   return {
-    measured: `${MEMBERS} devices at rest for ${minutes} min`,
-    result: `${messages} messages, ${timers} timers, ${filled} packets; ${medianOf(percent).toFixed(3)} % of a core each`,
-    beside: " ",
+    measured: `Idle for ${minutes} min`,
+    result: `${filled} packets, ${timers} Raft timers, ${medianOf(percent).toFixed(3)} % of a core each`,
+    beside: ofEtcd === null ? {} : { etcd: `${short(ofEtcd)} packets` },
   }
 }

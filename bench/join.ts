@@ -32,9 +32,9 @@ export async function joins(rounds: number): Promise<readonly Line[]> {
   row("node -e 0", nothing)
   return [
     {
-      measured: "a device joins with a ticket, until it has the token",
+      measured: "From `quorate join` until the new member has the token",
       result: `${short(medianOf(joining))} ms`,
-      beside: `\`node -e 0\`: ${short(medianOf(nothing))} ms`,
+      beside: { "`node -e 0`": `${short(medianOf(nothing))} ms` },
     },
   ]
 }

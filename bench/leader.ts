@@ -9,6 +9,7 @@ import { setTimeout as pause } from "node:timers/promises"
 import type { Member } from "../cluster/demo/child.ts"
 import type { Answers } from "../cluster/demo/protocol.ts"
 import { type Devices, PATIENCE_MS, withDevices } from "./devices.ts"
+import { etcdFailovers } from "./etcd.ts"
 import { becomesQuiet, leaderOf } from "./quiet.ts"
 import { head, type Line, percentile, print, row, short } from "./table.ts"
 
@@ -63,7 +64,9 @@ const LOSSES: readonly Loss[] = [
 export async function leaders(rounds: number): Promise<readonly Line[]> {
   const lines: Line[] = []
   for (const loss of LOSSES) {
-    const how = loss.foreseen ? "with its courier ready" : "unforeseen"
+    const how = loss.foreseen
+      ? "with the refresh worker running"
+      : "and the refresh worker must start"
     print(
       `The leader of ${MEMBERS} quiet devices is ${loss.name}, then another needs a token, ${how}: ${rounds} times`,
     )
@@ -74,13 +77,18 @@ export async function leaders(rounds: number): Promise<readonly Line[]> {
     head()
     row("until it has the token, less the server's time", times)
     row("  until its request is at the server", arrivals)
+    const ofEtcd = loss.name === "killed" && loss.foreseen ? await etcdFailovers(rounds) : null
     lines.push({
-      measured: `the leader of ${MEMBERS} devices at rest is ${loss.name}, until somebody who then asks has a token, ${how}, above the server's own time`,
-      result: `median ${short(percentile(times, 0.5))} ms, 99 % within ${short(percentile(times, 0.99))}`,
+      measured: `The leader is ${loss.name}, ${how}`,
+      result: spreadOf(times),
+      beside: ofEtcd === null ? {} : { etcd: spreadOf(ofEtcd) },
     })
   }
   return lines
 }
+
+const spreadOf = (times: readonly number[]): string =>
+  `median ${short(percentile(times, 0.5))} ms, at most ${short(percentile(times, 1))}`
 
 async function losses(
   { authority, members }: Devices,

@@ -1,6 +1,6 @@
 /**
  * `npm run bench`: runs the measurements, of which each has a file in this folder. Prints each
- * result when it is there, and at the end all of them as a table like the one in
+ * result when it is there, and at the end all of them as tables like those in
  * docs/reference/benchmarks.md.
  *
  * Usage: node bench/main.ts [--rounds N] [--warm-ups 10] [--gap 120] [--minutes 1]
@@ -12,7 +12,7 @@
  */
 
 import { execFileSync } from "node:child_process"
-import { availableParallelism } from "node:os"
+import { availableParallelism, cpus } from "node:os"
 import { fileURLToPath } from "node:url"
 import { parseArgs } from "node:util"
 
@@ -24,6 +24,7 @@ import { engines } from "./engines.ts"
 import { failovers } from "./failover.ts"
 import { gateways } from "./gateway.ts"
 import { idle } from "./idle.ts"
+import { kills } from "./killed.ts"
 import { leaders } from "./leader.ts"
 import { mcp } from "./mcp.ts"
 import { refreshesOnce } from "./once.ts"
@@ -35,12 +36,13 @@ import { rss } from "./rss.ts"
 import { scale } from "./scale.ts"
 import { stampedes } from "./stampede.ts"
 import { starts } from "./starts.ts"
-import { HEAD, intoPage, type Line, medianOf, print, short, tableOf } from "./table.ts"
+import { intoPage, type Line, print, short, tableOf } from "./table.ts"
 
 const RAFT = fileURLToPath(new URL("raft.ts", import.meta.url))
 
-const { positionals, values } = parseArgs({
+const { positionals, tokens, values } = parseArgs({
   allowPositionals: true,
+  tokens: true,
   options: {
     rounds: { type: "string" },
     "warm-ups": { type: "string", default: "10" },
@@ -64,7 +66,7 @@ async function raftAlone(): Promise<readonly Line[]> {
     {
       measured: "Raft core alone, three nodes: committed proposals a second",
       result: short(proposals),
-      beside: `a loop that only copies each to three lists: ${short(copies)}`,
+      beside: { "Copying each to three lists": short(copies) },
     },
   ]
 }
@@ -89,6 +91,7 @@ const ROWS: Readonly<Record<string, () => Promise<readonly Line[]> | readonly Li
   refresh: refreshOfThree,
   stampede: () =>
     stampedes(fewer, values.processes === undefined ? null : Number(values.processes)),
+  killed: kills,
   courier: () => couriers(fewer),
   once: () => refreshesOnce(fewer),
   failover: () => failovers(fewer),
@@ -110,16 +113,6 @@ const ROWS: Readonly<Record<string, () => Promise<readonly Line[]> | readonly Li
 /** These take minutes whatever `--rounds` says, so they run only when they are named. */
 const LONG = ["leader", "dashboard", "idle", "door", "mcp"]
 
-/** How long a Node takes that does nothing. It shows how fast the machine is at the moment. */
-function nodeMs(): number {
-  const times = Array.from({ length: 9 }, () => {
-    const startedAt = performance.now()
-    execFileSync(process.execPath, ["-e", "0"])
-    return performance.now() - startedAt
-  })
-  return medianOf(times)
-}
-
 async function run(): Promise<number> {
   const names =
     positionals.length > 0 ? positionals : Object.keys(ROWS).filter((name) => !LONG.includes(name))
@@ -128,28 +121,26 @@ async function run(): Promise<number> {
     process.stderr.write(`no row ${unknown}; there are: ${Object.keys(ROWS).join(", ")}\n`)
     return 2
   }
-  print(`Node ${process.versions.node}, ${process.platform}, ${availableParallelism()} cores`)
-  const table = new Map<string, readonly string[]>()
+  const machine = `Node ${process.versions.node} on ${process.platform}, ${availableParallelism()} cores of ${cpus()[0]?.model.trim()}`
+  print(machine)
+  const flags = tokens.flatMap((one) =>
+    one.kind === "option" && one.value !== undefined ? [` ${one.rawName} ${one.value}`] : [],
+  )
+  const parts: string[] = []
   let code = 0
   for (const name of names) {
     try {
-      const lines = (await ROWS[name]?.()) ?? []
-      const beside = `\`node -e 0\`: ${short(nodeMs())} ms`
-      table.set(
-        name,
-        tableOf(
-          name,
-          lines.map((line) => ({ beside, ...line })),
-        ),
-      )
+      const table = tableOf((await ROWS[name]?.()) ?? [])
+      const part = `\`npm run bench -- ${name}${flags.join("")}\` (${machine})\n\n${table}`
+      parts.push(part)
+      if (values.write) intoPage(name, part)
     } catch (error) {
       print(`  BROKEN: ${error instanceof Error ? error.message : String(error)}`)
       code = 1
     }
   }
-  print(["", ...HEAD, ...[...table.values()].flat()].join("\n"))
+  print(`\n${parts.join("\n\n")}`)
   if (positionals.length === 0) print(`\nNot measured, since they take minutes: ${LONG.join(" ")}`)
-  if (values.write) intoPage(table)
   return code
 }
 

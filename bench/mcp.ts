@@ -135,7 +135,7 @@ export async function mcp(): Promise<readonly Line[]> {
     {
       measured: "memory of a window that uses an MCP server through `quorate mcp`",
       result: `${short(ours)} MB`,
-      beside: `through mcp-remote: ${short(theirs)} MB`,
+      beside: { "mcp-remote": `${short(theirs)} MB` },
     },
   ]
 }

@@ -87,12 +87,14 @@ export async function refreshesOnce(rounds: number): Promise<readonly Line[]> {
   row("a call of an API through refreshOnce", of("once", "call"))
   const ms = (kind: keyof typeof times, what: keyof Times): string =>
     `${short(medianOf(of(kind, what)))} ms`
+  const line = (measured: string, kind: keyof typeof times, what: keyof Times): Line => ({
+    measured,
+    result: ms(kind, what),
+    beside: { "Plain `fetch`": ms("plain", what) },
+  })
   return [
-    {
-      measured:
-        "`refreshOnce`: a refresh; an answer that another process has got; any other request",
-      result: [ms("once", "refresh"), ms("kept", "refresh"), ms("once", "call")].join("; "),
-      beside: `plain \`fetch\`: a refresh ${ms("plain", "refresh")}, any other request ${ms("plain", "call")}`,
-    },
+    line("A refresh", "once", "refresh"),
+    line("A refresh that another process has already made", "kept", "refresh"),
+    line("Any other request", "once", "call"),
   ]
 }

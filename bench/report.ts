@@ -55,15 +55,13 @@ export function report(rounds: readonly Round[]): readonly Line[] {
       )
   }
   const total = medianOf(of((one) => one.total))
-  const server = medianOf(of((one) => one.server))
   const bare = medianOf(of((one) => one.bare))
   const ratio = goal("all three, compared with a bare request", total / bare, MOST)
   return [
     {
-      measured:
-        "a refresh agreed by three processes at a server that answers at once, from the demand until all have the token",
-      result: `${short(total)} ms, of which the server takes ${short(server)}`,
-      beside: `a bare request: ${short(bare)} ms (${ratio})`,
+      measured: "From the demand until all three members have the token",
+      result: `${short(total)} ms (${ratio})`,
+      beside: { "Bare request": `${short(bare)} ms` },
     },
   ]
 }

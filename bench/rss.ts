@@ -35,9 +35,9 @@ export async function rss(): Promise<readonly Line[]> {
   print(`  ${kept}; a Node that answers HTTP: ${plain}`)
   return [
     {
-      measured: "memory of a process that keeps a login, with a device connected, after a refresh",
+      measured: "A connected member, after a refresh",
       result: kept ?? "",
-      beside: `a Node that answers HTTP: ${plain}`,
+      beside: { "Bare Node server": plain ?? "" },
     },
   ]
 }

@@ -45,7 +45,7 @@ export async function scale(): Promise<readonly Line[]> {
     {
       measured: "100 members, simulated network, until all have the token",
       result: `${short(costs.get(100)?.ms ?? Number.NaN)} ms above the server's own time`,
-      beside: `7 members: ${short(costs.get(7)?.ms ?? Number.NaN)} ms`,
+      beside: { "7 members": `${short(costs.get(7)?.ms ?? Number.NaN)} ms` },
     },
   ]
 }

@@ -17,7 +17,7 @@ import { Broker } from "./rivals/broker.ts"
 import { Carrier } from "./rivals/carrier.ts"
 import { PolledLock } from "./rivals/polled-lock.ts"
 import { RedisLock } from "./rivals/redis-lock.ts"
-import type { RivalPlace } from "./rivals/rival.ts"
+import { RIVAL_NAMES, type RivalPlace } from "./rivals/rival.ts"
 import type { ServedRefresh } from "./server.ts"
 import { goal, type Line, medianOf, print, short } from "./table.ts"
 
@@ -41,13 +41,9 @@ const GAP_MS = 150
 type Way = "quorate" | "host" | RivalPlace["type"]
 
 const NAMES: Readonly<Record<Way, string>> = {
-  alone: "one process alone, a bare request",
+  ...RIVAL_NAMES,
   quorate: "quorate",
-  host: "quorate, when the host alone asks",
-  broker: "a broker, which refreshes for all",
-  careful: "a broker that loses nothing when it is killed",
-  sqlite: "a lock in SQLite, polled",
-  redis: "a lock in Redis, published",
+  host: "quorate, with one caller",
 }
 
 /** The times of one round, in ms. Each of the first four begins where the one before it ends. */
@@ -106,11 +102,16 @@ function show(size: number, most: number, measured: ReadonlyMap<Way, readonly Ro
     print(`  ${NAMES[way].padEnd(42)}${cells}${ratio}`)
   }
   const ratio = goal(`  quorate at ${size}`, totalOf("quorate") / totalOf("alone"), most)
-  const others = [...measured.keys()].filter((way) => way !== "quorate")
+  const others = [...measured.keys()].filter((way) => way !== "quorate" && way !== "host")
   return {
-    measured: `${size} processes of one machine whose token is refused, until the last has the new one; the server takes ${SERVER_MS} ms`,
-    result: `${short(totalOf("quorate"))} ms (of one process alone ${ratio})`,
-    beside: others.map((way) => `${NAMES[way]}: ${short(totalOf(way))} ms`).join("; "),
+    measured: `${size} processes`,
+    result: `${short(totalOf("quorate"))} ms (${ratio})`,
+    beside: Object.fromEntries(
+      others.map((way) => [
+        NAMES[way],
+        `${short(totalOf(way))} ms (${(totalOf(way) / totalOf("alone")).toFixed(2)}×)`,
+      ]),
+    ),
   }
 }
 

@@ -44,29 +44,22 @@ export async function starts(rounds: number): Promise<readonly Line[]> {
   row("quorate status", times.status)
   row("quorate token, of this checkout", times.checkout)
   row('import "quorate", the whole process', times.imported)
-  const least = `one that only opens a SQLite file and decrypts: ${short(medianOf(times.bare))} ms`
   return [
-    lineOf("`quorate token` with a valid token", times.valid, times.nothing, least),
-    lineOf("the same when it refreshes the token", times.refreshed, times.nothing),
-    lineOf("the same when another process keeps the login running", guest.refreshed, guest.nothing),
+    lineOf("`quorate token` with a valid token", times.valid, times.nothing),
+    lineOf("`quorate token` when it refreshes", times.refreshed, times.nothing),
+    lineOf("`quorate token` when a running member refreshes", guest.refreshed, guest.nothing),
     lineOf("`quorate status`", times.status, times.nothing),
     lineOf("`quorate token` in a checkout, with a valid token", times.checkout, times.nothing),
-    lineOf('a program that does `import "quorate"`', times.imported, times.nothing),
+    lineOf('`import "quorate"`', times.imported, times.nothing),
   ]
 }
 
-function lineOf(
-  what: string,
-  times: readonly number[],
-  nothing: readonly number[],
-  more?: string,
-): Line {
+function lineOf(measured: string, times: readonly number[], nothing: readonly number[]): Line {
   const ratio = (medianOf(times) / medianOf(nothing)).toFixed(2)
-  const beside = `\`node -e 0\`: ${short(medianOf(nothing))} ms`
   return {
-    measured: `${what}: processor time`,
-    result: `${short(medianOf(times))} ms, ${ratio} times as much as \`node -e 0\``,
-    beside: more === undefined ? beside : `${beside}; ${more}`,
+    measured,
+    result: `${short(medianOf(times))} ms (${ratio}×)`,
+    beside: { "`node -e 0`": `${short(medianOf(nothing))} ms` },
   }
 }
 

@@ -1,22 +1,17 @@
-/**
- * Computes medians and other percentiles. Prints results as they come, and as the table of
- * `docs/reference/benchmarks.md`.
- */
+/** Computes percentiles, and prints results as they come and as tables for the benchmark page. */
 
 import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 
 const PAGE = join(import.meta.dirname, "../docs/reference/benchmarks.md")
 
-/** A row of the table in `docs/reference/benchmarks.md`. */
+/** A row of a measurement's table. */
 export interface Line {
   readonly measured: string
+  /** quorate's result. */
   readonly result: string
-  /**
-   * A number to compare the result with, measured in the same minutes. By default the time that
-   * `node -e 0` takes.
-   */
-  readonly beside?: string
+  /** The results of the alternatives from the same run, by the title of their column. */
+  readonly beside?: Readonly<Record<string, string>>
 }
 
 export function print(text: string): void {
@@ -55,27 +50,30 @@ export function short(value: number): string {
 
 /** Prints a ratio, and whether it reaches its goal. @returns the ratio for the table. */
 export function goal(name: string, ratio: number, most: number): string {
-  const times = `${ratio.toFixed(2)} times`
+  const times = `${ratio.toFixed(2)}×`
   print(`  ${name}: ${times}, ${ratio <= most ? "within" : "MISSES"} the goal of ${most}`)
   return times
 }
 
-export const HEAD = ["| row | measured | result | beside it |", "|---|---|---|---|"] as const
-
-/** The rows as they stand in the page, each beginning with the name of its measurement. */
-export function tableOf(name: string, lines: readonly Line[]): readonly string[] {
-  return lines.map(
-    ({ beside = "", measured, result }) => `| \`${name}\` | ${measured} | ${result} | ${beside} |`,
-  )
+/** Returns a Markdown table with a column for quorate and one for each alternative. */
+export function tableOf(lines: readonly Line[]): string {
+  const others = [...new Set(lines.flatMap(({ beside = {} }) => Object.keys(beside)))]
+  const rowOf = (cells: readonly string[]): string => `| ${cells.join(" | ")} |`
+  return [
+    rowOf(["", "quorate", ...others]),
+    `|${"---|".repeat(others.length + 2)}`,
+    ...lines.map(({ beside = {}, measured, result }) =>
+      rowOf([measured, result, ...others.map((name) => beside[name] ?? "")]),
+    ),
+  ].join("\n")
 }
 
-/**
- * Replaces the rows that are on the page by the new ones. The page shows a selection, so rows that
- * it does not have are not added.
- */
-export function intoPage(lines: ReadonlyMap<string, readonly string[]>): void {
-  const subjectOf = (line: string): string => line.split(" | ", 2).join(" | ")
-  const measured = new Map([...lines.values()].flat().map((line) => [subjectOf(line), line]))
-  const page = readFileSync(PAGE, "utf8").split("\n")
-  writeFileSync(PAGE, page.map((line) => measured.get(subjectOf(line)) ?? line).join("\n"))
+/** Replaces a measurement's part of the page. The page is a selection, so no part is added. */
+export function intoPage(name: string, text: string): void {
+  const part = new RegExp(`(<!-- bench ${name} -->\\n)[^]*?(<!-- end -->)`)
+  const page = readFileSync(PAGE, "utf8")
+  writeFileSync(
+    PAGE,
+    page.replace(part, (_, start, end) => `${start}\n${text}\n\n${end}`),
+  )
 }

@@ -36,7 +36,7 @@ export function trafficSince(after: Traffic, before: Traffic): Traffic {
 }
 
 /** Both ends of each connection are on this machine, and each knows the packets that it sent. */
-function packetsOf(ports: readonly number[]): Pick<Traffic, "filled" | "packets"> {
+export function packetsOf(ports: readonly number[]): Pick<Traffic, "filled" | "packets"> {
   const ours = ports.map((port) => `sport = :${port} or dport = :${port}`).join(" or ")
   const told = execFileSync("ss", ["-tinH", "state", "established", `( ${ours} )`], {
     encoding: "utf8",

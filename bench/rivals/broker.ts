@@ -4,6 +4,7 @@
  */
 
 import { once } from "node:events"
+import { rmSync } from "node:fs"
 import { connect, createServer, type Server, type Socket } from "node:net"
 
 import type { Rival } from "./rival.ts"
@@ -21,6 +22,8 @@ export class Broker {
 
   static async open(socket: string, refresher: Refresher): Promise<Broker> {
     const broker = new Broker(refresher)
+    // A broker that was killed has left its socket behind.
+    rmSync(socket, { force: true })
     broker.#server.listen(socket)
     await once(broker.#server, "listening")
     return broker
@@ -29,7 +32,10 @@ export class Broker {
   private constructor(refresher: Refresher) {
     this.#refresher = refresher
     this.#server = createServer((socket) => {
-      socket.setEncoding("utf8").on("data", (refused: string) => void this.#answer(socket, refused))
+      socket.setEncoding("utf8").on("data", (refused: string) => {
+        // The client learns of a failed refresh from the closed connection.
+        this.#answer(socket, refused).catch(() => socket.destroy())
+      })
       socket.on("error", () => undefined)
     })
   }
@@ -50,6 +56,7 @@ export class Broker {
 
 export class BrokerClient implements Rival {
   readonly #socket: Socket
+  readonly #closed = new AbortController()
   #token = "none yet"
 
   static async open(path: string): Promise<BrokerClient> {
@@ -62,11 +69,12 @@ export class BrokerClient implements Rival {
 
   private constructor(socket: Socket) {
     this.#socket = socket
+    socket.once("close", () => this.#closed.abort())
   }
 
   async refresh(): Promise<void> {
     this.#socket.write(this.#token)
-    const [token] = (await once(this.#socket, "data")) as [string]
+    const [token] = (await once(this.#socket, "data", { signal: this.#closed.signal })) as [string]
     this.#token = token
   }
 }

@@ -7,7 +7,7 @@
 
 import { fork, type ChildProcess } from "node:child_process"
 import { once } from "node:events"
-import { fdatasyncSync, openSync, writeSync } from "node:fs"
+import { existsSync, fdatasyncSync, openSync, readFileSync, writeSync } from "node:fs"
 
 import { ClientWithoutCluster } from "../bare.ts"
 
@@ -26,8 +26,10 @@ export class Carrier {
   #refreshToken: string
 
   constructor(login: Login) {
-    this.#refreshToken = login.refreshToken
-    this.#child = fork(import.meta.filename, [JSON.stringify(login)])
+    const journaled = existsSync(login.journal) ? readFileSync(login.journal, "utf8") : ""
+    const refreshToken = /^received (\S+)/.exec(journaled)?.[1] ?? login.refreshToken
+    this.#refreshToken = refreshToken
+    this.#child = fork(import.meta.filename, [JSON.stringify({ ...login, refreshToken })])
   }
 
   get refreshToken(): string {
@@ -62,8 +64,8 @@ function carry({ clientId, journal, refreshToken, tokenUrl }: Login): void {
   process.on("message", () => {
     write(`sending ${bare.refreshToken}`)
     void bare.refresh().then(() => {
-      write(bare.refreshToken)
-      process.send?.(bare.refreshToken)
+      write(`received ${bare.refreshToken}`)
+      if (process.connected) process.send?.(bare.refreshToken)
     })
   })
 }

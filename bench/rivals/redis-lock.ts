@@ -11,7 +11,7 @@ import { ClientWithoutCluster } from "../bare.ts"
 import type { Rival, RivalPlace } from "./rival.ts"
 
 const [LOCK, STATE] = ["plain:lock", "plain:state"]
-const LOCK_MS = 10_000
+export const LOCK_MS = 10_000
 
 export class RedisLock implements Rival {
   readonly #place: RivalPlace

@@ -23,6 +23,14 @@ export interface RivalPlace {
   readonly clientId: string
 }
 
+export const RIVAL_NAMES: Readonly<Record<RivalPlace["type"], string>> = {
+  alone: "Bare request",
+  broker: "Broker",
+  careful: "Crash-safe broker",
+  sqlite: "SQLite lock",
+  redis: "Redis lock",
+}
+
 /** One process's access to the shared login. */
 export interface Rival {
   /** Resolves when this process has a newer token than before the call. */

@@ -30,9 +30,7 @@ const PART = /^<!-- .*: (\w+) -->\n[^]*?^<!-- end of \1 -->$/gm
 
 /** Returns a page with its generated parts up to date. */
 export function withNewReference(page: string): string {
-  return page.replaceAll(PART, (part, name: string) => {
-    // The benchmarks take hours, and write their lines themselves.
-    if (name === "bench") return part
+  return page.replaceAll(PART, (_, name: string) => {
     const [from, make] = PARTS[name] ?? []
     if (make === undefined) throw new Error(`nothing makes ${name}`)
     const warning = `Made by "npm run reference" of ${from}. Edit those, not this`
