@@ -6,9 +6,11 @@ concurrency: { group: "${{ github.ref }}", cancel-in-progress: true }
 jobs:
   linux:
     runs-on: ubuntu-24.04
-    timeout-minutes: 45
+    timeout-minutes: 90
     steps:
+      # The tests against older releases build them from the history.
       - uses: actions/checkout@v6
+        with: { fetch-depth: 0 }
       - uses: actions/setup-node@v6
         with: { node-version: 24 }
       # As root: it installs a desktop's programs, and makes networks and disks.
@@ -23,6 +25,7 @@ jobs:
     timeout-minutes: 45
     steps:
       - uses: actions/checkout@v6
+        with: { fetch-depth: 0 }
       - uses: actions/setup-node@v6
         with: { node-version: 24 }
       - run: npm ci

@@ -1,3 +1,5 @@
+import { join } from "node:path"
+
 import { onTestFinished } from "vitest"
 
 /**
@@ -11,4 +13,17 @@ export function pretend(platform: NodeJS.Platform): void {
   const { platform: own } = process
   Object.defineProperty(process, "platform", { value: platform })
   onTestFinished(() => void Object.defineProperty(process, "platform", { value: own }))
+}
+
+/**
+ * Returns the folder for a user's logins below `home`, and the variables with which a process uses
+ * it. macOS ignores `XDG_STATE_HOME`.
+ */
+export function stateIn(home: string): {
+  readonly folder: string
+  readonly environment: NodeJS.ProcessEnv
+} {
+  return process.platform === "darwin"
+    ? { folder: join(home, "Library", "Application Support"), environment: { HOME: home } }
+    : { folder: home, environment: { LOCALAPPDATA: home, XDG_STATE_HOME: home } }
 }

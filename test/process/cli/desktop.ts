@@ -8,6 +8,7 @@ import { vi } from "vitest"
 
 import { programOf } from "../../../cluster/programs.ts"
 import type { RemoteServer } from "../../../packages/mcp/test/remote-server.ts"
+import { stateIn } from "../../helpers/portable.ts"
 import { directory } from "../../session/profiles.ts"
 import { Running } from "./quorate.ts"
 
@@ -35,7 +36,7 @@ export class Desktop {
 
   /** The folder with a folder for each MCP server. */
   get logins(): string {
-    return join(this.#home, "quorate-mcp")
+    return join(stateIn(this.#home).folder, "quorate-mcp")
   }
 
   pages(): readonly string[] {

@@ -4,6 +4,7 @@ import { expect, test } from "vitest"
 
 import { LoginFolder } from "../../../packages/mcp/src/login-folder.ts"
 import { keepShortLogin } from "../../../packages/mcp/src/short-login.ts"
+import { stateIn } from "../../helpers/portable.ts"
 import { lab } from "./quorate.ts"
 
 const AT_SERVER = {
@@ -17,10 +18,10 @@ const AT_SERVER = {
 
 test("every command accepts the name of a second login, and `logins` lists all logins with their state", async () => {
   const one = await lab()
-  one.environment = { XDG_STATE_HOME: one.directory }
+  one.environment = stateIn(one.directory).environment
   await one.loggedIn()
   const response = one.file("response.json", JSON.stringify(await one.server.mint()))
-  const remote = new LoginFolder(join(one.directory, "quorate-mcp/mcp.example-0"))
+  const remote = new LoginFolder(join(stateIn(one.directory).folder, "quorate-mcp/mcp.example-0"))
 
   const made = await one.init("--account", "work")
   await one.run("login", "--import", response, "--account", "work")
@@ -49,8 +50,8 @@ test("every command accepts the name of a second login, and `logins` lists all l
 
 test("messages about an MCP server's login name the command that renews it", async () => {
   const one = await lab()
-  one.environment = { XDG_STATE_HOME: one.directory }
-  const remote = new LoginFolder(join(one.directory, "quorate-mcp/mcp.example-0"))
+  one.environment = stateIn(one.directory).environment
+  const remote = new LoginFolder(join(stateIn(one.directory).folder, "quorate-mcp/mcp.example-0"))
   await one.init("--profile", remote.profile("1"))
   remote.writeRecord({ ...AT_SERVER, account: "work", issuer: one.server.issuer })
   const named = ["--account", `${AT_SERVER.url} work`] as const
@@ -69,8 +70,8 @@ test("messages about an MCP server's login name the command that renews it", asy
 
 test("`logins` shows a login for an MCP server without refresh tokens as ready while its token is valid", async () => {
   const one = await lab()
-  one.environment = { XDG_STATE_HOME: one.directory }
-  const remote = new LoginFolder(join(one.directory, "quorate-mcp/mcp.example-0"))
+  one.environment = stateIn(one.directory).environment
+  const remote = new LoginFolder(join(stateIn(one.directory).folder, "quorate-mcp/mcp.example-0"))
   await one.init("--profile", remote.profile("1"))
   remote.writeRecord({ ...AT_SERVER, issuer: one.server.issuer })
   const token = {
@@ -92,7 +93,7 @@ test("`logins` shows a login for an MCP server without refresh tokens as ready w
 
 test("if no login has the given name, the error says how to list the logins", async () => {
   const one = await lab()
-  one.environment = { XDG_STATE_HOME: one.directory }
+  one.environment = stateIn(one.directory).environment
 
   expect(await one.run("status", "--account", "wrk")).toMatchObject({
     code: 3,

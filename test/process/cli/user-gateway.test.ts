@@ -9,6 +9,7 @@ import { expect, onTestFinished, test, vi } from "vitest"
 
 import { placeholderFor } from "../../../packages/gateway/src/clients.ts"
 import { freePort } from "../../../cluster/free-port.ts"
+import { stateIn } from "../../helpers/portable.ts"
 import { type Lab, lab } from "./quorate.ts"
 
 /** Several logins of one user, each with an adopted program. The user's gateway has a free port. */
@@ -23,7 +24,7 @@ async function user(count: number): Promise<{
     const one = await lab({ accessTokenTtlSeconds: 3_600 })
     await one.loggedIn()
     state ||= one.directory
-    one.environment = { XDG_STATE_HOME: state }
+    one.environment = stateIn(state).environment
     const placeholder = placeholderFor(join(one.profile, "gateway"), "adopted.program")
     const body = new URLSearchParams({ grant_type: "refresh_token", refresh_token: placeholder })
     const refresh = async (): Promise<unknown> => {
@@ -33,8 +34,9 @@ async function user(count: number): Promise<{
     }
     logins.push({ one, refresh })
   }
-  mkdirSync(join(state, "quorate-gateway"), { mode: 0o700 })
-  writeFileSync(join(state, "quorate-gateway", "port"), String(port))
+  const gateway = join(stateIn(state).folder, "quorate-gateway")
+  mkdirSync(gateway, { mode: 0o700, recursive: true })
+  writeFileSync(join(gateway, "port"), String(port))
   return { logins, port }
 }
 
