@@ -10,7 +10,7 @@ import {
 } from "../core/base/errors.ts"
 import { nameOfTarget, type TokenTarget } from "../core/oauth/targets.ts"
 import { describeStage } from "../core/refresh/status/describe.ts"
-import { obstacleOf } from "../core/refresh/status/fruitless.ts"
+import { permanentFailureOf } from "../core/refresh/status/fail-fast.ts"
 import type { AttemptEvent, ClusterStatus } from "./types.ts"
 
 export function noValidToken(): QuorateError {
@@ -109,7 +109,7 @@ export function timedOut(status: ClusterStatus): QuorateError {
 }
 
 /**
- * The error if waiting longer would bring no token (see `fruitless.ts`).
+ * The error if waiting longer would bring no token (see `fail-fast.ts`).
  *
  * @param cause of the status, or of the attempt that has just failed.
  */
@@ -117,11 +117,11 @@ export function noTokenComes(
   status: ClusterStatus,
   cause: string | null = status.cause,
 ): QuorateError {
-  const obstacle = obstacleOf(cause)
-  if (cause === null || obstacle === null) return timedOut(status)
+  const failure = permanentFailureOf(cause)
+  if (cause === null || failure === null) return timedOut(status)
   const { action, detail } = describeStage({ ...status, stage: "connecting", cause })
   const message = detail ?? "the server refuses the client"
-  if (obstacle === "fault") {
+  if (failure === "fault") {
     const hint = action ?? undefined
     return new QuorateError("NO_VALID_TOKEN", "retryable", message, { hint, statusCause: cause })
   }
@@ -131,7 +131,7 @@ export function noTokenComes(
 
 /** The error for a caller that makes only one attempt, after that attempt has failed. */
 export function attemptFailed(status: ClusterStatus, cause: string): QuorateError {
-  if (obstacleOf(cause) !== null) return noTokenComes(status, cause)
+  if (permanentFailureOf(cause) !== null) return noTokenComes(status, cause)
   const { detail } = describeStage({ ...status, stage: "connecting", cause })
   return new QuorateError("NO_VALID_TOKEN", "retryable", detail ?? "the refresh failed", {
     hint: "you are still logged in. Try again later",
@@ -148,6 +148,6 @@ export function attemptFailed(status: ClusterStatus, cause: string): QuorateErro
 export function failureOf(event: AttemptEvent, status: ClusterStatus): QuorateError | null {
   const { cause, durationMs, outcome } = event
   const isOpen = outcome === "unspent" || outcome === "retry-later" || outcome === "misconfigured"
-  if (!isOpen || durationMs === null || obstacleOf(cause) === null) return null
+  if (!isOpen || durationMs === null || permanentFailureOf(cause) === null) return null
   return noTokenComes(status, cause)
 }

@@ -10,7 +10,7 @@ import {
   refusalOf,
   tokenFor,
 } from "../core/ports/coordinator.ts"
-import { isFruitless, isUnreadable } from "../core/refresh/status/fruitless.ts"
+import { shouldFailFast, isUnreadable } from "../core/refresh/status/fail-fast.ts"
 import { isOlder, type TokenVersion } from "../core/refresh/types.ts"
 import {
   attemptFailed,
@@ -109,10 +109,10 @@ export class TokenWait {
     const best = this.#options.best()
     if (best !== null) return this.#succeed(best)
     if (this.#insists && !isUnreadable(status.cause)) return
-    const isVain = isFruitless(status, this.#untilMs)
-    if (isVain && !this.#mayMend(status.cause)) return this.fail(noTokenComes(status))
+    const failsFast = shouldFailFast(status, this.#untilMs)
+    if (failsFast && !this.#mayMend(status.cause)) return this.fail(noTokenComes(status))
     // This program's own settings may mend the problem long before the next attempt.
-    const waitMs = isVain ? 0 : (status.nextAttemptAt ?? 0) - this.#options.clock.wallMs()
+    const waitMs = failsFast ? 0 : (status.nextAttemptAt ?? 0) - this.#options.clock.wallMs()
     this.#lookAfter(waitMs + OLD_PROBLEM_MS)
   }
 

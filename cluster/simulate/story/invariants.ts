@@ -11,7 +11,7 @@ import type { Fallback } from "../../../src/core/refresh/planner/offline.ts"
 import type { LastResort } from "../../../src/core/refresh/planner/resend-rules.ts"
 import { NO_TURN, isOlder, type TokenVersion } from "../../../src/core/refresh/types.ts"
 import type { ClusterStatus, CurrentToken } from "../../../src/core/ports/coordinator.ts"
-import { waysOut } from "../../../packages/cli/src/terminal/ways-out.ts"
+import { nextSteps } from "../../../packages/cli/src/terminal/next-steps.ts"
 import { type LogReader, quorumHolds } from "./log-reader.ts"
 import { LATE_MS } from "../world/request.ts"
 import { apiOf, CANARY, refreshTokenOf } from "../world/server.ts"
@@ -366,7 +366,7 @@ export function hasNextStep(member: SimulatedMember, status: ClusterStatus): str
   const isSilent = stage !== "connecting" && stage !== "relogin" && stopsAt === undefined
   const isUnderWay = holder !== null && inDoubtSince === null
   if (isSilent || isUnderWay || nextAttemptAt !== null) return null
-  return waysOut(status).length > 0
+  return nextSteps(status).length > 0
     ? null
     : `${nameOf(member)} is ${stage} (${cause}), and nothing says how it goes on`
 }

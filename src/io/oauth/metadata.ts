@@ -12,7 +12,7 @@ import type { Endpoints, KnownServer } from "../../core/oauth/servers/known-serv
 import { isSameIssuer } from "./issuer.ts"
 import { fieldsOf, withKnownFacts } from "./known-endpoints.ts"
 import { describeStage } from "../../core/refresh/status/describe.ts"
-import { obstacleOf } from "../../core/refresh/status/fruitless.ts"
+import { permanentFailureOf } from "../../core/refresh/status/fail-fast.ts"
 import {
   type DocumentOptions,
   type FoundDocument,
@@ -172,7 +172,7 @@ function discoveryFailed(issuer: string, code: string, hint: string): QuorateErr
  * any other error.
  */
 export function hintForErrorCode(code: string): string | null {
-  if (obstacleOf(code) !== "fault" && !code.startsWith("PROXY_")) return null
+  if (permanentFailureOf(code) !== "fault" && !code.startsWith("PROXY_")) return null
   return describeStage({ stage: "connecting", cause: code, suspects: [], members: [] }).action
 }
 

@@ -10,7 +10,7 @@ import {
   storeError,
   usageError,
 } from "../../core/base/errors.ts"
-import { obstacleOf } from "../../core/refresh/status/fruitless.ts"
+import { permanentFailureOf } from "../../core/refresh/status/fail-fast.ts"
 import { throwIfForbiddenHere } from "../../core/refresh/status/permissions.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import type { LoginTokens } from "../../core/ports/commands.ts"
@@ -98,7 +98,7 @@ export class StandbyLogin {
       wasRestored,
       [status.epoch, status.stage === "relogin", shared.provider()],
       // A rejected client may need the secret that the cluster got since.
-      obstacleOf(own?.cause ?? null),
+      permanentFailureOf(own?.cause ?? null),
     ])
     if (basis === this.#checked) return
     this.#checked = basis

@@ -11,7 +11,7 @@ import { givenBackText } from "../adopted-programs.ts"
 import type { Context } from "../context.ts"
 import { loginEndText, lostText, turnedAwayText, updateText } from "../terminal/status-text.ts"
 import { durationText } from "../terminal/text.ts"
-import { withoutMajority } from "../terminal/ways-out.ts"
+import { stepsWithoutQuorum } from "../terminal/next-steps.ts"
 import { waitForClusterState, withSession } from "../with-session.ts"
 import { type Check, check, faultFrom } from "./check.ts"
 
@@ -87,7 +87,7 @@ export function membersCheck(status: ClusterStatus): Check {
   const { generation, members, quorum } = status
   const detail = members.map((member) => memberText(member, generation)).join(", ")
   if (!quorum) {
-    const hint = ["too few are reachable to agree", ...withoutMajority(status)].join("; ")
+    const hint = ["too few are reachable to agree", ...stepsWithoutQuorum(status)].join("; ")
     return check("warn", "members", detail, hint)
   }
   const isLate = members.some(

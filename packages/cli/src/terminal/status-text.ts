@@ -13,7 +13,7 @@ import {
 } from "../../../../src/core/refresh/status/if-closed-texts.ts"
 import type { ClusterStatus, MemberStatus, Stage } from "../../../../src/session/types.ts"
 import type { Paint } from "./output.ts"
-import { waysOut } from "./ways-out.ts"
+import { nextSteps } from "./next-steps.ts"
 import {
   ago,
   ahead,
@@ -114,7 +114,7 @@ function rowsOf(
   const { inDoubtSince, nextAttemptAt, outdated, since } = status
   const { detail, silent } = describeStage(status)
   const isLooking = cause === "no_quorum" && nowMs - since < LOOKING_MS
-  const [first = null, ...others] = isLooking ? [] : waysOut(status)
+  const [first = null, ...others] = isLooking ? [] : nextSteps(status)
   const names = (ids: readonly string[]): string =>
     ids.map((id) => members.find((one) => one.id === id)?.name ?? "an unknown device").join(", ")
   // Only the holder of a turn in doubt may send again.
@@ -127,7 +127,7 @@ function rowsOf(
     ],
     ["next attempt", nextAttemptAt === null ? null : ahead(nextAttemptAt, nowMs) + by],
     [isWaiting ? "or now" : "what to do", first],
-    ...others.map((way) => ["or", way] as const),
+    ...others.map((step) => ["or", step] as const),
     ["since", silent ? null : ago(since, nowMs)],
     ["token", tokenRowText(status, nowMs)],
     ["login", loginEndText(status, nowMs)],

@@ -12,7 +12,7 @@ import { kindOfCode } from "../../oauth/servers/refusals.ts"
 import type { CauseCode } from "../../oauth/types.ts"
 import { shownCause } from "../refusal-cause.ts"
 import { awaitsLogin } from "../state/recover.ts"
-import { obstacleOf } from "./fruitless.ts"
+import { permanentFailureOf } from "./fail-fast.ts"
 import type { ClusterState, Doubt, MemberId, TokenPair } from "../types.ts"
 
 /** Ordered by how much the user has to care. The first three show nothing. */
@@ -297,7 +297,8 @@ function stageDuringTurn(view: StageView, holder: MemberId, sinceMs: number): St
 function stageDuringRetries({ state }: StageView, untilMs: number | null): StageOf {
   const { failures, lastFailure: cause } = state
   if (cause === null) return stageNow("refreshing", null, untilMs)
-  const silent = failures < SILENT_ATTEMPTS && !needsPause(cause) && obstacleOf(cause) === null
+  const silent =
+    failures < SILENT_ATTEMPTS && !needsPause(cause) && permanentFailureOf(cause) === null
   return silent ? stageNow("retrying", cause, untilMs) : stageNow("connecting", cause, untilMs)
 }
 

@@ -29,7 +29,7 @@ import { reachJson, reachOf, reachText } from "../../terminal/reach.ts"
 import { processText } from "../../doctor/host.ts"
 import { headOf } from "../../terminal/status-text.ts"
 import { linesText } from "../../terminal/text.ts"
-import { waysOut } from "../../terminal/ways-out.ts"
+import { nextSteps } from "../../terminal/next-steps.ts"
 import { isProfile, wholeStatus } from "../../with-session.ts"
 import { setUpClient, type InitOptions } from "../login/init.ts"
 import { askForClient } from "./choose-service.ts"
@@ -234,7 +234,7 @@ async function printResult(context: Context, kept: RestartsWhen | null): Promise
           ? [FIRST_RESULT, kept === "background" && keepRunningText(kept, profile)]
           : [
               ...headOf(status, lookOf(context)),
-              waysOut(status).length > 0 && "Why, and what helps: quorate status",
+              nextSteps(status).length > 0 && "Why, and what helps: quorate status",
               reachText(reach),
               kept === null ? "quorate runs here already." : keepRunningText(kept, profile),
             ],

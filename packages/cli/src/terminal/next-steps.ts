@@ -18,8 +18,8 @@ import { momentText } from "./text.ts"
 const WAIT_FOR_CALLER =
   "wait: a device that joined while this one was away has the login, and is connecting"
 
-const WAYS: Readonly<Partial<Record<Reason, (status: ClusterStatus) => readonly string[]>>> = {
-  no_quorum: withoutMajority,
+const STEPS: Readonly<Partial<Record<Reason, (status: ClusterStatus) => readonly string[]>>> = {
+  no_quorum: stepsWithoutQuorum,
   restored: afterBackup,
   never_logged_in: toLogIn,
   logged_out: toLogIn,
@@ -42,16 +42,16 @@ const REFUSED: ReadonlySet<Reason> = new Set([
 ])
 
 /** Returns an empty list if all is well, or if quorate continues by itself. */
-export function waysOut(status: ClusterStatus): readonly string[] {
-  const ways = waysWithSharedLogin(status)
-  if (ways.length === 0 || (status.standby !== "possible" && status.standby !== "needed"))
-    return ways
-  return [...ways.slice(0, 1), LOG_IN_HERE, ...ways.slice(1)]
+export function nextSteps(status: ClusterStatus): readonly string[] {
+  const steps = stepsForSharedLogin(status)
+  if (steps.length === 0 || (status.standby !== "possible" && status.standby !== "needed"))
+    return steps
+  return [...steps.slice(0, 1), LOG_IN_HERE, ...steps.slice(1)]
 }
 
 const LOG_IN_HERE = "continue on this device alone: quorate login --standby"
 
-function waysWithSharedLogin(status: ClusterStatus): readonly string[] {
+function stepsForSharedLogin(status: ClusterStatus): readonly string[] {
   const { cause, inDoubtSince, nextAttemptAt, stage, stopsAt } = status
   const { action, silent } = describeStage(status)
   if (cause === null && status.copied === true) return [INVITE_COPY]
@@ -59,8 +59,8 @@ function waysWithSharedLogin(status: ClusterStatus): readonly string[] {
   // The cause of a doubt may be the server's last answer.
   const isDoubt = stage !== "relogin" && cause !== "restored" && inDoubtSince !== null
   const reason = isDoubt ? "in_doubt" : reasonOf(stage, cause)
-  const ways = WAYS[reason]
-  if (ways !== undefined) return ways(status)
+  const steps = STEPS[reason]
+  if (steps !== undefined) return steps(status)
   if (REFUSED.has(reason)) return action === null ? [TRY_NOW] : [action, TRY_NOW]
   if (action !== null) return [action]
   // With `stopsAt` the token still works, but no new one will come by itself, for example because
@@ -87,7 +87,7 @@ function orTakeOver(status: ClusterStatus): readonly string[] {
 }
 
 /** For a device that cannot reach enough others to agree with. */
-export function withoutMajority(status: ClusterStatus): readonly string[] {
+export function stepsWithoutQuorum(status: ClusterStatus): readonly string[] {
   if (status.callers !== undefined) return [WAIT_FOR_CALLER]
   const others = status.members.filter(({ self }) => !self)
   const restored = others.find((one) => one.isRestored === true)
@@ -113,7 +113,7 @@ const ALL_RESTORED =
 
 /** A login needs a majority, like a refresh. */
 function toLogIn(status: ClusterStatus): readonly string[] {
-  const [first, ...others] = status.quorum ? [] : withoutMajority(status)
+  const [first, ...others] = status.quorum ? [] : stepsWithoutQuorum(status)
   const login = loginAdvice(status)
   return first === undefined ? [login] : [`${first}; then ${login}`, ...others]
 }

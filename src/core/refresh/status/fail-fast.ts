@@ -1,5 +1,5 @@
 /**
- * Decides whether a caller waits for a token in vain, because the user or the provider has to
+ * Decides whether a caller should fail at once instead of waiting, because the user or the provider has to
  * change something first, or because the next attempt begins too late for this caller.
  */
 
@@ -12,9 +12,9 @@ import type { Reason } from "./texts.ts"
  * `refused`: the server refuses the client or the request, so there is no new attempt until the
  * user wants one. `fault`: the connection to the server, or its answer, isn't as it should be.
  */
-export type Obstacle = "refused" | "fault"
+export type PermanentFailure = "refused" | "fault"
 
-const OBSTACLES: Readonly<Partial<Record<Reason, Obstacle>>> = {
+const PERMANENT_FAILURES: Readonly<Partial<Record<Reason, PermanentFailure>>> = {
   client_refused: "refused",
   grant_refused: "refused",
   request_refused: "refused",
@@ -45,12 +45,12 @@ export function isUnreadable(cause: StageCause): boolean {
 }
 
 /**
- * What stands in the way of the next attempt, judged by the cause of a failed one. Null if the next
- * attempt may succeed.
+ * Classifies the cause of a failed attempt. Returns null if the failure is transient, so that a
+ * retry may succeed.
  */
-export function obstacleOf(cause: CauseCode | StageCause): Obstacle | null {
+export function permanentFailureOf(cause: CauseCode | StageCause): PermanentFailure | null {
   if (isUnreadable(cause)) return "fault"
-  return cause === null ? null : (OBSTACLES[reasonOf("connecting", cause)] ?? null)
+  return cause === null ? null : (PERMANENT_FAILURES[reasonOf("connecting", cause)] ?? null)
 }
 
 /** What a caller sees of the cluster while it waits. Any `ClusterStatus` fits. */
@@ -63,7 +63,7 @@ interface WaitStatus {
 }
 
 /** Returns true if no token will come before `untilMs`, in ms since 1970. */
-export function isFruitless(status: WaitStatus, untilMs: number): boolean {
+export function shouldFailFast(status: WaitStatus, untilMs: number): boolean {
   const { cause, holder, inDoubtSince, leader, nextAttemptAt } = status
   if (isUnreadable(cause)) return true
   const isUnderWay = holder !== null && inDoubtSince === null
@@ -71,5 +71,5 @@ export function isFruitless(status: WaitStatus, untilMs: number): boolean {
   if (cause === null || leader === null || isUnderWay) return false
   const isLate = nextAttemptAt !== null && nextAttemptAt > untilMs
   if (reasonOf("connecting", cause) === "busy") return isLate
-  return obstacleOf(cause) !== null && (isLate || nextAttemptAt === null)
+  return permanentFailureOf(cause) !== null && (isLate || nextAttemptAt === null)
 }

@@ -1,6 +1,9 @@
 import { describe, expect, test } from "vitest"
 
-import { isFruitless, obstacleOf } from "../../../../src/core/refresh/status/fruitless.ts"
+import {
+  shouldFailFast,
+  permanentFailureOf,
+} from "../../../../src/core/refresh/status/fail-fast.ts"
 
 const NOW = 1_000_000
 const UNTIL = NOW + 30_000
@@ -28,7 +31,7 @@ describe("a caller's wait for a token", () => {
       { cause: "invalid_target", holder: "a", inDoubtSince: NOW, nextAttemptAt: UNTIL + 1 },
     ],
   ])("waiting is in vain if %s", (_, status) => {
-    expect(isFruitless({ ...STATUS, ...status }, UNTIL)).toBe(true)
+    expect(shouldFailFast({ ...STATUS, ...status }, UNTIL)).toBe(true)
   })
 
   test.each([
@@ -46,18 +49,18 @@ describe("a caller's wait for a token", () => {
       { cause: "holder_away", nextAttemptAt: UNTIL + 1 },
     ],
   ])("a caller continues to wait if %s", (_, status) => {
-    expect(isFruitless({ ...STATUS, ...status }, UNTIL)).toBe(false)
+    expect(shouldFailFast({ ...STATUS, ...status }, UNTIL)).toBe(false)
   })
 })
 
 test("a refusal by the server is told from a fault on the way to it", () => {
-  expect(["unauthorized_client", "use_dpop_nonce", "http_404"].map(obstacleOf)).toEqual(
+  expect(["unauthorized_client", "use_dpop_nonce", "http_404"].map(permanentFailureOf)).toEqual(
     Array(3).fill("refused"),
   )
-  expect(["http_302", "CERT_HAS_EXPIRED", "captive_portal"].map(obstacleOf)).toEqual(
+  expect(["http_302", "CERT_HAS_EXPIRED", "captive_portal"].map(permanentFailureOf)).toEqual(
     Array(3).fill("fault"),
   )
-  expect(["ECONNRESET", "http_503", "invalid_grant", null].map(obstacleOf)).toEqual(
+  expect(["ECONNRESET", "http_503", "invalid_grant", null].map(permanentFailureOf)).toEqual(
     Array(4).fill(null),
   )
 })
