@@ -41,12 +41,17 @@ const REFUSED: ReadonlySet<Reason> = new Set([
   "refused_here",
 ])
 
-/** Returns an empty list if all is well, or if quorate continues by itself. */
-export function nextSteps(status: ClusterStatus): readonly string[] {
-  const steps = stepsForSharedLogin(status)
-  if (steps.length === 0 || (status.standby !== "possible" && status.standby !== "needed"))
-    return steps
-  return [...steps.slice(0, 1), LOG_IN_HERE, ...steps.slice(1)]
+/**
+ * Returns an empty list if all is well, or if quorate continues by itself.
+ *
+ * @param isEarly true while the other devices may just not have connected yet. Leaves out the steps
+ *   for devices that are lost.
+ */
+export function nextSteps(status: ClusterStatus, isEarly = false): readonly string[] {
+  const [first, ...later] = stepsForSharedLogin(status)
+  if (first === undefined) return []
+  const offersStandby = status.standby === "possible" || status.standby === "needed"
+  return [first, ...(offersStandby ? [LOG_IN_HERE] : []), ...(isEarly ? [] : later)]
 }
 
 const LOG_IN_HERE = "continue on this device alone: quorate login --standby"
@@ -102,11 +107,15 @@ export function stepsWithoutQuorum(status: ClusterStatus): readonly string[] {
   if (first === undefined) return others.length === 0 ? [] : [startAdvice(namesOf(others))]
   return [
     startAdvice(namesOf(away)),
+    ...(away.length > 1 && away.length === others.length ? [IN_MINORITY] : []),
     "if it runs there, but the devices don't find each other, run this on both at the same time: quorate up",
     "if it is lost for good: quorate recover",
     `if it was stolen: quorate remove --compromised ${away.length === 1 ? shellWord(first.name) : "NAME"}`,
   ]
 }
+
+const IN_MINORITY =
+  "if they stay in another network, this device is the minority: connect to that network, for example through a VPN"
 
 const ALL_RESTORED =
   "the other device was restored from a backup, too. On the one that was used last: quorate recover"

@@ -114,7 +114,7 @@ function rowsOf(
   const { inDoubtSince, nextAttemptAt, outdated, since } = status
   const { detail, silent } = describeStage(status)
   const isLooking = cause === "no_quorum" && nowMs - since < LOOKING_MS
-  const [first = null, ...others] = isLooking ? [] : nextSteps(status)
+  const [first = null, ...others] = nextSteps(status, isLooking)
   const names = (ids: readonly string[]): string =>
     ids.map((id) => members.find((one) => one.id === id)?.name ?? "an unknown device").join(", ")
   // Only the holder of a turn in doubt may send again.

@@ -111,7 +111,15 @@ test("`status` gives no advice about lost devices while it has just started to l
   const text = statusText({ ...status, quorum: false, members: [LAPTOP!, DESK!] }, look)
 
   expect(text).toContain("  because      it is looking for your other devices\n")
-  expect(text).not.toMatch(/lost|stolen|what to do/)
+  expect(text).toContain('  what to do   start quorate on "desk": quorate up\n')
+  expect(text).not.toMatch(/lost|stolen/)
+})
+
+test("`status` tells a device that reaches neither of two others that it is the minority", () => {
+  const status = { ...WELL, stage: "connecting", cause: "no_quorum", quorum: false } as const
+  const members = [LAPTOP!, DESK!, { ...DESK!, id: "z6MkC.1", name: "nas" }]
+
+  expect(statusText({ ...status, members }, look)).toContain("this device is the minority")
 })
 
 test("`status` says who tries next after a lost answer, and what is faster", () => {
