@@ -28,7 +28,7 @@ export interface Bundle {
 }
 
 /** Replaces the WebAssembly that Noise would load and never use. */
-const UNUSED_WASM = join(ROOT, "src/io/crypto/unused-wasm.ts")
+const UNUSED_WASM = join(ROOT, "src/io/network/unused-wasm.ts")
 
 const SMALL_WEB = join(ROOT, "src/io/http/small-web.ts").replaceAll("\\", "/")
 /** Whatever creates an answer or a request to an authorization server, except for a login. */

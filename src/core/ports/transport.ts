@@ -157,6 +157,12 @@ export interface TransportHandlers extends Pick<PeerProgram, "resends"> {
    * @param key the key that the caller proved. Absent if it isn't one of our peers.
    */
   refused?(reason: string, key?: string): void
+  /**
+   * A peer answered at none of its known addresses.
+   *
+   * @param codes the system's error codes, such as `EHOSTUNREACH`, each once.
+   */
+  unreachable?(key: string, codes: readonly string[]): void
 }
 
 export interface Transport {
@@ -182,17 +188,19 @@ export interface Transport {
    * refused.
    */
   introduce?(by: Introductions): void
+  /** Says whether this member is a witness. A witness relays for the others by default. */
+  setWitness?(isWitness: boolean): void
   /**
    * Resolves when peers can call. Until it has peers, a member doesn't listen.
    *
-   * @throws QuorateError as {@link Transport.start}
+   * @throws QuorateError `INVALID_OPTIONS` if it can't listen on any of its addresses.
    */
   listening(): Promise<void>
   /** Drops the message if the peer isn't connected or its queue is full. */
   send(to: MemberId, message: WireMessage): void
-  /** The multiaddrs at which this member listens. Known after the start. */
+  /** The multiaddrs at which this member listens now, best first. */
   addresses(): readonly string[]
-  /** Tries to reach every peer again at once, for example after a sleep. */
+  /** Tries to reach every peer again at once, and announces new addresses. Call it after a sleep. */
   kick(): void
   close(): Promise<void>
 }

@@ -7,7 +7,7 @@
  * connection when it sends something.
  */
 
-import { outerAddresses } from "./network-name.ts"
+import { externalAddresses } from "./interfaces.ts"
 import { listenTo, untilInputEnds } from "./system-program.ts"
 
 const PROGRAMS: Partial<Record<NodeJS.Platform, string>> = {
@@ -47,7 +47,7 @@ export function onNetworkChange(moved: () => void): () => void {
 }
 
 function addressesAsText(): string {
-  return outerAddresses()
+  return externalAddresses()
     .map(({ address }) => address)
     .toSorted()
     .join(" ")

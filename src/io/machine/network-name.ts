@@ -8,9 +8,10 @@
  */
 
 import { hash } from "node:crypto"
-import { networkInterfaces, type NetworkInterfaceInfo } from "node:os"
+import type { NetworkInterfaceInfo } from "node:os"
 
 import { networkName } from "../../core/refresh/refusal-cause.ts"
+import { externalAddresses } from "./interfaces.ts"
 
 /**
  * Returns null if this machine isn't connected to a network.
@@ -18,17 +19,10 @@ import { networkName } from "../../core/refresh/refusal-cause.ts"
  * @param key a key of the cluster. It prevents others from finding out the subnets from the name.
  */
 export function currentNetwork(key: string): string | null {
-  const subnets = outerAddresses().map(subnetOf)
+  const subnets = externalAddresses().map(subnetOf)
   if (subnets.length === 0) return null
   const text = [key, ...new Set(subnets.toSorted())].join("\n")
   return networkName(hash("sha256", text))
-}
-
-/** Returns the addresses with which this machine is in a network. */
-export function outerAddresses(): readonly NetworkInterfaceInfo[] {
-  return Object.values(networkInterfaces())
-    .flatMap((all = []) => all)
-    .filter(({ address, internal }) => !internal && !address.startsWith("fe80:"))
 }
 
 function subnetOf({ address, family, netmask }: NetworkInterfaceInfo): string {

@@ -12,6 +12,7 @@
 import { existsSync } from "node:fs"
 import { release } from "node:os"
 
+import { attempt } from "../../core/base/errors.ts"
 import { type Listener, listenTo, untilInputEnds } from "./system-program.ts"
 
 export interface SleepWatcher {
@@ -59,7 +60,9 @@ export function isToldBeforeSleep(): boolean {
 /** @returns a function that ends the watch, and lets the machine sleep. */
 export function beforeSleep({ sleep, wake }: SleepWatcher): () => void {
   const { DBUS_SYSTEM_BUS_ADDRESS: bus } = process.env
-  if (process.platform !== "linux" || (bus === undefined && !existsSync(BUS))) return () => {}
+  // Under Node's permission model even `existsSync` throws.
+  const hasBus = bus !== undefined || attempt(() => existsSync(BUS)) === true
+  if (process.platform !== "linux" || !hasBus) return () => {}
   let current: Listener | null = null
   let timer: NodeJS.Timeout | undefined
   let retryMs: number = RETRY_MS.min

@@ -6,6 +6,8 @@
 import { execFileSync, spawn } from "node:child_process"
 import { createInterface } from "node:readline"
 
+import { attempt } from "../../core/base/errors.ts"
+
 const TOOL_MS = 5_000
 
 /** Runs a program and returns its output. Throws if the program fails. */
@@ -51,11 +53,14 @@ export function listenTo(
   { env = {}, heard, ended = () => {} }: ListenerOptions,
 ): Listener {
   const PATH = `${process.env["PATH"] ?? ""}:${SYSTEM_PATH}`
-  const child = spawn(program, args, {
-    cwd: "/",
-    env: { PATH, ...env },
-    stdio: ["pipe", "pipe", "ignore"],
-  })
+  // `spawn` throws if a sandbox forbids it, or if memory is short. Callers run in timers.
+  const child = attempt(() =>
+    spawn(program, args, { cwd: "/", env: { PATH, ...env }, stdio: ["pipe", "pipe", "ignore"] }),
+  )
+  if (child === null) {
+    queueMicrotask(ended)
+    return { end: () => {} }
+  }
   // The event is "error" if the program cannot be started, and "close" otherwise.
   child.on("error", ended)
   child.unref()

@@ -8,6 +8,7 @@ import type { Connection, Stream } from "@libp2p/interface"
 import { FrameError } from "../wire/errors.ts"
 import { FRAME_BYTES_MAX, FrameDecoder } from "../wire/frame.ts"
 import type { ReceiveLimit } from "./gater.ts"
+import { slackMs } from "./timeouts.ts"
 import { after } from "./timer.ts"
 
 /**
@@ -159,7 +160,8 @@ export class FramedStream {
 
 /** Ends a connection. It waits until the last messages have been sent, but not for long. */
 export async function closeConnection(connection: Connection): Promise<void> {
-  await connection.close({ signal: AbortSignal.timeout(1_000) }).catch((error: unknown) => {
+  const signal = AbortSignal.timeout(1_000 + slackMs(connection))
+  await connection.close({ signal }).catch((error: unknown) => {
     connection.abort(error instanceof Error ? error : new Error("close failed"))
   })
 }

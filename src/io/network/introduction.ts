@@ -13,7 +13,8 @@ import { type Greeting, type Hello, parseHello, readGreeting } from "../wire/mes
 import { FramedStream } from "./framed-stream.ts"
 import { helloProblem, PROTOCOLS } from "./link.ts"
 import { peerIdText } from "./node.ts"
-import { isPlain } from "./port-probe.ts"
+import { isPlain } from "./tcp-address.ts"
+import { slackMs, STEP_MS } from "./timeouts.ts"
 import { after } from "./timer.ts"
 
 /**
@@ -22,8 +23,6 @@ import { after } from "./timer.ts"
  */
 const CALLERS_MAX = 8
 const PLACE_MS = 10_000
-/** How long a caller may take to introduce itself, in ms. */
-const HELLO_MS = 5_000
 /** The longest hello in bytes, including the proofs of who admitted the caller. */
 const HELLO_BYTES_MAX = 32_768
 
@@ -50,7 +49,7 @@ export class UnknownCallers {
    * `await` in between. Otherwise its first bytes are lost.
    */
   readIntroduction(stream: Stream, connection: Connection, to: Introductions): void {
-    const cancel = after(HELLO_MS, () => framed.abort("hello-timeout"))
+    const cancel = after(STEP_MS + slackMs(connection), () => framed.abort("hello-timeout"))
     const framed = new FramedStream(
       stream,
       {

@@ -5,20 +5,13 @@
  * code that users read out, any caller gets one.
  */
 
-import { multiaddr } from "@multiformats/multiaddr"
-
-import { causesOf } from "../../core/base/errors.ts"
+import { isOwnAddress } from "../machine/interfaces.ts"
 import { REQUEST_BYTES_MAX } from "../wire/pairing.ts"
+import { type DialFailure, Dialer } from "./dialer.ts"
 import { Conversation } from "./take-turns.ts"
 import { type MemberGater, memberGater } from "./gater.ts"
-import {
-  addressesOf,
-  DIAL_TIMEOUT_MS,
-  type InboundLimits,
-  peerIdText,
-  startNode,
-  stopNode,
-} from "./node.ts"
+import { type InboundLimits, peerIdText, startNode, stopNode } from "./node.ts"
+import { stepSignal } from "./timeouts.ts"
 
 /**
  * The protocols, the newest one first. Two programs use the first one that both know. The second
@@ -44,7 +37,7 @@ export interface InvitationNodeOptions {
 }
 
 export interface InvitationNode {
-  /** The multiaddrs on which the node listens. */
+  /** The multiaddrs on which the node listens, best first. */
   readonly addresses: readonly string[]
   close(): Promise<void>
 }
@@ -72,7 +65,7 @@ export async function startInvitationNode(options: InvitationNodeOptions): Promi
     { maxInboundStreams: 1 },
   )
   return {
-    addresses: addressesOf(node),
+    addresses: node.services.tcp.addresses(),
     close: async () => stopNode(node),
   }
 }
@@ -101,24 +94,30 @@ export type InviterCallResult =
 export async function callInviter(options: InviterCallOptions): Promise<InviterCallResult> {
   const { addresses, frameBytesMax, host, signingSeed } = options
   const node = await startNode({ signingSeed, listen: [], gater: OUTBOUND_ONLY })
-  const suffix = host === null ? "" : `/p2p/${peerIdText(host)}`
-  const signal = AbortSignal.timeout(DIAL_TIMEOUT_MS)
-  let connected = false
+  const dialer = new Dialer(node.services.tcp, host === null ? null : peerIdText(host))
+  let { connection, failures } = await dialer.dial(addresses)
+  // Address resolution gives up after three seconds, which a sleeping Wi-Fi adapter or a slow link
+  // can exceed. The late reply still fills the cache, so a second attempt succeeds.
+  if (connection === null && failures.some(({ code }) => code === "EHOSTUNREACH"))
+    ({ connection, failures } = await dialer.dial(addresses))
   try {
-    const connection = await node.dial(
-      addresses.map((address) => multiaddr(`${address}${suffix}`)),
-      { signal },
-    )
-    connected = true
-    const stream = await connection.newStream([...JOIN_PROTOCOLS], { signal })
-    const conversation = new Conversation({ self: node.peerId, stream, connection, frameBytesMax })
-    void conversation.ended.then(async () => stopNode(node))
-    return { type: "open", conversation }
-  } catch (error) {
-    await stopNode(node)
-    if (connected) return { type: "turned-away" }
-    return { type: whyUnreachable(error) }
+    if (connection !== null) {
+      const signal = stepSignal(connection)
+      const stream = await connection.newStream([...JOIN_PROTOCOLS], { signal })
+      const conversation = new Conversation({
+        self: node.peerId,
+        stream,
+        connection,
+        frameBytesMax,
+      })
+      void conversation.ended.then(async () => stopNode(node))
+      return { type: "open", conversation }
+    }
+  } catch {
+    // The other side has closed the connection after it saw this side's key.
   }
+  await stopNode(node)
+  return { type: connection === null ? whyUnreachable(failures) : "turned-away" }
 }
 
 /** The gater of a node that only connects to others. */
@@ -127,14 +126,12 @@ const OUTBOUND_ONLY: MemberGater = memberGater(
   () => {},
 )
 
-/**
- * Finds out why no address could be reached. libp2p puts the errors of all addresses into a single
- * one.
- */
-function whyUnreachable(error: unknown): "closed" | "turned-away" | "unreachable" {
-  const codes = causesOf(error).map((one) => ("code" in one ? String(one.code) : one.name))
-  if (codes.some((code) => /Encryption|UnexpectedPeer|InvalidCrypto|ECONNRESET/.test(code))) {
+function whyUnreachable(all: readonly DialFailure[]): "closed" | "turned-away" | "unreachable" {
+  // Loopback and container bridges have the same addresses on every machine. What happens there
+  // says nothing about a device elsewhere.
+  const remote = all.filter(({ address }) => !isOwnAddress(address))
+  const failures = remote.length > 0 ? remote : all
+  if (failures.some(({ code, hasAnswered }) => hasAnswered && code !== "ETIMEDOUT"))
     return "turned-away"
-  }
-  return codes.includes("ECONNREFUSED") ? "closed" : "unreachable"
+  return failures.some(({ code }) => code === "ECONNREFUSED") ? "closed" : "unreachable"
 }

@@ -4,6 +4,7 @@
  * (it doesn't answer). If there are several links to one peer, `transport.ts` chooses one.
  */
 
+import { isDeepStrictEqual } from "node:util"
 import type { Connection, Stream } from "@libp2p/interface"
 import { defined } from "../../core/base/defined.ts"
 import { keyOf } from "../../core/refresh/state/members.ts"
@@ -24,6 +25,7 @@ import {
 } from "../wire/messages.ts"
 import { closeConnection, FramedStream } from "./framed-stream.ts"
 import type { ReceiveLimit } from "./gater.ts"
+import { boundedSlackMs, slackMs } from "./timeouts.ts"
 import { after } from "./timer.ts"
 
 /**
@@ -34,6 +36,9 @@ import { after } from "./timer.ts"
 export const PROTOCOLS: readonly [string, string] = ["/quorate/2", "/quorate/1"]
 /** The only release that knows just `/quorate/1`. Its hello doesn't contain a release. */
 const FIRST_PROGRAM: PeerProgram = { release: "0.1.0", level: 0 }
+
+// The timeouts for the hello and for answers hold for a fast path. `Link.slackMs` is added to them.
+
 /** How long it may take until both sides have accepted the other's hello, in ms. */
 const HELLO_TIMEOUT_MS = 5_000
 /** If a peer stays silent for this long (ms) after a message to it, ask it for an answer. */
@@ -82,6 +87,8 @@ export interface LinkHandlers {
   surrendered(result: ResultEntry): void
   /** Called when the peer reports at which addresses it has reached other members. */
   seen(members: readonly Sighting[]): void
+  /** Called when {@link Link.relays} has changed. */
+  relaysChanged(): void
   /** Called once, perhaps before the constructor returns. */
   ended(link: Link, reason: string): void
 }
@@ -103,7 +110,7 @@ function helloForFirstRelease(hello: Greeting): Hello {
   return { version, clusterId, member, name, genesis, addresses, relays }
 }
 
-const CONTROL: Readonly<Record<Exclude<Control["type"], "seen">, Uint8Array>> = {
+const CONTROL: Readonly<Record<Exclude<Control["type"], "seen" | "relays">, Uint8Array>> = {
   welcome: encodeFrame({ type: "welcome" }),
   yield: encodeFrame({ type: "yield" }),
   removed: encodeFrame({ type: "removed" }),
@@ -127,7 +134,10 @@ export class Link {
   /** The release and features of the peer's program, from its hello. */
   program: PeerProgram = FIRST_PROGRAM
   readonly connection: Connection
-  readonly #hello: Greeting
+  /** About two round trips, in ms. Measured by the handshake, and again by each ping. */
+  slackMs: number
+  /** What this side has told the peer about itself. */
+  #hello: Greeting
   readonly #handlers: LinkHandlers
   readonly #framed: FramedStream
   /** True if the peer is {@link FIRST_PROGRAM}. */
@@ -143,6 +153,8 @@ export class Link {
   #cancel: (() => void) | null = null
   /** When an answer from the peer is due. Infinity if it wasn't asked for one. */
   #answerByMs = Infinity
+  /** When the oldest unanswered ping was sent. */
+  #pingedAtMs: number | null = null
 
   /**
    * Takes over a stream and sends the hello. Call this without an `await` after the stream was
@@ -152,6 +164,7 @@ export class Link {
     this.key = options.key
     this.connection = options.connection
     this.outbound = options.connection.direction === "outbound"
+    this.slackMs = slackMs(options.connection)
     this.#hello = options.hello
     this.#handlers = handlers
     this.#isFirstRelease = options.stream.protocol === PROTOCOLS[1]
@@ -160,7 +173,7 @@ export class Link {
       { frame: (value) => this.#receive(value), ended: (reason) => this.#end(reason) },
       { pace: options.pace },
     )
-    this.#cancel = after(HELLO_TIMEOUT_MS, () => this.#framed.abort("hello-timeout"))
+    this.#cancel = after(HELLO_TIMEOUT_MS + this.slackMs, () => this.#framed.abort("hello-timeout"))
     this.#framed.send(
       encodeFrame(this.#isFirstRelease ? helloForFirstRelease(options.hello) : options.hello),
     )
@@ -184,6 +197,22 @@ export class Link {
   /** Asks the peer for an answer, and ends the link if none comes soon. */
   probe(): void {
     if (this.ready) this.#requestAnswer(ANSWER_AFTER_SLEEP_MS)
+  }
+
+  /** True if the peer was asked for an answer, and hasn't sent anything since. */
+  get isAwaitingAnswer(): boolean {
+    return this.#answerByMs !== Infinity
+  }
+
+  /** Tells the peer what has changed about this member since its hello. */
+  update({ addresses, relays }: Pick<Hello, "addresses" | "relays">): void {
+    if (!this.ready) return
+    // Every release understands a report about a member's addresses, also from that member itself.
+    if (!isDeepStrictEqual(addresses, this.#hello.addresses))
+      this.reportAddresses([{ key: keyOf(this.#hello.member), addresses }])
+    if (relays !== this.#hello.relays && !this.#isFirstRelease)
+      this.#framed.send(encodeFrame({ type: "relays", relays }))
+    this.#hello = { ...this.#hello, addresses, relays }
   }
 
   /**
@@ -227,12 +256,13 @@ export class Link {
    * first one. Otherwise a caller that asks every second would never notice that the peer is gone.
    */
   #requestAnswer(timeoutMs: number): void {
-    const byMs = performance.now() + timeoutMs
+    const byMs = performance.now() + timeoutMs + this.slackMs
     if (byMs >= this.#answerByMs) return
     this.#answerByMs = byMs
     this.#cancel?.()
+    this.#pingedAtMs ??= performance.now()
     this.#framed.send(CONTROL.ping)
-    this.#cancel = after(TRY_NEW_CONNECTION_MS, () => {
+    this.#cancel = after(TRY_NEW_CONNECTION_MS + this.slackMs, () => {
       this.#cancel = after(timeoutMs - TRY_NEW_CONNECTION_MS, () => this.#framed.abort("silent"))
       this.#handlers.doubted()
     })
@@ -270,7 +300,17 @@ export class Link {
       this.#handlers.yielded()
     } else if (message.type === "removed") this.#handlers.dismissed()
     else if (message.type === "seen") this.#handlers.seen(message.members)
-    else if (message.type !== "pong") this.#handlers.message(message)
+    else if (message.type === "relays") {
+      this.relays = message.relays
+      this.#handlers.relaysChanged()
+    } else if (message.type === "pong") this.#measureRoundTrip()
+    else this.#handlers.message(message)
+  }
+
+  #measureRoundTrip(): void {
+    if (this.#pingedAtMs === null) return
+    this.slackMs = boundedSlackMs(2 * (performance.now() - this.#pingedAtMs))
+    this.#pingedAtMs = null
   }
 
   #readHello(theirs: Greeting): void {

@@ -17,7 +17,7 @@ const COMMON = /^(?:localhost|raspberrypi|ubuntu|debian)?$/
 /** Returns the hash, or undefined if many machines have this name. */
 export function machineHash(clusterId: string): string | undefined {
   // macOS adds the network's domain, and Windows writes capitals.
-  const ownName = hostname().toLowerCase().split(".")[0] ?? ""
+  const ownName = (attempt(hostname) ?? "").toLowerCase().split(".")[0] ?? ""
   if (COMMON.test(ownName)) return undefined
   const text = `quorate machine\n${clusterId}\n${ownName}`
   return hash("sha256", text, "base64url").slice(0, 22)

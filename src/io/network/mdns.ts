@@ -7,11 +7,11 @@
  * A network can disappear at any moment, and the socket with it. So errors are ignored here.
  */
 
-import { createSocket } from "node:dgram"
+import { createSocket, type Socket } from "node:dgram"
 import { once } from "node:events"
-import { networkInterfaces } from "node:os"
 
 import { attempt } from "../../core/base/errors.ts"
+import { externalAddresses } from "../machine/interfaces.ts"
 import { after } from "./timer.ts"
 
 export interface MdnsOptions {
@@ -71,12 +71,17 @@ export async function askNetwork(
   if (isOpen) {
     for (const ownAddress of interfaces) {
       attempt(() => socket.setMulticastInterface(ownAddress))
-      for (const name of names) socket.send(packetAsking(name), port, GROUP, () => undefined)
+      // `send` is asynchronous and uses whichever interface is set by then, so wait for it.
+      for (const name of names) await sendQuestion(socket, name, port)
     }
     await new Promise<void>((resolve) => void after(forMs, resolve))
   }
   socket.close()
   return texts
+}
+
+function sendQuestion(socket: Socket, name: string, port: number): Promise<void> {
+  return new Promise((resolve) => socket.send(packetAsking(name), port, GROUP, () => resolve()))
 }
 
 /** Answers questions for a name if `textFor` returns a text for it. */
@@ -112,9 +117,8 @@ export function answerQuestions(
 }
 
 function localNetworkAddresses(): readonly string[] {
-  return Object.values(networkInterfaces())
-    .flatMap((addresses) => addresses ?? [])
-    .filter(({ family, internal }) => family === "IPv4" && !internal)
+  return externalAddresses()
+    .filter(({ family }) => family === "IPv4")
     .map(({ address }) => address)
 }
 

@@ -4,8 +4,6 @@
  * manages the connections.
  */
 
-import type { Server, Socket } from "node:net"
-
 import { noise } from "@chainsafe/libp2p-noise"
 import { yamux } from "@chainsafe/libp2p-yamux"
 import { generateKeyPairFromSeed, publicKeyFromRaw } from "@libp2p/crypto/keys"
@@ -14,10 +12,11 @@ import { peerIdFromPublicKey } from "@libp2p/peer-id"
 import { tcp } from "@libp2p/tcp"
 import { createLibp2p } from "libp2p"
 
-import { QuorateError } from "../../core/base/errors.ts"
 import { TIMER_MS_MAX } from "../../core/base/wait.ts"
-import { noiseCrypto } from "../crypto/noise-crypto.ts"
+import { noiseCrypto } from "./noise-crypto.ts"
 import type { MemberGater } from "./gater.ts"
+import { cannotListen, type TcpComponents, TcpService } from "./tcp-service.ts"
+import { HANDSHAKE_MS, measureHandshake, slackMs, STEP_MS } from "./timeouts.ts"
 import { after } from "./timer.ts"
 
 /** Turns off libp2p's timers that would close idle connections. */
@@ -26,12 +25,9 @@ const NEVER_MS = TIMER_MS_MAX
 const WINDOW_BYTES = 262_144
 /** How many connections callers with the same key may have. */
 const CONNECTIONS_OF_ONE = 4
-/**
- * How long it may take to open a connection, with all its handshakes, in ms. This applies to both
- * sides.
- */
-export const DIAL_TIMEOUT_MS = 5_000
 const STOP_MS = 5_000
+
+export type Node = Libp2p<{ tcp: TcpService }>
 
 export interface NodeOptions {
   /** The 32-byte seed of the Ed25519 key that this node proves in the Noise handshake. */
@@ -68,14 +64,6 @@ export function peerIdText(publicKey: Uint8Array): string {
   return peerIdFromPublicKey(publicKeyFromRaw(publicKey)).toString()
 }
 
-/** The code of the `/p2p/<id>` part in a multiaddr. Peers add this part themselves. */
-const P2P_CODE = 421
-
-/** Returns the multiaddrs on which the node listens. */
-export function addressesOf(node: Libp2p): readonly string[] {
-  return node.getMultiaddrs().map((address) => address.decapsulateCode(P2P_CODE).toString())
-}
-
 /**
  * Stops a node, for {@link STOP_MS} at most. Never rejects, because callers couldn't do anything
  * about it. What libp2p fails to close ends with the process.
@@ -90,20 +78,13 @@ export async function stopNode(node: Libp2p): Promise<void> {
  *
  * @throws QuorateError `INVALID_OPTIONS` if it can't listen on any of the addresses.
  */
-export async function startNode(options: NodeOptions): Promise<Libp2p> {
+export async function startNode(options: NodeOptions): Promise<Node> {
   const { connections, pending, perSecond } = options.limits ?? MEMBER_LIMITS
-  const { listen } = options
+  const { gater, listen } = options
   const node = await createLibp2p({
     privateKey: await generateKeyPairFromSeed("Ed25519", options.signingSeed),
-    addresses: { listen: [...listen] },
     transports: [
-      refusingEarly(
-        tcp({
-          inboundSocketInactivityTimeout: NEVER_MS,
-          outboundSocketInactivityTimeout: NEVER_MS,
-        }),
-        options.gater.refusesEarly,
-      ),
+      tcp({ inboundSocketInactivityTimeout: NEVER_MS, outboundSocketInactivityTimeout: NEVER_MS }),
     ],
     connectionEncrypters: [withJoinedWrites(noise({ crypto: noiseCrypto() }))],
     streamMuxers: [
@@ -127,26 +108,30 @@ export async function startNode(options: NodeOptions): Promise<Libp2p> {
         },
       }),
     ],
-    connectionGater: options.gater,
+    connectionGater: gater,
     // libp2p would ping every connection every ten seconds.
     connectionMonitor: { enabled: false },
     connectionManager: {
       inboundConnectionThreshold: perSecond,
       maxIncomingPendingConnections: pending,
-      inboundUpgradeTimeout: DIAL_TIMEOUT_MS,
-      dialTimeout: DIAL_TIMEOUT_MS,
-      addressDialTimeout: DIAL_TIMEOUT_MS,
+      inboundUpgradeTimeout: HANDSHAKE_MS,
+      inboundStreamProtocolNegotiationTimeout: HANDSHAKE_MS,
       maxConnections: connections,
       reconnectRetries: 0,
     },
-    services: { promptExit: endLingeringTimer },
-  }).catch((error: unknown) => {
-    const message = `cannot listen on ${listen.join(", ")}`
-    const hint = "Is the port in use, or is the address not one of this machine?"
-    throw new QuorateError("INVALID_OPTIONS", "usage", message, { cause: error, hint })
+    services: {
+      tcp: (components: TcpComponents) => new TcpService(components, gater.refusesEarly),
+    },
   })
-  node.addEventListener("connection:open", ({ detail }) => limitConnections(node, detail))
-  return node
+  node.addEventListener("connection:open", ({ detail }) => {
+    measureHandshake(detail)
+    limitConnections(node, detail)
+  })
+  const listeners = await Promise.allSettled(listen.map(async (at) => node.services.tcp.listen(at)))
+  const failures = listeners.filter((listener) => listener.status === "rejected")
+  if (listen.length === 0 || failures.length < listen.length) return node
+  await stopNode(node)
+  throw cannotListen(listen, failures[0]?.reason)
 }
 
 /**
@@ -160,44 +145,12 @@ function limitConnections(node: Libp2p, connection: Connection): void {
   // noticing.
   const others = node.getConnections(connection.remotePeer).filter(isCall)
   for (const surplus of others.slice(0, -CONNECTIONS_OF_ONE)) surplus.abort(new Error("too many"))
-  after(DIAL_TIMEOUT_MS, () => {
+  after(STEP_MS + slackMs(connection), () => {
     if (connection.streams.every(({ protocol }) => protocol === "")) {
       connection.abort(new Error("came for nothing"))
     }
   })
 }
-
-/**
- * Refuses connections before libp2p sees them. libp2p allocates so much for each connection that a
- * flood of refused ones would need 160 MB of memory (@libp2p/tcp 11.0.28).
- */
-function refusingEarly(
-  make: TransportFactory,
-  turnsAway: (host: string) => boolean,
-): TransportFactory {
-  return (components) => {
-    const transport = make(components)
-    const createListener = transport.createListener.bind(transport)
-    transport.createListener = (options) => {
-      const listener = createListener(options)
-      const { server } = listener as unknown as { readonly server: Server }
-      const takers = server.listeners("connection") as unknown as readonly ((
-        socket: Socket,
-      ) => void)[]
-      server.removeAllListeners("connection")
-      server.on("connection", (socket) => {
-        if (turnsAway(socket.remoteAddress?.replace(/^::ffff:/, "") ?? "")) {
-          // The socket may already be closed, and then this emits an error.
-          socket.on("error", () => undefined).resetAndDestroy()
-        } else for (const take of takers) take(socket)
-      })
-      return listener
-    }
-    return transport
-  }
-}
-
-type TransportFactory = ReturnType<typeof tcp>
 
 /**
  * Joins small writes into one. Noise writes the length (two bytes) and the ciphertext separately
@@ -223,22 +176,4 @@ function sendingInOnePiece<T extends MessageStream>(connection: T): T {
   const send = connection.send.bind(connection)
   connection.send = (data) => send(data.subarray())
   return connection
-}
-
-/**
- * Ends a timer of libp2p's address manager when the node stops. Closing the listeners starts this
- * timer, and nothing else ends it (libp2p 3.3.11). A command would have to wait a second for it
- * before it can exit.
- */
-function endLingeringTimer(components: object): { start(): void; stop(): void; afterStop(): void } {
-  return {
-    start: () => undefined,
-    stop: () => undefined,
-    afterStop() {
-      const { addressManager } = components as {
-        addressManager?: { _updatePeerStoreAddresses?: { stop?: () => void } }
-      }
-      addressManager?._updatePeerStoreAddresses?.stop?.()
-    },
-  }
 }

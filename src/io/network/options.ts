@@ -1,5 +1,6 @@
 /** The options of the transport between members. */
 
+import type { QuorateError } from "../../core/base/errors.ts"
 import type { Random } from "../../core/base/random.ts"
 import type { MemberId } from "../../core/refresh/types.ts"
 import type { PeerAddress } from "../../core/ports/transport.ts"
@@ -39,6 +40,15 @@ export interface P2pOptions {
    * only connects to others.
    */
   readonly listen: readonly string[]
+  /** The port to try first where `listen` has port 0. */
+  readonly preferredPort?: string | undefined
+  /**
+   * Called once if an address can't be used at the start. The transport starts anyway, and keeps
+   * trying. If this is absent, `start` rejects instead.
+   */
+  readonly listenFailed?: ((error: QuorateError) => void) | undefined
+  /** Called when `addresses()` has a new result, including the first one. */
+  readonly addressesChanged?: (() => void) | undefined
   /**
    * The members that are approved when the transport starts. Only their keys are admitted, in any
    * incarnation. The list may contain this member itself.
@@ -48,6 +58,8 @@ export interface P2pOptions {
   readonly whereabouts: WhereaboutsOptions
   /** True if members that can't reach each other may connect through this one. */
   readonly relays: boolean
+  /** True if this member also relays while it is a witness. */
+  readonly relaysAsWitness?: boolean | undefined
   /** Varies the pauses between attempts, so that members don't all try at the same moment. */
   readonly random: Random
 }

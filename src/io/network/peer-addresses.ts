@@ -7,7 +7,8 @@
 import { isDeepStrictEqual } from "node:util"
 
 import type { Sighting } from "../wire/messages.ts"
-import { reachableAddresses, isPlain } from "./port-probe.ts"
+import { ADDRESSES_MAX } from "../wire/schemas.ts"
+import { isPlain } from "./tcp-address.ts"
 
 /** The addresses that members have reported for themselves, by member key. */
 export type ReportedAddresses = Readonly<Record<string, readonly string[]>>
@@ -25,23 +26,8 @@ export interface WhereaboutsOptions {
   readonly seek: (key: string, failures: number) => Promise<readonly string[]>
 }
 
-/**
- * How long to wait for an answer at an address, in ms. If none has come by then, probably a
- * firewall drops the packets, or the machine is off.
- */
-const ANSWER_MS = 2_000
-/** A hello may contain this many addresses. */
-const ADDRESSES_MAX = 16
 /** Loopback addresses. On another machine they would lead to that machine's own programs. */
 const LOOPBACK = /^\/(?:ip4\/127\.|ip6\/::1\/)/
-/** Sorts loopback addresses last, because only members on the same machine can use them. */
-const byReach = (a: string, b: string): number =>
-  Number(LOOPBACK.test(a)) - Number(LOOPBACK.test(b))
-
-/** Returns the addresses that a member reports about itself in its hello. */
-export function addressesForHello(addresses: readonly string[]): readonly string[] {
-  return addresses.filter(isPlain).toSorted(byReach).slice(0, ADDRESSES_MAX)
-}
 
 export class Whereabouts {
   readonly #options: WhereaboutsOptions
@@ -54,23 +40,19 @@ export class Whereabouts {
   }
 
   /**
-   * Returns those known addresses at which a program answers.
+   * Returns all known addresses of a member, the most recent first.
    *
    * @param listed the addresses in the log, or in the file that the user provided.
    */
-  async find(key: string, listed: readonly string[], failures: number): Promise<readonly string[]> {
+  find(key: string, listed: readonly string[]): readonly string[] {
     const reported = [this.#fromMember.get(key), this.#fromOthers.get(key)]
-    const places = [...new Set([...reported.flatMap((all = []) => all), ...listed])]
-    // Don't test a single address, because connecting to it shows the same. Several addresses are
-    // tested here at the same time, because libp2p would try them one after the other.
-    if (places.length === 1 && failures === 0) return places
-    return reachableAddresses(places, ANSWER_MS)
+    return [...new Set([...reported.flatMap((all = []) => all), ...listed])]
   }
 
   /** Looks for new addresses of a member that doesn't answer at any known one. */
   async seek(key: string, failures: number): Promise<readonly string[]> {
     const found = await this.#options.seek(key, failures)
-    return reachableAddresses(found.filter(isPlain).slice(0, ADDRESSES_MAX), ANSWER_MS)
+    return [...new Set(found.filter(isPlain))].slice(0, ADDRESSES_MAX)
   }
 
   /**
@@ -92,9 +74,15 @@ export class Whereabouts {
     return true
   }
 
-  /** Remembers at which addresses another member has reached the member `key`. */
-  learnFromOther({ addresses, key }: Sighting): void {
+  /**
+   * Remembers at which addresses another member has reached the member `key`.
+   *
+   * @returns true if one of these addresses is new.
+   */
+  learnFromOther({ addresses, key }: Sighting): boolean {
+    const known = this.find(key, [])
     this.#fromOthers.set(key, addresses)
+    return addresses.some((address) => !known.includes(address))
   }
 
   /**

@@ -10,11 +10,12 @@ import { type AddressInfo, createConnection, createServer } from "node:net"
 import { Duplex } from "node:stream"
 import { callbackify } from "node:util"
 import type { Connection, Libp2p, Stream } from "@libp2p/interface"
-import { endpointOf } from "./port-probe.ts"
+import { endpointOf } from "./tcp-address.ts"
+import { stepSignal } from "./timeouts.ts"
 import { HandshakeLimits, type ReceiveLimit } from "./gater.ts"
 import { after } from "./timer.ts"
 import type { Link } from "./link.ts"
-import { DIAL_TIMEOUT_MS, peerIdText } from "./node.ts"
+import { peerIdText } from "./node.ts"
 
 /**
  * The protocol from a caller to the relay. The caller sends a raw Ed25519 key, and then the bytes
@@ -30,13 +31,10 @@ const KEY_BYTES = 32
  * Asks a relay for a connection to a member.
  *
  * @returns an address on this machine that leads to the member. It works for one connection.
- * @throws if the other end isn't a relay, or if the signal is aborted.
+ * @throws if the other end isn't a relay, or doesn't answer in time.
  */
-async function openRelayedConnection(
-  relay: Connection,
-  key: Uint8Array,
-  signal: AbortSignal,
-): Promise<string> {
+async function openRelayedConnection(relay: Connection, key: Uint8Array): Promise<string> {
+  const signal = stepSignal(relay)
   const server = createServer().unref()
   server.on("error", () => server.close())
   server.listen({ port: 0, host: "127.0.0.1", signal })
@@ -149,13 +147,13 @@ export class Relays {
   }
 
   /**
-   * @param door an address on which this member listens, and to which relayed connections are
-   *   passed as if they came over the network.
-   * @param relays true if other members may connect through this one.
+   * @param door returns an address on which this member listens, and to which relayed connections
+   *   are passed as if they came over the network.
+   * @param relays returns true if other members may connect through this one.
    */
-  async open(node: Libp2p, door: string, relays: boolean): Promise<void> {
-    const endpoint = endpointOf(door)
+  async open(node: Libp2p, door: () => string, relays: () => boolean): Promise<void> {
     const bring = (stream: Stream, { remotePeer }: Connection): void => {
+      const endpoint = endpointOf(door())
       const relay = this.#neighbours.get(remotePeer.toString())
       const isRelay = endpoint !== null && relay?.listed && relay.link?.relays
       // All relayed connections seem to come from this machine itself. Without a limit of their own
@@ -165,7 +163,9 @@ export class Relays {
       else stream.abort(new Error("not from there"))
     }
     await node.handle(RELAYED, bring, STREAMS)
-    if (relays) await node.handle(RELAY, (...from) => this.#passOn(...from), STREAMS)
+    const passOn = async (stream: Stream, connection: Connection): Promise<void> =>
+      relays() ? this.#passOn(stream, connection) : stream.abort(new Error("not a relay"))
+    await node.handle(RELAY, passOn, STREAMS)
   }
 
   /**
@@ -176,10 +176,7 @@ export class Relays {
     const relays = [...this.#neighbours.values()].flatMap(({ link }) =>
       link?.relays ? [link] : [],
     )
-    const signal = AbortSignal.timeout(DIAL_TIMEOUT_MS)
-    const ways = relays.map(async ({ connection }) =>
-      openRelayedConnection(connection, key, signal),
-    )
+    const ways = relays.map(async ({ connection }) => openRelayedConnection(connection, key))
     return (await Promise.allSettled(ways)).flatMap((way) =>
       way.status === "fulfilled" ? [way.value] : [],
     )
@@ -189,18 +186,18 @@ export class Relays {
    * The relay's part: connects a caller with the member that it asks for. Only approved members may
    * call, and only approved members can be reached.
    */
-  async #passOn(stream: Stream, { remotePeer }: Connection): Promise<void> {
-    const caller = this.#neighbours.get(remotePeer.toString())
+  async #passOn(stream: Stream, connection: Connection): Promise<void> {
+    const caller = this.#neighbours.get(connection.remotePeer.toString())
     if (caller === undefined || caller.listed === null) return stream.abort(new Error("no member"))
     // The caller's limit includes the bytes that the relay passes on.
     const { pace } = caller
     const near = duplexOf(stream, pace)
-    const signal = AbortSignal.timeout(DIAL_TIMEOUT_MS)
     try {
-      const key = await readTargetKey(near, signal)
+      const key = await readTargetKey(near, stepSignal(connection))
       const wanted = key && this.#neighbours.get(peerIdText(key))
       if (!wanted?.link || wanted.listed === null) throw new Error("no such member here")
-      const far = await wanted.link.connection.newStream(RELAYED, { signal })
+      const onward = wanted.link.connection
+      const far = await onward.newStream(RELAYED, { signal: stepSignal(onward) })
       connectStreams(near, duplexOf(far, pace))
     } catch {
       near.destroy()

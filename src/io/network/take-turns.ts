@@ -7,6 +7,7 @@ import type { Connection, PeerId, Stream } from "@libp2p/interface"
 
 import { encodeFrame } from "../wire/frame.ts"
 import { closeConnection, FramedStream } from "./framed-stream.ts"
+import { slackMs } from "./timeouts.ts"
 import { after } from "./timer.ts"
 
 /**
@@ -61,12 +62,13 @@ export class Conversation {
 
   /**
    * Returns the other side's next message, unpacked but not checked. Returns undefined if the other
-   * side is gone, has sent an invalid frame, or sends nothing for `timeoutMs`.
+   * side is gone, has sent an invalid frame, or sends nothing for `timeoutMs` plus the time
+   * that the path needs.
    */
   async next(timeoutMs: number): Promise<unknown> {
     if (this.#unread.length === 0 && !this.#isOver) {
       await new Promise<void>((resolve) => {
-        const cancel = after(timeoutMs, resolve)
+        const cancel = after(timeoutMs + slackMs(this.#connection), resolve)
         this.#wake = () => (cancel(), resolve())
       })
     }

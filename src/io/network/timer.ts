@@ -9,3 +9,10 @@ export function after(delayMs: number, fire: () => void): () => void {
   timer.unref()
   return () => clearTimeout(timer)
 }
+
+/** Returns the result of `work`, or null after `delayMs`. The work continues in that case. */
+export function orNullAfter<T>(delayMs: number, work: Promise<T>): Promise<T | null> {
+  const { promise: late, resolve } = Promise.withResolvers<null>()
+  const cancel = after(delayMs, () => resolve(null))
+  return Promise.race([work, late]).finally(cancel)
+}

@@ -1,13 +1,12 @@
 /**
  * The transport between members. It keeps one link open between each pair of members. This file
  * decides which of two links stays if both sides connect at once, and when members are told each
- * other's addresses. `node.ts` has the sockets, `link.ts` the hellos, `reconnect.ts` the retries,
- * `peer-addresses.ts` the members' addresses, and `relay.ts` the relays.
+ * other's addresses. `node.ts` has the sockets, `listeners.ts` and `dialer.ts` open them, `link.ts` has the
+ * hellos, `reconnect.ts` the retries, `peer-addresses.ts` the addresses, and `relay.ts` the relays.
  */
 
 import { isDeepStrictEqual } from "node:util"
-import type { Connection, Libp2p, Stream } from "@libp2p/interface"
-import { multiaddr } from "@multiformats/multiaddr"
+import type { Connection, Stream } from "@libp2p/interface"
 import { defined } from "../../core/base/defined.ts"
 import { attempt } from "../../core/base/errors.ts"
 import { LEVEL_MAX } from "../../core/refresh/state/levels.ts"
@@ -20,20 +19,30 @@ import type {
   TransportHandlers,
   WireMessage,
 } from "../../core/ports/transport.ts"
-import { type Greeting, WIRE_VERSION } from "../wire/messages.ts"
+import { type Greeting, type Sighting, WIRE_VERSION } from "../wire/messages.ts"
+import { Dialer } from "./dialer.ts"
 import { memberGater, ReceiveLimit } from "./gater.ts"
 import { UnknownCallers } from "./introduction.ts"
 import { Link, PROTOCOLS } from "./link.ts"
+import { Listeners } from "./listeners.ts"
 import { bootMinute, machineHash } from "./machine.ts"
-import { addressesOf, DIAL_TIMEOUT_MS, peerIdText, startNode, stopNode } from "./node.ts"
+import { type Node, peerIdText, startNode, stopNode } from "./node.ts"
 import type { P2pOptions } from "./options.ts"
 import { type Reconnect, reconnect } from "./reconnect.ts"
-import { after } from "./timer.ts"
+import { stepSignal } from "./timeouts.ts"
+import { after, orNullAfter } from "./timer.ts"
 import { Relays } from "./relay.ts"
-import { addressesForHello, Whereabouts } from "./peer-addresses.ts"
+import { Whereabouts } from "./peer-addresses.ts"
 
 /** If two links open within this time (ms), both sides have connected at once. */
 const BOTH_CONNECTED_MS = 2_000
+/** The head start of each way to reach a member over the next one, in ms. */
+const NEXT_WAY_MS = 2_000
+/**
+ * While messages are sent, look for new addresses this often (ms). Windows and many containers
+ * don't report a change of network.
+ */
+const ADDRESS_CHECK_MS = 60_000
 /** The longest name in a hello, in characters. */
 const NAME_MAX = 64
 /**
@@ -66,6 +75,9 @@ interface Peer {
   linkedAtMs: number
   /** Connects to the member again and again. Null if the member was removed. */
   redial: Reconnect | null
+  dialer: Dialer | null
+  /** True from the end of an outbound handshake until its link is ready or has failed. */
+  isGreeting: boolean
 }
 
 class P2pTransport implements Transport {
@@ -83,7 +95,11 @@ class P2pTransport implements Transport {
   #introductions: Introductions | null = null
   #removed: ReadonlySet<MemberId> = new Set()
   #handlers: TransportHandlers | null = null
-  #node: Libp2p | null = null
+  #node: Node | null = null
+  #listeners: Listeners | null = null
+  #isWitness = false
+  #announced: readonly string[] = []
+  #checkAddressesAtMs = 0
   #closed = false
 
   constructor(options: P2pOptions) {
@@ -115,8 +131,8 @@ class P2pTransport implements Transport {
       () => this.#handlers?.refused?.("not-a-member"),
       () => this.#introductions?.hearsCallers() === true && this.#unknownCallers.takePlace(),
     )
-    const { identity, listen, relays } = this.#options
-    const node = await startNode({ signingSeed: identity.signingSeed, listen, gater })
+    const { signingSeed } = this.#options.identity
+    const node = await startNode({ signingSeed, listen: [], gater })
     if (this.#closed) return stopNode(node)
     this.#node = node
     await node.handle(
@@ -124,7 +140,12 @@ class P2pTransport implements Transport {
       (stream, connection) => void this.#startLink(stream, connection),
       { maxInboundStreams: 1 },
     )
-    await this.#relays.open(node, addressesForHello(this.addresses()).at(-1) ?? "", relays)
+    // The last address is the loopback address, if there is one.
+    const door = (): string => this.addresses().at(-1) ?? ""
+    await this.#relays.open(node, door, () => this.#isRelay())
+    if (this.#closed) return
+    this.#listeners = new Listeners(node.services.tcp, this.#options, () => this.#announce())
+    await this.#listeners.start()
     for (const peer of this.#peers.values()) this.#keepConnected(peer)
   }
 
@@ -150,30 +171,55 @@ class P2pTransport implements Transport {
     return this.#removed.has(member) || this.#peers.get(key)?.listed === null
   }
 
-  listening(): Promise<void> {
-    return Promise.resolve()
+  setWitness(isWitness: boolean): void {
+    if (isWitness === this.#isWitness) return
+    this.#isWitness = isWitness
+    this.#announce()
+  }
+
+  #isRelay(): boolean {
+    return this.#options.relays || (this.#isWitness && this.#options.relaysAsWitness === true)
+  }
+
+  async listening(): Promise<void> {
+    await this.#listeners?.requireOne()
   }
 
   send(to: MemberId, message: WireMessage): void {
     const current = this.#peers.get(keyOf(to))?.link
     if (current?.member === to) current.send(message)
+    if (performance.now() >= this.#checkAddressesAtMs) this.#announce()
   }
 
   addresses(): readonly string[] {
-    return this.#node === null ? [] : addressesOf(this.#node)
+    return this.#node?.services.tcp.addresses() ?? []
   }
 
   kick(): void {
+    this.#listeners?.kick()
+    this.#announce()
     for (const peer of this.#peers.values()) {
       peer.link?.probe()
       peer.redial?.kick()
     }
   }
 
+  /** Tells the peers if this member's addresses or its role as a relay have changed. */
+  #announce(): void {
+    if (this.#node === null) return
+    this.#checkAddressesAtMs = performance.now() + ADDRESS_CHECK_MS
+    const addresses = this.addresses()
+    for (const link of this.#links) link.update({ addresses, relays: this.#isRelay() })
+    if (isDeepStrictEqual(addresses, this.#announced)) return
+    this.#announced = addresses
+    this.#options.addressesChanged?.()
+  }
+
   async close(): Promise<void> {
     this.#closed = true
     this.#handlers = null
-    for (const peer of this.#peers.values()) peer.redial?.stop()
+    this.#listeners?.stop()
+    for (const peer of this.#peers.values()) this.#stopDialling(peer)
     for (const link of this.#links) link.close("closed")
     const node = this.#node
     this.#node = null
@@ -187,15 +233,24 @@ class P2pTransport implements Transport {
   #addPeer(key: string): Peer | null {
     const peerId = attempt(() => peerIdText(this.#options.publicKeyOf(key)))
     if (peerId === null) return null
-    const pace = new ReceiveLimit()
-    const peer: Peer = { key, peerId, pace, listed: null, link: null, linkedAtMs: 0, redial: null }
+    const peer: Peer = {
+      key,
+      peerId,
+      pace: new ReceiveLimit(),
+      listed: null,
+      link: null,
+      linkedAtMs: 0,
+      redial: null,
+      dialer: null,
+      isGreeting: false,
+    }
     this.#peers.set(key, peer)
     this.#byPeerId.set(peerId, peer)
     return peer
   }
 
   #forget(peer: Peer): void {
-    peer.redial?.stop()
+    this.#stopDialling(peer)
     this.#whereabouts.forget(peer.key)
     this.#peers.delete(peer.key)
     this.#byPeerId.delete(peer.peerId)
@@ -204,54 +259,73 @@ class P2pTransport implements Transport {
 
   /** Keeps the member connected, unless it was removed. */
   #keepConnected(peer: Peer): void {
-    peer.redial?.stop()
-    peer.redial = null
+    this.#stopDialling(peer)
     if (peer.listed === null || this.#node === null) return
+    peer.dialer = new Dialer(this.#node.services.tcp, peer.peerId)
     peer.redial = reconnect({
       attempt: async (failures) => this.#dial(peer, failures),
       random: this.#options.random,
     })
   }
 
-  /** @param doubted the current link if it may be dead. Then a new link may replace it. */
+  #stopDialling(peer: Peer): void {
+    peer.redial?.stop()
+    peer.dialer?.cancel()
+    peer.redial = null
+    peer.dialer = null
+  }
+
+  /**
+   * Tries each way to reach the member. A slow way goes on while the next one begins, and even
+   * after this has returned, so that it delays neither a relay nor the next attempt.
+   *
+   * @param doubted the current link if it may be dead. Then a new link may replace it.
+   */
   async #dial(peer: Peer, failures: number, doubted: Link | null = null): Promise<void> {
+    const isNeeded = (): boolean =>
+      peer.dialer !== null &&
+      !peer.isGreeting &&
+      (peer.link === null || (peer.link === doubted && doubted.isAwaitingAnswer))
     const ways = [
-      async () => this.#whereabouts.find(peer.key, peer.listed ?? [], failures),
+      async () => this.#whereabouts.find(peer.key, peer.listed ?? []),
       // Look for new addresses, because the known ones may be outdated, and another machine may
       // answer there.
       async () => this.#whereabouts.seek(peer.key, failures),
       async () => this.#relays.to(this.#options.publicKeyOf(peer.key)),
     ]
     for (const way of ways) {
-      if (peer.link !== null && peer.link !== doubted) return
-      const called = way().then(async (places) => this.#call(peer, places, doubted))
-      if (await called.catch(() => false)) return
+      if (!isNeeded()) return
+      const called = way()
+        .then(async (addresses) => this.#call(peer, addresses, isNeeded))
+        .catch(() => false)
+      if ((await orNullAfter(NEXT_WAY_MS, called)) === true) return
     }
   }
 
-  /** Returns false if there was no address to try. Rejects if the member can't be reached. */
-  async #call(peer: Peer, places: readonly string[], doubted: Link | null): Promise<boolean> {
-    const node = this.#node
-    const isMet = peer.link !== null && peer.link !== doubted
-    if (node === null || places.length === 0 || isMet) return false
-    // Leave out addresses that libp2p doesn't accept, so that the others can still be used.
-    const addresses = places.flatMap(
-      (address) => attempt(() => multiaddr(`${address}/p2p/${peer.peerId}`)) ?? [],
-    )
-    const signal = AbortSignal.timeout(DIAL_TIMEOUT_MS)
-    // `force` opens a new connection even if there already is one from the peer. Each link has its
-    // own connection, which ends with the link.
-    const connection = await node.dial(addresses, { signal, force: true })
-    let stream: Stream
-    try {
-      stream = await connection.newStream([...PROTOCOLS], { signal })
-    } catch (error) {
-      connection.abort(error instanceof Error ? error : new Error("no stream"))
-      throw error
+  /** Returns true if the member has answered, even if it then refused the hello. */
+  async #call(peer: Peer, addresses: readonly string[], isNeeded: () => boolean): Promise<boolean> {
+    if (peer.dialer === null || !isNeeded()) return false
+    const { connection, failures } = await peer.dialer.dial(addresses)
+    if (connection === null) {
+      const codes = [...new Set(failures.flatMap(({ code }) => code ?? []))]
+      if (codes.length > 0 && peer.link === null) this.#handlers?.unreachable?.(peer.key, codes)
+      return false
     }
-    const link = this.#startLink(stream, connection)
-    await link?.settled
-    return true
+    if (!isNeeded()) {
+      connection.abort(new Error("no longer needed"))
+      return true
+    }
+    peer.isGreeting = true
+    try {
+      const stream = await connection.newStream([...PROTOCOLS], { signal: stepSignal(connection) })
+      await this.#startLink(stream, connection)?.settled
+      return true
+    } catch {
+      connection.abort(new Error("no stream"))
+      return false
+    } finally {
+      peer.isGreeting = false
+    }
   }
 
   /**
@@ -273,20 +347,22 @@ class P2pTransport implements Transport {
     const details =
       peer.listed === null
         ? { name: "", release: "", addresses: [] }
-        : { addresses: addressesForHello(this.addresses()), ...this.#helloDetails(connection) }
+        : this.#helloDetails(connection)
     const oldest = this.#options.oldestLevel()
     const hello = { ...this.#hello, ...details, ...(oldest < LEVEL_MAX && { oldest }) }
     const link = new Link(
       { connection, stream, key: peer.key, hello, pace: peer.pace },
       {
         ready: () => {
-          this.#shareAddresses(peer, link, connection.remoteAddr.toString())
+          this.#shareAddresses(peer, link)
           this.#ready(peer, link)
+          // Something may have changed since the hello was sent.
+          this.#announce()
         },
         seen: (members) => {
-          for (const met of members)
-            if (this.#peers.has(met.key)) this.#whereabouts.learnFromOther(met)
+          for (const sighting of members) this.#seen(peer, link, sighting)
         },
+        relaysChanged: () => this.#tryRelay(link),
         message: (message) => {
           if (peer.link === null) this.#useLink(peer, link)
           this.#handlers?.message(link.member, message)
@@ -309,24 +385,40 @@ class P2pTransport implements Transport {
    * admitted: it doesn't know this one's key. So when this member connects to another one, its
    * hello also proves who admitted it.
    */
-  #helloDetails({ direction }: Connection): Partial<Greeting> {
+  #helloDetails({ direction }: Connection): Partial<Greeting> & Pick<Greeting, "addresses"> {
     const lines = direction === "outbound" ? this.#introductions?.admissions() : undefined
     const admissions = lines?.length === 0 ? undefined : lines
     const optional = { machine: this.machine, admissions, resends: this.#handlers?.resends }
-    return { bootMinute: this.bootMinute, ...defined(optional) }
+    const current = { addresses: this.addresses(), relays: this.#isRelay() }
+    return { ...current, bootMinute: this.bootMinute, ...defined(optional) }
   }
 
   /**
    * Tells members each other's addresses. So two members that have both moved find each other
    * through a third one.
    */
-  #shareAddresses(peer: Peer, link: Link, from: string): void {
+  #shareAddresses(peer: Peer, link: Link): void {
     if (this.#isRemoved(link)) return
-    const others = [...this.#peers.values()].filter((one) => one !== peer && one.link !== null)
-    link.reportAddresses(this.#whereabouts.reportedAddresses(others.map(({ key }) => key)))
-    if (!this.#whereabouts.learnFromMember(peer.key, link.addresses, from)) return
-    for (const other of others)
+    const others = this.#connectedExcept(peer).map(({ key }) => key)
+    link.reportAddresses(this.#whereabouts.reportedAddresses(others))
+    this.#learnAddresses(peer, link, link.addresses)
+  }
+
+  #learnAddresses(peer: Peer, link: Link, addresses: readonly string[]): void {
+    const from = link.connection.remoteAddr.toString()
+    if (!this.#whereabouts.learnFromMember(peer.key, addresses, from)) return
+    for (const other of this.#connectedExcept(peer))
       other.link?.reportAddresses(this.#whereabouts.reportedAddresses([peer.key]))
+  }
+
+  #seen(from: Peer, link: Link, sighting: Sighting): void {
+    const about = this.#peers.get(sighting.key)
+    if (about === from) this.#learnAddresses(from, link, sighting.addresses)
+    else if (about !== undefined && this.#whereabouts.learnFromOther(sighting)) about.redial?.kick()
+  }
+
+  #connectedExcept(peer: Peer): readonly Peer[] {
+    return [...this.#peers.values()].filter((one) => one !== peer && one.link !== null)
   }
 
   /**
@@ -359,7 +451,7 @@ class P2pTransport implements Transport {
     if (this.#options.identity.memberKey < peer.key) link.yield()
     else this.#closeYieldedLinks(peer)
     // If both links stay open, two machines have the peer's key, and each waits on one of them.
-    after(BOTH_CONNECTED_MS, () => {
+    after(BOTH_CONNECTED_MS + link.slackMs, () => {
       if (peer.link !== link && this.#links.has(link)) link.close("replaced")
     })
   }
@@ -380,8 +472,13 @@ class P2pTransport implements Transport {
     peer.link = link
     peer.linkedAtMs = performance.now()
     peer.redial?.up()
+    peer.dialer?.cancel()
     this.#handlers?.peer(link.member, true, link.program)
-    // If the new peer is a relay, try the members again that can't be reached directly.
+    this.#tryRelay(link)
+  }
+
+  /** If the link's peer is a relay, tries the members again that can't be reached directly. */
+  #tryRelay(link: Link): void {
     if (link.relays) for (const other of this.#peers.values()) if (!other.link) other.redial?.kick()
   }
 

@@ -97,8 +97,13 @@ export type Control =
   /** The receiver should answer with `pong`. */
   | { readonly type: "ping" }
   | { readonly type: "pong" }
-  /** The addresses at which the sender has reached other members, in case these have moved. */
+  /**
+   * The addresses at which the sender has reached other members, in case these have moved. With the
+   * sender's own key, its addresses have changed since its hello.
+   */
   | { readonly type: "seen"; readonly members: readonly Sighting[] }
+  /** The field `relays` of the sender's hello has changed. Releases before 0.6.0 ignore this. */
+  | { readonly type: "relays"; readonly relays: boolean }
 
 /**
  * The longest field of a target, in characters. All targets of a login together are limited to this
@@ -204,6 +209,7 @@ const linkMessageOf = (object: ObjectOf) =>
     z.discriminatedUnion("type", [
       ...messagesOf(object),
       object({ type: z.literal(["welcome", "yield", "removed", "ping", "pong"]) }),
+      object({ type: z.literal("relays"), relays: z.boolean() }),
       object({
         type: z.literal("seen"),
         members: z.array(object({ key: id, addresses })).max(MEMBERS_MAX),

@@ -71,8 +71,11 @@ const address = z
   )
   .refine((text) => Number(text.split("/").at(-1)) <= PORT_MAX, "must name a port")
 
+/** How many addresses a hello, an admission and the log hold for one member. */
+export const ADDRESSES_MAX = 16
+
 /** The addresses of one member. */
-export const addresses: z.ZodType<readonly string[]> = z.array(address).max(16)
+export const addresses: z.ZodType<readonly string[]> = z.array(address).max(ADDRESSES_MAX)
 
 const memberFields = {
   id,

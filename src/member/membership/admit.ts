@@ -13,6 +13,7 @@ import type { EntryOf, MemberId, MemberInfo, Refusal } from "../../core/refresh/
 import type { Newcomer } from "../../core/ports/commands.ts"
 import { encodeAdmission } from "../../io/wire/admission.ts"
 import { checkNewcomer } from "../../io/wire/pairing.ts"
+import { ADDRESSES_MAX } from "../../io/wire/schemas.ts"
 import type { LogParts } from "../raft/replicated-log.ts"
 import { wrapsFor } from "../state/token-keys.ts"
 import type { MemberContext } from "../types.ts"
@@ -179,7 +180,9 @@ export class Admissions {
         .map(({ id, addresses }) => ({
           id,
           addresses:
-            id === self ? [...new Set([...addresses, ...transport.addresses()])] : addresses,
+            id === self
+              ? [...new Set([...addresses, ...transport.addresses()])].slice(0, ADDRESSES_MAX)
+              : addresses,
           isFull: addressBook.isFull(id, stateMachine.state),
           votes: voters.includes(id),
         })),

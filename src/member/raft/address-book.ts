@@ -164,6 +164,9 @@ export class AddressBook {
     this.#reviewed = state.members
     for (const at of this.#uncommitted.keys()) if (at <= applied) this.#uncommitted.delete(at)
     const peers = this.peersOf(state).filter(({ id }) => keyOf(id) !== keyOf(this.#self))
+    // An admission that isn't committed counts, because the quorum may depend on the relay.
+    const self = deviceOf({ members: this.allMembers(state) }, this.#self)
+    this.#transport.setWitness?.(self?.capability === "witness")
     const peerIds = new Set(peers.map(({ id }) => id))
     this.#transport.approve(
       peers,

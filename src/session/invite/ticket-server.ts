@@ -10,7 +10,7 @@
 import { isQuorateError } from "../../core/base/errors.ts"
 import { fingerprint, verify } from "../../io/crypto/member-key.ts"
 import { nodeCrypto } from "../../io/crypto/node-crypto.ts"
-import { isLoopbackAddress, SECRET_BYTES, ticketKey, ticketText } from "../../io/crypto/ticket.ts"
+import { SECRET_BYTES, ticketKey, ticketText } from "../../io/crypto/ticket.ts"
 import type { Conversation } from "../../io/network/take-turns.ts"
 import { type InvitationNode, startInvitationNode } from "../../io/network/invitation-node.ts"
 import type { Clock } from "../../core/ports/clock.ts"
@@ -92,7 +92,7 @@ export class Invitation {
     this.#ticketKey = publicKey
     this.#expiresAtUptimeMs = clock.uptimeMs() + lifetimeMs
     this.expiresAtMs = clock.wallMs() + lifetimeMs
-    this.addresses = node.addresses.toSorted(loopbackLast)
+    this.addresses = node.addresses
     this.ticket = ticketText({
       inviter: identity.memberKey,
       secret,
@@ -216,9 +216,4 @@ function refusalReason(error: unknown): JoinRefusal {
   if (error.code === "UPDATE_NEEDED") return "outdated"
   if (error.kind === "retryable") return "no-quorum"
   return error.code === "DECLINED" ? "cluster-full" : "failed"
-}
-
-/** Sorts loopback addresses last, because only another profile on this machine can use them. */
-function loopbackLast(a: string, b: string): number {
-  return Number(isLoopbackAddress(a)) - Number(isLoopbackAddress(b))
 }

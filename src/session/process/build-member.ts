@@ -6,6 +6,7 @@
 import { createHash } from "node:crypto"
 import { join, resolve } from "node:path"
 
+import { attempt } from "../../core/base/errors.ts"
 import { loadPart } from "../../core/base/late.ts"
 import { PACING } from "../../core/raft/pacing.ts"
 import { DetachedCourier } from "../../member/courier/detached.ts"
@@ -35,6 +36,7 @@ import type { Storage } from "../../core/ports/storage.ts"
 import type { Transport } from "../../core/ports/transport.ts"
 import { sqliteJournal } from "../../io/storage/sqlite-journal.ts"
 import type { SessionSettings } from "../../io/wire/options/session.ts"
+import { callListener } from "../call-listener.ts"
 import { discovery } from "../discovery.ts"
 import { blobText } from "../profile/blob-text.ts"
 import { keepView } from "../profile/cached-token.ts"
@@ -65,11 +67,11 @@ function network(
   { identity, record }: Profile,
   storage: Storage,
   { self, founders, digest }: FirstLog,
-  { isShortLived, oldestLevel, settings }: BuildMemberOptions,
+  { log, oldestLevel, settings }: BuildMemberOptions,
   notedPort: string | null,
 ): Transport {
   const { listen } = record
-  const { mdns, relay } = settings.cluster
+  const { listenFailed, mdns, relay, relayAsWitness } = settings.cluster
   // A store that was restored from a backup may be older than the member's port. Then the port
   // comes from the note outside the store, or is chosen again in the same way.
   const before = blobText(storage, "port") ?? notedPort ?? firstPort(identity.memberKey)
@@ -81,10 +83,8 @@ function network(
     lan: mdns ? { answer: answerQuestions, ask: askNetwork } : null,
   })
   return new LazyTransport({
-    isShortLived,
     mayHaveForgottenPeers: () => readMark(storage).type === "restored",
-    listen: [atPort(listen, before), listen],
-    open: async (addresses, peers) => {
+    open: async (peers, addressesChanged) => {
       const { p2pTransport } = await loadPart(import("../../io/network/transport.ts"))
       return p2pTransport({
         identity,
@@ -95,15 +95,24 @@ function network(
         oldestLevel,
         clusterId,
         genesis: digest,
-        listen: addresses,
+        listen,
+        // If each run picked a new port, members that were all offline couldn't find each other.
+        preferredPort: before,
+        listenFailed(error) {
+          log?.info("cannot listen yet, and keeps trying", { error })
+          if (listenFailed !== undefined) callListener(listenFailed, error)
+        },
+        addressesChanged,
         peers,
         whereabouts: near.whereabouts,
         relays: relay,
+        relaysAsWitness: relayAsWitness,
         random: Math.random,
       })
     },
-    opened(addresses) {
-      rememberPort(storage, listen, addresses())
+    announce(addresses) {
+      // This may run in a timer. A store that has failed stops the member at its next write.
+      attempt(() => rememberPort(storage, listen, addresses()))
       return near.announce(addresses)
     },
   })
@@ -122,14 +131,6 @@ function firstPort(key: string): string {
 }
 
 const ANY_PORT = /\/tcp\/0$/
-
-/**
- * Puts the port of the last run in place of port 0. If each run picked a new port, members that
- * were all offline couldn't find each other again at their old addresses.
- */
-function atPort(listen: readonly string[], port: string): readonly string[] {
-  return listen.map((one) => one.replace(ANY_PORT, `/tcp/${port}`))
-}
 
 function rememberPort(
   storage: Storage,

@@ -16,24 +16,18 @@ import type {
 
 export interface LazyTransportOptions {
   /**
-   * Lists of multiaddrs to listen on, tried in order. The port of the last run comes before any
-   * free port.
-   */
-  readonly listen: readonly (readonly string[])[]
-  /**
-   * True if this process ends soon. If it can't listen, it is enough that it can call the other
-   * members.
-   */
-  readonly isShortLived: boolean
-  /**
    * Returns true if peers may look for this member although it knows none of them. Then it listens
    * too.
    */
   readonly mayHaveForgottenPeers: () => boolean
   /** Makes a transport, without starting it. */
-  readonly open: (listen: readonly string[], peers: readonly PeerAddress[]) => Promise<Transport>
-  /** Called when the member starts to listen. @returns a function that is called when it stops. */
-  readonly opened: (addresses: () => readonly string[]) => () => void
+  readonly open: (peers: readonly PeerAddress[], addressesChanged: () => void) => Promise<Transport>
+  /**
+   * Called when the member starts to listen, and whenever its addresses change.
+   *
+   * @returns a function that is called when these addresses no longer apply.
+   */
+  readonly announce: (addresses: () => readonly string[]) => () => void
 }
 
 export class LazyTransport implements Transport {
@@ -44,8 +38,9 @@ export class LazyTransport implements Transport {
   #handlers: TransportHandlers | null = null
   #inner: Transport | null = null
   #opening: Promise<void> | null = null
+  #isWitness = false
   #closed = false
-  #unlisten: () => void = () => {}
+  #withdraw: (() => void) | null = null
 
   constructor(options: LazyTransportOptions) {
     this.#options = options
@@ -62,9 +57,7 @@ export class LazyTransport implements Transport {
   async start(handlers: TransportHandlers): Promise<void> {
     this.#handlers = handlers
     if (this.#peers.length === 0 && !this.#options.mayHaveForgottenPeers()) return
-    await this.listening().catch((error: unknown) => {
-      if (this.#inner === null || !this.#options.isShortLived) throw error
-    })
+    await this.#open()
   }
 
   approve(peers: readonly PeerAddress[], removed: readonly MemberId[]): void {
@@ -73,18 +66,21 @@ export class LazyTransport implements Transport {
     this.#inner?.approve(peers, removed)
     // If this fails, callers of `listening()` get the error, and peers still can't reach this
     // member.
-    if (peers.length > 0 && this.#handlers !== null) this.listening().catch(() => {})
+    if (peers.length > 0 && this.#handlers !== null) this.#open().catch(() => {})
   }
 
   introduce(by: Introductions): void {
     this.#introductions = by
   }
 
-  listening(): Promise<void> {
-    return (this.#opening ??= this.#begin().catch((error: unknown) => {
-      if (this.#inner === null) this.#opening = null
-      throw error
-    }))
+  setWitness(isWitness: boolean): void {
+    this.#isWitness = isWitness
+    this.#inner?.setWitness?.(isWitness)
+  }
+
+  async listening(): Promise<void> {
+    await this.#open()
+    await this.#inner?.listening()
   }
 
   send(to: MemberId, message: WireMessage): void {
@@ -102,36 +98,31 @@ export class LazyTransport implements Transport {
   async close(): Promise<void> {
     this.#closed = true
     await this.#opening?.catch(() => {})
-    this.#unlisten()
+    this.#withdraw?.()
     await this.#inner?.close()
   }
 
-  async #begin(): Promise<void> {
-    const { isShortLived, listen, opened } = this.#options
-    let failure: unknown
-    for (const addresses of listen) {
-      try {
-        await this.#listenOn(addresses)
-      } catch (error) {
-        failure = error
-        continue
-      }
-      this.#unlisten = opened(() => this.addresses())
-      return
-    }
-    // This member can still call other members. `listening()` fails nevertheless, because no other
-    // member can call this one.
-    if (isShortLived) await this.#listenOn([])
-    throw failure
+  #open(): Promise<void> {
+    return (this.#opening ??= this.#startInner().catch((error: unknown) => {
+      this.#opening = null
+      throw error
+    }))
   }
 
-  async #listenOn(listen: readonly string[]): Promise<void> {
-    const inner = await this.#options.open(listen, this.#peers)
+  #announce(): void {
+    if (this.#closed) return
+    this.#withdraw?.()
+    this.#withdraw = this.#options.announce(() => this.addresses())
+  }
+
+  async #startInner(): Promise<void> {
+    const inner = await this.#options.open(this.#peers, () => this.#announce())
     const handlers = this.#handlers
     if (this.#closed || handlers === null) throw sessionClosed()
     // Peers may have been added while the network was loading.
     inner.approve(this.#peers, this.#removed)
     if (this.#introductions !== null) inner.introduce?.(this.#introductions)
+    inner.setWitness?.(this.#isWitness)
     this.#inner = inner
     try {
       await inner.start(handlers)

@@ -67,6 +67,7 @@ function openLink(): Opened {
     dismissed: () => seen.push("dismissed"),
     surrendered: ({ pair }) => seen.push(`surrendered ${pair.generation}`),
     seen: (members) => seen.push(...members.map(({ key }) => `seen ${key}`)),
+    relaysChanged: () => seen.push("relays"),
     ended: (_, reason) => seen.push(`ended ${reason}`),
   })
   return { link, stream, seen }
@@ -182,6 +183,36 @@ test("a peer that is probed again and again gets no more time to answer", () => 
   }
 
   expect(seen).toEqual(["ready", "doubted", "ended silent"])
+})
+
+test("a peer that has answered slowly gets more time for its next answer", () => {
+  const { link, stream, seen } = openReadyLink()
+  link.probe()
+  vi.advanceTimersByTime(2_500)
+  stream.receive({ type: "pong" })
+  seen.length = 0
+
+  link.probe()
+  vi.advanceTimersByTime(5_499)
+  expect(seen).toEqual([])
+  vi.advanceTimersByTime(2_501)
+
+  expect(seen).toEqual(["doubted", "ended silent"])
+})
+
+test("a link tells its peer only what has changed since the hello", () => {
+  const { link, stream } = openReadyLink()
+  const addresses = ["/ip4/192.0.2.1/tcp/4001"]
+
+  link.update({ addresses: [], relays: false })
+  link.update({ addresses, relays: false })
+  link.update({ addresses, relays: true })
+  link.update({ addresses, relays: true })
+
+  expect(stream.sent).toEqual([
+    { type: "seen", members: [{ key: "a", addresses }] },
+    { type: "relays", relays: true },
+  ])
 })
 
 test("messages that exceed the stream's buffer wait in order, up to a limit", () => {

@@ -1,25 +1,10 @@
-import { once } from "node:events"
-import { createServer } from "node:net"
+import { expect, test } from "vitest"
 
-import { expect, onTestFinished, test } from "vitest"
-
-import {
-  addressesForHello,
-  type ReportedAddresses,
-  Whereabouts,
-} from "../../../src/io/network/peer-addresses.ts"
+import { type ReportedAddresses, Whereabouts } from "../../../src/io/network/peer-addresses.ts"
 import { freePort } from "../../../cluster/free-port.ts"
 import { optionsOf, startMember, testMember, until } from "./members.ts"
 
 const LAN = "/ip4/192.0.2.1/tcp/4001"
-
-async function listeningAddress(): Promise<string> {
-  const server = createServer().listen(0, "127.0.0.1")
-  await once(server, "listening")
-  onTestFinished(() => void server.close())
-  const address = server.address()
-  return `/ip4/127.0.0.1/tcp/${typeof address === "object" ? address?.port : 0}`
-}
 
 function whereabouts(found: readonly string[] = []): { book: Whereabouts; sought: string[] } {
   const sought: string[] = []
@@ -30,15 +15,16 @@ function whereabouts(found: readonly string[] = []): { book: Whereabouts; sought
   return { book: new Whereabouts({ knownAddresses: {}, moved: () => {}, seek }), sought }
 }
 
-test("a member is called at an address where a peer answers, from its own list or from what others name", async () => {
-  const [old, there, found] = [await freePort(), await listeningAddress(), await listeningAddress()]
-  const gone = `/ip4/127.0.0.1/tcp/${old}`
-  const { book, sought } = whereabouts([gone, found])
+test("a member is dialled at what it reported, then at what others named, then at the listed addresses", async () => {
+  const at = (host: number): string => `/ip4/192.0.2.${host}/tcp/4001`
+  const { book, sought } = whereabouts([at(4), "nonsense"])
+  book.learnFromMember("b", [at(1)], LAN)
 
-  expect(await book.find("b", [gone, there], 1)).toEqual([there])
-  expect(await book.find("b", [gone], 1)).toEqual([])
+  expect(book.learnFromOther({ key: "b", addresses: [at(1)] })).toBe(false)
+  expect(book.learnFromOther({ key: "b", addresses: [at(2), at(1)] })).toBe(true)
+  expect(book.find("b", [at(3)])).toEqual([at(1), at(2), at(3)])
   expect(sought).toEqual([])
-  expect(await book.seek("b", 1)).toEqual([found])
+  expect(await book.seek("b", 1)).toEqual([at(4)])
   expect(sought).toEqual(["b"])
 })
 
@@ -90,19 +76,6 @@ test("a loopback address is used on the same machine only, and never passed on",
   expect(book.learnFromMember("b", [LAN, local], "/ip4/192.0.2.1/tcp/50000")).toBe(true)
   expect(book.learnFromMember("b", [LAN], "/ip4/192.0.2.1/tcp/50001")).toBe(false)
   expect(book.reportedAddresses(["b", "c"])).toEqual([{ key: "b", addresses: [LAN] }])
-})
-
-test("a member announces only the addresses that others can call, sixteen at most", () => {
-  const many = Array.from({ length: 20 }, (_, at) => `/ip4/192.0.2.${at}/tcp/1`)
-
-  const addresses = addressesForHello([
-    "/ip4/127.0.0.1/tcp/1",
-    "/ip6zone/eth0/ip6/fe80::1/tcp/1",
-    ...many,
-  ])
-
-  expect(addresses).toEqual(many.slice(0, 16))
-  expect(addressesForHello(["/ip4/127.0.0.1/tcp/1", LAN])).toEqual([LAN, "/ip4/127.0.0.1/tcp/1"])
 })
 
 test("a member that moved is called at its last announced address, also after a restart", async () => {

@@ -64,6 +64,29 @@ test("a member that does not relay passes no connection on", async () => {
   expect(await until(() => first.seen.includes("up b.0"), 700)).toBe(false)
 })
 
+test.each([
+  ["relays as soon as it learns that it is one", true],
+  ["doesn't relay if that is turned off", false],
+])("a witness %s", async (_, relaysAsWitness) => {
+  const members = await Promise.all([testMember("r"), testMember("a"), testMember("b")])
+  const [r, a, b] = members as [TestMember, TestMember, TestMember]
+  await using witness = await startMember({
+    ...(await onlyKnowingRelay(r, members)),
+    listen: [r.address],
+    relaysAsWitness,
+  })
+  await using first = await startMember({ ...(await onlyKnowingRelay(a, members)), whereabouts })
+  await using second = await startMember({ ...(await onlyKnowingRelay(b, members)), whereabouts })
+  await until(() => first.seen.includes("up r.0") && second.seen.includes("up r.0"))
+  expect(first.seen).toEqual(["up r.0"])
+
+  witness.transport.setWitness?.(true)
+
+  const patienceMs = relaysAsWitness ? undefined : 700
+  expect(await until(() => first.seen.includes("up b.0"), patienceMs)).toBe(relaysAsWitness)
+  expect(first.seen).not.toContain("down r.0")
+})
+
 test("a relay that closes its connections does not end a member's application", async () => {
   const [a, b, away] = await Promise.all([testMember("a"), testMember("b"), testMember("away")])
   await using victim = await startMember(optionsOf(a, [a, b, away]))

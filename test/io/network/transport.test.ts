@@ -1,4 +1,4 @@
-import { expect, test } from "vitest"
+import { expect, onTestFinished, test } from "vitest"
 import { startProxy } from "../../../cluster/proxy.ts"
 import { optionsOf, startMember, testMember, until } from "./members.ts"
 
@@ -47,6 +47,34 @@ test("a peer whose connection leads nowhere is called at its other address, befo
   expect(await until(() => other.seen.includes("a.0 7"))).toBe(true)
   await proxy.close()
 })
+
+test(
+  "members connect over a link with 1.5 s of delay each way, and a probe doesn't end it",
+  { tags: "long" },
+  async () => {
+    const [a, b] = await Promise.all([testMember("a"), testMember("b")])
+    const proxy = await startProxy({ target: { host: "127.0.0.1", port: b.port }, delayMs: 1_500 })
+    onTestFinished(() => proxy.close())
+    const viaProxy = { ...b, address: `/ip4/127.0.0.1/tcp/${proxy.port}` }
+    await using other = await startMember({
+      ...optionsOf(b, [a, b]),
+      peers: [{ id: a.id, addresses: [] }],
+    })
+    await using one = await startMember(optionsOf(a, [a, viaProxy]))
+    expect(await until(() => one.seen.length > 0 && other.seen.length > 0)).toBe(true)
+
+    one.transport.kick()
+    one.transport.send("b.0", { type: "demand", epoch: 1, generation: 7 })
+    await until(() => other.seen.length > 1)
+    other.transport.send("a.0", { type: "demand", epoch: 1, generation: 8 })
+    await until(() => one.seen.length > 1)
+
+    expect([one.seen, other.seen]).toEqual([
+      ["up b.0", "b.0 8"],
+      ["up a.0", "a.0 7"],
+    ])
+  },
+)
 
 test("a message goes to the named incarnation of a member, and to no other", async () => {
   const [a, b] = await Promise.all([testMember("a"), testMember("b")])

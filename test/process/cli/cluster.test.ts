@@ -1,7 +1,7 @@
 import { once } from "node:events"
-import { createServer } from "node:net"
+import { connect, createServer } from "node:net"
 
-import { expect, onTestFinished, test } from "vitest"
+import { expect, onTestFinished, test, vi } from "vitest"
 
 import { deskAndPhone } from "./devices.ts"
 import { lab, objectOf } from "./quorate.ts"
@@ -226,7 +226,7 @@ test(
 )
 
 test(
-  "a port that another program uses stops only `run`, not the other commands",
+  "a port that another program uses stops no command, and `run` listens there once it is free",
   { tags: "long" },
   async () => {
     const one = await lab()
@@ -239,13 +239,19 @@ test(
 
     const status = await one.run("status", ...desk.at)
     const forced = await one.run("token", "--force", ...desk.at)
-    const run = await one.run("run", ...desk.at)
+    const run = one.start("run", ...desk.at)
 
     expect(status.code).toBe(0)
     expect(forced.code).toBe(0)
-    expect(run).toMatchObject({ code: 2, stderr: expect.stringMatching(/cannot listen on/) })
+    await run.printsNote(/cannot listen on .* keeps trying/)
     // The phone has the new token a moment later.
     const tokenOfPhone = async (): Promise<string> => (await one.run("token", ...phone.at)).stdout
     await expect.poll(tokenOfPhone).toBe(forced.stdout)
+
+    thief.close()
+    await vi.waitFor(async () => {
+      const socket = connect(desk.port, "127.0.0.1")
+      await once(socket, "connect").finally(() => socket.destroy())
+    })
   },
 )

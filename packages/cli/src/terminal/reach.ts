@@ -1,7 +1,7 @@
 /** Where other devices reach this one, as `HOST:PORT`. */
 
-import { networkInterfaces } from "node:os"
-
+import { isLoopbackAddress } from "../../../../src/io/crypto/ticket.ts"
+import { dialableAddresses, type Interfaces } from "../../../../src/io/machine/interfaces.ts"
 import { openProfileDirectory } from "../../../../src/io/machine/profile.ts"
 import type { JsonObject } from "../../../../src/session/json.ts"
 import {
@@ -43,22 +43,11 @@ export async function recordOf(profile: string): Promise<ProfileRecord | null> {
   return readRecord(sqliteView(directory.stateDb), await openKey(directory))
 }
 
-export function placesOf(
-  listen: readonly string[],
-  interfaces: ReturnType<typeof networkInterfaces> = networkInterfaces(),
-): readonly string[] {
-  const own = Object.values(interfaces)
-    .flatMap((list = []) => list)
-    // A link-local address is only valid in one network, and doesn't say which.
-    .filter(({ address, internal }) => !internal && !/^fe80:/i.test(address))
-  return listen.flatMap((entry) => {
-    const [, family = "", host = "", , port = "0"] = entry.split("/")
-    if (port === "0" || /^127\.|^::1$/.test(host)) return []
-    const version = family === "ip6" ? "IPv6" : "IPv4"
-    const hosts = ANYWHERE.test(entry)
-      ? own.filter((at) => at.family === version).map(({ address }) => address)
-      : [host]
-    return hosts.map((at) => (version === "IPv6" ? `[${at}]:${port}` : `${at}:${port}`))
+export function placesOf(listen: readonly string[], interfaces?: Interfaces): readonly string[] {
+  return dialableAddresses(listen, interfaces).flatMap((address) => {
+    const [, family = "", host = "", , port = "0"] = address.split("/")
+    if (port === "0" || isLoopbackAddress(address)) return []
+    return family === "ip6" ? `[${host}]:${port}` : `${host}:${port}`
   })
 }
 

@@ -16,6 +16,7 @@ import {
 } from "../../../core/ports/key-holder.ts"
 import type { WriteLog } from "../../../core/ports/log.ts"
 import { checkGiven } from "../problems.ts"
+import type { QuorateError } from "../../../core/base/errors.ts"
 import { asMultiaddr } from "./typed-address.ts"
 import { provider, type ProviderChoice, type ProviderOptions } from "./provider.ts"
 
@@ -29,6 +30,11 @@ export interface ClusterOptions {
    */
   readonly listen?: readonly string[] | undefined
   /**
+   * Called if an address in `listen` isn't up yet or its port is in use. The session opens anyway,
+   * dials the other devices, and listens as soon as it can.
+   */
+  readonly listenFailed?: ((error: QuorateError) => void) | undefined
+  /**
    * The path of a members file.
    *
    * @defaultValue the members that the profile already knows, or only this device
@@ -38,7 +44,7 @@ export interface ClusterOptions {
    * Lets members that can't reach each other connect through this one. This works only while this
    * process hosts the member.
    *
-   * @defaultValue false
+   * @defaultValue true for a witness, otherwise false
    */
   readonly relay?: boolean | undefined
   /**
@@ -124,7 +130,10 @@ export interface SessionSettings extends KeyOptions {
   readonly cluster: {
     readonly listen: readonly string[] | null
     readonly members: string | null
+    readonly listenFailed?: ClusterOptions["listenFailed"]
     readonly relay: boolean
+    /** False if the user has turned the relay off. */
+    readonly relayAsWitness: boolean
     readonly mdns: boolean
   }
   readonly lastResort: "ask" | "resend"
@@ -170,6 +179,12 @@ const options = z.strictObject({
         )
         .max(16)
         .optional(),
+      listenFailed: z
+        .custom<(error: QuorateError) => void>(
+          (value) => typeof value === "function",
+          "must be a function",
+        )
+        .optional(),
       members: path.optional(),
       relay: z.boolean().optional(),
       mdns: z.boolean().optional(),
@@ -202,11 +217,13 @@ const options = z.strictObject({
  */
 export function parseSessionOptions(given: SessionOptions): SessionSettings {
   const {
-    cluster: { listen = null, members = null, relay = false, mdns = false } = {},
+    cluster: { listen = null, members = null, relay, mdns = false, ...listeners } = {},
     log: _,
     name = null,
     provider: choice = null,
     ...others
   } = checkGiven(options, given, "the options are wrong")
-  return { ...others, provider: choice, cluster: { listen, members, relay, mdns }, name }
+  const relaying = { relay: relay === true, relayAsWitness: relay !== false }
+  const cluster = { listen, members, mdns, ...relaying, ...listeners }
+  return { ...others, provider: choice, cluster, name }
 }

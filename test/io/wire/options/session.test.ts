@@ -19,7 +19,7 @@ test("options with a profile alone are valid, and get all defaults", () => {
   expect(parseSessionOptions({ profile: "p/q" })).toEqual({
     profile: "p/q",
     provider: null,
-    cluster: { listen: null, members: null, relay: false, mdns: false },
+    cluster: { listen: null, members: null, relay: false, relayAsWitness: true, mdns: false },
     lastResort: "resend",
     fallback: "proof",
     idleLimitMs: 2_592_000_000,

@@ -132,6 +132,7 @@ function addKeeping(program: Command, context: () => Context): void {
     .command("run")
     .description("Keep the login running in the foreground, until SIGINT or SIGTERM.")
     .option("--relay", "let devices that can't connect to each other talk through this one")
+    .option("--no-relay", "don't relay, although this device is a witness")
     .option("--mdns", "let devices of the local network find this one when its address has changed")
     .option("--witness", "only vote and relay. This device can never read a token again")
     .option(

@@ -5,7 +5,12 @@
 
 import { setTimeout as sleep } from "node:timers/promises"
 
-import { inLine, isQuorateError, storeError } from "../../../../../src/core/base/errors.ts"
+import {
+  inLine,
+  isQuorateError,
+  type QuorateError,
+  storeError,
+} from "../../../../../src/core/base/errors.ts"
 import { within } from "../../../../../src/core/base/wait.ts"
 import { outdatedError } from "../../../../../src/core/refresh/state/levels.ts"
 import type { Session, SessionEvent } from "../../../../../src/session/types.ts"
@@ -97,7 +102,9 @@ export async function run(base: Context, options: RunOptions): Promise<void> {
       await within(systemClock, SERVING_MS, serving)
     }
   }
-  await keepSession(context, work, true, cluster)
+  const listenFailed = ({ hint, message }: QuorateError): void =>
+    output.note(`${message}. ${hint} quorate keeps trying, and serves tokens meanwhile`)
+  await keepSession(context, work, true, { ...cluster, listenFailed })
   tell(stoppedBy(signal))
 }
 

@@ -1,28 +1,16 @@
 /** Compares the Noise primitives with libp2p's own, with and without Node's ChaCha20-Poly1305. */
 
-import type * as NodeCrypto from "node:crypto"
-import { randomBytes } from "node:crypto"
+import crypto, { randomBytes } from "node:crypto"
 
 import { pureJsCrypto as reference } from "@chainsafe/libp2p-noise"
-import { describe, expect, test, vi } from "vitest"
+import { describe, expect, test } from "vitest"
 
-import { noiseCrypto } from "../../../src/io/crypto/noise-crypto.ts"
+import { noiseCrypto } from "../../../src/io/network/noise-crypto.ts"
+import { replaceIn } from "../machine/imitated.ts"
 
-const runtime = vi.hoisted(() => ({ hasChaCha: true }))
-vi.mock("node:crypto", async (original) => {
-  const crypto = await original<typeof NodeCrypto>()
-  const guarded =
-    (create: (...args: never[]) => unknown) =>
-    (...args: never[]) => {
-      if (!runtime.hasChaCha && /chacha/.test(String(args[0]))) throw new Error("Unknown cipher")
-      return create(...args)
-    }
-  return {
-    ...crypto,
-    createCipheriv: guarded(crypto.createCipheriv),
-    createDecipheriv: guarded(crypto.createDecipheriv),
-  }
-})
+function unknownCipher(): never {
+  throw new Error("Unknown cipher")
+}
 
 const [key, nonce, associated] = [randomBytes(32), randomBytes(12), randomBytes(32)]
 const hex = (bytes: { subarray(): Uint8Array }): string =>
@@ -32,7 +20,11 @@ describe.each([
   ["OpenSSL", true],
   ["BoringSSL", false],
 ])("with the ciphers of %s", (_, hasChaCha) => {
-  const primitives = () => ((runtime.hasChaCha = hasChaCha), noiseCrypto())
+  const primitives = () => {
+    if (!hasChaCha)
+      replaceIn(crypto, { createCipheriv: unknownCipher, createDecipheriv: unknownCipher })
+    return noiseCrypto()
+  }
 
   test.each([0, 1, 64, 1_199, 1_200, 65_519])("%i bytes are encrypted as libp2p does", (length) => {
     const ours = primitives()

@@ -12,8 +12,8 @@ import { hash, randomBytes } from "node:crypto"
 import { type ICryptoInterface, type KeyPair, pureJsCrypto } from "@chainsafe/libp2p-noise"
 
 import { attempt } from "../../core/base/errors.ts"
-import { decrypt, encrypt, KEY_BYTES, NONCE_BYTES } from "./aead.ts"
-import { agree, privateKey, publicBytes } from "./keys.ts"
+import { decrypt, encrypt, KEY_BYTES, NONCE_BYTES } from "../crypto/aead.ts"
+import { agree, privateKey, publicBytes } from "../crypto/keys.ts"
 
 const CHACHA = "chacha20-poly1305"
 

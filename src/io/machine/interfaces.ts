@@ -1,0 +1,85 @@
+/**
+ * Lists this machine's IP addresses, ordered by how likely another device is to reach them. The
+ * order matters because a code has room for one address, a ticket for eight and a hello for sixteen,
+ * and a developer's laptop often has more.
+ */
+
+import { networkInterfaces, type NetworkInterfaceInfo } from "node:os"
+
+import { attempt } from "../../core/base/errors.ts"
+
+export type Interfaces = ReturnType<typeof networkInterfaces>
+
+const RANK = { public: 0, lan: 1, vpn: 2, gateway: 3, bridge: 4, loopback: 5 } as const
+
+const VPN_NAME = /^(?:u?tun|tap|wg|zt|ppp|ipsec|nordlynx)|tailscale|wireguard|zerotier|vpn/i
+/** The host side of container and VM networks. A plain `br0` is usually the LAN itself. */
+const BRIDGE_NAME =
+  /^(?:docker|br-[0-9a-f]{12}|virbr|vboxnet|vmnet|lx[cd]br|incusbr|podman|cni|flannel|cali|veth[0-9a-f]|bridge\d{3})|\((?:WSL|Default Switch|nat)|VMware|VirtualBox/i
+/** RFC 1918. */
+const PRIVATE = /^(?:10\.|172\.(?:1[6-9]|2\d|3[01])\.|192\.168\.)/
+/** RFC 6598, which Tailscale and similar VPNs use. */
+const SHARED = /^100\.(?:6[4-9]|[7-9]\d|1[01]\d|12[0-7])\./
+/** Such an address is only valid on one link, and doesn't say which. */
+const LINK_LOCAL = /^(?:169\.254\.|fe80:)/i
+const LOOPBACK = /^(?:127\.|::1$)/
+const WILDCARDS: Readonly<Record<string, { family: string; loopback: string }>> = {
+  "0.0.0.0": { family: "IPv4", loopback: "127.0.0.1" },
+  "::": { family: "IPv6", loopback: "::1" },
+}
+
+/** `os.networkInterfaces()` throws in sandboxes, on Android and under `RestrictAddressFamilies`. */
+const systemInterfaces = (): Interfaces => attempt(() => networkInterfaces()) ?? {}
+
+/** Returns the addresses with which this machine is in a network, best first. Never throws. */
+export function externalAddresses(
+  interfaces: Interfaces = systemInterfaces(),
+): readonly NetworkInterfaceInfo[] {
+  return Object.values(interfaces)
+    .flatMap((all = []) => all)
+    .filter(({ address, internal }) => !internal && !LINK_LOCAL.test(address))
+    .toSorted((a, b) => rankOf(a.address, interfaces) - rankOf(b.address, interfaces))
+}
+
+/**
+ * Returns the multiaddrs at which others can dial these listeners, best first. A wildcard stands
+ * for every current address of its family.
+ */
+export function dialableAddresses(
+  listen: readonly string[],
+  interfaces: Interfaces = systemInterfaces(),
+): readonly string[] {
+  const external = externalAddresses(interfaces)
+  const expanded = listen.flatMap((multiaddr) => {
+    const wildcard = WILDCARDS[hostOf(multiaddr)]
+    if (wildcard === undefined) return [multiaddr]
+    const hosts = external.filter(({ family }) => family === wildcard.family)
+    return [...hosts.map(({ address }) => address), wildcard.loopback].map((host) =>
+      multiaddr.split("/").with(2, host).join("/"),
+    )
+  })
+  return [...new Set(expanded)].toSorted(
+    (a, b) => rankOf(hostOf(a), interfaces) - rankOf(hostOf(b), interfaces),
+  )
+}
+
+/** True if dialling the multiaddr leads to this machine, whichever machine announced it. */
+export function isOwnAddress(multiaddr: string): boolean {
+  const host = hostOf(multiaddr)
+  return LOOPBACK.test(host) || externalAddresses().some(({ address }) => address === host)
+}
+
+const hostOf = (multiaddr: string): string => multiaddr.split("/")[2] ?? ""
+
+function rankOf(host: string, interfaces: Interfaces): number {
+  if (LOOPBACK.test(host)) return RANK.loopback
+  const [name = ""] =
+    Object.entries(interfaces).find(([, all = []]) => all.some((one) => one.address === host)) ?? []
+  if (BRIDGE_NAME.test(name)) return RANK.bridge
+  if (VPN_NAME.test(name) || SHARED.test(host)) return RANK.vpn
+  // Even a global IPv6 address is usually behind a router's firewall.
+  if (host.includes(":")) return RANK.lan
+  if (!PRIVATE.test(host)) return RANK.public
+  // A machine that is the gateway of a private subnet usually hosts that subnet, under any name.
+  return host.endsWith(".1") ? RANK.gateway : RANK.lan
+}

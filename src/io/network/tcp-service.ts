@@ -1,0 +1,118 @@
+/**
+ * A libp2p service that listens and dials with the TCP transport directly.
+ *
+ * libp2p's own layers above the transport don't fit (3.5.2). They listen only at startup, hide a
+ * public address until another peer confirms it, call `os.networkInterfaces()` from a timer, and
+ * dial the addresses of a peer one after the other. Connections still pass libp2p's upgrader, gater
+ * and connection manager.
+ */
+
+import type { AddressInfo, Server, Socket } from "node:net"
+
+import type { Connection, Listener, Transport, Upgrader } from "@libp2p/interface"
+import { multiaddr } from "@multiformats/multiaddr"
+
+import { QuorateError } from "../../core/base/errors.ts"
+import { dialableAddresses } from "../machine/interfaces.ts"
+import { ADDRESSES_MAX } from "../wire/schemas.ts"
+import { isPlain, withPort } from "./tcp-address.ts"
+import { STEP_MS } from "./timeouts.ts"
+import { after } from "./timer.ts"
+
+export interface TcpComponents {
+  readonly transportManager: { getTransports(): Transport[] }
+  readonly upgrader: Upgrader
+}
+
+export class TcpService {
+  readonly #components: TcpComponents
+  readonly #refusesEarly: (host: string) => boolean
+  #listeners: readonly { readonly bound: string; readonly listener: Listener }[] = []
+  #isStopped = false
+
+  constructor(components: TcpComponents, refusesEarly: (host: string) => boolean) {
+    this.#components = components
+    this.#refusesEarly = refusesEarly
+  }
+
+  start(): void {}
+
+  async stop(): Promise<void> {
+    this.#isStopped = true
+    const listeners = this.#listeners
+    this.#listeners = []
+    await Promise.all(listeners.map(async ({ listener }) => listener.close()))
+  }
+
+  /**
+   * @param isPreferred true if the address should be announced before the earlier ones.
+   * @throws the system's error, such as `EADDRINUSE`.
+   */
+  async listen(address: string, isPreferred = false): Promise<void> {
+    const listener = this.#transport().createListener({ upgrader: this.#components.upgrader })
+    const { server } = listener as unknown as { readonly server: Server }
+    this.#screenCallers(server)
+    await listener.listen(multiaddr(address))
+    if (this.#isStopped) return listener.close()
+    const bound = withPort(multiaddr(address).toString(), (server.address() as AddressInfo).port)
+    this.#listeners = this.#listeners.toSpliced(isPreferred ? 0 : Infinity, 0, { bound, listener })
+  }
+
+  /** Returns the multiaddrs at which others can dial this node now, best first. */
+  addresses(): readonly string[] {
+    if (this.#listeners.length === 0) return []
+    return dialableAddresses(this.#listeners.map(({ bound }) => bound))
+      .filter(isPlain)
+      .slice(0, ADDRESSES_MAX)
+  }
+
+  /**
+   * Opens a connection.
+   *
+   * @param signal must not be aborted after this has resolved, because that ends the connection.
+   * @param connected called when TCP is connected and the handshake begins.
+   */
+  async dial(address: string, signal: AbortSignal, connected: () => void): Promise<Connection> {
+    const transport = this.#transport()
+    const [target] = transport.dialFilter([multiaddr(address)])
+    if (target === undefined) throw new Error("not a TCP address")
+    return transport.dial(target, {
+      upgrader: this.#components.upgrader,
+      signal,
+      onProgress: ({ type }) => {
+        if (type === "upgrader:encrypt-outbound-connection") connected()
+      },
+    })
+  }
+
+  #transport(): Transport {
+    return this.#components.transportManager.getTransports()[0] as Transport
+  }
+
+  /**
+   * Refuses connections before libp2p sees them. libp2p allocates so much for each connection that
+   * a flood of refused ones would need 160 MB of memory (@libp2p/tcp 11.0.28).
+   */
+  #screenCallers(server: Server): void {
+    const takers = server.listeners("connection") as unknown as ((socket: Socket) => void)[]
+    server.removeAllListeners("connection")
+    server.on("connection", (socket) => {
+      // The socket may already be closed, and then resetting it emits an error.
+      socket.on("error", () => undefined)
+      if (this.#refusesEarly(socket.remoteAddress?.replace(/^::ffff:/, "") ?? "")) {
+        return void socket.resetAndDestroy()
+      }
+      for (const take of takers) take(socket)
+      // A caller's first bytes follow its TCP handshake immediately, however slow the path is. So a
+      // silent caller doesn't get the long timeout of the Noise handshake.
+      const cancel = after(STEP_MS, () => socket.destroy(new Error("silent")))
+      socket.once("data", cancel).once("close", cancel)
+    })
+  }
+}
+
+export function cannotListen(addresses: readonly string[], cause: unknown): QuorateError {
+  const hint = "Is the port in use, or is the address not one of this machine?"
+  const message = `cannot listen on ${addresses.join(", ")}`
+  return new QuorateError("INVALID_OPTIONS", "usage", message, { cause, hint })
+}
