@@ -13,7 +13,10 @@ import type { TurnNumber } from "../core/refresh/types.ts"
 import type { Clock } from "../core/ports/clock.ts"
 
 /** All inputs of a stage except the start of the turn, which is remembered here. */
-export type StageInput = Omit<StageView, "turnSinceMs">
+export interface StageInput extends Omit<StageView, "turnSinceMs"> {
+  /** See `ReplicatedLog.failoverLeftMs`. @defaultValue 0 */
+  readonly failoverLeftMs?: number | undefined
+}
 
 export interface StageSince extends StageOf {
   /** Since when the stage holds, in ms since 1970, even if its cause has changed. */
@@ -28,6 +31,16 @@ const BAD_NEWS_AFTER_MS = 250
 
 function isBadNews({ stage }: StageOf): boolean {
   return stage === "connecting" || stage === "relogin"
+}
+
+/** An election among connected voters is routine, so it isn't shown as the loss of the quorum. */
+function stageDespiteFailover(view: StageView, failoverLeftMs = 0): StageOf {
+  const stage = deriveStage(view)
+  if (stage.cause !== "no_quorum" || failoverLeftMs === 0) return stage
+  const afterElection = deriveStage({ ...view, quorum: true })
+  if (isBadNews(afterElection)) return stage
+  const untilMs = Math.min(afterElection.untilMs ?? Infinity, view.wallMs + failoverLeftMs)
+  return { ...afterElection, untilMs }
 }
 
 export class StatusChanges {
@@ -70,7 +83,10 @@ export class StatusChanges {
     this.rememberTurn(watched)
     const { wallMs } = watched
     const openMs = this.#turn === null ? 0 : this.#clock.nowMs() - this.#turn.sinceMs
-    const derived = deriveStage({ ...watched, turnSinceMs: wallMs - openMs })
+    const derived = stageDespiteFailover(
+      { ...watched, turnSinceMs: wallMs - openMs },
+      watched.failoverLeftMs,
+    )
     const lastStage = this.#lastStage
     const sinceMs = lastStage?.stage === derived.stage ? lastStage.sinceMs : this.#clock.wallMs()
     this.#lastStage = { stage: derived.stage, sinceMs }

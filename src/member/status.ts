@@ -7,7 +7,7 @@ import { defined } from "../core/base/defined.ts"
 import { type LastResort, nextResendMs } from "../core/refresh/planner/resend-rules.ts"
 import { hasHybridTokens, withoutHybridKey } from "../core/refresh/state/token-keys.ts"
 import { levelOf } from "../core/refresh/state/levels.ts"
-import { memberOf } from "../core/refresh/state/members.ts"
+import { keyOf, memberOf } from "../core/refresh/state/members.ts"
 import { loginEnd, suspectsOf } from "../core/refresh/status/status.ts"
 import type { ClusterState, Instant, MemberId } from "../core/refresh/types.ts"
 import {
@@ -31,10 +31,10 @@ import type { MemberContext, RunState } from "./types.ts"
 export interface StatusReportOptions
   extends
     Pick<MemberContext, "clock" | "courier" | "fallback" | "lastResort" | "self" | "server">,
-    Pick<LogParts, "peers" | "runner" | "stateMachine" | "voting"> {
+    Pick<LogParts, "addressBook" | "peers" | "runner" | "stateMachine" | "voting"> {
   readonly login: ClusterLogin
   readonly membership: Membership
-  readonly replicatedLog: Pick<ReplicatedLog, "appliedTerm" | "leader">
+  readonly replicatedLog: Pick<ReplicatedLog, "appliedTerm" | "failoverLeftMs" | "leader">
   readonly run: RunState
 }
 
@@ -176,7 +176,7 @@ export class StatusReport {
       ...outlook(this.#options),
       role: learner ? "learner" : role,
       courier: courier.kind,
-      members: peers.list(state, raft.config).map((one) => {
+      members: peers.list({ ...state, members: this.#knownMembers() }, raft.config).map((one) => {
         return voting.hasLostLog(one.id) ? { ...one, isRestored: true } : one
       }),
     }
@@ -193,6 +193,7 @@ export class StatusReport {
       ...loginStage(this.#view(), this.#isThere, lastResort),
       state: this.#stateInUse(),
       quorum,
+      failoverLeftMs: replicatedLog.failoverLeftMs,
       caughtUp: term > 0 && replicatedLog.appliedTerm === term,
       stopped: run.hasStopped,
       isOutdated: run.isOutdated,
@@ -219,12 +220,30 @@ export class StatusReport {
   readonly #isThere = (id: MemberId): boolean =>
     id === this.#options.self || this.#options.peers.isConnected(id)
 
-  /** The state of the log, but with the pair that callers get here. */
+  /**
+   * After a start, a member applies the entries after its snapshot only when it has a quorum. But
+   * an admission is certainly committed if a later configuration includes the new member.
+   */
+  #knownMembers(): ClusterState["members"] {
+    const { addressBook, runner, stateMachine } = this.#options
+    const { state } = stateMachine
+    const all = addressBook.allMembers(state)
+    if (all.length === state.members.length) return state.members
+    const { learners, voters } = runner.status.config
+    const known = all.filter(
+      (one) => state.members.includes(one) || voters.includes(one.id) || learners.includes(one.id),
+    )
+    // A member that was admitted again is listed once, under its newest ID.
+    return [...new Map(known.map((one) => [keyOf(one.id), one])).values()]
+  }
+
+  /** The state of the log, but with the known members and the pair that callers get here. */
   #stateInUse(): ClusterState {
     const { commands, planner } = this.#options.login.runner
     const { state } = this.#options.stateMachine
     const pair = commands.isLoggedOut() ? null : (planner.uncommittedPair ?? state.pair)
-    return pair === state.pair ? state : { ...state, pair }
+    const members = this.#knownMembers()
+    return pair === state.pair && members === state.members ? state : { ...state, members, pair }
   }
 
   /**

@@ -141,3 +141,76 @@ test("a token's end is shown by the clock as it is set now", async () => {
 
   expect(leftMs()).toBe(before)
 })
+
+test("a member that starts without a quorum lists every member, and who is unreachable", async () => {
+  const cluster = await Cluster.loggedIn({ members: 1 })
+  await cluster.runFor(1_000)
+  await cluster.admit(0)
+  await cluster.admit(0)
+  await cluster.runFor(60_000)
+  for (const member of cluster.members) member.crashMachine()
+
+  cluster.member(0).start()
+  await cluster.runFor(60_000)
+
+  expect(cluster.status(0)).toMatchObject({
+    cause: "no_quorum",
+    members: [
+      { name: "m0", role: "voter", connected: true },
+      { name: "m1", role: "voter", connected: false },
+      { name: "m2", role: "voter", connected: false },
+    ],
+  })
+})
+
+test("a lock holder that lost power is shown as away, and the server is never blamed", async () => {
+  const cluster = await Cluster.loggedIn({ lifetimeSeconds: 60 })
+  const [holder = 0, other = 0] = [0, 1, 2].filter((at) => cluster.status(at).role !== "leader")
+  cluster.world.network.setFaults({ silent: true })
+  cluster.world.setRoute({ slowMs: 5_000 })
+  await cluster.expire()
+  const causes = new Set<string | null>()
+  cluster.at(other).subscribe((event) => event.type === "status" && causes.add(event.status.cause))
+  cluster.demand(holder)
+  await cluster.runFor(1_000)
+
+  cluster.member(holder).crashMachine()
+  await cluster.runFor(60_000)
+
+  expect([...causes]).toEqual([null, "holder_away"])
+  expect(cluster.status(other).members[holder]).toMatchObject({ connected: false })
+})
+
+test.each([false, true])(
+  "a healthy failover shows no problem at any moment (the token has expired: %s)",
+  async (isExpired) => {
+    const cluster = await Cluster.loggedIn()
+    const leader = [0, 1, 2].find((at) => cluster.status(at).role === "leader") ?? 0
+    const survivors = [0, 1, 2].filter((at) => at !== leader)
+    cluster.world.network.setFaults({ delayMs: [150, 150] })
+    if (isExpired) await cluster.expire()
+    const shown = new Set<string>()
+    for (const at of survivors) cluster.at(at).subscribe(() => {})
+
+    cluster.member(leader).crash()
+    cluster.demand(survivors[0] ?? 0, true)
+    await cluster.until("both have the next token", () => {
+      for (const stage of cluster.stages()) shown.add(stage)
+      return cluster.all("1.2")
+    })
+
+    expect([...shown].toSorted()).toEqual(["ready", "refreshing"])
+  },
+)
+
+test("an election that doesn't end is reported after three seconds", async () => {
+  const cluster = await Cluster.loggedIn()
+  const causes: (string | null)[] = []
+  cluster.at(0).subscribe((event) => event.type === "status" && causes.push(event.status.cause))
+  cluster.world.network.setFaults({ loss: 1 })
+
+  cluster.demand(0, true)
+  await cluster.runFor(6_000)
+
+  expect(causes.at(-1)).toBe("no_quorum")
+})

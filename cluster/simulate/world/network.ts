@@ -125,6 +125,8 @@ interface Line {
 
 /** The longest pause between two calls in the real transport. */
 const CALL_AGAIN_MS = 60_000
+/** How long a probe waits for a response, in ms. */
+const PROBE_MS = 3_000
 
 /** @param random the only source of random numbers, so that the same seed gives the same run. */
 export function simulatedNetwork(
@@ -198,7 +200,7 @@ class Network implements SimulatedNetwork {
       listening: () => Promise.resolve(),
       send: (to, message) => this.#send(node, to, message),
       addresses: () => [`/dns/${self}/tcp/1`],
-      kick: () => this.#reviewAll(self),
+      kick: () => this.#kick(node),
       close: () => {
         this.#vanish(node, true)
         return Promise.resolve()
@@ -331,6 +333,15 @@ class Network implements SimulatedNetwork {
       if (!admits(node, other)) this.#pair(node.self, other).connection += 1
     }
     this.#reviewAll(node.self)
+  }
+
+  /** Like the real transport, this probes each connection, and so finds machines that are gone. */
+  #kick({ self, up }: Node): void {
+    this.#reviewAll(self)
+    for (const peer of up.keys()) {
+      if (this.#nodes.has(peer)) continue
+      this.#scheduler.schedule(this.#scheduler.nowMs + PROBE_MS, () => this.#notice(self, peer))
+    }
   }
 
   #reviewEverybody(): void {

@@ -4,6 +4,7 @@
  * It depends on neither the login nor membership, and reports to them through a {@link LogListener}.
  */
 
+import { majority } from "../../core/raft/quorum.ts"
 import type { Persisted, Term } from "../../core/raft/types.ts"
 import type { MemberId } from "../../core/refresh/types.ts"
 import { foundingMembers } from "../../io/wire/members.ts"
@@ -11,6 +12,7 @@ import { StateMachine } from "../state/state-machine.ts"
 import type { MemberContext } from "../types.ts"
 import { AddressBook } from "./address-book.ts"
 import { EntryApplier } from "./apply-entries.ts"
+import { HolderProbe } from "./holder-probe.ts"
 import { LogLevels } from "./levels.ts"
 import type { LogListener } from "./log-listener.ts"
 import { Peers } from "./peers.ts"
@@ -32,12 +34,17 @@ export interface LogParts {
   readonly voting: Voting
 }
 
+/** How long an ordinary election may take, in ms: enough for a split vote and a second attempt. */
+const FAILOVER_MS = 3_000
+
 export class ReplicatedLog {
   readonly parts: LogParts
   readonly #context: MemberContext
   readonly #listener: LogListener
   readonly #entries: EntryApplier
+  readonly #holderProbe: HolderProbe
   #leader: MemberId | null = null
+  #leaderLostAtMs = -Infinity
 
   /** @throws QuorateError `OUTDATED` if this program cannot read the log on the disk. */
   constructor(context: MemberContext, persisted: Persisted, listener: LogListener) {
@@ -65,6 +72,7 @@ export class ReplicatedLog {
     const snapshots = new Snapshots({ ...context, ...raft, listener })
     this.parts = { ...raft, addressBook, proposals, snapshots, voting }
     this.#entries = new EntryApplier({ ...this.parts, listener })
+    this.#holderProbe = new HolderProbe({ clock, peers, stateMachine, transport })
   }
 
   /**
@@ -73,6 +81,20 @@ export class ReplicatedLog {
    */
   get leader(): MemberId | null {
     return this.#leader
+  }
+
+  /**
+   * For how much longer the lack of a leader counts as an ordinary failover, in ms. That is so if
+   * the leader was lost a moment ago, and a majority of the voters is connected. Otherwise 0.
+   */
+  get failoverLeftMs(): number {
+    const { clock, self } = this.#context
+    const { peers, runner } = this.parts
+    const leftMs = this.#leaderLostAtMs + FAILOVER_MS - clock.nowMs()
+    if (this.#leader !== null || leftMs <= 0) return 0
+    const { voters } = runner.status.config
+    const connected = voters.filter((id) => id === self || peers.isConnected(id))
+    return connected.length >= majority(voters.length) ? leftMs : 0
   }
 
   /** Term of the newest applied entry. */
@@ -96,6 +118,7 @@ export class ReplicatedLog {
   stop(): void {
     this.parts.runner.close()
     this.parts.snapshots.stop()
+    this.#holderProbe.stop()
   }
 
   #raftHandlers(levels: LogLevels): RaftRunnerHandlers {
@@ -119,7 +142,7 @@ export class ReplicatedLog {
   }
 
   #batchDone(): void {
-    const { sleep, transport } = this.#context
+    const { clock, sleep, transport } = this.#context
     const { addressBook, peers, proposals, runner, stateMachine, voting } = this.parts
     const { leader } = runner.status
     if (leader !== this.#leader) {
@@ -127,12 +150,14 @@ export class ReplicatedLog {
       // machine that is gone or has another address closes no connection, so the transport has to
       // probe them.
       if (leader === null && peers.connected().length > 0) transport.kick()
+      if (leader === null) this.#leaderLostAtMs = clock.nowMs()
       this.#leader = leader
       this.#listener.leaderChanged(leader)
     }
     this.#entries.batchDone()
     if (sleep.hasCaughtUp(runner.status)) this.#listener.caughtUp()
     voting.update(this.appliedTerm)
+    if (!runner.isClosed) this.#holderProbe.update()
     if (runner.status.role !== "leader" && addressBook.isSelfRemoved(stateMachine.state))
       this.#listener.removed()
     proposals.progress()

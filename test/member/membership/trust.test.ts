@@ -167,7 +167,9 @@ test("a device is believed although it cannot be known whether the entry that ad
   await cluster.runFor(5_000)
 
   cluster.member(0).start()
-  expect(cluster.status(0).members).toHaveLength(3)
+  const { entries = [] } = cluster.member(0).disk.content.persisted ?? {}
+  expect(entries.some(({ type }) => type === "app")).toBe(true)
+  expect(cluster.status(0).leader).toBeNull()
 
   await cluster.until("it knows", () => cluster.status(0).cause === "removed")
 })

@@ -1,0 +1,47 @@
+/**
+ * Checks that the holder of the refresh lock is still there. A machine that loses power closes no
+ * connection, and nothing is sent to a holder while it refreshes. Without a probe it would count as
+ * connected, and the status would blame the authorization server for the delay.
+ */
+
+import type { MemberContext } from "../types.ts"
+import type { LogParts } from "./replicated-log.ts"
+
+export interface HolderProbeOptions
+  extends Pick<MemberContext, "clock" | "transport">, Pick<LogParts, "peers" | "stateMachine"> {}
+
+/** The first probe ends before the status reports a slow response, which it does after 15 s. */
+const PROBE_EVERY_MS = 10_000
+/** Enough for the longest request. A lock that is held for longer must not cause traffic forever. */
+const PROBES_MAX = 18
+
+export class HolderProbe {
+  readonly #options: HolderProbeOptions
+  #cancel: (() => void) | null = null
+  #probes = 0
+
+  constructor(options: HolderProbeOptions) {
+    this.#options = options
+  }
+
+  /** Called after each batch of inputs. */
+  update(): void {
+    const { clock, peers, stateMachine, transport } = this.#options
+    const { turn } = stateMachine.state
+    // An in-doubt refresh can last for days, and an idle cluster sends nothing.
+    if (turn === null || turn.doubt !== null || !peers.isConnected(turn.holder)) return this.stop()
+    if (this.#probes >= PROBES_MAX) return
+    this.#cancel ??= clock.timer(clock.nowMs() + PROBE_EVERY_MS, () => {
+      this.#cancel = null
+      this.#probes += 1
+      transport.kick()
+      this.update()
+    })
+  }
+
+  stop(): void {
+    this.#cancel?.()
+    this.#cancel = null
+    this.#probes = 0
+  }
+}
