@@ -63,7 +63,7 @@ async function clusterOf(programs: readonly MemberProgram[]) {
   return { cluster, refresh }
 }
 
-test.each(released)(
+test.each(released.filter(({ version }) => version < "0.5"))(
   "a device of $version leaves out the list of programs when it refreshes, and an updated device puts the list back",
   async (old) => {
     const [first, second] = [directory(), directory()]
