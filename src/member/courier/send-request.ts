@@ -1,15 +1,21 @@
 /**
- * Sends one request to the token endpoint: connects, claims the attempt in the journal, sends, and
- * encrypts the answer for the record. If no answer comes and the replay policy allows it, sends a
- * second request. The courier process and the inline courier share this file. It decides when an
- * order is too old to be claimed. The callers hold the lock, and decide how often they try to write
- * the record.
+ * Sends a refresh to the token endpoint: connects, claims the attempt in the journal, sends, and
+ * encrypts the response for the record. If no response comes and the replay policy allows it, further
+ * requests follow, as hedge.ts decides. The courier process and the inline courier share this file.
+ * It decides when an order is too old to be claimed. The callers hold the lock, and decide how often
+ * they try to write the record.
  */
 
+import { invariant } from "../../core/base/assert.ts"
 import type { Exchange } from "../../core/oauth/types.ts"
 import type { AttemptKey } from "../../core/refresh/types.ts"
 import type { Clock } from "../../core/ports/clock.ts"
-import type { Journal, RefreshRequest, UptimeMoment } from "../../core/ports/courier.ts"
+import type {
+  Journal,
+  RefreshRequest,
+  SecondRequest,
+  UptimeMoment,
+} from "../../core/ports/courier.ts"
 import type { Crypto } from "../../core/ports/crypto.ts"
 import type {
   ConnectionAhead,
@@ -17,6 +23,7 @@ import type {
   SendExchange,
 } from "../../core/ports/token-endpoint.ts"
 import { encodeExchange } from "../../io/wire/exchange-bytes.ts"
+import { Hedge, type HedgeEffect, type HedgeEvent, type RequestEnd } from "./hedge.ts"
 
 export interface SendRequestOptions {
   readonly journal: Pick<Journal, "claim">
@@ -50,8 +57,8 @@ export interface AnsweredRequest {
    * @throws what the journal throws. It may be called again.
    */
   readonly record: (journal: Pick<Journal, "answer">) => void
-  /** The other requests of the same order. {@link answersOf} yields their answers. */
-  readonly others?: readonly Promise<SentRequest>[] | undefined
+  /** The responses to the other requests of the same order. Absent if there was only one request. */
+  readonly others?: AsyncIterable<AnsweredRequest> | undefined
 }
 
 /**
@@ -73,95 +80,131 @@ export function recordContext(key: AttemptKey): string {
   return `quorate exchange ${key.epoch}.${key.generation}.${key.parent}.${key.turn}.${key.attempt}`
 }
 
-interface EarlierRequests {
-  /** Aborted when an answer makes the other requests unnecessary. */
-  readonly obsolete: AbortController
-  /** When the first request of the order was claimed, by the uptime. */
-  readonly firstMs: number
-  readonly mayClaim: () => boolean
-}
-
 /**
- * Sends the request, and its second one if no answer comes, and listens for all answers. The caller
- * holds the courier's lock until the request and the `others` have ended.
+ * Sends the request, and further ones if no response comes. Resolves with the result that counts.
+ * The caller holds the courier's lock until {@link answersOf} has ended.
  *
- * @throws what the journal throws when it claims.
+ * @throws what the journal throws when it claims the first request.
  */
-export async function sendRequest(
+export function sendRequest(
   parts: SendRequestOptions,
   order: SendOrder,
   ahead?: ConnectionAhead,
-  earlier?: EarlierRequests,
 ): Promise<SentRequest> {
-  const { clock } = parts
-  const { second } = order.request
-  const { firstMs = null, mayClaim = () => true, obsolete = new AbortController() } = earlier ?? {}
-  const { signal } = obsolete
-  // If the host ordered this repetition itself, no other one follows, because the host has waited
-  // for the first answer.
-  const isLast = second === undefined || (firstMs === null && order.key.attempt > 1)
-  if (isLast) return sendOnce(parts, order, { ahead, mayClaim, signal })
-  let claimedMs = Infinity
-  let cancel = (): void => {}
-  let silent = (): void => {}
-  const silence = new Promise<null>((resolve) => (silent = () => resolve(null)))
-  const first = sendOnce(parts, order, {
-    ahead,
-    signal,
-    mayClaim: () => {
-      if (!mayClaim()) return false
-      claimedMs = firstMs ?? clock.uptimeMs()
-      cancel = clock.timer(clock.nowMs() + second.afterMs, silent)
-      return true
-    },
-  })
-  // If the connection of the first request breaks, the host decides what to do. If that of a later
-  // request breaks, the next request follows, because only an answer brings the newest pair.
-  const isOpen = (sent: SentRequest): boolean =>
-    firstMs !== null && sent.type === "answered" && sent.exchange.response === null
-  const early = await Promise.race([first.then((sent) => (isOpen(sent) ? silence : sent)), silence])
-  cancel()
-  if (early !== null) return first
-  let isFirstOver = false
-  const next = {
-    key: { ...order.key, attempt: order.key.attempt + 1 },
-    request: second.request,
-    atMs: clock.uptimeMs(),
-    proxy: order.proxy,
-  }
-  const again = sendRequest(parts, next, undefined, {
-    obsolete,
-    firstMs: claimedMs,
-    // Called when connected. Meanwhile the machine may have slept, or the first answer may have
-    // come.
-    mayClaim: () => !isFirstOver && clock.uptimeMs() - claimedMs <= second.withinMs,
-  }).catch((): SentRequest => ({ type: "unsent", cause: "journal_failed" }))
-  return new Promise((resolve) => {
-    const end = (sent: SentRequest, other: Promise<SentRequest>): void =>
-      resolve(sent.type === "unsent" ? sent : { ...sent, others: [...(sent.others ?? []), other] })
-    const heard = (sent: SentRequest, other: Promise<SentRequest>): void => {
-      if (sent.type === "unsent" || !bringsTokens(sent.exchange)) return
-      end(sent, other)
-      if (!second.hearsBoth) obsolete.abort()
-    }
-    void first.then((sent) => {
-      isFirstOver = !isOpen(sent)
-      heard(sent, again)
-    })
-    void again.then((sent) => heard(sent, first))
-    // Neither request brought tokens. If there is a second answer, it counts, because the server
-    // knew both requests by then.
-    void Promise.all([first, again]).then(([one, two]) =>
-      two.type === "answered" && two.exchange.response !== null ? end(two, first) : end(one, again),
-    )
-  })
+  return new HedgedRefresh(parts, order).start(ahead)
 }
 
-/** Yields the answer that came first, then the answers to the other requests of its order. */
-export async function* answersOf(sent: SentRequest): AsyncGenerator<AnsweredRequest> {
-  if (sent.type === "unsent") return
+/** Yields the response that counts, then those to the other requests of its order as they come. */
+export async function* answersOf(sent: AnsweredRequest): AsyncGenerator<AnsweredRequest> {
   yield sent
-  for (const other of sent.others ?? []) yield* answersOf(await other)
+  if (sent.others !== undefined) yield* sent.others
+}
+
+/** Runs a {@link Hedge} for one order. */
+class HedgedRefresh {
+  readonly #parts: SendRequestOptions
+  readonly #order: SendOrder
+  /** The first request, then those that repeat it. */
+  readonly #requests: readonly RefreshRequest[]
+  readonly #hedge: Hedge
+  readonly #aborter = new AbortController()
+  /** The result of each request that has ended, by its index, in the order in which they ended. */
+  readonly #results = new Map<number, SentRequest>()
+  readonly #chosen = Promise.withResolvers<SentRequest>()
+  #isFinished = false
+  #cancelTimer: () => void = () => {}
+  /** Wakes the reader of the other responses. */
+  #progressed: () => void = () => {}
+
+  constructor(parts: SendRequestOptions, order: SendOrder) {
+    this.#parts = parts
+    this.#order = order
+    // If the host ordered this repetition itself, no other one follows, because the host has waited
+    // for the first response.
+    const repeats = order.key.attempt > 1 ? [] : repeatsOf(order.request)
+    this.#requests = [order.request, ...repeats.map(({ request }) => request)]
+    this.#hedge = new Hedge(repeats)
+  }
+
+  start(ahead?: ConnectionAhead): Promise<SentRequest> {
+    void this.#send(0, this.#order.atMs, ahead)
+    return this.#chosen.promise
+  }
+
+  async #send(index: number, atMs: number, ahead?: ConnectionAhead): Promise<void> {
+    const { key, proxy } = this.#order
+    const request = this.#requests[index]
+    invariant(request !== undefined, "a hedge sends only the requests of its order")
+    const order = { key: { ...key, attempt: key.attempt + index }, request, atMs, proxy }
+    const mayClaim = (): boolean => this.#mayClaim(index)
+    let result: SentRequest
+    try {
+      result = await sendOnce(this.#parts, order, { ahead, mayClaim, signal: this.#aborter.signal })
+    } catch (error) {
+      // After a second request has begun, its response must not be lost over this error.
+      if (!this.#hedge.isHedged) this.#chosen.reject(error)
+      result = { type: "unsent", cause: "journal_failed" }
+    }
+    this.#results.set(index, result)
+    this.#step({ type: "ended", index, end: endOf(result) })
+    this.#progressed()
+  }
+
+  #mayClaim(index: number): boolean {
+    const uptimeMs = this.#parts.clock.uptimeMs()
+    if (!this.#hedge.mayClaim(index, uptimeMs)) return false
+    this.#step({ type: "claiming", index, uptimeMs })
+    return true
+  }
+
+  #step(event: HedgeEvent): void {
+    for (const effect of this.#hedge.step(event)) this.#perform(effect)
+  }
+
+  #perform(effect: HedgeEffect): void {
+    const { clock } = this.#parts
+    switch (effect.type) {
+      case "send":
+        return void this.#send(effect.index, clock.uptimeMs())
+      case "set-timer":
+        this.#cancelTimer = clock.timer(clock.nowMs() + effect.afterMs, () =>
+          this.#step({ type: "timer-fired" }),
+        )
+        return
+      case "cancel-timer":
+        return this.#cancelTimer()
+      case "choose": {
+        const result = this.#results.get(effect.index)
+        invariant(result !== undefined, "a hedge chooses a request that has ended")
+        const hasOthers = result.type === "answered" && this.#hedge.isHedged
+        return this.#chosen.resolve(
+          hasOthers ? { ...result, others: this.#others(result) } : result,
+        )
+      }
+      case "abort":
+        return this.#aborter.abort()
+      case "finish":
+        this.#isFinished = true
+    }
+  }
+
+  async *#others(chosen: AnsweredRequest): AsyncGenerator<AnsweredRequest> {
+    for (let read = 0; read < this.#results.size || !this.#isFinished; read += 1) {
+      if (read === this.#results.size) await new Promise<void>((wake) => (this.#progressed = wake))
+      const result = [...this.#results.values()][read]
+      if (result?.type === "answered" && result !== chosen) yield result
+    }
+  }
+}
+
+function repeatsOf({ second }: RefreshRequest): readonly SecondRequest[] {
+  return second === undefined ? [] : [second, ...repeatsOf(second.request)]
+}
+
+function endOf(sent: SentRequest): RequestEnd {
+  if (sent.type === "unsent") return "unsent"
+  if (sent.exchange.response === null) return "no-response"
+  return bringsTokens(sent.exchange) ? "tokens" : "response"
 }
 
 /**
