@@ -3,7 +3,7 @@
 import { globSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 
-import { CAUSES } from "../../src/core/refresh/status/describe.ts"
+import { type CauseGroup, OWN_CAUSES } from "../../src/core/refresh/causes.ts"
 import { stageTexts } from "../../src/core/refresh/status/texts.ts"
 import { type GatewayCode, problem } from "../../packages/gateway/src/problem.ts"
 import { ROOT } from "../../cluster/programs.ts"
@@ -59,11 +59,8 @@ function kindsOfCodes(): ReadonlyMap<string, ReadonlySet<string>> {
 /** Makes the table with the texts that users see for each cause. */
 export function causeReference(): string {
   const { actions, details } = stageTexts()
-  const rows = (Object.keys(CAUSES) as (keyof typeof CAUSES)[]).map((reason) => [
-    (CAUSES[reason] ?? "")
-      .split(/\s+/)
-      .map((cause) => `\`${cause}\``)
-      .join(", "),
+  const rows = (Object.keys(OWN_CAUSES) as CauseGroup[]).map((reason) => [
+    OWN_CAUSES[reason].map((cause) => `\`${cause}\``).join(", "),
     inMarkdown(details[reason].replace(/ \(\{code\}\)/, "")),
     inMarkdown((actions[reason] ?? "").replace("{device}", "that device")),
   ])

@@ -9,7 +9,8 @@ import {
   refusedError,
 } from "../core/base/errors.ts"
 import { nameOfTarget, type TokenTarget } from "../core/oauth/targets.ts"
-import { describeStage } from "../core/refresh/status/describe.ts"
+import { describeStage, reasonOf } from "../core/refresh/status/describe.ts"
+import type { Reason } from "../core/refresh/status/texts.ts"
 import { permanentFailureOf } from "../core/refresh/status/fail-fast.ts"
 import type { AttemptEvent, ClusterStatus } from "./types.ts"
 
@@ -70,14 +71,22 @@ export function witnessHasNoTokens(): QuorateError {
   return refusedError("DECLINED", message, "get the token on another device")
 }
 
+/** The reasons of a login that belongs to another tool. */
+const TOOL_REASONS: ReadonlySet<Reason> = new Set([
+  "no_credentials",
+  "tool_away",
+  "tool_token_elsewhere",
+  "tool_unreadable",
+])
+
 export function loginRequired(status: ClusterStatus): QuorateError {
   const { cause } = status
   if (cause === "removed") return removed()
   const { action, title } = describeStage(status)
   // The hint is to call `login()`, with two exceptions: opening another device may save the login,
   // or the login belongs to another tool and the user has to log in there.
-  const elsewhere =
-    cause === "stuck" ? title : /^(?:no_credentials|tool_)/.test(cause ?? "") ? action : null
+  const isOfTool = cause !== null && TOOL_REASONS.has(reasonOf(status.stage, cause))
+  const elsewhere = cause === "stuck" ? title : isOfTool ? action : null
   const hint = elsewhere ?? "call `login()`"
   return new QuorateError("LOGIN_REQUIRED", "login", `a login is needed (${cause ?? "unknown"})`, {
     hint,

@@ -4,6 +4,7 @@
  */
 
 import type { Exchange, PreparedRequest } from "../oauth/types.ts"
+import type { OwnCause } from "../refresh/causes.ts"
 import type { SecondSend } from "../refresh/planner/resend-rules.ts"
 import type { AttemptKey, AttemptRecord, Lineage, TokenKey, TurnKey } from "../refresh/types.ts"
 
@@ -29,7 +30,7 @@ export type SendResult =
   /** Nothing was sent, and nothing will be in this attempt. */
   | { readonly type: "unsent"; readonly cause: string }
   /** The attempt was claimed, but its answer was lost or couldn't be recorded. */
-  | { readonly type: "in-doubt"; readonly cause: string }
+  | { readonly type: "in-doubt"; readonly cause: OwnCause }
 
 export type Judgement =
   /** Another courier holds the lock, so the answer may still come. */

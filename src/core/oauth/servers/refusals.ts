@@ -171,10 +171,9 @@ export function kindOfCode(code: string): RefusalKind | null {
   return KIND_OF_CODE.get(code) ?? null
 }
 
-/** Returns the text for the user, or null if quorate doesn't know the code. */
-export function textOfCode(code: string): RefusalText | null {
-  const kind = kindOfCode(code)
-  return kind && REFUSALS[kind][0]
+/** Returns which text the user gets. */
+export function textOfKind(kind: RefusalKind): RefusalText {
+  return REFUSALS[kind][0]
 }
 
 /**

@@ -5,10 +5,11 @@
  * This file is pure and uses no packages, so guests and user interfaces can load it.
  */
 
-import { refusalIn } from "../../oauth/answers/refused-target.ts"
 import { inLine } from "../../base/errors.ts"
-import { meaningOfCause, type StatusMeaning } from "../../oauth/answers/http-status.ts"
-import { textOfCode } from "../../oauth/servers/refusals.ts"
+import type { StatusMeaning } from "../../oauth/answers/http-status.ts"
+import { textOfKind } from "../../oauth/servers/refusals.ts"
+import type { RefusalReason } from "../../oauth/types.ts"
+import { parseCause } from "../causes.ts"
 import type { Capability, MemberId } from "../types.ts"
 import { othersToLogIn } from "./permissions.ts"
 import type { Stage } from "./status.ts"
@@ -180,29 +181,31 @@ export function causeInSentence(cause: string | null): string {
  * Returns which sentence a cause gets. In the stage `relogin`, an error code of the server always
  * means that it has ended the login.
  */
-export function reasonOf(stage: Stage, cause: string): Reason {
-  const known = REASON_OF_CAUSE.get(cause)
-  if (known !== undefined) return known
-  if (refusalIn(cause) !== null) return "transient"
-  if (cause.startsWith("refused_place_")) return "refused_here"
-  if (cause.startsWith("refused_early_")) return "refused_early"
-  if (cause.startsWith("refused_")) return "unclear_refusal"
+export function reasonOf(stage: Stage, code: string): Reason {
+  const cause = parseCause(code)
+  if (cause.type === "own") return cause.group
+  if (cause.type === "target-refused") return "transient"
+  if (cause.type === "refusal") return REASON_OF_REFUSAL[cause.reason]
   if (stage === "relogin") return "login_ended"
-  const meaning = meaningOfCause(cause)
-  if (meaning !== null) return REASON_OF_STATUS[meaning]
-  const refusal = textOfCode(cause)
-  if (refusal !== null) return refusal
-  const certificate = CERTIFICATES.find(([causes]) => causes.test(cause))?.[1]
-  if (certificate !== undefined) return certificate
-  return /^E[A-Z]+(?:_[A-Z]+)*$/.test(cause) ? "unreachable" : "other"
+  switch (cause.type) {
+    case "http-status":
+      return REASON_OF_STATUS[cause.meaning]
+    case "server-error":
+      return textOfKind(cause.kind)
+    case "certificate":
+      return cause.problem
+    case "system-error":
+      return "unreachable"
+    case "unknown":
+      return "other"
+  }
 }
 
-/** Node's error codes for certificates that it doesn't accept. */
-const CERTIFICATES: readonly (readonly [causes: RegExp, reason: Reason])[] = [
-  [/^(?:UNABLE_TO|SELF_SIGNED|DEPTH_ZERO|CERT_UNTRUSTED)/, "untrusted"],
-  [/^(?:ERR_TLS_CERT_ALTNAME|HOSTNAME)/, "other_host"],
-  [/^(?:CERT|ERR_(?:TLS|SSL)|EPROTO)/, "insecure"],
-]
+const REASON_OF_REFUSAL: Readonly<Record<RefusalReason, Reason>> = {
+  place: "refused_here",
+  early: "refused_early",
+  unclear: "unclear_refusal",
+}
 
 const REASON_OF_STATUS: Readonly<Record<StatusMeaning, Reason>> = {
   // This is a 200 with an error in its body. See `core/oauth/answers/outcome.ts`.
@@ -217,66 +220,3 @@ const REASON_OF_STATUS: Readonly<Record<StatusMeaning, Reason>> = {
   redirected: "redirected",
   misunderstood: "misunderstood",
 }
-
-/** Quorate's own causes, by the sentence that they get. */
-export const CAUSES: Readonly<Partial<Record<Reason, string>>> = {
-  starting: "starting",
-  never_logged_in: "never_logged_in not_initialized",
-  logged_out: "logged_out",
-  stuck: "stuck",
-  login_awaited: "login_awaited",
-  removed: "removed",
-  restored: "restored",
-  false_state: "false_state",
-  no_quorum: "no_quorum",
-  outdated_member: "outdated_member",
-  outdated: "outdated record_outdated",
-  in_doubt:
-    "in_doubt courier_died record_unreadable no_provider sent_before rolled_back left_behind",
-  spent_elsewhere: "spent_elsewhere",
-  holder_away: "holder_away",
-  slow_answer: "slow_answer",
-  no_full_member: "no_full_member",
-  earlier_request: "earlier_request",
-  idle: "idle",
-  store_failed: `store_failed journal_failed store_unusable store_foreign store_fenced CLAIM_FAILED`,
-  store_full: "store_full",
-  store_unreachable: "store_unreachable",
-  store_unsecured: "store_unsecured",
-  key_unusable: "key_unusable",
-  keychain: "keychain_locked keychain_unavailable",
-  host_lost: "host_lost timeout internal closed",
-  host_silent: "host_silent host_busy",
-  host_version: "host_version",
-  restart_needed: "restart_needed",
-  gateway_lost: "gateway_lost",
-  gateway_refused: "gateway_refused",
-  tool_away: "tool_away",
-  no_credentials: "no_credentials",
-  tool_unreadable: "tool_unreadable",
-  tool_token_elsewhere: "tool_token_elsewhere",
-  no_access_token: "no_access_token refresh_token_too_long",
-  wrong_identity: "wrong_identity",
-  unreachable: "TIMEOUT UNKNOWN no_response",
-  misunderstood: `captive_portal http_511 body_cut empty_body not_json no_token UNEXPECTED_UPGRADE
-    BODY_TOO_LARGE`,
-  proxy: "http_407 PROXY_AUTH",
-  proxy_away: "PROXY_UNREACHABLE PROXY_FAILED PROXY_TIMEOUT",
-  proxy_refused: "PROXY_REFUSED",
-  proxy_invalid: "PROXY_INVALID",
-  wrong_issuer: "wrong_issuer",
-  no_metadata: "no_metadata NO_TOKEN_ENDPOINT",
-  client_refused: "client_refused",
-  settings: `usage invalid_options provider_mismatch already_initialized not_a_member holds_turn last_voter INVALID_URL
-    INSECURE_URL`,
-  not_prepared: "prepare_failed discovery_failed",
-  not_sent: `found_unsent too_late courier_busy not_claimed claimed_elsewhere going_to_sleep CLAIM_REFUSED NOT_NEEDED
-    REFUSED`,
-  transient: "transient NOT_NEEDED endpoint_moved",
-}
-
-const REASON_OF_CAUSE: ReadonlyMap<string, Reason> = new Map(
-  (Object.keys(CAUSES) as Reason[]).flatMap((reason) =>
-    (CAUSES[reason] ?? "").split(/\s+/).map((cause) => [cause, reason] as const),
-  ),
-)

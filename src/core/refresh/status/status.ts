@@ -10,6 +10,7 @@
 import { meaningOfCause } from "../../oauth/answers/http-status.ts"
 import { kindOfCode } from "../../oauth/servers/refusals.ts"
 import type { CauseCode } from "../../oauth/types.ts"
+import type { CheckedCause, OwnCause } from "../causes.ts"
 import { shownCause } from "../refusal-cause.ts"
 import { awaitsLogin } from "../state/recover.ts"
 import { permanentFailureOf } from "./fail-fast.ts"
@@ -180,11 +181,15 @@ function startCause({ causeWithoutQuorum, quorum, restored, state }: StageView):
   return quorum ? "starting" : (causeWithoutQuorum ?? usual)
 }
 
-function stopCause({ isOutdated }: StageView): string {
+function stopCause({ isOutdated }: StageView): OwnCause {
   return isOutdated === true ? "outdated" : "store_failed"
 }
 
-function stageNow(stage: Stage, cause: StageCause, untilMs: number | null = null): StageOf {
+function stageNow<Code extends StageCause>(
+  stage: Stage,
+  cause: CheckedCause<Code>,
+  untilMs: number | null = null,
+): StageOf {
   return { stage, cause, untilMs }
 }
 
@@ -275,7 +280,12 @@ function stageAfterRefusal(cause: CauseCode, pair: TokenPair | null): StageOf {
  * Waits for a member that may have the newer pair. After a while the user is asked to open that
  * device.
  */
-function stageWhileWaiting(view: StageView, cause: string, sinceMs: number): StageOf {
+function stageWhileWaiting<Code extends CauseCode>(
+  view: StageView,
+  code: CheckedCause<Code>,
+  sinceMs: number,
+): StageOf {
+  const cause: CauseCode = code
   const stuckMs = sinceMs + STUCK_AFTER_MS
   if (!view.caughtUp || view.mayResend) return stageNow("connecting", cause)
   if (view.wallMs < stuckMs) return stageNow("connecting", cause, stuckMs)

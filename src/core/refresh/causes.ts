@@ -1,0 +1,158 @@
+/**
+ * The causes of a stage or of a failed refresh, as types. A cause is stored, sent and shown to
+ * programs as a string, and another release or a server may bring one that this release doesn't know.
+ * {@link parseCause} therefore accepts every string.
+ */
+
+import { meaningOfCause, type StatusMeaning } from "../oauth/answers/http-status.ts"
+import { refusalIn } from "../oauth/answers/refused-target.ts"
+import { kindOfCode, type RefusalKind } from "../oauth/servers/refusals.ts"
+import type { CauseCode, RefusalReason } from "../oauth/types.ts"
+
+/** The causes that quorate itself names, grouped by the sentence that users get for them. */
+export const OWN_CAUSES = {
+  starting: ["starting"],
+  never_logged_in: ["never_logged_in", "not_initialized"],
+  logged_out: ["logged_out"],
+  stuck: ["stuck"],
+  login_awaited: ["login_awaited"],
+  removed: ["removed"],
+  restored: ["restored"],
+  false_state: ["false_state"],
+  no_quorum: ["no_quorum"],
+  outdated_member: ["outdated_member"],
+  outdated: ["outdated", "record_outdated"],
+  in_doubt: [
+    "in_doubt",
+    "courier_died",
+    "record_unreadable",
+    "no_provider",
+    "sent_before",
+    "rolled_back",
+    "left_behind",
+  ],
+  spent_elsewhere: ["spent_elsewhere"],
+  holder_away: ["holder_away"],
+  slow_answer: ["slow_answer"],
+  no_full_member: ["no_full_member"],
+  earlier_request: ["earlier_request"],
+  idle: ["idle"],
+  store_failed: [
+    "store_failed",
+    "journal_failed",
+    "store_unusable",
+    "store_foreign",
+    "store_fenced",
+    "CLAIM_FAILED",
+  ],
+  store_full: ["store_full"],
+  store_unreachable: ["store_unreachable"],
+  store_unsecured: ["store_unsecured"],
+  key_unusable: ["key_unusable"],
+  keychain: ["keychain_locked", "keychain_unavailable"],
+  host_lost: ["host_lost", "timeout", "internal", "closed"],
+  host_silent: ["host_silent", "host_busy"],
+  host_version: ["host_version"],
+  restart_needed: ["restart_needed"],
+  gateway_lost: ["gateway_lost"],
+  gateway_refused: ["gateway_refused"],
+  tool_away: ["tool_away"],
+  no_credentials: ["no_credentials"],
+  tool_unreadable: ["tool_unreadable"],
+  tool_token_elsewhere: ["tool_token_elsewhere"],
+  no_access_token: ["no_access_token", "refresh_token_too_long"],
+  wrong_identity: ["wrong_identity"],
+  unreachable: ["TIMEOUT", "UNKNOWN", "no_response"],
+  misunderstood: [
+    "captive_portal",
+    "http_511",
+    "body_cut",
+    "empty_body",
+    "not_json",
+    "no_token",
+    "UNEXPECTED_UPGRADE",
+    "BODY_TOO_LARGE",
+  ],
+  proxy: ["http_407", "PROXY_AUTH"],
+  proxy_away: ["PROXY_UNREACHABLE", "PROXY_FAILED", "PROXY_TIMEOUT"],
+  proxy_refused: ["PROXY_REFUSED"],
+  proxy_invalid: ["PROXY_INVALID"],
+  wrong_issuer: ["wrong_issuer"],
+  no_metadata: ["no_metadata", "NO_TOKEN_ENDPOINT"],
+  client_refused: ["client_refused"],
+  settings: [
+    "usage",
+    "invalid_options",
+    "provider_mismatch",
+    "already_initialized",
+    "not_a_member",
+    "holds_turn",
+    "last_voter",
+    "INVALID_URL",
+    "INSECURE_URL",
+  ],
+  not_prepared: ["prepare_failed", "discovery_failed"],
+  not_sent: [
+    "found_unsent",
+    "too_late",
+    "courier_busy",
+    "not_claimed",
+    "claimed_elsewhere",
+    "going_to_sleep",
+    "CLAIM_REFUSED",
+    "REFUSED",
+  ],
+  transient: ["transient", "NOT_NEEDED", "endpoint_moved"],
+} as const
+
+export type CauseGroup = keyof typeof OWN_CAUSES
+export type OwnCause = (typeof OWN_CAUSES)[CauseGroup][number]
+
+/** Accepts a cause that is only known at run time. A literal has to be one of quorate's own. */
+export type CheckedCause<Code> = string extends Code ? Code : Code & (OwnCause | null)
+
+export type CertificateProblem = "untrusted" | "other_host" | "insecure"
+
+export type Cause =
+  | { readonly type: "own"; readonly group: CauseGroup }
+  /** The server refused only the target of a refresh. See `targetRefusal`. */
+  | { readonly type: "target-refused" }
+  /** A refusal that says nothing against the refresh token. See `shownCause`. */
+  | { readonly type: "refusal"; readonly reason: RefusalReason }
+  | { readonly type: "http-status"; readonly meaning: StatusMeaning }
+  /** An error code of the server (RFC 6749 §5.2) that quorate knows. */
+  | { readonly type: "server-error"; readonly kind: RefusalKind }
+  | { readonly type: "certificate"; readonly problem: CertificateProblem }
+  /** An error code of the operating system, such as `ECONNREFUSED`. */
+  | { readonly type: "system-error" }
+  | { readonly type: "unknown" }
+
+const GROUP_OF: ReadonlyMap<CauseCode, CauseGroup> = new Map(
+  (Object.keys(OWN_CAUSES) as CauseGroup[]).flatMap((group) =>
+    OWN_CAUSES[group].map((code) => [code, group] as const),
+  ),
+)
+const REFUSAL = /^refused_(?:(place|early)_)?/
+/** Node's error codes for certificates that it doesn't accept. */
+const CERTIFICATES: readonly (readonly [codes: RegExp, problem: CertificateProblem])[] = [
+  [/^(?:UNABLE_TO|SELF_SIGNED|DEPTH_ZERO|CERT_UNTRUSTED)/, "untrusted"],
+  [/^(?:ERR_TLS_CERT_ALTNAME|HOSTNAME)/, "other_host"],
+  [/^(?:CERT|ERR_(?:TLS|SSL)|EPROTO)/, "insecure"],
+]
+const SYSTEM_ERROR = /^E[A-Z]+(?:_[A-Z]+)*$/
+
+export function parseCause(code: CauseCode): Cause {
+  const group = GROUP_OF.get(code)
+  if (group !== undefined) return { type: "own", group }
+  if (refusalIn(code) !== null) return { type: "target-refused" }
+  const refusal = REFUSAL.exec(code)
+  if (refusal !== null)
+    return { type: "refusal", reason: (refusal[1] ?? "unclear") as RefusalReason }
+  const meaning = meaningOfCause(code)
+  if (meaning !== null) return { type: "http-status", meaning }
+  const kind = kindOfCode(code)
+  if (kind !== null) return { type: "server-error", kind }
+  const problem = CERTIFICATES.find(([codes]) => codes.test(code))?.[1]
+  if (problem !== undefined) return { type: "certificate", problem }
+  return { type: SYSTEM_ERROR.test(code) ? "system-error" : "unknown" }
+}
