@@ -4,6 +4,7 @@
  */
 
 import { isQuorateError, sessionClosed, usageError } from "../core/base/errors.ts"
+import { reportHandover } from "../core/base/handover.ts"
 import { loadPart } from "../core/base/late.ts"
 import type { ReplayPolicy, TokenResponse } from "../core/oauth/types.ts"
 import { keyOf } from "../core/refresh/state/members.ts"
@@ -154,10 +155,16 @@ export class ClusterSession extends TokenSession implements Session {
     if (login === null) checkLoginOptions(options)
     if (options.standby) return keepAliveDuring(this.#logInStandby(options, login))
     const token = options.ifNeeded === true ? await this.#tokenAtHand(options) : null
-    if (token !== null) return token
+    const { accessToken, refreshToken } = login?.tokens ?? {}
+    if (token !== null) {
+      // The session may have taken these very tokens in an earlier call.
+      reportHandover(refreshToken, token.accessToken === accessToken)
+      return token
+    }
     const newToken = await keepAliveDuring(
       login === null ? this.#logIn(options) : this.#store(login),
     )
+    reportHandover(refreshToken, true)
     return publicToken(newToken, "refresh")
   }
 
