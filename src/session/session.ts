@@ -4,7 +4,7 @@
  */
 
 import { isQuorateError, sessionClosed, usageError } from "../core/base/errors.ts"
-import { reportHandover } from "../core/base/handover.ts"
+import { reportHandover } from "../io/files/handover.ts"
 import { loadPart } from "../core/base/late.ts"
 import type { ReplayPolicy, TokenResponse } from "../core/oauth/types.ts"
 import { keyOf } from "../core/refresh/state/members.ts"

@@ -7,7 +7,7 @@ import { accessSync, closeSync, constants, fstatSync, openSync } from "node:fs"
 import { addAbortSignal } from "node:stream"
 
 import { attempt, codeOf, QuorateError } from "../../../src/core/base/errors.ts"
-import { isJsonObject, parseJson } from "../../../src/core/oauth/json.ts"
+import { parseClientSecret } from "../../../src/core/oauth/client-secret.ts"
 import { decodeText } from "../../../src/core/oauth/text.ts"
 import { closingAdvice } from "../../../src/io/machine/disk-modes.ts"
 import { namedDirectory } from "../../../src/io/machine/profile.ts"
@@ -117,37 +117,19 @@ function isOpenByMistake(path: string, mode: number): boolean {
 }
 
 /**
- * Reads a client's secret from a file that other users can't read. The file contains the secret
- * alone, is the provider's download, or has a line such as `CLIENT_SECRET=...`.
+ * Reads a client secret from a file that other users can't read.
  *
  * @throws QuorateError kind `usage`.
  */
 export function readSecret(option: string, path: string): string {
-  const text = readFile(option, path, true).trim()
-  const named = secretIn(text)
-  if (named === "") throw usage(`${option}: ${path} has no client secret`)
-  // Removes quotation marks around the whole text.
-  const secret = (named ?? text).replace(/^(["'])(.+)\1$/s, "$2")
-  if (secret === "") throw usage(`${option}: ${path} is empty`)
-  if (/[\r\n]/.test(secret))
-    throw usage(`${option}: ${path} must hold the secret alone, on one line`)
-  return secret
+  return secretIn(readFile(option, path, true), `${option}: ${path}`)
 }
 
-/**
- * Finds the secret in JSON, or in a line such as `CLIENT_SECRET=...`. Returns null if the text has
- * neither format, and an empty text if it is JSON without a secret.
- */
-function secretIn(text: string): string | null {
-  const json = parseJson(text)
-  if (isJsonObject(json)) {
-    // Google's file has the secret inside `installed` or `web`.
-    const parts = [json, ...Object.values(json).filter(isJsonObject)]
-    const secrets = parts.map((part) => part["client_secret"] ?? part["clientSecret"])
-    return String(secrets.find((secret) => typeof secret === "string") ?? "")
-  }
-  const named = [...text.matchAll(/^(?:export\s+)?\w*SECRET\w*\s*=\s*(.+)$/gim)]
-  return named.length === 1 ? (named[0]?.[1] ?? null) : null
+/** @param source names the text in a message. @throws QuorateError kind `usage`. */
+export function secretIn(text: string, source: string): string {
+  const secret = parseClientSecret(text)
+  if (!secret.ok) throw usage(`${source} ${secret.problem}`, secret.hint)
+  return secret.value
 }
 
 /**

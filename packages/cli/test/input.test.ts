@@ -18,6 +18,15 @@ test.each([
   ["the secret alone", "s3=cret==\n"],
   ["quotation marks", "'s3=cret=='\n"],
   ["Google's download", '{"installed":{"client_id":"app","client_secret":"s3=cret=="}}'],
+  ["a comment", "CLIENT_ID=app\nCLIENT_SECRET=s3=cret== # expires in March"],
+  ["a comment above the secret alone", "# the work account\ns3=cret==\n"],
+  ["YAML", "client_secret: s3=cret=="],
+  ["PowerShell", '$env:CLIENT_SECRET = "s3=cret=="'],
+  ["a label", "Client secret: s3=cret=="],
+  ["a trailing comma", '{"installed": {"client_secret": "s3=cret=="},}'],
+  ["a second secret", "SESSION_SECRET=other\nCLIENT_SECRET=s3=cret=="],
+  ["a provider's prefix", "AUTH_SECRET=other\nAUTH_GITHUB_ID=app\nAUTH_GITHUB_SECRET=s3=cret=="],
+  ["rclone's remotes", "[box]\nclient_secret = s3=cret==\n\n[s3]\nsecret_access_key = other"],
   ["a file of settings", 'CLIENT_ID=app\nexport CLIENT_SECRET="s3=cret=="\n'],
 ])("a client's secret is read from a file with %s", (_, text) => {
   expect(read(text)).toBe("s3=cret==")
@@ -25,7 +34,12 @@ test.each([
 
 test.each([
   ["another download", '{"client_id":"app"}', /has no client secret/],
-  ["two secrets", "A_SECRET=a\nB_SECRET=b\n", /on one line/],
+  ["another secret", "CLIENT_ID=app\nSESSION_SECRET=a\n", /has no client secret/],
+  ["another secret alone", "SESSION_SECRET=a", /has no client secret/],
+  ["an empty secret", "CLIENT_SECRET=\n", /has no client secret/],
+  ["two secrets", "A_CLIENT_SECRET=a\nB_CLIENT_SECRET=b\n", /line 1 and line 2/],
+  ["a variable", "CLIENT_SECRET=$(pass show app)", /line 1 is only a placeholder/],
+  ["broken JSON", '{"client_id": "app"\n"client_secret": "a"}', /line 2/],
 ])(
   "a secret's file with %s is refused with the reason, and the error does not contain its text",
   (_, text, message) => {

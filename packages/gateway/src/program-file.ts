@@ -8,9 +8,13 @@
 import {
   isJsonObject,
   type JsonObject,
+  fieldsOf,
+  objectOf,
   parseJson,
   pointedAt,
 } from "../../../src/core/oauth/json.ts"
+import { matchDate } from "../../../src/core/oauth/dates.ts"
+import { savedNames } from "../../../src/core/oauth/saved-tokens.ts"
 import { changeFile } from "../../../src/io/files/change-file.ts"
 import {
   documentOf,
@@ -77,9 +81,9 @@ export function remotesIn(text: string): readonly FileLogin[] {
   })
 }
 
-const CLIENT_ID = ["client_id", "clientId", "oauth2_client_id"]
-const CLIENT_SECRET = ["client_secret", "clientSecret", "oauth2_client_secret"]
-const TOKEN_URL = ["token_uri", "token_url", "token_endpoint", "tokenUrl", "tokenEndpoint"]
+const CLIENT_ID = ["client_id", "oauth2_client_id"]
+const CLIENT_SECRET = ["client_secret", "oauth2_client_secret"]
+const TOKEN_URL = ["token_uri", "token_url", "token_endpoint"]
 
 /**
  * Returns the login at a place, or null if there is no refresh token. The values beside it tell the
@@ -90,7 +94,7 @@ export function loginInFileAt(text: string, at: string, urlAt: string | null): F
   if (refreshToken === "") return null
   const beside = neighbours(text, at)
   const named = (names: readonly string[]): string | null => {
-    const found = names.map((name) => beside[name]).find((value) => typeof value === "string")
+    const found = fieldsOf(beside)(...names).find((value) => typeof value === "string")
     return typeof found === "string" && found !== "" ? found : null
   }
   const url = urlAt === null ? named(TOKEN_URL) : textAt(text, urlAt)
@@ -131,9 +135,6 @@ export function problemOfToken(text: string, { at, refreshToken }: FileLogin): s
   return isOther ? "another value: the refresh token is beside it" : null
 }
 
-const EXPIRY =
-  /^(?:access_?)?(?:token_?)?(?:expiry|expires|expires_?at|expires_?on|expiration|expiry_?date)$/i
-
 /**
  * Returns changes that make a program ask for a new access token at once: the expiry time in its
  * file moves to the past.
@@ -144,20 +145,32 @@ export function expiryEdits(text: string, refreshToken: string): readonly Edit[]
   const logins = new Set(
     scalars.filter(([, value]) => value === refreshToken).map(([at]) => parentOf(at)),
   )
+  const { root } = documentOf(text)
+  const expiries = new Set(
+    [...logins].flatMap((at) =>
+      savedNames(objectOf(pointedAt(root, at))).expiry.map((name) => `${at}/${escaped(name)}`),
+    ),
+  )
   return scalars.flatMap(([at, before]) => {
-    if (!logins.has(parentOf(at)) || !EXPIRY.test(at.slice(at.lastIndexOf("/") + 1))) return []
+    if (!expiries.has(at)) return []
     const after = inThePast(before)
     return after === null || after === before ? [] : [{ at, before, after }]
   })
 }
+
+const ZONE_OFFSET_MS_MAX = 12 * 3_600_000
 
 /**
  * Returns the same time in the year 2000, in the same notation. Null if the value isn't a time, or
  * is in the past already. Zero would not do, because many programs take it for "never".
  */
 function inThePast(time: Scalar): Scalar | null {
-  if (typeof time === "string" && /^\d{4}-\d\d-\d\d/.test(time))
-    return Date.parse(time) < Date.now() ? null : time.replace(/^\d{4}/, "2000")
+  const date = typeof time === "string" ? matchDate(time, Date.now()) : null
+  if (date !== null) {
+    // A date without a zone may be in any zone.
+    const latestMs = date.wallMs - (date.offsetMs ?? -ZONE_OFFSET_MS_MAX)
+    return latestMs < Date.now() ? null : String(time).replace(/\d{4}/, "2000")
+  }
   const unit = Number(time) > 1e11 ? 1 : 1_000
   if (!(Number(time) * unit > Date.now())) return null
   const past = 946_684_800_000 / unit

@@ -5,7 +5,7 @@ import { join } from "node:path"
 
 import { expect, test } from "vitest"
 
-import { textAt, withValue } from "../src/moves/documents.ts"
+import { syntaxErrorOf, textAt, withValue } from "../src/moves/documents.ts"
 import { readProgramFile } from "../src/moves/files.ts"
 import { edited, expiryEdits, loginInFileAt, problemOfToken } from "../src/program-file.ts"
 import { changeFile, isTorn } from "../../../src/io/files/change-file.ts"
@@ -25,6 +25,7 @@ test.each([
   ["YAML with quotation marks", "auth: {refresh_token: 'old', user: \"ada\"}\n"],
   ["JSON with numbers of any length", '{"auth":{"id":12345678901234567890,"refresh_token":"old"}}'],
   ["INI with quotation marks", "type = box\n[auth]\nrefresh_token = 'old' ; until May\nx = a b\n"],
+  ["INI with comments", "[home]\nrefresh_token = x\n[auth] ; work\nrefresh_token = old ; May\n"],
   ["INI", "type = box\r\n[auth]\r\nrefresh_token : old\r\nother = older\r\n"],
 ])("changing a value in %s changes nothing else", (_, text) => {
   expect(textAt(text, AT)).toBe("old")
@@ -81,6 +82,7 @@ test("a value with unknown quotation marks is not changed", () => {
 test.each([
   ["UTF-8 with a mark", Buffer.from('\uFEFF{"a":"old","b":"é"}')],
   ["UTF-16", Buffer.from('\uFEFF{"a":"old","b":"é"}', "utf16le")],
+  ["big-endian UTF-16", Buffer.from('\uFEFF{"a":"old","b":"é"}', "utf16le").swap16()],
   ["a code page", Buffer.from('{"a":"old","b":"é"}', "latin1")],
 ])("a file in %s keeps its encoding", (_, bytes) => {
   const path = join(directory(), "token.json")
@@ -122,4 +124,19 @@ test.each([
     expect([now, isTorn(now, before, after)]).toEqual([now, now !== before && now !== after])
   }
   expect(isTorn("what the program wrote", before, after)).toBe(false)
+})
+
+test.each([
+  ["a.yml", "auth:\n\tname: Ada\n  refresh_token: old\n", "not valid YAML: line 2"],
+  ["a.yml", "a: 1\na: 2\n", "unique keys"],
+  ["a.toml", '[auth]\nrefresh_token = "old\n', "not valid TOML: line 2"],
+  ["a.json", '{"a": 1\n"refresh_token": "old"}', "not valid JSON: line 2"],
+])("a syntax error in %s is reported with its line", (path, text, problem) => {
+  expect(syntaxErrorOf(path, text)).toContain(problem)
+})
+
+test("a YAML mapping with thousands of keys can be changed", { tags: ["long"] }, () => {
+  const keys = Array.from({ length: 30_000 }, (_, at) => `key${at}: ${at}\n`).join("")
+
+  expect(withValue(`${keys}token: old\n`, "/token", "new")).toBe(`${keys}token: new\n`)
 })

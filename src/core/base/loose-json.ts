@@ -32,6 +32,8 @@ const WORDS: ReadonlyMap<string, unknown> = new Map<string, unknown>([
   ["None", null],
   ["undefined", null],
 ])
+/** What other quotation marks allow in a string, and how JSON writes it. */
+const STRICT_ESCAPES: Readonly<Record<string, string>> = { '"': '\\"', "\\'": "'", "\t": "\\t" }
 const DEPTH_MAX = 64
 
 /**
@@ -51,10 +53,38 @@ export function parseLooseJson(text: string): Parsed<unknown> {
   }
 }
 
+/** Where a member of an object is in the text. */
+export interface MemberSpan {
+  readonly name: string
+  /** Where the name begins and ends. */
+  readonly from: number
+  readonly nameEnd: number
+  /** Where the value begins and ends. */
+  readonly start: number
+  readonly end: number
+  /** The position of the comma after it. Null if there is none. */
+  readonly comma: number | null
+}
+
+export interface JsonFile {
+  readonly root: unknown
+  /** For each object, the position of its opening brace and of its members. */
+  readonly spans: ReadonlyMap<object, { start: number; members: readonly MemberSpan[] }>
+}
+
+/**
+ * Reads a file that will be edited in place. Only comments may surround its value, because other
+ * text may be the remainder of an interrupted write.
+ */
+export function parseJsonFile(text: string): Parsed<JsonFile> {
+  return new Reader(text).file()
+}
+
 class Problem extends Error {}
 
 class Reader {
   readonly #text: string
+  readonly #spans = new Map<object, { start: number; members: readonly MemberSpan[] }>()
   #at = 0
 
   constructor(text: string) {
@@ -67,13 +97,31 @@ class Reader {
     const start = /^\s*\[/.test(text) ? text.indexOf("[") : text.indexOf("{")
     if (start === -1) return { ok: false, problem: "it is not JSON" }
     this.#at = start
-    try {
+    return this.#located(() => {
       const value = this.#value(0)
       if (text.includes("{", this.#at)) throw new Problem("another object begins")
-      return { ok: true, value }
+      return value
+    })
+  }
+
+  file(): Parsed<JsonFile> {
+    return this.#located(() => {
+      this.#take(SPACE)
+      if (!/[[{]/.test(this.#text[this.#at] ?? "")) throw new Problem("it is not JSON")
+      const root = this.#value(0)
+      this.#take(SPACE)
+      if (this.#at < this.#text.length) throw new Problem("more text follows the last bracket")
+      return { root, spans: this.#spans }
+    })
+  }
+
+  /** Adds the line number to a problem. */
+  #located<T>(read: () => T): Parsed<T> {
+    try {
+      return { ok: true, value: read() }
     } catch (error) {
       if (!(error instanceof Problem)) throw error
-      const line = text.slice(0, this.#at).split("\n").length
+      const line = this.#text.slice(0, this.#at).split("\n").length
       return { ok: false, problem: `line ${line}: ${error.message}` }
     }
   }
@@ -82,7 +130,7 @@ class Reader {
     this.#take(SPACE)
     if (depth > DEPTH_MAX) throw new Problem("too many brackets are open")
     const char = this.#text[this.#at] ?? ""
-    if (char === "{") return Object.fromEntries(this.#list("}", () => this.#member(depth)))
+    if (char === "{") return this.#object(depth)
     if (char === "[") return this.#list("]", () => this.#value(depth + 1))
     if (char in QUOTES) return this.#string()
     const number = this.#take(NUMBER)
@@ -91,6 +139,14 @@ class Reader {
     if (WORDS.has(word)) return WORDS.get(word)
     if (char === "") throw new Problem("it ends in the middle")
     throw new Problem("a value is missing, or its quotation marks")
+  }
+
+  #object(depth: number): object {
+    const start = this.#at
+    const members = this.#list("}", () => this.#member(depth))
+    const object = Object.fromEntries(members.map(({ name, value }) => [name, value]))
+    this.#spans.set(object, { start, members })
+    return object
   }
 
   /** Reads a list and its brackets. There may be a comma after the last item. */
@@ -111,14 +167,22 @@ class Reader {
     return items
   }
 
-  #member(depth: number): readonly [string, unknown] {
-    const isQuoted = (this.#text[this.#at] ?? "") in QUOTES
+  #member(depth: number): MemberSpan & { readonly value: unknown } {
+    const from = this.#at
+    const isQuoted = (this.#text[from] ?? "") in QUOTES
     const name = isQuoted ? this.#string() : this.#take(WORD)
     if (!isQuoted && name === "") throw new Problem("a name is missing")
+    const nameEnd = this.#at
     this.#take(SPACE)
     if (this.#text[this.#at] !== ":") throw new Problem("a colon is missing, or a quotation mark")
     this.#at += 1
-    return [name, this.#value(depth + 1)]
+    this.#take(SPACE)
+    const start = this.#at
+    const value = this.#value(depth + 1)
+    const end = this.#at
+    this.#take(SPACE)
+    const comma = this.#text[this.#at] === "," ? this.#at : null
+    return { name, from, nameEnd, start, end, comma, value }
   }
 
   #string(): string {
@@ -137,10 +201,7 @@ class Reader {
   }
 
   #plain(raw: string): string {
-    const strict = raw
-      .replaceAll(/\\?"/g, '\\"')
-      .replaceAll(String.raw`\'`, "'")
-      .replaceAll("\t", String.raw`\t`)
+    const strict = raw.replaceAll(/\\[^]|["\t]/g, (found) => STRICT_ESCAPES[found] ?? found)
     try {
       return JSON.parse(`"${strict}"`) as string
     } catch {

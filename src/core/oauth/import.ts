@@ -5,10 +5,12 @@
  */
 
 import { quote } from "../base/errors.ts"
-import { encodingProblem, type Parsed, parseLooseJson } from "../base/loose-json.ts"
+import { type Parsed, parseLooseJson } from "../base/loose-json.ts"
+import { readNameValueLines } from "../base/name-value-lines.ts"
 import { findError, isErrorBody } from "./answers/dialects.ts"
 import { fieldsOf, isJsonObject, type JsonObject, parseForm } from "./json.ts"
 import { ASSUMED_LIFETIME_SECONDS, expiryOfSavedToken, secondsLeft } from "./answers/lifetime.ts"
+import { prefixedRefreshNames, savedNames, withStandardNames } from "./saved-tokens.ts"
 import { tokenProblem } from "./token-problem.ts"
 import { canBeKept, PAIR_BYTES_MAX, type ReadTokens, readTokens } from "./answers/tokens.ts"
 import type { TokenResponse } from "./types.ts"
@@ -36,8 +38,6 @@ interface TokenImport {
  * never quote a value, because it may be a token.
  */
 export function parseTokenImport(text: string): Parsed<TokenImport> {
-  const problem = encodingProblem(text)
-  if (problem !== null) return { ok: false, problem }
   const parsed = objectIn(text)
   return parsed.ok ? readTokenImport(parsed.value) : parsed
 }
@@ -48,7 +48,8 @@ export function parseTokenImport(text: string): Parsed<TokenImport> {
  */
 export function readTokenImport(given: JsonObject, isFresh = false): Parsed<TokenImport> {
   const plain = withoutSpaces(given)
-  const { names, response } = pathTo(plain) ?? { names: [], response: plain }
+  const { names, response: saved } = pathTo(plain) ?? { names: [], response: plain }
+  const response = isFresh ? saved : withStandardNames(saved)
   if (!names.every((name) => WRAPPERS.has(name))) return refuseOtherTool(names)
   const read = readTokens(response)
   const problem = problemOfImport(response, read, isFresh)
@@ -98,8 +99,10 @@ function objectIn(text: string): Parsed<JsonObject> {
   const plain = text.trim()
   if (plain.startsWith("<")) return { ok: false, problem: "it is a web page, not the answer" }
   if (!plain.includes("{")) {
-    const fields = parseForm(plain) ?? parseLines(plain)
-    if (fields !== null) return { ok: true, value: fields }
+    const form = parseForm(plain)
+    if (form !== null) return { ok: true, value: form }
+    if (/[=:]/.test(plain) && !/^["[]/.test(plain.replace(/^\[.+\].*\r?\n/, "")))
+      return parseLines(plain)
   }
   const read = parseLooseJson(plain)
   if (!read.ok) return read
@@ -109,13 +112,22 @@ function objectIn(text: string): Parsed<JsonObject> {
   return isJsonObject(value) ? { ok: true, value } : { ok: false, problem: "it is no JSON object" }
 }
 
-const LINE = /^(?:export +|set +|\$env:)?([A-Za-z][\w-]{0,63}) *[=:] *(["']?)(.*?)\2;?$/
-
-function parseLines(text: string): JsonObject | null {
-  const lines = text.split("\n").filter((line) => line.trim() !== "" && !/^\s*#/.test(line))
-  const fields = lines.map((line) => LINE.exec(line.trim()))
-  if (fields.length === 0 || fields.includes(null)) return null
-  return Object.fromEntries(fields.map((field) => [field?.[1] ?? "", field?.[3] ?? ""]))
+function parseLines(text: string): Parsed<JsonObject> {
+  const { lines, unreadable } = readNameValueLines(text)
+  const refuse = (line: number, what: string): Parsed<never> => ({
+    ok: false,
+    problem: `line ${line}: ${what}`,
+  })
+  if (unreadable[0] !== undefined) return refuse(unreadable[0], "it is neither JSON nor NAME=VALUE")
+  const fields = new Map<string, string | null>()
+  for (const { name, number, value } of lines) {
+    const isToken = /token$/i.test(name)
+    if (isToken && value === null) return refuse(number, "a quotation mark is missing")
+    if (isToken && (fields.get(name) ?? value) !== value)
+      return refuse(number, `${quote(name, 64)} has a second value`)
+    fields.set(name, value)
+  }
+  return { ok: true, value: Object.fromEntries(fields) }
 }
 
 /**
@@ -131,7 +143,7 @@ const DEPTH_MAX = 4
 function pathTo(
   given: JsonObject,
 ): { readonly response: JsonObject; readonly names: readonly string[] } | null {
-  if (fieldsOf(given)("refresh_token").length > 0) return { response: given, names: [] }
+  if (given[savedNames(given).refresh ?? ""] != null) return { response: given, names: [] }
   for (const [name, value] of Object.entries(given)) {
     const place = isJsonObject(value) ? pathTo(value) : null
     if (place !== null) return { ...place, names: [name, ...place.names] }
@@ -151,7 +163,11 @@ function problemOfImport(
     const code = findError(JSON.stringify(response), [])?.code
     return `it is the server's refusal${code === undefined ? "" : ` (${code})`}, without tokens`
   }
-  if (refreshToken === undefined) return MISSING
+  if (refreshToken === undefined) {
+    const found = prefixedRefreshNames(response).slice(0, 3)
+    if (found.length === 0) return MISSING
+    return `refresh_token is missing; rename the right one of ${found.map((name) => quote(name, 64)).join(", ")}`
+  }
   const [accessToken] = fields("access_token", "token")
   // Skip this check for an answer that has just come from the server, because nobody can have
   // copied a placeholder into it.

@@ -23,6 +23,7 @@ import {
 
 import { codeOf } from "../../core/base/errors.ts"
 import { makeNameDurable, removeDraft, replaceFile, sync } from "./name-draft.ts"
+import { decodeFile, encodeFile, type TextEncoding } from "./text-encoding.ts"
 
 /**
  * These errors mean that a file can be written but not replaced, because it is mounted into a
@@ -37,6 +38,7 @@ const IRREPLACEABLE: ReadonlySet<unknown> = new Set(["EACCES", "EBUSY", "EPERM",
  * of the new text and the end of the old one: see {@link isTorn}.
  *
  * @param path the real path of the file, not a link to it.
+ * @param encoding by default, the one that the file has.
  * @returns false if the file's text is no longer `before`. The file then stays as it is.
  * @throws the system's error.
  */
@@ -44,7 +46,7 @@ export function changeFile(
   path: string,
   before: string,
   after: string,
-  encoding: BufferEncoding = "utf8",
+  encoding: TextEncoding = decodeFile(readFileSync(path)).encoding,
 ): boolean {
   const stat = statSync(path)
   // Write a file with hard links in place. If it were replaced, its other names would keep the old
@@ -52,8 +54,8 @@ export function changeFile(
   if (stat.nlink > 1) return overwrite(path, before, after, encoding)
   const draft = draftOf(path)
   try {
-    writeDraft(path, stat, Buffer.from(after, encoding))
-    if (readFileSync(path, encoding) !== before) return false
+    writeDraft(path, stat, encodeFile({ text: after, encoding }))
+    if (decodeFile(readFileSync(path), encoding).text !== before) return false
     replaceFile(draft, path)
   } catch (error) {
     if (!IRREPLACEABLE.has(codeOf(error))) throw error
@@ -93,11 +95,11 @@ function writeDraft(path: string, { gid, mode, uid }: Stats, text: Uint8Array): 
   chmodSync(draft, mode)
 }
 
-function overwrite(path: string, before: string, after: string, encoding: BufferEncoding): boolean {
+function overwrite(path: string, before: string, after: string, encoding: TextEncoding): boolean {
   const descriptor = openSync(path, "r+")
   try {
-    if (readFileSync(descriptor, encoding) !== before) return false
-    const bytes = Buffer.from(after, encoding)
+    if (decodeFile(readFileSync(descriptor), encoding).text !== before) return false
+    const bytes = encodeFile({ text: after, encoding })
     for (let from = 0; from < bytes.length;)
       from += writeSync(descriptor, bytes, from, bytes.length - from, from)
     ftruncateSync(descriptor, bytes.length)

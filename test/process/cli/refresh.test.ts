@@ -37,7 +37,7 @@ test("`quorate refresh` finds tokens deeper in the file with --at, and its hint 
 
   expect(await runHere(argv, { HOME: home }, "").ended).toMatchObject({
     code: 3,
-    stderr: expect.stringContaining("--at"),
+    stderr: expect.stringContaining("--at /accounts/0"),
   })
   expect(await runHere([...argv, "--at", "/accounts/0"], { HOME: home }, "").ended).toMatchObject({
     code: 0,
@@ -50,4 +50,20 @@ test("`quorate refresh` without a server's address is a usage error", async () =
 
   expect(code).toBe(2)
   expect(stderr).toContain("--issuer is missing")
+})
+
+test("`quorate refresh` takes a file's own names from --field", async () => {
+  const as = await server()
+  const home = directory()
+  const file = join(home, "config.json")
+  const { refresh_token } = await as.mint()
+  writeFileSync(file, JSON.stringify({ key: "old", renewal: refresh_token, until: 1 }))
+  const names = ["access_token=key", "refresh_token=renewal", "expires_at=until"]
+  const argv = ["refresh", file, "--issuer", as.issuer, "--client-id", as.clientId]
+
+  const flags = names.flatMap((name) => ["--field", name])
+  const { stdout } = await runHere([...argv, ...flags], { HOME: home }, "").ended
+
+  expect(JSON.parse(readFileSync(file, "utf8"))).toMatchObject({ key: stdout.trim() })
+  expect(as.counters()).toMatchObject({ refreshes: 1 })
 })

@@ -9,11 +9,12 @@
 
 import { isDeepStrictEqual } from "node:util"
 
-import { parse as parseToml } from "smol-toml"
-import { parseDocument } from "yaml"
+import { parse as parseToml, TomlError } from "smol-toml"
+import { isScalar as isYamlScalar, parseDocument, visit } from "yaml"
 
 import { attempt } from "../../../../src/core/base/errors.ts"
 import { parseLooseJson } from "../../../../src/core/base/loose-json.ts"
+import { readNameValueLines } from "../../../../src/core/base/name-value-lines.ts"
 import {
   isJsonObject,
   type JsonObject,
@@ -28,9 +29,7 @@ interface ProgramDocument {
   readonly root: JsonObject
 }
 
-const SECTION = /^(?=[ \t]*\[[^\n]+\][ \t\r]*$)/m
 const LINE = /^([ \t]*(?:export +)?([^\s=:#;[][^\n=:]*?)[ \t]*[=:][ \t]*)(.*?)(?=[ \t\r]*$)/gm
-const QUOTED = /^(["'])(.*)\1[ \t]*(?:[#;].*)?$/
 const LITERAL = /"(?:[^"\\\n]|\\.)*"/g
 const DATE = /^\d{4}-\d\d-\d\d/
 const DEPTH_MAX = 8
@@ -58,38 +57,59 @@ function plainOf(parsed: unknown): JsonObject {
 }
 
 function yamlIn(text: string): JsonObject | null {
-  const document = parseDocument(text, { logLevel: "silent" })
-  if (document.errors.length > 0) return null
-  const root = attempt(() => plainOf(document.toJS()))
+  // The library's own check for duplicate keys takes quadratic time.
+  const document = parseDocument(text, { logLevel: "silent", uniqueKeys: false })
+  let isValid = document.errors.length === 0
+  visit(document, {
+    Map(_, { items }) {
+      const keys = new Set(items.map(({ key }) => (isYamlScalar(key) ? key.value : key)))
+      isValid &&= keys.size === items.length
+    },
+  })
+  const root = isValid ? attempt(() => plainOf(document.toJS())) : null
   return isJsonObject(root) ? root : null
 }
 
+/** Of two lines or sections with the same name, the first one counts. */
 function linesIn(text: string): JsonObject {
-  const entries = text.split(SECTION).flatMap((part): [string, unknown][] => {
-    const section = /^[ \t]*\[([^\n]+)\]/.exec(part)?.[1]
-    const lines = [...part.matchAll(LINE)].map(([, , name = "", value = ""]): [string, unknown] => [
-      name,
-      valueIn(value),
-    ])
-    return section === undefined ? lines : [[section, firstOfEach(lines)]]
-  })
-  return firstOfEach(entries)
+  const root = new Map<string, unknown>()
+  const sections = new Map<string, Map<string, unknown>>()
+  for (const { name, section, value } of readNameValueLines(text).lines) {
+    if (section !== null && !sections.has(section)) sections.set(section, new Map())
+    const within = section === null ? root : (sections.get(section) ?? root)
+    const json = parseJson(value ?? "")
+    if (!within.has(name)) within.set(name, isJsonObject(json) ? json : value)
+  }
+  for (const [name, lines] of sections)
+    if (!root.has(name)) root.set(name, Object.fromEntries(lines))
+  return Object.fromEntries(root)
 }
 
-/** If two lines or sections have the same name, the first one counts. */
-function firstOfEach(entries: readonly (readonly [string, unknown])[]): JsonObject {
-  const found = new Map<string, unknown>()
-  for (const [name, value] of entries) if (!found.has(name)) found.set(name, value)
-  return Object.fromEntries(found)
-}
-
-/** Returns null if the value begins with a quotation mark and the rest is not understood. */
-function valueIn(value: string): unknown {
-  const json = parseJson(value)
-  if (isJsonObject(json) || typeof json === "string") return json
-  const [, mark = "", within = ""] = QUOTED.exec(value) ?? []
-  if (mark === "") return /^["']/.test(value) ? null : value
-  return within.includes(mark) || within.includes("\\") ? null : within
+/**
+ * Returns the first syntax error of a file in the format that its name or its beginning suggests.
+ * Null if there is none. The text is never quoted, because it may hold a token.
+ */
+export function syntaxErrorOf(path: string, text: string): string | null {
+  const plain = text.replace(/^\uFEFF/, "")
+  if (documentOf(plain).format !== "lines") return null
+  if (JSON_START.test(plain)) {
+    const json = parseLooseJson(plain)
+    return json.ok ? null : `is not valid JSON: ${json.problem}`
+  }
+  if (/\.ya?ml$/i.test(path)) {
+    const [error] = parseDocument(plain, { logLevel: "silent", uniqueKeys: false }).errors
+    if (error === undefined) return "is not a YAML mapping with unique keys"
+    const cause = error.code.toLowerCase().replaceAll("_", " ")
+    return `is not valid YAML: line ${error.linePos?.[0].line ?? 1}: ${cause}`
+  }
+  try {
+    if (/\.toml$/i.test(path)) parseToml(plain)
+  } catch (error) {
+    if (error instanceof TomlError) return `is not valid TOML: line ${error.line}`
+  }
+  const { lines, unreadable } = readNameValueLines(plain)
+  const line = unreadable[0] ?? lines.find(({ value }) => value === null)?.number
+  return line === undefined ? null : `has a line that is not understood: line ${line}`
 }
 
 /** Returns the text at a place, which is a JSON Pointer. Undefined if there is none. */
@@ -209,7 +229,7 @@ function* added(
   const end = text.includes("\r\n") ? "\r\n" : "\n"
   const value = format === "toml" ? JSON.stringify(to) : to
   const line = `${name} = ${value}${end}`
-  for (const { 0: section, index } of text.matchAll(/^[ \t]*\[[^\n]+\][ \t\r]*\n/gm)) {
+  for (const { 0: section, index } of text.matchAll(/^\uFEFF?[ \t]*\[[^\n]+\][^\n]*\n/gm)) {
     const from = index + section.length
     yield text.slice(0, from) + line + text.slice(from)
   }

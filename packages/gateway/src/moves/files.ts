@@ -1,42 +1,28 @@
 /** Reads the files of other programs and notes their encoding, so that a change keeps it. */
 
-import { isUtf8 } from "node:buffer"
-import { readFileSync, statSync } from "node:fs"
-
 import { type QuorateError, usageError } from "../../../../src/core/base/errors.ts"
+import { readWithin } from "../../../../src/io/files/read-within.ts"
+import { type DecodedFile, decodeFile } from "../../../../src/io/files/text-encoding.ts"
 
-export interface ProgramText {
-  readonly text: string
-  readonly encoding: BufferEncoding
-}
+export type ProgramText = DecodedFile
 
 /** No program keeps its login in a longer file than this. */
 const BYTES_MAX = 1_048_576
 
-/**
- * Matches the first nine control characters, which no text has. Encrypted files and UTF-16 without
- * a byte order mark contain some of them.
- */
+/** Matches the first nine control characters, which encrypted files contain but no text does. */
 const IS_BINARY = /[^\t-\u{10FFFF}]/u
 
 /** @throws QuorateError `USAGE` if the file isn't text; the system's error. */
 export function readProgramFile(path: string): ProgramText {
-  if (statSync(path).size > BYTES_MAX)
+  const bytes = readWithin(path, BYTES_MAX)
+  if (bytes === null)
     throw usageError("USAGE", `${path} is longer than 1 MB`, "name the program's own file")
-  const bytes = readFileSync(path)
-  const encoding = encodingOf(bytes)
-  const text = bytes.toString(encoding)
-  if (IS_BINARY.test(text) || text.startsWith("-----BEGIN PGP MESSAGE")) throw noText(path)
-  return { text, encoding }
-}
-
-/**
- * In Latin-1 every byte is a character. So a file in any other code page can be read and written
- * back unchanged.
- */
-function encodingOf(bytes: Buffer): BufferEncoding {
-  if (bytes[0] === 0xff && bytes[1] === 0xfe) return "utf16le"
-  return isUtf8(bytes) ? "utf8" : "latin1"
+  const file = decodeFile(bytes)
+  if (IS_BINARY.test(file.text) || file.text.startsWith("-----BEGIN PGP MESSAGE"))
+    throw noText(path)
+  // An odd number of bytes is not UTF-16.
+  if (file.encoding.startsWith("utf16") && bytes.length % 2 === 1) throw noText(path)
+  return file
 }
 
 function noText(path: string): QuorateError {

@@ -42,6 +42,7 @@ import {
 import type { JsonObject } from "../../../../src/core/oauth/json.ts"
 import type { Heir } from "../../../../src/core/ports/commands.ts"
 import { changeFile, draftOf, isTorn } from "../../../../src/io/files/change-file.ts"
+import { encodeFile, type TextEncoding } from "../../../../src/io/files/text-encoding.ts"
 import { removeDraft } from "../../../../src/io/files/name-draft.ts"
 import { machineLock } from "../../../../src/io/machine/lock.ts"
 import { MOVING_LOGIN } from "../../../../src/io/machine/profile.ts"
@@ -80,7 +81,7 @@ const STAYS: ReadonlySet<ErrorCode> = new Set(["DECLINED", "HOST_BUSY"])
 export interface FileChange {
   readonly before: string
   readonly after: string
-  readonly encoding: BufferEncoding
+  readonly encoding: TextEncoding
   readonly edits: readonly Edit[]
   /**
    * The refresh token that was in the file, with the values beside it. Null if this login doesn't
@@ -354,8 +355,8 @@ export async function whileNoneMoves<T>(
 const nameAfter = (name: string, move: Move): string =>
   name === MOVING_LOGIN ? recordName(move.file) : name
 
-const latin1 = (text: string, encoding: BufferEncoding): string =>
-  Buffer.from(text, encoding).toString("latin1")
+const latin1 = (text: string, encoding: TextEncoding): string =>
+  encodeFile({ text, encoding }).toString("latin1")
 
 /**
  * Puts the old text back into a file that was being written in place when the process was killed.

@@ -13,6 +13,7 @@ import {
   type QuorateError,
   retryableError,
 } from "../../../../src/core/base/errors.ts"
+import { onHandover } from "../../../../src/io/files/handover.ts"
 import { lockFile, lockSharedFile } from "../file-lock.ts"
 import { newestToken, recordFolders } from "../record.ts"
 import { limitWait, untilAborted } from "../wait-limit.ts"
@@ -21,8 +22,8 @@ import { journalPath } from "./journal.ts"
 import { noLogin, readTokensOf } from "./read-tokens.ts"
 import { refreshLocked } from "./refresh.ts"
 import { type FileTokens, withoutRefreshToken } from "./token-fields.ts"
-import { isGoodEnough, isValid, type TokenNeed } from "./token-need.ts"
-import { checkWritable, toolFileUnusable } from "./tool-file.ts"
+import { isGoodEnough, isJustRefreshed, isValid, type TokenNeed } from "./token-need.ts"
+import { checkWritable, toolFileUnusable, unreadable } from "./tool-file.ts"
 import type { RefreshFileOptions, TakenTokens, TokenFields, TokenObject } from "./types.ts"
 import { finishLastRefresh, writeToolFile } from "./update-file.ts"
 
@@ -39,7 +40,7 @@ const HANDOVERS_MAX = 3
  *
  * @throws QuorateError `LOGIN_REQUIRED`: the user has to log in. `NO_VALID_TOKEN`, `TIMEOUT`,
  *   `DISCOVERY_FAILED`: try again later, the login is kept. `CLIENT_REFUSED`: the server refuses
- *   the client. `STORE_UNUSABLE`, `STORE_FULL`: the file cannot be written. If the server has
+ *   the client. `STORE_UNUSABLE`, `STORE_FULL`: the file cannot be understood or written. If the server has
  *   answered already, the next call saves its answer.
  */
 export async function refreshFile<T extends object = TokenObject>(
@@ -53,7 +54,9 @@ export async function refreshFile<T extends object = TokenObject>(
   const before = await readTokensOf(file, fields)
   const need: TokenNeed = { minTtlMs, force, rejected, known: before?.accessToken ?? null }
   if (before !== null) {
-    if (isGoodEnough(before, { ...need, known: null })) return before.object as T
+    if (before.problem !== null) throw unreadable(file, before.problem.message, before.problem.hint)
+    const margin = isJustRefreshed(file, before) ? 0 : minTtlMs
+    if (isGoodEnough(before, { ...need, minTtlMs: margin, known: null })) return before.object as T
     if (before.refreshToken === null) return validTokensOrThrow<T>(before, need, noLogin(file))
   } else if (!attempt(() => statSync(journalPath(file)).size)) throw noLogin(file)
   try {
@@ -129,11 +132,11 @@ async function withLocks<T>(
  * => session.login({ tokens, ifNeeded: true }))`. No other process refreshes the file until `take`
  * has resolved. Then the file loses the refresh token that was taken, and keeps everything else.
  *
- * @param take gets the tokens. It has not taken them if it resolves to `false`, or like
- *   `session.login` to another access token, because the session had a login already. Then the
- *   login stays in the file.
- * @returns what `take` has returned. Null if the file has no refresh token, or if `take` has not
- *   taken it.
+ * @param take gets the tokens. The login stays in the file if `session.login` kept a login that the
+ *   session already had. If no session got the tokens, it stays if `take` throws or resolves to
+ *   `false`.
+ * @returns what `take` has returned. Null if the file has no refresh token, or if it stays there.
+ * @throws what `take` throws, unchanged; otherwise like {@link refreshFile}.
  */
 export async function takeFromFile<T>(
   path: string,
@@ -143,28 +146,48 @@ export async function takeFromFile<T>(
   checkOptions(path, options)
   const { fields = {} } = options
   const file = realPath(path)
-  return withinTimeout(options, (limit) =>
+  const result = await withinTimeout(options, (limit) =>
     withLocks(file, limit, async ([journal]) => {
       await finishLastRefresh(file, fields, journal)
       for (let tries = 0; tries < HANDOVERS_MAX; tries += 1) {
         const tokens = await readTokensOf(file, fields)
+        if (tokens === null && noLogin(file).kind === "store") throw noLogin(file)
         if (tokens?.refreshToken == null) return null
         checkWritable(file)
         const { accessToken, endsAtMs, object, refreshToken } = tokens
-        const taken = await take({
+        const { isTaken, settled } = await handOver(take, {
           ...object,
           access_token: accessToken,
           refresh_token: newestToken(recordFolders(), refreshToken),
           ...(endsAtMs !== null && { expires_at: Math.floor(endsAtMs / 1_000) }),
         })
-        const { accessToken: used = accessToken } = (taken ?? {}) as { accessToken?: unknown }
-        if (taken === false || used !== accessToken) return null
-        // An older version of the tool may have refreshed or logged in. Then hand that over, too.
-        if (await removeToken(file, fields, refreshToken)) return taken
+        const isRemoved = isTaken && (await removeToken(file, fields, refreshToken))
+        if (isRemoved || settled.status === "rejected") return settled
+        if (!isTaken) return null
+        // An older version of the tool has refreshed or logged in. Hand that login over, too.
       }
       return null
     }),
   )
+  // Thrown here, so that it is not mistaken for an error of the file or for the timeout.
+  if (result?.status === "rejected") throw result.reason
+  return result === null ? null : result.value
+}
+
+/** Runs `take`, and finds out whether the login now belongs to it. */
+async function handOver<T>(
+  take: (tokens: TakenTokens) => Promise<T>,
+  tokens: TakenTokens,
+): Promise<{ readonly isTaken: boolean; readonly settled: PromiseSettledResult<T> }> {
+  const reports: boolean[] = []
+  const stop = onHandover(tokens.refresh_token, (isTaken) => reports.push(isTaken))
+  const [settled] = await Promise.allSettled([Promise.resolve(tokens).then(take)])
+  stop()
+  if (reports.length > 0) return { isTaken: reports.includes(true), settled }
+  if (settled.status === "rejected" || settled.value === false) return { isTaken: false, settled }
+  // Sessions before 0.6.0 report nothing. They return their cached token if they keep their login.
+  const { accessToken, source } = (settled.value ?? {}) as Readonly<Record<string, unknown>>
+  return { isTaken: source !== "cache" || accessToken === tokens.access_token, settled }
 }
 
 /** @returns false if the file has another refresh token by now, which stays. */

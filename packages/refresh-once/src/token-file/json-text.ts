@@ -1,107 +1,69 @@
 /**
- * Changes single members of an object in a JSON text and leaves every other character as it is: the
- * order, the indentation, and numbers that JavaScript cannot hold.
- *
- * `adopt` changes values with `moves/documents.ts`, which reads four formats. `quorate/file` can't
- * use that code, because it depends on other packages and can't add a member to a JSON object.
+ * Changes single members of an object in a JSON text and leaves every other character as it is:
+ * the order, the indentation, comments, and numbers that JavaScript cannot hold.
  */
 
-interface Member {
-  readonly name: string
-  /** Where the name begins and ends. In a list, both are where the value begins. */
-  readonly from: number
-  readonly nameEnd: number
-  /** Where the value begins and ends. */
-  readonly start: number
-  readonly end: number
-}
-
-/** A whole string, a bracket, or anything between them. */
-const PART = /"[^"\\]*(?:\\.[^"\\]*)*"|[{[]|[\]}]|[^\s"{}[\],:]+|[\s,:]+/y
+import { type MemberSpan, parseJsonFile } from "../../../../src/core/base/loose-json.ts"
+import { isJsonObject, pointedAt } from "../../../../src/core/oauth/json.ts"
 
 /**
- * @param text valid JSON.
- * @param path names of the members that lead to the object. Members of a list have numbers.
+ * @param at a JSON Pointer to the object.
  * @param changes the new values by name. Undefined removes the member. A new name is added at the
  *   end.
- * @returns null if there is no object at `path`.
+ * @returns null if there is no object at `at`.
  */
 export function withMembers(
   text: string,
-  path: readonly string[],
+  at: string | undefined,
   changes: Readonly<Record<string, unknown>>,
 ): string | null {
-  let at = skipSpace(text, 0)
-  for (const name of path) {
-    const member = /[{[]/.test(text[at] ?? "") ? lastOf(membersOf(text, at), name) : undefined
-    if (member === undefined) return null
-    at = member.start
-  }
-  if (text[at] !== "{") return null
   let changed = text
-  for (const [name, value] of Object.entries(changes))
-    changed = withMember(changed, at, name, value)
+  for (const [name, value] of Object.entries(changes)) {
+    const parsed = parseJsonFile(changed)
+    const object = parsed.ok ? pointedAt(parsed.value.root, at) : undefined
+    const span = parsed.ok && isJsonObject(object) ? parsed.value.spans.get(object) : undefined
+    if (span === undefined) return null
+    changed = withMember(changed, span.start, span.members, name, value)
+  }
   return changed
 }
 
-function withMember(text: string, at: number, name: string, value: unknown): string {
-  const members = membersOf(text, at)
-  const member = lastOf(members, name)
-  if (value === undefined) return member === undefined ? text : without(text, members, member)
-  const json = JSON.stringify(value)
-  if (member !== undefined) return text.slice(0, member.start) + json + text.slice(member.end)
-  const last = members.at(-1)
+function withMember(
+  text: string,
+  objectStart: number,
+  members: readonly MemberSpan[],
+  name: string,
+  value: unknown,
+): string {
+  const splice = (from: number, to: number, inserted = ""): string =>
+    text.slice(0, from) + inserted + text.slice(to)
+  // Of two members with the same name, the last one counts.
+  const index = members.map((one) => one.name).lastIndexOf(name)
+  const [member, next, last] = [members[index], members[index + 1], members.at(-1)]
+  if (value === undefined) {
+    if (member === undefined) return text
+    if (member.comma !== null) {
+      const isAdjacent = next !== undefined && text.slice(member.comma + 1, next.from).trim() === ""
+      return splice(member.from, isAdjacent ? next.from : member.comma + 1)
+    }
+    const comma = members[index - 1]?.comma ?? member.from
+    // A comment between the comma and the member stays.
+    const between = text.slice(comma + 1, member.from)
+    return splice(comma, member.end, between.trim() === "" ? "" : between)
+  }
+  if (member !== undefined) return splice(member.start, member.end, asciiJson(value))
   if (last === undefined)
-    return `${text.slice(0, at + 1)}${JSON.stringify(name)}:${json}${text.slice(at + 1)}`
-  // Give the new member the same spaces as the one before it.
-  const before = /\s*$/.exec(text.slice(0, last.from))?.[0] ?? ""
+    return splice(objectStart + 1, objectStart + 1, `${asciiJson(name)}:${asciiJson(value)}`)
+  // Give the new member the same spacing as the one before it.
+  const indent = text.slice(text.slice(0, last.from).trimEnd().length, last.from)
   const colon = text.slice(last.nameEnd, last.start)
-  const added = `,${before}${JSON.stringify(name)}${colon}${json}`
-  return text.slice(0, last.end) + added + text.slice(last.end)
+  return splice(last.end, last.end, `,${indent}${asciiJson(name)}${colon}${asciiJson(value)}`)
 }
 
-function without(text: string, members: readonly Member[], member: Member): string {
-  const index = members.indexOf(member)
-  const [previous, next] = [members[index - 1], members[index + 1]]
-  if (next !== undefined) return text.slice(0, member.from) + text.slice(next.from)
-  return text.slice(0, previous?.end ?? member.from) + text.slice(member.end)
-}
-
-/** Returns the last member with this name, because `JSON.parse` uses that one too. */
-function lastOf(members: readonly Member[], name: string): Member | undefined {
-  return members.filter((member) => member.name === name).at(-1)
-}
-
-/** @param at where the object begins, or a list, whose members have their numbers as names. */
-function membersOf(text: string, at: number): readonly Member[] {
-  const members: Member[] = []
-  const isList = text[at] === "["
-  let from = skipSpace(text, at + 1)
-  while (isList ? (text[from] ?? "]") !== "]" : text[from] === '"') {
-    const nameEnd = isList ? from : endOfValue(text, from)
-    const start = isList ? from : skipSpace(text, skipSpace(text, nameEnd) + 1)
-    const end = endOfValue(text, start)
-    const name = isList ? `${members.length}` : (JSON.parse(text.slice(from, nameEnd)) as string)
-    members.push({ name, from, nameEnd, start, end })
-    from = skipSpace(text, end)
-    if (text[from] === ",") from = skipSpace(text, from + 1)
-  }
-  return members
-}
-
-function endOfValue(text: string, start: number): number {
-  let depth = 0
-  PART.lastIndex = start
-  for (;;) {
-    const part = PART.exec(text)?.[0]
-    if (part === undefined) return text.length
-    if (part === "{" || part === "[") depth += 1
-    else if (part === "}" || part === "]") depth -= 1
-    if (depth === 0) return PART.lastIndex
-  }
-}
-
-function skipSpace(text: string, at: number): number {
-  // A byte order mark counts as a space.
-  return text.length - text.slice(at).trimStart().length
+/** Escapes all characters beyond ASCII, because the file's encoding may not have them. */
+function asciiJson(value: unknown): string {
+  return JSON.stringify(value).replaceAll(
+    /[\u0080-\uffff]/g,
+    (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, "0")}`,
+  )
 }

@@ -1,11 +1,11 @@
 /** Reads the tokens in the tool's file, which another program may be writing. */
 
-import { existsSync } from "node:fs"
 import { setTimeout as pause } from "node:timers/promises"
 
 import { QuorateError, quote } from "../../../../src/core/base/errors.ts"
-import { type FileTokens, readFileTokens } from "./token-fields.ts"
-import { readToolFile } from "./tool-file.ts"
+import { parseJsonFile } from "../../../../src/core/base/loose-json.ts"
+import { type FileTokens, hintAtLogin, readFileTokens } from "./token-fields.ts"
+import { readToolFile, unreadable } from "./tool-file.ts"
 import type { TokenFields } from "./types.ts"
 
 /**
@@ -32,13 +32,18 @@ export async function readTokensOf(path: string, fields: TokenFields): Promise<R
   return null
 }
 
+/** The error for a file without a refresh token, or with a syntax error that may hide one. */
 export function noLogin(path: string): QuorateError {
+  const text = readToolFile(path)?.text
+  const parsed = text === undefined || text.trim() === "" ? null : parseJsonFile(text)
+  if (parsed?.ok === false) return unreadable(path, parsed.problem, "a token file must be JSON")
   const name = quote(path, 256)
-  const message = existsSync(path)
-    ? `${name} has no login, or isn't complete JSON`
-    : `there is no file ${name}`
+  const message = text === undefined ? `there is no file ${name}` : `${name} has no login`
+  const hint =
+    hintAtLogin(text ?? "") ??
+    "log in first, and name the JSON file in which the tool keeps its tokens"
   return new QuorateError("LOGIN_REQUIRED", "login", message, {
-    hint: "log in first, and name the JSON file in which the tool keeps its tokens",
+    hint,
     statusCause: "no_credentials",
   })
 }

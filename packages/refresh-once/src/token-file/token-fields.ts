@@ -4,25 +4,24 @@
  */
 
 import { quote, usageError } from "../../../../src/core/base/errors.ts"
+import { parseJsonFile } from "../../../../src/core/base/loose-json.ts"
 import {
   ASSUMED_LIFETIME_SECONDS,
-  ISSUE_TIME_FIELDS,
-  EXPIRY_FIELDS,
   expiryOfSavedToken,
-  LIFETIME_FIELDS,
   secondsLeft,
+  TIME_SECONDS_MIN,
 } from "../../../../src/core/oauth/answers/lifetime.ts"
 import { readTokens } from "../../../../src/core/oauth/answers/tokens.ts"
+import { isJsonObject, type JsonObject, pointedAt } from "../../../../src/core/oauth/json.ts"
 import {
-  isJsonObject,
-  type JsonObject,
-  parseJson,
-  pathOf,
-  plainName,
-  pointedAt,
-} from "../../../../src/core/oauth/json.ts"
+  prefixedRefreshNames,
+  type SavedNames,
+  savedNames,
+  withStandardNames,
+} from "../../../../src/core/oauth/saved-tokens.ts"
 import type { TokenResponse } from "../../../../src/core/oauth/types.ts"
 import { withMembers } from "./json-text.ts"
+import { resolveLocalTime, timeLike } from "./saved-time.ts"
 import type { TokenFields } from "./types.ts"
 
 /** The tokens in a file. */
@@ -31,9 +30,19 @@ export interface FileTokens {
   readonly object: JsonObject
   /** "" if there is none. */
   readonly accessToken: string
+  readonly tokenType: string
   readonly refreshToken: string | null
-  /** When the access token ends, epoch ms. Null if nothing in the file says so. */
+  /** When the access token expires, epoch ms. Null if nothing in the file says so. */
   readonly endsAtMs: number | null
+  /** True if the expiry has no time zone and was read as UTC. */
+  readonly lacksZone: boolean
+  /** Why the file can't be refreshed although it may have a login. */
+  readonly problem: FieldProblem | null
+}
+
+export interface FieldProblem {
+  readonly message: string
+  readonly hint: string
 }
 
 /** New tokens from the server. */
@@ -48,22 +57,16 @@ export interface NewTokens extends Pick<
 }
 
 /**
- * A larger number isn't a time in seconds, but in ms or a smaller unit. Unix seconds have only ten
- * digits until the year 2286.
- */
-const UNIX_SECONDS_MAX = 99_999_999_999
-/**
- * An `expires_in` from this number on is more than 30 years. So it isn't a lifetime, but a time in
- * Unix seconds.
- */
-const TIME_SECONDS_MIN = 1_000_000_000
-
-/**
- * The end or the lifetime of the whole login, in the names that servers and tools use, such as
+ * The expiry or the lifetime of the whole login, in the names that servers and tools use, such as
  * `refresh_token_expires_at`, `refreshExpiresIn` or `x_refresh_token_expires_in`.
  */
 const REFRESH_TIME =
   /^x?(?:refresh(?:token)?|authorization)(?:expir(?:es|y|ation)(?:at|on|in|date|time|inseconds)?|timeout|validuntil|exp)$/
+
+function rootOf(text: string): unknown {
+  const parsed = parseJsonFile(text)
+  return parsed.ok ? parsed.value.root : undefined
+}
 
 /**
  * @param modifiedAtMs when the file was written. If the file contains only a lifetime, the lifetime
@@ -76,81 +79,138 @@ export function readFileTokens(
   modifiedAtMs: number,
   fields: TokenFields,
 ): FileTokens | null {
-  const whole = parseJson(text.trim())
+  const whole = rootOf(text)
   if (whole === undefined) return null
-  const object = pointedAt(whole, fields.at)
-  if (object === undefined && isJsonObject(whole)) return { ...EMPTY, object: {} }
+  const found = pointedAt(whole, fields.at)
+  const object = found === undefined && isJsonObject(whole) ? {} : found
   if (!isJsonObject(object)) {
-    const message = `there is no JSON object at ${quote(fields.at ?? "", 128)} in the token file`
-    throw usageError("INVALID_OPTIONS", message, "check `fields.at`")
+    const message =
+      fields.at === undefined
+        ? "the token file holds a list"
+        : `there is no JSON object at ${quote(fields.at, 128)} in the token file`
+    throw usageError("INVALID_OPTIONS", message, hintAtLogin(text) ?? "check `fields.at`")
   }
-  const names = namesIn(object, fields)
-  const { [names.access]: access, [names.refresh]: refresh } = object
-  const ends = fields.expiresAt === undefined ? {} : { expires_at: object[fields.expiresAt] }
-  const { lifetime, tokens } = readTokens({ ...object, ...ends, access_token: access })
+  const names = savedNames(object, fields)
+  const times = [...names.expiry, ...names.issued].map((name) => [
+    name,
+    resolveLocalTime(object[name], fields.time, modifiedAtMs),
+  ])
+  const standard = withStandardNames({ ...object, ...Object.fromEntries(times) }, fields)
+  const access = names.access === undefined ? undefined : object[names.access]
+  const refresh = names.refresh === undefined ? undefined : object[names.refresh]
+  const trimmed = typeof access === "string" ? access.trim() : ""
+  const { lifetime, tokens } = readTokens({ ...standard, access_token: trimmed })
   const seconds = secondsLeft(lifetime, modifiedAtMs)
+  const endsAtMs =
+    expiryOfSavedToken(lifetime) ?? (seconds === null ? null : modifiedAtMs + seconds * 1_000)
+  // An expiry that can't be read, or has an unknown name, must not count as "never expires".
+  const mayHaveExpired = lifetime.fault !== null || Object.keys(object).some(mayNameExpiry)
   return {
     object,
     accessToken: tokens.accessToken,
-    refreshToken: typeof refresh === "string" && refresh !== "" ? refresh : null,
-    endsAtMs:
-      expiryOfSavedToken(lifetime) ?? (seconds === null ? null : modifiedAtMs + seconds * 1_000),
+    tokenType: tokens.tokenType,
+    refreshToken: (typeof refresh === "string" && refresh.trim()) || null,
+    endsAtMs: endsAtMs ?? (mayHaveExpired && refresh && !isUnset(object, names) ? 0 : null),
+    lacksZone: lifetime.lacksZone,
+    problem: problemOf(object, names, fields, lifetime.fault !== null && endsAtMs === null),
   }
 }
 
-const EMPTY = { accessToken: "", refreshToken: null, endsAtMs: null }
+const mayNameExpiry = (name: string): boolean => /expir/i.test(name) && !/refresh/i.test(name)
 
-/** Returns the file's text with new tokens, or null if the object is gone. */
-export function withNewTokens(text: string, fields: TokenFields, tokens: NewTokens): string | null {
-  const object = pointedAt(parseJson(text.trim()), fields.at)
+/** True if the file says that its token does not expire, as in `"expires_at": null`. */
+function isUnset(object: JsonObject, { expiry, lifetime }: SavedNames): boolean {
+  const known = [...expiry, ...lifetime]
+  return known.length > 0 && known.every((name) => object[name] === null)
+}
+
+function problemOf(
+  object: JsonObject,
+  names: SavedNames,
+  fields: TokenFields,
+  hasBadExpiry: boolean,
+): FieldProblem | null {
+  const named = (name: string | undefined): string => quote(name ?? "", 64)
+  const keys = Object.keys(object)
+  if (names.refresh === undefined) {
+    const [first, second] = prefixedRefreshNames(object)
+    if (second === undefined || names.access !== undefined) return null
+    const message = `it has several refresh tokens, such as ${named(first)} and ${named(second)}`
+    return { message, hint: "name one with `fields.refreshToken` and `fields.accessToken`" }
+  }
+  const refresh = object[names.refresh] ?? ""
+  if (typeof refresh !== "string")
+    return { message: `${named(names.refresh)} is not a string`, hint: "correct the file" }
+  const badExpiry = names.expiry.find((name) => object[name] !== "" && object[name] !== null)
+  if (hasBadExpiry && badExpiry !== undefined && fields.time === undefined) {
+    const message = `${named(badExpiry)} is neither Unix time nor a date such as 2030-01-31T12:00:00Z`
+    return { message, hint: "correct it, or let a refresh replace it by setting `fields.time`" }
+  }
+  // A refresh would renew the expiry, and leave the expired token under its unknown name.
+  const unknown = keys.find(
+    (name) => /token$/i.test(name) && !/refresh|id.?token/i.test(name) && object[name] !== "",
+  )
+  if (names.access !== undefined || names.expiry.length === 0 || unknown === undefined) return null
+  const message = `it has no access_token, but ${named(unknown)}`
+  return { message, hint: "name the access token's field with `fields.accessToken`" }
+}
+
+/** Returns a hint with the place of the file's first login. Null if it has none below its root. */
+export function hintAtLogin(text: string): string | null {
+  const at = find(rootOf(text), "", (object) => savedNames(object).refresh !== undefined)
+  return at ? `the file has a login at another place: set \`fields.at\` ${quote(at, 128)}` : null
+}
+
+/**
+ * Returns the file's text with new tokens, or null if the object is gone.
+ *
+ * @param modifiedAtMs when the file was written.
+ */
+export function withNewTokens(
+  text: string,
+  fields: TokenFields,
+  tokens: NewTokens,
+  modifiedAtMs: number = tokens.issuedAtMs,
+): string | null {
+  const object = pointedAt(rootOf(text), fields.at)
   if (!isJsonObject(object)) return null
   const { accessToken, idToken, issuedAtMs, refreshToken, scope } = tokens
   const { refreshExpiresInSeconds: refreshSeconds } = tokens
   const seconds = tokens.expiresInSeconds ?? ASSUMED_LIFETIME_SECONDS
   const endsAtMs = issuedAtMs + seconds * 1_000
-  const names = namesIn(object, fields)
-  const changes: Record<string, unknown> = { [names.access]: accessToken }
-  if (refreshToken !== null) changes[names.refresh] = refreshToken
-  let hasEnd = false
+  const names = savedNames(object, fields)
+  const changes: Record<string, unknown> = { [names.access ?? "access_token"]: accessToken }
+  if (refreshToken !== null) changes[names.refresh ?? "refresh_token"] = refreshToken
   for (const [name, value] of Object.entries(object)) {
-    const old = typeof value === "string" ? Number(value) : value
-    const isTime =
-      hasNameOf(name, LIFETIME_FIELDS) && typeof old === "number" && old >= TIME_SECONDS_MIN
-    if (
-      name === fields.expiresAt ||
-      isTime ||
-      (fields.expiresAt === undefined && hasNameOf(name, EXPIRY_FIELDS))
-    ) {
-      changes[name] = timeLike(value, endsAtMs, fields.time)
-      hasEnd = true
-    } else if (hasNameOf(name, LIFETIME_FIELDS))
-      changes[name] = typeof value === "string" ? String(seconds) : seconds
-    else if (hasNameOf(name, ISSUE_TIME_FIELDS))
-      changes[name] = timeLike(value, issuedAtMs, fields.time)
-    else if (refreshSeconds != null && REFRESH_TIME.test(plainName(name)))
-      // The tool would ask for a new login at the old login's end.
-      changes[name] =
-        /in(?:seconds)?$|timeout$/.test(plainName(name)) && !(Number(value) >= TIME_SECONDS_MIN)
-          ? typeof value === "string"
-            ? String(refreshSeconds)
-            : refreshSeconds
-          : timeLike(value, issuedAtMs + refreshSeconds * 1_000, fields.time)
-    else if (hasNameOf(name, ["id_token"]) && idToken !== undefined) changes[name] = idToken
-    else if (hasNameOf(name, ["scope"]) && typeof value === "string" && scope !== null)
-      changes[name] = scope
+    const plain = names.plain(name)
+    const time = (atMs: number): unknown => timeLike(value, atMs, fields.time, modifiedAtMs)
+    const duration = (length: number): unknown => (typeof value === "string" ? `${length}` : length)
+    if (names.expiry.includes(name)) changes[name] = time(endsAtMs)
+    else if (names.lifetime.includes(name)) changes[name] = duration(seconds)
+    else if (names.issued.includes(name)) changes[name] = time(issuedAtMs)
+    else if (refreshSeconds != null && REFRESH_TIME.test(plain)) {
+      // Otherwise the tool would ask for a new login at the old expiry.
+      const isDuration =
+        /in(?:seconds)?$|timeout$/.test(plain) && !(Number(value) >= TIME_SECONDS_MIN)
+      changes[name] = isDuration
+        ? duration(refreshSeconds)
+        : time(issuedAtMs + refreshSeconds * 1_000)
+    } else if (plain === "idtoken" && idToken !== undefined) changes[name] = idToken
+    else if (plain === "scope" && typeof value === "string" && scope !== null) changes[name] = scope
   }
   // A lifetime alone isn't enough. It counts from the time of the file, which changes when the file
   // is written for another reason.
-  if (!hasEnd)
-    changes[fields.expiresAt ?? "expires_at"] = timeLike(undefined, endsAtMs, fields.time)
-  return withMembers(text, pathOf(fields.at), changes)
+  if (names.expiry.length === 0)
+    changes[fields.expiresAt ?? "expires_at"] = timeLike(undefined, endsAtMs, fields.time, endsAtMs)
+  return withMembers(text, fields.at, changes)
 }
 
 /** Returns the file's text without its refresh token, or null if the object is gone. */
 export function withoutRefreshToken(text: string, fields: TokenFields): string | null {
-  const object = pointedAt(parseJson(text.trim()), fields.at)
+  const object = pointedAt(rootOf(text), fields.at)
   if (!isJsonObject(object)) return null
-  return withMembers(text, pathOf(fields.at), { [namesIn(object, fields).refresh]: undefined })
+  const { refresh = "refresh_token" } = savedNames(object, fields)
+  return withMembers(text, fields.at, { [refresh]: undefined })
 }
 
 /**
@@ -162,58 +222,22 @@ export function placeOf(
   fields: TokenFields,
   isWanted: (refreshToken: string) => boolean,
 ): string | null {
-  const has = (value: unknown): boolean =>
-    isJsonObject(value) &&
-    Object.values(value).some((one) => typeof one === "string" && isWanted(one))
-  const find = (value: unknown, at: string): string | null => {
-    if (has(value)) return at
-    if (typeof value !== "object" || value === null) return null
-    for (const [name, member] of Object.entries(value)) {
-      const place = find(member, `${at}/${name.replaceAll("~", "~0").replaceAll("/", "~1")}`)
-      if (place !== null) return place
-    }
-    return null
+  const has = (object: JsonObject): boolean =>
+    Object.values(object).some(
+      (one) => typeof one === "string" && (isWanted(one) || isWanted(one.trim())),
+    )
+  const whole = rootOf(text)
+  const own = pointedAt(whole, fields.at)
+  return isJsonObject(own) && has(own) ? (fields.at ?? "") : find(whole, "", has)
+}
+
+/** Returns a JSON Pointer to the first object that passes the test. */
+function find(value: unknown, at: string, test: (object: JsonObject) => boolean): string | null {
+  if (isJsonObject(value) && test(value)) return at
+  if (typeof value !== "object" || value === null) return null
+  for (const [name, member] of Object.entries(value)) {
+    const place = find(member, `${at}/${name.replaceAll("~", "~0").replaceAll("/", "~1")}`, test)
+    if (place !== null) return place
   }
-  const whole = parseJson(text.trim())
-  return has(pointedAt(whole, fields.at)) ? (fields.at ?? "") : find(whole, "")
-}
-
-function namesIn(
-  object: JsonObject,
-  fields: TokenFields,
-): { readonly access: string; readonly refresh: string } {
-  const find = (...wanted: readonly string[]): string | undefined =>
-    wanted.flatMap((one) => Object.keys(object).filter((name) => hasNameOf(name, [one])))[0]
-  return {
-    access: fields.accessToken ?? find("access_token", "token") ?? "access_token",
-    refresh: fields.refreshToken ?? find("refresh_token") ?? "refresh_token",
-  }
-}
-
-/**
- * True if the name is one of the wanted ones in any spelling: `expiresAt` and `expires-at` count as
- * `expires_at`.
- */
-function hasNameOf(name: string, wanted: readonly string[]): boolean {
-  return wanted.some((one) => plainName(one) === plainName(name))
-}
-
-/** Returns a time in the same form as the value that it replaces. */
-function timeLike(old: unknown, atMs: number, form: TokenFields["time"]): unknown {
-  const number = typeof old === "string" && /^\d+(?:\.\d+)?$/.test(old.trim()) ? Number(old) : old
-  if (form === "iso" || (form === undefined && typeof number === "string"))
-    return dateLike(number, atMs)
-  let unit = form === "milliseconds" ? 1 : 1_000
-  // Some files have milliseconds, microseconds or nanoseconds.
-  if (form === undefined && typeof number === "number")
-    for (let rest = number; rest > UNIX_SECONDS_MAX; rest /= 1_000) unit /= 1_000
-  const time = Math.floor(atMs / unit)
-  return typeof old === "string" && typeof number === "number" ? String(time) : time
-}
-
-function dateLike(old: unknown, atMs: number): string {
-  const date = new Date(atMs)
-  if (typeof old === "string" && old.endsWith("GMT")) return date.toUTCString()
-  const text = date.toISOString()
-  return typeof old === "string" && !/\.\d/.test(old) ? text.replace(/\.\d+/, "") : text
+  return null
 }

@@ -1,5 +1,8 @@
 /** Decides whether the token in a file is good enough for a caller. */
 
+import { statSync } from "node:fs"
+
+import { journalPath } from "./journal.ts"
 import type { FileTokens } from "./token-fields.ts"
 
 export interface TokenNeed {
@@ -24,4 +27,23 @@ export function isGoodEnough(tokens: FileTokens, need: TokenNeed): boolean {
 /** A token whose end is unknown counts as valid until an API refuses it. */
 export function isValid({ accessToken, endsAtMs }: FileTokens, minTtlMs = 0): boolean {
   return accessToken !== "" && (endsAtMs === null || endsAtMs - Date.now() > minTtlMs)
+}
+
+/** As in a session, `minTtlMs` alone does not replace a token that is younger than this. */
+const HOLD_MS = 60_000
+/** A refresh clears its journal within this time after it has written the file. */
+const JOURNAL_LAG_MS = 2_000
+
+/**
+ * True if a refresh has just written this token, and less than half of its lifetime has passed.
+ * Another refresh would not bring a token that lives much longer.
+ */
+export function isJustRefreshed(file: string, { endsAtMs }: FileTokens): boolean {
+  const [written, journal] = [file, journalPath(file)].map((path) =>
+    statSync(path, { throwIfNoEntry: false }),
+  )
+  if (written === undefined || journal?.size !== 0 || endsAtMs === null) return false
+  const lagMs = journal.mtimeMs - written.mtimeMs
+  const ageMs = Math.abs(Date.now() - written.mtimeMs)
+  return lagMs >= 0 && lagMs < JOURNAL_LAG_MS && ageMs < Math.min(HOLD_MS, endsAtMs - Date.now())
 }

@@ -3,10 +3,15 @@
  * at the same time, and older versions of the tool don't know the lock.
  */
 
-import { accessSync, closeSync, constants, fstatSync, openSync, readFileSync } from "node:fs"
+import { accessSync, closeSync, constants, fstatSync, openSync } from "node:fs"
 import { dirname } from "node:path"
 
 import { codeOf, QuorateError, quote } from "../../../../src/core/base/errors.ts"
+import { readWithin } from "../../../../src/io/files/read-within.ts"
+import { decodeFile } from "../../../../src/io/files/text-encoding.ts"
+
+/** Some tools keep their history in the same file as their tokens. */
+const MEGABYTES_MAX = 4
 
 export interface ToolFile {
   readonly text: string
@@ -19,7 +24,8 @@ export function readToolFile(path: string): ToolFile | null {
     const descriptor = openSync(path, "r")
     try {
       const modifiedAtMs = fstatSync(descriptor).mtimeMs
-      return { text: readFileSync(descriptor, "utf8"), modifiedAtMs }
+      const bytes = readWithin(descriptor, MEGABYTES_MAX * 1_048_576)
+      if (bytes !== null) return { text: decodeFile(bytes).text, modifiedAtMs }
     } finally {
       closeSync(descriptor)
     }
@@ -27,6 +33,14 @@ export function readToolFile(path: string): ToolFile | null {
     if (codeOf(error) === "ENOENT") return null
     throw toolFileUnusable(path, "cannot be read", error)
   }
+  const hint = "name the file in which the tool keeps its tokens"
+  throw unreadable(path, `it is larger than ${MEGABYTES_MAX} MB`, hint)
+}
+
+/** The error for a file whose content can't be understood. It may still hold a login. */
+export function unreadable(path: string, problem: string, hint: string): QuorateError {
+  const message = `${quote(path, 256)} cannot be used: ${problem}`
+  return new QuorateError("STORE_UNUSABLE", "store", message, { hint })
 }
 
 /**

@@ -19,8 +19,13 @@ export interface TokenFields {
   readonly refreshToken?: string | undefined
   /** When the access token ends. @defaultValue `expires_at` and the other names in use */
   readonly expiresAt?: string | undefined
-  /** How a time is written. @defaultValue as the file has it, and `seconds` where it has none */
-  readonly time?: "seconds" | "milliseconds" | "iso" | undefined
+  /**
+   * How a time is written. With `local`, an ISO date without a time zone is in local time instead
+   * of UTC.
+   *
+   * @defaultValue as the file has it, and `seconds` where it has none
+   */
+  readonly time?: "seconds" | "milliseconds" | "iso" | "local" | undefined
 }
 
 /** Where the tokens come from, and the client they belong to. */
@@ -46,7 +51,11 @@ export interface TokenServer {
 }
 
 export interface RefreshFileOptions extends TokenServer {
-  /** Refreshes a token that ends sooner than this, in ms. @defaultValue 60_000 */
+  /**
+   * Refreshes a token that expires sooner than this, in ms, unless it has just been refreshed.
+   *
+   * @defaultValue 60_000
+   */
   readonly minTtlMs?: number | undefined
   /**
    * The access token that an API has just refused with 401. If the file still has this token, it is
@@ -113,7 +122,7 @@ export interface RefreshFileError extends Error {
     | "TIMEOUT" // no token came within `timeoutMs`; the login is kept
     | "DISCOVERY_FAILED" // the server's metadata cannot be used: check `issuer`
     | "CLIENT_REFUSED" // the server refuses the client: check `clientId` and `clientSecret`
-    | "STORE_UNUSABLE" // the file cannot be read, written or locked; the login is kept
+    | "STORE_UNUSABLE" // the file cannot be read, understood, written or locked; the login is kept
     | "STORE_FULL" // the disk is full
     | "INVALID_OPTIONS"
     | "INTERNAL" // a defect

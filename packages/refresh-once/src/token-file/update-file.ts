@@ -34,7 +34,10 @@ export async function saveTokens(
       // The file may have several logins, and this one may not be the caller's.
       const at = placeOf(text, fields, (token) => refreshTokenHash(token) === sent)
       if (at === null) return
-      const after = answer === undefined ? text : withNewTokens(text, { ...fields, at }, answer)
+      const after =
+        answer === undefined
+          ? text
+          : withNewTokens(text, { ...fields, at }, answer, file.modifiedAtMs)
       if (after === null || after === file.text || writeToolFile(path, file.text, after)) return
     }
     await pause(LOOK_MS)

@@ -6,7 +6,7 @@
  * machine's clock. A file may be old, so there a date is better than a number of seconds.
  */
 
-import { parseHttpDate, parseIsoDate, type ReadTime } from "../dates.ts"
+import { parseHttpDate, parseDate, type ReadTime } from "../dates.ts"
 import { type Fields, type JsonObject, objectOf, parseJson } from "../json.ts"
 import { decodeBase64Url, decodeUtf8 } from "../text.ts"
 
@@ -49,12 +49,12 @@ const LIFETIME_SECONDS_MAX = 3_153_600_000
  * Thirty years. Some servers write a time in Unix seconds into `expires_in`. A number larger than
  * this is such a time.
  */
-const TIME_SECONDS_MIN = 1_000_000_000
+export const TIME_SECONDS_MIN = 1_000_000_000
 /**
  * Tells seconds from milliseconds: until the year 2286, a time in Unix seconds has ten digits, and
  * one in milliseconds has thirteen.
  */
-const UNIX_SECONDS_MAX = 99_999_999_999
+export const UNIX_SECONDS_MAX = 99_999_999_999
 
 export function readLifetime(fields: Fields, accessToken: string): Lifetime {
   const [lifetime] = fields(...LIFETIME_FIELDS)
@@ -170,7 +170,7 @@ function numberedTime(value: unknown): number | null {
 function writtenTime(value: unknown): ReadTime | null {
   if (typeof value !== "string") return null
   const httpMs = parseHttpDate(value.trim())
-  const time = httpMs === null ? parseIsoDate(value.trim()) : { ms: httpMs, hasZone: true }
+  const time = httpMs === null ? parseDate(value.trim()) : { ms: httpMs, hasZone: true }
   // Go writes the year 1 if there is no time.
   return time === null ? null : { ...time, ms: Math.max(0, time.ms) }
 }

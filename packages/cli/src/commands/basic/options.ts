@@ -82,6 +82,11 @@ function addForPrograms(program: Command, context: () => Context): void {
     .option("--client-secret-file <file>", "file that holds the client's secret; - for stdin")
     .option("--at <place>", "where the file has its tokens, such as /user or /accounts/0")
     .option(
+      "--field <name=value>",
+      "the file's name for access_token, refresh_token or expires_at, or time=local; repeatable",
+      (text: string, earlier: readonly string[] | undefined) => [...(earlier ?? []), text],
+    )
+    .option(
       "--min-ttl <time>",
       "how long the token must still live: seconds, or 5m (default: 60)",
       durationBetween(0, 366 * DAY_MS),

@@ -3,14 +3,15 @@
  * necessary.
  */
 
+import { statSync } from "node:fs"
+
 import { isQuorateError, reworded } from "../../../../../src/core/base/errors.ts"
-import { expiryOfSavedToken } from "../../../../../src/core/oauth/answers/lifetime.ts"
-import { readTokens } from "../../../../../src/core/oauth/answers/tokens.ts"
 import { isQuorateExecutable, PROGRAM_OPTION } from "../../../../../src/io/machine/own-program.ts"
-import { refreshFile } from "../../../../refresh-once/src/token-file/index.ts"
+import { refreshFile, type TokenFields } from "../../../../refresh-once/src/token-file/index.ts"
+import { readFileTokens } from "../../../../refresh-once/src/token-file/token-fields.ts"
 import type { Context } from "../../context.ts"
 import { usage } from "../../failure.ts"
-import { readInput, readSecret } from "../../input.ts"
+import { parametersIn, readInput, readSecret, secretIn } from "../../input.ts"
 import { rejectedOf } from "./token.ts"
 
 export interface RefreshOptions {
@@ -20,6 +21,8 @@ export interface RefreshOptions {
   readonly clientSecretFile?: string
   /** Where the file has its tokens, as a JSON Pointer. */
   readonly at?: string
+  /** `NAME=VALUE` for each of the file's names that is not recognized. */
+  readonly field?: readonly string[]
   /** In ms, like `timeout`. */
   readonly minTtl?: number
   readonly rejected?: string
@@ -38,11 +41,12 @@ export async function refresh(
     throw usage("--issuer is missing; or give --token-endpoint")
   if (options.clientSecretFile === "-" && options.rejected === "-")
     throw usage("--client-secret-file and --rejected cannot both be read from stdin")
+  const fields = { ...fieldsIn(options.field), at }
   const clientSecret = await secretOf(options.clientSecretFile, signal)
   const rejected = await rejectedOf(options.rejected, signal)
   const tokens = await refreshFile<Record<string, unknown>>(file, {
     clientId,
-    fields: { at },
+    fields,
     clientSecret,
     force,
     issuer,
@@ -54,18 +58,23 @@ export async function refresh(
     timeoutMs: timeout,
     tokenEndpoint,
   }).catch((error: unknown) => {
-    if (!isQuorateError(error) || error.statusCause !== "no_credentials" || at !== undefined)
-      throw error
-    const hint = "log in first; or say where the file has its tokens, as in: --at /user"
-    throw reworded(error, error.message, hint)
+    if (!isQuorateError(error) || error.hint === undefined) throw error
+    throw reworded(error, error.message, withFlags(error.hint))
   })
-  const { lifetime, tokens: read } = readTokens(tokens)
-  const { accessToken, tokenType } = read
-  const expiresAt = expiryOfSavedToken(lifetime)
+  const read = readFileTokens(JSON.stringify(tokens), statSync(file).mtimeMs, { ...fields, at: "" })
+  const { accessToken = "", endsAtMs: expiresAt = null, lacksZone, tokenType } = read ?? {}
+  if (expiresAt === null)
+    output.note(
+      "the file names no expiry, so its token is only refreshed with --rejected or --force",
+    )
+  if (lacksZone === true && fields.time === undefined && new Date().getTimezoneOffset() !== 0)
+    output.note(
+      "the file's expiry has no time zone and was read as UTC; for local time, add --field time=local",
+    )
   output.answer(
     {
       access_token: accessToken,
-      token_type: tokenType,
+      token_type: tokenType ?? "Bearer",
       expires_at: expiresAt === null ? null : Math.floor(expiresAt / 1_000),
     },
     header ? `Authorization: ${tokenType} ${accessToken}` : accessToken,
@@ -78,7 +87,34 @@ async function secretOf(
 ): Promise<string | undefined> {
   if (file === undefined) return undefined
   if (file !== "-") return readSecret("--client-secret-file", file)
-  const secret = (await readInput("--client-secret-file", "-", signal)).trim()
-  if (secret === "") throw usage("--client-secret-file: stdin is empty")
-  return secret
+  const text = await readInput("--client-secret-file", "-", signal)
+  return secretIn(text, "--client-secret-file: stdin")
+}
+
+/** The names that `--field` takes, by their names in `fields`. */
+const FIELD_NAMES: Readonly<Record<string, string>> = {
+  accessToken: "access_token",
+  refreshToken: "refresh_token",
+  expiresAt: "expires_at",
+  time: "time",
+}
+const TIME_FORMS: ReadonlySet<string> = new Set(["seconds", "milliseconds", "iso", "local"])
+
+function fieldsIn(texts: readonly string[] | undefined): TokenFields {
+  const entries = Object.entries(parametersIn("--field", texts)).map(([name, value]) => {
+    const option = Object.keys(FIELD_NAMES).find((one) => FIELD_NAMES[one] === name)
+    if (option === undefined || value === "")
+      throw usage(`--field must set one of ${Object.values(FIELD_NAMES).join(", ")}`)
+    if (option === "time" && !TIME_FORMS.has(value))
+      throw usage(`--field time must be one of ${[...TIME_FORMS].join(", ")}`)
+    return [option, value]
+  })
+  return Object.fromEntries(entries) as TokenFields
+}
+
+/** Replaces the library's options in a hint by the flags of this command. */
+function withFlags(hint: string): string {
+  return hint
+    .replace(/`fields\.at`(?: "([\w/.~-]+)")?/, (_, at?: string) => `--at${at ? ` ${at}` : ""}`)
+    .replaceAll(/`fields\.(\w+)`/g, (_, name: string) => `--field ${FIELD_NAMES[name] ?? name}=...`)
 }

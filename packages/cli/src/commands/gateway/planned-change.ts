@@ -3,6 +3,7 @@
  * before anything starts.
  */
 
+import { syntaxErrorOf } from "../../../../gateway/src/moves/documents.ts"
 import { readProgramFile } from "../../../../gateway/src/moves/files.ts"
 import type { FileChange } from "../../../../gateway/src/moves/mover.ts"
 import { isPlaceholder } from "../../../../../src/io/machine/keys/placeholders.ts"
@@ -63,6 +64,9 @@ export function plannedChange(
 function loginIn(path: string, text: string, { at, remote, tokenUrlAt }: LoginPlace): FileLogin {
   if (at !== undefined) {
     const login = loginInFileAt(text, at, tokenUrlAt ?? null)
+    const syntaxError = login === null ? syntaxErrorOf(path, text) : null
+    if (syntaxError !== null)
+      throw usage(`${path} ${syntaxError}`, `correct that; no refresh token was found at ${at}`)
     if (login === null)
       throw usage(
         `${path} has no refresh token at ${at}`,

@@ -1,0 +1,143 @@
+// Token files as people and tools save them. A refresh changes the tokens and their times, in the
+// form that the file has, and no other byte.
+
+import { readFileSync, utimesSync, writeFileSync } from "node:fs"
+import { join } from "node:path"
+
+import { afterEach, beforeEach, expect, test, vi } from "vitest"
+
+import { directory } from "../../../../test/session/profiles.ts"
+import { refreshFile, type RefreshFileOptions } from "../../src/token-file/index.ts"
+import { readFileTokens, withNewTokens } from "../../src/token-file/token-fields.ts"
+
+beforeEach(() => void vi.stubEnv("TZ", "Asia/Tokyo"))
+afterEach(() => void vi.unstubAllEnvs())
+
+/** A file, and a server that issues `at-new` and `rt-new`. `sent` has the tokens it received. */
+function saved(content: string | Buffer, lifetime = 3_600) {
+  const file = join(directory(), "tokens.json")
+  writeFileSync(file, content, { mode: 0o600 })
+  vi.stubEnv("XDG_STATE_HOME", directory())
+  const sent: (string | null)[] = []
+  const options: RefreshFileOptions = {
+    tokenEndpoint: "https://as.example/token",
+    clientId: "app",
+    fetch: async (url, init) => {
+      sent.push(new URLSearchParams(await new Request(url, init).text()).get("refresh_token"))
+      const tokens = { access_token: "at-new", refresh_token: "rt-new", token_type: "Bearer" }
+      return Response.json({ ...tokens, expires_in: lifetime })
+    },
+  }
+  return { file, options, sent }
+}
+
+const utf8 = (text: string): Buffer => Buffer.from(text)
+const PLAIN = `{"name": "Zoë", "access_token": "at-old", "refresh_token": "rt-old", "expires_at": 1000000001}`
+
+test.each<[string, string, (text: string) => Buffer]>([
+  ["UTF-16", `\uFEFF${PLAIN}\r\n`, (text) => Buffer.from(text, "utf16le")],
+  ["big-endian UTF-16", PLAIN, (text) => Buffer.from(text, "utf16le").swap16()],
+  ["Windows-1252", PLAIN, (text) => Buffer.from(text, "latin1")],
+  ["comments", `// "refresh_token": {\n${PLAIN.replace(",", ", /* } */")} # end`, utf8],
+  ["a trailing comma", PLAIN.replace("}", ",\n}"), utf8],
+  ["short names", `{"access": "at-old", "refresh": "rt-old", "expires": 1000000001}`, utf8],
+  ["`oauth_token`", PLAIN.replace("access_token", "oauth_token"), utf8],
+  ["`expiry_time`", PLAIN.replace("expires_at", "expiry_time"), utf8],
+  ["a prefix", PLAIN.replaceAll(/"(access|refresh|expires)/g, '"STRAVA_$1'), utf8],
+])("a file with %s is refreshed, and keeps all other bytes", async (_, text, encode) => {
+  const { file, options, sent } = saved(encode(text))
+
+  const tokens = await refreshFile(file, options)
+  await refreshFile(file, options)
+
+  const expiry = Object.values(tokens).find((value) => typeof value === "number")
+  const expected = text.replaceAll("-old", "-new").replace("1000000001", String(expiry))
+  expect(readFileSync(file)).toEqual(encode(expected))
+  expect(sent).toEqual(["rt-old"])
+})
+
+test("whitespace around the refresh token is not sent", async () => {
+  const { file, options, sent } = saved(PLAIN.replace("rt-old", " rt-old "))
+
+  expect(await refreshFile(file, options)).toMatchObject({ refresh_token: "rt-new" })
+  expect(sent).toEqual(["rt-old"])
+})
+
+const OLD_MS = Date.UTC(2030, 2, 14, 9, 26, 53)
+const NEW = { accessToken: "a", refreshToken: "r", expiresInSeconds: 0, scope: null }
+
+test.each([
+  ["2030-03-14T09:26:53.123456", "2030-04-02T04:05:06.000000"],
+  ["2030-03-14 09:26:53", "2030-04-02 04:05:06"],
+  ["2030-03-14T10:26:53+01:00", "2030-04-02T05:05:06+01:00"],
+  ["2030-03-14 10:26:53.123 +0100 CET", "2030-04-02 05:05:06.000 +0100 CET"],
+  ["2030/03/14 09:26:53 UTC", "2030/04/02 04:05:06 UTC"],
+  ["3/14/2030 6:26:53 PM", "4/2/2030 1:05:06 PM"],
+  ["14/03/2030 18:26:53", "02/04/2030 13:05:06"],
+  ["14.03.2030 18:26:53", "02.04.2030 13:05:06"],
+  ["Thu, 14 Mar 2030 09:26:53 GMT", "Tue, 02 Apr 2030 04:05:06 GMT"],
+  [`/Date(${OLD_MS})/`, "/Date(1901333106000)/"],
+])("the expiry %s is read, and is written as %s", (before, after) => {
+  const issuedAtMs = Date.UTC(2030, 3, 2, 4, 5, 6)
+  const text = JSON.stringify({ access_token: "a", refresh_token: "r", expiry: before })
+
+  const written = withNewTokens(text, {}, { ...NEW, issuedAtMs }, OLD_MS) ?? ""
+
+  expect(readFileTokens(text, OLD_MS, {})?.endsAtMs).toBe(OLD_MS)
+  expect(written).toBe(text.replace(before, after))
+  expect(readFileTokens(written, issuedAtMs, {})?.endsAtMs).toBe(issuedAtMs)
+})
+
+test("with `time: local`, an ISO date without a zone is in local time", () => {
+  const text = '{"access_token":"a","refresh_token":"r","expiry":"2030-03-14T18:26:53"}'
+  const fields = { time: "local" } as const
+
+  expect(readFileTokens(text, OLD_MS, fields)?.endsAtMs).toBe(OLD_MS)
+  expect(withNewTokens(text, fields, { ...NEW, issuedAtMs: OLD_MS })).toBe(text)
+})
+
+test("an expiry under an unknown name causes one refresh, after which the expiry is known", async () => {
+  const { file, options, sent } = saved(PLAIN.replace("expires_at", "session_expiry_stamp"))
+
+  await refreshFile(file, options)
+  await refreshFile(file, options)
+
+  expect(sent).toEqual(["rt-old"])
+})
+
+test.each([
+  ["a syntax error", PLAIN.replace(', "refresh', '\n"refresh'), "line 2: a comma is missing"],
+  ["another format", "REFRESH_TOKEN=rt-old\n", "line 1: it is not JSON"],
+  ["an unreadable expiry", PLAIN.replace("1000000001", '"next week"'), '"expires_at" is neither'],
+  ["an unknown access token", PLAIN.replace("access_token", "api_token"), '"api_token"'],
+  ["two logins", '{"a_refresh_token":"rt-old","b_refresh_token":"rt-b"}', '"b_refresh_token"'],
+  ["too many bytes", PLAIN + " ".repeat(5_000_000), "larger than 4 MB"],
+])("a file with %s is refused with the cause, and nothing is sent", async (_, text, cause) => {
+  const { file, options, sent } = saved(text)
+
+  const error = await refreshFile(file, options).catch((thrown: unknown) => thrown)
+
+  expect(error).toMatchObject({ code: "STORE_UNUSABLE", message: expect.stringContaining(cause) })
+  expect(String(error)).not.toContain("rt-old")
+  expect([sent, readFileSync(file, "utf8") === text]).toEqual([[], true])
+})
+
+test("the hint for a list names the place of its login", async () => {
+  const { file, options } = saved(`[${PLAIN}]`)
+
+  await expect(refreshFile(file, options)).rejects.toMatchObject({
+    hint: expect.stringContaining('"/0"'),
+  })
+})
+
+test("a token whose whole lifetime is below the margin is not refreshed at every call", async () => {
+  const { file, options, sent } = saved(PLAIN, 60)
+
+  for (let call = 0; call < 3; call += 1) await refreshFile(file, options)
+  expect(sent).toEqual(["rt-old"])
+
+  const aMinuteAgo = new Date(Date.now() - 60_000)
+  utimesSync(file, aMinuteAgo, aMinuteAgo)
+  await refreshFile(file, options)
+  expect(sent).toEqual(["rt-old", "rt-new"])
+})

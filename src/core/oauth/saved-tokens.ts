@@ -1,0 +1,127 @@
+/**
+ * Recognizes the fields of a saved login by their names. Tools use more names in their files than
+ * servers do in token responses, such as `refresh`, `expiry_time` or `STRAVA_REFRESH_TOKEN`.
+ */
+
+import {
+  EXPIRY_FIELDS,
+  ISSUE_TIME_FIELDS,
+  LIFETIME_FIELDS,
+  TIME_SECONDS_MIN,
+} from "./answers/lifetime.ts"
+import { type JsonObject, plainName } from "./json.ts"
+
+/** Names that the user has given, for a file whose names are not recognized. */
+export interface GivenNames {
+  readonly accessToken?: string | undefined
+  readonly refreshToken?: string | undefined
+  readonly expiresAt?: string | undefined
+}
+
+export interface SavedNames {
+  readonly access: string | undefined
+  readonly refresh: string | undefined
+  /** The fields that hold the access token's expiry. */
+  readonly expiry: readonly string[]
+  /** The fields that hold its lifetime in seconds. */
+  readonly lifetime: readonly string[]
+  /** The fields that hold the time at which it was issued. */
+  readonly issued: readonly string[]
+  /** Returns a field's name in plain spelling, without the prefix that the login's fields share. */
+  readonly plain: (name: string) => string
+}
+
+const ACCESS_NAMES = ["accesstoken", "token", "oauthaccesstoken", "oauthtoken", "bearertoken"]
+const OTHER_EXPIRY =
+  /^(?:access)?(?:token)?(?:expir(?:y|es?|ed|ation)|valid(?:until|to)|notafter)(?:at|on|date|time|stamp|ts|utc|iso|ms|millis|epoch|unix|seconds){0,3}$/
+/** A refresh token with such a prefix must not be sent. */
+const UNUSABLE_PREFIX = /old|prev|last|backup|crypt|hash/
+
+const isOneOf = (plain: string, names: readonly string[]): boolean =>
+  names.some((name) => plainName(name) === plain)
+
+/** Returns the names of the fields that hold a refresh token with a prefix. */
+export function prefixedRefreshNames(object: JsonObject): readonly string[] {
+  return Object.keys(object).filter((name) => {
+    const plain = plainName(name)
+    const isText = typeof object[name] === "string"
+    return isText && /.refreshtoken$/.test(plain) && !UNUSABLE_PREFIX.test(plain)
+  })
+}
+
+export function savedNames(object: JsonObject, given: GivenNames = {}): SavedNames {
+  const keys = Object.keys(object)
+  const prefix = given.refreshToken === undefined ? prefixOf(object) : ""
+  const plain = (name: string): string => {
+    const whole = plainName(name)
+    return whole.startsWith(prefix) ? whole.slice(prefix.length) : whole
+  }
+  const find = (wanted: string): string | undefined =>
+    keys.find((name) => plainName(name) === prefix + wanted)
+  // `access` and `refresh` are common words, so they only count where no usual name is present.
+  const short = (wanted: string): string | undefined => {
+    const isShort = find("refreshtoken") === undefined && find("accesstoken") === undefined
+    return isShort && typeof object[find("access") ?? ""] === "string" ? find(wanted) : undefined
+  }
+  const expiry: string[] = []
+  const lifetime: string[] = []
+  for (const name of keys) {
+    const value = object[name]
+    const seconds = typeof value === "string" && value !== "" ? Number(value) : value
+    const isDuration = typeof seconds === "number" && seconds < TIME_SECONDS_MIN
+    const hasValue = typeof value === "number" || (typeof value === "string" && value !== "")
+    if (name === given.expiresAt) expiry.push(name)
+    else if (isOneOf(plain(name), LIFETIME_FIELDS))
+      (isDuration || !hasValue ? lifetime : expiry).push(name)
+    else if (given.expiresAt !== undefined) continue
+    else if (isOneOf(plain(name), EXPIRY_FIELDS)) expiry.push(name)
+    else if (hasValue && /\d/.test(String(value)) && OTHER_EXPIRY.test(plain(name)))
+      (isDuration && seconds > 0 ? lifetime : expiry).push(name)
+  }
+  return {
+    access: given.accessToken ?? ACCESS_NAMES.map(find).find(Boolean) ?? short("access"),
+    refresh: given.refreshToken ?? find("refreshtoken") ?? short("refresh"),
+    expiry,
+    lifetime,
+    issued: keys.filter((name) => isOneOf(plain(name), ISSUE_TIME_FIELDS)),
+    plain,
+  }
+}
+
+/** Returns `strava` for an object whose only login has the names `STRAVA_REFRESH_TOKEN` and so on. */
+function prefixOf(object: JsonObject): string {
+  const plainNames = Object.keys(object).map(plainName)
+  const [name, other] = prefixedRefreshNames(object)
+  if (name === undefined || other !== undefined) return ""
+  if (plainNames.includes("refreshtoken") || plainNames.includes("accesstoken")) return ""
+  return plainName(name).slice(0, -"refreshtoken".length)
+}
+
+/**
+ * Returns the object with the names of RFC 6749 added, so that it can be read like a token
+ * response. Whitespace around the tokens is removed, because editors add it.
+ */
+export function withStandardNames(object: JsonObject, given: GivenNames = {}): JsonObject {
+  const names = savedNames(object, given)
+  const standard: Record<string, unknown> = { ...object }
+  const put = (to: string, from: string | undefined): void => {
+    const value = from === undefined ? undefined : object[from]
+    if (value !== undefined) standard[to] = typeof value === "string" ? value.trim() : value
+  }
+  put("access_token", names.access)
+  put("refresh_token", names.refresh)
+  const putUnlessKnown = (to: string, found: readonly string[], known: readonly string[]): void => {
+    if (!found.some((name) => isOneOf(plainName(name), known))) put(to, found[0])
+  }
+  putUnlessKnown("expires_at", names.expiry, [...EXPIRY_FIELDS, ...LIFETIME_FIELDS])
+  putUnlessKnown("expires_in", names.lifetime, LIFETIME_FIELDS)
+  putUnlessKnown("issued_at", names.issued, ISSUE_TIME_FIELDS)
+  for (const name of ["token_type", "scope", "id_token", "client_id"])
+    putUnlessKnown(
+      name,
+      Object.keys(object).filter((key) => names.plain(key) === plainName(name)),
+      [name],
+    )
+  put("expires_at", given.expiresAt)
+  return standard
+}
