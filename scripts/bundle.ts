@@ -14,6 +14,7 @@ import { build, type BuildOptions, type Metafile, type Plugin } from "esbuild"
 import packageJson from "../package.json" with { type: "json" }
 import { WRAPPER } from "../src/io/machine/compiled-code.ts"
 import { ROOT } from "../cluster/programs.ts"
+import { withSenderProgram } from "./sender-program.ts"
 
 export interface Bundle {
   /** The output directory, where each program finds the others. */
@@ -183,7 +184,7 @@ const shared = ({ directory, external }: Bundle) =>
     logLevel: "error",
     write: false,
     metafile: true,
-    plugins: [required(external), smallWeb, httpAlone],
+    plugins: [required(external), smallWeb, httpAlone, withSenderProgram],
   }) satisfies BuildOptions
 
 /**

@@ -5,6 +5,7 @@ import { build, type BuildOptions, type Metafile, type Plugin } from "esbuild"
 import packageJson from "../../package.json" with { type: "json" }
 import { WRAPPER } from "../../src/io/machine/compiled-code.ts"
 import { late } from "../bundle.ts"
+import { withSenderProgram } from "../sender-program.ts"
 import { ROOT } from "../../cluster/programs.ts"
 
 export interface Scripts {
@@ -27,7 +28,7 @@ const SHARED = {
   external: ["pg-native", "msgpackr-extract"],
   alias: {
     "@serenity-kit/opaque": "@serenity-kit/opaque/esm/index.js",
-    "@napi-rs/keyring": "./cluster/executable/keyring.ts",
+    "@napi-rs/keyring": "./scripts/executable/keyring.ts",
   },
   // A script inside an executable can't import ES modules.
   supported: { "dynamic-import": false },
@@ -63,7 +64,7 @@ export async function scripts(): Promise<Scripts> {
     footer: { js: WRAPPER.tail },
     logOverride: { "empty-import-meta": "silent" },
     metafile: true,
-    plugins: [late, separate],
+    plugins: [late, separate, withSenderProgram],
   })
   const sources = outputFiles.map(({ path, text }) => [path.replace(/^.*[/\\]/, ""), text] as const)
   const wide = sources.find(([, text]) => /[^\0-\x7f]/.test(text))

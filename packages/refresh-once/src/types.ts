@@ -4,18 +4,18 @@
  */
 
 /** Any function that is called like `fetch`, also one with narrower types. */
-export type AnyFetch = (input: never, init?: never) => Promise<Response>
+export type AnyFetch = (input: never, init: never) => Promise<Response>
 
 export interface RefreshOnceOptions {
   /**
-   * Where the server's answers are kept for the other processes. All processes that share a login
+   * Where the server's responses are kept for the other processes. All processes that share a login
    * need the same folder.
    *
    * @defaultValue `refresh-once` in the folder where the system keeps a user's state
    */
   readonly folder?: string | undefined
   /**
-   * Whether a separate process sends each refresh, so that its answer is kept even if this process
+   * Whether a separate process sends each refresh, so that its response is kept even if this process
    * is killed. `true` also does so if you pass a `fetch` of your own, which then sends no refresh.
    * A command, such as `["node", "-"]`, runs a JavaScript program from its standard input.
    * Executables that contain their own Node need one.
@@ -23,6 +23,16 @@ export interface RefreshOnceOptions {
    * @defaultValue a separate process, unless `fetch` or its connections aren't Node's own
    */
   readonly sender?: boolean | readonly [string, ...string[]] | undefined
+  /**
+   * For how long the server accepts a refresh token again after its first use, in ms. Within this
+   * time, a retry after a lost response is always sent. Afterwards it is held back while the access
+   * token is known to be valid, because the server would revoke that token too.
+   *
+   * @defaultValue 0
+   */
+  readonly gracePeriodMs?: number | undefined
+  /** Called after each refresh with how it was protected. It gets no token. */
+  readonly onRefresh?: ((report: RefreshReport) => void) | undefined
 }
 
 /** How one refresh was protected. */

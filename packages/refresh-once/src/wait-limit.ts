@@ -19,13 +19,3 @@ export function limitWait(timeoutMs: number, given?: AbortSignal): WaitLimit {
     },
   }
 }
-
-/** Waits for the work until the signal is aborted. The work goes on. */
-export function untilAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const stop = (): void => reject(signal.reason as Error)
-    if (signal.aborted) stop()
-    signal.addEventListener("abort", stop, { once: true })
-    work.then(resolve, reject).finally(() => signal.removeEventListener("abort", stop))
-  })
-}

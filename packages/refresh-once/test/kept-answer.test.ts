@@ -5,11 +5,23 @@ import { join } from "node:path"
 
 import { expect, onTestFinished, test, vi } from "vitest"
 
-import { lockFile } from "../src/file-lock.ts"
-import { cleanUp } from "../src/folder.ts"
-import { load, Sender } from "../src/sender.ts"
+import { lockFile } from "../src/folder/file-lock.ts"
+import { cleanUp } from "../src/folder/clean-up.ts"
 import { isPosix } from "../../../test/helpers/portable.ts"
 import { type Answer, machine, ownFetch } from "./machine.ts"
+
+/** Replaces functions of `node:fs` for the programs that start from now on. */
+function mockFiles(functions: Partial<typeof fs>): void {
+  vi.doMock("node:fs", () => ({ ...fs, ...functions }))
+  onTestFinished(() => {
+    vi.doUnmock("node:fs")
+    vi.resetModules()
+  })
+}
+
+function fail(code: string): never {
+  throw Object.assign(new Error(code), { code })
+}
 
 test("only callers with the same client, resource, parameters and DPoP key share an answer", async () => {
   const { first, start } = await machine()
@@ -71,44 +83,37 @@ test("an answer that is still used is kept for longer than 14 days", async () =>
   }
 })
 
-test("the answer is on the disk before anybody gets it, and before that the note that it was asked for", async () => {
-  const { first, folder } = await machine()
+test("the note that the token has left, and then the response, are synced before the next step", async () => {
+  const { refresh, start } = await machine()
   const events: string[] = []
-  const files = { ...fs, fsyncSync: () => events.push("on the disk") }
-  const nodes = new Sender((name) => (name === "node:fs" ? files : load(name)))
-  const record = fs.openSync(join(folder, "record"), "w+")
-  onTestFinished(() => fs.closeSync(record))
-  const request = { url: "https://login.example", headers: [], body: "", proxy: null, timeoutMs: 1 }
-  const job = {
-    request,
-    kind: "",
-    place: "",
-    refreshToken: first,
-    ends: undefined,
-    sent: 1,
-    folder,
-  }
+  mockFiles({
+    fsyncSync: (file) => events.push(fs.fstatSync(file).isDirectory() ? "name" : "text"),
+  })
+  const own: typeof fetch = async () => Response.json({ sent: events.push("sent") })
 
-  await nodes.refresh(
-    record,
-    job,
-    async (_, leaves) => {
-      leaves()
-      events.push("sent")
-      return { status: 200, headers: [], body: "{}" }
-    },
-    () => events.push("given"),
-  )
+  await refresh(await start({}, own))
 
-  expect(events).toEqual(["on the disk", "sent", "on the disk", "given"])
+  const name = isPosix ? ["name"] : []
+  expect(events).toEqual(["text", ...name, "text", "sent", "text"])
+})
+
+test("a refresh goes on where `fsync` is forbidden, as under `node --permission`", async () => {
+  const { as, refresh, start } = await machine()
+  mockFiles({ fsyncSync: () => fail("ERR_ACCESS_DENIED") })
+
+  const { access_token } = await refresh(await start())
+
+  expect(await refresh(await start())).toMatchObject({ status: 200, access_token })
+  expect(as.counters()).toMatchObject({ posts: 1 })
 })
 
 test.runIf(isPosix)(
   "a folder that others can write to, or that is copied to other machines, keeps no answers",
   async () => {
-    const { as, folder, records, refresh, start } = await machine()
+    const { as, folder, records, refresh, start, warnings } = await machine()
     fs.chmodSync(folder, 0o777)
     await refresh(await start())
+    expect(warnings()).toEqual([expect.stringContaining("other users can write to it")])
     expect(records()).toEqual([])
 
     fs.chmodSync(folder, 0o700)
@@ -128,7 +133,6 @@ test("a refresh goes through the connections that the program has set up for its
   await fetch(as.issuer)
   const usual = Reflect.get(globalThis, name) as { dispatch: (...given: unknown[]) => unknown }
   const dispatch = vi.fn<typeof usual.dispatch>((...given) => {
-    if (given.length === 0) throw new Error("this isn't Node's own")
     return usual.dispatch(...given)
   })
   Reflect.set(globalThis, name, { dispatch })
@@ -168,19 +172,6 @@ test("after a gateway's error the token isn't sent again, but at once after a re
   expect(own).toHaveBeenCalledTimes(3)
 })
 
-test("a new record is on the disk with its name before the token is sent", async () => {
-  const { as, refresh, start } = await machine()
-  const drafts = await import("../../../src/io/files/name-draft.ts")
-  const postsBefore: number[] = []
-  const makeNameDurable = (): void => void postsBefore.push(as.counters().posts)
-  vi.doMock("../../../src/io/files/name-draft.ts", () => ({ ...drafts, makeNameDurable }))
-  onTestFinished(() => vi.doUnmock("../../../src/io/files/name-draft.ts"))
-
-  await refresh(await start())
-
-  expect(postsBefore).toEqual([0])
-})
-
 test("a process that has waited for a lock locks the new file if the old one was removed", async () => {
   const { folder } = await machine()
   const path = join(folder, "record")
@@ -188,27 +179,28 @@ test("a process that has waited for a lock locks the new file if the old one was
   const first = await lockFile(path, folder, signal)
   const waiting = lockFile(path, folder, signal)
   fs.rmSync(path)
-  fs.closeSync(first)
+  first.release()
 
   const second = await waiting
 
-  onTestFinished(() => fs.closeSync(second))
-  expect(fs.fstatSync(second).ino).toBe(fs.statSync(path).ino)
+  onTestFinished(second.release)
+  expect(fs.fstatSync(second.descriptor).ino).toBe(fs.statSync(path).ino)
 })
 
 test("on a full disk another folder keeps the answer, and if that is full too, nothing is sent", async () => {
   const { as, refresh, start } = await machine()
+  const fsyncSync = vi.fn<typeof fs.fsyncSync>(() => fail("ENOSPC"))
+  mockFiles({ fsyncSync })
   const program = await start()
-  const { sender } = await import("../src/record.ts")
-  const write = vi.spyOn(sender, "write")
-  const full = (): never => {
-    throw Object.assign(new Error("no space left on device"), { code: "ENOSPC" })
-  }
-  write.mockImplementationOnce(full).mockImplementationOnce(full)
   await expect(refresh(program)).rejects.toMatchObject({ cause: { code: "ENOSPC" } })
   expect(as.counters()).toMatchObject({ posts: 0 })
 
-  write.mockImplementationOnce(full)
+  // The first folder is tried alone, and then once more beside the second one.
+  const full = (): never => fail("ENOSPC")
+  fsyncSync
+    .mockImplementation(() => {})
+    .mockImplementationOnce(full)
+    .mockImplementationOnce(full)
   const { access_token } = await refresh(program)
   expect(await refresh(await start())).toMatchObject({ access_token })
   expect(as.counters()).toMatchObject({ posts: 1 })
@@ -229,12 +221,12 @@ test("a request that fails counts for everybody who waited for it, whatever they
   expect(own).toHaveBeenCalledTimes(1)
 })
 
-test("another path of the same server gets the token that the program sends, and never a newer one", async () => {
+test("another path of the same server gets its own response, with the newest token", async () => {
   const { first, refresh, start } = await machine()
   const own = ownFetch()
   await refresh(await start({}, own), first, {}, "https://login.example/one/token")
   await refresh(await start({}, own), first, {}, "https://login.example/other/token")
 
   const bodies = own.mock.calls.map(([, init]) => new URLSearchParams(init?.body as string))
-  expect(bodies.map((body) => body.get("refresh_token"))).toEqual([first, first])
+  expect(bodies.map((body) => body.get("refresh_token"))).toEqual([first, "refresh-1"])
 })

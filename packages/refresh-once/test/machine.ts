@@ -31,6 +31,8 @@ export interface Machine {
     more?: object,
     url?: string,
   ) => Promise<Answer>
+  /** The code and the text of each warning so far. */
+  readonly warnings: () => readonly string[]
   readonly records: () => readonly string[]
   /** Makes everything that is kept look some days older. */
   readonly age: (days: number) => void
@@ -40,9 +42,11 @@ export interface Machine {
 export async function machine(knobs: AuthorizationServerOptions = {}): Promise<Machine> {
   const as = await startAuthorizationServer(knobs)
   const folder = mkdtempSync(join(tmpdir(), "refresh-once-"))
+  const warn = vi.spyOn(process, "emitWarning").mockReturnValue()
   onTestFinished(async () => {
     vi.unstubAllEnvs()
     vi.useRealTimers()
+    warn.mockRestore()
     await as.close()
     await rm(folder, { recursive: true, force: true, maxRetries: 10 })
   })
@@ -50,7 +54,7 @@ export async function machine(knobs: AuthorizationServerOptions = {}): Promise<M
   const start: Machine["start"] = async (options = {}, own) => {
     vi.resetModules()
     const { refreshOnce } = await import("../src/index.ts")
-    return refreshOnce(own, { folder, ...(own === undefined && { sender: false }), ...options })
+    return refreshOnce(own, { folder, sender: false, ...options })
   }
   const refresh: Machine["refresh"] = async (
     fetch,
@@ -70,7 +74,11 @@ export async function machine(knobs: AuthorizationServerOptions = {}): Promise<M
     folder,
     start,
     refresh,
-    records: () => readdirSync(folder).filter((name) => name !== ".refresh-once"),
+    warnings: () =>
+      warn.mock.calls.map(
+        ([text, options]) => `${(options as { code?: string }).code} ${String(text)}`,
+      ),
+    records: () => readdirSync(folder).filter((name) => !name.startsWith(".lock-")),
     age: (days) => {
       for (const path of readdirSync(folder).map((name) => join(folder, name))) {
         const then = statSync(path).mtimeMs / 1_000 - days * DAY_SECONDS

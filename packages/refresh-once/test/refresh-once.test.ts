@@ -11,7 +11,7 @@ import { join } from "node:path"
 import { expect, onTestFinished, test, vi } from "vitest"
 
 import { isPosix } from "../../../test/helpers/portable.ts"
-import { recordFolders } from "../src/record.ts"
+import { recordFolders } from "../src/folder/folders.ts"
 import { machine } from "./machine.ts"
 
 const LIBRARY = join(import.meta.dirname, "../src/index.ts")
@@ -57,7 +57,7 @@ test("what is kept has no token in clear text, and is closed to others", async (
   const { access_token, refresh_token } = await refresh(await start())
 
   const texts = records().map((name) => readFileSync(join(folder, name), "utf8"))
-  expect(texts.join()).toMatch(/"spent":true\}\n[\w+/=]{100,}\n/)
+  expect(texts.join()).toMatch(/"spent":true.*\}\n[\w+/=]{100,}\n/)
   for (const token of [first, access_token, refresh_token])
     expect([...texts, ...records()].join()).not.toContain(token)
   const modes = records().map((name) => statSync(join(folder, name)).mode & 0o777)
@@ -76,20 +76,16 @@ test("a folder that can't be used is replaced by one on this machine's own disk"
 })
 
 test("without any folder the token is sent as without this library, and one warning says so", async () => {
-  const { as, folder, refresh, start } = await machine()
+  const { as, folder, refresh, start, warnings } = await machine()
   writeFileSync(join(folder, "file"), "")
   vi.stubEnv("TMPDIR", join(folder, "file"))
-  const warn = vi.spyOn(process, "emitWarning").mockReturnValue()
-  onTestFinished(() => warn.mockRestore())
   const program = await start({ folder: join(folder, "file/records") })
 
   const { refresh_token } = await refresh(program)
   expect(await refresh(program, refresh_token)).toMatchObject({ status: 200 })
 
   expect(as.counters()).toMatchObject({ posts: 2, tokensSentTwice: 0 })
-  expect(warn.mock.calls.map(([, options]) => options)).toEqual([
-    { code: "REFRESH_ONCE_UNPROTECTED" },
-  ])
+  expect(warnings()).toEqual([expect.stringMatching(/^REFRESH_ONCE_UNPROTECTED .*ENOTDIR/)])
 })
 
 test("another server gets the token that the program sends, and never a newer one", async () => {
@@ -134,10 +130,14 @@ test("a kept answer says how long its token still lives, and isn't used when tha
   expect(as.counters()).toMatchObject({ posts: 2, tokensSentTwice: 0 })
 })
 
-test("a program that asks again gets a new token, because an API has refused the last one", async () => {
+test("stale callers in one process share a refresh, and one that asks much later gets a new token", async () => {
   const { as, refresh, start } = await machine()
+  vi.useFakeTimers({ toFake: ["Date"] })
   const program = await start()
   const { access_token } = await refresh(program)
+  expect(await refresh(program)).toMatchObject({ access_token })
+
+  vi.setSystemTime(Date.now() + 11_000)
 
   expect((await refresh(program))["access_token"]).not.toBe(access_token)
   expect(as.counters()).toMatchObject({ posts: 2, tokensSentTwice: 0 })
@@ -198,7 +198,7 @@ test("programs with different home folders share a refresh if they name the same
 test("a program's own fetch sends the refresh, unless a separate process is asked for", async () => {
   const { as, first, refresh, start } = await machine()
   const own = vi.fn<typeof fetch>((input, init) => fetch(input, init))
-  const { refresh_token } = await refresh(await start({}, own))
+  const { refresh_token } = await refresh(await start({ sender: undefined }, own))
   expect(own).toHaveBeenCalledTimes(1)
 
   await refresh(await start({ sender: true }, own), refresh_token)
@@ -234,7 +234,8 @@ test("after a logout a program with the old token is refused without a request",
   for (const old of [undefined, refresh_token])
     expect(await refresh(await start(), old)).toMatchObject({ error: "invalid_grant" })
   expect(as.counters()).toMatchObject({ posts: 1 })
-  expect(records().some((name) => statSync(join(folder, name)).size < 20)).toBe(true)
+  for (const name of records())
+    expect(readFileSync(join(folder, name), "utf8")).toMatch(/^\{.*"spent":true.*\}\n$/)
 })
 
 test("after a lost answer the token isn't sent while the last access token lives, and then once", async () => {
@@ -255,19 +256,17 @@ test("after a lost answer the token isn't sent while the last access token lives
 })
 
 test("a program that never saves its new token is told so", async () => {
-  const { as, folder, records, refresh, start } = await machine()
+  const { as, folder, records, refresh, start, warnings } = await machine()
   await refresh(await start())
-  const warn = vi.spyOn(process, "emitWarning").mockReturnValue()
-  onTestFinished(() => warn.mockRestore())
   vi.useFakeTimers({ toFake: ["Date"] })
   vi.setSystemTime(Date.now() + 61_000)
 
   for (let use = 1; use <= 10; use += 1) {
-    expect(warn).not.toHaveBeenCalled()
+    expect(warnings()).toEqual([])
     await refresh(await start())
   }
 
-  expect(warn).toHaveBeenCalledWith(expect.any(String), { code: "REFRESH_ONCE_NOT_SAVED" })
+  expect(warnings()).toEqual([expect.stringMatching(/^REFRESH_ONCE_NOT_SAVED/)])
   expect(as.counters()).toMatchObject({ posts: 1 })
   expect(
     records()
@@ -299,7 +298,7 @@ test("the default folder is left out of backups, and the application's folder is
   await refresh(await start({ folder: undefined }), (await as.mint()).refresh_token)
 
   expect(existsSync(join(folder, "CACHEDIR.TAG"))).toBe(false)
-  const tag = readFileSync(join(recordFolders()[0]!, "CACHEDIR.TAG"), "utf8")
+  const tag = readFileSync(join(recordFolders()[0]!.path, "CACHEDIR.TAG"), "utf8")
   expect(tag).toMatch(/^Signature: 8a477f597d28d172/)
 })
 

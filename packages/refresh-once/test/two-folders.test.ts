@@ -1,13 +1,14 @@
 // Programs that can't use the usual folder use a second one. A token must not be sent from both.
 
-import { closeSync, existsSync, mkdirSync, rmSync } from "node:fs"
+import { existsSync, mkdirSync, rmSync, symlinkSync } from "node:fs"
 import { join } from "node:path"
 import { setTimeout as pause } from "node:timers/promises"
 
 import { expect, test, vi } from "vitest"
 
-import { lockFile } from "../src/file-lock.ts"
-import { recordFolders, sender } from "../src/record.ts"
+import { lockFile } from "../src/folder/file-lock.ts"
+import { recordFolders } from "../src/folder/folders.ts"
+import { recordName } from "../src/folder/record.ts"
 import { machine, ownFetch } from "./machine.ts"
 
 /** Whether the usual folder is usable for the first program, and for the second one. */
@@ -34,10 +35,7 @@ test.each(CHANGES)(
     await vi.waitFor(() => expect(own).toHaveBeenCalled())
 
     setUsable(folder, after)
-    // After this time a request without an answer counts as lost, and may be sent again.
-    vi.useFakeTimers({ toFake: ["Date"], now: Date.now() + 10_000 })
     const other = await start({}, own)
-    await import("../src/answer-once.ts")
     const second = refresh(other)
     // Nothing shows that a program is waiting, so give the second one time to send by mistake.
     await Promise.race([second, pause(200)])
@@ -52,14 +50,18 @@ test.each(CHANGES)(
 test.each(CHANGES)(
   "a lost answer still counts after the usual folder has become %s",
   async (_, before, after) => {
-    const { as, folder, refresh, start } = await machine({ dropReplyAfterCommit: 1 })
+    const { as, folder, refresh, start } = await machine()
     setUsable(folder, before)
-    await expect(refresh(await start())).rejects.toThrow("fetch failed")
+    const { refresh_token: token } = await refresh(await start())
+    as.knobs.dropReplyAfterCommit = 1
+    await expect(refresh(await start(), token)).rejects.toThrow("fetch failed")
 
     setUsable(folder, after)
 
-    await expect(refresh(await start())).rejects.toMatchObject({ cause: { code: "IN_DOUBT" } })
-    expect(as.counters()).toMatchObject({ posts: 1 })
+    await expect(refresh(await start(), token)).rejects.toMatchObject({
+      cause: { code: "IN_DOUBT" },
+    })
+    expect(as.counters()).toMatchObject({ posts: 2 })
   },
 )
 
@@ -68,25 +70,19 @@ test("two programs that begin at the same moment in different folders send the t
   // The first program has checked the folder already, and goes on using it.
   const one = await start()
   const { refresh_token: token } = await refresh(one)
-  const { answerOnce } = await import("../src/answer-once.ts")
   setUsable(folder, false)
   const other = await start()
-  await import("../src/answer-once.ts")
-  const url = as.tokenEndpoint
-  const inUsualFolder: typeof fetch = (input, init) => {
-    const text = (init!.body as URLSearchParams).toString()
-    const options = { folder, sender: false } as const
-    return answerOnce({ base: fetch, input, init, options, request: null, text, url })
-  }
 
-  await Promise.all([refresh(inUsualFolder, token), refresh(other, token)])
+  await Promise.all([refresh(one, token), refresh(other, token)])
 
   expect(as.counters()).toMatchObject({ posts: 2, tokensSentTwice: 0 })
 })
 
 test("a program creates its own record before it looks at the record in another folder", async () => {
   const { first, folder, refresh, start } = await machine()
-  const [usual = "", second = ""] = recordFolders(folder).map((one) => sender.path(one, first))
+  const [usual = "", second = ""] = recordFolders(folder).map(({ path }) =>
+    join(path, recordName(first)),
+  )
   const lock = await lockFile(usual, folder, new AbortController().signal)
   setUsable(folder, false)
 
@@ -94,6 +90,35 @@ test("a program creates its own record before it looks at the record in another 
 
   // Otherwise two programs could both look first, and neither would find the other.
   await expect.poll(() => existsSync(second), { timeout: 20_000 }).toBe(true)
-  closeSync(lock)
+  lock.release()
   expect(await waiting).toMatchObject({ status: 200 })
 })
+
+test.runIf(process.platform === "linux")(
+  "programs with different XDG_STATE_HOME share a refresh",
+  async () => {
+    const { as, first, folder, refresh, start } = await machine()
+
+    for (const state of [join(folder, "a"), join(folder, "b"), undefined]) {
+      vi.stubEnv("XDG_STATE_HOME", state)
+      expect(await refresh(await start({ folder: undefined }))).toMatchObject({ status: 200 })
+    }
+
+    expect(as.counters()).toMatchObject({ posts: 1 })
+    // That is where 0.5.0 looks.
+    expect(existsSync(join(folder, "a/refresh-once", recordName(first)))).toBe(true)
+  },
+)
+
+test.runIf(process.platform === "linux")(
+  "two paths to one folder don't wait for each other",
+  async () => {
+    const { folder, refresh, start } = await machine()
+    mkdirSync(join(folder, ".local/state"), { recursive: true })
+    symlinkSync(join(folder, ".local/state"), join(folder, "link"))
+    vi.stubEnv("HOME", folder)
+    vi.stubEnv("XDG_STATE_HOME", join(folder, "link"))
+
+    expect(await refresh(await start({ folder: undefined }))).toMatchObject({ status: 200 })
+  },
+)

@@ -25,8 +25,12 @@ export function followProxyVariables(): void {
  */
 export function proxyOf(url: string): string | null {
   const { env } = process
+  // Bun always follows the variables.
   const areProxiesUsed =
-    isCommand || env["NODE_USE_ENV_PROXY"] === "1" || hasFlag("--use-env-proxy")
+    isCommand ||
+    "bun" in process.versions ||
+    env["NODE_USE_ENV_PROXY"] === "1" ||
+    hasFlag("--use-env-proxy")
   const target = URL.parse(url)
   // Tokens are sent without TLS only to this machine itself, and a proxy can't reach that.
   if (!areProxiesUsed || target?.protocol !== "https:" || isLoopback(target.hostname)) return null

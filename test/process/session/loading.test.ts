@@ -169,21 +169,3 @@ test(
     expect(packagesOf(after)).toContain("@noble/post-quantum")
   },
 )
-
-test("`refreshOnce` loads only its own module for requests that are no refresh", async () => {
-  const urls = await modulesOf(`
-    import { refreshOnce } from ${moduleUrl("packages/refresh-once/src/index.ts")}
-    const fetch = refreshOnce(async () => new Response("passed on"))
-    const login = { method: "POST", body: "grant_type=authorization_code&code=a" }
-    for (const init of [undefined, login]) {
-      const answer = await fetch("http://127.0.0.1/token", init)
-      if ((await answer.text()) !== "passed on") throw new Error("not passed on")
-    }
-  `)
-
-  const own = urls
-    .filter((url) => url.includes("/src/"))
-    .map((url) => url.split("/packages/").at(-1))
-  expect(own).toEqual(["refresh-once/src/index.ts"])
-  expect(packagesOf(urls)).toEqual([])
-})

@@ -6,11 +6,11 @@ import type { Outcome } from "./types.ts"
 const EXPIRES_IN = /(expires[_-]?in"?\s*[:=]\s*"?)([1-9]\d*)/gi
 
 /** @throws TypeError, as `fetch` does, if no complete response arrived. */
-export function toResponse({ newest, response, shared }: Outcome, url: string): Response {
+export function toResponse({ newest, response, shared, thrown }: Outcome, url: string): Response {
   const { at, error, next, status, statusText = "" } = response
   if (error) {
     const cause = Object.assign(new Error(error.message), { code: error.code })
-    throw new TypeError("fetch failed", { cause })
+    throw (thrown as Error | undefined) ?? new TypeError("fetch failed", { cause })
   }
   const headers = new Headers(response.headers as [string, string][])
   let { body } = response

@@ -108,4 +108,6 @@ export interface Outcome {
   readonly crashSafe?: boolean
   /** Why the refresh was not locked, or not safe from a crash. */
   readonly reason?: string
+  /** What the application's own `fetch` threw for this request. */
+  readonly thrown?: unknown
 }

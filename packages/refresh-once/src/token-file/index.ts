@@ -4,7 +4,7 @@
  * must hold at each of them.
  */
 
-import { closeSync, realpathSync, statSync } from "node:fs"
+import { realpathSync, statSync } from "node:fs"
 
 import {
   attempt,
@@ -14,9 +14,11 @@ import {
   retryableError,
 } from "../../../../src/core/base/errors.ts"
 import { onHandover } from "../../../../src/io/files/handover.ts"
-import { lockFile, lockSharedFile } from "../file-lock.ts"
-import { newestToken, recordFolders } from "../record.ts"
-import { limitWait, untilAborted } from "../wait-limit.ts"
+import { type FileLock, lockFile, lockSharedFile } from "../folder/file-lock.ts"
+import { newestToken } from "../folder/storage.ts"
+import { untilAborted } from "../shared/until-aborted.ts"
+import { limitWait } from "../wait-limit.ts"
+import { warnOnce } from "../warn.ts"
 import { checkOptions } from "./check-options.ts"
 import { journalPath } from "./journal.ts"
 import { noLogin, readTokensOf } from "./read-tokens.ts"
@@ -109,13 +111,15 @@ function validTokensOrThrow<T>(tokens: FileTokens, need: TokenNeed, error: Quora
 async function withLocks<T>(
   file: string,
   signal: AbortSignal,
-  work: (locks: readonly [number, ...number[]]) => Promise<T>,
+  work: (locks: readonly [FileLock, ...FileLock[]]) => Promise<T>,
 ): Promise<T> {
   const path = journalPath(file)
-  const locks: number[] = []
+  const locks: FileLock[] = []
   try {
     const journal = await lockFile(path, file, signal)
     locks.push(journal)
+    if (journal.problem !== undefined)
+      warnOnce(`${path} is not locked: ${journal.problem}`, "REFRESH_ONCE_UNPROTECTED")
     const shared = await lockSharedFile(file, signal)
     if (shared !== null) locks.push(shared)
     return await work([journal, ...locks.slice(1)])
@@ -123,7 +127,7 @@ async function withLocks<T>(
     signal.throwIfAborted()
     throw isQuorateError(error) ? error : toolFileUnusable(path, "cannot be used", error)
   } finally {
-    for (const descriptor of locks) closeSync(descriptor)
+    for (const lock of locks) lock.release()
   }
 }
 
@@ -148,7 +152,7 @@ export async function takeFromFile<T>(
   const file = realPath(path)
   const result = await withinTimeout(options, (limit) =>
     withLocks(file, limit, async ([journal]) => {
-      await finishLastRefresh(file, fields, journal)
+      await finishLastRefresh(file, fields, journal.descriptor)
       for (let tries = 0; tries < HANDOVERS_MAX; tries += 1) {
         const tokens = await readTokensOf(file, fields)
         if (tokens === null && noLogin(file).kind === "store") throw noLogin(file)
@@ -158,7 +162,7 @@ export async function takeFromFile<T>(
         const { isTaken, settled } = await handOver(take, {
           ...object,
           access_token: accessToken,
-          refresh_token: newestToken(recordFolders(), refreshToken),
+          refresh_token: newestToken(refreshToken),
           ...(endsAtMs !== null && { expires_at: Math.floor(endsAtMs / 1_000) }),
         })
         const isRemoved = isTaken && (await removeToken(file, fields, refreshToken))

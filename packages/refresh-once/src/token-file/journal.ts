@@ -7,13 +7,11 @@
  */
 
 import { createHash } from "node:crypto"
-import type * as FileSystem from "node:fs"
 import { fsyncSync, ftruncateSync, writeSync } from "node:fs"
 import { basename, dirname, join } from "node:path"
 
 import { isJsonObject, parseJson } from "../../../../src/core/oauth/json.ts"
-import { readLocked } from "../record.ts"
-import type { Kept } from "../sender.ts"
+import { readLocked } from "../folder/record.ts"
 import type { NewTokens } from "./token-fields.ts"
 
 export interface JournalContent {
@@ -50,27 +48,4 @@ export function writeJournal(descriptor: number, content: JournalContent): void 
   ftruncateSync(descriptor, 0)
   if (content.sent !== undefined) writeSync(descriptor, `${JSON.stringify(content)}\n`, 0)
   fsyncSync(descriptor)
-}
-
-/**
- * Adds the server's answer to the journal. If this version of the tool is killed before it can
- * write the tool's file, the next command may be one with 0.4.0, which looks only here.
- */
-export const noteAnswer: Kept = (load, { body, next }, at, journal) => {
-  if (next === undefined) return
-  const { fstatSync, writeSync: write } = load("node:fs") as typeof FileSystem
-  try {
-    const { access_token, expires_in, id_token, scope } = JSON.parse(body) as Record<string, string>
-    const answer = {
-      accessToken: access_token ?? "",
-      refreshToken: next,
-      expiresInSeconds: Number(expires_in) || null,
-      scope: scope ?? null,
-      idToken: id_token,
-      issuedAtMs: at,
-    }
-    write(journal, `${JSON.stringify({ answer })}\n`, fstatSync(journal).size)
-  } catch {
-    // The answer is safe in its record, where this version finds it.
-  }
 }

@@ -1,27 +1,27 @@
 /**
  * Refreshes the tokens in a token file. The process must have the file's lock.
  *
- * `refreshShared` sends the refresh token once, and keeps the answer until all processes have it.
+ * `refreshInFolder` sends the refresh token once, and keeps the answer until all processes have it.
  * So a new refresh token is never only in this process, and here the file just has to follow: if a
  * process is killed, the next one asks with the old token and gets the same answer.
  */
 
 import { setTimeout as pause } from "node:timers/promises"
 
-import { QuorateError, storeError } from "../../../../src/core/base/errors.ts"
+import { QuorateError, storeError, usageError } from "../../../../src/core/base/errors.ts"
 import { meaningOfCause } from "../../../../src/core/oauth/answers/http-status.ts"
 import { classify } from "../../../../src/core/oauth/answers/outcome.ts"
 import type { Outcome } from "../../../../src/core/oauth/types.ts"
-import { proxyOf } from "../../../../src/io/http/proxy.ts"
-import { chooseSend } from "../choose-send.ts"
-import { refreshIn } from "../refresh-request.ts"
-import { sender as ownSender } from "../record.ts"
-import { refreshShared, type SharedAnswer } from "../shared-refresh.ts"
-import { noteAnswer, refreshTokenHash, writeJournal } from "./journal.ts"
+import type { FileLock } from "../folder/file-lock.ts"
+import { refreshInFolder } from "../folder/refresh.ts"
+import { recognize } from "../shared/recognize.ts"
+import type { KeptResponse } from "../shared/types.ts"
+import { refreshTokenHash, writeJournal } from "./journal.ts"
 import { LOOK_MS, noLogin, type ReadTokens, readTokensOf } from "./read-tokens.ts"
 import { isGoodEnough, type TokenNeed } from "./token-need.ts"
 import { refreshRequest, serverUnreachable } from "./token-server.ts"
 import { checkWritable, FREE_SPACE } from "./tool-file.ts"
+import { transportFor, warnIfUnencrypted } from "./transport.ts"
 import type { RefreshFileOptions } from "./types.ts"
 import { finishLastRefresh, saveTokens } from "./update-file.ts"
 
@@ -41,7 +41,7 @@ export interface RefreshOrder {
    */
   readonly beganMs: number
   /** The locked files. The first one is the journal. */
-  readonly locks: readonly [number, ...number[]]
+  readonly locks: readonly [FileLock, ...FileLock[]]
   readonly signal: AbortSignal
 }
 
@@ -49,7 +49,7 @@ export interface RefreshOrder {
 export async function refreshLocked(order: RefreshOrder): Promise<ReadTokens> {
   const { locks, need, options, path } = order
   const { fields = {} } = options
-  const lost = await finishLastRefresh(path, fields, locks[0])
+  const lost = await finishLastRefresh(path, fields, locks[0].descriptor)
   // If another program has saved new tokens in the meantime, try once more with them.
   for (let isLast = false; ;) {
     const tokens = await readTokensOf(path, fields)
@@ -78,28 +78,35 @@ async function send(
   { refreshToken, text }: ReadTokens & { readonly refreshToken: string },
   ends: number,
 ): Promise<Outcome | null> {
-  const { fields = {}, proxy, sender } = options
+  const { fields = {} } = options
   checkWritable(path)
-  const own = chooseSend((options.fetch as typeof fetch | undefined) ?? fetch, { sender })
-  const ask = own ?? ownSender.send.bind(ownSender)
-  const request = await refreshRequest(options, refreshToken, (one) =>
-    ask({ ...one, proxy: proxy ?? proxyOf(one.url) }, () => {}),
-  )
+  const request = await refreshRequest(options, refreshToken)
+  const { refresh } = recognize(request)
+  if (refresh === undefined)
+    throw usageError("INVALID_OPTIONS", "refreshParameters must not replace grant_type")
+  warnIfUnencrypted(request.url)
   signal.throwIfAborted()
   // An older version of the tool, which knows no lock, may have refreshed in the meantime.
   if ((await readTokensOf(path, fields))?.refreshToken !== refreshToken) return null
   const sent = refreshTokenHash(refreshToken)
-  writeJournal(locks[0], { sent, text })
-  const refresh = refreshIn({ ...request, text: request.body, signal })!
-  const rejected = need.rejected ?? "no token"
-  const settings = { beganMs, ends, kept: noteAnswer, locks, proxy, rejected, send: own, sender }
-  const shared = await refreshShared(refresh, settings)
-  const outcome = outcomeOf(shared)
+  writeJournal(locks[0].descriptor, { sent, text })
+  const { newest, response } = await refreshInFolder(
+    { ...refresh, beganMs },
+    {
+      transport: transportFor(request.url, options),
+      accepts: ({ body }) => need.rejected === null || !body.includes(need.rejected),
+      ends,
+      locks,
+      signal,
+    },
+  )
+  const outcome = outcomeOf(response)
   if (outcome.type === "granted") {
-    const answer = { ...outcome.tokens, refreshToken: shared.newest, issuedAtMs: shared.at }
+    const toSave = newest ?? response.next ?? refreshToken
+    const answer = { ...outcome.tokens, refreshToken: toSave, issuedAtMs: response.at }
     await saveTokens(path, fields, { answer, lastText: text, sent })
   }
-  if (!mayBeSpent(outcome)) writeJournal(locks[0], {})
+  if (!mayBeSpent(outcome)) writeJournal(locks[0].descriptor, {})
   return outcome
 }
 
@@ -108,8 +115,7 @@ function mayBeSpent(outcome: Outcome): boolean {
   return outcome.type === "in-doubt" || (outcome.type === "retry-later" && outcome.maybeSpent)
 }
 
-function outcomeOf({ answer, at }: SharedAnswer): Outcome {
-  const { body, error, headers, status } = answer
+function outcomeOf({ at, body, error, headers, status }: KeptResponse): Outcome {
   const code = error?.code ?? ""
   return classify(
     {

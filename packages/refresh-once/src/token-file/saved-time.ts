@@ -68,7 +68,7 @@ function dateLike(old: string, atMs: number, form: TimeForm, nearMs: number): st
     half: (before) => (/^[ap]/.test(before) ? "ap" : "AP").charAt(Number(hour) < 12 ? 0 : 1),
   }
   return Object.entries(spans)
-    .toSorted(([, a], [, b]) => b[0] - a[0])
+    .sort(([, a], [, b]) => b[0] - a[0])
     .reduce((text, [name, [from, to]]) => {
       const before = old.slice(from, to)
       return text.slice(0, from) + (parts[name]?.(before) ?? before) + text.slice(to)

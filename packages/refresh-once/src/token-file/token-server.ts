@@ -10,18 +10,15 @@ import { basicAuthorization } from "../../../../src/io/http/headers.ts"
 import { mayNameEndpoint, parseTarget } from "../../../../src/io/http/target.ts"
 import { isSameIssuer } from "../../../../src/io/oauth/issuer.ts"
 import { documentAddresses } from "../../../../src/io/oauth/metadata-document.ts"
-import type { HttpAnswer, HttpRequest } from "../sender.ts"
-import type { TokenServer } from "./types.ts"
+import { sendRequest } from "../shared/exchange.ts"
+import type { HttpRequest } from "../shared/types.ts"
+import { transportFor } from "./transport.ts"
+import type { RefreshFileOptions } from "./types.ts"
 
 interface Endpoint {
   readonly url: string
   readonly authentication: ClientAuthentication
 }
-
-/** Sends a request the same way as the refresh. */
-type Ask = (
-  request: Pick<HttpRequest, "body" | "headers" | "method" | "timeoutMs" | "url">,
-) => Promise<HttpAnswer>
 
 const METADATA_MS = 10_000
 
@@ -32,12 +29,11 @@ const METADATA_MS = 10_000
  *   `NO_VALID_TOKEN` if the server cannot be reached.
  */
 export async function refreshRequest(
-  server: TokenServer,
+  server: RefreshFileOptions,
   refreshToken: string,
-  ask: Ask,
-): Promise<Pick<HttpRequest, "body" | "headers" | "url">> {
+): Promise<HttpRequest> {
   const { clientId, clientSecret = "", headers = {}, refreshParameters = {} } = server
-  const { authentication, url } = await findEndpoint(server, ask)
+  const { authentication, url } = await findEndpoint(server)
   const isBasic = authentication === "client_secret_basic"
   const body = new URLSearchParams({
     grant_type: "refresh_token",
@@ -49,6 +45,7 @@ export async function refreshRequest(
   const own = Object.entries(headers).map(([name, value]) => [name.toLowerCase(), value] as const)
   return {
     url,
+    method: "POST",
     headers: [
       ["accept", "application/json"],
       ["content-type", "application/x-www-form-urlencoded;charset=UTF-8"],
@@ -59,12 +56,12 @@ export async function refreshRequest(
   }
 }
 
-async function findEndpoint(server: TokenServer, ask: Ask): Promise<Endpoint> {
+async function findEndpoint(server: RefreshFileOptions): Promise<Endpoint> {
   const { clientAuthentication, clientSecret, issuer = "", tokenEndpoint } = server
   const usual = clientSecret === undefined ? "none" : "client_secret_basic"
   if (tokenEndpoint !== undefined)
     return { url: tokenEndpoint, authentication: clientAuthentication ?? usual }
-  const metadata = await readMetadata(issuer, ask)
+  const metadata = await readMetadata(issuer, server)
   const { token_endpoint: url, token_endpoint_auth_methods_supported: methods } = metadata
   if (typeof url !== "string" || !mayNameEndpoint(issuer, url))
     throw noEndpoint(issuer, "no_token_endpoint")
@@ -76,12 +73,14 @@ async function findEndpoint(server: TokenServer, ask: Ask): Promise<Endpoint> {
   return { url, authentication: clientAuthentication ?? wanted }
 }
 
-async function readMetadata(issuer: string, ask: Ask): Promise<JsonObject> {
+async function readMetadata(issuer: string, options: RefreshFileOptions): Promise<JsonObject> {
   if (typeof parseTarget(issuer) === "string") throw noEndpoint(issuer, "INSECURE_URL")
   let cause = "no_metadata"
   for (const url of documentAddresses(new URL(issuer))) {
     const headers = [["accept", "application/json"]] as const
-    const answer = await ask({ method: "GET", url, headers, body: "", timeoutMs: METADATA_MS })
+    const { fetch } = transportFor(url, options)
+    const signal = AbortSignal.timeout(METADATA_MS)
+    const answer = await sendRequest({ method: "GET", url, headers, body: null }, fetch, { signal })
     if (answer.status === 0) throw serverUnreachable(answer.error?.code ?? "UNKNOWN")
     const metadata = parseJson(answer.body)
     if (answer.status !== 200 || !isJsonObject(metadata)) continue

@@ -94,7 +94,7 @@ const CLEAR_KINDS: readonly RefusalKind[] = [
 
 function strongest(errors: readonly KnownError[]): KnownError | null {
   const rank = ({ kind }: KnownError): number => REFUSAL_KINDS.indexOf(kind)
-  return errors.toSorted((a, b) => rank(a) - rank(b))[0] ?? null
+  return [...errors].sort((a, b) => rank(a) - rank(b))[0] ?? null
 }
 
 /**

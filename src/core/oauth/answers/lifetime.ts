@@ -145,7 +145,7 @@ function earliestTime(values: readonly unknown[]): ReadTime | null {
   const numbers = values.map(numberedTime).filter((ms) => ms !== null)
   if (numbers.length > 0) return { ms: Math.min(...numbers), hasZone: true }
   const dates = values.map(writtenTime).filter((time) => time !== null)
-  return dates.toSorted((a, b) => a.ms - b.ms)[0] ?? null
+  return [...dates].sort((a, b) => a.ms - b.ms)[0] ?? null
 }
 
 /**

@@ -1,0 +1,99 @@
+/** Removes responses and records that are no longer needed. It touches no other file. */
+
+import { ftruncateSync, lstatSync, readdirSync, rmSync, truncateSync } from "node:fs"
+import { dirname, join } from "node:path"
+
+import { attempt } from "../../../../src/core/base/errors.ts"
+import { lockFile } from "./file-lock.ts"
+import { type Folder, isTrusted } from "./folders.ts"
+import { readFileText, recordName, stateOf } from "./record.ts"
+import { SOCKET_NAME } from "./socket-lock.ts"
+
+const DAY_MS = 86_400_000
+/** A response makes an old refresh token worth something, so it is removed if nobody uses it. */
+const RESPONSE_MS = 14 * DAY_MS
+/** Without its record a spent token would be sent again. Its grant may be valid this long. */
+const RECORD_MS = 90 * DAY_MS
+/** How many files one clean-up looks at, and for how many it takes a lock. */
+const FILES_MAX = 500
+const LOCKS_MAX = 3
+const LOCK_MS = 500
+const RECORD_NAME = /^[0-9a-f]{40}$/
+/** A smaller record has no response, in bytes. */
+const STATE_MAX = 240
+
+/**
+ * Does a bounded part of the clean-up, from a random file on. Each refresh calls this while it
+ * waits for the server. Never rejects.
+ */
+export async function cleanUp(folder: string): Promise<void> {
+  const names = attempt(() => readdirSync(folder)) ?? []
+  const first = Math.floor(Math.random() * names.length)
+  const inUse: string[] = []
+  for (let count = 0; count < Math.min(FILES_MAX, names.length); count += 1) {
+    const name = names[(first + count) % names.length]!
+    const path = join(folder, name)
+    attempt(() => {
+      if (SOCKET_NAME.test(name) && ageMs(path) > RECORD_MS) rmSync(path)
+      const step = RECORD_NAME.test(name) ? stepFor(path) : null
+      const text = step === null ? "" : readFileText({ path })
+      const state = stateOf(text)
+      if (state === null) return
+      // Nobody sends a spent token, so its record needs no lock.
+      if (state.spent !== true) inUse.push(path)
+      else if (step === "remove") rmSync(path)
+      else truncateSync(path, text.indexOf("\n") + 1)
+    })
+  }
+  for (const path of inUse.slice(0, LOCKS_MAX)) await changeUnspent(path, () => stepFor(path))
+}
+
+type Step = "remove" | "erase" | null
+
+const ageMs = (path: string): number => Date.now() - lstatSync(path).mtimeMs
+
+function stepFor(path: string): Step {
+  const stats = lstatSync(path)
+  const unusedMs = Date.now() - stats.mtimeMs
+  if (!stats.isFile()) return null
+  if (unusedMs > RECORD_MS) return "remove"
+  return unusedMs > RESPONSE_MS && stats.size > STATE_MAX ? "erase" : null
+}
+
+/** @param decide is asked under the lock, because another process may have used the record. */
+async function changeUnspent(path: string, decide: (text: string) => Step): Promise<void> {
+  const lock = await lockFile(path, dirname(path), AbortSignal.timeout(LOCK_MS)).catch(() => null)
+  if (lock === null) return
+  const { descriptor } = lock
+  const text = readFileText({ path, descriptor })
+  const step = attempt(() => decide(text))
+  if (step === "erase") attempt(() => ftruncateSync(descriptor, text.indexOf("\n") + 1))
+  // Windows removes no file that is locked, by this process or by another.
+  const isWindows = process.platform === "win32"
+  if (isWindows) lock.release()
+  if (step === "remove") attempt(() => rmSync(path))
+  if (!isWindows) lock.release()
+}
+
+/** Erases the response that issued a token, and all earlier responses of its chain. */
+export async function eraseChain(folders: readonly Folder[], token: string): Promise<void> {
+  const records = folders.filter(isTrusted).flatMap((folder) =>
+    readdirSync(folder.path).flatMap((name) => {
+      const path = join(folder.path, name)
+      const size = RECORD_NAME.test(name) ? (attempt(() => lstatSync(path).size) ?? 0) : 0
+      const text = size > STATE_MAX ? readFileText({ path }) : ""
+      return size > STATE_MAX
+        ? [{ ...stateOf(text), name, path, length: text.indexOf("\n") + 1 }]
+        : []
+    }),
+  )
+  const chain = new Set([recordName(token)])
+  // This loop also visits the names that are added during it.
+  for (const later of chain)
+    for (const { at, issued, length, name, path, spent } of records) {
+      if (!issued?.includes(later)) continue
+      chain.add(name)
+      if (spent) attempt(() => truncateSync(path, length))
+      else await changeUnspent(path, (text) => (stateOf(text)?.at === at ? "erase" : null))
+    }
+}

@@ -1,0 +1,152 @@
+/** Runs the algorithm over the folder back end, and reports how well the refresh was protected. */
+
+import { dirname, join } from "node:path"
+
+import { codeOf } from "../../../../src/core/base/errors.ts"
+import { sendHere, sendLocked, type Transport } from "../sender/send.ts"
+import { isLost, settle } from "../shared/algorithm.ts"
+import { REQUEST_MS } from "../shared/exchange.ts"
+import type { Claim, KeptResponse, Outcome, Refresh, Storage } from "../shared/types.ts"
+import { warnOnce } from "../warn.ts"
+import { cleanUp } from "./clean-up.ts"
+import type { FileLock } from "./file-lock.ts"
+import { recordFolders } from "./folders.ts"
+import { type FolderRecord, readFileText, stateOf } from "./record.ts"
+import { folderStorage, type Held, isFull, noteUse, reserveRoom } from "./storage.ts"
+
+export interface FolderOrder {
+  readonly folder?: string | undefined
+  readonly transport: Transport
+  /** Ends the caller's wait. A request that has left goes on. */
+  readonly signal?: AbortSignal | undefined
+  readonly gracePeriodMs?: number | undefined
+  /** When the caller's access token expires, epoch ms. @defaultValue what the record says */
+  readonly ends?: number | undefined
+  /** True if an API has rejected the access token with this record name. */
+  readonly isRejected?: (name: string) => boolean
+  readonly accepts: (response: KeptResponse) => boolean
+  /** More locks that the sender must hold. The first one is a token file's journal. */
+  readonly locks?: readonly FileLock[]
+}
+
+type Protection = Pick<Outcome, "crashSafe" | "reason"> & { readonly locked?: boolean }
+
+/**
+ * Returns the result for this caller. Its response has an `error` if none arrived, or if nothing
+ * may be sent.
+ *
+ * @throws the signal's reason if it is aborted before the request has left.
+ */
+export async function refreshInFolder(refresh: Refresh, order: FolderOrder): Promise<Outcome> {
+  const { accepts, signal, transport } = order
+  let protection: Protection = {}
+  const claim = (held: Held): Claim => ({
+    async send(attempt) {
+      const { response, ...how } = await sendHeld(attempt, held, order)
+      protection = how
+      return response
+    },
+    // The response is stored as it arrives, by the process that receives it.
+    finish: async () => held.release(),
+  })
+  const folders = recordFolders(order.folder)
+  const waitMs = REQUEST_MS + 10_000
+  const files = folderStorage({ folders, waitMs, signal, prepare: reserveRoom, claim })
+  const storage: Storage<FolderRecord> = {
+    ...files,
+    accepts,
+    async read(token) {
+      const record = await files.read(token)
+      noteUse(record, token === refresh.token)
+      return record
+    },
+  }
+  try {
+    const settled = await settle(refresh, storage, (attempt) =>
+      sendHere(attempt, transport, signal),
+    )
+    const outcome = { crashSafe: settled.locked, ...settled, ...protection }
+    if (!outcome.locked)
+      warnOnce(
+        `a refresh was not locked against other processes: ${outcome.reason}`,
+        "REFRESH_ONCE_UNPROTECTED",
+      )
+    return outcome
+  } catch (thrown) {
+    signal?.throwIfAborted()
+    const error = {
+      code: codeOf(thrown) ?? "UNKNOWN",
+      message: (thrown as Error).message,
+      isUnsent: true,
+    }
+    const response = {
+      status: 0,
+      headers: [],
+      body: "",
+      error,
+      kind: "",
+      place: "",
+      at: Date.now(),
+    }
+    return { response, shared: false, locked: true, crashSafe: true }
+  }
+}
+
+/** @throws an error with a code if the token must not be sent. */
+async function sendHeld(
+  attempt: Refresh,
+  { all, failures, record, writable }: Held,
+  order: FolderOrder,
+): Promise<Protection & { readonly response: KeptResponse }> {
+  const { locks = [], signal, transport } = order
+  signal?.throwIfAborted()
+  if (wouldRevokeValidToken(record, order))
+    throw refusal(
+      "IN_DOUBT",
+      "the response to the last refresh was lost, and the access token is still valid",
+    )
+  const failed = [...failures].filter(([{ role }]) => writable.length === 0 || role === "named")
+  const unusable = failed.map(
+    ([{ path }, error]) =>
+      `the folder ${path} cannot be used (${codeOf(error) ?? (error as Error).message})`,
+  )
+  if (writable.length === 0) {
+    // The application could not save the new token either.
+    if ([...failures.values()].some(isFull))
+      throw refusal("ENOSPC", "the disk is full, so nothing was sent")
+    const response = await sendHere(attempt, transport, signal)
+    return { response, locked: false, crashSafe: false, reason: unusable.join(", and ") }
+  }
+  const { access, ends } = record
+  const state = { ends, access, sent: Date.now() }
+  const sending = sendLocked(
+    { attempt, state, records: writable, journal: locks[0], locks: [...all, ...locks] },
+    transport,
+    signal,
+  )
+  for (const { folder } of writable) void cleanUp(folder.path)
+  const sent = await sending
+  const reason =
+    unusable[0] ?? (writable.every(({ problem }) => problem) ? writable[0]?.problem : undefined)
+  return reason === undefined ? sent : { ...sent, locked: false, reason }
+}
+
+/**
+ * True if the last response was lost, and the access token is known to be valid. The server may
+ * have rotated the refresh token. After its grace period it would then revoke the whole grant.
+ */
+function wouldRevokeValidToken(
+  { access, at, ends, path, response, sent }: FolderRecord,
+  { ends: known, gracePeriodMs = 0, isRejected }: FolderOrder,
+): boolean {
+  const now = Date.now()
+  if (sent === undefined || !(response ? isLost(response) : at === undefined)) return false
+  if (now < sent + gracePeriodMs || (known ?? ends ?? 0) <= now) return false
+  if (access === undefined) return true
+  const isRevoked = stateOf(readFileText({ path: join(dirname(path!), access) }))?.spent
+  return !isRevoked && !isRejected?.(access)
+}
+
+function refusal(code: string, message: string): Error {
+  return Object.assign(new Error(message), { code })
+}

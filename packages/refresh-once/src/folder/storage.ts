@@ -1,0 +1,163 @@
+/** The folder back end: the storage of the algorithm, for the processes of one machine. */
+
+import { closeSync, constants, ftruncateSync, openSync, writeSync } from "node:fs"
+
+import { attempt, codeOf } from "../../../../src/core/base/errors.ts"
+import { makeNameDurable } from "../../../../src/io/files/name-draft.ts"
+import { logOut } from "../shared/algorithm.ts"
+import type { Claim, Storage } from "../shared/types.ts"
+import { warnOnce } from "../warn.ts"
+import { eraseChain } from "./clean-up.ts"
+import { type Folder, recordFiles, recordFolders } from "./folders.ts"
+import {
+  type LockedRecord,
+  type LockedRecords,
+  type LockOrder,
+  lockRecords,
+} from "./lock-records.ts"
+import {
+  type FolderRecord,
+  readLocked,
+  readRecord,
+  recordText,
+  sha256,
+  syncIfPossible,
+  writeLocked,
+} from "./record.ts"
+
+/** The space that is reserved for a response before the request is sent, in bytes. */
+const ROOM = 65_536
+/** How long a logout waits for a refresh of the same token. */
+const LOGOUT_MS = 10_000
+/** A response that is used this late, this often, has a caller that doesn't save its token. */
+const LATE_MS = 60_000
+const LATE_USES_MAX = 10
+
+/** The locked records of a token that are still as the algorithm saw them. */
+export interface Held extends Omit<LockedRecords, "files"> {
+  readonly record: FolderRecord
+}
+
+export interface StorageOrder extends LockOrder {
+  /** Prepares a record for writing. @throws if it cannot be written. */
+  readonly prepare?: (record: LockedRecord) => void
+  readonly claim: (held: Held) => Claim
+}
+
+export function folderStorage(order: StorageOrder): Storage<FolderRecord> {
+  const { folders } = order
+  /** The last record that was read under its lock. Windows can't read one that another has locked. */
+  let known: { readonly token: string; readonly record: FolderRecord } | undefined
+
+  async function read(token: string): Promise<FolderRecord> {
+    const last = known
+    known = undefined
+    if (last?.token === token) return last.record
+    const record = readRecord(recordFiles(folders, token), token)
+    if (!record.spent || record.response) return record
+    // The response may be only partly written. Only the lock tells that there is none.
+    const locked = await lockRecords(token, [], order)
+    const settled = readRecord(locked.files, token)
+    locked.release()
+    return settled
+  }
+
+  async function claim(token: string, seen: FolderRecord): Promise<Claim | null> {
+    for (
+      let written = folders.filter(({ role }) => role !== "fallback");
+      ;
+      written = [...folders]
+    ) {
+      const locked = await lockRecords(token, written, order)
+      const record = readRecord(locked.files, token)
+      if (versionOf(record) !== versionOf(seen)) {
+        locked.release()
+        known = { token, record }
+        return null
+      }
+      const { failures } = locked
+      const writable = locked.writable.filter((one) => isPrepared(one, order, failures))
+      const hasFallback = writable.some(({ folder }) => folder.role === "fallback")
+      const isComplete = hasFallback || (failures.size === 0 && writable.length > 0)
+      if (isComplete || written.length === folders.length)
+        return order.claim({ ...locked, writable, record })
+      locked.release()
+    }
+  }
+
+  return { digest: sha256, read, claim, erase: (token) => eraseChain(folders, token) }
+}
+
+const versionOf = ({ at, response, sent, spent }: FolderRecord): string =>
+  [at, sent, spent, response !== undefined].join()
+
+function isPrepared(
+  record: LockedRecord,
+  { prepare }: StorageOrder,
+  failures: Map<Folder, unknown>,
+): boolean {
+  try {
+    prepare?.(record)
+    return true
+  } catch (error) {
+    failures.set(record.folder, error)
+    return false
+  }
+}
+
+/** Makes sure that the response will fit on the disk, and that the record survives a power loss. */
+export function reserveRoom({ descriptor, path }: LockedRecord): void {
+  const text = readLocked(descriptor).replaceAll(" ", "")
+  try {
+    writeLocked(descriptor, text + " ".repeat(ROOM))
+    syncIfPossible(() => makeNameDurable(path))
+  } catch (error) {
+    attempt(() => ftruncateSync(descriptor, text.length))
+    throw error
+  }
+}
+
+export function isFull(error: unknown): boolean {
+  return codeOf(error) === "ENOSPC" || codeOf(error) === "EDQUOT"
+}
+
+/**
+ * Notes that an old response is still in use, which postpones its removal.
+ *
+ * @param isCallers true if the record is that of the caller's own token.
+ */
+export function noteUse({ lateUses = 0, path, response }: FolderRecord, isCallers: boolean): void {
+  if (response?.next === undefined || Date.now() - response.at <= LATE_MS) return
+  attempt(() => {
+    // This never creates the file: without its first line the token would count as unused.
+    const record = openSync(path!, constants.O_WRONLY | constants.O_APPEND)
+    writeSync(record, ".")
+    closeSync(record)
+  })
+  if (isCallers && lateUses % LATE_USES_MAX === LATE_USES_MAX - 1)
+    warnOnce(
+      "save the refresh token of each response, or the user will have to log in again",
+      "REFRESH_ONCE_NOT_SAVED",
+    )
+}
+
+/** Marks a token as revoked, and erases the responses of its chain. */
+export function forgetInFolder(token: string, folder: string | undefined): Promise<void> {
+  const claim = ({ release, writable }: Held): Claim => ({
+    async finish() {
+      for (const { descriptor } of writable)
+        attempt(() => writeLocked(descriptor, recordText({ spent: true })))
+      release()
+    },
+  })
+  return logOut(token, folderStorage({ folders: recordFolders(folder), waitMs: LOGOUT_MS, claim }))
+}
+
+/** Returns the newest refresh token that this machine knows in place of an old one. */
+export function newestToken(old: string): string {
+  const folders = recordFolders()
+  const chain = new Set([old])
+  for (const token of chain)
+    chain.add(readRecord(recordFiles(folders, token), token).response?.next ?? token)
+  return [...chain].at(-1)!
+}

@@ -1,0 +1,72 @@
+/**
+ * Finds the global `fetch` for a `refreshOnce()` that was given none.
+ *
+ * A test may replace the global `fetch` later, and requests must then go to its mock. But after
+ * `globalThis.fetch = refreshOnce()`, a later replacement is a wrapper around that one, such as a
+ * tracer. Calling the wrapper would never end.
+ */
+
+import { AsyncLocalStorage } from "node:async_hooks"
+
+type Fetch = typeof globalThis.fetch
+
+/** The functions that were, or are wrapped by, the global `fetch`. */
+const installed = new WeakSet<Fetch>()
+/** The function that has called a replaced global `fetch`, in the current chain of calls. */
+const caller = new AsyncLocalStorage<Fetch>()
+let isWatching = false
+
+export interface GlobalFetch {
+  /** Returns the function to send with. */
+  readonly current: () => Fetch
+  /** Sends a request with that function. */
+  readonly send: Fetch
+  /** Returns the original `fetch` if the current call has come back from `send`. */
+  readonly afterLoop: () => Fetch | undefined
+}
+
+/** @param own returns the function that `refreshOnce` gives to the application. */
+export function globalFetch(own: () => Fetch): GlobalFetch {
+  const original = globalThis.fetch
+  watchAssignment()
+  const current = (): Fetch => {
+    if (globalThis.fetch === own()) installed.add(own())
+    return installed.has(own()) ? original : globalThis.fetch
+  }
+  return {
+    current,
+    send(...call) {
+      const fetch = current()
+      return fetch === original ? fetch(...call) : caller.run(own(), fetch, ...call)
+    },
+    afterLoop() {
+      if (caller.getStore() !== own()) return undefined
+      installed.add(own())
+      return original
+    },
+  }
+}
+
+/**
+ * Notices `globalThis.fetch = refreshOnce()`. The property is restored at its next assignment, or
+ * when the current task ends. A later assignment is noticed by `afterLoop`, at the first request.
+ */
+function watchAssignment(): void {
+  const property = Object.getOwnPropertyDescriptor(globalThis, "fetch")
+  if (isWatching || !property?.configurable) return
+  const { fetch } = globalThis
+  const get = (): Fetch => fetch
+  const restore = (): void => {
+    isWatching = false
+    if (Object.getOwnPropertyDescriptor(globalThis, "fetch")?.get === get)
+      Object.defineProperty(globalThis, "fetch", property)
+  }
+  const set = (value: Fetch): void => {
+    restore()
+    if (typeof value === "function") installed.add(value)
+    globalThis.fetch = value
+  }
+  isWatching = true
+  Object.defineProperty(globalThis, "fetch", { configurable: true, enumerable: true, get, set })
+  void Promise.resolve().then(restore)
+}

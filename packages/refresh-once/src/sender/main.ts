@@ -1,0 +1,51 @@
+/**
+ * The sender: a process that sends one refresh, stores the response, prints it, and exits. It
+ * outlives the application, so neither `kill -9` nor Ctrl-C loses a response that is on its way.
+ */
+
+import { subscribe } from "node:diagnostics_channel"
+import net from "node:net"
+
+import { exchange } from "../shared/exchange.ts"
+import type { Send } from "../shared/types.ts"
+import { directFetch, withinOrigin } from "./direct-fetch.ts"
+import { type Job, runJob } from "./job.ts"
+
+/** The application's network settings that a new process does not inherit. */
+export interface Network {
+  /** The certificate authorities, if the application has replaced Node's. */
+  readonly authorities?: readonly string[] | undefined
+  readonly connectAttemptMs?: number | undefined
+}
+
+export interface SenderJob extends Job, Network {
+  /** Present if the request follows the rules of `refreshFile`. Otherwise `fetch` sends it. */
+  readonly direct?: { readonly proxy: string | null } | undefined
+}
+
+export async function main(job: SenderJob): Promise<void> {
+  for (const signal of ["SIGINT", "SIGHUP", "SIGQUIT", "SIGPIPE", "SIGTERM"])
+    process.on(signal, () => {})
+  const { authorities, connectAttemptMs, direct } = job
+  if (connectAttemptMs) net.setDefaultAutoSelectFamilyAttemptTimeout?.(connectAttemptMs)
+  if (authorities) (await import("node:tls")).setDefaultCACertificates([...authorities])
+  const send: Send = direct
+    ? (attempt) => exchange(attempt, withinOrigin(directFetch(direct.proxy)))
+    : sendByFetch
+  const response = await runJob(job, send, direct !== undefined)
+  process.stdout.on("error", () => {}).write(JSON.stringify(response), () => process.exit())
+}
+
+/** Node's `fetch` reports when a request is written, which is more exact than an error code. */
+const sendByFetch: Send = async (attempt) => {
+  let isReported = false
+  let isWritten = false
+  subscribe("undici:request:create", () => (isReported = true))
+  subscribe("undici:client:sendHeaders", (message) => {
+    isWritten ||= (message as { request: { method: string } }).request.method !== "CONNECT"
+  })
+  const response = await exchange(attempt, fetch)
+  const { error, status } = response
+  if (!error || status !== 0 || !isReported) return response
+  return { ...response, error: { ...error, isUnsent: !isWritten } }
+}

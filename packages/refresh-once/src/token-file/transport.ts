@@ -1,0 +1,46 @@
+/**
+ * Decides how `refreshFile` reaches the server. The certificate is always checked, and no redirect
+ * leads to another origin.
+ */
+
+import { isLoopback } from "../../../../src/core/oauth/loopback.ts"
+import { proxyOf } from "../../../../src/io/http/proxy.ts"
+import { chooseSender, differenceOf } from "../sender/choose-sender.ts"
+import { directFetch, withinOrigin } from "../sender/direct-fetch.ts"
+import type { Transport } from "../sender/send.ts"
+import type { Fetch } from "../shared/types.ts"
+import { warnOnce } from "../warn.ts"
+import type { RefreshFileOptions } from "./types.ts"
+
+export function transportFor(url: string, options: RefreshFileOptions): Transport {
+  const { fetch: own = fetch, proxy = proxyOf(url), sender } = options
+  const reason = sender === undefined ? differenceOf(own) : null
+  if (reason === null)
+    return {
+      fetch: withinOrigin(directFetch(proxy)),
+      direct: { proxy },
+      choose: () => chooseSender(own, sender ?? true),
+    }
+  return {
+    fetch: withinOrigin(checkingCertificates(own)),
+    choose: () => ({ reason, ...(options.fetch && { isWanted: true }) }),
+  }
+}
+
+/** The application's `fetch` follows the variable that turns off the check, so it sends nothing. */
+function checkingCertificates(fetch: Fetch): Fetch {
+  return (url, init) => {
+    if (process.env["NODE_TLS_REJECT_UNAUTHORIZED"] !== "0" || !url.startsWith("https:"))
+      return fetch(url, init)
+    const error = new Error("NODE_TLS_REJECT_UNAUTHORIZED turns off the check of certificates")
+    return Promise.reject(
+      Object.assign(error, { code: "NODE_TLS_REJECT_UNAUTHORIZED", isUnsent: true }),
+    )
+  }
+}
+
+export function warnIfUnencrypted(url: string): void {
+  const { hostname, origin, protocol } = new URL(url)
+  if (protocol === "http:" && !isLoopback(hostname))
+    warnOnce(`the refresh token goes to ${origin} without TLS; use https`, "REFRESH_ONCE_NO_TLS")
+}

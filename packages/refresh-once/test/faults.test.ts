@@ -1,0 +1,254 @@
+// Lost responses, logouts, locks and reports of the folder back end.
+
+import { spawn } from "node:child_process"
+import { once } from "node:events"
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
+import { delimiter, join } from "node:path"
+
+import { expect, onTestFinished, test, vi } from "vitest"
+
+import { freePort } from "../../../cluster/free-port.ts"
+import { lockBySocket } from "../src/folder/socket-lock.ts"
+import { forget, refreshOnce, type RefreshReport } from "../src/index.ts"
+import { findProgram } from "../src/sender/start-sender.ts"
+import { machine, ownFetch } from "./machine.ts"
+
+const isLinux = process.platform === "linux"
+const reset = (): Error => new TypeError("fetch failed", { cause: { code: "ECONNRESET" } })
+const LIBRARY = join(import.meta.dirname, "../src/index.ts")
+
+test("a retry after a lost response is sent if no access token is known to be valid", async () => {
+  const { refresh, start } = await machine()
+  const own = ownFetch().mockRejectedValueOnce(reset())
+  const program = await start({}, own)
+  await expect(refresh(program)).rejects.toThrow("fetch failed")
+
+  expect(await refresh(program)).toMatchObject({ status: 200 })
+})
+
+test.each(["a grace period", "a 401", "forget"])(
+  "a retry that is held back for a valid access token is sent after %s",
+  async (cause) => {
+    const { folder, refresh, start } = await machine()
+    const own = ownFetch()
+    const program = await start({}, own)
+    const { access_token, refresh_token } = await refresh(program)
+    own.mockRejectedValueOnce(reset())
+    await expect(refresh(program, refresh_token)).rejects.toThrow("fetch failed")
+    await expect(refresh(program, refresh_token)).rejects.toMatchObject({
+      cause: { code: "IN_DOUBT" },
+    })
+
+    if (cause === "forget") await forget(String(access_token), { folder })
+    if (cause === "a 401") {
+      own.mockResolvedValueOnce(new Response(null, { status: 401 }))
+      await program("https://api.example", { headers: { authorization: `Bearer ${access_token}` } })
+    }
+    const retrying =
+      cause === "a grace period" ? await start({ gracePeriodMs: 600_000 }, own) : program
+
+    expect(await refresh(retrying, refresh_token)).toMatchObject({ status: 200 })
+  },
+)
+
+test("a failure from the time when the clock was ahead is not shared", async () => {
+  const { refresh, start } = await machine()
+  const own = ownFetch().mockResolvedValueOnce(Response.json({}, { status: 503 }))
+  vi.useFakeTimers({ toFake: ["Date"], now: Date.now() + 86_400_000 })
+  await refresh(await start({}, own))
+  vi.useRealTimers()
+
+  expect(await refresh(await start({}, own))).toMatchObject({ status: 200 })
+})
+
+test.each(["access_token", "refresh_token"])(
+  "forgetting the newest %s erases the whole chain, and no other login",
+  async (name) => {
+    const { as, folder, records, refresh, start } = await machine()
+    const other = (await as.mint()).refresh_token
+    const kept = await refresh(await start(), other)
+    const { refresh_token: second } = await refresh(await start())
+    const newest = await refresh(await start(), second)
+
+    await forget(String(newest[name]), { folder })
+
+    const lines = records().map((one) => readFileSync(join(folder, one), "utf8").split("\n")[1])
+    expect(lines.filter(Boolean)).toHaveLength(1)
+    expect(await refresh(await start())).toMatchObject({ error: "invalid_grant" })
+    expect(await refresh(await start(), other)).toMatchObject({
+      access_token: kept["access_token"],
+    })
+    expect(await refresh(await start(), newest["refresh_token"])).toMatchObject({
+      status: name === "access_token" ? 200 : 400,
+    })
+    expect(as.counters().tokensSentTwice).toBe(0)
+  },
+)
+
+test("revoking a refresh token after its rotation does not block the new one", async () => {
+  const { first, folder, refresh, start } = await machine()
+  const { refresh_token } = await refresh(await start())
+
+  await forget(first, { folder })
+
+  expect(await refresh(await start(), refresh_token)).toMatchObject({ status: 200 })
+})
+
+test("onRefresh reports how each refresh was protected, and a lost protection warns once", async () => {
+  const { refresh, start, warnings } = await machine()
+  const reports: RefreshReport[] = []
+  const onRefresh = (report: RefreshReport): void => void reports.push(report)
+  let { refresh_token } = await refresh(await start({ sender: undefined, onRefresh }))
+  await refresh(await start({ onRefresh }))
+  expect(warnings()).toEqual([])
+  const program = await start({ sender: ["no-such-program"], onRefresh })
+  for (let count = 0; count < 2; count += 1)
+    ({ refresh_token } = await refresh(program, refresh_token))
+
+  const unsafe = {
+    shared: false,
+    locked: true,
+    crashSafe: false,
+    reason: expect.stringContaining("no-such-program is not on PATH"),
+  }
+  expect(reports).toEqual([
+    { shared: false, locked: true, crashSafe: true },
+    { shared: true, locked: true, crashSafe: true },
+    unsafe,
+    unsafe,
+  ])
+  expect(warnings()).toEqual([expect.stringMatching(/^REFRESH_ONCE_NOT_CRASH_SAFE/)])
+})
+
+test("the application's fetch sends if the sender cannot connect", async () => {
+  const { as, refresh, start, warnings } = await machine()
+  const own: typeof fetch = (_, init) => fetch(as.tokenEndpoint, init)
+
+  const answer = await refresh(
+    await start({ sender: true }, own),
+    undefined,
+    {},
+    `http://127.0.0.1:${await freePort()}/token`,
+  )
+
+  expect(answer).toMatchObject({ status: 200 })
+  expect(warnings()).toEqual([expect.stringContaining("cannot reach the server")])
+})
+
+test("the application's fetch does not send again what the sender may have sent", async () => {
+  const { as, refresh, start } = await machine({ dropReplyAfterCommit: 1 })
+
+  await expect(refresh(await start({ sender: true }))).rejects.toThrow("fetch failed")
+
+  expect(as.counters()).toMatchObject({ posts: 1 })
+})
+
+test("a caller that gives up leaves the response to its retry", async () => {
+  const { first, refresh, start } = await machine()
+  const answer = Promise.withResolvers<Response>()
+  const own = ownFetch().mockReturnValueOnce(answer.promise)
+  const program = await start({}, own)
+  const abort = new AbortController()
+  const hasty = refresh((url, init) => program(url, { ...init, signal: abort.signal }))
+  await vi.waitFor(() => expect(own).toHaveBeenCalled())
+  abort.abort()
+  await expect(hasty).rejects.toThrow("aborted")
+
+  const retry = refresh(program, first)
+  answer.resolve(Response.json({ access_token: "late", refresh_token: "next" }))
+
+  expect(await retry).toMatchObject({ access_token: "late" })
+  expect(own).toHaveBeenCalledTimes(1)
+})
+
+test("an endless response fails, and its refresh token is kept", async () => {
+  const { refresh, start } = await machine()
+  const body = new ReadableStream({
+    start: (to) => to.enqueue(Buffer.from('{"refresh_token":"saved","padding":"')),
+    pull: (to) => to.enqueue(Buffer.alloc(65_536, "a")),
+  })
+  const own = ownFetch().mockResolvedValueOnce(new Response(body))
+
+  expect(await refresh(await start({}, own))).toMatchObject({ status: 200 })
+
+  expect(own.mock.calls[1]?.[1]?.body).toContain("refresh_token=saved")
+})
+
+test.each(["at once", "later"])(
+  "a tracer around a global fetch that was replaced %s does not loop",
+  async (when) => {
+    const usual = globalThis.fetch
+    onTestFinished(() => void (globalThis.fetch = usual))
+    globalThis.fetch = async () => new Response("served")
+    const own = refreshOnce()
+    if (when === "later") await Promise.resolve()
+    globalThis.fetch = own
+    const tracer = vi.fn<typeof fetch>(async (input) => own(new Request(input)))
+    globalThis.fetch = tracer
+
+    expect(await (await fetch("https://api.example")).text()).toBe("served")
+    await fetch("https://api.example")
+
+    expect(tracer).toHaveBeenCalledTimes(when === "later" ? 3 : 2)
+  },
+)
+
+test("a mock that replaces the global fetch later gets the requests", async () => {
+  const usual = globalThis.fetch
+  onTestFinished(() => void (globalThis.fetch = usual))
+  const own = refreshOnce()
+  globalThis.fetch = async () => new Response("mocked")
+
+  expect(await (await own("http://127.0.0.1:1")).text()).toBe("mocked")
+})
+
+test("the sender's program is looked for only in absolute folders of PATH", async () => {
+  const { folder } = await machine()
+  writeFileSync(join(folder, "tool.exe"), "")
+  vi.stubEnv("PATH", [".", "", folder].join(delimiter))
+
+  expect(findProgram("package.json")).toBeUndefined()
+  expect(findProgram("tool.exe")).toBe(join(folder, "tool.exe"))
+})
+
+test.runIf(isLinux)("the socket lock excludes, also in a folder with a long path", async () => {
+  const folder = join((await machine()).folder, "long".repeat(30))
+  mkdirSync(folder)
+  const holders: number[] = []
+  let held = 0
+
+  await Promise.all(
+    Array.from({ length: 8 }, async () => {
+      const lock = await lockBySocket(join(folder, "record"), new AbortController().signal)
+      holders.push((held += 1))
+      await new Promise((resolve) => setTimeout(resolve, 5))
+      held -= 1
+      lock.release()
+    }),
+  )
+
+  expect(holders).toEqual(Array(8).fill(1))
+  expect(readdirSync(folder)).toEqual([])
+})
+
+test.runIf(isLinux)(
+  "without `flock`, the sender of a killed program still holds the lock",
+  async () => {
+    const { as, first, folder, refresh, start, warnings } = await machine({
+      delayAfterCommitMs: 1_000,
+    })
+    vi.stubEnv("PATH", folder)
+    const form = { grant_type: "refresh_token", client_id: as.clientId, refresh_token: first }
+    const program = `import(${JSON.stringify(LIBRARY)}).then(({ refreshOnce }) =>
+    refreshOnce(${JSON.stringify({ folder })})("${as.tokenEndpoint}", { method: "POST", body: new URLSearchParams(${JSON.stringify(form)}) }))`
+    const waiter = await start()
+    const child = spawn(process.execPath, ["-e", program], { stdio: "inherit" })
+    await vi.waitFor(() => expect(as.counters().refreshes).toBe(1), { timeout: 60_000 })
+    child.kill("SIGKILL")
+    await once(child, "exit")
+
+    expect(await refresh(waiter)).toMatchObject({ status: 200 })
+    expect(as.counters()).toMatchObject({ posts: 1, tokensSentTwice: 0 })
+    expect(warnings()).toEqual([])
+  },
+)

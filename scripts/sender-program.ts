@@ -1,0 +1,43 @@
+/** Builds the program of the process that sends a refresh for `refreshOnce` and `refreshFile`. */
+
+import { build, type Plugin } from "esbuild"
+
+import { ROOT } from "../cluster/programs.ts"
+
+async function senderProgram(): Promise<string> {
+  const { outputFiles } = await build({
+    absWorkingDir: ROOT,
+    stdin: {
+      contents: 'import { main } from "./packages/refresh-once/src/sender/main.ts"\nmain(job)',
+      resolveDir: ROOT,
+    },
+    bundle: true,
+    write: false,
+    platform: "node",
+    target: "node18",
+    format: "cjs",
+    // The executable gives the program `require`, but no `import()`.
+    supported: { "dynamic-import": false },
+    logLevel: "error",
+  })
+  return outputFiles[0]!.text
+}
+
+/** Replaces `sender/program-text.ts` with the built program, and fails if a bundle lacks it. */
+export const withSenderProgram: Plugin = {
+  name: "sender-program",
+  setup(make) {
+    let [isNeeded, isReplaced] = [false, false]
+    make.onLoad({ filter: /refresh-once.src.sender./ }, async ({ path }) => {
+      isNeeded = true
+      if (!path.endsWith("program-text.ts")) return undefined
+      isReplaced = true
+      // A template literal keeps the lines, so the program can be reviewed in the package.
+      const text = (await senderProgram()).replace(/\\|`|\$(?=\{)/g, "\\$&")
+      return { contents: `export const programText = \`${text}\`` }
+    })
+    make.onEnd(() =>
+      isNeeded && !isReplaced ? { errors: [{ text: "the sender's program is missing" }] } : null,
+    )
+  },
+}
