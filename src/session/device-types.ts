@@ -55,6 +55,15 @@ export interface InviteOptions {
    */
   readonly code?: boolean | undefined
   /**
+   * The new device's address, as `HOST:PORT`, for an inviter that the new device can't reach, such
+   * as a laptop behind NAT. The inviter dials it until the invitation ends. The ticket tells the new
+   * device to listen on that port, which it keeps, and all members learn the address. The new
+   * device needs 0.6.0 or later. Can't be combined with `code`.
+   *
+   * @defaultValue only the new device dials
+   */
+  readonly dial?: string | undefined
+  /**
    * What the new device may use. `full`: the whole login, so it can refresh. `owner-only`: access
    * tokens only. `witness`: nothing. It votes and passes on encrypted tokens.
    *
@@ -78,7 +87,7 @@ export interface JoinClusterOptions {
   /**
    * Where to listen: a port (on all addresses), `HOST:PORT`, or a multiaddr.
    *
-   * @defaultValue a free port on all addresses
+   * @defaultValue the port that the inviter dials, or else a free one, on all addresses
    */
   readonly listen?: readonly string[] | undefined
   /** The name that users of the other devices see. @defaultValue the host name */

@@ -27,8 +27,14 @@ export interface Ticket {
    * inviter decides.
    */
   readonly expiresAtMs: number
-  /** One to eight multiaddrs at which the inviter waits. */
+  /** Up to eight multiaddrs at which the inviter waits, best first. */
   readonly addresses: readonly string[]
+  /**
+   * Present if the inviter also dials the new device: the wildcard multiaddr to listen on, such as
+   * `/ip4/0.0.0.0/tcp/4001`. It is stored as the last address, so that releases before 0.6.0 can
+   * still read the ticket. For them it is an address at which nobody answers.
+   */
+  readonly listen?: string
 }
 
 /** The length of a ticket's secret. */
@@ -40,6 +46,7 @@ const VERSION = "1"
 const CHARACTERS_MAX = 4_096
 const ADDRESSES_MAX = 8
 const ADDRESS = /^\/(?:ip4|ip6|dns|dns4|dns6)\/[^/\s]{1,200}\/tcp\/\d{1,5}$/
+const WILDCARD = /^\/(?:ip4\/0\.0\.0\.0|ip6\/::)\//
 /**
  * This byte says that an IPv4 address and its port follow in six bytes. Any other number is the
  * length of an address in text form, which is never this short.
@@ -55,11 +62,13 @@ const HEAD_BYTES: number = KEY_BYTES + SECRET_BYTES + 4
 export function ticketText(ticket: Ticket): string {
   const seconds = Buffer.alloc(4)
   seconds.writeUInt32BE(Math.floor(ticket.expiresAtMs / 1_000))
+  const listen = ticket.listen === undefined ? [] : [ticket.listen]
+  const addresses = [...ticket.addresses.slice(0, ADDRESSES_MAX - listen.length), ...listen]
   const body = concat(
     publicKeyOf(ticket.inviter),
     ticket.secret,
     seconds,
-    ...ticket.addresses.slice(0, ADDRESSES_MAX).map(packAddress),
+    ...addresses.map(packAddress),
   )
   return `${NAME}${VERSION}${base32upper.baseEncode(concat(body, ticketChecksum(body)))}`
 }
@@ -120,11 +129,13 @@ function parseTicketBytes(code: string): Ticket | null {
   if (!equalBytes(ticketChecksum(body), bytes.slice(-CHECK_BYTES))) return null
   const addresses = unpackAddresses(body.subarray(HEAD_BYTES))
   if (addresses === null) return null
+  const listen = addresses.find((address) => WILDCARD.test(address))
   return {
     inviter: memberKeyOf(body.slice(0, KEY_BYTES)),
     secret: body.slice(KEY_BYTES, KEY_BYTES + SECRET_BYTES),
     expiresAtMs: Buffer.from(body).readUInt32BE(KEY_BYTES + SECRET_BYTES) * 1_000,
-    addresses,
+    addresses: addresses.filter((address) => address !== listen),
+    ...(listen !== undefined && { listen }),
   }
 }
 

@@ -3,15 +3,21 @@
  * and is separate from the members' own network. This file decides who gets a stream, and how much
  * load callers may cause. With a ticket only the holder of the ticket's key gets a stream. With a
  * code that users read out, any caller gets one.
+ *
+ * Either side may dial. Both prove the same keys whichever side does, and the conversation that
+ * follows is the same.
  */
+
+import type { Connection, Stream } from "@libp2p/interface"
 
 import { isOwnAddress } from "../machine/interfaces.ts"
 import { REQUEST_BYTES_MAX } from "../wire/pairing.ts"
 import { type DialFailure, Dialer } from "./dialer.ts"
 import { Conversation } from "./take-turns.ts"
-import { type MemberGater, memberGater } from "./gater.ts"
+import { memberGater } from "./gater.ts"
 import { type InboundLimits, peerIdText, startNode, stopNode } from "./node.ts"
 import { stepSignal } from "./timeouts.ts"
+import { orNullAfter } from "./timer.ts"
 
 /**
  * The protocols, the newest one first. Two programs use the first one that both know. The second
@@ -23,13 +29,17 @@ export const JOIN_PROTOCOLS: readonly [string, string] = ["/quorate-join/2", "/q
  * reason to connect.
  */
 const LIMITS: InboundLimits = { perSecond: 5, pending: 8, connections: 8 }
+/** How long a new device waits for an inviter that dials it, in ms. */
+const DIALLED_WITHIN_MS = 30_000
 
 export interface InvitationNodeOptions {
-  /** The 32-byte seed of the inviter's Ed25519 key, which callers check. */
+  /** The 32-byte seed of this side's Ed25519 key, which the other side checks. */
   readonly signingSeed: Uint8Array
   readonly listen: readonly string[]
-  /** The raw Ed25519 key that may connect. Null means any key. */
+  /** The raw Ed25519 key that the other side must prove. Null means any key. */
   readonly guest: Uint8Array | null
+  /** The longest frame that the other side may send. @defaultValue {@link REQUEST_BYTES_MAX} */
+  readonly frameBytesMax?: number
   /** Called when a caller has opened a stream. If it fails, only this conversation ends. */
   readonly visit: (conversation: Conversation) => Promise<void>
   /** Called when a caller was refused before it could send anything. */
@@ -39,34 +49,62 @@ export interface InvitationNodeOptions {
 export interface InvitationNode {
   /** The multiaddrs on which the node listens, best first. */
   readonly addresses: readonly string[]
+  /** Dials the other side. Never rejects. */
+  call(addresses: readonly string[]): Promise<CallResult>
   close(): Promise<void>
 }
 
+export type CallResult =
+  | { readonly type: "open"; readonly conversation: Conversation }
+  /** The machine answers, but no program is listening on that port any more. */
+  | { readonly type: "closed" }
+  /** A program answered, but it refused this caller or has another key than expected. */
+  | { readonly type: "turned-away" }
+  | { readonly type: "unreachable" }
+
 /** @throws QuorateError `INVALID_OPTIONS` if it can't listen on any of the addresses. */
 export async function startInvitationNode(options: InvitationNodeOptions): Promise<InvitationNode> {
-  const { guest, listen, refused, signingSeed, visit } = options
+  const { frameBytesMax = REQUEST_BYTES_MAX, guest, listen, refused, signingSeed, visit } = options
   const expected = guest === null ? null : peerIdText(guest)
   const gater = memberGater(
     (peerId) => expected === null || peerId === expected,
     () => refused?.(),
   )
   const node = await startNode({ signingSeed, listen, gater, limits: LIMITS })
+  const conversationOn = (stream: Stream, connection: Connection): Conversation =>
+    new Conversation({ self: node.peerId, stream, connection, frameBytesMax })
   await node.handle(
     [...JOIN_PROTOCOLS],
     (stream, connection) => {
-      const conversation = new Conversation({
-        self: node.peerId,
-        stream,
-        connection,
-        frameBytesMax: REQUEST_BYTES_MAX,
-      })
-      visit(conversation).catch(() => connection.abort(new Error("the conversation failed")))
+      visit(conversationOn(stream, connection)).catch(() =>
+        connection.abort(new Error("the conversation failed")),
+      )
     },
     { maxInboundStreams: 1 },
   )
+  const dialer = new Dialer(node.services.tcp, expected)
   return {
     addresses: node.services.tcp.addresses(),
-    close: async () => stopNode(node),
+    async call(addresses) {
+      let { connection, failures } = await dialer.dial(addresses)
+      // Address resolution gives up after three seconds, which a sleeping Wi-Fi adapter or a slow
+      // link can exceed. The late reply still fills the cache, so a second attempt succeeds.
+      if (connection === null && failures.some(({ code }) => code === "EHOSTUNREACH"))
+        ({ connection, failures } = await dialer.dial(addresses))
+      if (connection === null) return { type: whyUnreachable(failures) }
+      try {
+        const signal = stepSignal(connection)
+        const stream = await connection.newStream([...JOIN_PROTOCOLS], { signal })
+        return { type: "open", conversation: conversationOn(stream, connection) }
+      } catch {
+        connection.abort(new Error("no stream"))
+        return { type: "turned-away" }
+      }
+    },
+    async close() {
+      dialer.cancel()
+      await stopNode(node)
+    },
   }
 }
 
@@ -77,54 +115,45 @@ export interface InviterCallOptions {
   readonly host: Uint8Array | null
   /** The longest frame that the other side may send, in bytes. */
   readonly frameBytesMax: number
+  /** Where to wait meanwhile for an inviter that dials this device. @defaultValue nowhere */
+  readonly listen?: readonly string[] | undefined
+  readonly signal?: AbortSignal | null | undefined
 }
-
-export type InviterCallResult =
-  | { readonly type: "open"; readonly conversation: Conversation }
-  /** The machine answers, but no program is listening on that port any more. */
-  | { readonly type: "closed" }
-  /** A program answered, but it refused this caller or has another key than expected. */
-  | { readonly type: "turned-away" }
-  | { readonly type: "unreachable" }
 
 /**
  * Connects to an inviter. This takes a network node of its own, which stops when the conversation
  * ends.
+ *
+ * @throws QuorateError like {@link startInvitationNode}; the signal's reason.
  */
-export async function callInviter(options: InviterCallOptions): Promise<InviterCallResult> {
-  const { addresses, frameBytesMax, host, signingSeed } = options
-  const node = await startNode({ signingSeed, listen: [], gater: OUTBOUND_ONLY })
-  const dialer = new Dialer(node.services.tcp, host === null ? null : peerIdText(host))
-  let { connection, failures } = await dialer.dial(addresses)
-  // Address resolution gives up after three seconds, which a sleeping Wi-Fi adapter or a slow link
-  // can exceed. The late reply still fills the cache, so a second attempt succeeds.
-  if (connection === null && failures.some(({ code }) => code === "EHOSTUNREACH"))
-    ({ connection, failures } = await dialer.dial(addresses))
-  try {
-    if (connection !== null) {
-      const signal = stepSignal(connection)
-      const stream = await connection.newStream([...JOIN_PROTOCOLS], { signal })
-      const conversation = new Conversation({
-        self: node.peerId,
-        stream,
-        connection,
-        frameBytesMax,
-      })
-      void conversation.ended.then(async () => stopNode(node))
-      return { type: "open", conversation }
-    }
-  } catch {
-    // The other side has closed the connection after it saw this side's key.
+export async function callInviter(options: InviterCallOptions): Promise<CallResult> {
+  const { addresses, frameBytesMax, host, listen = [], signal, signingSeed } = options
+  const { promise: first, resolve: settle } = Promise.withResolvers<CallResult>()
+  const node = await startInvitationNode({
+    signingSeed,
+    listen,
+    guest: host,
+    frameBytesMax,
+    visit: async (conversation) => settle({ type: "open", conversation }),
+  })
+  const giveUp = (): void => settle({ type: "unreachable" })
+  if (signal?.aborted === true) giveUp()
+  signal?.addEventListener("abort", giveUp, { once: true })
+  void node.call(addresses).then(async (called) => {
+    // An inviter behind NAT has addresses at which, in this network, anything may happen.
+    if (called.type !== "open" && listen.length > 0) await orNullAfter(DIALLED_WITHIN_MS, first)
+    settle(called)
+  })
+  const result = await first
+  signal?.removeEventListener("abort", giveUp)
+  if (result.type === "open") {
+    void result.conversation.ended.then(async () => node.close())
+    return result
   }
-  await stopNode(node)
-  return { type: connection === null ? whyUnreachable(failures) : "turned-away" }
+  await node.close()
+  signal?.throwIfAborted()
+  return result
 }
-
-/** The gater of a node that only connects to others. */
-const OUTBOUND_ONLY: MemberGater = memberGater(
-  () => true,
-  () => {},
-)
 
 function whyUnreachable(all: readonly DialFailure[]): "closed" | "turned-away" | "unreachable" {
   // Loopback and container bridges have the same addresses on every machine. What happens there

@@ -73,6 +73,7 @@ export class TcpService {
    * @param connected called when TCP is connected and the handshake begins.
    */
   async dial(address: string, signal: AbortSignal, connected: () => void): Promise<Connection> {
+    if (this.#isStopped) throw new Error("stopped")
     const transport = this.#transport()
     const [target] = transport.dialFilter([multiaddr(address)])
     if (target === undefined) throw new Error("not a TCP address")

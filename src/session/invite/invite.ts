@@ -9,6 +9,8 @@ import { isLoopbackAddress } from "../../io/crypto/ticket.ts"
 import { systemClock } from "../../io/machine/clock.ts"
 import { guesses } from "../../io/machine/pairing-guesses.ts"
 import type { ProfileDirectory } from "../../io/machine/profile.ts"
+import { isPlain } from "../../io/network/tcp-address.ts"
+import { addressProblem, asMultiaddr } from "../../io/wire/options/typed-address.ts"
 import type { Admit } from "../../core/ports/commands.ts"
 import type { AtRest } from "../../core/ports/crypto.ts"
 import { wrongOptions } from "../check-options.ts"
@@ -22,6 +24,7 @@ import { Invitation } from "./ticket-server.ts"
 
 const LIFETIME_MS_MIN = 1_000
 const LIFETIME_MS_MAX = 86_400_000
+const PORT_MAX = 65_535
 
 export interface InviteDependencies {
   readonly directory: ProfileDirectory
@@ -39,6 +42,7 @@ export async function openInvitation(
   if (!(lifetimeMs >= LIFETIME_MS_MIN && lifetimeMs <= LIFETIME_MS_MAX)) {
     throw wrongOptions("expiresInMs: must be a second to a day")
   }
+  const dial = dialAddress(options)
   const profile = savedProfile(directory, key)
   if (profile === null) throw notInitialized(directory.path)
   const { identity, record } = profile
@@ -50,6 +54,7 @@ export async function openInvitation(
     identity,
     name: record.name,
     listen: record.listen,
+    dial,
     clock: systemClock,
     lifetimeMs,
     admit: (applicant) => {
@@ -79,8 +84,22 @@ export async function openInvitation(
     code: spoken?.code ?? null,
     expiresAt: invitation.expiresAtMs,
     fingerprint: fingerprint(identity.memberKey),
-    reach: invitation.addresses.every(isLoopbackAddress) ? "machine" : "network",
+    reach: [...invitation.addresses, ...(dial === undefined ? [] : [dial])].every(isLoopbackAddress)
+      ? "machine"
+      : "network",
     ended: invitation.ended,
     withdraw: async () => invitation.withdraw(),
   }
+}
+
+function dialAddress({ code, dial }: InviteOptions): string | undefined {
+  if (dial === undefined) return undefined
+  if (code === true) throw wrongOptions("dial: works only with a ticket, not with a code")
+  const address = typeof dial === "string" ? asMultiaddr(dial) : ""
+  const isValid = isPlain(address) && Number(address.split("/").at(-1)) <= PORT_MAX
+  const problem = isValid
+    ? addressProblem(address)
+    : "must be a host and a port, such as server.example:4001"
+  if (problem !== null) throw wrongOptions(`dial: ${problem}`)
+  return address
 }

@@ -8,6 +8,7 @@ import { fingerprint } from "../../io/crypto/member-key.ts"
 import { looksLikeCode } from "../../io/crypto/short-code.ts"
 import { parseTicket } from "../../io/crypto/ticket.ts"
 import { decodeAdmission } from "../../io/wire/admission.ts"
+import { asMultiaddr } from "../../io/wire/options/typed-address.ts"
 import type { Applicant } from "../../io/wire/pairing.ts"
 import { keepAliveDuring } from "../keep-alive.ts"
 import type { JoinClusterOptions, Joined } from "../types.ts"
@@ -21,14 +22,17 @@ export async function joinCluster(options: JoinClusterOptions): Promise<Joined> 
   const isCode = looksLikeCode(given)
   // Refuses a text that isn't a ticket before a directory is made for the profile.
   const direct = isCode ? null : parseTicket(given)
-  const joining = await prepareJoin({ ...profile, signal })
+  // If the inviter dials this device, its members will do the same later, at the same port.
+  const listen = profile.listen ?? listenFor(direct?.listen)
+  const joining = await prepareJoin({ ...profile, listen, signal })
   try {
     const { identity } = joining
     const own = fingerprint(identity.memberKey)
     const { capability: _, ...newcomer } = joining.newcomer
     const applicant: Applicant = { ...newcomer, platform: process.platform }
     const presented = joinWithTicket({
-      ticket: direct ?? (await ticketOfCode(given)),
+      ticket: direct ?? (await ticketOfCode(given, signal)),
+      listen: direct?.listen === undefined ? [] : (listen ?? []).map(asMultiaddr),
       identity,
       applicant,
       waiting: (inviter) => waiting?.(inviter, own),
@@ -40,4 +44,10 @@ export async function joinCluster(options: JoinClusterOptions): Promise<Joined> 
   } finally {
     joining[Symbol.dispose]()
   }
+}
+
+/** A device that is dialled over IPv6 listens on IPv4 too, as every other device does. */
+function listenFor(wildcard: string | undefined): readonly string[] | undefined {
+  if (wildcard === undefined) return undefined
+  return [...new Set([wildcard.replace("/ip6/::/", "/ip4/0.0.0.0/"), wildcard])]
 }

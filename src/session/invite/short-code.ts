@@ -124,7 +124,7 @@ async function knowsCode(conversation: Conversation, secret: number): Promise<bo
  *
  * @throws QuorateError `BAD_TICKET` (refused), `TIMEOUT` (retryable) if no device answered.
  */
-export async function ticketOfCode(text: string): Promise<Ticket> {
+export async function ticketOfCode(text: string, signal?: AbortSignal): Promise<Ticket> {
   const { address, secret } = parseCode(text)
   const signingSeed = nodeCrypto.randomBytes(SEED_BYTES)
   const knocked = await callInviter({
@@ -132,6 +132,7 @@ export async function ticketOfCode(text: string): Promise<Ticket> {
     addresses: [address],
     host: null,
     frameBytesMax: FRAME_BYTES_MAX,
+    signal,
   })
   if (knocked.type === "unreachable") {
     throw retryableError(

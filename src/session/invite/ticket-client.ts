@@ -22,6 +22,8 @@ import { withNewerFields } from "./prepare-join.ts"
 
 export interface PresentOptions {
   readonly ticket: Ticket
+  /** Where to wait for an inviter that dials this device. @defaultValue nowhere */
+  readonly listen?: readonly string[]
   readonly identity: Identity
   readonly applicant: Applicant
   /** Called while the inviting device asks its user. Both users may compare fingerprints. */
@@ -52,7 +54,7 @@ const CONFIRM_MS_MAX = 3_600_000
  *   signal's reason.
  */
 export async function joinWithTicket(options: PresentOptions): Promise<Presented> {
-  const { signal, ticket } = options
+  const { listen, signal, ticket } = options
   signal?.throwIfAborted()
   const { signingSeed } = ticketKey(ticket.secret)
   const { addresses, inviter } = ticket
@@ -62,8 +64,12 @@ export async function joinWithTicket(options: PresentOptions): Promise<Presented
     addresses,
     host,
     frameBytesMax: FRAME_BYTES_MAX,
+    listen,
+    signal,
   })
-  if (knocked.type !== "open") throw notOpen(knocked.type, ticket)
+  if (knocked.type !== "open") {
+    throw ticket.listen === undefined ? notOpen(knocked.type, ticket) : notDialled(ticket.listen)
+  }
   const { conversation } = knocked
   const hangUp = (): void => void conversation.close()
   signal?.addEventListener("abort", hangUp, { once: true })
@@ -128,6 +134,15 @@ function noAnswerToTicket(): QuorateError {
   )
 }
 
+function notDialled(listen: string): QuorateError {
+  const port = listen.split("/").at(-1)
+  return retryableError(
+    "TIMEOUT",
+    `the inviter cannot be reached, and hasn't reached this device at TCP port ${port}`,
+    "Is the invitation still open, and does this device's firewall allow that port? To choose the address: `quorate invite --dial HOST:PORT`",
+  )
+}
+
 function notOpen(
   why: "closed" | "turned-away" | "unreachable",
   { addresses, expiresAtMs }: Ticket,
@@ -143,7 +158,7 @@ function notOpen(
       return retryableError(
         "TIMEOUT",
         message,
-        `${UNREACHABLE} The ticket is valid until ${until} by the inviter's clock`,
+        `${UNREACHABLE} The ticket is valid until ${until} by the inviter's clock. If only the inviter can reach this device, run there: \`quorate invite --dial HOST:PORT\``,
       )
     }
     default:

@@ -1,18 +1,20 @@
 /**
- * The inviting device's side of an invitation. Listens for the device that brings the ticket, asks
- * the user if that was requested, and lets the cluster admit the device. Decides which device may
- * use the ticket.
+ * The inviting device's side of an invitation. Listens for the device that brings the ticket, and
+ * dials it if the user gave its address. Asks the user if that was requested, and lets the cluster
+ * admit the device. Decides which device may use the ticket.
  *
  * The first device that is admitted uses the ticket up. If it didn't receive its answer, it can ask
  * again and gets the same answer.
  */
 
 import { isQuorateError } from "../../core/base/errors.ts"
+import { pause } from "../../core/base/wait.ts"
 import { fingerprint, verify } from "../../io/crypto/member-key.ts"
 import { nodeCrypto } from "../../io/crypto/node-crypto.ts"
 import { SECRET_BYTES, ticketKey, ticketText } from "../../io/crypto/ticket.ts"
 import type { Conversation } from "../../io/network/take-turns.ts"
 import { type InvitationNode, startInvitationNode } from "../../io/network/invitation-node.ts"
+import { withPort } from "../../io/network/tcp-address.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import type { Identity } from "../../core/ports/crypto.ts"
 import {
@@ -22,6 +24,7 @@ import {
   joinStatement,
   parseJoinRequest,
 } from "../../io/wire/pairing.ts"
+import { ADDRESSES_MAX } from "../../io/wire/schemas.ts"
 import type { InvitationEnd, Joiner, PairingAttempt } from "../types.ts"
 
 export interface InvitationOptions {
@@ -29,6 +32,8 @@ export interface InvitationOptions {
   readonly name: string
   /** The member's multiaddrs. The invitation listens on a free port of each address. */
   readonly listen: readonly string[]
+  /** The multiaddr at which to dial the new device, if it may not be able to reach this one. */
+  readonly dial?: string | undefined
   readonly clock: Clock
   readonly lifetimeMs: number
   /** Asks the cluster to admit the device. @throws QuorateError */
@@ -40,6 +45,8 @@ export interface InvitationOptions {
 
 /** How long to wait for the request, in ms. It is already on its way when the stream opens. */
 const REQUEST_MS = 5_000
+/** The pause between two attempts to dial the new device, in ms. */
+const REDIAL_MS = 1_000
 
 export class Invitation {
   readonly ticket: string
@@ -57,6 +64,7 @@ export class Invitation {
    */
   #newcomer: { readonly key: string; readonly reply: Promise<JoinReply> } | null = null
   #end: (end: InvitationEnd) => void = () => {}
+  #hasEnded = false
 
   /**
    * Starts to listen.
@@ -70,7 +78,7 @@ export class Invitation {
     let invitation: Invitation | null = null
     const node = await startInvitationNode({
       signingSeed: options.identity.signingSeed,
-      listen: options.listen.map((address) => address.replace(/\d+$/, "0")),
+      listen: options.listen.map((address) => withPort(address, 0)),
       guest: publicKey,
       visit: async (conversation) =>
         invitation === null ? undefined : invitation.#talkTo(conversation),
@@ -86,7 +94,7 @@ export class Invitation {
     secret: Uint8Array,
     publicKey: Uint8Array,
   ) {
-    const { clock, identity, lifetimeMs } = options
+    const { clock, dial, identity, lifetimeMs } = options
     this.#options = options
     this.#node = node
     this.#ticketKey = publicKey
@@ -98,9 +106,12 @@ export class Invitation {
       secret,
       expiresAtMs: this.expiresAtMs,
       addresses: this.addresses,
+      ...(dial !== undefined && { listen: wildcardFor(dial) }),
     })
     this.ended = new Promise((resolve) => (this.#end = resolve))
+    void this.ended.then(() => (this.#hasEnded = true))
     this.#cancel = clock.timer(clock.nowMs() + lifetimeMs, () => void this.#close("expired"))
+    if (dial !== undefined) void this.#keepDialling(dial)
   }
 
   /** Admits no device from now on. Does nothing if the invitation has ended. */
@@ -112,6 +123,18 @@ export class Invitation {
     this.#cancel()
     this.#end({ type })
     await this.#node.close()
+  }
+
+  /** Only a device that proves the ticket's key gets a conversation, as when it dials this one. */
+  async #keepDialling(address: string): Promise<void> {
+    while (!this.#hasEnded) {
+      const called = await this.#node.call([address])
+      if (called.type === "open") {
+        const { conversation } = called
+        await this.#talkTo(conversation).catch(async () => conversation.close())
+      }
+      await pause(this.#options.clock, REDIAL_MS)
+    }
   }
 
   async #talkTo(conversation: Conversation): Promise<void> {
@@ -174,7 +197,7 @@ export class Invitation {
   }
 
   async #verdict(applicant: Applicant, joiner: Joiner): Promise<JoinReply> {
-    const { admit, confirm, name } = this.#options
+    const { admit, confirm, dial, name } = this.#options
     if (this.#isExpired()) return { type: "refused", reason: "expired" }
     try {
       if (confirm !== null && !(await confirm(joiner)))
@@ -183,7 +206,11 @@ export class Invitation {
       if (this.#isExpired()) return { type: "refused", reason: "expired" }
       // Devices that run 0.1.0 don't send their level, which is 1.
       const { level = 1 } = applicant
-      return { type: "welcome", inviter: name, admission: await admit({ ...applicant, level }) }
+      // The device may not know this address itself: a cloud server's is on none of its interfaces.
+      const known = dial === undefined ? [] : [dial]
+      const addresses = [...new Set([...known, ...applicant.addresses])].slice(0, ADDRESSES_MAX)
+      const admission = await admit({ ...applicant, addresses, level })
+      return { type: "welcome", inviter: name, admission }
     } catch (error) {
       return { type: "refused", reason: refusalReason(error) }
     }
@@ -196,6 +223,12 @@ export class Invitation {
   #isExpired(): boolean {
     return this.#options.clock.uptimeMs() >= this.#expiresAtUptimeMs
   }
+}
+
+/** Returns where a device has to listen so that it can be dialled at `address`. */
+function wildcardFor(address: string): string {
+  const port = address.split("/").at(-1)
+  return /^\/(?:ip6|dns6)\//.test(address) ? `/ip6/::/tcp/${port}` : `/ip4/0.0.0.0/tcp/${port}`
 }
 
 export function joinerOf({ key, name, platform }: Applicant): Joiner {

@@ -1,9 +1,15 @@
+import { randomBytes } from "node:crypto"
+import { connect, createServer } from "node:net"
+
 import { expect, onTestFinished, test } from "vitest"
 
+import { freePort } from "../../../cluster/free-port.ts"
 import { codeText, parseCode } from "../../../src/io/crypto/short-code.ts"
+import { parseTicket } from "../../../src/io/crypto/ticket.ts"
+import { startInvitationNode } from "../../../src/io/network/invitation-node.ts"
 import { joinCluster } from "../../../src/session/invite/join.ts"
 import { ticketOfCode } from "../../../src/session/invite/short-code.ts"
-import { directory, loggedIn, server } from "../profiles.ts"
+import { directory, loggedIn, open, server } from "../profiles.ts"
 
 test("an invitation continues if the application's callback throws, and a warning is emitted", async () => {
   const { session } = await loggedIn(await server())
@@ -39,3 +45,82 @@ test.each(["owner-only", "witness"] as const)(
     expect(newcomer?.capability).toBe(capability)
   },
 )
+
+test("an inviter that can't be reached dials the new device, which keeps that port", async () => {
+  const { session } = await loggedIn(await server(), { cluster: { listen: [] } })
+  const [port, profile] = [await freePort(), directory()]
+  const { ended, ticket } = await session.invite({ dial: `127.0.0.1:${port}` })
+  expect(parseTicket(ticket)).toMatchObject({ addresses: [], listen: `/ip4/0.0.0.0/tcp/${port}` })
+
+  await joinCluster({ profile, ticket, key: "file" })
+  const joined = await open({ profile })
+
+  expect(await ended).toMatchObject({ type: "joined" })
+  const { accessToken } = await session.getToken()
+  await expect.poll(async () => (await joined.getToken()).accessToken).toBe(accessToken)
+})
+
+test("a device at the dialled address gets nothing without the ticket's secret, and the right one still joins", async () => {
+  const { session } = await loggedIn(await server(), { cluster: { listen: [] } })
+  const port = await freePort()
+  const attempts: string[] = []
+  const { ticket } = await session.invite({
+    dial: `127.0.0.1:${port}`,
+    attempted: ({ type }) => void attempts.push(type),
+  })
+  let visits = 0
+  const impostor = await startInvitationNode({
+    signingSeed: randomBytes(32),
+    listen: ["/ip4/127.0.0.1/tcp/0"],
+    guest: null,
+    visit: async () => void (visits += 1),
+  })
+  onTestFinished(() => impostor.close())
+  // Counts the handshakes that the inviter has given up.
+  let hangUps = 0
+  const front = createServer((socket) => {
+    const back = connect(Number(impostor.addresses[0]?.split("/").at(-1)), "127.0.0.1")
+    for (const end of [socket, back]) end.on("error", () => end.destroy())
+    socket
+      .on("close", () => (hangUps += 1))
+      .pipe(back)
+      .pipe(socket)
+  }).listen(port, "127.0.0.1")
+
+  await expect.poll(() => hangUps).toBeGreaterThan(0)
+  front.close()
+
+  expect([visits, attempts]).toEqual([0, []])
+  await joinCluster({ profile: directory(), ticket, key: "file" })
+  expect(attempts).toEqual(["asked", "joined"])
+})
+
+test("a device that waits to be dialled stops when its signal is aborted", async () => {
+  const { session } = await loggedIn(await server(), { cluster: { listen: [] } })
+  const invitation = await session.invite({ dial: `127.0.0.1:${await freePort()}` })
+  await invitation.withdraw()
+  const signal = AbortSignal.timeout(300)
+
+  const joining = joinCluster({
+    profile: directory(),
+    ticket: invitation.ticket,
+    key: "file",
+    signal,
+  })
+
+  await expect(joining).rejects.toMatchObject({ name: "TimeoutError" })
+})
+
+test.each([
+  [{ dial: "server.example" }, /a host and a port/],
+  [{ dial: "server.example:99999" }, /a host and a port/],
+  [{ dial: "4001" }, /only for listening/],
+  [{ dial: "127.0.0.1:4001", code: true }, /not with a code/],
+])("an invitation with %o is refused", async (options, message) => {
+  const { session } = await loggedIn(await server())
+
+  await expect(session.invite(options)).rejects.toMatchObject({
+    code: "INVALID_OPTIONS",
+    message: expect.stringMatching(message),
+  })
+})

@@ -32,6 +32,8 @@ interface InviteCommandOptions {
   readonly confirm?: boolean
   readonly reader?: boolean
   readonly witness?: boolean
+  /** The address at which to dial the new device. */
+  readonly dial?: string | undefined
   /** The machine to bring in over SSH. */
   readonly ssh?: string
   /** The executable to copy there. */
@@ -65,6 +67,8 @@ export async function invite(context: Context, options: InviteCommandOptions): P
   const capability = capabilityOf(options)
   requireProfile(context.profile)
   const { program, ssh } = options
+  if (options.code === true && options.dial !== undefined)
+    throw usage("--code and --dial exclude each other")
   if (ssh === undefined) {
     if (program !== undefined) throw usage("--program needs --ssh HOST")
     return openInvitation(context, options, capability, null)
@@ -73,7 +77,8 @@ export async function invite(context: Context, options: InviteCommandOptions): P
   const host = new SshHost(context, ssh)
   try {
     await host.prepare(program)
-    await openInvitation(context, options, capability, host)
+    const dial = options.dial ?? (await host.addressToDial())
+    await openInvitation(context, { ...options, dial }, capability, host)
     context.output.answer({ host: ssh, joined: true }, `${ssh} shares the login now.`)
   } finally {
     host.close()
@@ -101,9 +106,7 @@ async function openInvitation(
         "bring another device online; see `quorate devices`",
       )
     }
-    // The host may serve the ticket only if the device gets all rights, because a host of an older
-    // version gives all rights to every device.
-    if (options.confirm !== true && options.code !== true && capability === "full") {
+    if (hostMayServe(options, capability)) {
       const left = await session.leaveTicket(expires)
       if (left !== null && host !== null) return host.join(left)
       if (left !== null) {
@@ -117,6 +120,7 @@ async function openInvitation(
     const invitation = await session.invite({
       expiresInMs: expires,
       code: options.code,
+      dial: options.dial,
       capability,
       confirm: options.confirm === true ? mayJoin : undefined,
       attempted: (attempt) => {
@@ -151,6 +155,17 @@ async function openInvitation(
   if (isAlone && !isKept && mayHaveJoined) output.note(ALONE)
 }
 
+/**
+ * True if the profile's host can serve the ticket after this command has ended. It knows none of
+ * the options: a host of an older version would give all rights to every device.
+ */
+function hostMayServe(
+  { code, confirm, dial }: InviteCommandOptions,
+  capability: Capability,
+): boolean {
+  return confirm !== true && code !== true && dial === undefined && capability === "full"
+}
+
 const ALONE =
   "quorate stops here now, so the new device may have to wait for this one. To keep it running: quorate up"
 
@@ -178,7 +193,7 @@ function printInvitation(
   joinsWith = "quorate up",
   code: string | null = null,
 ): void {
-  const { addresses, expiresAtMs, inviter } = parseTicket(ticket)
+  const { addresses, expiresAtMs, inviter, listen } = parseTicket(ticket)
   const answer = { ticket, expires_at: unixSeconds(expiresAtMs) }
   output.answer(code === null ? answer : { ...answer, code }, code ?? ticket)
   if (output.json) return
@@ -189,6 +204,10 @@ function printInvitation(
   )
   output.note(`it works for one device, until ${untilText(expiresAtMs)}. ${meanwhile}`)
   output.note(`this device's fingerprint: ${fingerprint(inviter)}`)
+  if (listen !== undefined) {
+    const port = listen.split("/").at(-1)
+    return output.note(`this device dials the other one, whose TCP port ${port} must be open`)
+  }
   const hosts = addresses
     .filter((place) => !isLoopbackAddress(place))
     .map((place) => place.split("/")[2])

@@ -25,6 +25,10 @@ export function addDeviceCommands(program: Command, context: () => Context): voi
       "--code",
       "print a short code instead, to read out loud; one wrong try makes it invalid",
     )
+    .option(
+      "--dial <address>",
+      "also dial the new device at HOST:PORT, if it can't reach this one, as behind NAT",
+    )
     .option("--ssh <host>", "add this machine over SSH, and copy quorate there if it is missing")
     .option("--program <file>", "the executable to copy, if this quorate runs on Node")
     .addHelpText("after", INVITE_EXAMPLE)
@@ -55,7 +59,8 @@ free port that stays the same, or at the address in --listen: 127.0.0.1:0 allows
 
 Example:
   quorate invite
-  quorate invite --ssh laptop`
+  quorate invite --ssh laptop
+  quorate invite --witness --dial server.example:4001`
 
 const JOIN_EXAMPLE = `
 You don't have to run \`init\` or \`login\` before: the ticket brings both. A ticket gives access to your login, so don't type it as an

@@ -4,15 +4,17 @@
  * stdin, so no log or list of processes shows it.
  */
 
-import { spawn } from "node:child_process"
-import { createHash } from "node:crypto"
+import { execFile, spawn } from "node:child_process"
+import { createHash, randomInt } from "node:crypto"
 import { once } from "node:events"
 import { createReadStream, mkdtempSync, rmSync } from "node:fs"
+import { isIP } from "node:net"
 import { tmpdir } from "node:os"
 import { basename, dirname, join } from "node:path"
 import { Readable } from "node:stream"
 import { text } from "node:stream/consumers"
 import { pipeline } from "node:stream/promises"
+import { promisify } from "node:util"
 
 import { codeOf } from "../../../../../src/core/base/errors.ts"
 import { isQuorateExecutable } from "../../../../../src/io/machine/own-program.ts"
@@ -43,6 +45,8 @@ const NEEDS_PROGRAM =
 const OTHER_PROGRAM = "name an executable for that system: --program FILE"
 /** `ssh` ends with this code when it can't connect. It has printed why. */
 const NO_CONNECTION = 255
+/** The range in which members choose their ports, below those of outgoing connections. */
+const PORTS = [20_000, 32_000] as const
 
 export class SshHost {
   readonly #context: Context
@@ -86,6 +90,24 @@ export class SshHost {
       throw usage(`${this.#host}: ${problem}`, BY_HAND)
     }
     output.note(`${this.#host} has quorate now: ~/.local/bin/quorate`)
+  }
+
+  /**
+   * Returns the host that `ssh` connects to, with a random port, in case the machine can't reach
+   * this one. Returns undefined if the host says nothing about where the machine is, as with a
+   * forwarded port.
+   */
+  async addressToDial(): Promise<string | undefined> {
+    const { signal } = this.#context
+    const settings = await promisify(execFile)("ssh", ["-G", "--", this.#host], { signal }).catch(
+      () => null,
+    )
+    const [, name] = /^hostname (\S+)/m.exec(settings?.stdout ?? "") ?? []
+    if (name === undefined || /^(?:localhost$|127\.|::1$)/.test(name)) return undefined
+    if (isIP(name) === 6) return name.includes("%") ? undefined : `[${name}]:${randomInt(...PORTS)}`
+    return /^[a-z0-9](?:[a-z0-9.-]*[a-z0-9])?$/i.test(name)
+      ? `${name}:${randomInt(...PORTS)}`
+      : undefined
   }
 
   /** Has the machine join, and keep running. The login gets the same name there. */
