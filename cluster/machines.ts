@@ -65,8 +65,12 @@ export class RemoteProcess {
     }))
   }
 
-  /** Resolves when the program has printed this text. @throws Error if the program ends before. */
-  async prints(text: string): Promise<void> {
+  /**
+   * Resolves to the program's output as soon as that contains this text.
+   *
+   * @throws Error if the program ends before.
+   */
+  async prints(text: string): Promise<string> {
     while (!this.#stdout.includes(text)) {
       const printed = once(this.#child.stdout ?? this.#child, "data")
       const ended = await Promise.race([printed.then(() => null), this.ended])
@@ -74,6 +78,7 @@ export class RemoteProcess {
         throw new Error(`it ended with ${ended.code}: ${ended.stderr}`)
       }
     }
+    return this.#stdout
   }
 
   async kill(signal: NodeJS.Signals): Promise<ProgramResult> {
@@ -88,18 +93,19 @@ export class RemoteProcess {
 export class Machine {
   readonly name: string
   readonly home: string
-  readonly #pid: number
+  /** The first process of the machine, by which other programs name its namespaces. */
+  readonly pid: number
   readonly #network: LocalNetwork
 
   constructor(network: LocalNetwork, name: string, home: string, pid: number) {
     this.#network = network
     this.name = name
     this.home = home
-    this.#pid = pid
+    this.pid = pid
   }
 
   start(program: string, args: readonly string[], input = ""): RemoteProcess {
-    const into = ["--target", String(this.#pid), "--net", "--uts", "--mount", "--pid"]
+    const into = ["--target", String(this.pid), "--net", "--uts", "--mount", "--pid"]
     const { LANG, PATH, QUORATE_REFRESHES_PER_MINUTE } = process.env
     const env = { LANG, PATH, QUORATE_REFRESHES_PER_MINUTE, HOME: this.home, TMPDIR: this.home }
     return new RemoteProcess(
@@ -127,7 +133,7 @@ export class Machine {
 
   /** Gives the machine this address, and removes all others. */
   address(host: number): void {
-    const within = ["-t", String(this.#pid), "-n", "ip"]
+    const within = ["-t", String(this.pid), "-n", "ip"]
     execFileSync("nsenter", [...within, "addr", "flush", "dev", "eth0"])
     execFileSync("nsenter", [...within, "addr", "add", `10.77.0.${host}/24`, "dev", "eth0"])
   }

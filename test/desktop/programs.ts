@@ -23,6 +23,7 @@ export const NEEDED: Readonly<Record<string, Readonly<Record<string, string>>>> 
   "{adopt,crash}": { strace: "strace" },
   relay: { ip: "iproute2 (and root)" },
   machines: { ip: "iproute2 (and root)", unshare: "util-linux (and root)" },
+  laptops: { ip: "iproute2 (and root)", nft: "nftables", unshare: "util-linux (and root)" },
   service: { systemctl: "systemd", unshare: "util-linux (and root)" },
   container: { unshare: "util-linux (and root)" },
   "full-disk": { mount: "mount (and root)" },
@@ -50,6 +51,7 @@ export const NEEDED: Readonly<Record<string, Readonly<Record<string, string>>>> 
   windows: { wine: "wine" },
   ssh: {
     sshd: "openssh-server",
+    nft: "nftables",
     ip: "iproute2 (and root)",
     unshare: "util-linux (and root)",
   },

@@ -1,5 +1,6 @@
 // Two machines without Node. One has the executable and a login, and adds the other one over a real
-// SSH connection. Their network and keys only exist in the test.
+// SSH connection, although it accepts no connections itself. Their network and keys only exist in
+// the test.
 
 import { execFileSync } from "node:child_process"
 import { createHash } from "node:crypto"
@@ -21,6 +22,7 @@ import { startAuthorizationServer } from "../../cluster/authorization-server/sta
 import { type ProgramResult, LocalNetwork, type Machine } from "../../cluster/machines.ts"
 import { builtExecutable } from "../process/built-executable.ts"
 import { visit } from "../process/cli/person.ts"
+import { dropIncoming } from "./laptop-network.ts"
 
 let executable = ""
 const PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
@@ -82,6 +84,7 @@ test("the executable logs in without Node, and adds a second machine over SSH, o
   const laptop = await network.machine("laptop", 2, port)
   const nas = await network.machine("nas", 3, port)
   await connect(laptop, nas, "10.77.0.3")
+  dropIncoming(laptop)
 
   const said = join(laptop.home, "said")
   const client = `--issuer ${server.issuer} --client-id ${server.clientId} --key file`
