@@ -1,7 +1,7 @@
 // @module-tag long
 
-// Runs the packed package on the oldest Node that it allows, on newer ones and on Bun. The runtimes
-// come from the npm registry.
+// Runs the packed package on the oldest Node that it allows, on newer ones, on Bun, and with
+// only the algorithms of Electron. The runtimes come from the npm registry.
 
 import { execFileSync, spawnSync } from "node:child_process"
 import { globSync, mkdtempSync, rmSync } from "node:fs"
@@ -38,6 +38,41 @@ function executableOf(runtime: string): string | null {
   const [path] = globSync(join(home, "node_modules/{node,@oven/bun-*}/bin/{node,bun}"))
   return path ?? null
 }
+
+/**
+ * Pairs two devices by code, hardens the cluster, and lets each device refresh. That uses every
+ * primitive of the protocol.
+ */
+async function pairAndShare(one: Lab): Promise<void> {
+  const phone = ["--profile", join(one.directory, "phone")]
+  await one.loggedInWith("--listen", "127.0.0.1:0")
+  await one.start("run").prints(/started/)
+  const [code] = await one.start("invite", "--code").prints(/^\S+\n/)
+  const joined = await one.runWithInput(code, "join", "-", "--listen", "127.0.0.1:0", ...phone)
+  expect(joined).toMatchObject({ code: 0, stdout: expect.stringContaining("valid until") })
+  await one.start("run", ...phone).prints(/started/)
+  expect(await one.run("harden", "--yes")).toMatchObject({ code: 0 })
+
+  for (const [refreshing, other] of [
+    [[], phone],
+    [phone, []],
+  ] as const) {
+    const { code: exitCode, stdout } = await one.run("token", "--force", ...refreshing)
+    expect(exitCode).toBe(0)
+    await expect.poll(async () => (await one.run("token", ...other)).stdout).toBe(stdout)
+  }
+}
+
+test("with only Electron's algorithms, two devices pair and share a refresh", async () => {
+  const one = await lab()
+  one.command = [process.execPath, command]
+  const preload = join(import.meta.dirname, "boringssl.cjs")
+  one.environment = { NODE_OPTIONS: `--require ${JSON.stringify(preload)}` }
+
+  await pairAndShare(one)
+
+  expect(one.server.counters()).toMatchObject({ tokensSentTwice: 0 })
+})
 
 describe.each(RUNTIMES)("%s", (runtime) => {
   let executable: string | null = null
@@ -87,6 +122,15 @@ describe.each(RUNTIMES)("%s", (runtime) => {
       expect(await one.json("token")).toMatchObject({ code: 0, value: { generation: 2 } }),
     )
     expect(one.server.counters()).toMatchObject({ posts: 1, refreshes: 1, tokensSentTwice: 0 })
+  })
+
+  test.runIf(runtime.startsWith("bun"))("two devices pair and share a refresh", async () => {
+    const one = await lab()
+    one.command = [executable ?? "", command]
+
+    await pairAndShare(one)
+
+    expect(one.server.counters()).toMatchObject({ tokensSentTwice: 0 })
   })
 
   if (runtime !== RUNTIMES[0]) return
