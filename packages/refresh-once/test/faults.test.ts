@@ -161,18 +161,25 @@ test("a caller that gives up leaves the response to its retry", async () => {
   expect(own).toHaveBeenCalledTimes(1)
 })
 
-test("an endless response fails, and its refresh token is kept", async () => {
-  const { refresh, start } = await machine()
-  const body = new ReadableStream({
-    start: (to) => to.enqueue(Buffer.from('{"refresh_token":"saved","padding":"')),
-    pull: (to) => to.enqueue(Buffer.alloc(65_536, "a")),
-  })
-  const own = ownFetch().mockResolvedValueOnce(new Response(body))
+test.each([true, false])(
+  "the token in an endless response is used next (with a folder: %s)",
+  async (hasFolder) => {
+    const { folder, refresh, start } = await machine()
+    writeFileSync(join(folder, "file"), "")
+    vi.stubEnv("TMPDIR", join(folder, "file"))
+    const body = new ReadableStream({
+      start: (to) => to.enqueue(Buffer.from('{"refresh_token":"saved","padding":"')),
+      pull: (to) => to.enqueue(Buffer.alloc(65_536, "a")),
+    })
+    const own = ownFetch().mockResolvedValueOnce(new Response(body))
 
-  expect(await refresh(await start({}, own))).toMatchObject({ status: 200 })
+    const program = await start(hasFolder ? {} : { folder: join(folder, "file/records") }, own)
 
-  expect(own.mock.calls[1]?.[1]?.body).toContain("refresh_token=saved")
-})
+    expect(await refresh(program)).toMatchObject({ status: 200 })
+
+    expect(own.mock.calls[1]?.[1]?.body).toContain("refresh_token=saved")
+  },
+)
 
 test.each(["at once", "later"])(
   "a tracer around a global fetch that was replaced %s does not loop",

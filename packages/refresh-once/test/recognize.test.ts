@@ -183,3 +183,17 @@ test("an upload that waits for its response is passed on whole", async () => {
 
   expect(await (await once(upload)).text()).toBe("[1,2]")
 })
+
+test("a caller may reuse its URL and its buffer right after the call", async () => {
+  const { once, sent } = client()
+  const url = new URL(`${SERVER}/api`)
+  const body = new Uint8Array(1)
+
+  const calls = ["a", "b"].map((letter) => {
+    url.search = letter
+    return once(url, post(body.fill(letter.charCodeAt(0))))
+  })
+  await Promise.all(calls)
+
+  expect(sent).toEqual([`${SERVER}/api?a a`, `${SERVER}/api?b b`])
+})

@@ -109,7 +109,8 @@ function isPrepared(
 export function reserveRoom({ descriptor, path }: LockedRecord): void {
   const text = readLocked(descriptor).replaceAll(" ", "")
   try {
-    writeLocked(descriptor, text + " ".repeat(ROOM))
+    // The clean-up recognizes a record by its first line, also if nothing is sent in the end.
+    writeLocked(descriptor, (text || recordText({ issued: [] })) + " ".repeat(ROOM))
     syncIfPossible(() => makeNameDurable(path))
   } catch (error) {
     attempt(() => ftruncateSync(descriptor, text.length))

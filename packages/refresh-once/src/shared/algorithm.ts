@@ -81,6 +81,9 @@ export async function settle<R extends TokenRecord>(
     // A response that was cut off may still have the new refresh token. Go on with that, once.
     if (!result.error || !result.next || passed.size > 0)
       return { response: result, newest: result.next ?? token, shared: false, locked: true }
+    passed.add(token)
+    token = result.next
+    before = undefined
   }
   return unprotected("the server issued an earlier refresh token again")
 }

@@ -17,12 +17,13 @@ export interface Call {
   readonly init: RequestInit | undefined
   readonly url: string
   readonly signal: AbortSignal | undefined
-  /** Returns the request. Its body is null if it has none, or if that is too long or too slow. */
-  readonly request: () => HttpRequest
-  readonly body: string | null
+  /** Null if there is none, or if it is too long, too slow or not text. */
+  readonly body: string | null | Promise<string | null>
+  readonly request: (body: string | null) => HttpRequest
 }
 
-export async function readCall(input: Input, init: RequestInit | undefined): Promise<Call> {
+/** Reads at once where it can, because a caller may reuse its objects right after the call. */
+export function readCall(input: Input, init: RequestInit | undefined): Call {
   const given = typeof input === "object" && "url" in input ? input : undefined
   const url = given?.url ?? String(input as string | URL)
   const method = (init?.method ?? given?.method ?? "GET").toUpperCase()
@@ -31,7 +32,7 @@ export async function readCall(input: Input, init: RequestInit | undefined): Pro
   const mayBeForm = (): boolean => /^$|json|form|plain/i.test(headersOf().get("content-type") ?? "")
   const source: unknown = init?.body
   let passed = init
-  let body: string | null = null
+  let body: Call["body"] = null
   let type: string | null = null
 
   if (typeof source === "string") body = source
@@ -42,17 +43,19 @@ export async function readCall(input: Input, init: RequestInit | undefined): Pro
     if (mayBeForm() && !source.locked) {
       const [ours, theirs] = source.tee()
       passed = { ...init, body: theirs }
-      body = await peek(new Response(ours), waitMs)
+      body = peek(new Response(ours), waitMs)
     }
-  } else if (isSmall(source)) {
+  } else if (source && (source as ArrayBuffer).byteLength <= BODY_MAX)
+    body = new TextDecoder().decode(source as ArrayBuffer)
+  else if (isSmall(source)) {
     const encoded = new Response(source as Blob)
     type = encoded.headers.get("content-type")
-    body = await peek(encoded, TOKEN_STREAM_MS)
+    body = peek(encoded, TOKEN_STREAM_MS)
   } else if (source == null && given && given.body !== null && !given.bodyUsed && mayBeForm())
-    body = await peek(given.clone(), waitMs)
-  if (body !== null && body.length > BODY_MAX) body = null
+    body = peek(given.clone(), waitMs)
+  if (typeof body === "string" && body.length > BODY_MAX) body = null
 
-  const request = (): HttpRequest => {
+  const request = (body: string | null): HttpRequest => {
     const headers = headersOf()
     if (type !== null && !headers.has("content-type")) headers.set("content-type", type)
     // The body may get another token, of another length.
@@ -70,12 +73,14 @@ export async function readCall(input: Input, init: RequestInit | undefined): Pro
   return { init: passed, url, signal: init?.signal ?? given?.signal, request, body }
 }
 
-/** True for bytes within the limit, and for a multipart form without files. */
+/** True for a `Blob` within the limit, and for a multipart form with a token and no file. */
 function isSmall(body: unknown): boolean {
-  if (body instanceof FormData)
-    return [...body.values()].every((value) => typeof value === "string")
-  const { byteLength, size } = (body ?? {}) as { byteLength?: number; size?: number }
-  return (byteLength ?? size ?? Infinity) <= BODY_MAX
+  if (!(body instanceof FormData)) return body instanceof Blob && body.size <= BODY_MAX
+  const fields = [...body]
+  return (
+    fields.some(([name]) => /token/i.test(name)) &&
+    fields.every(([, value]) => typeof value === "string")
+  )
 }
 
 /** Returns the body, or null if it is too long, too slow, or not text. */

@@ -28,8 +28,8 @@ export interface Recognized {
   readonly refresh?: Refresh
   /** The tokens that the request revokes if it succeeds. */
   readonly revoked?: readonly string[]
-  /** The endpoint, if the request looks like a refresh that cannot be protected. */
-  readonly missed?: string
+  /** Present if the request looks like a refresh. `problem` is what it lacks to be protected. */
+  readonly missed?: { readonly place: string; readonly problem: string }
 }
 
 export function recognize(request: HttpRequest): Recognized {
@@ -44,7 +44,9 @@ export function recognize(request: HttpRequest): Recognized {
     grant === undefined ? REFRESH.test(pathname) : /^refresh_?token$/i.test(grant as string)
   if (isRefresh && token !== undefined)
     return { refresh: { request, token, place, kind: kindOf(place, all, request) } }
-  if (grant !== undefined) return isRefresh ? { missed: place } : {}
+  const field = token === undefined ? "top-level refresh_token" : "grant_type"
+  const missed = { place, problem: body === null ? "readable body" : field }
+  if (grant !== undefined) return isRefresh ? { missed } : {}
 
   const bearer = bearerToken(Object.fromEntries(headers)["authorization"])
   if (LOGOUT.test(pathname) || (method === "DELETE" && DELETED.test(pathname))) {
@@ -57,7 +59,7 @@ export function recognize(request: HttpRequest): Recognized {
   const isMissed = TOKEN_PATH.test(pathname)
     ? body === null || mentionsToken
     : mentionsToken && /refresh|graphql/i.test(pathname)
-  return method === "POST" && isMissed ? { missed: place } : {}
+  return method === "POST" && isMissed ? { missed } : {}
 }
 
 /** Returns the access token of an `Authorization` header (RFC 6750 §2.1, RFC 9449 §7.1). */

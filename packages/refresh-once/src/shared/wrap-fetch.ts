@@ -15,7 +15,7 @@ export interface Platform {
   /** A request that has left must go on after the caller's signal is aborted. */
   readonly refresh: (refresh: Refresh, call: Pick<Call, "init" | "signal">) => Promise<Outcome>
   readonly logOut: (token: string) => Promise<void>
-  /** Called at most once for each code. */
+  /** Called at most once for each cause. */
   readonly warn: (message: string, code: string) => void
   readonly onRefresh?: ((report: RefreshReport) => void) | undefined
 }
@@ -23,7 +23,7 @@ export interface Platform {
 export function wrapFetch(platform: Platform): typeof globalThis.fetch {
   const { fetch, onRefresh } = platform
   const running = new Map<string, Promise<Outcome>>()
-  let hasWarned = false
+  const warned = new Set<string>()
 
   /** Equal requests of this process share one run of the algorithm. */
   async function run(refresh: Refresh, call: Call): Promise<Outcome> {
@@ -49,8 +49,9 @@ export function wrapFetch(platform: Platform): typeof globalThis.fetch {
 
   return async (input, init) => {
     if (init && IS_SENT in init) return fetch(input, init)
-    const call = await readCall(input, init)
-    const { missed, refresh, revoked = [] } = recognizeCall(call)
+    const call = readCall(input, init)
+    const body = call.body instanceof Promise ? await call.body : call.body
+    const { missed, refresh, revoked = [] } = recognizeCall(call, body)
     if (refresh) {
       const outcome = await run(refresh, call)
       const { crashSafe = false, locked, reason, shared } = outcome
@@ -61,10 +62,10 @@ export function wrapFetch(platform: Platform): typeof globalThis.fetch {
       }
       return toResponse(outcome, refresh.request.url)
     }
-    if (missed && !hasWarned) {
-      hasWarned = true
+    if (missed && !warned.has(missed.problem)) {
+      warned.add(missed.problem)
       platform.warn(
-        `a request to ${missed} looks like a refresh, but is not protected: it needs the top-level fields grant_type and refresh_token`,
+        `a request to ${missed.place} looks like a refresh, but is not protected: it has no ${missed.problem}`,
         "REFRESH_ONCE_NOT_RECOGNIZED",
       )
     }
@@ -75,9 +76,9 @@ export function wrapFetch(platform: Platform): typeof globalThis.fetch {
   }
 }
 
-function recognizeCall({ body, request, url }: Call): Recognized {
+function recognizeCall({ request, url }: Call, body: string | null): Recognized {
   try {
-    return MAY_MATTER.test(url) || MAY_MATTER.test(body ?? "") ? recognize(request()) : {}
+    return MAY_MATTER.test(url) || MAY_MATTER.test(body ?? "") ? recognize(request(body)) : {}
   } catch {
     // The underlying `fetch` reports an invalid URL or header, or knows how to resolve it.
     return {}
