@@ -71,8 +71,10 @@ export function replaceToken(text: string, old: string, token: string): string {
 
 /** Returns a part of a JWT without verifying it: 0 is the header, and 1 has the claims. */
 export function jwtPart(jwt: unknown, index: 0 | 1): Fields {
+  // Most requests have no JWT, and an exception costs more than all other parsing.
+  if (typeof jwt !== "string") return {}
   try {
-    const part = (jwt as string).split(".")[index]!
+    const part = jwt.split(".")[index]!
     return { ...(JSON.parse(atob(part.replace(/-/g, "+").replace(/_/g, "/"))) as Fields) }
   } catch {
     return {}
