@@ -59,6 +59,8 @@ export function createProvider(
     claims: { openid: ["sub"] },
     findAccount: (_, accountId) => ({ accountId, claims: async () => ({ sub: accountId }) }),
     interactions,
+    // A single-page application on loopback may use any port, as its redirect URI may.
+    clientBasedCORS: (_, origin) => URL.parse(origin)?.hostname === "127.0.0.1",
     rotateRefreshToken: () => knobs.rotate,
     revokeGrantPolicy: () => true,
     // By default, oidc-provider prints a notice and answers with an HTML page, which a client can't
