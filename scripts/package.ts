@@ -14,6 +14,7 @@ import { LATE_PARTS } from "./late-parts.ts"
 import { licencesOf } from "./licences.ts"
 import { manualPage } from "./reference/manual-page.ts"
 import { ROOT } from "../cluster/programs.ts"
+import { builtWebModules } from "./refresh-once-web.ts"
 import { builtModules } from "./token-file.ts"
 
 const LIB = join(ROOT, "dist/lib")
@@ -63,6 +64,8 @@ for (const { contents, path } of files) {
   writeFileSync(path, contents, { mode })
 }
 for (const [name, contents] of Object.entries(await builtModules("fetch", "file")))
+  writeFileSync(join(LIB, name), contents)
+for (const [name, contents] of Object.entries(await builtWebModules()))
   writeFileSync(join(LIB, name), contents)
 writeFileSync(join(LIB, "third-party-licenses.txt"), licencesOf(made))
 writeFileSync(join(ROOT, "dist/quorate.1"), manualPage(packageJson.version))

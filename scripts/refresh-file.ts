@@ -7,6 +7,7 @@ import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "no
 import { join } from "node:path"
 
 import { ROOT } from "../cluster/programs.ts"
+import { builtWebModules } from "./refresh-once-web.ts"
 import { builtModules } from "./token-file.ts"
 import { makeTypes } from "./types.ts"
 
@@ -16,7 +17,13 @@ const PACKAGES = { "refresh-once": "index", "refresh-file": "file" } as const
 for (const [name, module] of Object.entries(PACKAGES)) {
   const folder = join(ROOT, "packages", name)
   const types = readFileSync(join(ROOT, `dist/types/${module}.d.ts`), "utf8")
-  const files = { ...(await builtModules(module)), "index.d.ts": types, "index.d.cts": types }
+  const web = name === "refresh-once" ? await builtWebModules() : {}
+  const files = {
+    ...(await builtModules(module)),
+    ...web,
+    "index.d.ts": types,
+    "index.d.cts": types,
+  }
   rmSync(join(folder, "dist"), { recursive: true, force: true })
   mkdirSync(join(folder, "dist"))
   for (const [file, text] of Object.entries(files))

@@ -3,17 +3,23 @@
  * It loads none of its files late, because the package may be replaced under a running program.
  */
 
+import { nodeCipher } from "./encrypted/node-cipher.ts"
 import { folderPlatform } from "./folder/platform.ts"
 import { forgetInFolder } from "./folder/storage.ts"
 import { globalFetch } from "./global-fetch.ts"
 import { wrapFetch } from "./shared/wrap-fetch.ts"
+import { allSettled } from "./store/in-flight.ts"
+import { storePlatform } from "./store/platform.ts"
 import type { AnyFetch, RefreshOnceOptions } from "./types.ts"
+import { warnOnce } from "./warn.ts"
 
 export type * from "./types.ts"
 
+const IN_NODE = { cipher: nodeCipher, warn: warnOnce }
+
 /**
  * Returns a `fetch` for an OAuth library. All requests pass through it untouched, except those that
- * refresh a token. Of the processes that refresh the same login, one sends the request, and all get
+ * refresh a token. Of the processes, tabs or server instances that refresh the same login, one sends the request, and all get
  * its response.
  */
 export function refreshOnce(options?: RefreshOnceOptions): typeof globalThis.fetch
@@ -28,7 +34,11 @@ export function refreshOnce(
   if (!(typeof gracePeriodMs === "number" && gracePeriodMs >= 0))
     throw new TypeError("gracePeriodMs must be a number of milliseconds")
   const wrap = (fetch: typeof globalThis.fetch, current: () => unknown): typeof globalThis.fetch =>
-    wrapFetch(folderPlatform(fetch, current, options))
+    wrapFetch(
+      options.store === undefined
+        ? folderPlatform(fetch, current, options)
+        : storePlatform(fetch, options, IN_NODE),
+    )
   if (typeof first === "function") return wrap(first as typeof globalThis.fetch, () => first)
 
   const { afterLoop, current, send } = globalFetch(() => own)
@@ -46,5 +56,14 @@ export function refreshOnce(
  */
 export async function forget(token: string, options: RefreshOnceOptions = {}): Promise<void> {
   if (typeof token !== "string" || token === "") throw new TypeError("forget needs a token")
-  await forgetInFolder(token, options.folder)
+  if (options.store === undefined) await forgetInFolder(token, options.folder)
+  else await storePlatform(fetch, options, IN_NODE).logOut(token)
+}
+
+/**
+ * Resolves when the refreshes that are in flight through a `store` have ended, and their responses
+ * are stored. Await it before a server exits, or pass it to `waitUntil`. It never rejects.
+ */
+export function refreshesSettled(): Promise<void> {
+  return allSettled()
 }

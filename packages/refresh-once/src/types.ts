@@ -24,6 +24,26 @@ export interface RefreshOnceOptions {
    */
   readonly sender?: boolean | readonly [string, ...string[]] | undefined
   /**
+   * For web servers: where all instances share each user's refresh, in place of the folder. An
+   * ioredis or node-redis client, a `pg` pool, your own store, or `"memory"` for a single instance.
+   */
+  readonly store?: RefreshStore | RedisLike | PoolLike | "memory" | undefined
+  /**
+   * With a `store`: how long a rotated refresh token still gets the stored response, in ms. After
+   * that it goes to the authorization server, which may revoke the grant.
+   *
+   * @defaultValue 60000
+   */
+  readonly windowMs?: number | undefined
+  /**
+   * In a browser: who sends a refresh. `true` is a shared worker, and `false` is the page. The URL of
+   * this package's `worker.js` on your origin selects a service worker, which outlives its tab in more
+   * browsers.
+   *
+   * @defaultValue true, unless you pass a `fetch` of your own
+   */
+  readonly worker?: boolean | string | { readonly href: string } | undefined
+  /**
    * For how long the server accepts a refresh token again after its first use, in ms. Within this
    * time, a retry after a lost response is always sent. Afterwards it is held back while the access
    * token is known to be valid, because the server would revoke that token too.
@@ -45,4 +65,34 @@ export interface RefreshReport {
   readonly crashSafe: boolean
   /** Why `locked` or `crashSafe` is false. */
   readonly reason?: string
+}
+
+/** A key-value store that all instances of a server share. It never sees a token in plain text. */
+export interface RefreshStore {
+  /** Returns the latest value, or null if there is none or it has expired. */
+  get(key: string): Promise<string | null>
+  /**
+   * Atomically sets the value if the current one is `expected`, and lets it expire after `ttlMs`.
+   *
+   * @param expected null if the key must be missing or expired
+   * @returns whether the value was set
+   */
+  compareAndSet(
+    key: string,
+    expected: string | null,
+    value: string,
+    ttlMs: number,
+  ): Promise<boolean>
+}
+
+/** An ioredis or node-redis client. */
+export interface RedisLike {
+  get(...args: never): unknown
+  eval(...args: never): unknown
+}
+
+/** A `pg` pool. */
+export interface PoolLike {
+  query(...args: never): unknown
+  connect(...args: never): unknown
 }

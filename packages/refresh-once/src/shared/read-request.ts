@@ -62,7 +62,7 @@ export function readCall(input: Input, init: RequestInit | undefined): Call {
     headers.delete("content-length")
     const options = OPTIONS.map((name) => [name, init?.[name] ?? given?.[name]] as const)
     return {
-      url: new URL(url, (globalThis as { location?: URL }).location?.href).href,
+      url: new URL(url, (globalThis as { location?: { href: string } }).location?.href).href,
       method,
       headers: [...headers],
       body,

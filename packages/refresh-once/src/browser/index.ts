@@ -1,0 +1,56 @@
+/** `refreshOnce` for browsers: all tabs of an origin share each refresh. */
+
+import { exchange } from "../shared/exchange.ts"
+import type { Outcome, Refresh } from "../shared/types.ts"
+import { wrapFetch } from "../shared/wrap-fetch.ts"
+import { type Arguments, parseArguments, warnOnce } from "../web-entry.ts"
+import { isOutdated, logOutInBrowser, refreshInBrowser, unprotected } from "./storage.ts"
+import { runInWorker } from "./workers.ts"
+
+export { allSettled as refreshesSettled } from "../store/in-flight.ts"
+
+const ENDS_WITH_TAB = "a reload during a refresh can lose the login in this browser: set `worker`"
+
+export function refreshOnce(...args: Arguments): typeof globalThis.fetch {
+  const { fetch, hasOwnFetch, options } = parseArguments(args)
+  const { onRefresh, store, worker = !hasOwnFetch } = options
+  if (store !== undefined) throw new TypeError("refreshOnce: store is for servers, not browsers.")
+  const script = typeof worker === "object" ? worker.href : worker === true ? "" : worker
+
+  async function run(refresh: Refresh, init?: RequestInit): Promise<Outcome> {
+    // Only secure contexts have Web Locks.
+    const fromWorker =
+      script !== false && globalThis.navigator?.locks && (await runInWorker(refresh, script))
+    if (fromWorker)
+      return fromWorker.crashSafe ? fromWorker : { reason: ENDS_WITH_TAB, ...fromWorker }
+    try {
+      const reason = worker ? "no worker could be started" : "the page sends the refresh"
+      return { reason, ...(await refreshInBrowser(refresh, fetch, { init })) }
+    } catch (error) {
+      // Nothing was sent. Without storage or locks, this is as good as the plain `fetch`.
+      const response = await exchange(refresh, fetch, { init })
+      return {
+        response,
+        shared: false,
+        ...unprotected(globalThis.isSecureContext === false ? "no HTTPS" : error),
+      }
+    }
+  }
+
+  return wrapFetch({
+    fetch,
+    async refresh(refresh, { init }) {
+      let outcome = await run(refresh, init)
+      if (await isOutdated(outcome)) outcome = await run(refresh, init)
+      if (outcome.reason && (worker || !outcome.locked)) warnOnce(outcome.reason)
+      // Libraries recognize a network error by the browser's own message.
+      const { error } = outcome.response
+      return { ...outcome, thrown: error && new TypeError(error.message) }
+    },
+    logOut: logOutInBrowser,
+    warn: warnOnce,
+    onRefresh,
+  })
+}
+
+export const forget: (token: string) => Promise<void> = logOutInBrowser

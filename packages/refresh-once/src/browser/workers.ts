@@ -1,0 +1,64 @@
+/**
+ * Runs a refresh in a worker, so that its response is stored even if the tab is reloaded or closed.
+ *
+ * The page passes a port to the worker (`worker.ts`). The worker replies with the name of a lock
+ * that it holds while it lives. Only then does the page send the refresh, so that it is never run
+ * by both a slow worker and the page.
+ */
+
+import type { Outcome, Refresh } from "../shared/types.ts"
+import { WORKER_TEXT } from "./worker-text.ts"
+
+const START_TIMEOUT_MS = 5_000
+/** The worker's last message may arrive after its lock is released. */
+const LAST_MESSAGE_MS = 1_000
+
+let blobUrl: string | undefined
+
+/**
+ * Resolves with null if the worker can't be started, or has failed.
+ *
+ * @param script the URL of the service worker's file. If it is empty, a shared worker is used.
+ */
+export function runInWorker(refresh: Refresh, script: string): Promise<Outcome | null> {
+  return new Promise((resolve) => {
+    const { port1, port2 } = new MessageChannel()
+    let outlivesTab = script !== ""
+    const giveUp = (): void => {
+      port1.onmessage = null
+      port1.postMessage(null)
+      resolve(null)
+    }
+    const timer = setTimeout(giveUp, START_TIMEOUT_MS)
+    port1.onmessage = ({ data: lock }: MessageEvent<string>) => {
+      clearTimeout(timer)
+      port1.onmessage = ({ data: reply }: MessageEvent<Outcome>) => {
+        port1.close()
+        resolve({ ...reply, crashSafe: outlivesTab && reply.locked })
+      }
+      port1.postMessage(refresh)
+      void navigator.locks.request(lock, () => void setTimeout(giveUp, LAST_MESSAGE_MS))
+    }
+    const start = async (): Promise<void> => {
+      if (script !== "") {
+        // With a scope of its own, it controls no page and replaces no other service worker.
+        const scope = `${new URL(script, location.href).pathname}/`
+        const registration = await navigator.serviceWorker.register(script, { scope })
+        const worker = registration.active ?? registration.waiting ?? registration.installing
+        return worker?.postMessage(null, [port2])
+      }
+      blobUrl ??= URL.createObjectURL(new Blob([WORKER_TEXT], { type: "text/javascript" }))
+      const options = {
+        name: crypto.randomUUID(),
+        // Only browsers that support this option read it.
+        get extendedLifetime() {
+          return (outlivesTab = true)
+        },
+      }
+      const worker = new SharedWorker(blobUrl, options)
+      worker.onerror = giveUp
+      worker.port.postMessage(null, [port2])
+    }
+    start().catch(giveUp)
+  })
+}

@@ -1,0 +1,52 @@
+/** A {@link RefreshStore} in PostgreSQL, through the application's `pg` pool. */
+
+import type { RefreshStore } from "../types.ts"
+import { sweeper } from "./sweeper.ts"
+
+const UNDEFINED_TABLE = "42P01"
+/** Concurrent `CREATE TABLE IF NOT EXISTS` statements can fail, so the advisory lock orders them. */
+const CREATE = `SELECT pg_advisory_xact_lock(hashtext('refresh_once'));
+  CREATE TABLE IF NOT EXISTS refresh_once (
+    key text PRIMARY KEY, value text NOT NULL, expires_at timestamptz NOT NULL)`
+const EXPIRY = "clock_timestamp() + $3 * interval '1 millisecond'"
+const SELECT = "SELECT value FROM refresh_once WHERE key = $1 AND expires_at > clock_timestamp()"
+const INSERT = `INSERT INTO refresh_once AS old (key, value, expires_at) VALUES ($1, $2, ${EXPIRY})
+  ON CONFLICT (key) DO UPDATE SET value = $2, expires_at = excluded.expires_at
+  WHERE old.expires_at <= clock_timestamp()`
+const UPDATE = `UPDATE refresh_once SET value = $2, expires_at = ${EXPIRY}
+  WHERE key = $1 AND value = $4 AND expires_at > clock_timestamp()`
+const SWEEP = "DELETE FROM refresh_once WHERE expires_at <= clock_timestamp()"
+
+interface Result {
+  readonly rows: readonly { readonly value: string }[]
+  readonly rowCount: number | null
+}
+
+export interface PostgresPool {
+  query(text: string, values?: readonly unknown[]): Promise<Result>
+}
+
+export function postgresStore(pool: PostgresPool): RefreshStore {
+  /** Creates the table only if it is missing, because the role may lack the privilege. */
+  const query = async (text: string, values: readonly unknown[]): Promise<Result> => {
+    try {
+      return await pool.query(text, values)
+    } catch (error) {
+      if ((error as { code?: unknown }).code !== UNDEFINED_TABLE) throw error
+      await pool.query(CREATE)
+      return pool.query(text, values)
+    }
+  }
+  // Expired rows are never read, so a failed sweep only leaves them to the next one.
+  const sweepAfter = sweeper(() => void query(SWEEP, []).catch(() => {}))
+  return {
+    get: async (key) => (await query(SELECT, [key])).rows[0]?.value ?? null,
+    async compareAndSet(key, expected, value, ttlMs) {
+      const { rowCount } = await (expected === null
+        ? query(INSERT, [key, value, ttlMs])
+        : query(UPDATE, [key, value, ttlMs, expected]))
+      sweepAfter(ttlMs)
+      return rowCount === 1
+    },
+  }
+}
