@@ -37,6 +37,7 @@ import { scale } from "./scale.ts"
 import { stampedes } from "./stampede.ts"
 import { starts } from "./starts.ts"
 import { intoPage, type Line, print, short, tableOf } from "./table.ts"
+import { webServers } from "./web-servers.ts"
 
 const RAFT = fileURLToPath(new URL("raft.ts", import.meta.url))
 
@@ -94,6 +95,7 @@ const ROWS: Readonly<Record<string, () => Promise<readonly Line[]> | readonly Li
   killed: kills,
   courier: () => couriers(fewer),
   once: () => refreshesOnce(fewer),
+  web: () => webServers(100 * rounds),
   failover: () => failovers(fewer),
   start: () => starts(fewer),
   calls,
