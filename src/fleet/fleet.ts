@@ -1,6 +1,6 @@
 /**
  * What a process needs to take part in a fleet, once for all its logins: a connection to the store,
- * a subscription, and the places from which it sends. Decides what a login is called in the store.
+ * a subscription, and the slots from which it sends. Decides what a login is called in the store.
  */
 
 import { createHash, randomBytes } from "node:crypto"
@@ -30,7 +30,7 @@ import { ServerClock } from "../member/time/server-clock.ts"
 import type { Engine } from "../core/ports/engine.ts"
 import type { Log } from "../core/ports/log.ts"
 import type { FleetSettings } from "../io/wire/options/fleet.ts"
-import { placesIn, type SpoolPlaces } from "./spool.ts"
+import { slotsIn, type SpoolSlots } from "./spool.ts"
 
 const HOST_LENGTH_MAX = 64
 /** If no caller has named the account, the log shows this many characters of the record's name. */
@@ -45,7 +45,7 @@ export class Fleet {
   readonly settings: FleetSettings
   readonly log: Log | null
   readonly #parts: FleetParts
-  readonly #places: SpoolPlaces
+  readonly #slots: SpoolSlots
   /** By their names in the store. */
   readonly #logins = new Map<string, FleetLogin>()
   /** Names of logins that are open only to hand in answers. No caller has asked for them. */
@@ -62,7 +62,7 @@ export class Fleet {
     this.settings = settings
     this.log = log
     const { identity, records } = fleetKeys(keys)
-    const places = (this.#places = placesIn({
+    const slots = (this.#slots = slotsIn({
       path: settings.spool,
       identity,
       log,
@@ -84,7 +84,7 @@ export class Fleet {
         run: randomBytes(9).toString("base64url"),
         host: hostname().slice(0, HOST_LENGTH_MAX),
       },
-      places,
+      slots,
       endpoint: (client, clientSecret) =>
         tokenEndpoint({ settings: client, clientSecret, metadata, endpoints }),
       send: sendExchange,
@@ -133,7 +133,7 @@ export class Fleet {
    * processes may be waiting for these answers, even if no caller here asks for the accounts.
    */
   handInLeft(): void {
-    this.#places
+    this.#slots
       .takeOverLeft()
       .catch((error: unknown) =>
         this.log?.info("what was left in the spool cannot be handed in", { error }),
@@ -181,7 +181,7 @@ export class Fleet {
   async close(): Promise<void> {
     await Promise.all([...this.#openToHandIn].map((name) => this.#closeAfterHandIn(name)))
     this.#stopWatching()
-    this.#places.close()
+    this.#slots.close()
     await this.#parts.engine.close()
   }
 }

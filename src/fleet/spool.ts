@@ -1,6 +1,6 @@
 /**
- * The places from which a process sends refreshes for a fleet. A place is a directory in the
- * `spool`, with a courier that outlives the process. Without a spool, places exist only in memory.
+ * The slots from which a process sends refreshes for a fleet. A slot is a directory in the
+ * `spool`, with a courier that outlives the process. Without a spool, slots exist only in memory.
  * Decides which directory a process uses, and when it takes over the directory of a process that
  * has ended.
  */
@@ -20,7 +20,12 @@ import { createKeyFile, readKeyFile } from "../io/machine/keys/key-file.ts"
 import { machineLock } from "../io/machine/lock.ts"
 import { openProfileDirectory } from "../io/machine/profile.ts"
 import { loginIn } from "./member/claimed-courier.ts"
-import { NO_ATTEMPT, type Place, createPlaces, type Places } from "./member/sending-places.ts"
+import {
+  NO_ATTEMPT,
+  type WorkerSlot,
+  createSlots,
+  type WorkerSlots,
+} from "./member/worker-slots.ts"
 import type { Identity } from "../core/ports/crypto.ts"
 import type { Log } from "../core/ports/log.ts"
 import type { MachineLock } from "../core/ports/machine-lock.ts"
@@ -33,14 +38,14 @@ const SENDING_MAX = 8
  * MB.
  */
 const COURIERS_MAX = 16
-/** Keep a place and its courier this long for the next refresh, in ms. */
+/** Keep a slot and its courier this long for the next refresh, in ms. */
 const KEEP_MS = 2_000
 /** How often to check a courier that has outlived its process, in ms. */
 const BUSY_CHECK_MS = 250
 
-export interface SpoolPlaces extends Places {
+export interface SpoolSlots extends WorkerSlots {
   /**
-   * Takes over the places of ended processes, one after the other, and hands in the answers in
+   * Takes over the slots of ended processes, one after the other, and hands in the answers in
    * them.
    */
   takeOverLeft(): Promise<void>
@@ -60,35 +65,35 @@ interface SpoolOptions {
   readonly handIn: (login: string) => Promise<void>
 }
 
-export function placesIn(options: SpoolOptions): SpoolPlaces {
+export function slotsIn(options: SpoolOptions): SpoolSlots {
   const { identity, path } = options
-  return path === null ? inMemory(identity) : new Spool({ ...options, path }).places
+  return path === null ? inMemory(identity) : new Spool({ ...options, path }).slots
 }
 
 const PARTS = { send: sendExchange, dial: connectEarly, crypto: nodeCrypto, clock: systemClock }
 /** The journal is in memory, so no other process can use it. */
 const NO_LOCK: MachineLock = { tryAcquire: () => true, release: () => {}, close: () => {} }
 
-function inMemory(identity: Identity): SpoolPlaces {
+function inMemory(identity: Identity): SpoolSlots {
   const journal = memoryJournal()
-  const open = (): Place => {
+  const open = (): WorkerSlot => {
     const courier = new InlineCourier({ ...PARTS, identity, journal, lock: NO_LOCK })
     return { courier, spool: null }
   }
-  const places = createPlaces({ kind: "inline", most: SENDING_MAX, open, takeOver: () => null })
-  return Object.assign(places, { close: () => {}, takeOverLeft: () => Promise.resolve() })
+  const slots = createSlots({ kind: "inline", most: SENDING_MAX, open, takeOver: () => null })
+  return Object.assign(slots, { close: () => {}, takeOverLeft: () => Promise.resolve() })
 }
 
 class Spool {
-  readonly places: SpoolPlaces
+  readonly slots: SpoolSlots
   readonly #path: string
   readonly #options: SpoolOptions
-  /** The locks of this process's places. */
-  readonly #locks = new Map<Place, MachineLock>()
-  /** Each promise settles when a place that was taken over is empty. By the name of the place. */
+  /** The locks of this process's slots. */
+  readonly #locks = new Map<WorkerSlot, MachineLock>()
+  /** Each promise settles when a slot that was taken over is empty. By the name of the slot. */
   readonly #emptying = new Map<string, Promise<void>>()
   #isClosed = false
-  /** The names of places, by directory. A directory keeps its name. Null if it can't be read. */
+  /** The names of slots, by directory. A directory keeps its name. Null if it can't be read. */
   readonly #names = new Map<string, string | null>()
 
   constructor(options: SpoolOptions & { readonly path: string }) {
@@ -96,68 +101,68 @@ class Spool {
     // closed to other users.
     this.#path = options.path
     this.#options = options
-    const places = createPlaces({
+    const slots = createSlots({
       kind: "process",
       most: SENDING_MAX,
       open: () => this.#open(),
       takeOver: (name) => this.#adopt(name),
       later: (again) => void setTimeout(again, BUSY_CHECK_MS).unref(),
-      unused: (place) => this.#releaseSoon(place),
+      unused: (slot) => this.#releaseSoon(slot),
     })
-    this.places = Object.assign(places, {
+    this.slots = Object.assign(slots, {
       close: () => this.#close(),
       takeOverLeft: () => this.#takeOverLeft(),
     })
   }
 
   /**
-   * Opens a free place. A place that holds an answer is left to the login that the answer belongs
+   * Opens a free slot. A slot that holds an answer is left to the login that the answer belongs
    * to.
    *
    * @returns null if this machine already runs enough couriers.
    */
-  #open(): Place | null {
+  #open(): WorkerSlot | null {
     for (let at = 0, couriers = 0; couriers < COURIERS_MAX; at += 1) {
       const directory = String(at)
       if (this.#nameOf(directory) === null && this.#names.has(directory)) continue
-      const place = this.#take(directory)
-      const isIdle = place !== null && place.courier.sends(NO_ATTEMPT) !== null
-      if (place !== null && isIdle && isEmpty(place)) return place
-      if (place !== null) this.#release(place)
+      const slot = this.#take(directory)
+      const isIdle = slot !== null && slot.courier.sends(NO_ATTEMPT) !== null
+      if (slot !== null && isIdle && isEmpty(slot)) return slot
+      if (slot !== null) this.#release(slot)
       if (!isIdle) couriers += 1
     }
     return null
   }
 
-  /** Other processes of this machine may be waiting for the place. */
-  #releaseSoon(place: Place): void {
+  /** Other processes of this machine may be waiting for the slot. */
+  #releaseSoon(slot: WorkerSlot): void {
     setTimeout(() => {
-      if (this.#locks.has(place) && isEmpty(place)) this.#drop(place)
+      if (this.#locks.has(slot) && isEmpty(slot)) this.#drop(slot)
     }, KEEP_MS).unref()
   }
 
-  #drop(place: Place): void {
-    if (this.places.drop(place)) this.#release(place)
+  #drop(slot: WorkerSlot): void {
+    if (this.slots.drop(slot)) this.#release(slot)
   }
 
-  #release(place: Place): void {
-    place.courier.close()
-    this.#locks.get(place)?.close()
-    this.#locks.delete(place)
+  #release(slot: WorkerSlot): void {
+    slot.courier.close()
+    this.#locks.get(slot)?.close()
+    this.#locks.delete(slot)
   }
 
-  #adopt(name: string): Place | null {
+  #adopt(name: string): WorkerSlot | null {
     const directory = this.#directories().find((each) => this.#nameOf(each) === name)
     if (directory === undefined) return null
-    const place = this.#take(directory)
-    if (place === null) return null
-    // This must not start before the caller knows the place.
+    const slot = this.#take(directory)
+    if (slot === null) return null
+    // This must not start before the caller knows the slot.
     const emptied = Promise.resolve()
-      .then(() => this.#empty(place))
+      .then(() => this.#empty(slot))
       .catch((error: unknown) => this.#passOver(directory, error))
       .finally(() => this.#emptying.delete(name))
     this.#emptying.set(name, emptied)
-    return place
+    return slot
   }
 
   async #takeOverLeft(): Promise<void> {
@@ -171,7 +176,7 @@ class Spool {
 
   #has(directory: string, name: string): boolean {
     try {
-      return this.places.has(name)
+      return this.slots.has(name)
     } catch (error) {
       this.#passOver(directory, error)
       return false
@@ -179,26 +184,26 @@ class Spool {
   }
 
   /**
-   * Hands in the answers in a place that was taken over. Then gives the place up, so that other
+   * Hands in the answers in a slot that was taken over. Then gives the slot up, so that other
    * processes can read its journal.
    *
-   * An example of what would go wrong if this process kept the place: this process takes it over
+   * An example of what would go wrong if this process kept the slot: this process takes it over
    * because of one login. Another process waits for the answer to a second login, which is in the
-   * same place. This process has no reason to look for that answer.
+   * same slot. This process has no reason to look for that answer.
    */
-  async #empty(place: Place): Promise<void> {
-    // The courier of this place may still be waiting for the answer.
-    while (place.courier.sends(NO_ATTEMPT) === null) {
+  async #empty(slot: WorkerSlot): Promise<void> {
+    // The courier of this slot may still be waiting for the answer.
+    while (slot.courier.sends(NO_ATTEMPT) === null) {
       await pause(BUSY_CHECK_MS, undefined, { ref: false })
       if (this.#isClosed) return
     }
-    const logins = new Set(place.courier.kept().map(({ key }) => loginIn(key)))
+    const logins = new Set(slot.courier.kept().map(({ key }) => loginIn(key)))
     await Promise.all([...logins].map((login) => this.#options.handIn(login)))
-    this.#releaseSoon(place)
+    this.#releaseSoon(slot)
   }
 
   /**
-   * The directories of places have numbers as names. A volume may contain other directories too.
+   * The directories of slots have numbers as names. A volume may contain other directories too.
    */
   #directories(): readonly string[] {
     const names = existsSync(this.#path) ? readdirSync(this.#path) : []
@@ -206,7 +211,7 @@ class Spool {
   }
 
   /**
-   * Returns the name of the place in a directory, or null if it has no name yet or can't be read.
+   * Returns the name of the slot in a directory, or null if it has no name yet or can't be read.
    */
   #nameOf(directory: string): string | null {
     const cached = this.#names.get(directory)
@@ -228,7 +233,7 @@ class Spool {
   }
 
   /** Returns null if another process uses the directory. */
-  #take(name: string): Place | null {
+  #take(name: string): WorkerSlot | null {
     const directory = openProfileDirectory(join(this.#path, name))
     const lock = machineLock(directory.hostLock)
     if (!lock.tryAcquire()) {
@@ -252,18 +257,18 @@ class Spool {
       lock: machineLock(directory.courierLock),
       log: this.#options.log,
     })
-    const place = { courier, spool }
-    this.#locks.set(place, lock)
-    return place
+    const slot = { courier, spool }
+    this.#locks.set(slot, lock)
+    return slot
   }
 
   #close(): void {
     this.#isClosed = true
-    for (const place of this.#locks.keys()) this.#release(place)
+    for (const slot of this.#locks.keys()) this.#release(slot)
   }
 }
 
-function isEmpty({ courier }: Place): boolean {
+function isEmpty({ courier }: WorkerSlot): boolean {
   return courier.kept().length === 0
 }
 

@@ -96,12 +96,12 @@ export function memberCommands(options: CommandOptions): CommandTable {
 }
 
 /**
- * Hands the login over to the heir. The logout has to follow immediately. This member is the only
- * one, so it writes the logout within the call, and no refresh comes in between. If the process is
- * killed before the logout, the cluster keeps the login. If it is killed after the logout, the heir
- * has the login.
+ * Hands the login over to the export target. The logout has to follow immediately. This member is
+ * the only one, so it writes the logout within the call, and no refresh comes in between. If the
+ * process is killed before the logout, the cluster keeps the login. If it is killed after the
+ * logout, the target has the login.
  */
-function handOut(options: CommandOptions, heir: Heir): void {
+function handOut(options: CommandOptions, target: Heir): void {
   const { courier, handOut: writeDown, runner, stateMachine } = options
   const { planner } = options.login.runner
   const { epoch, members, pair, turn } = stateMachine.state
@@ -122,7 +122,7 @@ function handOut(options: CommandOptions, heir: Heir): void {
     refresh_token: refreshToken,
     expires_at: Math.floor((expiresAtMs ?? 0) / 1_000),
   }
-  writeDown({ ...heir, tokens, epoch: epoch + 1 })
+  writeDown({ ...target, tokens, epoch: epoch + 1 })
 }
 
 async function takeOver(options: CommandOptions, preview: boolean): Promise<TakeOverPreview> {

@@ -12,12 +12,12 @@ import { atRest } from "../io/crypto/at-rest.ts"
 import { isLoopbackAddress } from "../io/crypto/ticket.ts"
 import { type Rendezvous, rendezvous } from "../io/machine/local-addresses.ts"
 import type { Answering } from "../io/network/mdns.ts"
-import type { ReportedAddresses, WhereaboutsOptions } from "../io/network/peer-addresses.ts"
+import type { ReportedAddresses, PeerAddressesOptions } from "../io/network/peer-addresses.ts"
 import type { Storage } from "../core/ports/storage.ts"
 import { blobText } from "./profile/blob-text.ts"
 
 export interface Discovery {
-  readonly whereabouts: WhereaboutsOptions
+  readonly whereabouts: PeerAddressesOptions
   /**
    * Tells others where the member listens now.
    *
@@ -35,7 +35,7 @@ export interface DiscoveryOptions {
   /** Lets members of one local network find each other. Null if `cluster.mdns` is off. */
   readonly lan: Lan | null
   /** @defaultValue the user's own */
-  readonly place?: Rendezvous
+  readonly folder?: Rendezvous
 }
 
 /** `io/network/mdns.ts` */
@@ -54,7 +54,7 @@ const ANSWER_MS = 500
 const QUESTIONS = 6
 
 /** How members of one cluster find each other in the local network and on one machine. */
-export interface Neighbourhood {
+export interface LocalDiscovery {
   /** Asks the local network where the member listens. */
   readonly ask: (member: string) => Promise<readonly string[]>
   /** Answers members that ask for this member. */
@@ -69,11 +69,11 @@ export interface Neighbourhood {
   readonly remove: (member: string) => void
 }
 
-export function neighbourhood({
+export function localDiscovery({
   clusterId,
   lan,
-  place = rendezvous(),
-}: Pick<DiscoveryOptions, "clusterId" | "lan" | "place">): Neighbourhood {
+  folder = rendezvous(),
+}: Pick<DiscoveryOptions, "clusterId" | "folder" | "lan">): LocalDiscovery {
   const digest = (text: string): Buffer => createHmac("sha256", clusterId).update(text).digest()
   const nameOf = (text: string): string => digest(text).toString("hex").slice(0, 32)
   const today = (member: string, days = 0): string =>
@@ -94,15 +94,15 @@ export function neighbourhood({
         const text = addresses().filter((one) => !isLoopbackAddress(one))
         return sealed.seal(Buffer.from(text.join("\n"), "utf8"), name)
       }),
-    find: (member) => nonEmptyLines(place.read(nameOf(member)) ?? ""),
-    keep: (member, addresses) => void place.write(nameOf(member), addresses.join("\n")),
-    remove: (member) => place.remove(nameOf(member)),
+    find: (member) => nonEmptyLines(folder.read(nameOf(member)) ?? ""),
+    keep: (member, addresses) => void folder.write(nameOf(member), addresses.join("\n")),
+    remove: (member) => folder.remove(nameOf(member)),
   }
 }
 
 export function discovery(options: DiscoveryOptions): Discovery {
   const { key, storage } = options
-  const near = neighbourhood(options)
+  const near = localDiscovery(options)
   let answering: Answering | undefined
   return {
     whereabouts: {

@@ -13,8 +13,8 @@ import { optionsOf, startMember, testMember, until } from "../io/network/members
 import { testDirectory } from "../io/storage/directory.ts"
 
 function near(key: string, directory: string) {
-  const [place, storage] = [rendezvous(directory), memoryStorage()]
-  return discovery({ key, clusterId: "cluster", place, storage, lan: null })
+  const [folder, storage] = [rendezvous(directory), memoryStorage()]
+  return discovery({ key, clusterId: "cluster", folder, storage, lan: null })
 }
 
 test("two members whose ports have both changed find each other on the local network without publishing their names", async () => {
@@ -62,7 +62,7 @@ test("discovery queries use names that change daily, and a stranger's answer is 
       clusterId: "cluster",
       storage: memoryStorage(),
       lan,
-      place: rendezvous(join(testDirectory(), "near")),
+      folder: rendezvous(join(testDirectory(), "near")),
     })
   const there = "/ip4/192.0.2.7/tcp/4001"
   onTestFinished(of("b").announce(() => ["/ip4/127.0.0.1/tcp/4001", there]))
@@ -98,7 +98,7 @@ test("a member that started without a network answers on it later, once it misse
       ask: () => Promise.resolve([]),
       answer: (textFor) => answerQuestions(textFor, { port, interfaces }),
     },
-    place: rendezvous(join(testDirectory(), "near")),
+    folder: rendezvous(join(testDirectory(), "near")),
   })
   onTestFinished(announce(() => []))
   await expect.poll(() => joined.mock.calls).toEqual([["224.0.0.251", "192.0.2.1"]])

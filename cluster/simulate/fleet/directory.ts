@@ -6,7 +6,7 @@
 import type { Clock } from "../../../src/core/ports/clock.ts"
 import type { Courier } from "../../../src/core/ports/courier.ts"
 import type { Crypto, Identity } from "../../../src/core/ports/crypto.ts"
-import { NO_ATTEMPT, type Place } from "../../../src/fleet/member/sending-places.ts"
+import { NO_ATTEMPT, type WorkerSlot } from "../../../src/fleet/member/worker-slots.ts"
 import { SimulatedCourier } from "../world/courier.ts"
 import { type MemoryDisk, memoryDisk } from "../world/storage.ts"
 import type { FleetProcess, FleetWorld } from "./world.ts"
@@ -42,7 +42,7 @@ export class Directory {
       ...options,
       member: this,
       courierSurvives: options.isKept,
-      place: () => this.#opener?.process.place ?? "",
+      place: () => this.#opener?.process.network ?? "",
       journal: () => this.#disk.openJournal(),
       lives: (life) => this.#opener?.life === life,
       whenAwake: (work) => work(),
@@ -71,7 +71,7 @@ export class Directory {
   }
 
   /** Returns null if another process uses the directory. */
-  open(opener: Opener): Place | null {
+  open(opener: Opener): WorkerSlot | null {
     if (this.#opener !== null) return null
     this.#opener = opener
     const courier = this.#courier.of(opener.clock, opener.life)
@@ -79,12 +79,12 @@ export class Directory {
   }
 
   /**
-   * The same as {@link Directory.open}, for a process that looks for a place of its own. Also
+   * The same as {@link Directory.open}, for a process that looks for a slot of its own. Also
    * returns null if an answer is left in the directory, or will still arrive.
    */
-  openEmpty(opener: Opener): Place | null {
-    const place = this.open(opener)
-    if (place === null || isEmpty(place.courier)) return place
+  openEmpty(opener: Opener): WorkerSlot | null {
+    const slot = this.open(opener)
+    if (slot === null || isEmpty(slot.courier)) return slot
     this.letGo()
     return null
   }

@@ -13,7 +13,7 @@ import type { FleetSettings } from "../../../src/io/wire/options/fleet.ts"
 import { atRest } from "../../../src/io/crypto/at-rest.ts"
 import { withinRecord } from "../../../src/io/crypto/fleet-key.ts"
 import { FleetLogin } from "../../../src/fleet/member/login.ts"
-import { type Place, createPlaces } from "../../../src/fleet/member/sending-places.ts"
+import { type WorkerSlot, createSlots } from "../../../src/fleet/member/worker-slots.ts"
 import { TurnOrder } from "../../../src/fleet/member/turn-order.ts"
 import { ServerClock } from "../../../src/member/time/server-clock.ts"
 import type { Engine } from "../../../src/core/ports/engine.ts"
@@ -160,7 +160,7 @@ export class FleetProcess {
   /** False if the store doesn't answer this process. */
   reaches = true
   /** The network that the process is in. */
-  place = "home1"
+  network = "home1"
   readonly #world: FleetWorld
   readonly #options: FleetWorldOptions
   readonly #crypto
@@ -212,7 +212,7 @@ export class FleetProcess {
       random,
       server: new ServerClock(clock, { readBlob: () => null, writeBlob: () => {} }),
       claimant: { run: `run ${this.at}.${(this.#runs += 1)}`, host: `host ${this.at}` },
-      places: createPlaces({
+      slots: createSlots({
         kind: hasSpool ? "process" : "inline",
         most: 1,
         open: () => this.#open(opener),
@@ -220,7 +220,7 @@ export class FleetProcess {
       }),
       endpoint: () => endpoint,
       lives: new Map(),
-      network: () => this.place,
+      network: () => this.network,
       turnOrder,
       lastResort,
       idleLimitMs: 0,
@@ -258,10 +258,10 @@ export class FleetProcess {
     return this.#directories.filter((directory) => directory.isOf(this))
   }
 
-  #open(opener: Opener): Place {
+  #open(opener: Opener): WorkerSlot {
     for (const directory of this.#directories) {
-      const place = directory.openEmpty(opener)
-      if (place !== null) return place
+      const slot = directory.openEmpty(opener)
+      if (slot !== null) return slot
     }
     const { hasSpool = true, isSpoolShared = false } = this.#options
     const owner = isSpoolShared ? "all" : this.at
@@ -275,7 +275,7 @@ export class FleetProcess {
     return directory.open(opener) ?? this.#open(opener)
   }
 
-  #adopt(spool: string, opener: Opener): Place | null {
+  #adopt(spool: string, opener: Opener): WorkerSlot | null {
     return this.#directories.find(({ name }) => name === spool)?.open(opener) ?? null
   }
 

@@ -77,8 +77,8 @@ export class Successors {
  */
 export function proofFor(number: string, port: number, keys: readonly string[]): JsonObject | null {
   if (!NUMBER.test(number)) return null
-  const proofs = (place: string): readonly string[] =>
-    keys.map((key) => proofForPort(key, number, place))
+  const proofs = (port: string): readonly string[] =>
+    keys.map((key) => proofForPort(key, number, port))
   return { proofs: proofs(String(port)), tls_proofs: proofs("tls") }
 }
 
@@ -105,8 +105,8 @@ export async function askProof(
     const answer: unknown = await response.json().catch(() => null)
     const { proofs, tls_proofs: tlsProofs } = isJsonObject(answer) ? answer : {}
     const given = target.secure ? tlsProofs : proofs
-    const place = target.secure ? "tls" : String(target.port)
-    const isOwn = Array.isArray(given) && given.includes(proofForPort(key, number, place))
+    const port = target.secure ? "tls" : String(target.port)
+    const isOwn = Array.isArray(given) && given.includes(proofForPort(key, number, port))
     return isOwn ? "own" : "stranger"
   } catch (error) {
     signal?.throwIfAborted()
@@ -150,6 +150,6 @@ export async function followGateway(
   return { proven, ended }
 }
 
-function proofForPort(key: string, number: string, place: string): string {
-  return createHmac("sha256", key).update(`gateway ${place} ${number}`).digest("base64url")
+function proofForPort(key: string, number: string, port: string): string {
+  return createHmac("sha256", key).update(`gateway ${port} ${number}`).digest("base64url")
 }

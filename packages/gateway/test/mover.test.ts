@@ -85,13 +85,13 @@ async function moving(options: AuthorizationServerOptions) {
   const clients = join(profile, "gateway")
   mkdirSync(clients)
   const file = join(directory(), "rclone.conf")
-  const heir = { file, at: "/files/token/refresh_token", standIn: PLACEHOLDER }
+  const target = { file, at: "/files/token/refresh_token", standIn: PLACEHOLDER }
   const login = async (refreshToken?: string): Promise<void> => {
     const { refresh_token: minted } = await as.mint()
     const token = { access_token: "old", refresh_token: refreshToken ?? minted }
     writeFileSync(file, `# mine\n[files]\ntoken = ${JSON.stringify(token)}\n`)
   }
-  return { as, clients, file, heir, login, session }
+  return { as, clients, file, target, login, session }
 }
 
 type Lab = Awaited<ReturnType<typeof moving>>
@@ -109,14 +109,14 @@ function planned(file: string, to: string, moves: boolean): FileChange {
   return { after, before: text, edits, encoding, tokens: moves ? login.token : null }
 }
 
-const take = ({ clients, file, heir, session }: Lab): Promise<boolean> =>
+const take = ({ clients, file, target, session }: Lab): Promise<boolean> =>
   Mover.run(clients, kill.mortal(session), (mover) =>
-    mover.takeLogin(heir, session.status().epoch, () => planned(file, PLACEHOLDER, true)),
+    mover.takeLogin(target, session.status().epoch, () => planned(file, PLACEHOLDER, true)),
   )
 
-const give = ({ clients, file, heir, session }: Lab): Promise<void> =>
+const give = ({ clients, file, target, session }: Lab): Promise<void> =>
   Mover.run(clients, kill.mortal(session), (mover) =>
-    mover.giveLogin(heir, ({ refresh_token: token }) => planned(file, String(token), false)),
+    mover.giveLogin(target, ({ refresh_token: token }) => planned(file, String(token), false)),
   )
 
 /**

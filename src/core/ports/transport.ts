@@ -147,7 +147,8 @@ export interface TransportHandlers extends Pick<PeerProgram, "resends"> {
   dismissed?(by: MemberId): Promise<readonly ResultEntry[]>
   /**
    * A removed member hands in tokens that it had received. That is the last message accepted from
-   * it. The tokens have been checked.
+   * it. The tokens have been checked. The name stays, because a running program of an older release
+   * loads the transport late.
    */
   surrendered?(from: MemberId, result: ResultEntry): void
   /**

@@ -68,7 +68,7 @@ export function knowsMore(one: FleetRecord, other: FleetRecord): boolean {
     return logins[0] > logins[1]
   }
   const ranks = [rankOf(one), rankOf(other)] as const
-  const at = ranks[0].findIndex((value, place) => value !== ranks[1][place])
+  const at = ranks[0].findIndex((value, index) => value !== ranks[1][index])
   return at !== -1 && (ranks[0][at] ?? 0) > (ranks[1][at] ?? 0)
 }
 

@@ -82,7 +82,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
     }))
     const read = (): Promise<void> => this.#read()
     const order = (this.#order = new LoginOrder({ ...options, log: record, read }))
-    this.#courier = new ClaimedCourier(options.places, name, record, elsewhere)
+    this.#courier = new ClaimedCourier(options.slots, name, record, elsewhere)
     this.#readAgain = new ReadAgain(clock, (why) => {
       // Another process gives notice of its refresh, and the notice is rarely lost. So this read
       // can wait until those of other logins are done.
@@ -190,7 +190,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
     await this.#login.effectRunner.offerFoundPairs()
   }
 
-  /** Hands in the answer that a killed process left in a place that this process has taken over. */
+  /** Hands in the answer that a killed process left in a slot that this process has taken over. */
   async handIn(): Promise<void> {
     await this.#read()
     this.#login.decide({ type: "wake" })
@@ -328,12 +328,12 @@ export class FleetLogin implements Coordinator, LoginOwner {
   }
 
   /**
-   * Prepares the request and waits for a place before it asks for a turn, because a turn has to be
+   * Prepares the request and waits for a slot before it asks for a turn, because a turn has to be
    * used at once.
    */
   async #readyToSend(): Promise<void> {
     await this.#login.sender.prepared()
-    await this.#courier.takePlace(this.#stateMachine.state.pair)
+    await this.#courier.takeSlot(this.#stateMachine.state.pair)
     if (this.#hasStopped) this.#courier.leave()
   }
 

@@ -10,7 +10,7 @@ import type { FleetParts } from "./types.ts"
 import { isOpen, type RecordLog } from "./record-log.ts"
 import type { StateMachine } from "../../member/state/state-machine.ts"
 
-interface OtherSendersOptions extends Pick<FleetParts, "claimant" | "places" | "clock" | "server"> {
+interface OtherSendersOptions extends Pick<FleetParts, "claimant" | "slots" | "clock" | "server"> {
   readonly log: Pick<RecordLog, "claim">
   readonly stateMachine: Pick<StateMachine, "state">
 }
@@ -58,7 +58,7 @@ export class OtherSenders {
    * run has left the journal on this machine.
    */
   #isOurs({ run, spool }: Claim): boolean {
-    const { claimant, places } = this.#options
-    return spool === null ? run === claimant.run : places.has(spool)
+    const { claimant, slots } = this.#options
+    return spool === null ? run === claimant.run : slots.has(spool)
   }
 }

@@ -42,7 +42,7 @@ interface RecordLogOptions extends Pick<
   readonly spool: () => string | null
   readonly stateMachine: StateMachine
   /**
-   * Resolves when a turn can be used at once, because the request is prepared and there is a place
+   * Resolves when a turn can be used at once, because the request is prepared and there is a slot
    * to send it from.
    */
   readonly readyToSend: () => Promise<void>

@@ -98,7 +98,7 @@ interface LoginOrderOptions extends Pick<FleetLoginOptions, "claimant" | "clock"
   readonly read: () => Promise<void>
 }
 
-/** The place of this process among the processes that share one login. */
+/** The rank of this process among the processes that share one login. */
 export class LoginOrder {
   readonly #options: LoginOrderOptions
   /** True if a caller waits for a newer token than the current one. */

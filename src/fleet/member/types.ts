@@ -5,7 +5,7 @@ import type { Engine } from "../../core/ports/engine.ts"
 import type { FleetSettings } from "../../io/wire/options/fleet.ts"
 import type { MemberContext, MemberOptions } from "../../member/types.ts"
 import type { Claimant } from "./record-log.ts"
-import type { Places } from "./sending-places.ts"
+import type { WorkerSlots } from "./worker-slots.ts"
 import type { TurnOrder } from "./turn-order.ts"
 
 /** What all logins of a process share. */
@@ -27,7 +27,7 @@ export interface FleetParts extends Pick<
   /** See `withinRecord` of `io/crypto/fleet-key.ts`. */
   readonly crypto: Crypto
   readonly claimant: Claimant
-  readonly places: Places
+  readonly slots: WorkerSlots
   readonly turnOrder: TurnOrder
   readonly endpoint: MemberOptions["endpoint"]
   /**

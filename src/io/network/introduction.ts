@@ -18,18 +18,18 @@ import { slackMs, STEP_MS } from "./timeouts.ts"
 import { after } from "./timer.ts"
 
 /**
- * How many unknown callers may connect within `PLACE_MS`. Without this limit they could use up the
+ * How many unknown callers may connect within `SLOT_MS`. Without this limit they could use up the
  * connections that members need.
  */
 const CALLERS_MAX = 8
-const PLACE_MS = 10_000
+const SLOT_MS = 10_000
 /** The longest hello in bytes, including the proofs of who admitted the caller. */
 const HELLO_BYTES_MAX = 32_768
 
 export class UnknownCallers {
   readonly #hello: Omit<Hello, "addresses">
   readonly #publicKeyOf: (key: string) => Uint8Array
-  #places = CALLERS_MAX
+  #slots = CALLERS_MAX
 
   constructor(hello: Omit<Hello, "addresses">, publicKeyOf: (key: string) => Uint8Array) {
     this.#hello = hello
@@ -37,10 +37,10 @@ export class UnknownCallers {
   }
 
   /** Returns false if there were too many unknown callers lately. */
-  takePlace(): boolean {
-    if (this.#places === 0) return false
-    this.#places -= 1
-    after(PLACE_MS, () => (this.#places += 1))
+  takeSlot(): boolean {
+    if (this.#slots === 0) return false
+    this.#slots -= 1
+    after(SLOT_MS, () => (this.#slots += 1))
     return true
   }
 

@@ -56,9 +56,9 @@ const ANSWER_AFTER_SLEEP_MS = 3_000
  */
 const TRY_NEW_CONNECTION_MS = 500
 /** How long to keep reading from a removed member after it was told about its removal, in ms. */
-const SURRENDER_MS = 5_000
+const FINAL_RESULTS_MS = 5_000
 /** How many frames to read from the removed member in that time. */
-const SURRENDER_FRAMES_MAX = 64
+const FINAL_RESULTS_FRAMES_MAX = 64
 
 export interface LinkOptions {
   readonly connection: Connection
@@ -80,11 +80,11 @@ export interface LinkHandlers {
   yielded(): void
   /**
    * Called when the peer says that this member was removed. After that, only call
-   * {@link Link.surrender}.
+   * {@link Link.sendFinalResults}.
    */
   dismissed(): void
   /** Called with a token pair that a removed member hands over. */
-  surrendered(result: ResultEntry): void
+  finalResult(result: ResultEntry): void
   /** Called when the peer reports at which addresses it has reached other members. */
   seen(members: readonly Sighting[]): void
   /** Called when {@link Link.relays} has changed. */
@@ -234,14 +234,14 @@ export class Link {
    */
   dismiss(): void {
     this.ready = false
-    this.#framesLeft = SURRENDER_FRAMES_MAX
+    this.#framesLeft = FINAL_RESULTS_FRAMES_MAX
     this.#framed.send(CONTROL.removed)
     this.#clearDeadline()
-    this.#cancel = after(SURRENDER_MS, () => this.close("removed"))
+    this.#cancel = after(FINAL_RESULTS_MS, () => this.close("removed"))
   }
 
   /** Hands over the token pairs that this removed member has. */
-  surrender(results: readonly ResultEntry[]): void {
+  sendFinalResults(results: readonly ResultEntry[]): void {
     for (const result of results) this.send({ type: "show", result })
     this.close("removed")
   }
@@ -278,7 +278,7 @@ export class Link {
     if (this.#framesLeft !== null) {
       this.#framesLeft -= 1
       // Ignore other messages, which the peer sent before it knew about its removal.
-      if (message?.type === "show") this.#handlers.surrendered(message.result)
+      if (message?.type === "show") this.#handlers.finalResult(message.result)
       if (this.#framesLeft === 0) this.close("removed")
       return
     }

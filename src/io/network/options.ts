@@ -4,7 +4,7 @@ import type { QuorateError } from "../../core/base/errors.ts"
 import type { Random } from "../../core/base/random.ts"
 import type { MemberId } from "../../core/refresh/types.ts"
 import type { PeerAddress } from "../../core/ports/transport.ts"
-import type { WhereaboutsOptions } from "./peer-addresses.ts"
+import type { PeerAddressesOptions } from "./peer-addresses.ts"
 
 export interface P2pOptions {
   readonly identity: {
@@ -54,8 +54,8 @@ export interface P2pOptions {
    * incarnation. The list may contain this member itself.
    */
   readonly peers: readonly PeerAddress[]
-  /** Finds members that have moved. */
-  readonly whereabouts: WhereaboutsOptions
+  /** Finds members that have moved. Running programs of older releases pass it under this name. */
+  readonly whereabouts: PeerAddressesOptions
   /** True if members that can't reach each other may connect through this one. */
   readonly relays: boolean
   /** True if this member also relays while it is a witness. */

@@ -13,7 +13,7 @@ import { isPlain } from "./tcp-address.ts"
 /** The addresses that members have reported for themselves, by member key. */
 export type ReportedAddresses = Readonly<Record<string, readonly string[]>>
 
-export interface WhereaboutsOptions {
+export interface PeerAddressesOptions {
   /** The addresses that were stored in an earlier run. */
   readonly knownAddresses: ReportedAddresses
   /** Called when a member has new addresses, which should be stored for the next run. */
@@ -29,12 +29,12 @@ export interface WhereaboutsOptions {
 /** Loopback addresses. On another machine they would lead to that machine's own programs. */
 const LOOPBACK = /^\/(?:ip4\/127\.|ip6\/::1\/)/
 
-export class Whereabouts {
-  readonly #options: WhereaboutsOptions
+export class PeerAddresses {
+  readonly #options: PeerAddressesOptions
   readonly #fromMember: Map<string, readonly string[]>
   readonly #fromOthers = new Map<string, readonly string[]>()
 
-  constructor(options: WhereaboutsOptions) {
+  constructor(options: PeerAddressesOptions) {
     this.#options = options
     this.#fromMember = new Map(Object.entries(options.knownAddresses))
   }

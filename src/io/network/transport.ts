@@ -32,7 +32,7 @@ import { type Reconnect, reconnect } from "./reconnect.ts"
 import { stepSignal } from "./timeouts.ts"
 import { after, orNullAfter } from "./timer.ts"
 import { Relays } from "./relay.ts"
-import { Whereabouts } from "./peer-addresses.ts"
+import { PeerAddresses } from "./peer-addresses.ts"
 
 /** If two links open within this time (ms), both sides have connected at once. */
 const BOTH_CONNECTED_MS = 2_000
@@ -85,7 +85,7 @@ class P2pTransport implements Transport {
   readonly bootMinute: number | null = bootMinute()
   readonly #options: P2pOptions
   readonly #hello: Omit<Greeting, "addresses">
-  readonly #whereabouts: Whereabouts
+  readonly #peerAddresses: PeerAddresses
   readonly #peers = new Map<string, Peer>()
   readonly #byPeerId = new Map<string, Peer>()
   /** All links that have not ended, also those that are not ready yet. */
@@ -105,7 +105,7 @@ class P2pTransport implements Transport {
   constructor(options: P2pOptions) {
     this.#options = options
     this.machine = machineHash(options.clusterId)
-    this.#whereabouts = new Whereabouts(options.whereabouts)
+    this.#peerAddresses = new PeerAddresses(options.whereabouts)
     this.#hello = {
       version: WIRE_VERSION,
       clusterId: options.clusterId,
@@ -129,7 +129,7 @@ class P2pTransport implements Transport {
     const gater = memberGater(
       (peerId) => this.#byPeerId.has(peerId),
       () => this.#handlers?.refused?.("not-a-member"),
-      () => this.#introductions?.hearsCallers() === true && this.#unknownCallers.takePlace(),
+      () => this.#introductions?.hearsCallers() === true && this.#unknownCallers.takeSlot(),
     )
     const { signingSeed } = this.#options.identity
     const node = await startNode({ signingSeed, listen: [], gater })
@@ -251,7 +251,7 @@ class P2pTransport implements Transport {
 
   #forget(peer: Peer): void {
     this.#stopDialling(peer)
-    this.#whereabouts.forget(peer.key)
+    this.#peerAddresses.forget(peer.key)
     this.#peers.delete(peer.key)
     this.#byPeerId.delete(peer.peerId)
     for (const link of this.#links) if (link.key === peer.key) link.close("not-a-member")
@@ -287,10 +287,10 @@ class P2pTransport implements Transport {
       !peer.isGreeting &&
       (peer.link === null || (peer.link === doubted && doubted.isAwaitingAnswer))
     const ways = [
-      async () => this.#whereabouts.find(peer.key, peer.listed ?? []),
+      async () => this.#peerAddresses.find(peer.key, peer.listed ?? []),
       // Look for new addresses, because the known ones may be outdated, and another machine may
       // answer there.
-      async () => this.#whereabouts.seek(peer.key, failures),
+      async () => this.#peerAddresses.seek(peer.key, failures),
       async () => this.#relays.to(this.#options.publicKeyOf(peer.key)),
     ]
     for (const way of ways) {
@@ -371,8 +371,8 @@ class P2pTransport implements Transport {
           if (peer.link === link) void this.#dial(peer, 0, link)
         },
         yielded: () => this.#closeYieldedLinks(peer),
-        dismissed: () => void this.#surrender(link),
-        surrendered: (result) => this.#handlers?.surrendered?.(link.member, result),
+        dismissed: () => void this.#sendFinalResults(link),
+        finalResult: (result) => this.#handlers?.surrendered?.(link.member, result),
         ended: (endedLink, reason) => this.#ended(peer, endedLink, reason),
       },
     )
@@ -400,21 +400,22 @@ class P2pTransport implements Transport {
   #shareAddresses(peer: Peer, link: Link): void {
     if (this.#isRemoved(link)) return
     const others = this.#connectedExcept(peer).map(({ key }) => key)
-    link.reportAddresses(this.#whereabouts.reportedAddresses(others))
+    link.reportAddresses(this.#peerAddresses.reportedAddresses(others))
     this.#learnAddresses(peer, link, link.addresses)
   }
 
   #learnAddresses(peer: Peer, link: Link, addresses: readonly string[]): void {
     const from = link.connection.remoteAddr.toString()
-    if (!this.#whereabouts.learnFromMember(peer.key, addresses, from)) return
+    if (!this.#peerAddresses.learnFromMember(peer.key, addresses, from)) return
     for (const other of this.#connectedExcept(peer))
-      other.link?.reportAddresses(this.#whereabouts.reportedAddresses([peer.key]))
+      other.link?.reportAddresses(this.#peerAddresses.reportedAddresses([peer.key]))
   }
 
   #seen(from: Peer, link: Link, sighting: Sighting): void {
     const about = this.#peers.get(sighting.key)
     if (about === from) this.#learnAddresses(from, link, sighting.addresses)
-    else if (about !== undefined && this.#whereabouts.learnFromOther(sighting)) about.redial?.kick()
+    else if (about !== undefined && this.#peerAddresses.learnFromOther(sighting))
+      about.redial?.kick()
   }
 
   #connectedExcept(peer: Peer): readonly Peer[] {
@@ -507,8 +508,8 @@ class P2pTransport implements Transport {
     if (peer !== undefined) this.#lost(peer, link)
   }
 
-  async #surrender(link: Link): Promise<void> {
-    link.surrender((await this.#handlers?.dismissed?.(link.member)) ?? [])
+  async #sendFinalResults(link: Link): Promise<void> {
+    link.sendFinalResults((await this.#handlers?.dismissed?.(link.member)) ?? [])
   }
 
   /**

@@ -76,24 +76,28 @@ export async function protectedResource(
   signal?: AbortSignal,
 ): Promise<ProtectedResource> {
   const path = url.pathname === "/" ? "" : url.pathname.replace(/\/$/, "")
-  const places = [metadataUrl, `${url.origin}${WELL_KNOWN}${path}`, `${url.origin}${WELL_KNOWN}`]
-  for (const place of new Set(places)) {
-    if (place === null || !mayNameEndpoint(url.href, place)) continue
-    const document = await documentAt(place, url, signal)
+  const documentUrls = [
+    metadataUrl,
+    `${url.origin}${WELL_KNOWN}${path}`,
+    `${url.origin}${WELL_KNOWN}`,
+  ]
+  for (const documentUrl of new Set(documentUrls)) {
+    if (documentUrl === null || !mayNameEndpoint(url.href, documentUrl)) continue
+    const document = await documentAt(documentUrl, url, signal)
     if (document !== null) return checkDocument(document, url)
   }
   return { resource: canonicalName(url), issuer: null, scopes: [], isBound: false }
 }
 
 async function documentAt(
-  place: string,
+  documentUrl: string,
   api: URL,
   signal?: AbortSignal,
 ): Promise<Readonly<Record<string, unknown>> | null> {
   const late = AbortSignal.timeout(TIMEOUT_MS)
   const ended = signal === undefined ? late : AbortSignal.any([signal, late])
   try {
-    const answer = await readDocument(place, { accept: "application/json" }, ended)
+    const answer = await readDocument(documentUrl, { accept: "application/json" }, ended)
     const document = parseJson(await answer.text())
     return answer.status === 200 && isJsonObject(document) ? document : null
   } catch (error) {

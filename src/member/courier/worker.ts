@@ -195,13 +195,13 @@ class CourierWorker {
     this.#idle = setTimeout(() => this.#leaveUnlessSending(), idleMs).unref()
   }
 
-  async #handle(place: CourierFiles, order: SendOrder, turn?: Promise<boolean>): Promise<void> {
+  async #handle(files: CourierFiles, order: SendOrder, turn?: Promise<boolean>): Promise<void> {
     const isRefused = (await turn) === false
     const sent: SentRequest = isRefused
       ? { type: "unsent", cause: "not_claimed" }
-      : await this.#send(place, order)
+      : await this.#send(files, order)
     if (sent.type === "unsent") {
-      place.lock.release()
+      files.lock.release()
       // The process ends, because the journal may have failed. Then only another process can use
       // it.
       this.#pipe.end(frameOfPipe(sent), () => process.exit(0))
@@ -210,15 +210,15 @@ class CourierWorker {
     // The host proposes the log entry while the disk writes the record.
     this.#reportExchange(sent.exchange)
     for await (const answer of answersOf(sent)) {
-      await recordAnswer(place, answer)
+      await recordAnswer(files, answer)
       if (answer === sent || bringsTokens(answer.exchange)) this.#last = answer.key
     }
     // Free the lock before the host is notified, because the next refresh must not find it taken.
-    place.lock.release()
+    files.lock.release()
     this.#write({ type: "answered" })
     this.#isSending = false
     if (this.#isAlone) this.#leaveUnlessSending()
-    else this.#leaveWhenIdle(place.setup)
+    else this.#leaveWhenIdle(files.setup)
   }
 
   async #send({ setup, journal, lock }: CourierFiles, order: SendOrder): Promise<SentRequest> {
@@ -271,21 +271,21 @@ class CourierWorker {
  * Keeps the lock meanwhile, which shows other processes that the answer may still come. Ends the
  * process if the journal's file is gone.
  */
-async function recordAnswer(place: CourierFiles, sent: AnsweredRequest): Promise<void> {
-  const path = place.setup.journal
+async function recordAnswer(files: CourierFiles, sent: AnsweredRequest): Promise<void> {
+  const path = files.setup.journal
   for (let waitMs = WRITE_RETRY_MS; ; waitMs = Math.min(2 * waitMs, WRITE_RETRY_MS_MAX)) {
     try {
-      return sent.record(place.journal)
+      return sent.record(files.journal)
     } catch (error) {
       if (error instanceof InvariantError) process.exit(0)
     }
     await pause(waitMs)
     try {
-      place.journal.close()
+      files.journal.close()
       // Opening it would create a new journal in a profile that was deleted.
       if (!existsSync(path)) process.exit(0)
       // A journal that failed once stays unusable.
-      place.journal = sqliteJournal(path)
+      files.journal = sqliteJournal(path)
     } catch {
       // The next pass of the loop fails in the same way, and waits.
     }

@@ -111,10 +111,10 @@ export class GracefulLeave {
    */
   #isFree(how: "for-now" | "for-good"): boolean {
     const { runner, voting } = this.#options
-    const hasHeir =
+    const hasSuccessor =
       how === "for-good" ||
       this.#connected().some((id) => voting.isLongLived(id) && !voting.isLeaving(id))
-    return hasHeir ? !this.#isNeeded() : runner.status.config.voters.length % 2 === 1
+    return hasSuccessor ? !this.#isNeeded() : runner.status.config.voters.length % 2 === 1
   }
 
   /** Only a leader can change who votes, so this asks the leader if it is another member. */

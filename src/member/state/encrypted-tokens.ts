@@ -60,16 +60,16 @@ export function moveTokenPair(
   clusterId: string,
   keyring: Keyring,
   pair: TokenPair,
-  place: Place,
+  position: PairPosition,
 ): TokenPair {
-  return { ...pair, ...place, ...reencrypted(clusterId, pair, keyring, place, keyring) }
+  return { ...pair, ...position, ...reencrypted(clusterId, pair, keyring, position, keyring) }
 }
 
-type Place = Pick<TokenPair, "epoch" | "generation" | "parent">
+type PairPosition = Pick<TokenPair, "epoch" | "generation" | "parent">
 
 /**
- * Decrypts the pair's tokens with `from` and encrypts them for another place, with the newest keys
- * of `to`.
+ * Decrypts the pair's tokens with `from` and encrypts them for another position, with the newest
+ * keys of `to`.
  *
  * @throws QuorateError `KEY_UNUSABLE`.
  */
@@ -77,14 +77,14 @@ export function reencrypted(
   clusterId: string,
   pair: TokenPair,
   from: Keyring,
-  place: Place,
+  position: PairPosition,
   to: Keyring,
 ): Pick<TokenPair, "accessBox" | "refreshBox"> {
   const old = (purpose: "access" | "refresh") => encryptionContext(clusterId, pair, purpose)
   const access = from.open(pair.accessBox, old("access"))
   const refresh = openRefresh(from, pair.refreshBox, old("refresh"))
   return {
-    accessBox: to.seal(access, encryptionContext(clusterId, place, "access")),
-    refreshBox: sealRefresh(to, refresh, encryptionContext(clusterId, place, "refresh")),
+    accessBox: to.seal(access, encryptionContext(clusterId, position, "access")),
+    refreshBox: sealRefresh(to, refresh, encryptionContext(clusterId, position, "refresh")),
   }
 }

@@ -39,7 +39,7 @@ import type { SessionSettings } from "../../io/wire/options/session.ts"
 import { callListener } from "../call-listener.ts"
 import { discovery } from "../discovery.ts"
 import { blobText } from "../profile/blob-text.ts"
-import { keepView } from "../profile/cached-token.ts"
+import { keepTokenCache } from "../profile/cached-token.ts"
 import { type FirstLog, firstLogOf } from "../profile/first-log.ts"
 import type { Profile } from "../profile/profile.ts"
 import { rememberChange } from "../profile/settings.ts"
@@ -235,7 +235,7 @@ export function buildMember(
     programs: sharedPrograms(directory.gatewayClients, keyOf(self)),
     log: options.log,
   })
-  keepView(coordinator, storage, profile.atRest)
+  keepTokenCache(coordinator, storage, profile.atRest)
   return coordinator
 }
 

@@ -55,22 +55,22 @@ const OPEN_NEW_MS = 10_000
 const GREETING_MS = 3_000
 /**
  * Guests that stay this long, in ms, aren't short commands, so the host may choose them as its
- * heirs.
+ * successors.
  */
 const STAYING_MS = 2_000
 /**
- * For this long after a host is lost, in ms, only its heirs try to replace it. Then its other
+ * For this long after a host is lost, in ms, only its successors try to replace it. Then its other
  * guests try too.
  */
-const HEIRS_FIRST_MS = 250
+const SUCCESSORS_FIRST_MS = 250
 /**
  * Pauses between attempts, in ms. Each is random, between a third of `max` and `max`, so that
  * rivals don't collide. `max` grows.
  */
 const PAUSE_MS = { max: 12, growth: 1.5, ceiling: 250 }
 /**
- * Pauses while an heir takes over, in ms. Meanwhile the other guests only check for the heir's
- * socket, which doesn't slow the heir down.
+ * Pauses while a successor takes over, in ms. Meanwhile the other guests only check for the new
+ * socket, which doesn't slow the successor down.
  */
 const PAUSE_FOR_OTHERS_MS = [2, 6] as const
 /** Pauses after an error that may need the user, in ms. Each is longer than the last. */
@@ -92,9 +92,9 @@ export class HostElection {
   #seeking: Promise<void> = Promise.resolve()
   #closed = false
   readonly #leaving = new AbortController()
-  /** Until then this process leaves hosting to the heirs. */
+  /** Until then this process leaves hosting to the successors. */
   #othersUntilMs = -Infinity
-  /** True if the last host chose other guests as its heirs, and not this one. */
+  /** True if the last host chose other guests as its successors, and not this one. */
   #othersFirst = false
   /**
    * True if the last attempt reached a process that couldn't prove that it belongs to this user.
@@ -161,7 +161,7 @@ export class HostElection {
    */
   async #attempt(): Promise<CurrentRole | null> {
     const { hostSecret, socket } = this.#options.directory
-    if (this.#mustLetHeirsTry && !isSocketNew(socket, this.#socketMark)) return null
+    if (this.#mustLetSuccessorsTry && !isSocketNew(socket, this.#socketMark)) return null
     const mark = socketMark(socket)
     const greetingMs = Math.min(GREETING_MS, this.#options.patienceMs)
     const contact = await connectToHost(socket, greetingMs, this.#leaving.signal, hostSecret)
@@ -179,7 +179,7 @@ export class HostElection {
       // the host's pipe, the host chooses another name.
       case "stranger":
       case "absent":
-        return this.#mustLetHeirsTry ? null : this.#host()
+        return this.#mustLetSuccessorsTry ? null : this.#host()
       default:
         return contact satisfies never
     }
@@ -189,9 +189,9 @@ export class HostElection {
     const coordinator = new Guest({
       link,
       clock: this.#options.clock,
-      heir: (isHeir) => {
-        this.#othersFirst = !isHeir
-        if (isHeir) this.#options.prepare()
+      heir: (isSuccessor) => {
+        this.#othersFirst = !isSuccessor
+        if (isSuccessor) this.#options.prepare()
       },
       lost: () => {
         role.lost = true
@@ -254,7 +254,7 @@ export class HostElection {
     return (this.#seeking = role.close())
   }
 
-  get #mustLetHeirsTry(): boolean {
+  get #mustLetSuccessorsTry(): boolean {
     return this.#options.clock.nowMs() < this.#othersUntilMs
   }
 
@@ -273,9 +273,11 @@ export class HostElection {
     const { clock, random } = this.#options
     const nextPause = growingPauses(random, PAUSE_MS)
     const pauseAfterTrouble = growingPauses(random, TROUBLE_MS)
-    this.#othersUntilMs = this.#othersFirst ? clock.nowMs() + HEIRS_FIRST_MS : -Infinity
+    this.#othersUntilMs = this.#othersFirst ? clock.nowMs() + SUCCESSORS_FIRST_MS : -Infinity
     while (!this.#closed) {
-      let pauseMs = this.#mustLetHeirsTry ? between(random, ...PAUSE_FOR_OTHERS_MS) : nextPause()
+      let pauseMs = this.#mustLetSuccessorsTry
+        ? between(random, ...PAUSE_FOR_OTHERS_MS)
+        : nextPause()
       try {
         const role = await this.#attempt()
         if (this.#closed) return await role?.close()

@@ -19,7 +19,7 @@ import type { Storage } from "../../core/ports/storage.ts"
 import { sqliteStorage } from "../../io/storage/sqlite.ts"
 import { parseSessionOptions, type SessionOptions } from "../../io/wire/options/session.ts"
 import { HostTickets } from "../invite/host-tickets.ts"
-import { renewView, renewViewSoon } from "../profile/cached-token.ts"
+import { updateTokenCache, updateTokenCacheSoon } from "../profile/cached-token.ts"
 import { openProfile, type Profile, wantedSettings } from "../profile/profile.ts"
 import { buildMember } from "./build-member.ts"
 import type { HostedMember } from "./host-election.ts"
@@ -100,7 +100,7 @@ async function serve(
     // Guests can already connect while the member writes its first vote.
     const started = coordinator.start()
     const guests = await serveProfile(profile.directory, coordinator, started, () => older.seen())
-    renewViewSoon(coordinator, storage, profile.atRest)
+    updateTokenCacheSoon(coordinator, storage, profile.atRest)
     const stay = followMachine(coordinator)
     return {
       coordinator,
@@ -112,7 +112,7 @@ async function serve(
         // while this application runs.
         await inTurn([
           () => lastAnswer({ coordinator, clock: systemClock, lock: courierLock }),
-          () => renewView(coordinator, storage, profile.atRest),
+          () => updateTokenCache(coordinator, storage, profile.atRest),
           () => guests.close(),
           () => coordinator.close(),
           () => lock.close(),

@@ -4,8 +4,8 @@
  *
  * `host.ts` is imported late, because it brings the schemas (zod) and all parts of a member. Most
  * processes of a profile are guests, often commands that run for 200 ms, and never need it. The
- * heirs of a host load it in advance. If they loaded it after the host's death, that would take ten
- * times as long as everything else in a takeover.
+ * successors of a host load it in advance. If they loaded it after the host's death, that would
+ * take ten times as long as everything else in a takeover.
  */
 
 import { loadPart } from "../../core/base/late.ts"

@@ -121,30 +121,34 @@ export async function readCachedToken(
  * Save the token this much later, in ms, so that the disk sync doesn't delay the acknowledgements
  * to the other members. A host that closes saves it at once.
  */
-const VIEW_AFTER_MS = 40
+const CACHE_AFTER_MS = 40
 
-export type ViewStorage = Pick<Storage, "readBlob" | "writeBlob">
+export type CacheStorage = Pick<Storage, "readBlob" | "writeBlob">
 
 /**
  * Saves each new token after waiting callers got it. The end of a login is saved at once. Otherwise
  * a command could print the old token for a moment, even after a theft.
  */
-export function keepView(coordinator: Coordinator, storage: ViewStorage, atRest: AtRest): void {
+export function keepTokenCache(
+  coordinator: Coordinator,
+  storage: CacheStorage,
+  atRest: AtRest,
+): void {
   coordinator.subscribe((event) => {
     if (event.type !== "token") return
-    if (event.token === null) tryRenewView(coordinator, storage, atRest)
-    else renewViewSoon(coordinator, storage, atRest)
+    if (event.token === null) tryUpdateTokenCache(coordinator, storage, atRest)
+    else updateTokenCacheSoon(coordinator, storage, atRest)
   })
 }
 
-/** Calls {@link renewView} after waiting callers got their token. */
-export function renewViewSoon(...about: Parameters<typeof renewView>): void {
-  systemClock.timer(systemClock.nowMs() + VIEW_AFTER_MS, () => tryRenewView(...about))
+/** Calls {@link updateTokenCache} after waiting callers got their token. */
+export function updateTokenCacheSoon(...about: Parameters<typeof updateTokenCache>): void {
+  systemClock.timer(systemClock.nowMs() + CACHE_AFTER_MS, () => tryUpdateTokenCache(...about))
 }
 
-function tryRenewView(...about: Parameters<typeof renewView>): void {
+function tryUpdateTokenCache(...about: Parameters<typeof updateTokenCache>): void {
   try {
-    renewView(...about)
+    updateTokenCache(...about)
   } catch {
     // The store has failed or was closed. The member stops by itself, and readers keep using the
     // older token.
@@ -160,9 +164,9 @@ function tryRenewView(...about: Parameters<typeof renewView>): void {
  *
  * @throws QuorateError kind `store`.
  */
-export function renewView(
+export function updateTokenCache(
   coordinator: Pick<Coordinator, "status" | "token">,
-  storage: ViewStorage,
+  storage: CacheStorage,
   atRest: AtRest,
 ): void {
   const { cause, epoch, generation } = coordinator.status()

@@ -64,7 +64,7 @@ test("where the server refuses one process because of its network, a process in 
   const fleet = new Fleet({ processes: 2 })
   await fleet.logIn()
   fleet.world.server.setFaults({ refusedPlaces: ["cafe1"] })
-  fleet.process(0).place = "cafe1"
+  fleet.process(0).network = "cafe1"
 
   fleet.need(0)
   await fleet.runFor(5_000)

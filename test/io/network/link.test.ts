@@ -65,7 +65,7 @@ function openLink(): Opened {
     doubted: () => seen.push("doubted"),
     yielded: () => seen.push("yielded"),
     dismissed: () => seen.push("dismissed"),
-    surrendered: ({ pair }) => seen.push(`surrendered ${pair.generation}`),
+    finalResult: ({ pair }) => seen.push(`final result ${pair.generation}`),
     seen: (members) => seen.push(...members.map(({ key }) => `seen ${key}`)),
     relaysChanged: () => seen.push("relays"),
     ended: (_, reason) => seen.push(`ended ${reason}`),
@@ -255,7 +255,7 @@ test("a removed peer may only hand in its last refresh, and is sent nothing", ()
   link.probe()
 
   expect(stream.sent).toEqual([{ type: "removed" }])
-  expect(seen).toEqual(["ready", "surrendered 2"])
+  expect(seen).toEqual(["ready", "final result 2"])
   vi.advanceTimersByTime(5_000)
   expect(seen.at(-1)).toBe("ended removed")
 })
@@ -268,7 +268,7 @@ test("a removed peer that sends too much is disconnected", () => {
 
   expect(seen).toEqual([
     "ready",
-    ...Array.from({ length: 64 }, () => "surrendered 2"),
+    ...Array.from({ length: 64 }, () => "final result 2"),
     "ended removed",
   ])
 })

@@ -1,18 +1,18 @@
 import { expect, test } from "vitest"
 
-import { type ReportedAddresses, Whereabouts } from "../../../src/io/network/peer-addresses.ts"
+import { type ReportedAddresses, PeerAddresses } from "../../../src/io/network/peer-addresses.ts"
 import { freePort } from "../../../cluster/free-port.ts"
 import { optionsOf, startMember, testMember, until } from "./members.ts"
 
 const LAN = "/ip4/192.0.2.1/tcp/4001"
 
-function whereabouts(found: readonly string[] = []): { book: Whereabouts; sought: string[] } {
+function whereabouts(found: readonly string[] = []): { book: PeerAddresses; sought: string[] } {
   const sought: string[] = []
   const seek = (key: string): Promise<readonly string[]> => {
     sought.push(key)
     return Promise.resolve(found)
   }
-  return { book: new Whereabouts({ knownAddresses: {}, moved: () => {}, seek }), sought }
+  return { book: new PeerAddresses({ knownAddresses: {}, moved: () => {}, seek }), sought }
 }
 
 test("a member is dialled at what it reported, then at what others named, then at the listed addresses", async () => {

@@ -6,8 +6,8 @@ import type { ClusterStatus, CurrentToken } from "../../../src/core/ports/coordi
 import {
   openView,
   readCachedToken,
-  renewView,
-  type ViewStorage,
+  updateTokenCache,
+  type CacheStorage,
 } from "../../../src/session/profile/cached-token.ts"
 import { pretend } from "../../helpers/portable.ts"
 
@@ -34,14 +34,14 @@ function cachedAfter(
   ...heads: readonly (readonly [epoch: number, generation: number, out?: "out"])[]
 ) {
   let written: Uint8Array | null = null
-  const storage: ViewStorage = {
+  const storage: CacheStorage = {
     readBlob: () => written,
     writeBlob: (_, bytes) => void (written = bytes),
   }
   for (const [epoch, generation, out] of heads) {
     const status = { epoch, generation, cause: null } as ClusterStatus
     const current = out === "out" ? null : token(epoch, generation)
-    renewView({ status: () => status, token: () => current }, storage, sealed)
+    updateTokenCache({ status: () => status, token: () => current }, storage, sealed)
   }
   return written === null ? undefined : (openView(written, sealed)?.accessToken ?? null)
 }

@@ -16,7 +16,7 @@ export interface Reach {
   /** The addresses at which the member listens, as multiaddrs. */
   readonly listen: readonly string[]
   /** `192.0.2.1:4001`, for each address that other machines can call. */
-  readonly places: readonly string[]
+  readonly reachedAt: readonly string[]
 }
 
 const ANYWHERE = /^\/ip4\/0\.0\.0\.0\/|^\/ip6\/::\//
@@ -29,7 +29,7 @@ export async function reachOf(profile: string): Promise<Reach> {
   const listen = configured.map((address) =>
     chosen === null ? address : address.replace(/\/tcp\/0$/, `/tcp/${chosen}`),
   )
-  return { listen, places: placesOf(listen) }
+  return { listen, reachedAt: reachableAddresses(listen) }
 }
 
 /** Returns the addresses in the profile's settings. Empty if it has none yet. */
@@ -43,7 +43,10 @@ export async function recordOf(profile: string): Promise<ProfileRecord | null> {
   return readRecord(sqliteView(directory.stateDb), await openKey(directory))
 }
 
-export function placesOf(listen: readonly string[], interfaces?: Interfaces): readonly string[] {
+export function reachableAddresses(
+  listen: readonly string[],
+  interfaces?: Interfaces,
+): readonly string[] {
   return dialableAddresses(listen, interfaces).flatMap((address) => {
     const [, family = "", host = "", , port = "0"] = address.split("/")
     if (port === "0" || isLoopbackAddress(address)) return []
@@ -51,13 +54,13 @@ export function placesOf(listen: readonly string[], interfaces?: Interfaces): re
   })
 }
 
-export function reachText({ listen, places }: Reach): string {
-  if (places.length > 0) return `Other devices reach this one at ${places.join(" and ")}.`
+export function reachText({ listen, reachedAt }: Reach): string {
+  if (reachedAt.length > 0) return `Other devices reach this one at ${reachedAt.join(" and ")}.`
   return listen.some((multiaddr) => ANYWHERE.test(multiaddr))
     ? "Other devices can reach this one as soon as there are any."
     : "Other machines cannot reach this device; to change that: quorate set listen 4001"
 }
 
-export function reachJson({ listen, places }: Reach): JsonObject {
-  return { listen, reached_at: places }
+export function reachJson({ listen, reachedAt }: Reach): JsonObject {
+  return { listen, reached_at: reachedAt }
 }

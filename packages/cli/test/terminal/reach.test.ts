@@ -2,7 +2,7 @@ import type { NetworkInterfaceInfo } from "node:os"
 
 import { expect, test } from "vitest"
 
-import { placesOf, reachText } from "../../src/terminal/reach.ts"
+import { reachableAddresses, reachText } from "../../src/terminal/reach.ts"
 
 const at = (address: string, family: "IPv4" | "IPv6", internal = false): NetworkInterfaceInfo =>
   ({ address, family, internal }) as NetworkInterfaceInfo
@@ -20,13 +20,13 @@ test.each([
   ["/ip4/0.0.0.0/tcp/0", []],
 ])(
   "the addresses of a device that listens at %s are shown as other devices can call them",
-  (listen, places) => {
-    expect(placesOf([listen], INTERFACES)).toEqual(places)
+  (listen, reachedAt) => {
+    expect(reachableAddresses([listen], INTERFACES)).toEqual(reachedAt)
   },
 )
 
 test("if no device can reach this one, the command says why and what changes that", () => {
-  const text = (listen: string): string => reachText({ listen: [listen], places: [] })
+  const text = (listen: string): string => reachText({ listen: [listen], reachedAt: [] })
 
   expect(text("/ip4/0.0.0.0/tcp/0")).toMatch(/as soon as there are any/)
   expect(text("/ip4/127.0.0.1/tcp/4001")).toMatch(/quorate set listen 4001/)

@@ -131,11 +131,11 @@ export class Schedule {
    *
    * @param pair null if there is none, or if it is being replaced.
    */
-  next(pair: TokenPair | null, at: Instant, place: QueueRank = ALONE): number {
+  next(pair: TokenPair | null, at: Instant, queueRank: QueueRank = ALONE): number {
     this.#renewsAt = null
     if (pair === null) return Infinity
     if (this.#drawn?.lineage !== pair.lineage) {
-      const share = renewalShareOf(place, this.#random)
+      const share = renewalShareOf(queueRank, this.#random)
       this.#drawn = { lineage: pair.lineage, share }
     }
     const dueMs = at.now + (this.#dueMs(pair, this.#drawn.share, at.wall) - at.wall)
@@ -260,9 +260,9 @@ export class RefreshNeeds {
    *
    * @returns when to look again, on the pacing clock.
    */
-  plan(newest: TokenPair | null, at: Instant, place: QueueRank): number {
+  plan(newest: TokenPair | null, at: Instant, queueRank: QueueRank): number {
     if (this.#need !== null && this.#need.untilMs <= at.now) this.#need = null
-    const dueMs = this.#schedule.next(this.#need === null ? newest : null, at, place)
+    const dueMs = this.#schedule.next(this.#need === null ? newest : null, at, queueRank)
     if (newest !== null && dueMs <= at.now) {
       const { epoch, generation } = newest
       this.#need = { epoch, generation, force: false, untilMs: this.#schedule.triesUntilMs }

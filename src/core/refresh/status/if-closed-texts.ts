@@ -110,7 +110,7 @@ export function describeOutlook(status: OutlookStatus, look: OutlookLook): Outlo
       .filter(({ id }) => ids.includes(id))
       .map(({ name, self }) => (self ? look.self : name))
       .join(sentences.or)
-  const heirs = members
+  const candidates = members
     .filter(({ capability, connected, self }) => !self && connected && capability === "full")
     .map(({ id }) => id)
   const fill = (text: string, ids: readonly MemberId[]): string => {
@@ -131,7 +131,7 @@ export function describeOutlook(status: OutlookStatus, look: OutlookLook): Outlo
     closes:
       cause === null
         ? fill(sentences.successors, successors)
-        : fill(sentenceOf(cause, from !== null, { causes, sentences }), heirs),
+        : fill(sentenceOf(cause, from !== null, { causes, sentences }), candidates),
     vanishes: atRisk.length === 0 ? null : fill(sentences.vanishes, atRisk),
     remedy: needsThird ? sentences.remedy : null,
     caveat: needsThird ? sentences.caveat : null,

@@ -140,7 +140,7 @@ class HostServer {
   readonly #secret: Uint8Array | null
   readonly #greeting: Greeting = ownGreeting()
   readonly #connections = new Set<Connection>()
-  readonly #heirs = nextHosts<Connection>((to, isHeir) => to.send({ type: "heir", isHeir }))
+  readonly #successors = nextHosts<Connection>((to, isHeir) => to.send({ type: "heir", isHeir }))
   readonly #unsubscribe: () => void
   /** Events that guests get together with the next view. */
   #news: HostFrame[] = []
@@ -165,7 +165,7 @@ class HostServer {
       frame: (frame) => this.#frame(connection, frame),
       closed: () => {
         this.#connections.delete(connection)
-        this.#heirs.guestLeft(connection)
+        this.#successors.guestLeft(connection)
       },
     })
     if (this.#connections.size >= GUESTS_MAX) {
@@ -230,7 +230,7 @@ class HostServer {
       case "resume":
         return this.#coordinator.resume()
       case "stays":
-        return this.#heirs.guestStays(from)
+        return this.#successors.guestStays(from)
       case "request":
         return void this.#answer(from, frame.id, frame.call)
       default:

@@ -11,7 +11,7 @@
  * How many guests are ready to take over. There are two, because the first one may be stopped, or
  * may die together with the host.
  */
-const HEIRS = 2
+const SUCCESSORS = 2
 
 export interface NextHosts<Guest> {
   /**
@@ -22,20 +22,22 @@ export interface NextHosts<Guest> {
   guestLeft(guest: Guest): void
 }
 
-export function nextHosts<Guest>(tell: (guest: Guest, isHeir: boolean) => void): NextHosts<Guest> {
+export function nextHosts<Guest>(
+  tell: (guest: Guest, isSuccessor: boolean) => void,
+): NextHosts<Guest> {
   // The guests that run longer than one command, in the order in which they said so.
   const staying = new Set<Guest>()
   return {
     guestStays(guest) {
       if (staying.has(guest)) return
       staying.add(guest)
-      tell(guest, staying.size <= HEIRS)
+      tell(guest, staying.size <= SUCCESSORS)
     },
     guestLeft(guest) {
-      const wasHeir = [...staying].slice(0, HEIRS).includes(guest)
+      const wasSuccessor = [...staying].slice(0, SUCCESSORS).includes(guest)
       staying.delete(guest)
-      const next = [...staying][HEIRS - 1]
-      if (wasHeir && next !== undefined) tell(next, true)
+      const next = [...staying][SUCCESSORS - 1]
+      if (wasSuccessor && next !== undefined) tell(next, true)
     },
   }
 }

@@ -111,8 +111,8 @@ async function adoptFile(
   }
   const done = await whileNoOtherMoves(context, path, async (mover, session) => {
     const status = session.status()
-    const { heir, plan, text } = decide(status)
-    if (!(await mover.takeLogin(heir, status.epoch, plan))) output.note(LOGIN_NOT_TRIED)
+    const { target, plan, text } = decide(status)
+    if (!(await mover.takeLogin(target, status.epoch, plan))) output.note(LOGIN_NOT_TRIED)
     await tellOtherDevices(clients, session)
     const old = devicesWithOldPlaceholders(status.members)
     if (old.length > 0) output.note(`${old.join(", ")}: ${TOO_OLD}`)
@@ -132,7 +132,7 @@ function newPlaceholder({ client, clients, path }: Program): string {
 }
 
 interface Decision {
-  readonly heir: Heir
+  readonly target: Heir
   readonly plan: () => FileChange
   /** What to tell the user when it is done. */
   readonly text: string
@@ -177,7 +177,7 @@ function decideOn(
     : urlAt === null
       ? `${name} has a placeholder for quorate's login.\n${whereToSetTokenUrl(before, tokenUrl)}`
       : `${name} uses quorate's login from now on.`
-  return { heir: { file: path, at, standIn: placeholder }, plan: () => plan(moves), text }
+  return { target: { file: path, at, standIn: placeholder }, plan: () => plan(moves), text }
 }
 
 const TOKEN_URL_IS_ELSEWHERE =

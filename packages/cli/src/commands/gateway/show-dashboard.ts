@@ -5,7 +5,7 @@
 
 import type { Output } from "../../terminal/output.ts"
 import { qrText } from "../../terminal/qr-text.ts"
-import { placesOf } from "../../terminal/reach.ts"
+import { reachableAddresses } from "../../terminal/reach.ts"
 
 /** @param url the address at which the gateway listens, with the page's one-time code. */
 export function showDashboard(output: Output, url: string): void {
@@ -21,12 +21,15 @@ export function showDashboard(output: Output, url: string): void {
 }
 
 /** `0.0.0.0` and `::` mean all addresses of this machine, but browsers can't open them. */
-export function dashboardUrls(url: string, places: typeof placesOf = placesOf): readonly string[] {
+export function dashboardUrls(
+  url: string,
+  reachedAt: typeof reachableAddresses = reachableAddresses,
+): readonly string[] {
   const { host, hostname, port } = new URL(url)
   const family = { "0.0.0.0": "ip4", "[::]": "ip6" }[hostname]
   if (family === undefined) return [url]
-  const found = places([`/${family}/${hostname.replaceAll(/[[\]]/g, "")}/tcp/${port || "443"}`])
-  return found.length === 0 ? [url] : found.map((place) => url.replace(host, place))
+  const found = reachedAt([`/${family}/${hostname.replaceAll(/[[\]]/g, "")}/tcp/${port || "443"}`])
+  return found.length === 0 ? [url] : found.map((hostAndPort) => url.replace(host, hostAndPort))
 }
 
 const isForOthers = (url: string): boolean =>

@@ -23,7 +23,7 @@ import { loginAt } from "./mcp.ts"
 import { loginsAt } from "./mcp-login.ts"
 
 /** The port is QUOR on a telephone's keys, plus one. */
-const PLACE_DEFAULT = "127.0.0.1:7868"
+const LISTEN_DEFAULT = "127.0.0.1:7868"
 
 interface ServeOptions extends McpCommandOptions {
   readonly listen?: readonly string[]
@@ -54,7 +54,7 @@ export async function serveAll(
   options: ServeOptions,
 ): Promise<void> {
   const { account, listen = [] } = options
-  const place = parseListenAddress(listen.at(-1) ?? PLACE_DEFAULT)
+  const place = parseListenAddress(listen.at(-1) ?? LISTEN_DEFAULT)
   if (place === null) throw usage("--listen must be PORT, HOST:PORT or unix:PATH")
   refuseClearText(place, null)
   const own = ownOptions(address, options)

@@ -46,7 +46,7 @@ export async function waitForCallers(session: Session, { output, signal }: Conte
  *
  * @throws QuorateError `DECLINED` if another device should do it, or if it isn't necessary.
  */
-export async function goOnFromHere(
+export async function recoverOnThisDevice(
   session: Session,
   signal: AbortSignal,
   newLogin: boolean,

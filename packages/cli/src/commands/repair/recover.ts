@@ -14,7 +14,7 @@ import { capitalized, linesText } from "../../terminal/text.ts"
 import { nextRefreshText } from "../../terminal/waiting.ts"
 import { FIND_DEVICES_MS, waitForClusterState, withSession } from "../../with-session.ts"
 import {
-  goOnFromHere,
+  recoverOnThisDevice,
   logInAgain,
   missingDevices,
   deviceName,
@@ -50,7 +50,7 @@ export async function recover(context: Context, options: RecoverOptions): Promis
     } else throw refusedError("DECLINED", "nothing was changed", text)
     await waitForCallers(session, context)
     // Devices may have come back while the user was asked, so this checks again whether to recover.
-    const done = await goOnFromHere(session, signal, newLogin)
+    const done = await recoverOnThisDevice(session, signal, newLogin)
     const now = session.status()
     output.answer(
       { recovered: true, ...previewJson(done, status) },

@@ -24,7 +24,12 @@ import type { Context } from "../../context.ts"
 import { unendedText } from "../../terminal/status-text.ts"
 import { FIND_DEVICES_MS } from "../../with-session.ts"
 import { waitUntil } from "../../../../../src/session/wait-for-status.ts"
-import { goOnFromHere, logInAgain, missingDevices, refuseUnlessPossible } from "./lost-quorum.ts"
+import {
+  recoverOnThisDevice,
+  logInAgain,
+  missingDevices,
+  refuseUnlessPossible,
+} from "./lost-quorum.ts"
 
 export interface StolenOptions {
   /** IDs of devices that the stolen one had invited, and that stay. */
@@ -121,7 +126,7 @@ async function regainMajority(
       `These devices can't be reached either: ${quotedNames(others)}. ${quote(stolen.name)} is removed without them, and they get the new login as soon as they reach this one. Otherwise start them.`,
     )
   }
-  await goOnFromHere(session, signal, true)
+  await recoverOnThisDevice(session, signal, true)
   // The recovery gives each device a new ID. If a device is removed before it has heard of that, it
   // doesn't believe for more than a minute that it was removed, and can't be let in again.
   const back = removed.filter(({ connected }) => connected).map(({ id }) => keyOf(id))

@@ -13,14 +13,14 @@ import { openProfileDirectory } from "../../../../../src/io/machine/profile.ts"
 import { answerQuestions, askNetwork } from "../../../../../src/io/network/mdns.ts"
 import type { ReportedAddresses } from "../../../../../src/io/network/peer-addresses.ts"
 import { sqliteView } from "../../../../../src/io/storage/sqlite.ts"
-import { neighbourhood } from "../../../../../src/session/discovery.ts"
+import { localDiscovery } from "../../../../../src/session/discovery.ts"
 import { blobText } from "../../../../../src/session/profile/blob-text.ts"
 import { savedProfile } from "../../../../../src/session/profile/profile.ts"
 import { openKey } from "../../../../../src/session/profile/settings.ts"
 import type { ClusterStatus, MemberStatus, Session } from "../../../../../src/session/types.ts"
 import type { Context } from "../../context.ts"
 import { startApart } from "../../own-process.ts"
-import { placesOf, reachOf } from "../../terminal/reach.ts"
+import { reachableAddresses, reachOf } from "../../terminal/reach.ts"
 import { FIND_DEVICES_MS, waitForClusterState, withSession } from "../../with-session.ts"
 import { isAnotherConnected, waitUntil } from "../../../../../src/session/wait-for-status.ts"
 import { quotedNames } from "../../../../../src/core/base/errors.ts"
@@ -46,13 +46,13 @@ export async function findDevices(
   isBackground = false,
 ): Promise<void> {
   const { output, profile, signal } = context
-  const { listen, places } = await reachOf(profile)
+  const { listen, reachedAt } = await reachOf(profile)
   // A profile that listens only on the loopback address should send nothing to the network.
-  if (places.length === 0) return
+  if (reachedAt.length === 0) return
   const directory = openProfileDirectory(profile)
   const saved = savedProfile(directory, await openKey(directory))
   if (saved === null) return
-  const near = neighbourhood({
+  const near = localDiscovery({
     clusterId: saved.record.clusterId,
     lan: { answer: answerQuestions, ask: askNetwork },
   })
@@ -73,7 +73,7 @@ export async function findDevices(
         `looking for ${names} in this network for ${LOOKING_MS / 1_000} s; run \`quorate up\` there now, too`,
       )
       const answering = near.answer(saved.identity.memberKey, () =>
-        placesOf(listen).map(multiaddrOf),
+        reachableAddresses(listen).map(multiaddrOf),
       )
       const endsAtMs = performance.now() + LOOKING_MS
       try {
@@ -112,7 +112,7 @@ function notFound(names: string, { quorum }: ClusterStatus): string {
 async function lookOnce(
   session: Session,
   missing: readonly MemberStatus[],
-  near: ReturnType<typeof neighbourhood>,
+  near: ReturnType<typeof localDiscovery>,
 ): Promise<void> {
   const found = await Promise.all(
     missing.map(async ({ id }) => {
@@ -157,7 +157,7 @@ function addressesOf({ addresses, inviter }: Ticket, known: string | null): read
 }
 
 /** Turns `192.0.2.1:4001` into `/ip4/192.0.2.1/tcp/4001`. */
-function multiaddrOf(place: string): string {
-  const [, v6, v4, port] = /^(?:\[(.+)\]|(.+)):(\d+)$/.exec(place) ?? []
+function multiaddrOf(hostAndPort: string): string {
+  const [, v6, v4, port] = /^(?:\[(.+)\]|(.+)):(\d+)$/.exec(hostAndPort) ?? []
   return v6 === undefined ? `/ip4/${v4}/tcp/${port}` : `/ip6/${v6}/tcp/${port}`
 }
