@@ -3,6 +3,8 @@
 import { spawn } from "node:child_process"
 import { once } from "node:events"
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
+import { createServer, get, type IncomingMessage } from "node:http"
+import type { AddressInfo } from "node:net"
 import { delimiter, join } from "node:path"
 
 import { expect, onTestFinished, test, vi } from "vitest"
@@ -48,6 +50,27 @@ test.each(["a grace period", "a 401", "forget"])(
       cause === "a grace period" ? await start({ gracePeriodMs: 600_000 }, own) : program
 
     expect(await refresh(retrying, refresh_token)).toMatchObject({ status: 200 })
+  },
+)
+
+test.each(["fetch", "http"])(
+  "a token that was rejected through %s is not returned again",
+  async (way) => {
+    const { refresh, start } = await machine()
+    const api = createServer((_, response) =>
+      response.writeHead(401, { connection: "close" }).end(),
+    )
+    await once(api.listen(0, "127.0.0.1"), "listening")
+    onTestFinished(() => void api.close())
+    const url = `http://127.0.0.1:${(api.address() as AddressInfo).port}`
+    const program = await start()
+    const { access_token } = await refresh(program)
+    const headers = { Authorization: `Bearer ${access_token}` }
+
+    if (way === "fetch") await fetch(url, { headers })
+    else (await new Promise<IncomingMessage>((resolve) => get(url, { headers }, resolve))).resume()
+
+    expect((await refresh(program))["access_token"]).not.toBe(access_token)
   },
 )
 

@@ -1,0 +1,77 @@
+/** What this process knows about access tokens: when it got them, and which an API has rejected. */
+
+import channels from "node:diagnostics_channel"
+import type { ClientRequest, IncomingMessage } from "node:http"
+
+import { tokenFields, tokenOf } from "../shared/fields.ts"
+import { bearerToken } from "../shared/recognize.ts"
+import type { KeptResponse } from "../shared/types.ts"
+import { recordName } from "./record.ts"
+
+/**
+ * For this long, callers in one process that still have the old refresh token share a response.
+ * One that asks later wants another access token, because an API has rejected the first.
+ */
+const STALE_CALLERS_MS = 10_000
+const REMEMBERED_MAX = 1_000
+
+/** The keys are record names, and the values are epoch ms. */
+const returned = new Map<string, number>()
+const rejected = new Map<string, number>()
+let isWatching = false
+
+function remember(tokens: Map<string, number>, name: string | undefined): void {
+  if (name === undefined || tokens.has(name)) return
+  tokens.set(name, Date.now())
+  if (tokens.size > REMEMBERED_MAX) tokens.delete(tokens.keys().next().value!)
+}
+
+function accessName({ body, next }: KeptResponse): string | undefined {
+  const token = tokenOf(tokenFields(body)["accesstoken"]) ?? next
+  return token && recordName(token)
+}
+
+export function noteReturned(response: KeptResponse): void {
+  remember(returned, accessName(response))
+}
+
+/** @param authorization the header of a request that got a 401. */
+export function noteRejected(authorization: unknown): void {
+  const token = bearerToken(String(authorization))
+  remember(rejected, token && recordName(token))
+}
+
+export function isRejected(name: string): boolean {
+  return rejected.has(name)
+}
+
+/** False if this process needs another access token than that of the response. */
+export function accepts(response: KeptResponse): boolean {
+  const name = accessName(response) ?? ""
+  return !rejected.has(name) && Date.now() - (returned.get(name) ?? Infinity) < STALE_CALLERS_MS
+}
+
+interface FetchMessage {
+  /** Names and values in turn. Node 18 has one text with a line for each header. */
+  readonly request: { readonly headers: string | readonly unknown[] }
+  readonly response: { readonly statusCode: number }
+}
+
+/**
+ * Notices each 401 that Node's `fetch` or `http` receives. Often only the OAuth library gets the
+ * `fetch` of `refreshOnce`, and the calls of the API go another way.
+ */
+export function watchRejections(): void {
+  if (isWatching) return
+  isWatching = true
+  channels.subscribe?.("undici:request:headers", (message) => {
+    const { request, response } = message as FetchMessage
+    if (response.statusCode !== 401) return
+    const lines = [request.headers].flat().join("\n")
+    noteRejected(/^authorization(?:: |\n)(.*)/im.exec(lines)?.[1])
+  })
+  channels.subscribe?.("http.client.response.finish", (message) => {
+    const { request, response } = message as { request: ClientRequest; response: IncomingMessage }
+    if (response.statusCode === 401) noteRejected(request.getHeader("authorization"))
+  })
+}
