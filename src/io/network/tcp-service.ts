@@ -69,7 +69,6 @@ export class TcpService {
   /**
    * Opens a connection.
    *
-   * @param signal must not be aborted after this has resolved, because that ends the connection.
    * @param connected called when TCP is connected and the handshake begins.
    */
   async dial(address: string, signal: AbortSignal, connected: () => void): Promise<Connection> {
@@ -77,13 +76,16 @@ export class TcpService {
     const transport = this.#transport()
     const [target] = transport.dialFilter([multiaddr(address)])
     if (target === undefined) throw new Error("not a TCP address")
-    return transport.dial(target, {
-      upgrader: this.#components.upgrader,
-      signal,
-      onProgress: ({ type }) => {
-        if (type === "upgrader:encrypt-outbound-connection") connected()
+    const upgrader: Pick<Upgrader, "upgradeOutbound"> = {
+      upgradeOutbound: async (socket) => {
+        connected()
+        return this.#components.upgrader.upgradeOutbound(socket, { signal })
       },
-    })
+    }
+    // The transport copies its own options into `net.connect`, so it only inherits the signal. In
+    // Bun a socket whose signal is aborted emits an error after the transport has stopped listening
+    // for one, which would end the process.
+    return transport.dial(target, Object.assign(Object.create({ signal }), { upgrader }))
   }
 
   #transport(): Transport {

@@ -1,7 +1,7 @@
 import { once } from "node:events"
-import { type AddressInfo, createServer, type Socket } from "node:net"
+import net, { type AddressInfo, createServer, type Socket } from "node:net"
 
-import { expect, onTestFinished, test } from "vitest"
+import { expect, onTestFinished, test, vi } from "vitest"
 
 import { Dialer } from "../../../src/io/network/dialer.ts"
 import { memberGater } from "../../../src/io/network/gater.ts"
@@ -56,6 +56,18 @@ test("the peer is reached behind a mute address, a closed one, an invalid one an
   expect(failures.map(({ address }) => address)).not.toContain(mute.address)
   expect(await until(() => mute.sockets[0]?.destroyed === true)).toBe(true)
   expect(connection?.status).toBe("open")
+})
+
+test("the socket doesn't get the dial's signal, whose abort would end a process in Bun", async () => {
+  const peer = await testMember("a")
+  const dialer = await dialerTo(peer)
+  const connect = vi.spyOn(net, "connect")
+  onTestFinished(() => connect.mockRestore())
+
+  await dialer.dial([peer.address])
+
+  expect(connect.mock.calls).toEqual([[expect.objectContaining({ port: peer.port })]])
+  expect(connect.mock.calls[0]?.[0]).not.toHaveProperty("signal")
 })
 
 test("of overlapping dials only one gets a connection", async () => {
