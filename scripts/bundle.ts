@@ -2,6 +2,17 @@
  * Bundles programs and the package's entries into a few large files, because Node loads those in a
  * third of the time that hundreds of small files take. `build.ts` uses it for a checkout, and
  * `package.ts` for the package.
+ *
+ * Tests of the source can't see what the build changes, so this is the complete list. Only the
+ * first item changes which code runs. `test/process/runtimes.test.ts` tests the result.
+ *
+ * - `smallWeb` gives token requests small `Headers` and `Response`, so that `fetch` isn't loaded.
+ * - `UNUSED_WASM` replaces two WebAssembly modules that Noise imports and never calls.
+ * - OPAQUE is taken from its own ES module build.
+ * - `httpAlone`, `required`, `lateModules`, `beside` and `lateFiles` change how and when a module
+ *   is loaded.
+ * - `within` and `withSenderProgram` embed a bundled program as a string.
+ * - `QUORATE_VERSION` and `import.meta.url` are defined, and `inOneByte` escapes characters.
  */
 
 import { readFileSync } from "node:fs"
