@@ -17,6 +17,7 @@ export const COMMAND_WORDS: Readonly<Record<string, string>> = {
   "takeOver()": "`quorate takeover`",
   "setProvider()": "`quorate init`",
   "invite()": "`quorate invite`",
+  "invite({ dial })": "`quorate invite --dial HOST:PORT`",
   "removeMember()": "`quorate remove`",
   "gateway.secret": "`quorate gateway secret NAME`",
   holderIsGone: "--holder-is-gone",

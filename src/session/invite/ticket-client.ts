@@ -139,7 +139,7 @@ function notDialled(listen: string): QuorateError {
   return retryableError(
     "TIMEOUT",
     `the inviter cannot be reached, and hasn't reached this device at TCP port ${port}`,
-    "Is the invitation still open, and does this device's firewall allow that port? To choose the address: `quorate invite --dial HOST:PORT`",
+    "Is the invitation still open, and does this device's firewall allow that port? To choose the address: `invite({ dial })`",
   )
 }
 
@@ -158,7 +158,7 @@ function notOpen(
       return retryableError(
         "TIMEOUT",
         message,
-        `${UNREACHABLE} The ticket is valid until ${until} by the inviter's clock. If only the inviter can reach this device, run there: \`quorate invite --dial HOST:PORT\``,
+        `${UNREACHABLE} The ticket is valid until ${until} by the inviter's clock. If only the inviter can reach this device, call \`invite({ dial })\` there`,
       )
     }
     default:
