@@ -15,6 +15,7 @@ import { type LoginOwner, LoginRunner, type LoginRunnerOptions } from "./login-r
 import type { ReplicatedLog } from "./raft/replicated-log.ts"
 import { plannerOf } from "./refresh/earliest.ts"
 import { cameFromRemoved, FinalResults } from "./refresh/final-results.ts"
+import { PeerCheck } from "./refresh/peer-check.ts"
 import { endpointOfCluster } from "./refresh/send.ts"
 import { UnendedLogin } from "./revocation.ts"
 import type { AppliedEntry } from "./state/state-machine.ts"
@@ -24,7 +25,7 @@ export interface ClusterLoginOptions
   extends
     MemberContext,
     Pick<MemberOptions, "endpoint">,
-    Pick<LoginRunnerOptions, "carryOver" | "oldDisk" | "rejoin"> {
+    Pick<LoginRunnerOptions, "carryOver" | "oldDisk"> {
   /** The member around this login. No constructor calls it. */
   readonly member: Pick<LoginOwner, "isOver" | "isRemoved" | "stageInput" | "status" | "stop">
   readonly replicatedLog: ReplicatedLog
@@ -32,6 +33,7 @@ export interface ClusterLoginOptions
 
 export class ClusterLogin {
   readonly finalResults: FinalResults
+  readonly peerCheck: PeerCheck
   readonly runner: LoginRunner
   readonly unendedLogin: UnendedLogin
   readonly #options: ClusterLoginOptions
@@ -42,11 +44,13 @@ export class ClusterLogin {
     const { stateMachine } = replicatedLog.parts
     const endpoint = endpointOfCluster(stateMachine, options.endpoint)
     const parts = { ...options, ...replicatedLog.parts, endpoint }
+    this.peerCheck = new PeerCheck(parts)
     this.runner = new LoginRunner({
       ...parts,
       members: () => member.status().members,
       owner: this.#owner(),
       patientClock: sleep.patientClock,
+      peerCheck: this.peerCheck,
       planner: plannerOf(options, stateMachine),
       rank: () => queueRankOf(self, replicatedLog.leader, stateMachine.state.members),
     })
@@ -103,6 +107,7 @@ export class ClusterLogin {
   /** Cancels the timers that would start a refresh or a revocation. */
   stop(): void {
     this.unendedLogin.stop()
+    this.peerCheck.stop()
     this.runner.stopWakeUps()
   }
 
@@ -141,6 +146,7 @@ export class ClusterLogin {
 
   batchDone(): void {
     this.runner.commands.progress(this.#options.replicatedLog.parts.runner.status.quorum)
+    this.peerCheck.pairChanged()
     this.runner.updateStage()
   }
 }

@@ -24,7 +24,7 @@ import type { Proposals, SharedLog } from "./raft/proposals.ts"
 import { journalCleanup, JournalReader } from "./refresh/records.ts"
 import { ResultBuilder, type SenderOptions } from "./refresh/result.ts"
 import { EffectRunner, type EffectRunnerOptions } from "./refresh/run-effects.ts"
-import { sendOffline } from "./refresh/send-offline.ts"
+import { OfflineSender } from "./refresh/send-offline.ts"
 import { RefreshSender } from "./refresh/send.ts"
 import { TargetRenewals, Targets, type TargetsOptions } from "./refresh/targets.ts"
 import { wakeUpTimer } from "./refresh/wake-up.ts"
@@ -53,9 +53,9 @@ export interface LoginOwner {
 
 export interface LoginRunnerOptions
   extends
-    Omit<SenderOptions, "member" | "targets">,
+    Omit<SenderOptions, "member" | "planner" | "targets">,
     Omit<LoginCommandsOptions, "carryOver" | "identity">,
-    Pick<EffectRunnerOptions, "rejoin" | "transport">,
+    Pick<EffectRunnerOptions, "transport">,
     Pick<TargetsOptions, "peers">,
     Pick<MemberContext, "clock" | "log" | "random" | "send"> {
   readonly carryOver: EffectRunnerOptions["carryOver"] & LoginCommandsOptions["carryOver"]
@@ -122,7 +122,7 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
       attempted: (event) => this.emit(event),
       forgetHistory,
       journalReader: new JournalReader(parts, resultBuilder),
-      sendOffline: (pair, consent) => sendOffline(parts, resultBuilder, pair, consent),
+      offlineSender: new OfflineSender(parts, resultBuilder),
       sender: this.sender,
     })
     this.commands = new LoginCommands(options, stateMachine, proposals)

@@ -60,7 +60,6 @@ export class Member {
       ...context,
       carryOver,
       oldDisk,
-      rejoin,
       replicatedLog,
       member: {
         get isOver() {
@@ -84,6 +83,7 @@ export class Member {
       ...parts,
       failed: (error) => this.#stop(error),
       login: login.runner,
+      peerCheck: login.peerCheck,
       rejoin,
       trust,
       versionAnnouncer,
@@ -257,6 +257,7 @@ export class Member {
     const { runner, voting } = this.replicatedLog.parts
     log?.info("woke from a sleep, or moved")
     this.login.runner.effectRunner.resume()
+    this.login.peerCheck.woke()
     voting.memberStays(self)
     this.login.runner.decide({ type: "resumed" })
     runner.input({ type: "resumed" })

@@ -10,6 +10,7 @@ import type { LoginRunner } from "./login-runner.ts"
 import type { Membership } from "./membership/membership.ts"
 import { isRejoinMessage } from "./membership/rejoin.ts"
 import type { LogParts } from "./raft/replicated-log.ts"
+import type { PeerCheck } from "./refresh/peer-check.ts"
 import type { MemberContext } from "./types.ts"
 
 export interface MessageReceiverOptions
@@ -18,6 +19,7 @@ export interface MessageReceiverOptions
     Pick<LogParts, "addressBook" | "levels" | "peers" | "runner" | "stateMachine" | "voting">,
     Pick<Membership, "rejoin" | "trust" | "versionAnnouncer"> {
   readonly login: Pick<LoginRunner, "decide" | "targets" | "timeChanged">
+  readonly peerCheck: Pick<PeerCheck, "connected" | "received">
   /** The store failed. The member has to stop. */
   readonly failed: (error: unknown) => void
 }
@@ -50,6 +52,7 @@ export class MessageReceiver {
     if (this.#mustIgnore(from, message)) return
     rejoin.received(from, message)
     if (rejoin.waitsToRejoin) return
+    this.#options.peerCheck.received(from, message)
     if (message.type === "survey") this.#options.versionAnnouncer.announce([from])
     if (isRejoinMessage(message)) return
     if (message.type === "raft") {
@@ -116,6 +119,7 @@ export class MessageReceiver {
       else this.#tellOfCopy(id)
       this.#updateTransport()
       versionAnnouncer.announce([id])
+      if (!rejoin.waitsToRejoin) this.#options.peerCheck.connected(id)
     }
     // The peer joined after the backup from which this member was restored. So this log lacks
     // entries, and this member asks to be admitted again.

@@ -38,12 +38,6 @@ export interface MemberOptions
    * @defaultValue false
    */
   readonly isMoved?: boolean | undefined
-  /**
-   * True if the disk's state isn't an older one, because this machine has written it since its last
-   * start.
-   * @defaultValue false
-   */
-  readonly isCurrent?: boolean | undefined
   /** The courier's journal. Absent if the profile is never restored. */
   readonly journal?: Pick<Journal, "claim"> | undefined
   /**

@@ -7,7 +7,7 @@ import { seededRandom } from "../../src/core/base/random.ts"
 import type { TokenTarget } from "../../src/core/oauth/targets.ts"
 import type { LoginTerms, ProviderSettings, ReplayPolicy } from "../../src/core/oauth/types.ts"
 import type { HardState } from "../../src/core/raft/types.ts"
-import type { Fallback } from "../../src/core/refresh/planner/offline.ts"
+import type { Fallback } from "../../src/core/refresh/planner/may-send.ts"
 import type { LastResort } from "../../src/core/refresh/planner/resend-rules.ts"
 import { apply, genesis } from "../../src/core/refresh/state/apply.ts"
 import type { Capability, ClusterState } from "../../src/core/refresh/types.ts"
@@ -194,6 +194,8 @@ export class Cluster {
 
   async runFor(ms: number): Promise<void> {
     const endMs = this.nowMs + ms
+    // See `until`.
+    await new Promise((resolve) => setImmediate(resolve))
     // This runs step by step, because a single member may have promises to settle although no event
     // is scheduled.
     while ((this.world.scheduler.nextAtMs() ?? Infinity) <= endMs) await this.world.step()

@@ -2,7 +2,7 @@
 
 import { seededRandom } from "../../../src/core/base/random.ts"
 import type { ReplayPolicy, TokenResponse } from "../../../src/core/oauth/types.ts"
-import type { Fallback } from "../../../src/core/refresh/planner/offline.ts"
+import type { Fallback } from "../../../src/core/refresh/planner/may-send.ts"
 import type { Capability } from "../../../src/core/refresh/types.ts"
 import type { GetTokenOptions, Token } from "../../../src/session/types.ts"
 import { loginAnswer, providerSettings } from "../story/login.ts"

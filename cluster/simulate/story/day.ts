@@ -36,7 +36,9 @@ export class Day {
   /** @param options replace what the day would draw, and the last resort `ask`. */
   constructor(
     random: Random,
-    options: Partial<Pick<WorldOptions, "lastResort" | "lifetimeSeconds" | "policy">> = {},
+    options: Partial<
+      Pick<WorldOptions, "clocks" | "fallback" | "lastResort" | "lifetimeSeconds" | "policy">
+    > = {},
   ) {
     this.random = random
     this.policy = options.policy ?? pick(random, POLICIES)
@@ -50,6 +52,8 @@ export class Day {
       courierSurvives: random() < 0.5,
       lastResort: options.lastResort ?? "ask",
       real: false,
+      clocks: options.clocks,
+      fallback: options.fallback,
     })
   }
 

@@ -7,7 +7,7 @@
 
 import { nameOfTarget } from "../../../src/core/oauth/targets.ts"
 import type { ReplayPolicy } from "../../../src/core/oauth/types.ts"
-import type { Fallback } from "../../../src/core/refresh/planner/offline.ts"
+import type { Fallback } from "../../../src/core/refresh/planner/may-send.ts"
 import type { LastResort } from "../../../src/core/refresh/planner/resend-rules.ts"
 import { NO_TURN, isOlder, type TokenVersion } from "../../../src/core/refresh/types.ts"
 import type { ClusterStatus, CurrentToken } from "../../../src/core/ports/coordinator.ts"
@@ -184,6 +184,32 @@ export function mayBeAlone(
   return multiple || consented || own
     ? null
     : `${nameOf(member)} carries ${printVersion(key)} alone, without a turn of its own or consent`
+}
+
+/** A token that a member has, and since when the sender of a request could have asked for it. */
+export interface Reachable extends TokenVersion {
+  readonly member: SimulatedMember
+  readonly sinceMs: number
+}
+
+/** A member waits less than this between asking its peers and sending. */
+const ASKED_WITHIN_MS = 25_000
+
+/**
+ * No avoidable replay: a member that no other voter checks doesn't send a token whose successor a
+ * reachable peer has. Neither consent nor `eager` excuses that.
+ */
+export function noAvoidableReplay(
+  { key, member }: Sending,
+  peers: readonly Reachable[],
+  nowMs: number,
+): string | null {
+  const ahead = peers.find(
+    (one) => one.epoch === key.epoch && isOlder(key, one) && nowMs - one.sinceMs > ASKED_WITHIN_MS,
+  )
+  return ahead === undefined
+    ? null
+    : `${nameOf(member)} sends ${printVersion(key)} although it can reach ${nameOf(ahead.member)}, which has ${printVersion(ahead)}`
 }
 
 export function isAlone({ key }: Sending): boolean {

@@ -27,12 +27,14 @@ import {
   nameOf,
   neverBack,
   newestAccessToken,
+  noAvoidableReplay,
   noCanary,
   noFalseRelogin,
   oneCourier,
   ownCommittedTurn,
   ownTokens,
   printVersion,
+  type Reachable,
   reasonOf,
   recordedIsKept,
   refusedOnce,
@@ -87,6 +89,8 @@ export class StoryRecord implements WorldWatch {
   readonly #heads = new Map<SimulatedMember, TokenVersion>()
   /** The token pairs that members use before the log has them. */
   readonly #ahead = new Map<SimulatedMember, TokenVersion>()
+  /** When each member's callers last got another token. */
+  readonly #heldSinceMs = new Map<SimulatedMember, number>()
   /** Since when members neither have a token that is renewed nor know what comes next. */
   readonly #stuckSince = new Map<SimulatedMember, number>()
   /** The token pairs that members must still know after a restart. */
@@ -210,6 +214,28 @@ export class StoryRecord implements WorldWatch {
         ? mayBeAlone(sending, this.#rules, this.#consented(sending.key.epoch))
         : ownCommittedTurn(sending, members, this.#log),
     )
+    this.#complain(noAvoidableReplay(sending, this.#peersToAsk(sending), scheduler.nowMs))
+  }
+
+  /** The peers that a sole voter, or a member without a turn, has to ask before this request. */
+  #peersToAsk(sending: Sending): readonly Reachable[] {
+    const { key, member: sender } = sending
+    const { members, network } = this.#world
+    const known = sender.coordinator?.status().members ?? []
+    const isSoleVoter = known.every(({ role, self }) => (role === "voter") === self)
+    // A courier repeats a request by itself, and releases before 0.6.0 don't ask.
+    const asks =
+      (isAlone(sending) || (isSoleVoter && key.attempt === 1)) && sender.program === TODAY
+    if (!asks || this.#rules.policy.type === "multi-use") return []
+    return members.flatMap((member) => {
+      const isFull = known.some(({ capability, id }) => id === member.id && capability === "full")
+      const token = member.coordinator?.token()
+      const reachableMs = network.reachableSinceMs(sender.id, member.id)
+      if (member === sender || !isFull || token == null || reachableMs === null) return []
+      if (member.coordinator?.status().cause === "restored") return []
+      const sinceMs = Math.max(reachableMs, this.#heldSinceMs.get(member) ?? 0)
+      return [{ member, sinceMs, epoch: token.epoch, generation: token.generation }]
+    })
   }
 
   leaves(sending: Sending): void {
@@ -361,6 +387,7 @@ export class StoryRecord implements WorldWatch {
     if (event.type === "status") return this.#status(member, event.status)
     if (event.type !== "token") return
     const currentPair = versionOf(coordinator)
+    this.#heldSinceMs.set(member, this.#world.scheduler.nowMs)
     this.#note(`${nameOf(member)} holds ${printVersion(currentPair)}`)
     this.#complain(endedByName(member, currentPair, this.#ended))
     this.#complain(ownTokens(member, event.token))

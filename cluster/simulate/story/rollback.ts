@@ -12,6 +12,7 @@ import type { MemberId } from "../../../src/core/refresh/types.ts"
 import type { DiskImage } from "../world/disk.ts"
 import { persistedOf, quorumPasses, votersOf } from "./log-reader.ts"
 import { pick } from "../world/pick.ts"
+import { LATE_MS } from "../world/request.ts"
 import { nameOf } from "./invariants.ts"
 import type { StoryContext } from "./people.ts"
 import type { SimulatedMember } from "../world/watch.ts"
@@ -163,6 +164,8 @@ export class LoneBackup {
     // Its files lie in another place then. That is all that shows it if its notes came back, too.
     const isMoved = !isNoticed && (!isTold || this.#random() < 0.5)
     const how = isNoticed ? "" : isMoved ? " with its notes" : " unnoticed"
+    // A delayed request of the story may still end an earlier login, which isn't the backup's fault.
+    await this.#world.runUntil(scheduler.nowMs + LATE_MS)
     note(`the disk of ${nameOf(of)}, which decided alone, goes back${how}`)
     const { revoked } = server.counts
     of.restore(image, isNoticed, isMoved)

@@ -21,6 +21,7 @@ import { People, type StoryContext } from "./people.ts"
 import { drawPlan, type Plan } from "./plan.ts"
 import { StoryRecord } from "./record.ts"
 import { RefusingServer } from "./refusing.ts"
+import { liveReturningVoter } from "./returning-voter.ts"
 import { LoneBackup } from "./rollback.ts"
 import { count, type Counts } from "./tally.ts"
 import { watchWithBoth, type SimulatedMember, type WorldWatch } from "../world/watch.ts"
@@ -224,7 +225,7 @@ class Story implements StoryContext {
     const isRisky = fallback === "eager" || policy.type === "idempotent"
     if (!this.#failed() && !isRisky) await this.#putBack(backup)
     if (this.#failed() || isMixed) return
-    for (const live of [liveBadDay, liveOutage]) {
+    for (const live of [liveBadDay, liveOutage, liveReturningVoter]) {
       const wrong = await live(this.#seed)
       if (wrong !== null) this.#record.complain(wrong)
     }

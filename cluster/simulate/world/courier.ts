@@ -137,7 +137,10 @@ export class SimulatedCourier<M extends Carried = SimulatedMember> {
       },
       intend: (parent, proposal) => inner.intend(parent, proposal),
       judge: (key, proposal) => stirred(() => inner.judge(key, proposal)),
-      sends: (token) => inner.sends(token),
+      sends: (token) => {
+        this.#world.stir()
+        return inner.sends(token)
+      },
       fence: (key) => inner.fence?.(key),
       latest: (turn) => inner.latest(turn),
       sentAgoMs: (turn) => inner.sentAgoMs?.(turn) ?? null,

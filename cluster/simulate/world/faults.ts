@@ -61,3 +61,9 @@ export function withFaults(faults: Faults, change: NetworkFaults): Faults {
     silent: change.silent ?? faults.silent,
   }
 }
+
+/** True if every message arrives in order, and nothing takes longer than by default. */
+export function isFaultless({ delayMs, loss, noticeMs, reorder }: Faults): boolean {
+  const isFast = delayMs[1] <= FAULTLESS.delayMs[1] && noticeMs[1] <= FAULTLESS.noticeMs[1]
+  return isFast && loss === 0 && reorder === 0
+}

@@ -8,7 +8,7 @@ import { classify } from "../../../src/core/oauth/answers/outcome.ts"
 import { nameOfTarget } from "../../../src/core/oauth/targets.ts"
 import type { Exchange, ProviderSettings } from "../../../src/core/oauth/types.ts"
 import type { RaftOptions } from "../../../src/core/raft/types.ts"
-import type { Fallback } from "../../../src/core/refresh/planner/offline.ts"
+import type { Fallback } from "../../../src/core/refresh/planner/may-send.ts"
 import type { LastResort } from "../../../src/core/refresh/planner/resend-rules.ts"
 import { firstIdOf } from "../../../src/core/refresh/state/members.ts"
 import type { MemberId } from "../../../src/core/refresh/types.ts"
@@ -77,6 +77,7 @@ interface CheckedStore {
   readonly storage: Storage
   readonly isRestored: boolean
   readonly isMoved?: boolean
+  /** Only releases up to 0.5.0 read this. */
   readonly isCurrent: boolean
 }
 

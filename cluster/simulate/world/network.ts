@@ -16,7 +16,7 @@ import type {
 } from "../../../src/core/ports/transport.ts"
 import type { Scheduler } from "./clock.ts"
 import { type MessageCodec, TODAYS_CODEC } from "./member-program.ts"
-import { type Faults, FAULTLESS, type NetworkFaults, withFaults } from "./faults.ts"
+import { type Faults, FAULTLESS, type NetworkFaults, isFaultless, withFaults } from "./faults.ts"
 import { topology } from "./topology.ts"
 
 export interface SimulatedNetworkOptions {
@@ -82,6 +82,8 @@ export interface SimulatedNetwork {
   resume(id: MemberId): void
   /** Changes only the faults that are named. */
   setFaults(faults: NetworkFaults): void
+  /** Since when any question of `from` would have got a prompt answer. Null if it wouldn't now. */
+  reachableSinceMs(from: MemberId, to: MemberId): number | null
   readonly counts: NetworkCounts
 }
 
@@ -159,7 +161,11 @@ class Network implements SimulatedNetwork {
   readonly #suspended = new Map<MemberId, (() => void)[]>()
   /** By the member's key. */
   readonly #machines = new Map<string, Pick<PeerProgram, "bootMinute" | "machine">>()
+  /** When each member last started or woke up. */
+  readonly #awakeSinceMs = new Map<MemberId, number>()
   #faults: Faults = FAULTLESS
+  /** When the faults or the topology last changed. */
+  #changedAtMs = 0
 
   constructor(scheduler: Scheduler, random: Random, options: SimulatedNetworkOptions) {
     this.#scheduler = scheduler
@@ -189,6 +195,7 @@ class Network implements SimulatedNetwork {
         const earlier = this.#nodes.get(self)
         if (earlier !== undefined) this.#vanish(earlier, false)
         this.#nodes.set(self, node)
+        this.#awakeSinceMs.set(self, this.#scheduler.nowMs)
         this.#reviewAll(self)
         return Promise.resolve()
       },
@@ -218,6 +225,7 @@ class Network implements SimulatedNetwork {
   }
 
   heal(from?: MemberId, to?: MemberId): void {
+    this.#changedAtMs = this.#scheduler.nowMs
     if (from !== undefined && to !== undefined) {
       this.#topology.heal(from, to)
       this.#review(from, to)
@@ -228,6 +236,7 @@ class Network implements SimulatedNetwork {
   }
 
   partition(groups: readonly (readonly MemberId[])[]): void {
+    this.#changedAtMs = this.#scheduler.nowMs
     this.#topology.partition(groups)
     this.#reviewEverybody()
   }
@@ -244,6 +253,7 @@ class Network implements SimulatedNetwork {
   resume(id: MemberId): void {
     const kept = this.#suspended.get(id) ?? []
     this.#suspended.delete(id)
+    this.#awakeSinceMs.set(id, this.#scheduler.nowMs)
     // Deliver the messages one at a time, because a process continues its own work between two
     // messages.
     for (const deliver of kept) this.#scheduler.schedule(this.#scheduler.nowMs, deliver)
@@ -251,6 +261,13 @@ class Network implements SimulatedNetwork {
 
   setFaults(faults: NetworkFaults): void {
     this.#faults = withFaults(this.#faults, faults)
+    this.#changedAtMs = this.#scheduler.nowMs
+  }
+
+  reachableSinceMs(from: MemberId, to: MemberId): number | null {
+    const isPrompt = isFaultless(this.#faults) && !this.#suspended.has(to)
+    if (!isPrompt || !this.#connected(from, to)) return null
+    return Math.max(this.#changedAtMs, this.#awakeSinceMs.get(to) ?? 0)
   }
 
   #send(node: Node, to: MemberId, message: WireMessage): void {

@@ -70,7 +70,12 @@ export function replayPolicyProblem(policy: ReplayPolicy): string | null {
  * @param provider null if it isn't known yet. Then every second use may be harmful.
  */
 export function allowsTakeover(provider: { readonly settings: ProviderSettings } | null): boolean {
-  switch (provider?.settings.replayPolicy.type) {
+  return toleratesReplay(provider?.settings.replayPolicy.type ?? null)
+}
+
+/** True if the server never revokes the grant because a refresh request is repeated. */
+export function toleratesReplay(policy: ReplayPolicy["type"] | null): boolean {
+  switch (policy) {
     case "multi-use":
     case "reject":
     case "idempotent":
@@ -78,7 +83,7 @@ export function allowsTakeover(provider: { readonly settings: ProviderSettings }
     case "strict":
     case "confirm":
     case "grace":
-    case undefined:
+    case null:
       return false
   }
 }

@@ -20,6 +20,7 @@ import type { Persisted, Write } from "../raft/types.ts"
  *   log.
  * - `copied`: when another member last said that a second machine uses this disk.
  * - `committed`: the newest committed entry, while the snapshot has to stay behind it.
+ * - `peer-wait`: how long to wait for the peers before a refresh, if their links are slow.
  * - `place`: where the store was when it was last written. It shows a move or a copy.
  * - `programs`: when an old release last used the profile.
  * - `unended`: logins that the server has not ended yet, although the user wants that. Encrypted.
@@ -38,6 +39,7 @@ export type BlobName =
   | "removed"
   | "copied"
   | "committed"
+  | "peer-wait"
   | "place"
   | "whereabouts"
   | "estate"

@@ -32,7 +32,6 @@ export interface RejoinOptions
       | "clock"
       | "founders"
       | "incarnation"
-      | "isCurrent"
       | "isMoved"
       | "isRestored"
       | "reopen"
@@ -56,8 +55,6 @@ type Standing = Extract<WireMessage, { type: "standing" }>
  * than a member waits for a quorum: a second admission would end the id that the first one gave.
  */
 const ASK_AGAIN_MS = 35_000
-/** How long the first refresh waits for what the other members remember (ms). */
-const HEAR_OTHERS_MS = 1_000
 /**
  * How long a member whose disk may be old looks for other members that can tell (ms). Members that
  * know each other's addresses find each other much sooner.
@@ -101,10 +98,6 @@ export class Rejoin {
   #hasStopped = false
   /** True until another member has said whether this member's disk is old, or the time is up. */
   #isLooking = false
-  /** The members that have said in this run how much of the log this member ever acknowledged. */
-  readonly #heardFrom = new Set<MemberId>()
-  #hearUntilMs: number
-  #resolveHearing: () => void = () => {}
   /** The member that was asked for the admission. Null if none was connected. */
   #askedMember: MemberId | null = null
   /** The newest recovery of the cluster for which this member has asked to be admitted. */
@@ -133,7 +126,6 @@ export class Rejoin {
       // It would lead at once, and change the log that the others are to compare with theirs.
       options.runner.close()
     } else oldDisk.mark()
-    this.#hearUntilMs = options.isCurrent === true ? -Infinity : Infinity
   }
 
   /** True if this member lost its log and waits until another member has admitted it again. */
@@ -186,36 +178,6 @@ export class Rejoin {
     }
   }
 
-  get #mustHearOthers(): boolean {
-    const { clock, runner, self, stateMachine } = this.#options
-    if (this.waitsToRejoin || !runner.decidesAlone || clock.nowMs() >= this.#hearUntilMs)
-      return false
-    return stateMachine.state.members.some(
-      ({ capability, id }) => capability === "full" && id !== self && !this.#heardFrom.has(id),
-    )
-  }
-
-  /**
-   * A member that decides alone according to its disk may have an old disk. If no note shows that
-   * the disk was put back, the other members can tell. So the first request waits until each of
-   * them has said what it remembers, for at most a second.
-   *
-   * @returns null if there is nothing to wait for. The request is then sent within the same call.
-   */
-  hearOthers(): Promise<void> | null {
-    if (!this.#mustHearOthers) return null
-    const { clock } = this.#options
-    this.#hearUntilMs = Math.min(this.#hearUntilMs, clock.nowMs() + HEAR_OTHERS_MS)
-    return new Promise((resolve) => {
-      const cancel = clock.timer(this.#hearUntilMs, resolve)
-      this.#resolveHearing = () => {
-        if (this.#mustHearOthers) return
-        cancel()
-        resolve()
-      }
-    })
-  }
-
   get incarnation(): number {
     return newestIncarnation(this.#options)
   }
@@ -261,11 +223,7 @@ export class Rejoin {
       this.survey.receivePosition(from, message)
       this.#checkDisk(from, message)
     }
-    if (type === "standing") {
-      if (this.#isBelieved(from, message)) this.#checkStanding(from, message)
-      this.#heardFrom.add(from)
-      this.#resolveHearing()
-    }
+    if (type === "standing" && this.#isBelieved(from, message)) this.#checkStanding(from, message)
     if (type === "lost") {
       addressBook.allowRejoin(from)
       voting.lostLog(from)

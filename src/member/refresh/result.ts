@@ -1,8 +1,7 @@
 /**
  * Turns the server's answer to a refresh into a log entry: a `result` with the new token pair,
  * encrypted and signed, or a `report` of what went wrong. What an HTTP answer means is decided by
- * core/oauth/answers/outcome.ts. Whether a request may be sent is decided by send.ts and
- * send-offline.ts.
+ * core/oauth/answers/outcome.ts. Whether a request may be sent is checked by send-gate.ts.
  */
 
 import { isQuorateError } from "../../core/base/errors.ts"
@@ -22,6 +21,7 @@ import {
   REQUEST_LIFE_MS,
   UNKNOWN_SENDS,
 } from "../../core/refresh/planner/resend-rules.ts"
+import type { PlannerOptions } from "../../core/refresh/planner/types.ts"
 import { refusalsOf } from "../../core/refresh/refusal-cause.ts"
 import {
   NO_TURN,
@@ -41,6 +41,7 @@ import { type RefreshSecret, refreshText } from "../state/refresh-secret.ts"
 import { signResult } from "../state/signed-entries.ts"
 import { newestTokenEndsMs } from "./earliest.ts"
 import { nextTokens } from "./next-tokens.ts"
+import type { PeerCheck } from "./peer-check.ts"
 import type { Targets } from "./targets.ts"
 import type { Reading } from "../time/server-clock.ts"
 import type { StateMachine } from "../state/state-machine.ts"
@@ -66,6 +67,12 @@ export interface SenderOptions extends Pick<
   /** Once the member has stopped, a request that is still being prepared is not sent. */
   readonly member?: { readonly isOver?: boolean }
   readonly programs?: SharedPrograms | undefined
+  /** @defaultValue "proof" */
+  readonly fallback?: PlannerOptions["fallback"]
+  readonly hasStandby?: PlannerOptions["hasStandby"]
+  readonly planner?: { readonly hasLeader: boolean }
+  /** Absent in a fleet, which has no peers. */
+  readonly peerCheck?: Pick<PeerCheck, "ask" | "knowledge">
   /** Knows the pairs that came from a restored disk. Absent in a fleet. */
   readonly oldDisk?: { holds(pair: TokenPair): boolean }
 }

@@ -28,7 +28,8 @@ import { logPlannerEffect } from "../log.ts"
 import { nextKeys } from "../state/token-keys.ts"
 import type { JournalReader } from "./records.ts"
 import type { AttemptResult } from "./result.ts"
-import type { OfflineResult } from "./send-offline.ts"
+import { GOING_TO_SLEEP, type Permission, TOO_LATE } from "./send-gate.ts"
+import type { OfflineSender } from "./send-offline.ts"
 import type { RefreshSender } from "./send.ts"
 import type { Targets } from "./targets.ts"
 import type { OfflineEnd } from "../../core/refresh/planner/offline.ts"
@@ -40,7 +41,7 @@ export interface EffectRunnerOptions extends Pick<
   readonly stateMachine: StateMachine
   readonly identity: Pick<Identity, "hybridKey">
   readonly sender: RefreshSender
-  readonly sendOffline: (pair: TokenPair, consent: boolean) => Promise<OfflineResult>
+  readonly offlineSender: OfflineSender
   readonly journalReader: JournalReader
   /** See `records.ts`. */
   readonly forgetHistory: () => boolean
@@ -48,8 +49,6 @@ export interface EffectRunnerOptions extends Pick<
   readonly proposer: Pick<SharedLog, "name" | "propose">
   /** No refresh starts while the pair of an old cluster is being carried over. */
   readonly carryOver: { readonly isPending: boolean }
-  /** A request waits for the promise, if there is one. Absent if there are no other members. */
-  readonly rejoin?: { hearOthers(): Promise<void> | null }
   readonly targets: Pick<Targets, "choose" | "suffix">
   readonly member: { decide(input: PlannerInput): void; stop(error: unknown): void }
   readonly attempted: (event: AttemptEvent) => void
@@ -63,7 +62,6 @@ const REPORT_BUSY_AFTER_MS = 500
 const BUSY_CHECK_MS_MAX = 500
 /** If the machine is still awake after this time, it didn't go to sleep. In ms of uptime. */
 const PAUSE_MS = 15_000
-const GOING_TO_SLEEP = "going_to_sleep"
 
 export class EffectRunner {
   readonly #options: EffectRunnerOptions
@@ -79,8 +77,7 @@ export class EffectRunner {
   }
 
   perform(effect: PlannerEffect): void {
-    const { crypto, rejoin, self, sender, stateMachine, transport } = this.#options
-    if (this.#isPaused(effect)) return
+    const { crypto, self, sender, stateMachine, transport } = this.#options
     logPlannerEffect(this.#options.log, effect)
     switch (effect.type) {
       case "propose":
@@ -91,8 +88,7 @@ export class EffectRunner {
         return
       case "spend": {
         const { consent, turn } = effect
-        const send = (): Promise<AttemptResult> => sender.send(turn, consent)
-        const work = (): Promise<AttemptResult> => rejoin?.hearOthers()?.then(send) ?? send()
+        const work = (): Promise<AttemptResult> => sender.send(turn, this.#permission(consent))
         return void this.#attempt(turn, work, this.#events.attemptBegins(turn))
           .then(() => sender.wasSentTwice)
           .then((isTwice) => (isTwice ? this.offerFoundPairs() : undefined))
@@ -134,23 +130,14 @@ export class EffectRunner {
     this.#pausedUntilMs = -Infinity
   }
 
-  /**
-   * Returns true if the effect was not performed, because the machine is about to sleep or the pair
-   * of an old cluster is still being carried over. The planner is told that nothing was sent. It
-   * tries again or leaves the refresh to others. What the user insists on is performed anyway.
-   */
-  #isPaused(effect: PlannerEffect): boolean {
+  /** True if the machine is about to sleep, or the pair of an old cluster is being carried over. */
+  get #isPaused(): boolean {
     const { carryOver, clock } = this.#options
-    if (clock.uptimeMs() >= this.#pausedUntilMs && !carryOver.isPending) return false
-    if (effect.type === "propose" && effect.entry.type === "turn") {
-      this.#decide({ type: "proposal-ended", key: effect.key, result: "refused" })
-    } else if (effect.type === "spend" && !effect.consent) {
-      this.#decide({ type: "unsent", turn: effect.turn, cause: GOING_TO_SLEEP })
-    } else if (effect.type === "spend-offline" && !effect.consent) {
-      const end = { type: "unsent", cause: GOING_TO_SLEEP } as const
-      this.#decide({ type: "offline-ended", lineage: effect.pair.lineage, end, result: null })
-    } else return false
-    return true
+    return clock.uptimeMs() < this.#pausedUntilMs || carryOver.isPending
+  }
+
+  #permission(hasConsent: boolean): Permission {
+    return { hasConsent, isPaused: () => this.#isPaused }
   }
 
   proposalEnded(id: string, result: ProposalEnd): void {
@@ -244,6 +231,7 @@ export class EffectRunner {
 
   #takeTurn(key: string, entry: EntryOf<"turn">): void {
     const { sender, stateMachine, targets } = this.#options
+    if (this.#isPaused) return this.#decide({ type: "proposal-ended", key, result: "refused" })
     const target = targets.choose(entry.replaces)
     this.#events.turnRequested(entry)
     sender.connect()
@@ -274,15 +262,16 @@ export class EffectRunner {
     work: () => Promise<AttemptResult>,
     ended: (end: AttemptEnd) => void,
   ): Promise<void> {
-    const { forgetHistory, stateMachine } = this.#options
+    const { forgetHistory, sender, stateMachine } = this.#options
     try {
       const entry = await this.#whenNotBusy(work)
       const { number } = turn
       if (entry === "busy") return this.#decide({ type: "busy", turn: number })
-      ended(attemptEnd(entry))
+      if (!isWithdrawn(entry)) ended(attemptEnd(entry))
       if (entry.type === "unsent") return this.#decide({ ...entry, turn })
-      const sentAgoMs = entry.type === "report" ? this.#options.sender.sentAgoMs(turn) : null
-      this.#decide({ type: "outcome", turn: number, entry, sentAgoMs })
+      const sentAgoMs = entry.type === "report" ? sender.sentAgoMs(turn) : null
+      const { retryAfterMs } = sender
+      this.#decide({ type: "outcome", turn: number, entry, retryAfterMs, sentAgoMs })
       // The answer came after a logout, so its tokens may have to be revoked.
       if (stateMachine.state.pair === null) forgetHistory()
     } catch (error) {
@@ -307,14 +296,18 @@ export class EffectRunner {
   async #sendOffline(pair: TokenPair, consent: boolean): Promise<void> {
     try {
       const ended = this.#events.attemptBegins(pair)
-      await this.#options.rejoin?.hearOthers()
-      const attempt = await this.#options.sendOffline(pair, consent)
-      ended(endOfOffline(attempt.end))
+      const attempt = await this.#options.offlineSender.send(pair, this.#permission(consent))
+      if (attempt.end === null || !isWithdrawn(attempt.end)) ended(endOfOffline(attempt.end))
       this.#decide({ type: "offline-ended", lineage: pair.lineage, ...attempt })
     } catch (error) {
       this.#fail(error)
     }
   }
+}
+
+/** An attempt that became unnecessary or was put off is not reported as a failure. */
+function isWithdrawn(end: Exclude<AttemptResult, "busy"> | OfflineEnd): boolean {
+  return end.type === "unsent" && (end.cause === TOO_LATE || end.cause === GOING_TO_SLEEP)
 }
 
 // Reports how each refresh attempt of this member ended, how long it took and how long it waited

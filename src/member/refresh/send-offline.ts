@@ -1,21 +1,35 @@
 /**
- * Sends a refresh request without a turn, when there is no quorum or the log is out of reach.
- * Whether that is allowed at all is decided by core/refresh/planner/offline.ts.
+ * Sends a refresh request without the lock: the local fallback of a member that has no quorum.
+ * core/refresh/planner/offline.ts schedules it, and send-gate.ts checks whether it may be sent.
  */
 
-import type { CauseCode, Outcome } from "../../core/oauth/types.ts"
-import type { OfflineEnd } from "../../core/refresh/planner/offline.ts"
-import { NO_TURN, type ResultEntry, type TokenPair } from "../../core/refresh/types.ts"
-import type { Courier } from "../../core/ports/courier.ts"
+import type { RefreshRequest } from "../../core/ports/courier.ts"
 import type { TokenEndpoint } from "../../core/ports/token-endpoint.ts"
+import type { Outcome } from "../../core/oauth/types.ts"
+import type { OfflineEnd } from "../../core/refresh/planner/offline.ts"
+import { SENT_BEFORE } from "../../core/refresh/planner/resend-rules.ts"
 import {
-  causeOfPreparing,
-  isOtherAccount,
+  type AttemptKey,
+  NO_TURN,
+  type ResultEntry,
+  type TokenPair,
+} from "../../core/refresh/types.ts"
+import {
   attemptKey,
-  waitInLog,
+  isOtherAccount,
   type ResultBuilder,
   type SenderOptions,
+  type TimedExchange,
+  waitInLog,
 } from "./result.ts"
+import {
+  GOING_TO_SLEEP,
+  type History,
+  type Permission,
+  type Refusal,
+  sendIfAllowed,
+  TOO_LATE,
+} from "./send-gate.ts"
 
 /** How the attempt ended. Either `result` has the new pair, or `end` says why there is none. */
 export interface OfflineResult {
@@ -23,93 +37,98 @@ export interface OfflineResult {
   readonly result: ResultEntry | null
 }
 
-/** Sends the pair's refresh token. The promise never rejects. */
-export async function sendOffline(
-  options: SenderOptions,
-  resultBuilder: ResultBuilder,
-  pair: TokenPair,
-  consent: boolean,
-): Promise<OfflineResult> {
-  const { courier, server, stateMachine } = options
-  const endpoint = options.endpoint()
-  const ended = (end: OfflineEnd): OfflineResult => ({ end, result: null })
-  if (endpoint === null) return ended({ type: "unsent", cause: "no_provider" })
-  const first = attemptKey(pair, NO_TURN, 1)
-  const sends = courier.sends(first)
-  if (sends === null) return ended({ type: "unsent", cause: "courier_busy" })
-  const policy = stateMachine.state.provider?.settings.replayPolicy.type
-  if (sends > 0 && !consent && policy !== "multi-use") {
-    return ended({ type: "in-doubt", cause: "sent_before" })
-  }
-  // The user knows about the final verdict and wants to find out whether the server has changed its
-  // mind.
-  const isKnown = consent && stateMachine.state.dead !== null
-  const refusal = sends > 0 && !isKnown ? await refusalOf(pair, courier, endpoint) : null
-  if (refusal !== null) return ended({ type: "rejected", cause: refusal })
-  let request
-  try {
-    const { refreshToken, terms } = stateMachine.refreshSecret(pair)
-    request = await endpoint.prepare(refreshToken, terms)
-  } catch (error) {
-    return ended({ type: "unsent", cause: causeOfPreparing(error) })
-  }
-  // A leader may have told this member about a newer pair or another login meanwhile.
-  if (isOver(pair, options)) return ended({ type: "unsent", cause: "not_claimed" })
-  const key = { ...first, attempt: courier.latest(first) + 1 }
-  const startedAt = server.read()
-  const carried = await courier.send(key, request)
-  let exchange = null
-  if (carried.type === "answered") exchange = carried.exchange
-  else {
-    // The courier may have died after it recorded the answer.
-    exchange = resultBuilder.answerOf(key)
-    if (exchange === null) return ended(carried)
-  }
-  const outcome = await endpoint.interpret(exchange)
-  if (outcome.type === "granted") {
-    if (isOtherAccount(pair, outcome.tokens))
-      return ended({ type: "rejected", cause: "wrong_identity" })
-    const timed = { exchange, startedAt }
-    return { end: null, result: resultBuilder.result(pair, timed, outcome.tokens, key, sends > 0) }
-  }
-  const { cause } = outcome
-  if (outcome.type !== "retry-later") return ended({ type: offlineEndOf(outcome), cause })
-  if (outcome.maybeSpent) return ended({ type: "in-doubt", cause })
-  return ended({ type: "retry-later", cause, ...waitInLog(outcome, server.nowMs()) })
-}
+const ended = (end: OfflineEnd): OfflineResult => ({ end, result: null })
 
-/** Returns why the server has refused this refresh token. Null if the journal has no refusal. */
-async function refusalOf(
-  pair: TokenPair,
-  courier: Courier,
-  endpoint: TokenEndpoint,
-): Promise<CauseCode | null> {
-  for (const { key, exchange } of courier.kept()) {
-    if (key.parent !== pair.lineage || key.generation !== pair.generation) continue
+export class OfflineSender {
+  readonly #options: SenderOptions
+  readonly #resultBuilder: ResultBuilder
+
+  constructor(options: SenderOptions, resultBuilder: ResultBuilder) {
+    this.#options = options
+    this.#resultBuilder = resultBuilder
+  }
+
+  /** Sends the pair's refresh token. Rejects only if the journal or the keys fail. */
+  async send(pair: TokenPair, permission: Permission): Promise<OfflineResult> {
+    const endpoint = this.#options.endpoint()
+    if (endpoint === null) return ended({ type: "unsent", cause: "no_provider" })
+    return sendIfAllowed(this.#options, {
+      ...permission,
+      endpoint,
+      pair,
+      turn: null,
+      // Without the lock, every request is for the login's first API.
+      isSameRequest: true,
+      prepare: () => {
+        const { refreshToken, terms } = this.#options.stateMachine.refreshSecret(pair)
+        return endpoint.prepare(refreshToken, terms)
+      },
+      send: (request, { sends }) => this.#sendWithCourier(pair, endpoint, request, sends !== 0),
+      refuse: (refusal, history) => this.#refused(pair, refusal, history),
+    })
+  }
+
+  #refused(pair: TokenPair, refusal: Refusal, { sends }: History): OfflineResult {
+    switch (refusal.type) {
+      case "already-granted": {
+        const { exchange, key, outcome } = refusal.response
+        return this.#resultOf(pair, key, { exchange, startedAt: null }, outcome, sends !== 1)
+      }
+      case "already-rejected":
+        return ended({ type: "rejected", cause: refusal.response.outcome.cause })
+      case "maybe-spent":
+        return ended({ type: "in-doubt", cause: SENT_BEFORE })
+      case "worker-busy":
+        return ended({ type: "unsent", cause: "courier_busy" })
+      case "unprepared":
+        return ended({ type: "unsent", cause: refusal.cause })
+      case "paused":
+        return ended({ type: "unsent", cause: GOING_TO_SLEEP })
+      case "superseded":
+      case "needs-lock":
+      case "different-request":
+      case "spent-by-peer":
+        return ended({ type: "unsent", cause: TOO_LATE })
+    }
+  }
+
+  async #sendWithCourier(
+    pair: TokenPair,
+    endpoint: TokenEndpoint,
+    request: RefreshRequest,
+    isRepeated: boolean,
+  ): Promise<OfflineResult> {
+    const { courier, server } = this.#options
+    const key = attemptKey(pair, NO_TURN, courier.latest(attemptKey(pair, NO_TURN, 1)) + 1)
+    const startedAt = server.read()
+    const carried = await courier.send(key, request)
+    let exchange = null
+    if (carried.type === "answered") exchange = carried.exchange
+    else {
+      // The courier may have died after it recorded the response.
+      exchange = this.#resultBuilder.answerOf(key)
+      if (exchange === null) return ended(carried)
+    }
     const outcome = await endpoint.interpret(exchange)
-    if (outcome.type === "rejected") return outcome.cause
+    return this.#resultOf(pair, key, { exchange, startedAt }, outcome, isRepeated)
   }
-  return null
-}
 
-/**
- * True if the member has stopped, or if the log has another login, a newer pair, or another pair of
- * the same generation.
- */
-function isOver(
-  { epoch, generation, lineage }: TokenPair,
-  { member, stateMachine }: SenderOptions,
-): boolean {
-  const currentPair = stateMachine.state.pair
-  if (member?.isOver === true || currentPair?.epoch !== epoch) return true
-  return currentPair.generation === generation
-    ? currentPair.lineage !== lineage
-    : currentPair.generation > generation
-}
-
-/** What an answer without tokens means for an attempt without a turn. */
-function offlineEndOf(
-  outcome: Exclude<Outcome, { type: "granted" | "retry-later" }>,
-): Exclude<OfflineEnd["type"], "retry-later"> {
-  return outcome.type === "unspent" ? "unsent" : outcome.type
+  #resultOf(
+    pair: TokenPair,
+    key: AttemptKey,
+    timed: TimedExchange,
+    outcome: Outcome,
+    isRepeated: boolean,
+  ): OfflineResult {
+    if (outcome.type === "granted") {
+      if (isOtherAccount(pair, outcome.tokens))
+        return ended({ type: "rejected", cause: "wrong_identity" })
+      const result = this.#resultBuilder.result(pair, timed, outcome.tokens, key, isRepeated)
+      return { end: null, result }
+    }
+    const { cause, type } = outcome
+    if (type !== "retry-later") return ended({ type: type === "unspent" ? "unsent" : type, cause })
+    if (outcome.maybeSpent) return ended({ type: "in-doubt", cause })
+    return ended({ type, cause, ...waitInLog(outcome, this.#options.server.nowMs()) })
+  }
 }

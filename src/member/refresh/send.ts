@@ -1,29 +1,20 @@
 /**
- * Sends a refresh request under this member's turn. First it checks in the courier's journal what
- * earlier attempts did with the same refresh token, so that the token is not sent twice without
- * need. When to try again is decided by core/refresh/planner/retry-times.ts, and what an answer
- * becomes in the log by result.ts.
+ * Sends a refresh request under this member's turn, and finds out from the courier's journal how a
+ * turn of an earlier run ended. send-gate.ts checks whether the token may be sent, and result.ts
+ * turns the response into a log entry.
  */
 
 import { isSameTarget, termsFor, type TokenTarget } from "../../core/oauth/targets.ts"
 import type {
   CauseCode,
   Exchange,
-  Outcome,
   PreparedRequest,
   ProviderSettings,
 } from "../../core/oauth/types.ts"
 import { FOUND_UNSENT } from "../../core/refresh/planner/retry-times.ts"
-import {
-  loggedSends,
-  secondSend,
-  SENT_BEFORE,
-  UNKNOWN_SENDS,
-} from "../../core/refresh/planner/resend-rules.ts"
+import { secondSend, SENT_BEFORE, UNKNOWN_SENDS } from "../../core/refresh/planner/resend-rules.ts"
 import { isFull } from "../../core/refresh/state/members.ts"
-import { allowsTakeover } from "../../core/oauth/policy.ts"
 import {
-  NO_TURN,
   type AttemptKey,
   type ClusterState,
   type LogEntry,
@@ -32,13 +23,15 @@ import {
 } from "../../core/refresh/types.ts"
 import type { RefreshRequest, SendResult } from "../../core/ports/courier.ts"
 import type { TokenEndpoint } from "../../core/ports/token-endpoint.ts"
+import { type AttemptResult, attemptKey, type ResultBuilder, type SenderOptions } from "./result.ts"
 import {
-  type AttemptResult,
-  causeOfPreparing,
-  attemptKey,
-  type ResultBuilder,
-  type SenderOptions,
-} from "./result.ts"
+  GOING_TO_SLEEP,
+  type History,
+  type Permission,
+  type Refusal,
+  sendIfAllowed,
+  TOO_LATE,
+} from "./send-gate.ts"
 import type { StateMachine } from "../state/state-machine.ts"
 
 export class RefreshSender {
@@ -57,6 +50,7 @@ export class RefreshSender {
   /** The newest pair on the disk. The log may not have committed it yet. */
   #writtenPair: TokenPair | null = null
   #wasSentTwice: Promise<boolean> = Promise.resolve(false)
+  #retryAfterMs: number | null = null
 
   constructor(options: SenderOptions, resultBuilder: ResultBuilder) {
     this.#options = options
@@ -142,6 +136,14 @@ export class RefreshSender {
     return this.#wasSentTwice
   }
 
+  /**
+   * The delay that the server asked for, if it has not processed the last request of a turn in
+   * doubt. The report can't say so, because the doubt about earlier requests remains.
+   */
+  get retryAfterMs(): number | null {
+    return this.#retryAfterMs
+  }
+
   /** See `Courier.sentAgoMs`. */
   sentAgoMs({ number, generation }: Turn): number | null {
     const { pair } = this.#options.stateMachine.state
@@ -187,46 +189,75 @@ export class RefreshSender {
 
   /**
    * Sends the current pair's refresh token under a turn that this member holds and has applied.
-   * Sends it a second time if the turn is in doubt.
-   *
-   * @param consent true if the user accepted that the token may have been sent before. What is
-   *   known about that request still counts.
+   * Sends it again if the turn is in doubt.
    */
-  async send(turn: Turn, consent: boolean): Promise<AttemptResult> {
-    const { stateMachine } = this.#options
-    const currentPair = stateMachine.state.pair
+  async send(turn: Turn, permission: Permission): Promise<AttemptResult> {
+    const { stateMachine, targets } = this.#options
+    const { pair } = stateMachine.state
     const endpoint = this.#options.endpoint()
-    if (currentPair === null || currentPair.generation !== turn.generation || endpoint === null) {
-      return this.checkJournal(turn, "too_late")
+    this.#retryAfterMs = null
+    if (pair === null || pair.generation !== turn.generation || endpoint === null)
+      return this.checkJournal(turn, TOO_LATE)
+    const target = targets.ofTurn(turn.number)
+    return sendIfAllowed(this.#options, {
+      ...permission,
+      endpoint,
+      pair,
+      turn,
+      isSameRequest: target !== undefined && targets.maySend(target),
+      prepare: () => {
+        const prepared = this.#preparedFor(pair, target ?? null)
+        this.#prepared = null
+        return prepared ?? this.#prepare(endpoint, pair, target ?? null)
+      },
+      send: (request) => {
+        const attempt = turn.doubt === null ? 1 : this.#newestAttempt(pair, turn) + 1
+        return this.#sendWithCourier(turn, pair, attemptKey(pair, turn.number, attempt), request)
+      },
+      refuse: (refusal, history) => this.#refused(turn, pair, refusal, history),
+    })
+  }
+
+  #refused(
+    turn: Turn,
+    pair: TokenPair,
+    refusal: Refusal,
+    { unknownOutcomes }: History,
+  ): AttemptResult | Promise<AttemptResult> {
+    const { member, oldDisk, targets } = this.#options
+    const builder = this.#resultBuilder
+    switch (refusal.type) {
+      case "already-granted": {
+        const { exchange, key, outcome } = refusal.response
+        return builder.granted(turn, pair, { exchange, startedAt: null }, outcome, key)
+      }
+      case "already-rejected": {
+        const { exchange, key, outcome } = refusal.response
+        const sentAtMs = builder.sentAtMs({ exchange, startedAt: null })
+        return builder.reportOf(turn, outcome, { sends: builder.sendsOf(key.attempt), sentAtMs })
+      }
+      case "maybe-spent": {
+        // A single lost request may be repeated by the replay policy. For any other history, the
+        // count leaves the decision to the user.
+        const isSingle = turn.doubt === null && unknownOutcomes === 1 && !oldDisk?.holds(pair)
+        const sends = isSingle ? 1 : Math.max(UNKNOWN_SENDS, (turn.doubt?.sends ?? 0) + 1)
+        return builder.doubt(turn, SENT_BEFORE, { sends })
+      }
+      case "worker-busy":
+        return "busy"
+      case "unprepared":
+        return { type: "unsent", cause: refusal.cause }
+      case "paused":
+        return { type: "unsent", cause: GOING_TO_SLEEP }
+      case "spent-by-peer":
+        return { type: "unsent", cause: "spent_elsewhere" }
+      case "superseded":
+      case "needs-lock":
+      case "different-request":
+        return member?.isOver === true || targets.ofTurn(turn.number) === undefined
+          ? { type: "unsent", cause: TOO_LATE }
+          : this.checkJournal(turn, TOO_LATE)
     }
-    const isRepeated = turn.doubt !== null
-    const before = isRepeated
-      ? await this.#answerToNewestAttempt(turn, currentPair, endpoint, consent)
-      : await this.#earlierSends(turn, currentPair, endpoint, consent)
-    if (before !== null) return before
-    const key = attemptKey(
-      currentPair,
-      turn.number,
-      isRepeated ? this.#newestAttempt(currentPair, turn) + 1 : 1,
-    )
-    const target = this.#options.targets.ofTurn(turn.number)
-    if (target === undefined) return { type: "unsent", cause: "too_late" }
-    if (!this.#options.targets.maySend(target)) return this.checkJournal(turn, "too_late")
-    let request
-    try {
-      const prepared = this.#preparedFor(currentPair, target)
-      this.#prepared = null
-      request = await (prepared ?? this.#prepare(endpoint, currentPair, target))
-    } catch (error) {
-      return { type: "unsent", cause: causeOfPreparing(error) }
-    }
-    // Reading the server's metadata takes time. Meanwhile there may have been a logout or another
-    // member's pair.
-    const { state } = stateMachine
-    if (this.#options.member?.isOver === true) return { type: "unsent", cause: "too_late" }
-    if (state.turn?.number !== turn.number || state.pair !== currentPair)
-      return this.checkJournal(turn, "too_late")
-    return this.#sendWithCourier(turn, currentPair, key, request)
   }
 
   async #sendWithCourier(
@@ -255,6 +286,8 @@ export class RefreshSender {
     })
     switch (result.type) {
       case "answered":
+        if (turn.doubt !== null && attempt() === key.attempt)
+          await this.#noteRetryAfter(result.exchange)
         return entryOf(result.exchange)
       case "unsent":
         return result
@@ -270,104 +303,13 @@ export class RefreshSender {
     }
   }
 
-  /**
-   * Checks the newest attempt of a turn in doubt.
-   *
-   * @returns null if the token may be sent again. Otherwise a courier is still at work, or the
-   *   attempt has brought a pair.
-   */
-  async #answerToNewestAttempt(
-    turn: Turn,
-    currentPair: TokenPair,
-    endpoint: TokenEndpoint,
-    consent: boolean,
-  ): Promise<AttemptResult | null> {
-    const { courier } = this.#options
-    const withoutTurn = attemptKey(currentPair, NO_TURN, 1)
-    const sends = courier.sends(withoutTurn)
-    if (sends === null) return "busy"
-    const key = attemptKey(currentPair, turn.number, this.#newestAttempt(currentPair, turn))
-    const [exchange] = this.#resultBuilder.answersOf(key)
-    const outcome = exchange === undefined ? null : await endpoint.interpret(exchange)
-    if (exchange === undefined || outcome?.type !== "granted") {
-      const refusal = await this.#refusalWithoutTurn(turn, currentPair, endpoint)
-      // The journal of a restored profile has two attempts without a turn, or lacks some that the
-      // log knows of. Then only the user may have the token sent again.
-      const logged = turn.doubt?.sends ?? 0
-      const isForgotten = logged > UNKNOWN_SENDS && loggedSends(sends) < logged
-      const isDoubted = isForgotten || courier.latest(withoutTurn) > 1
-      if (refusal !== null || consent || !isDoubted) return refusal
-      return this.#resultBuilder.doubt(turn, SENT_BEFORE, {
-        sends: Math.max(UNKNOWN_SENDS, logged + 1),
-      })
-    }
-    return this.#resultBuilder.granted(
-      turn,
-      currentPair,
-      { exchange, startedAt: null },
-      outcome,
-      key,
-    )
-  }
-
-  /**
-   * While the turn was in doubt, the user may have allowed a request without a quorum. If that one
-   * was refused, the refusal is final.
-   */
-  async #refusalWithoutTurn(
-    turn: Turn,
-    { generation, lineage }: TokenPair,
-    endpoint: TokenEndpoint,
-  ): Promise<AttemptResult | null> {
-    for (const { key, exchange } of this.#options.courier.kept()) {
-      if (key.parent !== lineage || key.generation !== generation || key.turn !== NO_TURN) continue
-      const outcome = await endpoint.interpret(exchange)
-      const sentAtMs = this.#resultBuilder.sentAtMs({ exchange, startedAt: null })
-      if (outcome.type === "rejected")
-        return this.#resultBuilder.reportOf(turn, outcome, { sends: UNKNOWN_SENDS, sentAtMs })
-    }
-    return null
+  async #noteRetryAfter(exchange: Exchange): Promise<void> {
+    const outcome = await this.#options.endpoint()?.interpret(exchange)
+    if (outcome?.type === "retry-later" && !outcome.maybeSpent) this.#retryAfterMs = outcome.delayMs
   }
 
   #newestAttempt(currentPair: TokenPair, turn: Turn): number {
     return this.#options.courier.latest(attemptKey(currentPair, turn.number, 1))
-  }
-
-  /**
-   * Checks what this profile did with the refresh token before it had this turn, under an earlier
-   * turn or without one. For example, the user allowed an attempt without a turn, and its answer
-   * was lost. Without this check, the turn would send the token again.
-   *
-   * @returns null if nothing speaks against sending it.
-   */
-  async #earlierSends(
-    turn: Turn,
-    currentPair: TokenPair,
-    endpoint: TokenEndpoint,
-    consent: boolean,
-  ): Promise<AttemptResult | null> {
-    const { courier, oldDisk, stateMachine } = this.#options
-    const sends = courier.sends(attemptKey(currentPair, NO_TURN, 1))
-    if (sends === null) return "busy"
-    let openSends = sends + (oldDisk?.holds(currentPair) === true ? UNKNOWN_SENDS : 0)
-    if (openSends === 0) return null
-    for (const { key, exchange } of courier.kept()) {
-      if (key.parent !== currentPair.lineage || key.generation !== currentPair.generation) continue
-      const outcome = await endpoint.interpret(exchange)
-      const timed = { exchange, startedAt: null }
-      const sent = {
-        sends: this.#resultBuilder.sendsOf(key.attempt),
-        sentAtMs: this.#resultBuilder.sentAtMs(timed),
-      }
-      if (outcome.type === "granted")
-        return this.#resultBuilder.granted(turn, currentPair, timed, outcome, key)
-      if (outcome.type === "rejected") return this.#resultBuilder.reportOf(turn, outcome, sent)
-      if (!mayHaveUsedToken(outcome)) openSends -= 1
-    }
-    if (openSends === 0 || consent || allowsTakeover(stateMachine.state.provider)) return null
-    return this.#resultBuilder.doubt(turn, SENT_BEFORE, {
-      sends: Math.min(openSends, UNKNOWN_SENDS),
-    })
   }
 
   /**
@@ -378,7 +320,7 @@ export class RefreshSender {
     const { courier, stateMachine } = this.#options
     const currentPair = stateMachine.state.pair
     if (currentPair === null || currentPair.generation !== turn.generation) {
-      return { type: "unsent", cause: "too_late" }
+      return { type: "unsent", cause: TOO_LATE }
     }
     // Begins with the newest attempt. If that one wasn't sent, it says nothing about the one before
     // it.
@@ -419,10 +361,6 @@ export class RefreshSender {
       key.attempt,
     )
   }
-}
-
-function mayHaveUsedToken(outcome: Outcome): boolean {
-  return outcome.type === "in-doubt" || (outcome.type === "retry-later" && outcome.maybeSpent)
 }
 
 // The token endpoint of the provider that the cluster agreed on. It is built again when the

@@ -57,11 +57,6 @@ export interface CheckedStore {
    * restored together with its note. The other members may be able to tell.
    */
   readonly isMoved: boolean
-  /**
-   * True if the note was written since the machine started, so it can't have been restored together
-   * with the store.
-   */
-  readonly isCurrent: boolean
   /** Where the member last listened according to its note. Null if the note doesn't say. */
   readonly notedPort: string | null
 }
@@ -131,7 +126,6 @@ export function checkedStore(
     },
     isRestored,
     isMoved: isAlone && !isRestored && place.isOtherFile && !wasRenamed,
-    isCurrent,
     notedPort: port,
   }
 }
@@ -157,7 +151,6 @@ function isNoteOfWarmUp(text: string): boolean {
 const FIRST_START = {
   isRestored: false,
   isMoved: false,
-  isCurrent: false,
   notedPort: null,
 } as const
 

@@ -160,6 +160,8 @@ test.each([true, false])(
     for (const status of [0, 502]) {
       fail(fleet, status)
       await fleet.takeOver(1)
+      // The takeover itself is retried for two minutes.
+      await fleet.live(3 * MINUTE_MS)
       fail(fleet, null)
       await fleet.live(60 * MINUTE_MS)
     }

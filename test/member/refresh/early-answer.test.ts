@@ -38,7 +38,10 @@ test("a courier's answer that cannot be read fails the attempt, and does not cra
   const resultBuilder = {
     entryOf: () => Promise.reject(new Error("no key")),
   } as unknown as ResultBuilder
-  const attempt = new RefreshSender(options, resultBuilder).send(turn as never, false)
+  const attempt = new RefreshSender(options, resultBuilder).send(turn as never, {
+    hasConsent: false,
+    isPaused: () => false,
+  })
 
   await expect(attempt).rejects.toThrow("no key")
   expect(unhandled).toEqual([])

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest"
 
 import type { ResultBuilder, SenderOptions } from "../../../src/member/refresh/result.ts"
-import { sendOffline } from "../../../src/member/refresh/send-offline.ts"
+import { OfflineSender } from "../../../src/member/refresh/send-offline.ts"
 import { RefreshSender } from "../../../src/member/refresh/send.ts"
 
 test("a member that is closed, removed or restored while its request is being prepared sends nothing", async () => {
@@ -35,9 +35,15 @@ test("a member that is closed, removed or restored while its request is being pr
   } as unknown as SenderOptions
   const resultBuilder = {} as ResultBuilder
 
-  const underTurn = await new RefreshSender(options, resultBuilder).send(turn as never, false)
+  const underTurn = await new RefreshSender(options, resultBuilder).send(turn as never, {
+    hasConsent: false,
+    isPaused: () => false,
+  })
   member.isOver = false
-  const alone = await sendOffline(options, resultBuilder, pair as never, true)
+  const alone = await new OfflineSender(options, resultBuilder).send(pair as never, {
+    hasConsent: true,
+    isPaused: () => false,
+  })
 
   expect(underTurn).toEqual({ type: "unsent", cause: "too_late" })
   expect(alone.end?.type).toBe("unsent")

@@ -20,7 +20,7 @@ test("a turn in doubt sends nothing more after a refusal of its token that came 
   const options = {
     self: "a.1",
     stateMachine: {
-      state: { pair, turn, provider: null },
+      state: { pair, turn, provider: null, spenders: [] },
       refreshSecret: () => ({ refreshToken: "token", terms: null }),
     },
     endpoint: () => ({
@@ -47,7 +47,7 @@ test("a turn in doubt sends nothing more after a refusal of its token that came 
   } as unknown as SenderOptions
 
   const sender = new RefreshSender(options, new ResultBuilder(options))
-  const end = await sender.send(turn as never, true)
+  const end = await sender.send(turn as never, { hasConsent: true, isPaused: () => false })
 
   expect(end).toMatchObject({ report: { type: "rejected", cause: "invalid_grant" } })
   expect(sent).toEqual([])

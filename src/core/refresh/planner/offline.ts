@@ -1,25 +1,16 @@
 /**
- * Decides how a member refreshes while it hears no leader. It asks every member that it can reach
- * for a newer token pair. It sends the refresh token without a turn only if no other member can be
- * sending it, or if the user accepted what that may cost. `planner.ts` decides whether a recorded
- * pair is used meanwhile, and which pairs are offered to the log afterwards.
+ * Schedules the refreshes of a member that hears no leader. It asks every member that it can reach
+ * for a newer token pair, and plans a local refresh if `may-send.ts` could allow one. `planner.ts`
+ * decides whether a recorded pair is used meanwhile, and which pairs are offered to the log later.
  */
 
 import type { Random } from "../../base/random.ts"
 import type { CauseCode, ReplayPolicy } from "../../oauth/types.ts"
 import { expiresAtMs } from "../status/status.ts"
 import type { Instant, Lineage, Report, TokenPair } from "../types.ts"
+import { type Fallback, refreshesLocally } from "./may-send.ts"
 import { HOUR_MS } from "./refusals.ts"
 import { backoffMs } from "./retry-times.ts"
-
-/**
- * Whether a member refreshes without the log.
- *
- * - `proof`: only if it is safe.
- * - `eager`: also if it may cost the login, but then only once for each refresh token.
- * - `never`: not even under `multi-use`, where it is always safe.
- */
-export type Fallback = "proof" | "eager" | "never"
 
 /** How an attempt without the log ended if it brought no pair. */
 export type OfflineEnd =
@@ -32,10 +23,7 @@ export type OfflineEnd =
 export type OfflineStep =
   /** Ask every member that can be reached for a newer pair. */
   | { readonly type: "ask" }
-  /**
-   * Send this pair's refresh token. If `consent` is true, it is sent even if it may have been sent
-   * before.
-   */
+  /** Try to send this pair's refresh token. `consent` is true after a takeover. */
   | { readonly type: "spend"; readonly pair: TokenPair; readonly consent: boolean }
   /** `laterMs` is when to ask the members again, which isn't urgent. */
   | { readonly type: "wait"; readonly untilMs: number; readonly laterMs?: number }
@@ -47,6 +35,7 @@ export interface OfflineView {
   readonly pair: TokenPair
   readonly policy: ReplayPolicy | null
   readonly fallback: Fallback
+  readonly hasStandby: boolean
   /** The user insists on a refresh, or the API refused the access token. */
   readonly force: boolean
 }
@@ -87,11 +76,8 @@ export class OfflineRefresh {
   #clientRefusedUntilMs = -Infinity
   /** Refresh tokens that the server refused. This member doesn't send them again. */
   readonly #refused = new Map<Lineage, CauseCode>()
-  /**
-   * Refresh tokens that were sent although this may cost the login. `eager` allows one such request
-   * for each token.
-   */
-  readonly #sentAtRisk = new Set<Lineage>()
+  /** Refresh tokens that a request of this member may have used. */
+  readonly #inDoubt = new Set<Lineage>()
   #isAllowedOnce = false
   #trouble: CauseCode | null = null
 
@@ -180,7 +166,7 @@ export class OfflineRefresh {
     this.#trouble = end?.cause ?? null
     if (end === null) {
       this.#failures = 0
-      this.#sentAtRisk.delete(lineage)
+      this.#inDoubt.delete(lineage)
       return
     }
     this.#failures += 1
@@ -190,9 +176,7 @@ export class OfflineRefresh {
     if (end.type === "retry-later") {
       this.#retry = { notBeforeMs: end.notBeforeMs, latestMs: at.now + end.delayMs }
     }
-    // No request left this machine, so the one risky request that `eager` allows is still
-    // available.
-    if (end.type === "unsent") this.#sentAtRisk.delete(lineage)
+    if (end.type === "in-doubt") this.#inDoubt.add(lineage)
   }
 
   /**
@@ -216,8 +200,7 @@ export class OfflineRefresh {
         : { type: "wait", untilMs: Math.min(spendMs, askMs) }
     }
     const { pair } = view
-    const consent = this.#sendsAtRisk(view)
-    if (consent) this.#sentAtRisk.add(pair.lineage)
+    const consent = this.#isAllowedOnce
     this.#isAllowedOnce = false
     this.#isRefreshing = true
     return { type: "spend", pair, consent }
@@ -225,27 +208,15 @@ export class OfflineRefresh {
 
   /** When this member may refresh alone, on the pacing clock. Infinity if it never may. */
   #spendAtMs(view: OfflineView, at: Instant): number {
-    const { pair, force } = view
+    const { force, hasStandby, pair } = view
     if (this.#refused.has(pair.lineage)) return Infinity
-    if (!this.#sendsAtRisk(view) && !isSafe(view)) return Infinity
+    const policy = view.policy?.type ?? null
+    const isFutile = this.#inDoubt.has(pair.lineage) && policy !== "multi-use"
+    const isAutomatic =
+      refreshesLocally({ fallback: view.fallback, hasStandby, policy }) && !isFutile
+    if (!isAutomatic && !this.#isAllowedOnce) return Infinity
     const margin = Math.min(SEND_BEFORE_END_MS, pair.lifetimeMs / 10)
     const due = force || this.#isAllowedOnce ? -Infinity : expiresAtMs(pair) - margin
     return Math.max(this.fromMs, at.now + (due - at.wall), this.heldUntil(at) ?? -Infinity)
   }
-
-  /**
-   * True if the refresh token may be sent although another member may have used it: the user
-   * accepted that, or the option `fallback` is `eager`.
-   */
-  #sendsAtRisk({ pair, fallback }: OfflineView): boolean {
-    return this.#isAllowedOnce || (fallback === "eager" && !this.#sentAtRisk.has(pair.lineage))
-  }
-}
-
-/**
- * True if a second use is harmless: when several members use the refresh token, each gets a pair
- * that works.
- */
-function isSafe({ policy, fallback }: OfflineView): boolean {
-  return fallback !== "never" && policy?.type === "multi-use"
 }

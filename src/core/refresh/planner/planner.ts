@@ -20,12 +20,14 @@ import {
   isSameVersion,
   type LogEntry,
   type MemberId,
+  NO_TURN,
   type PeerMessage,
+  type Report,
   type TokenPair,
   type TokenVersion,
   type Turn,
 } from "../types.ts"
-import { OfflineRefresh } from "./offline.ts"
+import { type OfflineEnd, OfflineRefresh } from "./offline.ts"
 import { OwnTurn } from "./own-turn.ts"
 import type { DatedTurn } from "./resend-rules.ts"
 import { PairInUse, PendingProposals, UncommittedPairs } from "./uncommitted.ts"
@@ -33,12 +35,14 @@ import { queueRankOf, type RefreshNeed, RefreshNeeds } from "./schedule.ts"
 import { type PlannerView, TurnRequests } from "./request-turn.ts"
 import { RetryTimes } from "./retry-times.ts"
 import type { PlannerEffect, PlannerInput, PlannerOptions } from "./types.ts"
+import { UnusedConsent } from "./unused-consent.ts"
 
 const NO_VERSION: TokenVersion = { epoch: 0, generation: 0 }
 
 export class RefreshPlanner {
   readonly #self: MemberId
   readonly #options: PlannerOptions
+  readonly #consent: UnusedConsent
   readonly #needs: RefreshNeeds
   readonly #own: OwnTurn
   readonly #offline: OfflineRefresh
@@ -60,6 +64,7 @@ export class RefreshPlanner {
   constructor(options: PlannerOptions, state: ClusterState, random: Random, now: number) {
     this.#self = options.self
     this.#options = options
+    this.#consent = new UnusedConsent(random)
     this.#own = new OwnTurn(options.self, random)
     this.#offline = new OfflineRefresh(random, now)
     this.#pendingProposals = new PendingProposals(random)
@@ -103,6 +108,10 @@ export class RefreshPlanner {
    */
   get needsLeader(): boolean {
     return this.#needsLeader
+  }
+
+  get hasLeader(): boolean {
+    return this.#leader !== null
   }
 
   /** True if a refresh is needed and hasn't happened yet. */
@@ -177,7 +186,7 @@ export class RefreshPlanner {
         if (this.#leader === null) this.#offline.leaderChanged(false, at)
         return
       case "consent":
-        return this.#allow()
+        return this.#allow(at)
       case "message":
         return this.#message(input.from, input.message, at)
       case "demand":
@@ -192,9 +201,11 @@ export class RefreshPlanner {
       case "busy":
         return this.#own.busy(input.turn, at)
       case "unsent":
+        this.#consent.notProcessed(null, at)
         return this.#own.unsent(input.turn, input.cause, at)
       case "offline-ended":
         if (input.result !== null) this.#uncommitted.keep(input.result)
+        this.#attemptEnded(input.end, null, at)
         return this.#offline.ended(input.lineage, input.end, at)
       case "refused":
         return this.#offline.refuse(input.lineage, input.cause)
@@ -203,6 +214,11 @@ export class RefreshPlanner {
         // meanwhile.
         if (input.entry.type === "result") this.#uncommitted.keep(input.entry)
         if (input.sentAgoMs != null) this.#retryTimes.sent(input.turn, input.sentAgoMs, at)
+        this.#attemptEnded(
+          input.entry.type === "report" ? input.entry.report : null,
+          input.retryAfterMs ?? null,
+          at,
+        )
         return this.#own.outcome(input.turn, input.entry)
       case "found-pairs":
         for (const result of input.results) this.#uncommitted.keep(result)
@@ -215,6 +231,14 @@ export class RefreshPlanner {
       case "wake":
         return
     }
+  }
+
+  /** @param end null if the attempt brought a pair. */
+  #attemptEnded(end: OfflineEnd | Report | null, retryAfterMs: number | null, at: Instant): void {
+    const delayMs = end?.type === "retry-later" ? end.delayMs : retryAfterMs
+    const isUnused = delayMs !== null || end?.type === "unsent" || end?.type === "unspent"
+    if (isUnused) this.#consent.notProcessed(delayMs, at)
+    else this.#consent.processed()
   }
 
   #applied(input: Extract<PlannerInput, { type: "applied" }>, at: Instant): void {
@@ -252,6 +276,7 @@ export class RefreshPlanner {
     const pair = this.#state.pair
     this.#pendingProposals.clear()
     this.#isAllowedOnce = false
+    this.#consent.withdraw()
     this.#needs.currentPairChanged(pair)
     this.#turnRequests.currentPairChanged()
     this.#uncommitted.prune(this.#state)
@@ -269,7 +294,7 @@ export class RefreshPlanner {
    * The user allows a takeover. This member uses its own turn again, replaces the turn of another
    * member, or refreshes without the log.
    */
-  #allow(): void {
+  #allow(at: Instant): void {
     const pair = this.uncommittedPair ?? this.#state.pair
     if (pair === null) return
     // The server has refused this refresh token for good, and the user wants it sent once more. The
@@ -281,6 +306,7 @@ export class RefreshPlanner {
       return
     }
     this.#needs.want(pair, true)
+    this.#consent.given(at)
     if (this.#own.allow()) return
     if (this.#leader === null) this.#offline.allow()
     else this.#isAllowedOnce = true
@@ -299,7 +325,7 @@ export class RefreshPlanner {
         if (from === this.#leader) this.#turnRequests.turnOffered(message)
         return
       case "ask": {
-        const answer = this.#pairInUse.answerTo(this.#state, message)
+        const answer = this.#pairInUse.answerTo(this.#state, message, this.#uncommitted)
         if (answer !== null) this.#effects.push({ type: "send", to: from, message: answer })
         return
       }
@@ -324,6 +350,7 @@ export class RefreshPlanner {
     this.#choosePair(at)
     this.#planKeys(at)
     this.#planHybridKey(at)
+    this.#planConsent(at)
     this.#planOwnTurn(at)
     this.#planFoundPairs(at)
     this.#planVouch(at)
@@ -341,10 +368,23 @@ export class RefreshPlanner {
   #choosePair(at: Instant): void {
     const currentPair = this.#state.pair
     const aloneAtMs = this.#offline.fromMs
+    const before = this.uncommittedPair
     this.#pairInUse.update(currentPair, this.#uncommitted, aloneAtMs <= at.now)
+    if (this.uncommittedPair !== before) this.#consent.withdraw()
     if (aloneAtMs > at.now && this.#uncommitted.successorOf(currentPair) !== null)
       this.#wakeAt(aloneAtMs)
     this.#needs.newestPairChanged(this.uncommittedPair ?? currentPair)
+  }
+
+  /** Repeats a takeover that has not used the token. It replaces no turn of another member. */
+  #planConsent(at: Instant): void {
+    const { turn } = this.#state
+    const ownTurn = turn?.holder === this.#self ? turn.number : null
+    const retryAtMs = this.#consent.retryAtMs(ownTurn, at)
+    if (retryAtMs === null) return
+    if (retryAtMs > at.now) this.#wakeAt(retryAtMs)
+    else if (!this.#own.allow() && this.#consent.wasLocal && this.#leader === null)
+      this.#offline.allow()
   }
 
   #planOffline(at: Instant): void {
@@ -353,13 +393,13 @@ export class RefreshPlanner {
     const { need } = this.#needs
     const hopeless = dead !== null || refused !== null
     if (newest === null || need === null || hopeless) return
-    const { fallback: wanted, hasStandby } = this.#options
-    const fallback = wanted === "eager" && hasStandby?.() === true ? "proof" : wanted
+    const { fallback } = this.#options
+    const hasStandby = fallback === "eager" && this.#options.hasStandby?.() === true
     const policy = provider?.settings.replayPolicy ?? null
     // Without the log, a refresh only brings the token for the login's first target. So a need for
     // another target is no reason to hurry.
     const force = need.force && !need.isForOther
-    const step = this.#offline.next({ pair: newest, policy, fallback, force }, at)
+    const step = this.#offline.next({ pair: newest, policy, fallback, force, hasStandby }, at)
     switch (step?.type) {
       case undefined:
         return
@@ -372,6 +412,7 @@ export class RefreshPlanner {
         return this.#planOffline(at)
       }
       case "spend":
+        this.#consent.attemptBegins(NO_TURN, step.consent)
         this.#effects.push({ type: "spend-offline", pair: step.pair, consent: step.consent })
         return
       case "wait":
@@ -443,6 +484,9 @@ export class RefreshPlanner {
       case undefined:
         return
       case "spend":
+        this.#consent.attemptBegins(step.turn.number, step.consent)
+        this.#effects.push(step)
+        return
       case "judge":
         this.#effects.push(step)
         return

@@ -18,7 +18,8 @@ import type {
   TurnNumber,
   EntryOf,
 } from "../types.ts"
-import type { Fallback, OfflineEnd } from "./offline.ts"
+import type { Fallback } from "./may-send.ts"
+import type { OfflineEnd } from "./offline.ts"
 import type { LastResort } from "./resend-rules.ts"
 import type { QueueRank } from "./schedule.ts"
 
@@ -73,6 +74,11 @@ export type PlannerInput =
        * @defaultValue null
        */
       readonly sentAgoMs?: number | null | undefined
+      /**
+       * The delay that the server asked for, if it didn't process this request of a turn in doubt.
+       * @defaultValue null
+       */
+      readonly retryAfterMs?: number | null | undefined
     }
   /**
    * A request of this member's turn was not sent. It was the first one, or another one of a turn in

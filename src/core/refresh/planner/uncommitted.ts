@@ -125,14 +125,14 @@ export class PairInUse {
   }
 
   /**
-   * Returns the answer to a member that can't reach a leader and has the pair `asked`. It contains
-   * a newer pair. Returns null if this member has none.
+   * Returns the answer to a member that has the pair `asked` and wants to refresh it. It contains a
+   * newer pair, even one that callers don't get yet. Returns null if this member has none.
    */
-  answerTo(state: ClusterState, asked: TokenVersion): PeerMessage | null {
+  answerTo(state: ClusterState, asked: TokenVersion, chain: UncommittedPairs): PeerMessage | null {
     const { pair, proof } = state
     const currentPair: ResultEntry | null =
       pair === null || proof === null ? null : { type: "result", pair, ...proof }
-    const result = this.#inUse ?? currentPair
+    const result = this.#inUse ?? chain.successorsOf(pair).at(-1) ?? currentPair
     const newer = result?.pair.epoch === asked.epoch && result.pair.generation > asked.generation
     return newer ? { type: "show", result } : null
   }

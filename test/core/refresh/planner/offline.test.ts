@@ -13,6 +13,7 @@ const STRICT: OfflineView = {
   pair: PAIR,
   policy: { type: "strict" },
   fallback: "proof",
+  hasStandby: false,
   force: false,
 }
 const MULTI: OfflineView = { ...STRICT, policy: { type: "multi-use" } }
@@ -213,7 +214,7 @@ describe("a member that is alone and has consent", () => {
     const mine = alone()
 
     expect(spends(mine, EAGER, ENDS - 60_001)).toBe(false)
-    expect(nextStep(mine, EAGER, ENDS - 60_000)).toMatchObject({ type: "spend", consent: true })
+    expect(nextStep(mine, EAGER, ENDS - 60_000)).toMatchObject({ type: "spend", consent: false })
     mine.ended(PAIR.lineage, { type: "in-doubt", cause: "TIMEOUT" }, at(ENDS))
     expect(spends(mine, urgent(EAGER), ENDS + 90_000)).toBe(false)
     expect(spends(mine, { ...EAGER, pair: pair(2) }, ENDS + 90_000)).toBe(true)

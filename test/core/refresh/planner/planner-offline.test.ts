@@ -138,7 +138,7 @@ describe("a member that hears no leader and needs a pair", () => {
   test("a member that is alone refreshes once under strict if set to eager, and never if set to never", () => {
     const eager = memberAlone(STRICT, { fallback: "eager" })
 
-    expect(eager.demand(true)).toEqual([...ASKS_PEERS, spendEffect(1, true)])
+    expect(eager.demand(true)).toEqual([...ASKS_PEERS, spendEffect(1, false)])
     expect(memberAlone(MULTI, { fallback: "never" }).demand(true)).toEqual(ASKS_PEERS)
   })
 

@@ -180,12 +180,12 @@ describe("a peer that asks for a newer pair", () => {
     const ahead = new PairInUse()
     const currentPair = state(LOGIN, { ...link(2), turn: 7 })
 
-    expect(ahead.answerTo(currentPair, asked(1))).toEqual({
+    expect(ahead.answerTo(currentPair, asked(1), new UncommittedPairs())).toEqual({
       type: "show",
       result: { ...link(2), turn: 7 },
     })
-    expect(ahead.answerTo(currentPair, asked(2))).toBeNull()
-    expect(ahead.answerTo(currentPair, asked(1, 2))).toBeNull()
+    expect(ahead.answerTo(currentPair, asked(2), new UncommittedPairs())).toBeNull()
+    expect(ahead.answerTo(currentPair, asked(1, 2), new UncommittedPairs())).toBeNull()
   })
 
   test("a peer that asks is shown the pair in use if that is newer than the committed one", () => {
@@ -193,13 +193,18 @@ describe("a peer that asks for a newer pair", () => {
     const chain = chainOf(link(2), link(3))
     ahead.update(HEAD, chain, true)
 
-    expect(ahead.answerTo(state(LOGIN), asked(1))).toEqual({ type: "show", result: link(3) })
+    expect(ahead.answerTo(state(LOGIN), asked(1), new UncommittedPairs())).toEqual({
+      type: "show",
+      result: link(3),
+    })
   })
 
   test("a peer that asks is not shown the pair of a login, which has no signature", () => {
     const ahead = new PairInUse()
 
-    expect(ahead.answerTo(state(LOGIN), asked(0))).toBeNull()
-    expect(ahead.answerTo({ ...state(LOGIN), pair: null }, asked(0))).toBeNull()
+    expect(ahead.answerTo(state(LOGIN), asked(0), new UncommittedPairs())).toBeNull()
+    expect(
+      ahead.answerTo({ ...state(LOGIN), pair: null }, asked(0), new UncommittedPairs()),
+    ).toBeNull()
   })
 })

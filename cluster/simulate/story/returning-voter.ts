@@ -1,0 +1,84 @@
+/**
+ * The sole voter of two devices is away while the other one refreshes without it. Then the voter
+ * returns, can reach the other device, and is asked for a token at once. It must not replay its old
+ * refresh token.
+ */
+
+import { below, between, type Random, seededRandom } from "../../../src/core/base/random.ts"
+import { pick } from "../world/pick.ts"
+import type { SimulatedMember } from "../world/watch.ts"
+import type { World } from "../world/world.ts"
+import { Day, MINUTE_MS, REFRESHED_MS } from "./day.ts"
+
+export const ALL_ABSENCES = [
+  "its application is killed",
+  "its machine loses power",
+  "it sleeps",
+  "its packets are dropped",
+] as const
+type Absence = (typeof ALL_ABSENCES)[number]
+
+/** Each function makes the voter leave, and returns what brings it back. */
+const ABSENCES: Record<Absence, (voter: SimulatedMember, world: World) => () => void> = {
+  "its application is killed": (voter) => (voter.crash(), () => voter.start()),
+  "its machine loses power": (voter) => (voter.crashMachine(), () => voter.start()),
+  "it sleeps": (voter) => (voter.sleep(), () => voter.wake()),
+  "its packets are dropped": (_, { members, network }) => {
+    network.setFaults({ silent: true })
+    network.partition(members.map(({ id }) => [id]))
+    return () => network.heal()
+  },
+}
+
+export interface ReturnPlan {
+  readonly absence: Absence
+  readonly by: "takeover" | "eager"
+  readonly refreshes: number
+  /** The one-way delay between the devices. */
+  readonly delayMs: number
+}
+
+/** @returns what went wrong, or null if nothing did. */
+export async function liveReturningVoter(seed: number): Promise<string | null> {
+  const random = seededRandom(seed)
+  const plan: ReturnPlan = {
+    absence: pick(random, ALL_ABSENCES),
+    by: pick(random, ["takeover", "eager"] as const),
+    refreshes: 1 + below(random, 3),
+    delayMs: pick(random, [2, 2, 50, 600]),
+  }
+  try {
+    await returningVoter(random, plan)
+    return null
+  } catch (error) {
+    return `returning voter ${JSON.stringify(plan)}: ${error instanceof Error ? error.message : String(error)}`
+  }
+}
+
+/** @throws Error if a refresh token is sent twice, or the devices don't share the login again. */
+export async function returningVoter(random: Random, plan: ReturnPlan): Promise<void> {
+  const clock = { skewMs: 0, drift: 0, countsSleep: random() < 0.5 }
+  const fallback = plan.by === "eager" ? "eager" : "proof"
+  const day = new Day(random, { clocks: [clock], fallback, lifetimeSeconds: 3_600 })
+  const { members, network, server } = day.world
+  // A connection takes three round trips.
+  const connectMs = 6 * plan.delayMs
+  network.setFaults({ delayMs: [plan.delayMs, plan.delayMs], noticeMs: [connectMs, connectMs] })
+  await day.begin(1)
+  const [voter, other] = members
+  if (voter === undefined || other === undefined) return
+  const bringBack = ABSENCES[plan.absence](voter, day.world)
+  for (let count = 0; count < plan.refreshes; count += 1) {
+    const { generation } = day.at(other).status()
+    day.use(other)
+    await day.run(MINUTE_MS)
+    if (plan.by === "takeover") await day.ask(other, (one) => one.takeOver(false))
+    const isDone = (): boolean => day.at(other).status().generation > generation
+    await day.until("the other device has refreshed", isDone, REFRESHED_MS)
+  }
+  await day.run(between(random, MINUTE_MS, 90 * MINUTE_MS))
+  bringBack()
+  day.use(voter)
+  await day.endsWell(members)
+  if (server.counts.sentTwice > 0) throw new Error("a refresh token was sent twice")
+}

@@ -1,0 +1,122 @@
+/**
+ * Decides whether a refresh token may be sent. Every refresh request passes {@link maySend}
+ * immediately before it goes to the refresh worker (the courier), with or without the refresh lock.
+ * `member/refresh/send-gate.ts` collects the state.
+ *
+ * The rest of this folder only schedules attempts. A scheduling mistake can delay a refresh, but a
+ * mistake here can replay a refresh token, and the server may then revoke the grant (RFC 9700
+ * §4.14.2). The one decision that is made elsewhere is when a resend is due: `resend-rules.ts`.
+ */
+
+import { toleratesReplay } from "../../oauth/policy.ts"
+import type { ReplayPolicy } from "../../oauth/types.ts"
+
+/**
+ * When a member refreshes without the lock, because it has no quorum.
+ *
+ * - `proof`: only where that is provably safe.
+ * - `eager`: also if another member may use the same token.
+ * - `never`: only with the user's consent.
+ */
+export type Fallback = "proof" | "eager" | "never"
+
+export interface SendState {
+  /** The server's reuse detection. Null if it isn't known, which counts as `strict`. */
+  readonly policy: ReplayPolicy["type"] | null
+  readonly fallback: Fallback
+  /** This device has a standby login, so it needn't risk the shared one. */
+  readonly hasStandby: boolean
+  /**
+   * - `held`: this member holds the committed lock, and this is its first request.
+   * - `resend`: it holds the lock, the outcome of a request is unknown, and a resend is due.
+   * - `none`: it doesn't hold the lock.
+   */
+  readonly lock: "held" | "resend" | "none"
+  /** The user has run `takeover`, and so accepted the risk of one replay. */
+  readonly hasConsent: boolean
+  readonly hasLeader: boolean
+  /** The member still runs, knows of no newer pair or logout, and has not lost its lock. */
+  readonly isCurrent: boolean
+  /** The log says that the server has rejected this token permanently. */
+  readonly isGrantDead: boolean
+  /** The machine is about to sleep, or the pair of a former cluster isn't carried over yet. */
+  readonly isPaused: boolean
+  /** The request names the same API as any earlier one whose outcome is unknown. */
+  readonly isSameRequest: boolean
+  readonly journal: JournalState
+  /**
+   * What the reachable peers know. A quorum of one voter proves nothing about them, and neither
+   * does a missing quorum, so those members ask. For all others this is `nothing-newer`.
+   */
+  readonly peers: "unasked" | "newer-pair" | "nothing-newer"
+}
+
+/** What this member's journal says about earlier requests with the same token. */
+export interface JournalState {
+  /** A refresh worker, possibly of an earlier run, still waits for a response. */
+  readonly isBusy: boolean
+  /** A recorded response that is final for the token. */
+  readonly response: "granted" | "rejected" | null
+  /** How many requests the server may have processed, without a final response. */
+  readonly unknownOutcomes: number
+  /** The disk was restored, so there may have been requests that the journal lacks. */
+  readonly isIncomplete: boolean
+}
+
+export type SendVerdict =
+  | "send"
+  /** Ask the peers for a newer pair, then decide again. */
+  | "ask-peers"
+  | "superseded"
+  | "paused"
+  | "needs-lock"
+  | "worker-busy"
+  | "already-granted"
+  | "already-rejected"
+  | "maybe-spent"
+  | "different-request"
+  | "spent-by-peer"
+
+/** The first rule that applies decides. */
+export function maySend(state: SendState): SendVerdict {
+  const { hasConsent, journal, lock, peers, policy } = state
+
+  // Is this member entitled to send now?
+  if (!state.isCurrent) return "superseded"
+  if (state.isPaused && !hasConsent) return "paused"
+  if (lock === "none" && !mayBypassLock(state)) return "needs-lock"
+
+  // Has this member used the token before?
+  if (journal.isBusy) return "worker-busy"
+  if (journal.response === "granted") return "already-granted"
+  if (journal.response === "rejected" && !retriesDeadGrant(state)) return "already-rejected"
+  // A resend is meant to follow unknown outcomes, but it needs to know all of them.
+  const mayBeSpent = journal.isIncomplete || (lock !== "resend" && journal.unknownOutcomes > 0)
+  if (mayBeSpent && !hasConsent && !toleratesReplay(policy)) return "maybe-spent"
+  if (!state.isSameRequest) return "different-request"
+
+  // Has another member used it? Consent covers a possible replay, not a certain one.
+  if (policy === "multi-use") return "send"
+  if (peers === "unasked") return "ask-peers"
+  return peers === "newer-pair" ? "spent-by-peer" : "send"
+}
+
+function mayBypassLock(state: SendState): boolean {
+  if (retriesDeadGrant(state)) return true
+  return !state.hasLeader && (state.hasConsent || refreshesLocally(state))
+}
+
+/** The log grants no lock for a dead grant, but the user may check whether it is really dead. */
+function retriesDeadGrant({ hasConsent, isGrantDead }: SendState): boolean {
+  return hasConsent && isGrantDead
+}
+
+/** True if a member without a quorum refreshes the shared token without asking the user. */
+export function refreshesLocally({
+  fallback,
+  hasStandby,
+  policy,
+}: Pick<SendState, "fallback" | "hasStandby" | "policy">): boolean {
+  if (fallback === "never") return false
+  return policy === "multi-use" || (fallback === "eager" && !hasStandby)
+}

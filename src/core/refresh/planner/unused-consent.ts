@@ -1,0 +1,85 @@
+/**
+ * The user's consent to a takeover covers one request that the server may process. If an attempt
+ * has certainly not used the token, because the server was busy or unreachable, the consent is kept
+ * for another attempt after a backoff.
+ */
+
+import type { Random } from "../../base/random.ts"
+import { type Instant, NO_TURN, type TurnNumber } from "../types.ts"
+import { HOUR_MS } from "./refusals.ts"
+import { backoffMs } from "./retry-times.ts"
+
+/** The user judged the risk at one moment, so the consent expires. */
+const UNREACHABLE_MS = 120_000
+const SERVER_BUSY_MS = HOUR_MS
+
+interface Consent {
+  /** By the server's time, which goes on during a sleep. */
+  readonly givenMs: number
+  validForMs: number
+  failures: number
+  phase:
+    | { readonly type: "given" }
+    | { readonly type: "in-use"; readonly turn: TurnNumber }
+    | { readonly type: "kept"; readonly turn: TurnNumber; readonly retryAtMs: number }
+}
+
+export class UnusedConsent {
+  readonly #random: Random
+  #consent: Consent | null = null
+
+  constructor(random: Random) {
+    this.#random = random
+  }
+
+  /** True if the last attempt was made without a turn. */
+  get wasLocal(): boolean {
+    return this.#consent?.phase.type === "kept" && this.#consent.phase.turn === NO_TURN
+  }
+
+  given(at: Instant): void {
+    const phase = { type: "given" } as const
+    this.#consent = { givenMs: at.wall, validForMs: UNREACHABLE_MS, failures: 0, phase }
+  }
+
+  withdraw(): void {
+    this.#consent = null
+  }
+
+  /** An attempt without the consent ends it, because that attempt may use the token. */
+  attemptBegins(turn: TurnNumber, hasConsent: boolean): void {
+    if (!hasConsent) this.withdraw()
+    else if (this.#consent !== null) this.#consent.phase = { type: "in-use", turn }
+  }
+
+  /**
+   * The attempt has not used the token.
+   *
+   * @param retryAfterMs the delay that the server asked for. Null if it didn't respond.
+   */
+  notProcessed(retryAfterMs: number | null, at: Instant): void {
+    const consent = this.#consent
+    if (consent?.phase.type !== "in-use") return
+    consent.failures += 1
+    if (retryAfterMs !== null) consent.validForMs = SERVER_BUSY_MS
+    const delayMs = Math.max(retryAfterMs ?? 0, backoffMs(consent.failures, this.#random))
+    consent.phase = { type: "kept", turn: consent.phase.turn, retryAtMs: at.now + delayMs }
+  }
+
+  /** The attempt may have used the token. */
+  processed(): void {
+    if (this.#consent?.phase.type === "in-use") this.withdraw()
+  }
+
+  /**
+   * When the consent applies again, on the pacing clock. Null if none is kept. A new turn needs no
+   * delay, because the log grants it only after the backoff.
+   */
+  retryAtMs(ownTurn: TurnNumber | null, at: Instant): number | null {
+    const consent = this.#consent
+    if (consent?.phase.type !== "kept") return null
+    const { retryAtMs, turn } = consent.phase
+    const delayMs = ownTurn === null || ownTurn === turn ? Math.max(retryAtMs - at.now, 0) : 0
+    return at.wall + delayMs <= consent.givenMs + consent.validForMs ? at.now + delayMs : null
+  }
+}

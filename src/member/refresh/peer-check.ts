@@ -1,0 +1,207 @@
+/**
+ * Asks the peers for a newer token pair before a refresh that no quorum of several members covers.
+ * A peer may have refreshed without the log, by `takeover` or `fallback: "eager"`, and a sole voter
+ * commits its lock without hearing from that peer.
+ *
+ * A peer answers `ask` only if it has a newer pair, but always answers `survey`. Messages arrive in
+ * order, so the answer to `survey` shows that the answer to `ask` isn't outstanding.
+ */
+
+import { attempt } from "../../core/base/errors.ts"
+import type { WireMessage } from "../../core/ports/transport.ts"
+import type { SendState } from "../../core/refresh/planner/may-send.ts"
+import { isFull } from "../../core/refresh/state/members.ts"
+import { isSameVersion, type MemberId, type TokenVersion } from "../../core/refresh/types.ts"
+import type { LogParts } from "../raft/replicated-log.ts"
+import type { MemberContext } from "../types.ts"
+
+export type PeerCheckOptions = Pick<MemberContext, "clock" | "self" | "storage" | "transport"> &
+  Pick<LogParts, "peers" | "runner" | "stateMachine">
+
+/** Proof that the peers were asked. A sleep voids it. */
+export interface Inquiry {
+  readonly sleeps: number
+}
+
+interface OpenInquiry {
+  readonly pair: TokenVersion
+  readonly unanswered: Set<MemberId>
+  /** Restarts the timeout. */
+  readonly extend: () => void
+  readonly finish: () => void
+}
+
+const WAIT_MS_MIN = 1_000
+const WAIT_MS_MAX = 10_000
+/** Connecting and asking take about this many round trips. */
+const ROUND_TRIPS = 8
+/** A smaller change of the wait is worth neither a second measurement nor a write. */
+const CHANGE_MS_MIN = 500
+
+export class PeerCheck {
+  readonly #options: PeerCheckOptions
+  readonly #open = new Set<OpenInquiry>()
+  /** When each peer got the oldest question that it hasn't answered. */
+  readonly #askedAtMs = new Map<MemberId, number>()
+  /** The newest pair that each peer has shown, and when. It stays if the peer disconnects. */
+  readonly #shown = new Map<MemberId, TokenVersion & { readonly atMs: number }>()
+  readonly #unconfirmedMs = new Map<MemberId, number>()
+  #sleeps = 0
+  /** The pair of the first inquiry since the start or the last sleep. */
+  #firstPair: TokenVersion | null = null
+  #waitMs: number
+  #savedWaitMs: number
+
+  constructor(options: PeerCheckOptions) {
+    this.#options = options
+    const saved = Number(Buffer.from(options.storage.readBlob("peer-wait") ?? []).toString())
+    this.#waitMs = this.#savedWaitMs = boundedWaitMs(saved || 0)
+  }
+
+  /** @param inquiry the result of {@link PeerCheck.ask} for this attempt, if there is one. */
+  knowledge(pair: TokenVersion, hasLock: boolean, inquiry: Inquiry | null): SendState["peers"] {
+    const hasNewer = this.#hasNewerThan(pair)
+    if (inquiry?.sleeps === this.#sleeps) return hasNewer ? "newer-pair" : "nothing-newer"
+    const isCovered = hasLock && !this.#options.runner.decidesAlone && !hasNewer
+    return isCovered || this.#fullPeers().length === 0 ? "nothing-newer" : "unasked"
+  }
+
+  /**
+   * Resolves when all peers have answered and any newer pair is in the log, or after the timeout.
+   * Until its first refresh after a start or a sleep, a sole voter also waits for peers to connect.
+   */
+  ask(pair: TokenVersion, limitMs: number): Promise<Inquiry> {
+    const { clock, peers, runner, transport } = this.#options
+    const inquiry = { sleeps: this.#sleeps }
+    const limitAtMs = clock.nowMs() + Math.min(limitMs, 2 * WAIT_MS_MAX)
+    this.#firstPair ??= pair
+    const awaitsAbsent = runner.decidesAlone && isSameVersion(this.#firstPair, pair)
+    const asked = this.#fullPeers().filter((id) => awaitsAbsent || peers.isConnected(id))
+    return new Promise((resolve) => {
+      let cancel = (): void => {}
+      const open: OpenInquiry = {
+        pair,
+        unanswered: new Set(asked),
+        extend: () => {
+          cancel()
+          cancel = clock.timer(Math.min(clock.nowMs() + this.#waitMs, limitAtMs), open.finish)
+        },
+        finish: () => {
+          cancel()
+          this.#open.delete(open)
+          resolve(inquiry)
+        },
+      }
+      if (asked.length === 0) return open.finish()
+      this.#open.add(open)
+      open.extend()
+      for (const id of asked) if (peers.isConnected(id)) this.#send(id, pair)
+      if (asked.some((id) => !peers.isConnected(id))) transport.kick()
+    })
+  }
+
+  /** A sole voter asks on every new connection, which also measures the link. */
+  connected(id: MemberId): void {
+    const { runner, stateMachine } = this.#options
+    this.#askedAtMs.delete(id)
+    if (!isFull(stateMachine.state, id)) return
+    for (const open of this.#open) {
+      open.unanswered.add(id)
+      open.extend()
+      this.#send(id, open.pair)
+    }
+    const { pair } = stateMachine.state
+    if (this.#open.size === 0 && pair !== null && runner.decidesAlone) this.#send(id, pair)
+  }
+
+  received(from: MemberId, message: WireMessage): void {
+    const { clock, stateMachine } = this.#options
+    if (message.type === "position") this.#answered(from)
+    if (message.type !== "show" || !isFull(stateMachine.state, from)) return
+    if (!stateMachine.verifies(message.result)) return
+    const { epoch, generation } = message.result.pair
+    this.#shown.set(from, { epoch, generation, atMs: clock.nowMs() })
+  }
+
+  /** Called when the log may have another pair. */
+  pairChanged(): void {
+    const { pair: logged } = this.#options.stateMachine.state
+    for (const open of this.#open) {
+      const isReplaced =
+        logged?.epoch !== open.pair.epoch || logged.generation > open.pair.generation
+      if (isReplaced) open.finish()
+    }
+  }
+
+  stop(): void {
+    for (const open of this.#open) open.finish()
+  }
+
+  woke(): void {
+    this.#sleeps += 1
+    this.#firstPair = null
+    this.#askedAtMs.clear()
+  }
+
+  #send(id: MemberId, { epoch, generation }: TokenVersion): void {
+    const { clock, transport } = this.#options
+    if (!this.#askedAtMs.has(id)) this.#askedAtMs.set(id, clock.nowMs())
+    transport.send(id, { type: "ask", epoch, generation })
+    transport.send(id, { type: "survey" })
+  }
+
+  #answered(from: MemberId): void {
+    const askedAtMs = this.#askedAtMs.get(from)
+    if (askedAtMs !== undefined) {
+      this.#askedAtMs.delete(from)
+      // The peer no longer has the pair that it showed earlier.
+      if ((this.#shown.get(from)?.atMs ?? Infinity) < askedAtMs) this.#shown.delete(from)
+      this.#measured(from, this.#options.clock.nowMs() - askedAtMs)
+    }
+    for (const open of this.#open) {
+      if (!open.unanswered.delete(from)) continue
+      // The peer proposes its pair as soon as it hears a leader.
+      if (this.#hasNewerThan(open.pair)) open.extend()
+      else if (open.unanswered.size === 0) open.finish()
+    }
+  }
+
+  /**
+   * One slow response may come from a peer that was asleep, so it only counts if the next one is
+   * slow too. The wait is saved, because a start needs it most.
+   */
+  #measured(id: MemberId, roundTripMs: number): void {
+    const earlierMs = this.#unconfirmedMs.get(id)
+    const { pair } = this.#options.stateMachine.state
+    const waitMs = boundedWaitMs(ROUND_TRIPS * Math.min(roundTripMs, earlierMs ?? Infinity))
+    this.#unconfirmedMs.delete(id)
+    if (earlierMs === undefined && waitMs >= this.#waitMs + CHANGE_MS_MIN && pair !== null) {
+      this.#unconfirmedMs.set(id, roundTripMs)
+      return this.#send(id, pair)
+    }
+    // It shrinks slowly, because another peer may have a slower link.
+    this.#waitMs = boundedWaitMs(Math.max(waitMs, this.#waitMs / 2))
+    if (Math.abs(this.#waitMs - this.#savedWaitMs) < CHANGE_MS_MIN) return
+    this.#savedWaitMs = this.#waitMs
+    // If the disk is full, the next run waits as long as this one did at first.
+    attempt(() => this.#options.storage.writeBlob("peer-wait", Buffer.from(String(this.#waitMs))))
+  }
+
+  #hasNewerThan({ epoch, generation }: TokenVersion): boolean {
+    return this.#fullPeers().some((id) => {
+      const shown = this.#shown.get(id)
+      return shown?.epoch === epoch && shown.generation > generation
+    })
+  }
+
+  #fullPeers(): readonly MemberId[] {
+    const { self, stateMachine } = this.#options
+    return stateMachine.state.members
+      .filter(({ capability, id }) => capability === "full" && id !== self)
+      .map(({ id }) => id)
+  }
+}
+
+function boundedWaitMs(ms: number): number {
+  return Math.round(Math.min(Math.max(ms, WAIT_MS_MIN), WAIT_MS_MAX))
+}

@@ -1,0 +1,188 @@
+/**
+ * The only way from a planned attempt to a request. Collects the state that `maySend` decides on
+ * (core/refresh/planner/may-send.ts), and asks again after everything that takes time.
+ */
+
+import { invariant } from "../../core/base/assert.ts"
+import type { CauseCode, Outcome } from "../../core/oauth/types.ts"
+import type { RecordedAnswer, RefreshRequest } from "../../core/ports/courier.ts"
+import type { TokenEndpoint } from "../../core/ports/token-endpoint.ts"
+import {
+  type JournalState,
+  maySend,
+  type SendState,
+  type SendVerdict,
+} from "../../core/refresh/planner/may-send.ts"
+import { loggedSends, UNKNOWN_SENDS } from "../../core/refresh/planner/resend-rules.ts"
+import { NO_TURN, type TokenPair, type Turn } from "../../core/refresh/types.ts"
+import type { Inquiry } from "./peer-check.ts"
+import { attemptKey, causeOfPreparing, newestFirst, type SenderOptions } from "./result.ts"
+
+/** What the planner and the effect runner know about an attempt. */
+export interface Permission {
+  readonly hasConsent: boolean
+  readonly isPaused: () => boolean
+}
+
+export interface Attempt<Result> extends Permission {
+  readonly pair: TokenPair
+  /** The refresh lock. Null for a local fallback. */
+  readonly turn: Turn | null
+  readonly endpoint: TokenEndpoint
+  readonly isSameRequest: boolean
+  prepare(): Promise<RefreshRequest>
+  /** Called in the same tick as the last decision. */
+  send(request: RefreshRequest, history: History): Promise<Result>
+  refuse(refusal: Refusal, history: History): Result | Promise<Result>
+}
+
+export type Refusal =
+  | { readonly type: Exclude<SendVerdict, "send" | "ask-peers" | `already-${string}`> }
+  | { readonly type: "already-granted"; readonly response: Recorded<"granted"> }
+  | { readonly type: "already-rejected"; readonly response: Recorded<"rejected"> }
+  | { readonly type: "unprepared"; readonly cause: CauseCode }
+
+/** The causes of attempts that were withdrawn, and haven't failed. */
+export const GOING_TO_SLEEP: CauseCode = "going_to_sleep"
+export const TOO_LATE: CauseCode = "too_late"
+
+/** The earlier requests of this member with the same refresh token. */
+export interface History {
+  /** Their number. Null while a courier is at work. */
+  readonly sends: number | null
+  readonly unknownOutcomes: number
+  readonly granted: Recorded<"granted"> | null
+  readonly rejected: Recorded<"rejected"> | null
+}
+
+type Recorded<Type> = RecordedAnswer & { readonly outcome: Extract<Outcome, { type: Type }> }
+
+const NOTHING_SENT: History = { sends: 0, unknownOutcomes: 0, granted: null, rejected: null }
+/** A resend must stay within the grace window, whose margin leaves this much time for peers. */
+const RESEND_ASK_MS_MAX = 1_000
+
+export async function sendIfAllowed<Result>(
+  options: SenderOptions,
+  attempt: Attempt<Result>,
+): Promise<Result> {
+  const { courier, member, peerCheck } = options
+  const { pair } = attempt
+  let history = NOTHING_SENT
+  let inquiry: Inquiry | null = null
+  let request: RefreshRequest | null = null
+  for (;;) {
+    // A member that has stopped may have closed its journal.
+    const sends: number | null =
+      member?.isOver === true ? history.sends : courier.sends(attemptKey(pair, NO_TURN, 1))
+    if (sends !== history.sends) {
+      history = await readHistory(options, attempt, sends)
+      continue
+    }
+    const state: SendState = stateOf(options, attempt, history, inquiry)
+    const verdict = maySend(state)
+    if (verdict === "ask-peers") {
+      const isUrgent: boolean = state.lock === "resend" && state.policy === "grace"
+      inquiry = (await peerCheck?.ask(pair, isUrgent ? RESEND_ASK_MS_MAX : Infinity)) ?? null
+    } else if (verdict !== "send") {
+      return attempt.refuse(refusalOf(verdict, history), history)
+    } else if (request !== null) {
+      return attempt.send(request, history)
+    } else {
+      try {
+        request = await attempt.prepare()
+      } catch (error) {
+        return attempt.refuse({ type: "unprepared", cause: causeOfPreparing(error) }, history)
+      }
+    }
+  }
+}
+
+function refusalOf(
+  type: Exclude<SendVerdict, "send" | "ask-peers">,
+  { granted, rejected }: History,
+): Refusal {
+  if (type !== "already-granted" && type !== "already-rejected") return { type }
+  if (granted !== null) return { type: "already-granted", response: granted }
+  invariant(rejected !== null, "a verdict about a response that the journal lacks")
+  return { type: "already-rejected", response: rejected }
+}
+
+function stateOf<Result>(
+  options: SenderOptions,
+  attempt: Attempt<Result>,
+  history: History,
+  inquiry: Inquiry | null,
+): SendState {
+  const { fallback = "proof", hasStandby, peerCheck, planner, stateMachine } = options
+  const { dead, provider } = stateMachine.state
+  const { hasConsent, isSameRequest, pair, turn } = attempt
+  return {
+    policy: provider?.settings.replayPolicy.type ?? null,
+    fallback,
+    hasStandby: turn === null && hasStandby?.() === true,
+    lock: turn === null ? "none" : turn.doubt === null ? "held" : "resend",
+    hasConsent,
+    hasLeader: planner?.hasLeader === true,
+    isCurrent: isCurrent(options, attempt),
+    isGrantDead: dead != null,
+    isPaused: attempt.isPaused(),
+    isSameRequest,
+    journal: journalState(options, attempt, history),
+    peers: peerCheck?.knowledge(pair, turn !== null, inquiry) ?? "nothing-newer",
+  }
+}
+
+/** Without the lock, the pair may be ahead of the log. */
+function isCurrent(
+  { member, stateMachine }: SenderOptions,
+  { pair, turn }: Pick<Attempt<unknown>, "pair" | "turn">,
+): boolean {
+  const { pair: logged, turn: open } = stateMachine.state
+  if (member?.isOver === true || logged?.epoch !== pair.epoch) return false
+  if (turn !== null) return logged === pair && open?.number === turn.number
+  return logged.generation === pair.generation
+    ? logged.lineage === pair.lineage
+    : logged.generation < pair.generation
+}
+
+function journalState(
+  { courier, oldDisk }: SenderOptions,
+  { pair, turn }: Pick<Attempt<unknown>, "pair" | "turn">,
+  { granted, rejected, sends, unknownOutcomes }: History,
+): JournalState {
+  // A restored journal lacks requests that the log counts, or has the two placeholder attempts that
+  // `OldDisk.mark` adds.
+  const logged = turn?.doubt?.sends ?? 0
+  const lacksRequests = logged > UNKNOWN_SENDS && loggedSends(sends ?? 0) < logged
+  const hasPlaceholders = turn?.doubt != null && courier.latest(attemptKey(pair, NO_TURN, 1)) > 1
+  return {
+    isBusy: sends === null,
+    response: granted?.outcome.type ?? rejected?.outcome.type ?? null,
+    unknownOutcomes,
+    isIncomplete: lacksRequests || hasPlaceholders || oldDisk?.holds(pair) === true,
+  }
+}
+
+async function readHistory(
+  { courier }: SenderOptions,
+  { endpoint, pair }: Pick<Attempt<unknown>, "endpoint" | "pair">,
+  sends: number | null,
+): Promise<History> {
+  let history: History = { ...NOTHING_SENT, sends, unknownOutcomes: sends ?? 0 }
+  if (sends === null) return history
+  const answers = courier.kept(
+    ({ generation, parent }) => parent === pair.lineage && generation === pair.generation,
+  )
+  // If several responses have tokens, only the newest may be valid.
+  for (const answer of answers.toSorted(newestFirst).toReversed()) {
+    const outcome = await endpoint.interpret(answer.exchange)
+    if (outcome.type === "granted") history = { ...history, granted: { ...answer, outcome } }
+    if (outcome.type === "rejected") history = { ...history, rejected: { ...answer, outcome } }
+    if (!isUnknown(outcome)) history = { ...history, unknownOutcomes: history.unknownOutcomes - 1 }
+  }
+  return history
+}
+
+function isUnknown(outcome: Outcome): boolean {
+  return outcome.type === "in-doubt" || (outcome.type === "retry-later" && outcome.maybeSpent)
+}

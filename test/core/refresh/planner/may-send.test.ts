@@ -1,0 +1,118 @@
+import { expect, test } from "vitest"
+
+import {
+  type JournalState,
+  maySend,
+  type SendState,
+  type SendVerdict,
+} from "../../../../src/core/refresh/planner/may-send.ts"
+
+type Change = Partial<Omit<SendState, "journal"> & JournalState>
+
+/** By default: the first request of a lock holder to a strict server. */
+function stateWith(change: Change): SendState {
+  const { isBusy = false, isIncomplete = false, response = null, unknownOutcomes = 0 } = change
+  return {
+    policy: "strict",
+    fallback: "proof",
+    hasStandby: false,
+    lock: "held",
+    hasConsent: false,
+    hasLeader: true,
+    isCurrent: true,
+    isGrantDead: false,
+    isPaused: false,
+    isSameRequest: true,
+    peers: "nothing-newer",
+    ...change,
+    journal: { isBusy, isIncomplete, response, unknownOutcomes },
+  }
+}
+
+const CONSENT = { hasConsent: true } as const
+const NO_QUORUM = { lock: "none", hasLeader: false } as const
+const EAGER = { ...NO_QUORUM, fallback: "eager" } as const
+const MULTI_USE = { ...NO_QUORUM, policy: "multi-use" } as const
+const DEAD = { lock: "none", isGrantDead: true, response: "rejected" } as const
+const RESEND = { lock: "resend", unknownOutcomes: 1 } as const
+
+const TABLE: readonly (readonly [string, Change, SendVerdict])[] = [
+  ["the lock holder", {}, "send"],
+  ["a newer pair, a logout or a lost lock", { isCurrent: false, ...CONSENT }, "superseded"],
+  ["a machine about to sleep", { isPaused: true }, "paused"],
+  ["a takeover just before a sleep", { isPaused: true, ...CONSENT }, "send"],
+
+  ["no quorum", NO_QUORUM, "needs-lock"],
+  ["no quorum, unknown policy", { ...NO_QUORUM, policy: null }, "needs-lock"],
+  ["no quorum, reject", { ...NO_QUORUM, policy: "reject" }, "needs-lock"],
+  ["no quorum, idempotent", { ...NO_QUORUM, policy: "idempotent" }, "needs-lock"],
+  ["no quorum, multi-use", MULTI_USE, "send"],
+  ["no quorum, multi-use, never", { ...MULTI_USE, fallback: "never" }, "needs-lock"],
+  ["no quorum, takeover, never", { ...NO_QUORUM, ...CONSENT, fallback: "never" }, "send"],
+  ["eager", EAGER, "send"],
+  ["eager with a standby login", { ...EAGER, hasStandby: true }, "needs-lock"],
+  ["eager with a standby login, multi-use", { ...EAGER, ...MULTI_USE, hasStandby: true }, "send"],
+  ["eager after the leader is back", { ...EAGER, hasLeader: true }, "needs-lock"],
+  ["a local takeover after the leader is back", { lock: "none", ...CONSENT }, "needs-lock"],
+
+  ["an earlier worker still waits", { isBusy: true, ...CONSENT }, "worker-busy"],
+  ["a recorded pair", { response: "granted", ...CONSENT }, "already-granted"],
+  ["a recorded rejection", { response: "rejected", ...CONSENT }, "already-rejected"],
+  ["a dead grant", DEAD, "needs-lock"],
+  ["a takeover of a dead grant", { ...DEAD, ...CONSENT }, "send"],
+  ["a lost response before this lock", { unknownOutcomes: 1 }, "maybe-spent"],
+  ["a lost response, takeover", { unknownOutcomes: 1, ...CONSENT }, "send"],
+  ["a lost response, reject", { unknownOutcomes: 1, policy: "reject" }, "send"],
+  ["a lost response, grace", { unknownOutcomes: 1, policy: "grace" }, "maybe-spent"],
+  ["a lost response, eager", { ...EAGER, unknownOutcomes: 1 }, "maybe-spent"],
+  ["a resend that is due", RESEND, "send"],
+  ["a resend from a restored disk", { ...RESEND, isIncomplete: true }, "maybe-spent"],
+  ["a restored disk", { isIncomplete: true }, "maybe-spent"],
+  ["a restored disk, takeover", { isIncomplete: true, ...CONSENT }, "send"],
+  ["another API than the lost request's", { isSameRequest: false }, "different-request"],
+
+  ["a sole voter", { peers: "unasked" }, "ask-peers"],
+  ["eager, before it has asked", { ...EAGER, peers: "unasked" }, "ask-peers"],
+  ["a takeover, before it has asked", { ...CONSENT, peers: "unasked" }, "ask-peers"],
+  ["a peer has a newer pair", { peers: "newer-pair" }, "spent-by-peer"],
+  ["a peer has a newer pair, takeover", { peers: "newer-pair", ...CONSENT }, "spent-by-peer"],
+  ["a peer has a newer pair, multi-use", { peers: "newer-pair", policy: "multi-use" }, "send"],
+]
+
+test.each(TABLE)("%s", (_, change, verdict) => {
+  expect(maySend(stateWith(change))).toBe(verdict)
+})
+
+test("without consent or eager, no state lets a token that may be spent reach a server that revokes", () => {
+  const choices = {
+    policy: ["strict", "confirm", "grace", null],
+    fallback: ["proof", "never"],
+    lock: ["held", "resend", "none"],
+    hasLeader: [true, false],
+    isGrantDead: [true, false],
+    peers: ["unasked", "newer-pair", "nothing-newer"],
+    response: ["granted", "rejected", null],
+    unknownOutcomes: [0, 1],
+    isIncomplete: [true, false],
+    isBusy: [true, false],
+  } satisfies { readonly [Name in keyof Change]: readonly Change[Name][] }
+  const changes = Object.entries(choices).reduce<readonly Change[]>(
+    (all, [name, values]) =>
+      all.flatMap((one) => values.map((value) => ({ ...one, [name]: value }))),
+    [{}],
+  )
+
+  const allowed = changes
+    .filter((change) => maySend(stateWith(change)) === "send")
+    .map(({ isBusy, isIncomplete, lock, peers, response, unknownOutcomes }) =>
+      [lock, unknownOutcomes, peers, response, isIncomplete, isBusy].map(String).join(" "),
+    )
+
+  expect(new Set(allowed)).toEqual(
+    new Set([
+      "held 0 nothing-newer null false false",
+      "resend 0 nothing-newer null false false",
+      "resend 1 nothing-newer null false false",
+    ]),
+  )
+})
