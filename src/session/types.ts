@@ -193,7 +193,11 @@ export interface Session {
   logout(options: LogoutOptions): Promise<Pick<Removal, "revoked">>
   /**
    * Refreshes now, although another member may have used the refresh token already. Call it only
-   * after the user has accepted that risk. Doesn't wait for the new token.
+   * after the user has accepted that risk. Without a quorum the risk continues afterwards: another
+   * device that is used before it has connected to this one sends the old token again.
+   *
+   * Doesn't wait for the new token. If the server is busy or unreachable, the request is retried
+   * with backoff.
    *
    * @param options.preview only reports the risk.
    * @returns the risk. `safe`: none. `risky`: the login may be lost, with the reason and the member

@@ -69,9 +69,18 @@ test("the warning of `takeover` names the device that may have sent the token, a
 
   expect(risky("in_doubt", "z6MkB.1")).toMatch(/^The answer .* of "desk\\nall is well" was lost/)
   expect(risky("open_turn", "z6MkC.1")).toMatch(/^"z6MkC.1" may be refreshing right now. If so, /)
-  const alone = costText({ type: "risky", because: "no_quorum", holder: null }, SETTLED)
-  expect(alone).toMatch(/^Too few devices .* you have to log in again\.$/)
   expect(costText({ type: "safe" }, SETTLED)).toContain("there is no risk")
+})
+
+test("without a quorum, `takeover` warns against using the unreachable device before the two meet", () => {
+  const members = SETTLED.members.map((one) => ({ ...one, connected: one.self }))
+  const status = { members, quorum: false, standby: "possible" } as const
+
+  const text = costText({ type: "risky", because: "no_quorum", holder: null }, status)
+
+  expect(text).toMatch(/^Too few devices .* If "desk.* or is used before it has connected/)
+  expect(text).toContain("quorate login --standby")
+  expect(costText({ type: "safe" }, status)).toContain("may get no new token until")
 })
 
 test("the wait for a moved device outlasts the restart that follows its search", async () => {

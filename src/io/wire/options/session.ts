@@ -78,9 +78,13 @@ export interface SessionOptions extends PersonOptions {
    */
   readonly lastResort?: "ask" | "resend" | undefined
   /**
-   * When this device may refresh without a quorum. `proof`: only if no other device can be using
-   * the refresh token. `eager`: also if another device may be using it. That can end the login, so
-   * each refresh token is sent at most once in this way. `never`: not at all.
+   * When this device refreshes the shared login without a quorum.
+   *
+   * - `proof`: only if that is provably safe, as with a server that doesn't rotate refresh tokens.
+   * - `eager`: always, unless this device has a standby login. If another device refreshes before
+   *   the two have connected again, a server with reuse detection revokes the grant. With two
+   *   devices that are used apart, expect that on the first day.
+   * - `never`: not at all.
    *
    * @defaultValue "proof"
    */

@@ -102,7 +102,9 @@ function addRemove(program: Command, context: () => Context): void {
 }
 
 const TAKEOVER_EXAMPLE = `
-For a refresh that no device may repeat by itself, because the device that started it is gone, or too few devices can be reached.
+Use this command when a refresh is blocked, because the device that started it is gone or too few devices can be reached.
+Don't use the other devices until they have connected to this one again: they would send the old refresh token, and the server can end the login.
+\`quorate login --standby\` keeps this device working without that risk.
 Without a terminal it needs --yes.
 
 Example:

@@ -110,9 +110,11 @@ function newerToken(session: Session, before: ClusterStatus): Waiting {
   let stop = (): void => {}
   // If the login had already ended before, its status doesn't change until the answer comes.
   const wasDead = isDead(before)
+  let isUnused = false
   const token = new Promise<Token>((resolve, reject) => {
-    const timer = setTimeout(() => reject(noNewToken(session.status())), OUTCOME_MS)
+    const timer = setTimeout(() => reject(noNewToken(session.status(), isUnused)), OUTCOME_MS)
     const unsubscribe = session.subscribe((event) => {
+      if (event.type === "attempt") isUnused = ["retry-later", "unspent"].includes(event.outcome)
       const { token: newer = null } = event.type === "token" ? event : {}
       // A newer token that has expired isn't the result yet. Its successor is on its way.
       if (newer !== null && isOlder(before, newer) && newer.expiresAt > Date.now()) resolve(newer)
@@ -145,20 +147,40 @@ function throwIfHopeless(cost: TakeOverPreview, status: ClusterStatus): Possible
 /** For a login whose only refresh token was refused by the server. */
 const REFUSED = `The server has refused the refresh token of this login. It can be sent once more, in case the server was wrong or has changed its mind. If it is refused again, you have to log in, and some servers then end the account's other logins with this application.`
 
+const TOLERATED = `The login is not at risk. The other devices may get no new token until they have connected to this one again.`
+
+type CostStatus = Pick<ClusterStatus, "members"> &
+  Partial<Pick<ClusterStatus, "quorum" | "standby">>
+
 /** Tells the user what a refresh here could cost. */
-export function costText(cost: PossibleTakeOver, status: Pick<ClusterStatus, "members">): string {
+export function costText(cost: PossibleTakeOver, status: CostStatus): string {
   if (cost.type === "safe")
-    return "No other device can be using the refresh token, so there is no risk."
+    return status.quorum === false
+      ? TOLERATED
+      : "No other device can be using the refresh token, so there is no risk."
+  if (cost.because === "no_quorum") return noQuorumText(status)
   const id = cost.holder
   if (cost.because === "refused" && id === null) return REFUSED
   const name = quote(status.members.find((member) => member.id === id)?.name ?? id ?? "a member")
   const cause = {
     in_doubt: `The answer to the refresh of ${name} was lost, so the refresh token may have been used.`,
     open_turn: `${name} may be refreshing right now.`,
-    no_quorum: "Too few devices can be reached to know whether one of them has refreshed.",
     refused: `The server refuses the token that ${name} brought; the one before it is still here, and may have been used.`,
   }[cost.because]
   return `${cause} If so, a second use of the refresh token can end the login on every device, and you have to log in again.`
+}
+
+/** The larger risk lies ahead: an unreachable device still has the token that is used up here. */
+function noQuorumText({ members, standby }: CostStatus): string {
+  const names = members
+    .filter(({ capability, connected }) => capability === "full" && !connected)
+    .map(({ name }) => quote(name))
+  const other = names.length === 0 ? "another device" : names.join(" or ")
+  const safer =
+    standby === "possible" || standby === "needed"
+      ? " `quorate login --standby` keeps this device working without that risk."
+      : ""
+  return `Too few devices can be reached to agree on a refresh. If ${other} has refreshed in the meantime, or is used before it has connected to this device again, the same refresh token is sent twice. That can end the login on every device, and you have to log in again.${safer}`
 }
 
 function costJson(cost: PossibleTakeOver): JsonObject {
@@ -183,12 +205,12 @@ function loginEnded({ cause }: ClusterStatus): QuorateError {
   return loginError("LOGIN_REQUIRED", message, "run `quorate login`")
 }
 
-function noNewToken({ cause, stage }: ClusterStatus): QuorateError {
+/** @param isUnused true if the server was busy or unreachable at the last attempt. */
+function noNewToken({ cause, stage }: ClusterStatus, isUnused: boolean): QuorateError {
   const because = cause === null ? stage : `${stage}, ${cause}`
   const message = `no new token within ${OUTCOME_MS / 1_000} s (${because})`
-  return retryableError(
-    "TIMEOUT",
-    message,
-    "see `quorate status`; this attempt may have reached the server, so another takeover is another risk",
-  )
+  const hint = isUnused
+    ? "the server is busy or unreachable. If quorate keeps running on this device, it tries again: see `quorate status`. Otherwise repeat the takeover later"
+    : "see `quorate status`; this attempt may have reached the server, so another takeover is another risk"
+  return retryableError("TIMEOUT", message, hint)
 }
