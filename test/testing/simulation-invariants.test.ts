@@ -13,6 +13,7 @@ import {
   isAlone,
   mayBeAlone,
   neverBack,
+  noAvoidableReplay,
   noCanary,
   noFalseRelogin,
   oneCourier,
@@ -288,4 +289,17 @@ test("the simulator allows a request without a turn only if the policy does, the
 test.each(CASES)("the simulator reports %s, but not the correct counterpart", (_, right, wrong) => {
   expect(right).toBe(null)
   expect(wrong).toEqual(expect.any(String))
+})
+
+test("a replay is avoidable if a peer has had the successor, within reach, for long enough to be asked", () => {
+  const peer = { member: m1, epoch: 1, generation: 3, sinceMs: 0 }
+  const check = (change: Partial<typeof peer>): string | null =>
+    noAvoidableReplay(sentRequest(), [{ ...peer, ...change }], 60_000)
+
+  expect(check({})).toBe("m0 sends 1.2 although it can reach m1, which has 1.3")
+  expect([{ generation: 2 }, { epoch: 2 }, { sinceMs: 59_000 }].map(check)).toEqual([
+    null,
+    null,
+    null,
+  ])
 })
