@@ -9,5 +9,5 @@ export const newInstance = (): null => null
 export class ChaCha20Poly1305 {}
 
 export function digest(): never {
-  throw new Error("Noise was started without `noiseCrypto()`")
+  throw new Error("Noise was started with its default primitives")
 }
