@@ -6,7 +6,7 @@
 import { closeSync, constants, fstatSync, lstatSync, openSync, watch } from "node:fs"
 import { basename, dirname } from "node:path"
 
-import { codeOf } from "../../core/base/errors.ts"
+import { attempt, codeOf } from "../../core/base/errors.ts"
 import { decodeText } from "../../core/oauth/text.ts"
 import { readWithin } from "./read-within.ts"
 
@@ -61,7 +61,8 @@ export function watchFollowed(path: string, changed: () => void): (() => void) |
       // second link in the same folder. Kubernetes updates the file by changing only the second
       // link.
       const isOther = about !== null && about !== name
-      if (isOther && !lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink()) return
+      // An error here, such as `EACCES`, would end the application.
+      if (isOther && attempt(() => lstatSync(path).isSymbolicLink()) !== true) return
       clearTimeout(timer)
       timer = setTimeout(changed, SETTLED_MS).unref()
     })

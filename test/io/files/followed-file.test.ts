@@ -1,10 +1,11 @@
-import { mkdirSync, renameSync, symlinkSync, writeFileSync } from "node:fs"
+import fs, { mkdirSync, renameSync, symlinkSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 
 import { expect, onTestFinished, test, vi } from "vitest"
 
 import { readFollowed, watchFollowed } from "../../../src/io/files/followed-file.ts"
 import { isPosix } from "../../helpers/portable.ts"
+import { replaceIn } from "../machine/imitated.ts"
 import { testDirectory } from "../storage/directory.ts"
 
 test.runIf(isPosix)("a file that Kubernetes renews by turning a link is noticed", async () => {
@@ -26,4 +27,21 @@ test.runIf(isPosix)("a file that Kubernetes renews by turning a link is noticed"
 
   await vi.waitFor(() => expect(changed).toHaveBeenCalled())
   expect(readFollowed(file)).toMatchObject({ text: "..2" })
+})
+
+test("a file that can't be examined when its folder changes doesn't end the application", async () => {
+  const folder = testDirectory()
+  const lstatSync = vi.fn<() => never>(() => {
+    throw Object.assign(new Error("permission denied"), { code: "EACCES" })
+  })
+  const changed = vi.fn<() => void>()
+  const end = watchFollowed(join(folder, "token"), changed)
+  onTestFinished(() => end?.())
+  replaceIn(fs, { lstatSync })
+
+  writeFileSync(join(folder, "other"), "")
+  await vi.waitFor(() => expect(lstatSync).toHaveBeenCalled())
+  writeFileSync(join(folder, "token"), "")
+
+  await vi.waitFor(() => expect(changed).toHaveBeenCalled())
 })
