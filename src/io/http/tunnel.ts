@@ -65,7 +65,9 @@ export function tunnelThrough(proxy: URL, destination: string): Duplex {
 function authorizationOf({ password, username }: URL): Readonly<Record<string, string>> {
   try {
     const login = [username, password].map(decodeURIComponent).join(":")
-    return login === ":" ? {} : { "proxy-authorization": `Basic ${btoa(login)}` }
+    // RFC 7617 §2.1: credentials are encoded as UTF-8.
+    const credentials = Buffer.from(login, "utf8").toString("base64")
+    return login === ":" ? {} : { "proxy-authorization": `Basic ${credentials}` }
   } catch {
     throw errorWithCode("PROXY_INVALID")
   }

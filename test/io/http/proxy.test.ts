@@ -141,6 +141,19 @@ test("a refresh goes through the proxy, which sees neither the request nor the t
   expect(server.received.join("").endsWith(BODY)).toBe(true)
 })
 
+test.each(["grün", "пароль"])("the proxy password %s is sent as UTF-8", async (password) => {
+  const { asked, url } = await proxy(() => "")
+  const through = url.replace("p%40ss", encodeURIComponent(password))
+
+  await sendExchange(post("https://127.0.0.1:1/token"), {
+    claim: () => true,
+    timeoutMs: 5_000,
+    proxy: through,
+  })
+
+  expect(asked).toEqual([`127.0.0.1:1 Basic ${Buffer.from(`me:${password}`).toString("base64")}`])
+})
+
 test.each([
   ["HTTP/1.1 407 Proxy Authentication Required\r\n\r\n", "PROXY_AUTH"],
   ["HTTP/1.1 403 Forbidden\r\n\r\n", "PROXY_REFUSED"],
