@@ -3,6 +3,7 @@
 import { once } from "node:events"
 import { createServer, type ServerResponse } from "node:http"
 import type { AddressInfo } from "node:net"
+import { gzipSync } from "node:zlib"
 
 import { expect, onTestFinished, test, vi } from "vitest"
 
@@ -143,4 +144,17 @@ test("if an answer is cut off after its refresh token, another refresh gets a co
 
   expect((await session.getToken({ mode: "force" })).accessToken).toBe("access-3")
   expect(posted).toEqual(["refresh-1", "refresh-2"])
+})
+
+test.each([
+  ["plain", {}, () => " ".repeat(4_000_000)],
+  ["compressed", { "content-encoding": "gzip" }, () => gzipSync(" ".repeat(20_000_000))],
+])("an oversized %s response is reported as too large, not as lost", async (_, headers, body) => {
+  const { session } = await loginAnsweredBy((response) =>
+    response.writeHead(200, headers).end(body()),
+  )
+
+  await expect(session.getToken({ mode: "force", failFast: true })).rejects.toMatchObject({
+    statusCause: "response_too_large",
+  })
 })

@@ -97,6 +97,7 @@ export async function readDocument(
     const packed = new Uint8Array(await bodyWithin(incoming, bytesMax))
     const coding = incoming.headers["content-encoding"]
     const plain = coding === undefined ? packed : (unpacked(packed, coding, bytesMax) ?? packed)
+    if (plain === "too-large") throw errorWithCode("TOO_LARGE")
     const headers = headersOf(incoming).map(([name, value]): [string, string] => [name, value])
     return new Response(plain.length === 0 ? null : plain, { status, headers })
   } catch (error) {

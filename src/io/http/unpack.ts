@@ -2,23 +2,26 @@
 
 import { brotliDecompressSync, gunzipSync, inflateSync } from "node:zlib"
 
-import { attempt } from "../../core/base/errors.ts"
+import { codeOf } from "../../core/base/errors.ts"
 
 const UNPACK = { gzip: gunzipSync, deflate: inflateSync, br: brotliDecompressSync }
 
 /**
  * @param coding the value of `Content-Encoding`.
  * @param bytesMax the longest result.
- * @returns null if the coding is unknown, if the body isn't compressed that way, or if the result
- *   is too long.
+ * @returns null if the coding is unknown, or if the body isn't compressed that way.
  */
 export function unpacked(
   body: Uint8Array,
   coding: string,
   bytesMax: number,
-): Uint8Array<ArrayBuffer> | null {
+): Uint8Array<ArrayBuffer> | "too-large" | null {
   const name = coding.trim().toLowerCase()
   if (!Object.hasOwn(UNPACK, name)) return null
   const unpack = UNPACK[name as keyof typeof UNPACK]
-  return attempt(() => new Uint8Array(unpack(body, { maxOutputLength: bytesMax })))
+  try {
+    return new Uint8Array(unpack(body, { maxOutputLength: bytesMax }))
+  } catch (error) {
+    return codeOf(error) === "ERR_BUFFER_TOO_LARGE" ? "too-large" : null
+  }
 }

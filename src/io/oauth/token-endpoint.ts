@@ -337,5 +337,7 @@ function decompressed(exchange: Exchange): Exchange {
   const coding = valueOf(response?.headers ?? [], "content-encoding")
   if (response === null || coding === undefined) return exchange
   const body = unpacked(response.body, coding, BODY_BYTES_MAX)
+  if (body === "too-large")
+    return { ...exchange, failure: { phase: "response", code: "BODY_TOO_LARGE" } }
   return body === null ? exchange : { ...exchange, response: { ...response, body } }
 }

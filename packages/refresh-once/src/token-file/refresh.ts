@@ -156,6 +156,12 @@ function errorAfter(outcome: Exclude<Outcome, { type: "granted" | "rejected" }>)
       statusCause: cause,
     })
   }
+  if (cause === "response_too_large") {
+    return new QuorateError("NO_VALID_TOKEN", "retryable", "the token response is too large", {
+      hint: "check the token endpoint; a new login may be needed",
+      statusCause: cause,
+    })
+  }
   const meaning = meaningOfCause(cause)
   if (meaning === null && (outcome.type === "in-doubt" || outcome.maybeSpent))
     return answerLost(cause)

@@ -128,6 +128,7 @@ function granted(
 }
 
 function lossCode(exchange: Exchange, text: string, body: JsonObject | null): string {
+  if (exchange.failure?.code.endsWith("TOO_LARGE") === true) return "response_too_large"
   if (exchange.response?.complete === false) return "body_cut"
   if (text.trim() === "") return "empty_body"
   return body === null ? "not_json" : "no_token"

@@ -236,6 +236,7 @@ const ANSWERS: ReadonlySet<CauseCode> = new Set([
   "http_511",
   "invalid_target",
   "refresh_token_too_long",
+  "response_too_large",
   "wrong_identity",
 ])
 
