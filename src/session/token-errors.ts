@@ -94,6 +94,7 @@ export function loginRequired(status: ClusterStatus): QuorateError {
   })
 }
 
+const TAKEOVER_HINT = "If the login was not used after its files were copied, call `takeOver()`."
 const STANDBY_HINT = "To continue on this device alone, call `login({ standby: true })`."
 
 export function timedOut(status: ClusterStatus): QuorateError {
@@ -107,8 +108,9 @@ export function timedOut(status: ClusterStatus): QuorateError {
   const next = leftMs < 1_000 ? null : `The next attempt begins in ${Math.ceil(leftMs / 1_000)} s.`
   // If the login is about to stop, no later attempt brings a token either.
   const login = action === null && status.stopsAt !== undefined ? "Call `login()`." : null
+  const takeover = status.restoredFrom === undefined ? null : TAKEOVER_HINT
   const standby = status.standby === "possible" || status.standby === "needed" ? STANDBY_HINT : null
-  const advice = [detail && `${detail}.`, action, standby ?? login, next]
+  const advice = [detail && `${detail}.`, action, standby ?? login, takeover, next]
     .filter((text) => text !== null)
     .join(" ")
   return new QuorateError("TIMEOUT", "retryable", message, {
