@@ -24,11 +24,10 @@ import { requestHeaders, wantsProof } from "../../../src/io/http/fetch.ts"
 import { type Header, headersOf, forwardedHeaders } from "../../../src/io/http/headers.ts"
 import { RejectedTokens } from "../../../src/io/http/rejected-tokens.ts"
 import type { Session, Token } from "../../../src/session/types.ts"
+import { headerRewriter, OUTSIDE_PATH, prefixOf } from "./api-addresses.ts"
 import { problem, RequestProblem } from "./problem.ts"
 import { letFinish } from "./request.ts"
 
-/** All of the API's paths can be reached below this one, even those that the gateway has too. */
-const UPSTREAM_PATH = "/upstream"
 /** A body of up to this many bytes is kept for a second attempt. */
 const KEPT_BYTES_MAX = 1_048_576
 /** All requests together may keep this many bytes. */
@@ -80,14 +79,6 @@ export function parseUpstream(text: string): URL {
   throw usageError("USAGE", message)
 }
 
-/**
- * Returns {@link UPSTREAM_PATH} if a client's path begins with it, or nothing. If the gateway has
- * the same path as the API, the client means the API's.
- */
-function prefixOf(asked: string): string {
-  return asked.startsWith(`${UPSTREAM_PATH}/`) ? UPSTREAM_PATH : ""
-}
-
 /** The API's side of a WebSocket. */
 interface JoinedSocket {
   readonly socket: Duplex
@@ -126,6 +117,7 @@ export class Upstream {
    *   `outgoing` in that case.
    */
   async pass(incoming: IncomingMessage, outgoing: ServerResponse, asked: string): Promise<void> {
+    if (asked.startsWith(OUTSIDE_PATH)) throw new RequestProblem(OUTSIDE_UPSTREAM)
     const gone = new AbortController()
     outgoing.once("close", () => gone.abort()).on("timeout", () => outgoing.destroy())
     const { signal } = gone
@@ -149,7 +141,7 @@ export class Upstream {
       const send = (signed: Signed): Promise<IncomingMessage> =>
         this.#send(incoming, asked, signed, Buffer.isBuffer(body) ? body : stream, signal)
       const answer = await this.#signed(send, () => !isStreaming, signal)
-      this.#answer(answer, outgoing, prefixOf(asked))
+      forwardHead(answer, outgoing, headerRewriter(this.#options.url, incoming, asked))
       outgoing.setTimeout(silenceMs)
       await pipeline(answer, outgoing)
     } catch (error) {
@@ -274,30 +266,27 @@ export class Upstream {
     const open = url.protocol === "https:" ? tlsRequest : request
     return open(url, { agent: this.#agent, method, path, headers, signal })
   }
+}
 
-  #answer(answer: IncomingMessage, outgoing: ServerResponse, prefix: string): void {
-    const mayCors = outgoing.hasHeader("access-control-allow-origin")
-    for (const [written, value] of forwardedHeaders(answer)) {
-      const name = written.toLowerCase()
-      // The gateway decides which pages may read the answer.
-      if (mayCors && (name.startsWith("access-control-") || OF_THE_HOST.has(name))) continue
-      outgoing.appendHeader(name, name === "location" ? this.#location(value, prefix) : value)
-    }
-    outgoing.writeHead(answer.statusCode ?? 502)
-  }
+const OUTSIDE_UPSTREAM = problem(
+  "NOT_FOUND",
+  "the API linked to an address that is not below the URL of --upstream",
+  "start the gateway with only the API's origin as --upstream",
+)
 
-  /** Keeps a redirect within the API on the gateway, because only the gateway has the token. */
-  #location(value: string, prefix: string): string {
-    const { url } = this.#options
-    const target = URL.parse(value, url.href)
-    const isWithin = target?.origin === url.origin && target.pathname.startsWith(`${this.#base}/`)
-    if (target === null || !isWithin) return value
-    const path = target.pathname.slice(this.#base.length)
-    // Without a prefix, `//name` would mean another server, and the client might send its secret
-    // there.
-    const before = path.startsWith("//") ? UPSTREAM_PATH : prefix
-    return `${before}${path}${target.search}${target.hash}`
+function forwardHead(
+  answer: IncomingMessage,
+  outgoing: ServerResponse,
+  rewrite: (name: string, value: string) => string,
+): void {
+  const mayCors = outgoing.hasHeader("access-control-allow-origin")
+  for (const [written, value] of forwardedHeaders(answer)) {
+    const name = written.toLowerCase()
+    // The gateway decides which pages may read the response.
+    if (mayCors && (name.startsWith("access-control-") || OF_THE_HOST.has(name))) continue
+    outgoing.appendHeader(name, rewrite(name, value))
   }
+  outgoing.writeHead(answer.statusCode ?? 502)
 }
 
 /**

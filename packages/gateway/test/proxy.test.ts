@@ -188,6 +188,30 @@ test("the gateway's proxy rewrites a redirect within the API to itself, whatever
   }
 })
 
+test("the gateway's proxy rewrites the API's address in every header that a client may follow", async () => {
+  const one = await behind(({ headers }, outgoing) => {
+    const api = `http://${headers.host}`
+    outgoing.setHeader("link", [
+      `<${api}/base/items?page=2,3>; rel="next", </base/v1/token>; rel="last"`,
+      `<https://docs.example/base/x>; rel="help", <${api}/other>; rel="up"`,
+    ])
+    outgoing.setHeader("operation-location", `${api}/base/jobs/1`)
+    outgoing.setHeader("refresh", `5; url=${api}/base/jobs/1`)
+    outgoing.setHeader("content-location", "/base/items/1").end()
+  })
+  const { url } = one.gateway
+
+  const { headers } = await one.ask("/items")
+
+  expect(Object.fromEntries(headers)).toMatchObject({
+    link: `<${url}/items?page=2,3>; rel="next", </upstream/v1/token>; rel="last", <https://docs.example/base/x>; rel="help", <${url}/upstream-outside/>; rel="up"`,
+    "operation-location": `${url}/jobs/1`,
+    refresh: `5; url=${url}/jobs/1`,
+    "content-location": "/items/1",
+  })
+  expect(await (await one.ask("/upstream-outside/")).text()).toContain("--upstream")
+})
+
 test("the gateway's proxy refreshes a refused token once and repeats the request, unless its body was a stream", async () => {
   const refused = new Set<string>()
   const bodies: string[] = []

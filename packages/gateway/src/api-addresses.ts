@@ -1,0 +1,65 @@
+/**
+ * Rewrites the API's addresses in response headers so that they lead to the gateway. A client
+ * follows them with the header that it always sends. At the API itself it would be refused, and
+ * would disclose the gateway's secret.
+ */
+
+import type { IncomingMessage } from "node:http"
+import { TLSSocket } from "node:tls"
+
+/** All of the API's paths can be reached below this one, even those that the gateway has too. */
+const UPSTREAM_PATH = "/upstream"
+/** Replaces addresses at the API's host that `--upstream` doesn't cover. The gateway refuses it. */
+export const OUTSIDE_PATH = "/upstream-outside/"
+/** Paths that the gateway may answer itself. `//name` would even mean another server. */
+const NEEDS_PREFIX =
+  /^\/(?:$|\/|v1\/|oauth\/|\.well-known\/|upstream|metrics|healthz|readyz|dashboard)/
+/** These headers name origins or the resource's identity, and no client follows them. */
+const NOT_FOLLOWED = /^(?:access-control-|content-security-policy|set-cookie|www-authenticate)/
+const ABSOLUTE_URL = /https?:\/\/[^\s<>"',;]+/gi
+
+/** Returns {@link UPSTREAM_PATH} if a client's path begins with it, or else an empty string. */
+export function prefixOf(asked: string): string {
+  return asked.startsWith(`${UPSTREAM_PATH}/`) ? UPSTREAM_PATH : ""
+}
+
+/**
+ * @param api the URL of `--upstream`.
+ * @param asked the path of the client's request.
+ * @returns a function that takes a header's name in lower case, and returns its new value.
+ */
+export function headerRewriter(
+  api: URL,
+  { headers, socket }: IncomingMessage,
+  asked: string,
+): (name: string, value: string) => string {
+  const base = api.pathname.replace(/\/$/, "")
+  const isTls = socket instanceof TLSSocket || headers["x-forwarded-proto"] === "https"
+  const origin = headers.host === undefined ? "" : `http${isTls ? "s" : ""}://${headers.host}`
+
+  /** Returns the gateway's path for a reference. Null if the reference needs no change. */
+  const pathFor = (reference: string, outside: string | null): string | null => {
+    // A relative path resolves in the same way at the gateway as at the API.
+    const target = /^(?:https?:|\/)/i.test(reference) ? URL.parse(reference, api.href) : null
+    // An API behind a load balancer may name itself with the wrong scheme.
+    if (target?.host !== api.host) return null
+    const { hash, pathname, search } = target
+    if (pathname !== base && !pathname.startsWith(`${base}/`)) return outside
+    const path = pathname.slice(base.length) || "/"
+    return `${NEEDS_PREFIX.test(path) ? UPSTREAM_PATH : prefixOf(asked)}${path}${search}${hash}`
+  }
+  // Many clients request a link as it is, so an absolute one has to stay absolute.
+  const linkFor = (reference: string): string => {
+    const path = pathFor(reference, OUTSIDE_PATH)
+    return path === null ? reference : `${reference.startsWith("/") ? "" : origin}${path}`
+  }
+
+  return (name, value) => {
+    // Clients drop `Authorization` when a redirect leads to another origin.
+    if (name === "location") return pathFor(value, null) ?? value
+    if (name === "link") return value.replaceAll(/(?<=<)[^<>]*(?=>)/g, linkFor)
+    if (NOT_FOLLOWED.test(name)) return value
+    const isOneReference = name === "content-location" || /^https?:\S+$/i.test(value)
+    return isOneReference ? linkFor(value) : value.replaceAll(ABSOLUTE_URL, linkFor)
+  }
+}
