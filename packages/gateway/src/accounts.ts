@@ -73,6 +73,11 @@ export class AccountServices {
     this.#measure = isFleet ? accountMetrics(own.metrics.registry, "gateway") : null
   }
 
+  /** True if the gateway's own login is shared with another device. */
+  get hasOtherDevices(): boolean {
+    return this.#ownService.session.status().members.some(({ self }) => !self)
+  }
+
   /**
    * Returns the account's service. It stays open until `request` has closed, and for a while after
    * that.

@@ -12,7 +12,7 @@ import { attempt } from "../../../src/core/base/errors.ts"
 import { loadPart } from "../../../src/core/base/late.ts"
 import { isJsonObject, parseJson } from "../../../src/core/oauth/json.ts"
 import { writeDurably } from "../../../src/io/files/change-file.ts"
-import { ADOPTED, hasNewPrograms } from "../../../src/io/machine/keys/shared-programs.ts"
+import { ADOPTED, hasUntoldPrograms } from "../../../src/io/machine/keys/shared-programs.ts"
 import type { ProfileDirectory } from "../../../src/io/machine/profile.ts"
 import type { Session } from "../../../src/session/types.ts"
 import { namesIn, removeClient } from "./clients.ts"
@@ -128,15 +128,17 @@ export function finishMoves(clients: string, session: Session): () => void {
 }
 
 /**
- * Lets the other devices know that they have to accept the placeholders of this device's programs.
- * They learn it with the next token, so this asks for one.
+ * Tells the other devices which placeholders of this device's programs they have to accept. The
+ * list travels with the next token, so this forces a refresh if it has changed.
+ *
+ * @returns false if the others only learn of the change at this device's next refresh.
  */
-export async function tellOtherDevices(clients: string, session: Session): Promise<void> {
+export async function tellOtherDevices(clients: string, session: Session): Promise<boolean> {
   const { members, stage } = session.status()
-  const canTell = members.some(({ capability, self }) => self && capability === "full")
-  if (!canTell || members.length === 1 || stage === "relogin" || !hasNewPrograms(clients)) return
-  // If there is no token now, they learn it later.
-  await session.getToken({ mode: "force", timeoutMs: TELLING_MS }).catch(() => null)
+  if (members.length === 1 || stage === "relogin" || !hasUntoldPrograms(clients)) return true
+  if (!members.some(({ capability, self }) => self && capability === "full")) return false
+  const token = await session.getToken({ mode: "force", timeoutMs: TELLING_MS }).catch(() => null)
+  return token !== null && token.unmet === undefined
 }
 
 /**

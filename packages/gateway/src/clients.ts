@@ -17,7 +17,12 @@ import {
   placeholderWith,
 } from "../../../src/io/machine/keys/placeholders.ts"
 import { KEY_CHARACTERS, programKeysIn } from "../../../src/io/machine/keys/program-keys.ts"
-import { ADOPTED, othersPlaceholders } from "../../../src/io/machine/keys/shared-programs.ts"
+import {
+  ADOPTED,
+  ENTRIES_MAX,
+  haveOthersPrograms,
+  othersPlaceholders,
+} from "../../../src/io/machine/keys/shared-programs.ts"
 import { isWindows } from "../../../src/io/machine/windows/access.ts"
 
 /** The name of the client that is made at the first start. */
@@ -46,7 +51,7 @@ const LOOK_EVERY_MS = 500
 /**
  * Returns the secret of the client `name`. Makes one if there is none.
  *
- * @throws QuorateError `USAGE` if no client can have this name. `KEY_UNUSABLE`, which names the
+ * @throws QuorateError `USAGE` if no client can have this name, or there are too many. `KEY_UNUSABLE`, which names the
  *   file, if the file can't be used.
  */
 export function secretOf(directory: string, name: string): string {
@@ -56,6 +61,7 @@ export function secretOf(directory: string, name: string): string {
   refuseOtherCase(directory, name, path)
   const secret = randomBytes(SECRET_BYTES).toString("base64url")
   let kept = readKeyFile(path, KEY_CHARACTERS)
+  if (kept === null) refuseBeyondLimit(directory, name)
   try {
     if (kept === null) writeOnce(path, Buffer.from(secret, "latin1"))
   } catch (error) {
@@ -65,6 +71,21 @@ export function secretOf(directory: string, name: string): string {
   }
   return kept === null ? secret : Buffer.from(kept).toString("latin1")
 }
+
+/** The gateway makes its default client by itself, so that one is never refused. */
+function refuseBeyondLimit(directory: string, name: string): void {
+  const names = namesIn(directory)
+  if (name !== DEFAULT_CLIENT && names.length >= CLIENTS_MAX) {
+    const hint = "revoke one that you no longer use: quorate gateway secret NAME --revoke"
+    throw usageError("USAGE", `a gateway can have at most ${CLIENTS_MAX} clients`, hint)
+  }
+  if (isAdopted(name) && names.filter(isAdopted).length >= ENTRIES_MAX) {
+    const message = `a device can adopt at most ${ENTRIES_MAX} programs for one login`
+    throw usageError("USAGE", message, "release one that you no longer use: quorate release FILE")
+  }
+}
+
+const isAdopted = (name: string): boolean => name.startsWith(ADOPTED)
 
 /**
  * Returns a read-only key that is derived from a client's secret. It opens metrics, status and the
@@ -94,6 +115,8 @@ export function removeClient(directory: string, name: string): boolean {
   checkName(name)
   // Compare the exact name first, because the file of `editor` may also open as `Editor`.
   if (!namesIn(directory).includes(name)) return false
+  // On a full disk the client must still be removed.
+  if (isAdopted(name)) attempt(() => writeFileSync(join(directory, RELEASED), "", { mode: 0o600 }))
   rmSync(join(directory, name), { force: true })
   return true
 }
@@ -112,6 +135,11 @@ export function revokeClient(directory: string, name: string): boolean {
       revokePlaceholder(directory, placeholderId(one))
   return removeClient(directory, name)
 }
+
+/** An empty file which says that an adopted program was once released. */
+const RELEASED = ".released"
+/** The files with which `adopt` and `release` record a program begin with this. */
+const OF_PROGRAMS = /^(?:adopted\.|\.program\.|\.move\.|\.released$)/
 
 /** The empty files that name revoked placeholders begin with this. */
 const REVOKED = ".revoked."
@@ -217,6 +245,8 @@ export interface Clients {
   revoke?(client: Client): void
   /** True if this placeholder was revoked. False if it is unknown. */
   wasRevoked?(placeholder: string): boolean
+  /** True if an unknown refresh token may come from a program that was adopted or released. */
+  mayHaveMovedLogins?(shown: string): boolean
 }
 
 /**
@@ -275,6 +305,11 @@ export class ClientFiles implements Clients {
     return this.#isRevoked(placeholderId(placeholder))
   }
 
+  mayHaveMovedLogins(): boolean {
+    const files = attempt(() => readdirSync(this.#directory)) ?? []
+    return files.some((name) => OF_PROGRAMS.test(name)) || haveOthersPrograms(this.#directory)
+  }
+
   #isRevoked(id: string): boolean {
     return existsSync(join(this.#directory, `${REVOKED}${id}`))
   }
@@ -293,22 +328,20 @@ export class ClientFiles implements Clients {
     this.#lookedAtMs = now
     const digests = new Map<string, Buffer>()
     const oldKeys = programKeysIn(this.#directory)
-    this.#shown = namesIn(this.#directory)
-      .slice(0, CLIENTS_MAX)
-      .flatMap((name): (readonly [Buffer, Client])[] => {
-        const secret = readSecret(this.#directory, name)
-        if (secret === null) return []
-        const digest = digestOf(secret)
-        digests.set(name, digest)
-        const owner = name === DEFAULT_CLIENT ? (["act"] as const) : []
-        const program = { name, digest, rights: ONLY_REFRESH, isForHere: name.startsWith(ADOPTED) }
-        return [
-          [digest, { name, digest, rights: ALL_RIGHTS }],
-          [digestOf(derivedFrom(digest, "dashboard")), { name, digest, rights: ONLY_LOOK }],
-          [digestOf(derivedFrom(digest, "owner")), { name, digest, rights: owner }],
-          ...placeholdersWith(secret, oldKeys).map((one) => [digestOf(one), program] as const),
-        ]
-      })
+    this.#shown = namesIn(this.#directory).flatMap((name): (readonly [Buffer, Client])[] => {
+      const secret = readSecret(this.#directory, name)
+      if (secret === null) return []
+      const digest = digestOf(secret)
+      digests.set(name, digest)
+      const owner = name === DEFAULT_CLIENT ? (["act"] as const) : []
+      const program = { name, digest, rights: ONLY_REFRESH, isForHere: isAdopted(name) }
+      return [
+        [digest, { name, digest, rights: ALL_RIGHTS }],
+        [digestOf(derivedFrom(digest, "dashboard")), { name, digest, rights: ONLY_LOOK }],
+        [digestOf(derivedFrom(digest, "owner")), { name, digest, rights: owner }],
+        ...placeholdersWith(secret, oldKeys).map((one) => [digestOf(one), program] as const),
+      ]
+    })
     this.#digests = digests
     this.#hasOthersPlaceholder = othersPlaceholders(this.#directory)
   }

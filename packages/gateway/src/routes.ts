@@ -27,6 +27,7 @@ import {
   NO_CLIENT,
   type Permit,
 } from "./access.ts"
+import { tellOtherDevices } from "./adopted.ts"
 import type { Right } from "./clients.ts"
 import { PROOF_PATH, proofFor, type Successors } from "./gateway-proof.ts"
 import { Dashboard } from "./dashboard/server.ts"
@@ -170,12 +171,20 @@ function addTokenEndpoint(app: Hono<Env>, parts: Parts): void {
     if (permit === null && isRevocation) return jsonAnswer({})
     if (permit === null)
       return answered(
-        isLocal && mayHaveMoved(form, placeholder, guarded) ? LOGIN_HAS_MOVED : UNKNOWN_PLACEHOLDER,
+        isLocal && mayHaveMoved(form, placeholder, parts) ? LOGIN_HAS_MOVED : UNKNOWN_PLACEHOLDER,
       )
     if (isProblem(permit)) return answerProblem(asked, permit)
     asked.set("permit", permit)
     if (isRevocation) {
+      const service = services.openFor(permit, outgoing)
       permit.revoke()
+      // The program must not wait for the refresh that tells the other devices.
+      service
+        .then(
+          ({ clientFiles, session }) =>
+            clientFiles !== null && tellOtherDevices(clientFiles, session),
+        )
+        .catch(() => {})
       return jsonAnswer({})
     }
     const entering = services.openFor(permit, outgoing)
@@ -203,10 +212,12 @@ function addTokenEndpoint(app: Hono<Env>, parts: Parts): void {
 /**
  * True if a program sends a placeholder that is not known here, or the refresh token of a login of
  * its own. rclone does that after a `release`: while it runs it reads the new login from its file,
- * but goes on asking at the gateway.
+ * but goes on asking at the gateway. Where no login can have moved, the token will never work.
  */
-function mayHaveMoved(form: OAuthForm, shown: string, { clients }: Guarded): boolean {
+function mayHaveMoved(form: OAuthForm, shown: string, { guarded, services }: Parts): boolean {
+  const { clients } = guarded
   if (clients.wasRevoked?.(shown) !== false) return false
+  if (clients.mayHaveMovedLogins?.(shown) !== true && !services.hasOtherDevices) return false
   // Don't look for the placeholder again. If it has become known since, its login hasn't ended.
   if (isPlaceholder(shown)) return true
   const isToken = shown !== "" && shown === form["refresh_token"]

@@ -69,7 +69,7 @@ export const UNKNOWN_PLACEHOLDER: OAuthAnswer = refusal(
  * might delete the one that its file has now.
  */
 export const LOGIN_HAS_MOVED: OAuthAnswer = unavailable(
-  "this program's login has moved: start the program again. If that doesn't help, run `quorate adopt FILE` here",
+  "this gateway doesn't know this refresh token. If the program's login has moved, start the program again, or run `quorate adopt FILE` here. If its placeholder is mistyped or revoked, run `quorate gateway secret NAME --refresh-token`",
 )
 
 /**

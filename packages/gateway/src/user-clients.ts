@@ -5,6 +5,7 @@
 
 import { realpathSync } from "node:fs"
 
+import { isPlaceholder } from "../../../src/io/machine/keys/placeholders.ts"
 import { type Client, ClientFiles, type Clients, type KeyPurpose } from "./clients.ts"
 import { clientsOf, userLogins } from "./user-logins.ts"
 
@@ -53,6 +54,13 @@ export class UserClients implements Clients {
 
   wasRevoked(placeholder: string): boolean {
     return this.#all().some((login) => this.#filesOf(login).wasRevoked(placeholder))
+  }
+
+  mayHaveMovedLogins(shown: string): boolean {
+    const logins = this.#all()
+    // Another login may have devices that have not reported their programs yet.
+    if (logins.length > 1 && isPlaceholder(shown)) return true
+    return logins.some((login) => this.#filesOf(login).mayHaveMovedLogins())
   }
 
   #all(): readonly string[] {

@@ -13,7 +13,7 @@ import { UserClients } from "../src/user-clients.ts"
 import { addUserLogin, clientsOf } from "../src/user-logins.ts"
 import { placeholdersWith } from "../../../src/io/machine/keys/placeholders.ts"
 import { programKeyOf, programKeysIn } from "../../../src/io/machine/keys/program-keys.ts"
-import { sharedPrograms } from "../../../src/io/machine/keys/shared-programs.ts"
+import { hasUntoldPrograms, sharedPrograms } from "../../../src/io/machine/keys/shared-programs.ts"
 import { profileDirectory } from "../../../src/io/machine/profile.ts"
 import { directory } from "../../../test/session/profiles.ts"
 import { ownHome } from "../../mcp/test/remote.ts"
@@ -63,7 +63,9 @@ test("a program that logs out or is released can't use its placeholder on any de
   ])
 
   for (const name of ["a", "b"]) revokeClient(one, `adopted.${name}`)
+  expect(hasUntoldPrograms(one)).toBe(true)
   tell(one, other, [one, other])
+  expect(hasUntoldPrograms(one)).toBe(false)
 
   expect([first, second].flatMap((text) => [accepts(one, text), accepts(other, text)])).toEqual([
     false,
@@ -72,6 +74,19 @@ test("a program that logs out or is released can't use its placeholder on any de
     false,
   ])
   expect(placeholderFor(one, "adopted.a")).not.toBe(first)
+})
+
+test.each([
+  ["build-", 256, "at most 256 clients"],
+  ["adopted.", 16, "at most 16 programs"],
+])("one client %s* too many is refused, and no other is locked out", (prefix, limit, message) => {
+  const clients = directory()
+  for (let at = 0; at < limit; at += 1)
+    writeFileSync(join(clients, prefix + at), String(at).padEnd(43, "x"), { mode: 0o600 })
+
+  expect(() => secretOf(clients, `${prefix}more`)).toThrow(message)
+  expect(accepts(clients, secretOf(clients, `${prefix}0`))).toBe(true)
+  expect(accepts(clients, secretOf(clients, "default"))).toBe(true)
 })
 
 test("the user's gateway knows the first program of another login at once", () => {

@@ -103,9 +103,22 @@ test("a placeholder is accepted only at the token endpoint, and no other secret 
   expect(page.status).toBe(403)
 })
 
+test("where no login can have moved, an unknown refresh token gets invalid_grant", async () => {
+  const one = await program()
+  const removed = placeholderFor(one.clients, "old")
+  removeClient(one.clients, "old")
+
+  for (const refresh_token of [removed, one.placeholder.slice(0, -1), "x"]) {
+    const answer = await one.refresh({ refresh_token })
+    expect([answer.status, await answer.json()]).toMatchObject([400, { error: "invalid_grant" }])
+  }
+})
+
 test("a program that was running during `release` has to be started again, and its login hasn't ended", async () => {
   const one = await program()
   const { refresh_token: own } = await one.as.mint()
+  placeholderFor(one.clients, "adopted.rclone")
+  removeClient(one.clients, "adopted.rclone")
 
   const answer = await one.refresh({ refresh_token: own })
 
@@ -113,7 +126,7 @@ test("a program that was running during `release` has to be started again, and i
     503,
     {
       error: "temporarily_unavailable",
-      error_description: expect.stringContaining("start the program again"),
+      error_description: expect.stringMatching(/start the program again.*gateway secret NAME/),
     },
   ])
 })

@@ -23,7 +23,7 @@ export const ADOPTED = "adopted."
 /** The file in the folder of the gateway's clients. */
 const FILE = ".shared"
 /** The most devices, and programs of each, that a token pair names. */
-const ENTRIES_MAX = 16
+export const ENTRIES_MAX = 16
 
 interface Known {
   /** The key of this device. */
@@ -60,10 +60,10 @@ export function haveOthersPrograms(clients: string): boolean {
   return oldKeys.length > 0 || others
 }
 
-/** True if the other devices may not know yet that they have to accept a program of this one. */
-export function hasNewPrograms(clients: string): boolean {
+/** True if this device has adopted, released or revoked a program since it last told the others. */
+export function hasUntoldPrograms(clients: string): boolean {
   const { programs, self } = knownIn(clients)
-  return ownDigests(clients).some((digest) => programs[self]?.includes(digest) !== true)
+  return !isDeepStrictEqual(new Set(ownDigests(clients)), new Set(programs[self]))
 }
 
 /** The digests of the placeholders that the programs of this device have. */
@@ -71,11 +71,13 @@ function ownDigests(clients: string): readonly string[] {
   if (!existsSync(clients)) return []
   const names = attempt(() => readdirSync(clients)) ?? []
   const keys = programKeysIn(clients)
-  return names
+  const placeholders = names
     .filter((name) => name.startsWith(ADOPTED))
     .flatMap((name) => attempt(() => readKeyFile(join(clients, name), KEY_CHARACTERS)) ?? [])
-    .flatMap((secret) => placeholdersWith(secret, keys).map(placeholderDigest))
-    .slice(0, ENTRIES_MAX)
+    .map((secret) => placeholdersWith(secret, keys).map(placeholderDigest))
+  // Each program's current placeholder comes first, so that those of 0.4.0 can't displace it.
+  const current = placeholders.flatMap((digests) => digests.slice(0, 1))
+  return [...current, ...placeholders.flatMap((digests) => digests.slice(1))].slice(0, ENTRIES_MAX)
 }
 
 /** @param self the key of this device. */

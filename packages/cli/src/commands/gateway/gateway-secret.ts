@@ -7,13 +7,20 @@ import {
   revokeClient,
   secretOf,
 } from "../../../../gateway/src/clients.ts"
+import { tellOtherDevices } from "../../../../gateway/src/adopted.ts"
 import { keyedSecret } from "../../../../gateway/src/keyed-clients.ts"
 import { readFleetKeys } from "../../../../../src/io/machine/keys/fleet-secret.ts"
+import { ADOPTED, hasUntoldPrograms } from "../../../../../src/io/machine/keys/shared-programs.ts"
 import { openProfileDirectory } from "../../../../../src/io/machine/profile.ts"
 import type { Context } from "../../context.ts"
 import { usage } from "../../failure.ts"
 import type { FleetSessionOptions } from "../../../../../src/fleet/types.ts"
-import { requireProfile } from "../../with-session.ts"
+import {
+  FIND_DEVICES_MS,
+  requireProfile,
+  waitForWholeState,
+  withSession,
+} from "../../with-session.ts"
 
 interface SecretOptions {
   readonly look?: boolean
@@ -46,6 +53,8 @@ export async function secret(
   const { gatewayClients } = openProfileDirectory(profile)
   if (revoke) {
     if (!revokeClient(gatewayClients, client)) throw usage("there is no such client")
+    if (client.startsWith(ADOPTED) && hasUntoldPrograms(gatewayClients))
+      await tellOfRevocation(context, gatewayClients)
     return output.answer({ client, revoked: true }, `The secret of ${client} no longer works.`)
   }
   const whole = secretOf(gatewayClients, client)
@@ -56,6 +65,18 @@ export async function secret(
       : whole
   output.answer({ client, secret: found }, found)
 }
+
+/** The gateways of the other devices accept an adopted program's placeholder, too. */
+async function tellOfRevocation(context: Context, clients: string): Promise<void> {
+  const isTold = await withSession(context, async (session) => {
+    const isWhole = await waitForWholeState(session, context, FIND_DEVICES_MS)
+    return isWhole && tellOtherDevices(clients, session)
+  }).catch(() => false)
+  if (!isTold) context.output.note(OTHERS_NOT_TOLD)
+}
+
+const OTHERS_NOT_TOLD =
+  "your other devices accept this program until this device has refreshed: quorate token --force"
 
 /** Returns a secret that is derived from the fleet's key, so that every gateway accepts it. */
 async function secretFromFleetKey(

@@ -8,10 +8,12 @@ import { existsSync } from "node:fs"
 import { setTimeout as sleep } from "node:timers/promises"
 
 import { quote, retryableError } from "../../../../../src/core/base/errors.ts"
+import { shellWord } from "../../../../../src/core/base/typed.ts"
 import {
   adoptedPrograms,
   clientForFile,
   removeProgram,
+  tellOtherDevices,
   writeGivenBack,
 } from "../../../../gateway/src/adopted.ts"
 import { ClientFiles, DEFAULT_CLIENT, namesIn } from "../../../../gateway/src/clients.ts"
@@ -71,7 +73,9 @@ export async function release(
   )
   if (typeof found === "object") {
     await newLogin(context, file, found, known?.tokenEndpoint ?? null)
-    await whileNoOtherMoves(context, file, (mover) => finish(mover, clients, file))
+    await whileNoOtherMoves(context, file, (mover, session) =>
+      finish({ file, mover, session }, clients),
+    )
   }
   if (found !== "own" && !hasGatewayUrl(before))
     output.note(`set the program's token URL back to ${known?.tokenEndpoint ?? "its server's"}`)
@@ -102,7 +106,7 @@ async function giveBack(
   const { gatewayClients: clients } = openProfileDirectory(context.profile)
   const found = adoptedLoginIn(clients, file)
   if (found === null) {
-    await finish(mover, clients, file)
+    await finish({ file, mover, session }, clients)
     return "own"
   }
   const { client, login } = found
@@ -132,7 +136,7 @@ async function giveBack(
   writeGivenBack(clients, { file, epoch: session.status().epoch })
   for (const remote of without)
     context.output.note(
-      `[${remote}] had the same login; it needs one of its own: rclone config reconnect ${remote}:`,
+      `[${remote}] had the same login; it needs one of its own: rclone config reconnect ${shellWord(`${remote}:`)}`,
     )
   return "given"
 }
@@ -198,7 +202,7 @@ async function newLogin(
   const how =
     type === undefined
       ? `, at its own token URL ${tokenUrl ?? ""}`
-      : `: rclone config reconnect "${name.slice(1, -1)},token_url='${formerUrl(gateway) ?? ""}':"`
+      : `: rclone config reconnect ${shellWord(`${name.slice(1, -1)},token_url='${formerUrl(gateway) ?? ""}':`)}`
   output.note(`now log in with the program${how}\n(Ctrl-C: it goes on with quorate)`)
   const untilMs = process.stdin.isTTY === true ? Infinity : performance.now() + LOGIN_MS
   while ((textAt(readProgramFile(file).text, at) ?? placeholder) === placeholder) {
@@ -216,8 +220,12 @@ async function newLogin(
  * Forgets a program that has a login of its own, and puts its own token URLs back. After the user
  * has logged in, the file still names the gateway.
  */
-async function finish(mover: Mover, clients: string, file: string): Promise<void> {
+async function finish(
+  { file, mover, session }: Omit<Release, "known">,
+  clients: string,
+): Promise<void> {
   const [at = ""] = textsIn(readProgramFile(file).text)[0] ?? []
   await mover.takeLogin({ file, at, standIn: NO_PLACEHOLDER }, 0, () => withFormerUrls(file))
   removeProgram(clients, clientForFile(file))
+  await tellOtherDevices(clients, session)
 }
