@@ -35,3 +35,8 @@ export function markOfBirth(file: string): string | null {
   const { birthtimeNs } = statSync(file, { bigint: true })
   return process.platform === "linux" && birthtimeNs > 0n ? `born-${birthtimeNs}` : null
 }
+
+/** Returns when the file was created, in epoch ms. Null wherever {@link markOfBirth} is null. */
+export function birthOf(file: string): number | null {
+  return markOfBirth(file) === null ? null : statSync(file).birthtimeMs
+}

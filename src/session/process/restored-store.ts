@@ -18,7 +18,7 @@ import { systemClock } from "../../io/machine/clock.ts"
 import { homeDirectory } from "../../io/machine/home.ts"
 import { type Rendezvous, rendezvous } from "../../io/machine/local-addresses.ts"
 import { defaultProfileDirectory } from "../../io/machine/profile.ts"
-import { markOfBirth, marksOfPlace } from "../../io/machine/store-location.ts"
+import { birthOf, markOfBirth, marksOfPlace } from "../../io/machine/store-location.ts"
 import type { Storage } from "../../core/ports/storage.ts"
 import {
   isOlderThanNote,
@@ -26,6 +26,7 @@ import {
   type StoreProgress,
 } from "../../io/storage/noted-storage.ts"
 import { blobText } from "../profile/blob-text.ts"
+import { newestPair, savedLog } from "../profile/inspect.ts"
 
 /** The prefix of the directory that a warm-up uses as its profile. */
 export const WARM_UP_PREFIX = "quorate-rehearsal-"
@@ -185,14 +186,26 @@ function placeOf(storage: Storage, file: string, self: MemberId) {
   const isElsewhere = before.endsWith(` ${self}`) && !places.some((place) => before.includes(place))
   return {
     isElsewhere,
-    // A new file often gets the number of one that was just deleted. An older release noted only
-    // the number.
-    isOtherFile: birth !== null && before.includes("born-") ? !before.includes(birth) : isElsewhere,
+    // A new file often gets the inode number of one that was just deleted, so its birth counts.
+    isOtherFile:
+      birth !== null && before.includes("born-")
+        ? !before.includes(birth)
+        : isElsewhere && !wasWrittenInPlace(file),
     save(): void {
       if (before !== here) storage.writeBlob("place", Buffer.from(here, "utf8"))
       before = here
     },
   }
+}
+
+/**
+ * Releases before 0.5.0 did not record the file's birth. The original is older than the newest
+ * token in it, whereas a copy is younger.
+ */
+function wasWrittenInPlace(file: string): boolean {
+  const birthMs = birthOf(file)
+  const pair = attempt(() => newestPair(savedLog({ stateDb: file })))
+  return birthMs !== null && pair !== null && birthMs < pair.issuedAtMs
 }
 
 /**

@@ -82,7 +82,7 @@ export function stateOf(persisted: Persisted | null, path: string): ClusterState
   }
 }
 
-function newestPair({ state, entries }: SavedLog): TokenPair | null {
+export function newestPair({ state, entries }: SavedLog): TokenPair | null {
   let pair = state?.pair ?? null
   for (const entry of entries) {
     if (entry?.type === "login" || entry?.type === "result") pair = newerOf(pair, entry.pair)
