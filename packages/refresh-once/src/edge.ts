@@ -9,7 +9,10 @@ import { type Arguments, parseArguments, warnOnce } from "./web-entry.ts"
 export { allSettled as refreshesSettled } from "./store/in-flight.ts"
 
 export function refreshOnce(...args: Arguments): typeof globalThis.fetch {
-  return wrapFetch(edgePlatform(args))
+  const platform = edgePlatform(args)
+  // The promises of a cancelled request never settle in Cloudflare Workers. So calls wait for each
+  // other only through the store, where an abandoned claim is taken over.
+  return (...call) => wrapFetch(platform)(...call)
 }
 
 export async function forget(token: string, options?: RefreshOnceOptions): Promise<void> {

@@ -225,6 +225,36 @@ test("`refreshesSettled` waits until the response of an aborted caller is stored
   expect(sent).toEqual(["r"])
 })
 
+test("`refreshesSettled` includes a refresh that was started just before", async () => {
+  const { instance } = deployment(1_000)
+  const startedAt = Date.now()
+  void instance().refresh()
+
+  await settle(refreshesSettled())
+
+  expect(Date.now() - startedAt).toBeGreaterThanOrEqual(1_000)
+})
+
+test("in an edge runtime, a cancelled request blocks neither a later one nor `refreshesSettled`", async () => {
+  const never = new Promise<never>(() => {})
+  const get = vi.fn<RefreshStore["get"]>(async () => null)
+  const store = { get, compareAndSet: async () => true }
+  const server = vi.fn<() => Promise<Response>>(async () => Response.json({ refresh_token: "r+" }))
+  const send = edge.refreshOnce(server, { store })
+  const body = new URLSearchParams({ grant_type: "refresh_token", refresh_token: "r" })
+  server.mockReturnValueOnce(never)
+  void send("https://auth.example/token", { method: "POST", body })
+  await vi.waitUntil(() => server.mock.calls.length === 1)
+  // The runtime also drops the timers of the cancelled request.
+  vi.clearAllTimers()
+
+  const response = await send("https://auth.example/token", { method: "POST", body })
+  await advance(600_000)
+
+  expect(response.status).toBe(200)
+  await expect(settle(refreshesSettled())).resolves.toBeUndefined()
+})
+
 test("the sweeper runs until the last record has expired, and leaves no timer", async () => {
   const sweptAt: number[] = []
   const start = Date.now()
