@@ -9,7 +9,8 @@
 import type { Outcome, Refresh } from "../shared/types.ts"
 import { WORKER_TEXT } from "./worker-text.ts"
 
-const START_TIMEOUT_MS = 5_000
+/** Generous, because a page that sends by itself can lose the response. */
+const START_TIMEOUT_MS = 10_000
 /** The worker's last message may arrive after its lock is released. */
 const LAST_MESSAGE_MS = 1_000
 
