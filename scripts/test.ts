@@ -76,6 +76,7 @@ const LIBRARY = [
   ...["crypto", "files", "http", "storage", "wire"].map((folder) => `test/io/${folder}/`),
   "test/session/session.test.ts",
   "test/architecture.test.ts",
+  "test/import-graph.test.ts",
 ]
 /** A cluster of three real processes, which also tries the CLI, and one file of each other package. */
 const SMOKE = [

@@ -29,6 +29,7 @@ const LAYER: Readonly<Record<string, number>> = {
   "fleet/member": 4,
   session: 5,
   index: 6,
+  plugin: 6,
   "packages/refresh-once": 7,
   "packages/metrics": 7,
   "packages/adapters": 8,

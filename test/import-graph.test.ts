@@ -1,4 +1,4 @@
-/** Checks the shape of the library's import graph. Imports of types count like all others. */
+/** Checks the shape of the import graph. Imports of types count like all others. */
 
 import { globSync, readFileSync } from "node:fs"
 import { join, posix, sep } from "node:path"
@@ -9,6 +9,8 @@ type Graph = ReadonlyMap<string, readonly string[]>
 
 const ROOT = join(import.meta.dirname, "..")
 const CYCLE_FILES_MAX = 5
+/** Lower this number when the CLI needs fewer. Never raise it. */
+const CLI_INTERNALS_MAX = 55
 
 /** The files that a file imports: statically, for their types, or with `import()`. */
 function importsOf(path: string, text: string): readonly string[] {
@@ -33,12 +35,16 @@ function cyclesOf(graph: Graph): readonly (readonly string[])[] {
   })
 }
 
-const LIBRARY: Graph = new Map(
-  globSync("src/**/*.ts", { cwd: ROOT }).map((found) => {
-    const path = found.replaceAll(sep, "/")
-    return [path, importsOf(path, readFileSync(join(ROOT, path), "utf8"))]
-  }),
-)
+function graphOf(folder: string): Graph {
+  return new Map(
+    globSync(`${folder}/**/*.ts`, { cwd: ROOT }).map((found) => {
+      const path = found.replaceAll(sep, "/")
+      return [path, importsOf(path, readFileSync(join(ROOT, path), "utf8"))]
+    }),
+  )
+}
+
+const LIBRARY = graphOf("src")
 
 test("a cycle is found through imports of every kind", () => {
   const texts = {
@@ -56,6 +62,21 @@ test("a cycle is found through imports of every kind", () => {
 test("no import cycle has more than five files", () => {
   expect(LIBRARY.size).toBeGreaterThan(100)
   expect(cyclesOf(LIBRARY).filter((cycle) => cycle.length > CYCLE_FILES_MAX)).toEqual([])
+})
+
+// The linter rejects the imports that `.oxlintrc.json` doesn't list.
+test("the list of the internals that the CLI may import only shrinks", () => {
+  const config = readFileSync(join(ROOT, ".oxlintrc.json"), "utf8")
+  const [, list = ""] = /This list may only shrink\.([^\]]+)/.exec(config) ?? []
+  const allowed = [...list.matchAll(/"!\*\*\/(.+)"/g)].map(([, path = ""]) => path)
+  const imported = new Set([...graphOf("packages/cli/src").values()].flat())
+
+  expect(allowed).not.toEqual([])
+  expect(allowed.length).toBeLessThanOrEqual(CLI_INTERNALS_MAX)
+  expect(
+    allowed.filter((path) => !imported.has(path)),
+    "unused entries",
+  ).toEqual([])
 })
 
 describe("the units of a member", () => {

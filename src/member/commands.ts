@@ -9,7 +9,7 @@ import type { ProviderSettings } from "../core/oauth/types.ts"
 import type { TakeOverPreview } from "../core/refresh/status/takeover-risk.ts"
 import { isRefusedUnused } from "../core/refresh/state/first-refusal.ts"
 import { NO_TURN, type Demand } from "../core/refresh/types.ts"
-import type { CommandTable, Heir, MakeTicket, MovingLogin } from "../core/ports/commands.ts"
+import type { CommandTable, ExportTarget, MakeTicket, MovingLogin } from "../core/ports/commands.ts"
 import type { ClusterLogin } from "./cluster-login.ts"
 import { refreshStillOpen } from "./membership/leave.ts"
 import type { Membership } from "./membership/membership.ts"
@@ -101,7 +101,7 @@ export function memberCommands(options: CommandOptions): CommandTable {
  * process is killed before the logout, the cluster keeps the login. If it is killed after the
  * logout, the target has the login.
  */
-function handOut(options: CommandOptions, target: Heir): void {
+function handOut(options: CommandOptions, target: ExportTarget): void {
   const { courier, handOut: writeDown, runner, stateMachine } = options
   const { planner } = options.login.runner
   const { epoch, members, pair, turn } = stateMachine.state

@@ -18,9 +18,12 @@ import type {
   LoginTokens,
   Newcomer,
   RecoverPreview,
+  ExportTarget,
 } from "../core/ports/commands.ts"
+import type { Epoch } from "../core/refresh/types.ts"
 import type { ClusterStatus, Coordinator, CurrentToken } from "../core/ports/coordinator.ts"
 import { checkGetTokenOptions, checkLoginOptions } from "./check-options.ts"
+import type { KeepAccessToken, LoginFacts, SessionHandover } from "./handover-types.ts"
 import { keepAliveDuring } from "./keep-alive.ts"
 import { idTokenFrom } from "./id-token.ts"
 import { AnswerQueue, RedirectInbox } from "./login/redirect-inbox.ts"
@@ -55,28 +58,6 @@ import type {
   Token,
 } from "./types.ts"
 
-/** An option of `logout` for callers in this package: the file that takes the login over. */
-export const HEIR: unique symbol = Symbol("who gets the login")
-
-/**
- * An option of `logout` for callers in this package: give the login up only if the server refused
- * its first refresh.
- */
-export const REFUSED: unique symbol = Symbol("only a login that the server refused")
-
-export interface InternalLogoutOptions {
-  readonly [HEIR]?: Argument<"logout">["heir"]
-  readonly [REFUSED]?: boolean
-}
-
-/** What the server said about the login, apart from its tokens. */
-export type LoginFacts = Pick<CurrentToken, "serverFields" | "target" | "targets">
-
-/** Returns an empty object for sessions that other packages made. */
-export function loginFactsOf(session: object): LoginFacts {
-  return session instanceof ClusterSession ? session.loginFacts() : {}
-}
-
 export interface SessionDependencies {
   readonly coordinator: Coordinator
   readonly clock: Clock
@@ -109,7 +90,7 @@ export interface SessionDependencies {
   readonly release: () => void | Promise<void>
 }
 
-export class ClusterSession extends TokenSession implements Session {
+export class ClusterSession extends TokenSession implements Session, SessionHandover {
   readonly #parts: SessionDependencies
   readonly #inbox = new RedirectInbox()
   readonly #answers = new AnswerQueue()
@@ -129,12 +110,6 @@ export class ClusterSession extends TokenSession implements Session {
     }
     const getToken = (requirement?: GetTokenOptions): Promise<Token> => this.getToken(requirement)
     return idTokenFrom({ ...this.#parts, getToken }, options)
-  }
-
-  /** For callers in this package. */
-  loginFacts(): LoginFacts {
-    const { serverFields, target, targets } = this.#parts.coordinator.token() ?? {}
-    return { serverFields, target, targets }
   }
 
   status(): ClusterStatus {
@@ -231,7 +206,7 @@ export class ClusterSession extends TokenSession implements Session {
   }
 
   /** Asks the user to log in. */
-  async #logIn(options: LoginOptions): Promise<CurrentToken> {
+  async #logIn(options: LoginOptions, keepAccessToken?: KeepAccessToken): Promise<CurrentToken> {
     const { coordinator, invite, provider, sharedSecret } = this.#parts
     if (invite === undefined) {
       throw usageError(
@@ -246,6 +221,7 @@ export class ClusterSession extends TokenSession implements Session {
       provider: () => currentProvider(provider, coordinator.provider(), sharedSecret),
       inbox: this.#inbox,
       queue: this.#answers,
+      keepAccessToken,
       refuse: () => this.#refuseRemoved(),
       store: (login, policy) => this.#store(login, policy),
     })
@@ -267,17 +243,10 @@ export class ClusterSession extends TokenSession implements Session {
 
   logout(): Promise<void>
   logout(options: LogoutOptions): Promise<Pick<Removal, "revoked">>
-  async logout({
-    revoke,
-    [HEIR]: heir,
-    [REFUSED]: refused,
-  }: Partial<LogoutOptions> & InternalLogoutOptions = {}): Promise<Pick<
-    Removal,
-    "revoked"
-  > | void> {
+  async logout({ revoke }: Partial<LogoutOptions> = {}): Promise<Pick<Removal, "revoked"> | void> {
     const asks = revoke === "own" ? this.#parts.coordinator.token()?.isOwn : revoke
     if (asks) return { revoked: await this.#run("revoke", {}) }
-    await this.#run("logout", { heir, refused })
+    await this.#run("logout", {})
     return { revoked: null }
   }
 
@@ -376,6 +345,35 @@ export class ClusterSession extends TokenSession implements Session {
     } finally {
       await this.#parts.release()
     }
+  }
+
+  // -- for packages: see `SessionHandover` ------------------------------------------------------
+
+  loginFacts(): LoginFacts {
+    const { serverFields, target, targets } = this.#parts.coordinator.token() ?? {}
+    return { serverFields, target, targets }
+  }
+
+  async exportLogin(target: ExportTarget): Promise<void> {
+    await this.#run("logout", { heir: target })
+  }
+
+  async importLogin(tokens: ServerTokens, epoch: Epoch): Promise<void> {
+    this.alive()
+    const { coordinator, provider } = this.#parts
+    const login = tokensIn({ tokens }, Date.now(), provider?.settings ?? coordinator.provider())
+    if (login === null) throw usageError("USAGE", "there are no tokens to import")
+    await keepAliveDuring(this.#store({ ...login, after: epoch }))
+  }
+
+  async dropRefusedLogin(): Promise<void> {
+    await this.#run("logout", { refused: true })
+  }
+
+  async loginOrKeepAccessToken(options: LoginOptions, keep: KeepAccessToken): Promise<Token> {
+    this.alive(options)
+    checkLoginOptions(options)
+    return publicToken(await keepAliveDuring(this.#logIn(options, keep)), "refresh")
   }
 
   #run<C extends CommandName>(command: C, argument: Argument<C>): Promise<Answer<C>> {

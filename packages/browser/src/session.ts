@@ -19,8 +19,8 @@ import {
   CATCH_UP_MS,
   stillUnmetBy,
   unmetBy,
-} from "../../../src/core/refresh/token-request.ts"
-import { isOlder, type Demand } from "../../../src/core/refresh/types.ts"
+} from "../../../src/plugin/gateway-client.ts"
+import { type Demand, isOlder } from "../../../src/plugin/tokens.ts"
 import { fetchWith } from "../../../src/io/http/fetch.ts"
 import { connect, type GatewayAddress } from "./gateway-connection.ts"
 import { FIRST_STATE, isValid, type State, type Status, type Token } from "./state.ts"

@@ -3,9 +3,9 @@
  * throws if a gateway could not have sent the JSON.
  */
 
-import { isOlder, type TokenVersion } from "../../../src/core/refresh/types.ts"
 import type { StageStatus } from "../../../src/core/refresh/status/describe.ts"
-import { tokenFromJson } from "../../../src/io/wire/gateway.ts"
+import { tokenFromJson } from "../../../src/plugin/gateway-client.ts"
+import { isOlder, type TokenVersion } from "../../../src/plugin/tokens.ts"
 import {
   fields,
   finite,

@@ -6,7 +6,7 @@
  */
 
 import { between } from "../../../src/core/base/random.ts"
-import { isOlder, type Demand } from "../../../src/core/refresh/types.ts"
+import { type Demand, isOlder } from "../../../src/plugin/tokens.ts"
 import type { GatewayLink } from "./gateway-connection.ts"
 import type { State } from "./state.ts"
 

@@ -8,21 +8,23 @@ import { existsSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } f
 import { join } from "node:path"
 
 import { attempt, usageError } from "../../../src/core/base/errors.ts"
-import { readKeyFile, writeOnce } from "../../../src/io/machine/keys/key-file.ts"
 import {
   derivedFrom,
   digestOf,
   placeholderId,
   placeholdersWith,
   placeholderWith,
-} from "../../../src/io/machine/keys/placeholders.ts"
-import { KEY_CHARACTERS, programKeysIn } from "../../../src/io/machine/keys/program-keys.ts"
+} from "../../../src/plugin/placeholders.ts"
 import {
   ADOPTED,
   ENTRIES_MAX,
   haveOthersPrograms,
+  KEY_CHARACTERS,
   othersPlaceholders,
-} from "../../../src/io/machine/keys/shared-programs.ts"
+  programKeysIn,
+  readKeyFile,
+  writeOnce,
+} from "../../../src/plugin/programs.ts"
 import { isWindows } from "../../../src/io/machine/windows/access.ts"
 
 /** The name of the client that is made at the first start. */

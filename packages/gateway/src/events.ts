@@ -6,9 +6,9 @@
 
 import type { Socket } from "node:net"
 
-import { type JsonObject, statusJson } from "../../../src/session/json.ts"
 import type { Session, SessionEvent, Token } from "../../../src/session/types.ts"
-import { etagOf } from "../../../src/io/wire/gateway.ts"
+import type { JsonObject } from "../../../src/core/oauth/json.ts"
+import { etagOf, statusJson } from "../../../src/plugin/status.ts"
 import type { Permit } from "./access.ts"
 import type { Tokens } from "./tokens.ts"
 

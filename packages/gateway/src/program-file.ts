@@ -26,7 +26,7 @@ import {
   withValue,
 } from "./moves/documents.ts"
 import { readProgramFile } from "./moves/files.ts"
-import { isPlaceholder } from "../../../src/io/machine/keys/placeholders.ts"
+import { isPlaceholder } from "../../../src/plugin/placeholders.ts"
 
 /** A login in a program's file. */
 export interface FileLogin {

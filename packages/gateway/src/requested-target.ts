@@ -4,7 +4,7 @@
  */
 
 import type { TokenTarget } from "../../../src/core/oauth/targets.ts"
-import type { LoginFacts } from "../../../src/session/session.ts"
+import type { LoginFacts } from "../../../src/plugin/handover.ts"
 import type { OAuthForm } from "./oauth-form.ts"
 
 /** Scopes that say what the server's answer contains, not what an API allows. */

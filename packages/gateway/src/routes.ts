@@ -11,12 +11,12 @@ import { RESPONSE_ALREADY_SENT } from "@hono/node-server/utils/response"
 import { type Context, Hono, type Next } from "hono"
 
 import { requestHeaders } from "../../../src/io/http/fetch.ts"
-import { isPlaceholder } from "../../../src/io/machine/keys/placeholders.ts"
-import { isOlder } from "../../../src/core/refresh/types.ts"
 import type { Log, LogEvent } from "../../../src/core/ports/log.ts"
-import { type JsonObject, statusJson } from "../../../src/session/json.ts"
 import type { GetTokenOptions, Token } from "../../../src/session/types.ts"
-import { etagOf } from "../../../src/io/wire/gateway.ts"
+import type { JsonObject } from "../../../src/core/oauth/json.ts"
+import { isPlaceholder } from "../../../src/plugin/placeholders.ts"
+import { etagOf, statusJson } from "../../../src/plugin/status.ts"
+import { isOlder } from "../../../src/plugin/tokens.ts"
 import type { AccountServices, AccountService, AccountView } from "./accounts.ts"
 import {
   admit,

@@ -7,12 +7,12 @@
 import { isQuorateError } from "../../../src/core/base/errors.ts"
 import { within } from "../../../src/core/base/wait.ts"
 import { keyOfTarget, type TokenTarget } from "../../../src/core/oauth/targets.ts"
-import { isOlder } from "../../../src/core/refresh/types.ts"
 import type { Clock } from "../../../src/core/ports/clock.ts"
-import { type JsonObject, tokenJson } from "../../../src/session/json.ts"
 import { orAborted } from "../../../src/session/keep-alive.ts"
 import type { Session, Token } from "../../../src/session/types.ts"
-import { etagOf } from "../../../src/io/wire/gateway.ts"
+import type { JsonObject } from "../../../src/core/oauth/json.ts"
+import { etagOf, tokenJson } from "../../../src/plugin/status.ts"
+import { isOlder } from "../../../src/plugin/tokens.ts"
 
 /** True if `If-None-Match` names the token. A proxy may have turned the tag into a weak one. */
 export function isKnown(ifNoneMatch: string, token: Token): boolean {

@@ -14,7 +14,7 @@ import { type FileChange, Mover } from "../src/moves/mover.ts"
 import { MoveRecords } from "../src/moves/records.ts"
 import { edited, editsTo, remotesIn } from "../src/program-file.ts"
 import type * as changing from "../../../src/io/files/change-file.ts"
-import type { LogoutOptions } from "../../../src/session/types.ts"
+import { dropRefusedLogin } from "../../../src/plugin/handover.ts"
 import { directory, open, server } from "../../../test/session/profiles.ts"
 import { SERVER_KINDS } from "./server-kinds.ts"
 
@@ -222,9 +222,10 @@ test("a login that the server refuses goes back to its program although the clus
   const proxy = new Proxy(session, {
     get: (target, name) => {
       const value: unknown = Reflect.get(target, name, target)
-      if (name !== "logout") return typeof value === "function" ? value.bind(target) : value
-      return async (options: LogoutOptions) => {
-        await target.logout(options)
+      if (name !== "dropRefusedLogin")
+        return typeof value === "function" ? value.bind(target) : value
+      return async () => {
+        await dropRefusedLogin(target)
         throw new QuorateError("TIMEOUT", "retryable", "the cluster did not answer in time")
       }
     },

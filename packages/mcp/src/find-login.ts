@@ -15,7 +15,7 @@ import {
   type ProtectedResource,
   readChallenge,
 } from "../../../src/io/oauth/protected-resource.ts"
-import type { ProviderOptions } from "../../../src/io/wire/options/session.ts"
+import type { ProviderOptions } from "../../../src/session/types.ts"
 import { type TokenSource, HttpClient, type HttpRequest } from "./http-client.ts"
 import { ownMessage, RemoteError } from "./message.ts"
 import { RemoteServer } from "./remote-server.ts"

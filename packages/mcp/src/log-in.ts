@@ -7,10 +7,10 @@
 import { isQuorateError } from "../../../src/core/base/errors.ts"
 import type { KeyPlace } from "../../../src/core/base/key-place.ts"
 import { machineLock } from "../../../src/io/machine/lock.ts"
-import { TAKE_ACCESS_TOKEN, type TakesAccessToken } from "../../../src/session/login/log-in.ts"
+import { type KeepAccessToken, loginOrKeepAccessToken } from "../../../src/plugin/handover.ts"
 import { openSession } from "../../../src/session/open.ts"
-import { wasAdmitted } from "../../../src/session/profile/inspect.ts"
-import type { LoginOptions, LoginStep, Session } from "../../../src/session/types.ts"
+import { wasAdmitted } from "../../../src/plugin/inspect.ts"
+import type { LoginOptions, LoginStep } from "../../../src/session/types.ts"
 import { findLogin, type FoundLogin, type ServerHints } from "./find-login.ts"
 import { finishJoin } from "./finish-join.ts"
 import {
@@ -195,14 +195,15 @@ async function logInAs(
   let isShort = false
   // Called if the server gives an access token without a refresh token. The token is kept beside
   // the profile, and `login` still throws.
-  const keepAccessToken = async (tokens: SingleToken): Promise<void> => {
+  const keepAccessToken: KeepAccessToken = async (tokens) => {
     await keepShortLogin(folder, profile, tokens)
     isShort = true
   }
+  // A token that is bound to a key is useless without the session, which has the key.
+  const login = (asked: LoginOptions): Promise<unknown> =>
+    api.isBound ? session.login(asked) : loginOrKeepAccessToken(session, asked, keepAccessToken)
   try {
-    await atFreePort(redirectUris(options), session, {
-      // A token that is bound to a key is useless without the session, which has the key.
-      [TAKE_ACCESS_TOKEN]: api.isBound ? undefined : keepAccessToken,
+    await atFreePort(redirectUris(options), login, {
       way,
       openBrowser,
       dpop: api.isBound,
@@ -226,20 +227,18 @@ async function logInAs(
 /** Servers compare the whole address, so this takes the first registered port that is free. */
 async function atFreePort(
   uris: readonly string[],
-  session: Session,
-  options: LoginOptions & TakesAccessToken,
+  login: (options: LoginOptions) => Promise<unknown>,
+  options: LoginOptions,
 ): Promise<void> {
   for (const [at, redirectUri] of uris.entries()) {
     try {
-      return void (await session.login({ ...options, redirectUri }))
+      return void (await login({ ...options, redirectUri }))
     } catch (error) {
       const isTaken = isQuorateError(error) && error.code === "CANNOT_LISTEN"
       if (!isTaken || at === uris.length - 1) throw error
     }
   }
 }
-
-type SingleToken = Parameters<NonNullable<TakesAccessToken[typeof TAKE_ACCESS_TOKEN]>>[0]
 
 /**
  * Lets the user choose an account if the server supports that, because the browser may be logged in

@@ -8,8 +8,7 @@ import { hash } from "node:crypto"
 
 import type { TokenResponse } from "../../../src/core/oauth/types.ts"
 import { openProfileDirectory } from "../../../src/io/machine/profile.ts"
-import type { AtRest } from "../../../src/core/ports/crypto.ts"
-import { openKey } from "../../../src/session/profile/settings.ts"
+import { type AtRest, openKey } from "../../../src/plugin/profile-key.ts"
 import type { Token } from "../../../src/session/types.ts"
 import type { LoginFolder } from "./login-folder.ts"
 

@@ -9,14 +9,9 @@ import { retryableError } from "../../../src/core/base/errors.ts"
 import { isFreeWithin } from "../../../src/io/machine/lock.ts"
 import { openProfileDirectory, profileDirectory } from "../../../src/io/machine/profile.ts"
 import { openSession } from "../../../src/session/open.ts"
-import { onDisk } from "../../../src/session/profile/inspect.ts"
 import type { ClusterStatus, Session } from "../../../src/session/types.ts"
-import {
-  isAnotherConnected,
-  isComplete,
-  isReady,
-  waitUntil,
-} from "../../../src/session/wait-for-status.ts"
+import { onDisk } from "../../../src/plugin/inspect.ts"
+import { isAnotherConnected, isComplete, isReady, waitUntil } from "../../../src/plugin/wait.ts"
 import type { LoginFolder } from "./login-folder.ts"
 
 /**

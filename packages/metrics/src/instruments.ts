@@ -9,9 +9,8 @@
 
 import { usageError } from "../../../src/core/base/errors.ts"
 import { isCauseCode } from "../../../src/core/oauth/cause.ts"
-import { isOlder, type TokenVersion } from "../../../src/core/refresh/types.ts"
-import type { Stage } from "../../../src/core/refresh/status/status.ts"
-import type { AttemptEvent, ClusterStatus } from "../../../src/core/ports/coordinator.ts"
+import { isOlder, type TokenVersion } from "../../../src/plugin/tokens.ts"
+import type { AttemptEvent, ClusterStatus, Stage } from "../../../src/session/types.ts"
 
 /** The parts of a session that the metrics use. */
 export interface MeteredSession {

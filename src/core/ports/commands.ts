@@ -65,7 +65,7 @@ export interface LoginTokens {
  * A program's file that takes a login over from the cluster. At the place `at`, it has the
  * placeholder `standIn`, which the login's refresh token replaces.
  */
-export interface Heir {
+export interface ExportTarget {
   readonly file: string
   readonly at: string
   readonly standIn: string
@@ -77,7 +77,7 @@ export interface Heir {
 }
 
 /** A login on its way between a program's file and the cluster. */
-export interface MovingLogin extends Heir {
+export interface MovingLogin extends ExportTarget {
   /** With the field names of a token response. */
   readonly tokens: JsonObject
   /** The cluster's epoch once the login has left it. */
@@ -153,7 +153,7 @@ export interface Commands {
    *   `HOLDS_TURN` (refused) with `heir` during a refresh; `NO_QUORUM`.
    */
   logout(argument: {
-    readonly heir?: Heir | undefined
+    readonly heir?: ExportTarget | undefined
     readonly refused?: boolean | undefined
   }): Promise<void>
   /**

@@ -11,7 +11,7 @@ import {
 } from "../../core/base/errors.ts"
 import { withLifetime, readTokenImport } from "../../core/oauth/import.ts"
 import { readTokens } from "../../core/oauth/answers/tokens.ts"
-import type { ReplayPolicy, TokenResponse } from "../../core/oauth/types.ts"
+import type { ReplayPolicy } from "../../core/oauth/types.ts"
 import { TIMER_MS_MAX } from "../../core/base/wait.ts"
 import { checkParameters } from "../../io/oauth/login/browser.ts"
 import { type LoginResponse, type LoginServer, withKeys } from "../../io/oauth/login/login.ts"
@@ -25,20 +25,9 @@ import type { LoginOptions } from "../types.ts"
 import { orAborted } from "../keep-alive.ts"
 import { type AnswerQueue, loopbackUri, pageHelp, type RedirectInbox } from "./redirect-inbox.ts"
 import { askPerson, pageOf, wayOf } from "./ask-person.ts"
+import type { KeepAccessToken } from "../handover-types.ts"
 import type { RequestedAccess } from "./given-tokens.ts"
 import { policyOf } from "./provider.ts"
-
-/**
- * An option for callers in this package. The function gets an access token that came without a
- * refresh token, which no cluster can keep.
- */
-export const TAKE_ACCESS_TOKEN: unique symbol = Symbol("take an access token alone")
-
-export interface TakesAccessToken {
-  readonly [TAKE_ACCESS_TOKEN]?:
-    | ((tokens: Omit<TokenResponse, "refreshToken">) => Promise<void>)
-    | undefined
-}
 
 /** What a login asks the server for, and what becomes of its tokens. */
 export interface LoginPlan {
@@ -59,6 +48,7 @@ export interface AttemptDependencies {
   readonly coordinator: Pick<Coordinator, "resume" | "status" | "subscribe" | "token">
   readonly inbox: RedirectInbox
   readonly queue: AnswerQueue
+  readonly keepAccessToken?: KeepAccessToken | undefined
 }
 
 const TIMEOUT_MS = 300_000
@@ -66,7 +56,7 @@ const REDIRECT = "http://127.0.0.1/callback"
 
 /** Makes the plan, then asks the user, all within the login's time limit. */
 export async function authorize(
-  options: LoginOptions & TakesAccessToken,
+  options: LoginOptions,
   dependencies: AttemptDependencies,
   makePlan: (ended: AbortSignal) => Promise<LoginPlan>,
 ): Promise<CurrentToken> {
@@ -116,7 +106,7 @@ class LoginAttempt {
     this.#epoch = dependencies.coordinator.status().epoch
   }
 
-  async run(server: LoginServer, options: LoginOptions & TakesAccessToken): Promise<CurrentToken> {
+  async run(server: LoginServer, options: LoginOptions): Promise<CurrentToken> {
     const needless = new AbortController()
     const signal = AbortSignal.any([this.#ended, needless.signal])
     const at = { ...server, request: { ...server.request, signal } }
@@ -137,7 +127,7 @@ class LoginAttempt {
         throw error
       })
       unsubscribe()
-      await this.#takeAlone(response, options[TAKE_ACCESS_TOKEN])
+      await this.#takeAlone(response)
       return await this.#store(response, server)
     } catch (error) {
       const newer = this.#newerLogin()
@@ -190,13 +180,11 @@ class LoginAttempt {
    * Gives the caller an access token that came without a refresh token. The login fails all the
    * same, because the cluster gets no token.
    */
-  async #takeAlone(
-    { issuedAtMs, text }: LoginResponse,
-    take: TakesAccessToken[typeof TAKE_ACCESS_TOKEN],
-  ): Promise<void> {
+  async #takeAlone({ issuedAtMs, text }: LoginResponse): Promise<void> {
     const { hasAccessToken, tokens } = readTokens(JSON.parse(text), issuedAtMs)
-    if (take === undefined || !hasAccessToken || tokens.refreshToken !== null) return
-    await take(tokens)
+    const { keepAccessToken } = this.#dependencies
+    if (keepAccessToken === undefined || !hasAccessToken || tokens.refreshToken !== null) return
+    await keepAccessToken(tokens)
     await this.#showEnd("done")
   }
 

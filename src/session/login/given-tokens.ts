@@ -17,13 +17,6 @@ import type { LoginOptions, ServerTokens } from "../types.ts"
 
 type LoginArgument = LoginOptions | ServerTokens | TokenResponse
 
-/** See {@link LoginTokens.after}. */
-export const ONLY_AFTER_LOGIN: unique symbol = Symbol("only as the next login")
-
-export interface InternalLoginOptions {
-  readonly [ONLY_AFTER_LOGIN]?: LoginTokens["after"]
-}
-
 /** An object with any of these fields is meant as a token response. */
 const NAMES = ["accessToken", "refreshToken", "tokenType", "access_token", "refresh_token"]
 
@@ -48,8 +41,7 @@ export function tokensIn(
       )
     const asks = requestedAccess(given)
     refuseTargets(settings && serverOfSettings(settings), asks)
-    const { [ONLY_AFTER_LOGIN]: after } = given as InternalLoginOptions
-    return { ...login, ...asks, ...(after !== undefined && { after }) }
+    return { ...login, ...asks }
   }
   if (!NAMES.some((name) => name in given)) return null
   return readGiven(given as TokenResponse | ServerTokens, issuedAtMs, clientId)

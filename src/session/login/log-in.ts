@@ -19,10 +19,8 @@ import type { FallbackCoordinator } from "../standby/coordinator.ts"
 import { revokesOneGrant, standbyScope } from "../standby/matching.ts"
 import type { LoginOptions } from "../types.ts"
 import { requestedAccess, refuseTargets } from "./given-tokens.ts"
-import { type AttemptDependencies, authorize, type TakesAccessToken } from "./authorize.ts"
+import { type AttemptDependencies, authorize } from "./authorize.ts"
 import { isReady, waitUntil } from "../wait-for-status.ts"
-
-export { TAKE_ACCESS_TOKEN, type TakesAccessToken } from "./authorize.ts"
 
 export interface LogInDependencies extends AttemptDependencies {
   /** The authorization server and the client, as far as this device knows them. */
@@ -51,7 +49,7 @@ const END_MS = 10_000
 
 /** See `Session.login`. */
 export async function logIn(
-  options: LoginOptions & TakesAccessToken,
+  options: LoginOptions,
   dependencies: LogInDependencies,
 ): Promise<CurrentToken> {
   // Checks the options before the user is asked.

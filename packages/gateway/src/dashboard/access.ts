@@ -11,7 +11,7 @@ import { randomBytes } from "node:crypto"
 import { systemClock } from "../../../../src/io/machine/clock.ts"
 import { type Guarded, isProblem, clientOrProblem } from "../access.ts"
 import { type Client, DEFAULT_CLIENT, type Right } from "../clients.ts"
-import { isSameText } from "../../../../src/io/machine/keys/placeholders.ts"
+import { isSameText } from "../../../../src/plugin/placeholders.ts"
 import type { Access } from "./server.ts"
 
 const CODE_BYTES = 16

@@ -5,11 +5,7 @@
  */
 
 import { describeStage } from "../../../../src/core/refresh/status/describe.ts"
-import {
-  describeLogin,
-  describeOutlook,
-} from "../../../../src/core/refresh/status/if-closed-texts.ts"
-import { othersToLogIn } from "../../../../src/core/refresh/status/permissions.ts"
+import { describeLogin, describeOutlook, othersToLogIn } from "../../../../src/plugin/status.ts"
 import { stageTexts } from "../../../../src/core/refresh/status/texts.ts"
 import { Chronicle, type ClusterView, NEWS_MAX } from "./chronicle.ts"
 import type { Language, Member, News, Picture } from "./page/picture.ts"

@@ -5,16 +5,9 @@
  * them.
  */
 
-import {
-  type EntryOrigin,
-  type EntrySummary,
-  auditLine,
-} from "../../../../src/core/refresh/state/audit-log.ts"
+import { type AuditEvent, readAuditEvents } from "../../../../src/plugin/inspect.ts"
 import { NEWS_MAX } from "./chronicle.ts"
 import type { Event, News } from "./page/picture.ts"
-import { sqliteView } from "../../../../src/io/storage/sqlite.ts"
-import { decodeEntry, decodeState } from "../../../../src/io/wire/entries.ts"
-import { decodeSigned, readAuditLine } from "../../../../src/io/wire/signed.ts"
 
 const EVENTS: Readonly<Record<string, Event>> = {
   login: "login",
@@ -26,32 +19,13 @@ const EVENTS: Readonly<Record<string, Event>> = {
   renounce: "renounced",
 }
 
-type AuditEvent = EntrySummary & EntryOrigin
-
 /** Returns the oldest event first, or null if the store can't be read now. */
 export function historyOf(stateDb: string): readonly News[] | null {
   try {
-    const persisted = sqliteView(stateDb).load()
-    if (persisted === null) return null
-    const { entries, snapshot } = persisted
-    const ledger = snapshot.data.length === 0 ? null : decodeState(snapshot.data).ledger
-    const texts = [...(ledger?.older ?? []), ...(ledger?.lines ?? [])].map(({ text }) => text)
-    const later = entries.flatMap((stored) =>
-      stored.type === "app" ? auditTextOf(stored.data) : [],
-    )
-    return newsOf([...texts, ...later].map(readAuditLine).filter((line) => line !== null))
+    const events = readAuditEvents(stateDb)
+    return events && newsOf(events)
   } catch {
     return null
-  }
-}
-
-/** Returns the text of an entry, or nothing for an entry of a newer version. */
-function auditTextOf(data: Uint8Array): readonly string[] {
-  try {
-    const { entry, mark } = decodeSigned(data)
-    return [auditLine(decodeEntry(entry, mark.level), mark, "unchecked")]
-  } catch {
-    return []
   }
 }
 

@@ -8,7 +8,7 @@
  */
 
 import { usageError, refusedError } from "../../../../src/core/base/errors.ts"
-import { ASK_USER_AFTER_MS } from "../../../../src/session/standby/demands.ts"
+import { ASK_USER_AFTER_MS } from "../../../../src/plugin/status.ts"
 import type { LoginPlace } from "./page/picture.ts"
 import type { ClusterStatus, LoginStep, Session } from "../../../../src/session/types.ts"
 

@@ -40,23 +40,18 @@ import {
   retryableError,
 } from "../../../../src/core/base/errors.ts"
 import type { JsonObject } from "../../../../src/core/oauth/json.ts"
-import type { Heir } from "../../../../src/core/ports/commands.ts"
 import { changeFile, draftOf, isTorn } from "../../../../src/io/files/change-file.ts"
 import { encodeFile, type TextEncoding } from "../../../../src/io/files/text-encoding.ts"
 import { removeDraft } from "../../../../src/io/files/name-draft.ts"
 import { machineLock } from "../../../../src/io/machine/lock.ts"
 import { MOVING_LOGIN } from "../../../../src/io/machine/profile.ts"
 import {
-  ONLY_AFTER_LOGIN,
-  type InternalLoginOptions,
-} from "../../../../src/session/login/given-tokens.ts"
-import { type InternalLogoutOptions, HEIR, REFUSED } from "../../../../src/session/session.ts"
-import type {
-  LoginOptions,
-  LogoutOptions,
-  ServerTokens,
-  Session,
-} from "../../../../src/session/types.ts"
+  dropRefusedLogin,
+  exportLogin,
+  type ExportTarget,
+  importLogin,
+} from "../../../../src/plugin/handover.ts"
+import type { ServerTokens, Session } from "../../../../src/session/types.ts"
 import { type Edit, restored } from "../program-file.ts"
 import { textAt } from "./documents.ts"
 import { readProgramFile } from "./files.ts"
@@ -140,15 +135,15 @@ export class Mover {
    * @throws QuorateError `LOGIN_REQUIRED` if the server refuses the login. The file then has it
    *   back.
    */
-  async takeLogin(heir: Heir, epoch: number, plan: () => FileChange): Promise<boolean> {
-    const name = recordName(heir.file)
-    const change = await this.#changeFile(name, { ...heir, epoch }, plan)
+  async takeLogin(target: ExportTarget, epoch: number, plan: () => FileChange): Promise<boolean> {
+    const name = recordName(target.file)
+    const change = await this.#changeFile(name, { ...target, epoch }, plan)
     if (change.tokens === null) {
       this.#records.write(name, null)
       return true
     }
     const { edits, tokens } = change
-    const held: Move = { ...heir, epoch, edits, step: "held", tokens }
+    const held: Move = { ...target, epoch, edits, step: "held", tokens }
     this.#records.write(name, held)
     await this.#toCluster(name, held)
     return this.#prove(name, held)
@@ -158,19 +153,19 @@ export class Mover {
    * Gives the cluster's login to a program that has a placeholder.
    *
    * @param plan as for {@link takeLogin}, with the login's tokens.
-   * @throws QuorateError as `Session.getToken` and a logout with an heir do. The cluster then keeps
+   * @throws QuorateError as `Session.getToken` and `exportLogin` do. The cluster then keeps
    *   the login.
    */
-  async giveLogin(heir: Heir, plan: (tokens: JsonObject) => FileChange): Promise<void> {
-    if (!hasPlaceholder(heir)) throw tryLater(`${heir.file} has another login by now`)
+  async giveLogin(target: ExportTarget, plan: (tokens: JsonObject) => FileChange): Promise<void> {
+    if (!hasPlaceholder(target)) throw tryLater(`${target.file} has another login by now`)
     await this.#session.getToken({ mode: "force", timeoutMs: PROOF_MS })
     try {
-      await this.#leaveCluster(heir)
-      const [found] = this.#records.all().filter(([, move]) => move.standIn === heir.standIn)
+      await this.#leaveCluster(target)
+      const [found] = this.#records.all().filter(([, move]) => move.standIn === target.standIn)
       if (found === undefined) throw tryLater("the login has ended meanwhile")
       const [name, { epoch, tokens }] = found
       if (tokens === null) throw tryLater("the login has ended meanwhile")
-      await this.#changeFile(name, { ...heir, epoch }, () => ({
+      await this.#changeFile(name, { ...target, epoch }, () => ({
         ...plan(tokens),
         edits: [],
         tokens,
@@ -182,15 +177,10 @@ export class Mover {
     }
   }
 
-  async #leaveCluster(heir: Heir): Promise<void> {
-    const options: LogoutOptions & InternalLogoutOptions = {
-      revoke: false,
-      [HEIR]: { ...heir, sealed: true },
-    }
+  async #leaveCluster(target: ExportTarget): Promise<void> {
     for (let tries = 1; ; tries += 1) {
       try {
-        await this.#session.logout(options)
-        return
+        return await exportLogin(this.#session, { ...target, sealed: true })
       } catch (error) {
         const isBusy = isQuorateError(error) && error.code === "HOLDS_TURN"
         if (!isBusy || tries === BUSY.tries) throw error
@@ -202,19 +192,19 @@ export class Mover {
   /** Changes the file. The record is written first, and is still there afterwards. */
   async #changeFile(
     name: string,
-    heir: Heir & Pick<Move, "epoch">,
+    target: ExportTarget & Pick<Move, "epoch">,
     plan: () => FileChange,
   ): Promise<FileChange> {
     for (;;) {
       const change = plan()
       const { after, before, edits, encoding, tokens } = change
       const texts = [latin1(before, encoding), latin1(after, encoding)] as const
-      this.#records.write(name, { ...heir, edits, step: "changing-file", texts, tokens })
+      this.#records.write(name, { ...target, edits, step: "changing-file", texts, tokens })
       try {
-        if (changeFile(heir.file, before, after, encoding)) return change
+        if (changeFile(target.file, before, after, encoding)) return change
       } catch (error) {
         await this.settle()
-        const message = `${heir.file} cannot be changed (${codeOf(error) ?? "unknown"})`
+        const message = `${target.file} cannot be changed (${codeOf(error) ?? "unknown"})`
         throw new QuorateError("USAGE", "usage", message, { cause: error })
       }
     }
@@ -254,13 +244,8 @@ export class Mover {
       throw tryLater("too few devices answer to take the login in")
     // Only log in if the log's epoch is still the same. If the epoch is older, the log never gave
     // the login up. If it is newer, the log has this login, or the user has logged in since.
-    if (status.epoch === epoch) {
-      const login: LoginOptions & InternalLoginOptions = {
-        tokens: tokens as unknown as ServerTokens,
-        [ONLY_AFTER_LOGIN]: epoch,
-      }
-      await this.#session.login(login)
-    }
+    if (status.epoch === epoch)
+      await importLogin(this.#session, tokens as unknown as ServerTokens, epoch)
     // A login that the cluster had before needs no proof.
     this.#records.write(name, edits.length === 0 ? null : { ...move, step: "proving" })
   }
@@ -296,8 +281,7 @@ export class Mover {
     const { epoch, generation } = this.#session.status()
     if (epoch <= move.epoch + 1) {
       try {
-        const options: LogoutOptions & InternalLogoutOptions = { revoke: false, [REFUSED]: true }
-        await this.#session.logout(options)
+        await dropRefusedLogin(this.#session)
       } catch (error) {
         // After other errors the log may still give the login up, and then the file has to get it.
         const stays = isQuorateError(error) && STAYS.has(error.code)
@@ -379,7 +363,7 @@ function hasOwnLogin({ at, edits, file, standIn, tokens }: Move): boolean {
  * @throws QuorateError if the file or the place in it is gone, because then it is unclear who has
  *   the login.
  */
-function hasPlaceholder({ at, file, standIn }: Heir): boolean {
+function hasPlaceholder({ at, file, standIn }: ExportTarget): boolean {
   const text = existsSync(file) ? readProgramFile(file).text : ""
   if (text.includes(standIn)) return true
   if (textAt(text, at) !== undefined) return false

@@ -12,11 +12,10 @@ import { dirname, join } from "node:path"
 
 import { attempt } from "../../../../src/core/base/errors.ts"
 import { isJsonObject, type JsonObject, parseJson } from "../../../../src/core/oauth/json.ts"
-import type { AtRest } from "../../../../src/core/ports/crypto.ts"
-import type { MovingLogin } from "../../../../src/core/ports/commands.ts"
 import { writeDurably } from "../../../../src/io/files/change-file.ts"
 import { MOVING_LOGIN, profileDirectory } from "../../../../src/io/machine/profile.ts"
-import { openKey } from "../../../../src/session/profile/settings.ts"
+import type { MovingLogin } from "../../../../src/plugin/handover.ts"
+import { type AtRest, openKey } from "../../../../src/plugin/profile-key.ts"
 import type { Edit } from "../program-file.ts"
 
 /** Who owns the login, and what comes next. `mover.ts` tells the whole story. */

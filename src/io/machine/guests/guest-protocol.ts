@@ -21,7 +21,7 @@ import type {
   Answer,
   Argument,
   CommandName,
-  Heir,
+  ExportTarget,
   RecoverPreview,
 } from "../../../core/ports/commands.ts"
 import type {
@@ -301,7 +301,9 @@ const COMMANDS: { readonly [C in CommandName]: CommandFormat<C> } = {
   logout: {
     level: 0,
     argument: shape({
-      heir: maybe(shape<Heir>({ file: longText, at: text, standIn: text, sealed: maybe(flag) })),
+      heir: maybe(
+        shape<ExportTarget>({ file: longText, at: text, standIn: text, sealed: maybe(flag) }),
+      ),
       refused: maybe(flag),
     }),
     answer: null,

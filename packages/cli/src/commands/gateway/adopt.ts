@@ -7,7 +7,7 @@
 import { attempt, quote } from "../../../../../src/core/base/errors.ts"
 import { shellWord } from "../../../../../src/core/base/typed.ts"
 import { readTokenImport } from "../../../../../src/core/oauth/import.ts"
-import type { Heir } from "../../../../../src/core/ports/commands.ts"
+import type { ExportTarget } from "../../../../../src/core/ports/commands.ts"
 import {
   clientForFile,
   removeProgram,
@@ -132,7 +132,7 @@ function newPlaceholder({ client, clients, path }: Program): string {
 }
 
 interface Decision {
-  readonly target: Heir
+  readonly target: ExportTarget
   readonly plan: () => FileChange
   /** What to tell the user when it is done. */
   readonly text: string

@@ -10,7 +10,7 @@ import {
 import { tellOtherDevices } from "../../../../gateway/src/adopted.ts"
 import { keyedSecret } from "../../../../gateway/src/keyed-clients.ts"
 import { readFleetKeys } from "../../../../../src/io/machine/keys/fleet-secret.ts"
-import { ADOPTED, hasUntoldPrograms } from "../../../../../src/io/machine/keys/shared-programs.ts"
+import { ADOPTED, hasUntoldPrograms } from "../../../../../src/plugin/programs.ts"
 import { openProfileDirectory } from "../../../../../src/io/machine/profile.ts"
 import type { Context } from "../../context.ts"
 import { usage } from "../../failure.ts"

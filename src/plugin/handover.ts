@@ -1,0 +1,56 @@
+/**
+ * For packages: moving a login between the cluster and a program's own file, and the other things
+ * that they need from a session beyond the public `Session`.
+ */
+
+import { QuorateError } from "../core/base/errors.ts"
+import type { ExportTarget } from "../core/ports/commands.ts"
+import type { Epoch } from "../core/refresh/types.ts"
+import type { KeepAccessToken, LoginFacts, SessionHandover } from "../session/handover-types.ts"
+import type { LoginOptions, ServerTokens, Session, Token } from "../session/types.ts"
+
+export type { ExportTarget, MovingLogin } from "../core/ports/commands.ts"
+export type { KeepAccessToken, LoginFacts } from "../session/handover-types.ts"
+
+/** Returns an empty object for a session that an application has implemented itself. */
+export function loginFactsOf(session: object): LoginFacts {
+  return (session as Partial<SessionHandover>).loginFacts?.() ?? {}
+}
+
+/** See {@link SessionHandover.exportLogin}. */
+export async function exportLogin(session: Session, target: ExportTarget): Promise<void> {
+  return handoverOf(session).exportLogin(target)
+}
+
+/** See {@link SessionHandover.importLogin}. */
+export async function importLogin(
+  session: Session,
+  tokens: ServerTokens,
+  epoch: Epoch,
+): Promise<void> {
+  return handoverOf(session).importLogin(tokens, epoch)
+}
+
+/** See {@link SessionHandover.dropRefusedLogin}. */
+export async function dropRefusedLogin(session: Session): Promise<void> {
+  return handoverOf(session).dropRefusedLogin()
+}
+
+/** See {@link SessionHandover.loginOrKeepAccessToken}. */
+export async function loginOrKeepAccessToken(
+  session: Session,
+  options: LoginOptions,
+  keep: KeepAccessToken,
+): Promise<Token> {
+  return handoverOf(session).loginOrKeepAccessToken(options, keep)
+}
+
+/**
+ * A program that was started before an update loads the new code for these steps, but still has the
+ * session of its old release. Its plain `logout` or `login` could lose the login.
+ */
+function handoverOf(session: Session): SessionHandover {
+  if ("exportLogin" in session) return session as Session & SessionHandover
+  const message = "quorate was updated while this program ran: restart this program"
+  throw new QuorateError("RESTART_NEEDED", "retryable", message)
+}

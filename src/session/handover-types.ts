@@ -1,0 +1,36 @@
+/** What a session offers beyond the public `Session`. Packages use it through plugin/handover.ts. */
+
+import type { TokenResponse } from "../core/oauth/types.ts"
+import type { ExportTarget } from "../core/ports/commands.ts"
+import type { CurrentToken } from "../core/ports/coordinator.ts"
+import type { Epoch } from "../core/refresh/types.ts"
+import type { LoginOptions, ServerTokens, Token } from "./types.ts"
+
+/** What the server said about the login, apart from its tokens. */
+export type LoginFacts = Pick<CurrentToken, "serverFields" | "target" | "targets">
+
+/** Gets an access token that came without a refresh token, which no cluster can keep. */
+export type KeepAccessToken = (tokens: Omit<TokenResponse, "refreshToken">) => Promise<void>
+
+export interface SessionHandover {
+  loginFacts(): LoginFacts
+  /**
+   * Has the host persist the login for the target, then logs out without revoking it.
+   *
+   * @throws QuorateError `DECLINED` if other members have the login; `HOLDS_TURN` during a refresh.
+   */
+  exportLogin(target: ExportTarget): Promise<void>
+  /** Makes the tokens the login that follows `epoch`. Fails if another login came first. */
+  importLogin(tokens: ServerTokens, epoch: Epoch): Promise<void>
+  /**
+   * Logs out without revoking, so that the program from which the login came can have it back.
+   *
+   * @throws QuorateError `DECLINED` unless it is certain that the server refused the first refresh.
+   */
+  dropRefusedLogin(): Promise<void>
+  /**
+   * Asks the user to log in. If the server issues no refresh token, `keep` gets the access token, and
+   * this method still throws.
+   */
+  loginOrKeepAccessToken(options: LoginOptions, keep: KeepAccessToken): Promise<Token>
+}
