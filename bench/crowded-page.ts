@@ -5,7 +5,7 @@
 
 import type { AddressInfo } from "node:net"
 
-import { Chronicle } from "../packages/gateway/src/dashboard/chronicle.ts"
+import { ActivityLog } from "../packages/gateway/src/dashboard/activity-log.ts"
 import type { Picture, Stage } from "../packages/gateway/src/dashboard/page/picture.ts"
 import { Dashboard } from "../packages/gateway/src/dashboard/server.ts"
 import type { DemoPicture, Line } from "../cluster/demo/web/picture.ts"
@@ -44,7 +44,7 @@ export async function crowdedPage(
   stage: Stage = "ready",
 ): Promise<CrowdedPage> {
   const ids = Array.from({ length: count }, (_, at) => `device-${at + 1}`)
-  const chronicle = new Chronicle()
+  const activity = new ActivityLog()
   const life = { fromMs: Date.now(), untilMs: Date.now() + LIFE_MS }
   let generation = 1
   let holder: string | null = null
@@ -63,12 +63,12 @@ export async function crowdedPage(
     members: membersOf(ids, generation, holder),
     links: ids.slice(1).map((to) => [ids[0] ?? "", to] as const),
     log: linesOf(ids, generation),
-    refreshes: chronicle.refreshes,
-    story: chronicle.story,
+    refreshes: activity.refreshes,
+    story: activity.story,
     server: SERVER,
   })
   const see = (): void => {
-    chronicle.viewChanged(look(), Date.now())
+    activity.viewChanged(look(), Date.now())
     changed()
   }
   const show = {

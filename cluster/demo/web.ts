@@ -7,7 +7,7 @@ import { createHash, randomBytes, timingSafeEqual } from "node:crypto"
 import { once } from "node:events"
 import type { AddressInfo } from "node:net"
 
-import { DemoChronicle } from "./web/chronicle.ts"
+import { DemoActivityLog } from "./web/activity-log.ts"
 import { Dashboard, type Show } from "../../packages/gateway/src/dashboard/server.ts"
 import { DashboardLog } from "./web/log.ts"
 import { demoFiles, LOOPBACK, servePage } from "../page-server.ts"
@@ -46,7 +46,7 @@ export interface Play {
 export async function playInBrowser(given: Account, play: Play): Promise<void> {
   const { names = NAMES, say, stop } = play
   const account = lenient(given)
-  const chronicle = new DemoChronicle()
+  const activity = new DemoActivityLog()
   const listeners = new Set<() => void>()
   let watched: Watched | null = null
   let readAtMs = -Infinity
@@ -57,7 +57,7 @@ export async function playInBrowser(given: Account, play: Play): Promise<void> {
       readAtMs = performance.now()
       watched.log.read()
     }
-    chronicle.viewChanged(pictureOf(watched), Date.now())
+    activity.viewChanged(pictureOf(watched), Date.now())
     for (const tell of listeners) tell()
   }
   say(
@@ -65,10 +65,10 @@ export async function playInBrowser(given: Account, play: Play): Promise<void> {
   )
   const playground = await Playground.open(account, names, {
     changed,
-    did: (what, who) => chronicle.addNews(what, Date.now(), { who, ours: true }),
+    did: (what, who) => activity.addNews(what, Date.now(), { who, ours: true }),
   })
   const log = new DashboardLog(playground.world.stores)
-  const look = (watched = { playground, chronicle, log, lives: new Map<number, number>() })
+  const look = (watched = { playground, activity, log, lives: new Map<number, number>() })
   const often = setInterval(changed, LOOK_EVERY_MS)
   const show: Show = {
     look: () => pictureOf(look),

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest"
 
-import { DemoChronicle } from "../../cluster/demo/web/chronicle.ts"
+import { DemoActivityLog } from "../../cluster/demo/web/activity-log.ts"
 
 const CALM = {
   epoch: 1,
@@ -17,24 +17,24 @@ const CALM = {
 }
 
 test("the demonstration also tells who leads, and once if a turn has no answer", () => {
-  const chronicle = new DemoChronicle()
+  const activity = new DemoActivityLog()
   const held = { ...CALM, holder: "laptop" }
-  for (const atMs of [0, 100, 1_700, 9_000]) chronicle.viewChanged(atMs === 0 ? CALM : held, atMs)
+  for (const atMs of [0, 100, 1_700, 9_000]) activity.viewChanged(atMs === 0 ? CALM : held, atMs)
 
-  expect(chronicle.story.map(({ what, who }) => [what, who])).toEqual([
+  expect(activity.story.map(({ what, who }) => [what, who])).toEqual([
     ["leads", "desktop"],
     ["turn", "laptop"],
   ])
 })
 
 test("the demonstration does not report again that the user has stopped a device", () => {
-  const chronicle = new DemoChronicle()
+  const activity = new DemoActivityLog()
   const killed = CALM.members.map((one) =>
     one.id === "laptop" ? { ...one, state: "killed" } : one,
   )
-  chronicle.viewChanged(CALM, 0)
-  chronicle.viewChanged({ ...CALM, members: killed }, 100)
-  chronicle.viewChanged(CALM, 200)
+  activity.viewChanged(CALM, 0)
+  activity.viewChanged({ ...CALM, members: killed }, 100)
+  activity.viewChanged(CALM, 200)
 
-  expect(chronicle.story.map(({ what }) => what)).toEqual(["leads"])
+  expect(activity.story.map(({ what }) => what)).toEqual(["leads"])
 })

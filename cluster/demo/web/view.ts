@@ -3,7 +3,7 @@
  */
 
 import type { Member as Shown } from "../../../packages/gateway/src/dashboard/page/picture.ts"
-import type { Chronicle } from "../../../packages/gateway/src/dashboard/chronicle.ts"
+import type { ActivityLog } from "../../../packages/gateway/src/dashboard/activity-log.ts"
 import type { DashboardLog } from "./log.ts"
 import { stageTextsOf } from "../../../packages/gateway/src/dashboard/content.ts"
 import type { Member } from "../child.ts"
@@ -12,16 +12,16 @@ import type { Playground } from "./playground.ts"
 
 export interface Watched {
   readonly playground: Playground
-  readonly chronicle: Chronicle
+  readonly activity: ActivityLog
   readonly log: DashboardLog
   /** When each token was first seen, by its expiry time. */
   readonly lives: Map<number, number>
 }
 
 export function pictureOf(watched: Watched): Omit<DemoPicture, "format"> {
-  const { chronicle, log, playground } = watched
+  const { activity, log, playground } = watched
   const { world } = playground
-  const { refreshes, story } = chronicle
+  const { refreshes, story } = activity
   const nameOf = (id: string | null): string | null => (id === null ? null : world.nameOf(id))
   const lines = log.lines.map((line) => ({ ...line, who: nameOf(line.who) }))
   // A refresh may be over before anybody has looked. The log still knows who made it.

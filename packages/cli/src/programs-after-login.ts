@@ -23,7 +23,7 @@ import { onDisk } from "../../../src/session/profile/inspect.ts"
 import type { Session } from "../../../src/session/types.ts"
 import type { Context } from "./context.ts"
 import { printedFailure } from "./failure.ts"
-import { isKeptRunning, stopKeeping } from "./service/keeper.ts"
+import { isKeptRunning, stopKeeping } from "./service/keep-running.ts"
 
 /**
  * The name of a file next to the gateway's clients. It has the number of the login for which the

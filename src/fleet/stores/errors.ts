@@ -18,8 +18,8 @@ const MESSAGE_MAX = 300
  * Makes the error for a store that doesn't answer. It is then unknown whether the last write has
  * happened.
  */
-export function unreachableError(place: string, error: unknown): QuorateError {
-  const message = `can't reach ${place}: ${messageOf(error)}`
+export function unreachableError(label: string, error: unknown): QuorateError {
+  const message = `can't reach ${label}: ${messageOf(error)}`
   return new QuorateError("STORE_UNREACHABLE", "retryable", message, {
     hint: "check that the store is running and that this machine can connect to it",
     statusCause: "store_unreachable",
@@ -35,8 +35,8 @@ export function isUntrusted(error: unknown): boolean {
 }
 
 /** Makes the error for a store that answers, but refuses the request. */
-export function refusalError(place: string, error: unknown, hint?: string): QuorateError {
-  return storeError("STORE_UNUSABLE", `${place} refused the request: ${messageOf(error)}`, hint)
+export function refusalError(label: string, error: unknown, hint?: string): QuorateError {
+  return storeError("STORE_UNUSABLE", `${label} refused the request: ${messageOf(error)}`, hint)
 }
 
 export function invalidOption(message: string, hint?: string): QuorateError {

@@ -22,7 +22,7 @@ import {
   UNAUTHENTICATED,
 } from "./etcd-gateway.ts"
 import { etcdFindings } from "./etcd-findings.ts"
-import { placeOf, readStoreUrl, SCHEMES } from "./store-url.ts"
+import { labelOf, readStoreUrl, SCHEMES } from "./store-url.ts"
 import { Store } from "./store.ts"
 import type { ChangeConnection } from "./subscription.ts"
 
@@ -68,11 +68,11 @@ export function etcdEngine(store: string, options: EtcdEngineOptions = {}): Engi
     .split(",")
     .map((text) => (text.includes("://") ? text.trim() : scheme + text.trim()))
     .map((text) => readStoreUrl(text, "etcd", SCHEMES.etcd))
-  const place = urls.map((url) => placeOf("etcd", url)).join(", ")
+  const label = urls.map((url) => labelOf("etcd", url)).join(", ")
   const isAnonymous = urls.every(
     ({ params, username }) => username === undefined && !params.has("cert"),
   )
-  return new EtcdEngine(new EtcdGateway(urls), place, options.prefix ?? "quorate", isAnonymous)
+  return new EtcdEngine(new EtcdGateway(urls), label, options.prefix ?? "quorate", isAnonymous)
 }
 
 class EtcdEngine extends Store implements Engine {
@@ -81,9 +81,9 @@ class EtcdEngine extends Store implements Engine {
   /** True if requests carry neither a user nor a certificate. */
   readonly #isAnonymous: boolean
 
-  constructor(gateway: EtcdGateway, place: string, prefix: string, isNameless: boolean) {
+  constructor(gateway: EtcdGateway, label: string, prefix: string, isNameless: boolean) {
     super({
-      place,
+      label,
       authority: "cacert",
       mayRetry: (error) => !(error instanceof EtcdRefusal) || TEMPORARY_ERRORS.has(error.grpc),
       hintFor(error) {

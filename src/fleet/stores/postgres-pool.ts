@@ -15,7 +15,7 @@ import type { Client as ClientOfPg, ClientConfig } from "pg"
 import { oldPackageError } from "../../core/base/errors.ts"
 import { invalidOption, missingPackageError } from "./errors.ts"
 import { withDeadline } from "./retry.ts"
-import { placeOf, readStoreUrl, SCHEMES } from "./store-url.ts"
+import { labelOf, readStoreUrl, SCHEMES } from "./store-url.ts"
 
 export type Row = Readonly<Record<string, unknown>>
 
@@ -52,7 +52,7 @@ export interface QueryResult {
 
 export interface PostgresAccess {
   /** The store's address for messages. */
-  readonly place: string
+  readonly label: string
   readonly pool: () => Promise<PostgresPool>
   readonly close: () => Promise<void>
 }
@@ -132,12 +132,12 @@ export function postgresAccess(store: string | PostgresPool, option: string): Po
         "set its max to 3",
       )
     }
-    return { place: "PostgreSQL", pool: async () => store, close: async () => undefined }
+    return { label: "PostgreSQL", pool: async () => store, close: async () => undefined }
   }
   const url = readStoreUrl(store, option, SCHEMES.postgres)
   let opening: Promise<PostgresPool & { end(): Promise<void> }> | null = null
   return {
-    place: placeOf("PostgreSQL", url),
+    label: labelOf("PostgreSQL", url),
     pool: () => (opening ??= openPool(store)),
     async close() {
       const opened = opening

@@ -61,14 +61,14 @@ export function postgresEngine(
   options: PostgresEngineOptions = {},
 ): Engine {
   const table = tableOf(options.prefix ?? "quorate")
-  const place = postgresAccess(store, "postgres")
-  const direct = options.listen === undefined ? place : postgresAccess(options.listen, "listen")
-  return new PostgresEngine(table, place, direct)
+  const access = postgresAccess(store, "postgres")
+  const direct = options.listen === undefined ? access : postgresAccess(options.listen, "listen")
+  return new PostgresEngine(table, access, direct)
 }
 
 class PostgresEngine extends Store implements Engine {
   readonly #table: Table
-  readonly #place: PostgresAccess
+  readonly #access: PostgresAccess
   readonly #direct: PostgresAccess
   readonly #poll = pollUsed((names) => this.#readAnnounced(names))
   /**
@@ -77,9 +77,9 @@ class PostgresEngine extends Store implements Engine {
    */
   readonly #safeRevisions = new Set<string>()
 
-  constructor(table: Table, place: PostgresAccess, direct: PostgresAccess) {
+  constructor(table: Table, access: PostgresAccess, direct: PostgresAccess) {
     super({
-      place: place.place,
+      label: access.label,
       authority: "sslrootcert",
       mayRetry: isTemporary,
       // A URL that works with psql may fail here. psql encrypts if the server can, but `pg` only
@@ -92,7 +92,7 @@ class PostgresEngine extends Store implements Engine {
       maySleep: true,
     })
     this.#table = table
-    this.#place = place
+    this.#access = access
     this.#direct = direct
   }
 
@@ -162,7 +162,7 @@ class PostgresEngine extends Store implements Engine {
 
   override async close(): Promise<void> {
     await super.close()
-    await Promise.all([this.#place.close(), this.#direct.close()])
+    await Promise.all([this.#access.close(), this.#direct.close()])
   }
 
   #ask(text: string, values: readonly unknown[]): Promise<QueryResult> {
@@ -170,7 +170,7 @@ class PostgresEngine extends Store implements Engine {
   }
 
   async #query(text: string, values: readonly unknown[], forMs: number): Promise<QueryResult> {
-    const pool = await this.#place.pool()
+    const pool = await this.#access.pool()
     const query = (): Promise<QueryResult> => runQuery(pool, { text, values }, forMs, this.closed)
     const answer = await query().catch(async (error: unknown) => {
       if (codeOf(error) !== "42P01") throw error
@@ -193,7 +193,7 @@ class PostgresEngine extends Store implements Engine {
       if (code === "42P07" || code === "23505") return
       if (code !== "42501") throw error
       const hint = `ask the owner of the schema to run: ${definition}; and to grant this user SELECT, INSERT and UPDATE on the table`
-      throw refusalError(this.#place.place, error, hint)
+      throw refusalError(this.#access.label, error, hint)
     }
   }
 

@@ -9,7 +9,7 @@ import type { Redis as RedisOfIoredis } from "ioredis"
 import { codeOf, oldPackageError } from "../../core/base/errors.ts"
 import { invalidOption, missingPackageError } from "./errors.ts"
 import { inTurn, readSentinelUrl, type SentinelUrl } from "./redis-sentinel.ts"
-import { placeOf, readStoreUrl, SCHEMES, SENTINEL_EXAMPLE, tlsOf } from "./store-url.ts"
+import { labelOf, readStoreUrl, SCHEMES, SENTINEL_EXAMPLE, tlsOf } from "./store-url.ts"
 
 export interface RedisLink {
   call(command: string, ...args: readonly string[]): Promise<unknown>
@@ -29,7 +29,7 @@ export interface RedisNode {
 
 export interface RedisDialer {
   /** The store's address for messages. */
-  readonly place: string
+  readonly label: string
   /** Resolves when the connection is ready. @throws the error of the server or the connection. */
   readonly dial: (node: RedisNode | null) => Promise<RedisLink>
 }
@@ -112,7 +112,7 @@ export function dialerOfUrl(text: string): RedisDialer {
   tlsOf(url)
   const settings = { ...path, db, username, password }
   return {
-    place: placeOf("Redis", url),
+    label: labelOf("Redis", url),
     async dial(node) {
       // Each node of a cluster has a certificate for its own name.
       const tls = secure && { tls: tlsOf({ ...url, host: node?.host ?? host }) }
@@ -121,7 +121,7 @@ export function dialerOfUrl(text: string): RedisDialer {
   }
 }
 
-function dialerOfSentinels({ database, name, place, redis, sentinels }: SentinelUrl): RedisDialer {
+function dialerOfSentinels({ database, name, label, redis, sentinels }: SentinelUrl): RedisDialer {
   const { params, password, secure, username } = redis
   const settings = {
     name,
@@ -141,7 +141,7 @@ function dialerOfSentinels({ database, name, place, redis, sentinels }: Sentinel
   const dial = inTurn(sentinels, async (inOrder) =>
     openIoredis({ ...settings, ...readTls(), ...NO_RECONNECT, sentinels: inOrder }),
   )
-  return { place, dial }
+  return { label, dial }
 }
 
 /** @throws QuorateError `INVALID_OPTIONS` */
@@ -174,7 +174,7 @@ export function dialerOfClient(client: RedisClient): RedisDialer {
     const reached = (node: RedisNode | null): RedisNode | null =>
       node && translatedNode(client, node)
     return {
-      place: "Redis Cluster",
+      label: "Redis Cluster",
       dial: async (node) => ioredisCopy(firstOf(nodes()), reached(node) ?? {}),
     }
   }
@@ -182,9 +182,9 @@ export function dialerOfClient(client: RedisClient): RedisDialer {
     const { sentinels } = (client as { readonly options?: SentinelOptions }).options ?? {}
     if (sentinels?.length) {
       const dial = inTurn(sentinels, (inOrder) => ioredisCopy(client, { sentinels: inOrder }))
-      return { place: "Redis", dial }
+      return { label: "Redis", dial }
     }
-    return { place: "Redis", dial: (node) => ioredisCopy(client, node ?? {}) }
+    return { label: "Redis", dial: (node) => ioredisCopy(client, node ?? {}) }
   }
   if ("slots" in client) {
     const hint = "give the URL of one of its nodes, or a Cluster from ioredis"
@@ -195,7 +195,7 @@ export function dialerOfClient(client: RedisClient): RedisDialer {
     throw invalidOption("redis can't be a Sentinel client from the package redis", hint)
   }
   if ("sendCommand" in client && typeof client.duplicate === "function") {
-    return { place: "Redis", dial: async (node) => nodeRedisCopy(client, node) }
+    return { label: "Redis", dial: async (node) => nodeRedisCopy(client, node) }
   }
   throw invalidOption("redis must be a URL, or a client from the package ioredis or redis")
 }

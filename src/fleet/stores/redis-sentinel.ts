@@ -5,7 +5,7 @@
 
 import { quote, storeError } from "../../core/base/errors.ts"
 import { invalidOption, refusalError, messageOf } from "./errors.ts"
-import { placeOf, readStoreUrl, SCHEMES, SENTINEL_EXAMPLE, type StoreUrl } from "./store-url.ts"
+import { labelOf, readStoreUrl, SCHEMES, SENTINEL_EXAMPLE, type StoreUrl } from "./store-url.ts"
 
 interface SentinelAddress {
   readonly host: string
@@ -14,7 +14,7 @@ interface SentinelAddress {
 
 export interface SentinelUrl {
   /** The addresses of the Sentinels for messages. */
-  readonly place: string
+  readonly label: string
   /** What the URL says about Redis itself. Its host is the first Sentinel. */
   readonly redis: StoreUrl
   readonly sentinels: readonly SentinelAddress[]
@@ -43,7 +43,7 @@ export function readSentinelUrl(text: string): SentinelUrl | null {
   if (name === "")
     throw invalidOption("redis doesn't name the primary of its Sentinels", SENTINEL_EXAMPLE)
   return {
-    place: `Redis ${quote(name)} of ${urls.map((url) => placeOf("Sentinel", url)).join(", ")}`,
+    label: `Redis ${quote(name)} of ${urls.map((url) => labelOf("Sentinel", url)).join(", ")}`,
     redis,
     sentinels: urls.map(({ host, port }) => ({ host, port: port ?? SENTINEL_PORT })),
     name,

@@ -138,7 +138,7 @@ class RedisEngine extends Store implements Engine {
 
   constructor(dialer: RedisDialer, prefix: string, replicas: number | null) {
     super({
-      place: dialer.place,
+      label: dialer.label,
       authority: "cacert",
       mayRetry(error) {
         const code = replyCode(error)

@@ -108,7 +108,7 @@ function decoded(text: string, option: string): string {
 }
 
 /** Returns for example `Redis at db.example:6379`. */
-export function placeOf(store: string, { host, path, port, protocol }: StoreUrl): string {
+export function labelOf(store: string, { host, path, port, protocol }: StoreUrl): string {
   if (protocol === "unix:") return `${store} at ${path}`
   const name = host.includes(":") ? `[${host}]` : host
   return `${store} at ${port === undefined ? name : `${name}:${port}`}`

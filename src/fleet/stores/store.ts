@@ -11,7 +11,7 @@ import { Subscription, type SubscriptionOptions } from "./subscription.ts"
 
 interface StoreOptions extends SubscriptionOptions {
   /** How messages name the store. */
-  readonly place: string
+  readonly label: string
   /**
    * Returns true if another attempt may help. Untrusted certificates and errors of quorate itself
    * are never tried again.
@@ -43,7 +43,7 @@ export class Store {
 
   /** @throws QuorateError */
   async callWithRetries<T>(attempt: (forMs: number) => Promise<T>): Promise<T> {
-    const { authority, hintFor, mayRetry, place } = this.#options
+    const { authority, hintFor, mayRetry, label } = this.#options
     const mayPass = (error: unknown): boolean =>
       !isQuorateError(error) && !isUntrusted(error) && mayRetry(error)
     try {
@@ -56,8 +56,8 @@ export class Store {
         ? `add the certificate of its authority to the URL: ?${authority}=/path/of/ca.pem`
         : hintFor(error)
       throw hint === undefined && mayRetry(error)
-        ? unreachableError(place, error)
-        : refusalError(place, error, hint)
+        ? unreachableError(label, error)
+        : refusalError(label, error, hint)
     }
   }
 

@@ -7,7 +7,7 @@
 import { describeStage } from "../../../../src/core/refresh/status/describe.ts"
 import { describeLogin, describeOutlook, othersToLogIn } from "../../../../src/plugin/status.ts"
 import { stageTexts } from "../../../../src/core/refresh/status/texts.ts"
-import { Chronicle, type ClusterView, NEWS_MAX } from "./chronicle.ts"
+import { ActivityLog, type ClusterView, NEWS_MAX } from "./activity-log.ts"
 import type { Language, Member, News, Picture } from "./page/picture.ts"
 import type {
   ClusterStatus,
@@ -63,7 +63,7 @@ export class DashboardContent implements Show {
   readonly act: NonNullable<Show["act"]>
   readonly #session: Session
   readonly #stateDb: string | null
-  readonly #chronicle = new Chronicle()
+  readonly #activity = new ActivityLog()
   readonly #closed = new AbortController()
   readonly #unsubscribe: () => void
   #eventsBefore: readonly News[] | null = null
@@ -98,12 +98,12 @@ export class DashboardContent implements Show {
       links: view.members
         .filter((one) => !one.self && one.state === "up")
         .map(({ id }) => [self, id]),
-      refreshes: this.#chronicle.refreshes,
+      refreshes: this.#activity.refreshes,
       story: this.#story(),
     }
   }
 
-  /** The part of the picture in which the chronicle looks for events. */
+  /** The part of the picture in which the activity log looks for events. */
   #view(status: ClusterStatus): Pick<Picture, keyof ClusterView> {
     const { epoch, expiresAt, generation, holder, members, quorum, stage } = status
     const life = expiresAt === null ? null : this.#tokenLife(expiresAt)
@@ -115,7 +115,7 @@ export class DashboardContent implements Show {
    * The events in the store, with the members' names, and those that only a dashboard can notice.
    */
   #story(): readonly News[] {
-    const { refreshes, story } = this.#chronicle
+    const { refreshes, story } = this.#activity
     if (this.#eventsBefore === null) return story
     const past = this.#eventsBefore.map((one): News => {
       const isThis = (refresh: { readonly generation: number; readonly atMs: number }): boolean =>
@@ -150,7 +150,7 @@ export class DashboardContent implements Show {
       const { durationMs, epoch, generation } = event
       const who = status.members.find((member) => member.self)?.id ?? null
       const ms = Math.max(1, Math.round(durationMs))
-      this.#chronicle.refreshMeasured({
+      this.#activity.refreshMeasured({
         atMs: Date.now(),
         epoch,
         generation: generation + 1,
@@ -170,7 +170,7 @@ export class DashboardContent implements Show {
       this.#eventsBefore = past ?? this.#eventsBefore
       this.#pastOf = past === null ? "" : now
     }
-    this.#chronicle.viewChanged(this.#view(status), Date.now())
+    this.#activity.viewChanged(this.#view(status), Date.now())
   }
 
   /**

@@ -6,7 +6,7 @@
  */
 
 import { type AuditEvent, readAuditEvents } from "../../../../src/plugin/inspect.ts"
-import { NEWS_MAX } from "./chronicle.ts"
+import { NEWS_MAX } from "./activity-log.ts"
 import type { Event, News } from "./page/picture.ts"
 
 const EVENTS: Readonly<Record<string, Event>> = {

@@ -34,7 +34,7 @@ import {
 import type { Context } from "../../context.ts"
 import { usage } from "../../failure.ts"
 import { readSecret } from "../../input.ts"
-import { whileStopped } from "../../service/keeper.ts"
+import { whileStopped } from "../../service/keep-running.ts"
 import { keyPlaceOf } from "../../terminal/key-text.ts"
 import { capitalized } from "../../terminal/text.ts"
 import { withSession } from "../../with-session.ts"

@@ -15,7 +15,7 @@ import {
 } from "../../../../../src/io/wire/options/session.ts"
 import type { Context } from "../../context.ts"
 import { usage } from "../../failure.ts"
-import { whileStopped } from "../../service/keeper.ts"
+import { whileStopped } from "../../service/keep-running.ts"
 import { listenOf, reachJson, reachOf, reachText } from "../../terminal/reach.ts"
 import { requireProfile, waitForClusterState, withSession } from "../../with-session.ts"
 import { whileLocked } from "./init.ts"

@@ -29,7 +29,7 @@ import type { Context } from "../../context.ts"
 import { finishEarlierMoves } from "../gateway/program.ts"
 import { REVOCATION_FAILED } from "../login/logout.ts"
 import { removeTokenFiles, WRITTEN_TOKENS } from "../../token-file.ts"
-import { isHosted, isKeptRunning, stopKeeping } from "../../service/keeper.ts"
+import { isHosted, isKeptRunning, stopKeeping } from "../../service/keep-running.ts"
 import {
   FIND_DEVICES_MS,
   requireProfile,

@@ -23,7 +23,7 @@ import {
   type RestartsWhen,
   keepRunningText,
   restartWithThisVersion,
-} from "../../service/keeper.ts"
+} from "../../service/keep-running.ts"
 import { hasServiceManager } from "../../service/system.ts"
 import { reachJson, reachOf, reachText } from "../../terminal/reach.ts"
 import { processText } from "../../doctor/host.ts"

@@ -1,6 +1,6 @@
 /** The demonstration's story also shows how the devices agree with each other. */
 
-import { Chronicle } from "../../../packages/gateway/src/dashboard/chronicle.ts"
+import { ActivityLog } from "../../../packages/gateway/src/dashboard/activity-log.ts"
 import type { DemoPicture } from "./picture.ts"
 
 /** The user causes these states here, and the story lists them with their reason. */
@@ -9,9 +9,9 @@ const CAUSED_HERE: ReadonlySet<string> = new Set(["killed", "frozen", "cut", "as
 /** A turn that is shorter than this (ms) is an ordinary refresh, and not an event. */
 const LONG_TURN_MS = 1_500
 
-type View = Parameters<Chronicle["viewChanged"]>[0] & Pick<DemoPicture, "leader">
+type View = Parameters<ActivityLog["viewChanged"]>[0] & Pick<DemoPicture, "leader">
 
-export class DemoChronicle extends Chronicle {
+export class DemoActivityLog extends ActivityLog {
   #leader: string | null = null
   #turn = { name: "", sinceMs: 0, isTold: false }
 

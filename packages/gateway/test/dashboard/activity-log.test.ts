@@ -1,6 +1,6 @@
 import { expect, test } from "vitest"
 
-import { Chronicle, type ClusterView } from "../../src/dashboard/chronicle.ts"
+import { ActivityLog, type ClusterView } from "../../src/dashboard/activity-log.ts"
 
 const CALM: ClusterView = {
   epoch: 1,
@@ -19,10 +19,10 @@ const CALM: ClusterView = {
 function told(
   ...looks: readonly (readonly [atMs: number, view: Partial<ClusterView>])[]
 ): string[] {
-  const chronicle = new Chronicle()
-  chronicle.viewChanged(CALM, 0)
-  for (const [atMs, view] of looks) chronicle.viewChanged({ ...CALM, ...view }, atMs)
-  return chronicle.story.map(({ ms, what, who }) => [what, who, ms].join(" ").trim())
+  const activity = new ActivityLog()
+  activity.viewChanged(CALM, 0)
+  for (const [atMs, view] of looks) activity.viewChanged({ ...CALM, ...view }, atMs)
+  return activity.story.map(({ ms, what, who }) => [what, who, ms].join(" ").trim())
 }
 
 test("the dashboard shows a refresh in one line, with the duration of its turn", () => {

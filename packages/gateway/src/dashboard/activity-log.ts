@@ -31,7 +31,7 @@ interface Turn {
   readonly sinceMs: number
 }
 
-export class Chronicle {
+export class ActivityLog {
   #before: ClusterView | null = null
   #turn: Turn | null = null
   #noQuorum: { readonly sinceMs: number; isTold: boolean } | null = null
