@@ -113,7 +113,7 @@ export class MessageReceiver {
     peers.set(id, up)
     if (up) {
       voting.connected(id)
-      rejoin.sendStanding(id)
+      rejoin.sendAcknowledged(id)
       addressBook.connected(id)
       if (addressBook.newerId(id, stateMachine.state)) this.#silentWithOldId.add(id)
       else this.#tellOfCopy(id)
@@ -123,7 +123,7 @@ export class MessageReceiver {
     }
     // The peer joined after the backup from which this member was restored. So this log lacks
     // entries, and this member asks to be admitted again.
-    if (up && trust.strangers.isForgottenMember(id)) rejoin.startRejoin(id)
+    if (up && trust.unknownPeers.isForgottenMember(id)) rejoin.startRejoin(id)
     runner.input({ type: "peer", id, up: up && levels.canRead(id) })
   }
 

@@ -164,7 +164,7 @@ export class StatusReport {
         restoredFrom: oldDisk.restoredFromMs ?? undefined,
         copied: oldDisk.isCopied || undefined,
         unendedSince: login.unendedLogin.sinceMs ?? undefined,
-        callers: unlessEmpty(trust.strangers.callers),
+        callers: unlessEmpty(trust.unknownPeers.callers),
         distrusted: unlessEmpty(trust.distrusted),
         outdated: unlessEmpty(peers.outdated(state)),
         hardened: isHardened || undefined,

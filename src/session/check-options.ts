@@ -5,7 +5,7 @@
  */
 
 import { type QuorateError, usageError } from "../core/base/errors.ts"
-import { isKeyPlace, KEY_PLACES } from "../core/base/key-place.ts"
+import { isKeyLocation, KEY_LOCATIONS } from "../core/base/key-location.ts"
 import { readTarget, type TokenTarget } from "../core/oauth/targets.ts"
 import { parseReplayPolicy } from "../core/oauth/policy.ts"
 import { isKeyHolder, KEY_HOLDER, type KeyOptions } from "../core/ports/key-holder.ts"
@@ -26,8 +26,8 @@ export function checkProfileOption(options: SessionOptions): string {
 
 /** Returns the options for the profile's key. @throws QuorateError `INVALID_OPTIONS`. */
 export function keyOptions({ asking, key, signal }: SessionOptions): KeyOptions {
-  if (key !== undefined && !isKeyPlace(key) && !isKeyHolder(key))
-    throw wrongOptions(`key: ${KEY_PLACES}; or ${KEY_HOLDER}`)
+  if (key !== undefined && !isKeyLocation(key) && !isKeyHolder(key))
+    throw wrongOptions(`key: ${KEY_LOCATIONS}; or ${KEY_HOLDER}`)
   if (asking !== undefined && typeof asking !== "function")
     throw wrongOptions("asking: must be a function")
   if (signal !== undefined && !(signal instanceof AbortSignal))

@@ -13,7 +13,7 @@ import type { OwnClient } from "../../mcp/src/login-folder.ts"
 import type { RedirectChoice } from "../../mcp/src/redirect-ports.ts"
 import { usage } from "./failure.ts"
 import { parametersIn, readFile } from "./input.ts"
-import { keyPlaceOf } from "./terminal/key-text.ts"
+import { keyLocationOf } from "./terminal/key-text.ts"
 
 export interface McpCommandOptions {
   readonly account?: string
@@ -167,7 +167,7 @@ function loginOf(
     callbackPath,
     client: clientOf(typed.staticOauthClientInfo),
     host,
-    key: keyPlaceOf(typed.key),
+    key: keyLocationOf(typed.key),
     metadata: objectOf("--static-oauth-client-metadata", typed.staticOauthClientMetadata),
     metadataUrl: clientMetadataUrl,
     parameters: parametersIn("--authorize-param", typed.authorizeParam),

@@ -53,9 +53,9 @@ export function parseListenAddress(text: string): ListenAddress | null {
  * Refuses to serve a network without TLS, because secrets and tokens would cross it in clear text.
  * @throws QuorateError `USAGE`.
  */
-export function refuseClearText(place: ListenAddress, tls: Tls | null): void {
-  if (tls !== null || place.type === "unix" || isLoopback(place.host)) return
-  const message = `${place.host} is not loopback: a certificate is needed there`
+export function refuseClearText(address: ListenAddress, tls: Tls | null): void {
+  if (tls !== null || address.type === "unix" || isLoopback(address.host)) return
+  const message = `${address.host} is not loopback: a certificate is needed there`
   throw usageError(
     "USAGE",
     message,
@@ -111,19 +111,19 @@ function pem(file: string): Buffer {
  */
 export async function listenIn(
   server: Server,
-  place: ListenAddress,
+  address: ListenAddress,
   secure: boolean,
 ): Promise<string> {
-  if (place.type === "unix") {
-    await listenAtFile(server, place.path)
-    return `${UNIX}${place.path}`
+  if (address.type === "unix") {
+    await listenAtFile(server, address.path)
+    return `${UNIX}${address.path}`
   }
-  server.listen({ host: place.host.replace(/^\[(.*)\]$/, "$1"), port: place.port })
+  server.listen({ host: address.host.replace(/^\[(.*)\]$/, "$1"), port: address.port })
   await once(server, "listening").catch((error: unknown) => {
-    throw cannotListen(`${place.host}:${place.port}`, error)
+    throw cannotListen(`${address.host}:${address.port}`, error)
   })
   const { port } = server.address() as AddressInfo
-  return `${secure ? "https" : "http"}://${place.host}:${port}`
+  return `${secure ? "https" : "http"}://${address.host}:${port}`
 }
 
 async function listenAtFile(server: Server, path: string): Promise<void> {
@@ -161,10 +161,10 @@ export function happens(emitter: EventEmitter, event: string): Promise<boolean> 
   )
 }
 
-function cannotListen(place: string, error: unknown): QuorateError {
+function cannotListen(address: string, error: unknown): QuorateError {
   const code = codeOf(error) ?? "unknown"
   const why = WHY[code] ?? code
-  return new QuorateError("CANNOT_LISTEN", "usage", `cannot listen at ${place}: ${why}`, {
+  return new QuorateError("CANNOT_LISTEN", "usage", `cannot listen at ${address}: ${why}`, {
     cause: error,
     hint: "name another place with --listen",
   })

@@ -5,7 +5,7 @@
  */
 
 import { isQuorateError } from "../../../src/core/base/errors.ts"
-import type { KeyPlace } from "../../../src/core/base/key-place.ts"
+import type { KeyLocation } from "../../../src/core/base/key-location.ts"
 import { machineLock } from "../../../src/io/machine/lock.ts"
 import { type KeepAccessToken, loginOrKeepAccessToken } from "../../../src/plugin/handover.ts"
 import { openSession } from "../../../src/session/open.ts"
@@ -39,7 +39,7 @@ export interface RemoteLoginOptions extends RedirectChoice, ServerHints, LoginRe
   readonly way?: "browser" | "device" | undefined
   readonly openBrowser?: LoginOptions["openBrowser"]
   /** Where the key of a new profile is kept, as in `SessionOptions.key`. */
-  readonly key?: KeyPlace | undefined
+  readonly key?: KeyLocation | undefined
 }
 
 export type LoginResult =

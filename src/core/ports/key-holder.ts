@@ -1,6 +1,6 @@
 /** The interface to an application that keeps the key of a profile's files itself. */
 
-import type { KeyPlace } from "../base/key-place.ts"
+import type { KeyLocation } from "../base/key-location.ts"
 
 /**
  * Examples are Electron's `safeStorage` (`safeStorageKey` of `quorate/electron`) and VS Code's
@@ -38,7 +38,7 @@ export interface PersonOptions {
 
 /** The application's settings for the key of a profile that it opens. */
 export interface KeyOptions extends PersonOptions {
-  readonly key?: KeyPlace | KeyHolder | null | undefined
+  readonly key?: KeyLocation | KeyHolder | null | undefined
 }
 
 export const KEY_HOLDER = "an object with `name`, `seal` and `open`"

@@ -1,7 +1,7 @@
 /**
  * Reads the first message of a caller with an unknown key, and doesn't answer it. The caller may be
- * a member that was admitted while this one was away. `src/member/membership/strangers.ts` decides
- * whether that is true.
+ * a member that was admitted while this one was away. `src/member/membership/unknown-peers.ts`
+ * decides whether that is true.
  */
 
 import type { Connection, Stream } from "@libp2p/interface"

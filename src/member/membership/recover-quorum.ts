@@ -32,7 +32,7 @@ export interface QuorumRecoveryOptions
   readonly carryOver: Pick<CarryOver, "readDisk">
   readonly isRemoved: () => boolean
   readonly rejoin: Rejoin
-  readonly trust: Pick<Trust, "strangers">
+  readonly trust: Pick<Trust, "unknownPeers">
 }
 
 /** @throws QuorateError `NOT_A_MEMBER` once removed; kind `store`. */
@@ -59,7 +59,7 @@ async function previewOf(options: QuorumRecoveryOptions): Promise<RecoverPreview
   const best = able.toSorted(furthestFirst)[0] ?? own
   const deciding = voters.filter((id) => answers.has(id) || (id === self && !waitsToRejoin))
   // A device that joined while this one was away has the login, and would lose it.
-  const [caller] = trust.strangers.callers
+  const [caller] = trust.unknownPeers.callers
   const isElsewhere = isFurther(best, own) || (waitsToRejoin && best !== own)
   const type =
     deciding.length >= majority(voters.length)

@@ -94,7 +94,7 @@ export class Rejoin {
    * When this member found that it lost its log, or last asked to be admitted. Null if it has its
    * log.
    */
-  #hopefulSinceMs: number | null = null
+  #rejoiningSinceMs: number | null = null
   #hasStopped = false
   /** True until another member has said whether this member's disk is old, or the time is up. */
   #isLooking = false
@@ -117,12 +117,12 @@ export class Rejoin {
     const oldDisk = (this.oldDisk = options.oldDisk)
     // Set this from the start. A member that decides alone would otherwise lead, and refresh, as
     // soon as a caller asks for a token.
-    if (oldDisk.hasLostLog) this.#hopefulSinceMs = options.clock.nowMs()
+    if (oldDisk.hasLostLog) this.#rejoiningSinceMs = options.clock.nowMs()
     else if (options.isRestored === true) oldDisk.mark()
     else if (options.isMoved !== true || !oldDisk.hasLoginToLose) oldDisk.readMark()
     else if (oldDisk.knowsOthers) {
       this.#isLooking = true
-      this.#hopefulSinceMs = options.clock.nowMs()
+      this.#rejoiningSinceMs = options.clock.nowMs()
       // It would lead at once, and change the log that the others are to compare with theirs.
       options.runner.close()
     } else oldDisk.mark()
@@ -130,7 +130,7 @@ export class Rejoin {
 
   /** True if this member lost its log and waits until another member has admitted it again. */
   get waitsToRejoin(): boolean {
-    return this.#hopefulSinceMs !== null
+    return this.#rejoiningSinceMs !== null
   }
 
   /**
@@ -139,7 +139,7 @@ export class Rejoin {
    */
   get mayBeReadmitted(): boolean {
     const { clock } = this.#options
-    return this.#hopefulSinceMs !== null && clock.nowMs() - this.#hopefulSinceMs < ADMISSION_MS
+    return this.#rejoiningSinceMs !== null && clock.nowMs() - this.#rejoiningSinceMs < ADMISSION_MS
   }
 
   /**
@@ -186,7 +186,7 @@ export class Rejoin {
    * The first message on a connection. It tells the peer how much of the log the peer ever
    * acknowledged to this member, so that the peer can check whether its log is complete.
    */
-  sendStanding(id: MemberId): void {
+  sendAcknowledged(id: MemberId): void {
     const { peers, transport } = this.#options
     const { incarnation } = this
     const decided = this.#newestDecidedAloneBy(id)
@@ -223,7 +223,8 @@ export class Rejoin {
       this.survey.receivePosition(from, message)
       this.#checkDisk(from, message)
     }
-    if (type === "standing" && this.#isBelieved(from, message)) this.#checkStanding(from, message)
+    if (type === "standing" && this.#isBelieved(from, message))
+      this.#checkAcknowledged(from, message)
     if (type === "lost") {
       addressBook.allowRejoin(from)
       voting.lostLog(from)
@@ -247,7 +248,7 @@ export class Rejoin {
   /**
    * The later of two recoveries counts, and only a member that took part in it can admit this one.
    */
-  #checkStanding(from: MemberId, message: Standing): void {
+  #checkAcknowledged(from: MemberId, message: Standing): void {
     if (!this.#hasLostEntries(message) || this.#cannotAsk) return
     // Ask once for each recovery. If two members of one recovery admitted this member, the second
     // admission would end the id of the first.
@@ -289,7 +290,7 @@ export class Rejoin {
     if (this.#hasStopped) return
     this.#hasStopped = true
     this.#isLooking = false
-    this.#hopefulSinceMs ??= this.#options.clock.nowMs()
+    this.#rejoiningSinceMs ??= this.#options.clock.nowMs()
     this.#options.logLost()
   }
 
@@ -366,10 +367,10 @@ export class Rejoin {
     const next = (connected.indexOf(this.#askedMember ?? "") + 1) % Math.max(connected.length, 1)
     this.#askedMember = first ?? connected[next] ?? null
     this.#cancelAsking()
-    // `sendStanding` asks the next member that connects.
+    // `sendAcknowledged` asks the next member that connects.
     if (this.#askedMember === null) return
     transport.send(this.#askedMember, { type: "return" })
-    this.#hopefulSinceMs = clock.nowMs()
+    this.#rejoiningSinceMs = clock.nowMs()
     this.#cancelAsking = clock.timer(clock.nowMs() + ASK_AGAIN_MS, () => this.#askForAdmission())
   }
 

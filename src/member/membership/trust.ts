@@ -17,13 +17,13 @@ import { termLimit } from "../raft/runner.ts"
 import { levelOfImage } from "../../io/wire/entries.ts"
 import { savedClient, isPossible, stateIn } from "../state/snapshot-check.ts"
 import { isVouchedFor, keysOfMembers } from "../state/vouched.ts"
-import { Strangers, type StrangersOptions } from "./strangers.ts"
+import { UnknownPeers, type UnknownPeersOptions } from "./unknown-peers.ts"
 import type { LogParts } from "../raft/replicated-log.ts"
 import type { MemberContext } from "../types.ts"
 
 export interface TrustOptions
   extends
-    StrangersOptions,
+    UnknownPeersOptions,
     Pick<MemberContext, "level" | "log" | "storage" | "transport">,
     Pick<LogParts, "peers"> {}
 
@@ -45,15 +45,15 @@ export class Trust {
   readonly #acceptsTerm: ReturnType<typeof termLimit>
   /** The keys of members that sent a snapshot which no log can have produced. */
   readonly #forgers = new Set<string>()
-  readonly strangers: Strangers
+  readonly unknownPeers: UnknownPeers
   /** True while this member leaves the cluster because the user wants it. */
   isLeaving = false
   #askedAtMs = -Infinity
 
   constructor(options: TrustOptions) {
     this.#options = options
-    this.strangers = new Strangers(options)
-    options.transport.introduce?.(this.strangers)
+    this.unknownPeers = new UnknownPeers(options)
+    options.transport.introduce?.(this.unknownPeers)
     this.#acceptsTerm = termLimit(options.clock, () => options.runner.status.term)
   }
 
@@ -64,7 +64,7 @@ export class Trust {
   believes(id: MemberId): boolean {
     const { addressBook, stateMachine } = this.#options
     if (this.#isAdmissionPending) return addressBook.contactOf(id)?.isFull === true
-    return addressBook.isFull(id, stateMachine.state) || this.strangers.isForgottenMember(id)
+    return addressBook.isFull(id, stateMachine.state) || this.unknownPeers.isForgottenMember(id)
   }
 
   /**

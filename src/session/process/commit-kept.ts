@@ -7,7 +7,7 @@
 import { existsSync } from "node:fs"
 import { setTimeout as pause } from "node:timers/promises"
 
-import type { KeyPlace } from "../../core/base/key-place.ts"
+import type { KeyLocation } from "../../core/base/key-location.ts"
 import { profileDirectory } from "../../io/machine/profile.ts"
 import { sqliteJournal } from "../../io/storage/sqlite-journal.ts"
 import { openKey } from "../profile/settings.ts"
@@ -25,7 +25,7 @@ const LIFE_MS = 60_000
 export async function commitKept(
   path: string,
   members: string | undefined,
-  key?: KeyPlace,
+  key?: KeyLocation,
 ): Promise<void> {
   const { courierDb, stateDb } = profileDirectory(path)
   // If the profile was deleted meanwhile, opening it would create it again.

@@ -13,7 +13,7 @@ import { takenFacts } from "../../core/oauth/servers/taken-facts.ts"
 import type { ProviderSettings } from "../../core/oauth/types.ts"
 import { systemClock } from "../../io/machine/clock.ts"
 import { openLog } from "../../io/machine/log.ts"
-import { keyPlace } from "../../io/machine/keys/profile-key.ts"
+import { keyLocation } from "../../io/machine/keys/profile-key.ts"
 import { openProfileDirectory, type ProfileDirectory } from "../../io/machine/profile.ts"
 import { packageVersion } from "../../io/machine/version.ts"
 import type { Admit } from "../../core/ports/commands.ts"
@@ -109,7 +109,7 @@ async function open(
   logEvents(shared, log)
   // Read the key before this process can become the host. The user may take minutes to type a
   // password, and a host that doesn't answer blocks all other processes.
-  if (key === null && keyPlace(directory) !== null) await keepAliveDuring(keyOf(false))
+  if (key === null && keyLocation(directory) !== null) await keepAliveDuring(keyOf(false))
   await keepAliveDuring(election.take())
   try {
     const sealed = await keepAliveDuring(keyOf(false))

@@ -7,11 +7,11 @@
 import { isDeepStrictEqual } from "node:util"
 
 import { type QuorateError, usageError, storeError, loginError } from "../../core/base/errors.ts"
-import { placeText } from "../../core/base/key-place.ts"
+import { keyLocationText } from "../../core/base/key-location.ts"
 import type { Endpoints } from "../../core/oauth/servers/known-server.ts"
 import type { ProviderSettings } from "../../core/oauth/types.ts"
 import { atRest } from "../../io/crypto/at-rest.ts"
-import { createKey, keyPlace, readKey } from "../../io/machine/keys/profile-key.ts"
+import { createKey, keyLocation, readKey } from "../../io/machine/keys/profile-key.ts"
 import type { ProfileDirectory } from "../../io/machine/profile.ts"
 import type { AtRest } from "../../core/ports/crypto.ts"
 import type { KeyOptions } from "../../core/ports/key-holder.ts"
@@ -60,7 +60,7 @@ export async function openKey(
   directory: ProfileDirectory,
   options: KeyOptions = {},
 ): Promise<AtRest> {
-  refuseOtherPlace(directory, options)
+  refuseOtherLocation(directory, options)
   const key = await readKey(directory, options)
   if (key === null) throw keyMissing(directory)
   return atRest(key)
@@ -71,7 +71,7 @@ export async function openOrCreateKey(
   directory: ProfileDirectory,
   options: KeyOptions,
 ): Promise<AtRest> {
-  refuseOtherPlace(directory, options)
+  refuseOtherLocation(directory, options)
   const key = await readKey(directory, options)
   if (key !== null) return atRest(key)
   // The profile had a key, and a new one couldn't decrypt its store.
@@ -83,13 +83,13 @@ export async function openOrCreateKey(
  * Applications that now keep keys themselves ({@link KeyHolder}) can still open the profiles that
  * they made before.
  *
- * @throws QuorateError `ALREADY_INITIALIZED` if the options name a place, but the profile's key is
- *   kept elsewhere.
+ * @throws QuorateError `ALREADY_INITIALIZED` if the options name a location, but the profile's key
+ *   is kept elsewhere.
  */
-function refuseOtherPlace(directory: ProfileDirectory, { key: wanted }: KeyOptions): void {
-  const place = keyPlace(directory)
-  if (typeof wanted !== "string" || place === null || place === wanted) return
-  const message = `the key of ${directory.path} is kept ${placeText(place)}, not ${placeText(wanted)}`
+function refuseOtherLocation(directory: ProfileDirectory, { key: wanted }: KeyOptions): void {
+  const location = keyLocation(directory)
+  if (typeof wanted !== "string" || location === null || location === wanted) return
+  const message = `the key of ${directory.path} is kept ${keyLocationText(location)}, not ${keyLocationText(wanted)}`
   throw usageError(
     "ALREADY_INITIALIZED",
     message,

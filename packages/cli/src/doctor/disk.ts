@@ -9,7 +9,7 @@ import { join } from "node:path"
 
 import { codeOf, storeError } from "../../../../src/core/base/errors.ts"
 import { keychainAsks } from "../../../../src/io/machine/keys/keychain.ts"
-import { keyPlace } from "../../../../src/io/machine/keys/profile-key.ts"
+import { keyLocation } from "../../../../src/io/machine/keys/profile-key.ts"
 import {
   openProfileDirectory,
   type ProfileDirectory,
@@ -60,7 +60,7 @@ export async function checkDisk(profile: string): Promise<Disk> {
   try {
     const key = await openKey(directory)
     const where = keyText(directory)
-    const isAsked = keyPlace(directory) === "keychain"
+    const isAsked = keyLocation(directory) === "keychain"
     checks.push(check("ok", name, isAsked ? `${where}: ${keychainAsks()}` : where))
     name = "store_readable"
     inspected = inspectProfile(directory, key)

@@ -13,10 +13,10 @@ import { isQuorateError, storeError } from "../../../core/base/errors.ts"
 import {
   helperOf,
   holderOf,
-  isStoredKeyPlace,
-  type StoredKeyPlace,
-  type KeyPlace,
-} from "../../../core/base/key-place.ts"
+  isStoredKeyLocation,
+  type StoredKeyLocation,
+  type KeyLocation,
+} from "../../../core/base/key-location.ts"
 import { loadPart } from "../../../core/base/late.ts"
 import type { KeyHolder, KeyOptions, PersonOptions } from "../../../core/ports/key-holder.ts"
 import { openHeldKey, sealHeldKey } from "./held-key.ts"
@@ -30,9 +30,13 @@ import type { ProfileDirectory } from "../profile.ts"
  * @throws QuorateError `KEY_UNUSABLE` if the profile has both the file `key` and the file
  *   `keychain`.
  */
-export function keyPlace({ keyFile, keychainFile, path }: ProfileDirectory): StoredKeyPlace | null {
+export function keyLocation({
+  keyFile,
+  keychainFile,
+  path,
+}: ProfileDirectory): StoredKeyLocation | null {
   const hasKeychainFile = existsSync(keychainFile)
-  if (!existsSync(keyFile)) return hasKeychainFile ? readEntry(keychainFile).place : null
+  if (!existsSync(keyFile)) return hasKeychainFile ? readEntry(keychainFile).location : null
   if (!hasKeychainFile) return "file"
   throw storeError(
     "KEY_UNUSABLE",
@@ -51,12 +55,12 @@ export async function readKey(
   directory: ProfileDirectory,
   options: KeyOptions = {},
 ): Promise<Uint8Array | null> {
-  const place = keyPlace(directory)
-  // Call `readKeyFile` even if no key was found, because it refuses anything in that place that
+  const location = keyLocation(directory)
+  // Call `readKeyFile` even if no key was found, because it refuses anything in that location that
   // isn't a key file, such as a broken link.
-  if (place === null || place === "file") return readKeyFile(directory.keyFile)
+  if (location === null || location === "file") return readKeyFile(directory.keyFile)
   const { entry } = readEntry(directory.keychainFile)
-  const name = holderOf(place)
+  const name = holderOf(location)
   if (name !== null) {
     const holder = holderNamed(name, options, directory)
     return openHeldKey(holder, Buffer.from(entry, "base64"), options)
@@ -66,7 +70,7 @@ export async function readKey(
   if (earlier !== undefined) return earlier
   const { readKeychain } = await keychain()
   const { asking = command?.asking, signal } = options
-  const reading = readKeychain({ account: entry, helper: helperOf(place) }, { asking, signal })
+  const reading = readKeychain({ account: entry, helper: helperOf(location) }, { asking, signal })
   command?.known.set(entry, reading)
   return reading
 }
@@ -102,7 +106,7 @@ function holderNamed(name: string, { key }: KeyOptions, { path }: ProfileDirecto
 }
 
 /**
- * Makes the profile's key. It is safely stored when this returns. If no place is requested, the
+ * Makes the profile's key. It is safely stored when this returns. If no location is requested, the
  * keychain keeps the key, or a file if this machine has no keychain. A keychain that exists but is
  * locked is an error. The same holds for the application's own `KeyHolder`: if it says that it
  * can't keep keys on this machine, a file does, and any other failure is an error.
@@ -127,14 +131,14 @@ export async function createKey(
 }
 
 /**
- * The entry (a name in the keychain, or what the application's `seal` returned) and its place. Null
- * if this machine has no keeper.
+ * The entry (a name in the keychain, or what the application's `seal` returned) and its location.
+ * Null if this machine has no keeper.
  */
-type StoredKey = readonly [entry: string, place: StoredKeyPlace] | null
+type StoredKey = readonly [entry: string, location: StoredKeyLocation] | null
 
 async function storeInKeychain(
   key: Uint8Array,
-  wanted: KeyPlace | null,
+  wanted: KeyLocation | null,
   person: PersonOptions,
 ): Promise<StoredKey> {
   const account = randomBytes(16).toString("hex")
@@ -154,11 +158,11 @@ function keychain(): Promise<typeof Keychain> {
   return loadPart(import("./keychain.ts"))
 }
 
-function readEntry(path: string): { readonly entry: string; readonly place: StoredKeyPlace } {
-  const [entry = "", place] = readFileSync(path, "utf8").split("\n")
+function readEntry(path: string): { readonly entry: string; readonly location: StoredKeyLocation } {
+  const [entry = "", location] = readFileSync(path, "utf8").split("\n")
   const isEntry =
-    isStoredKeyPlace(place) && (holderOf(place) === null ? ACCOUNT : SEALED).test(entry)
-  if (isEntry) return { entry, place }
+    isStoredKeyLocation(location) && (holderOf(location) === null ? ACCOUNT : SEALED).test(entry)
+  if (isEntry) return { entry, location }
   throw storeError("KEY_UNUSABLE", `${path} is damaged: it doesn't name an entry of the keychain`)
 }
 

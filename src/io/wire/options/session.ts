@@ -6,7 +6,7 @@
 import { isIP } from "node:net"
 
 import * as z from "zod"
-import { isKeyPlace, KEY_PLACES, type KeyPlace } from "../../../core/base/key-place.ts"
+import { isKeyLocation, KEY_LOCATIONS, type KeyLocation } from "../../../core/base/key-location.ts"
 import {
   isKeyHolder,
   KEY_HOLDER,
@@ -109,7 +109,7 @@ export interface SessionOptions extends PersonOptions {
    *
    * @defaultValue the keychain, or a file on a machine that has no keychain
    */
-  readonly key?: KeyPlace | KeyHolder | undefined
+  readonly key?: KeyLocation | KeyHolder | undefined
   /**
    * The device's name, which users see on the other devices. 1 to 64 characters.
    *
@@ -198,9 +198,9 @@ const options = z.strictObject({
   fallback: z.literal(["proof", "eager", "never"]).default("proof"),
   idleLimitMs: z.number().min(0).default(IDLE_LIMIT_MS),
   key: z
-    .custom<KeyPlace | KeyHolder>(
-      (value) => isKeyPlace(value) || isKeyHolder(value),
-      `${KEY_PLACES}; or ${KEY_HOLDER}`,
+    .custom<KeyLocation | KeyHolder>(
+      (value) => isKeyLocation(value) || isKeyHolder(value),
+      `${KEY_LOCATIONS}; or ${KEY_HOLDER}`,
     )
     .optional(),
   asking: z

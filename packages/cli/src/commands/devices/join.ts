@@ -17,7 +17,7 @@ import type { Context } from "../../context.ts"
 import { usage } from "../../failure.ts"
 import { readLine } from "../../input.ts"
 import { offerToKeep } from "../../service/keep-running.ts"
-import { keyPlaceOf } from "../../terminal/key-text.ts"
+import { keyLocationOf } from "../../terminal/key-text.ts"
 import { untilText } from "../../terminal/text.ts"
 import { reachOf, reachText } from "../../terminal/reach.ts"
 import { isProfile, waitForClusterState, withSession } from "../../with-session.ts"
@@ -49,7 +49,7 @@ export async function join(
    */
   check?: (session: Session) => Promise<void>,
 ): Promise<void> {
-  keyPlaceOf(options.key)
+  keyLocationOf(options.key)
   const joined = await joinHere(context, await ticketOf(words, context.signal), options, check)
   const { fingerprint, id, inviter, token } = joined
   context.output.answer(
@@ -87,7 +87,7 @@ export async function joinHere(
       profile,
       ticket,
       name,
-      key: keyPlaceOf(key),
+      key: keyLocationOf(key),
       listen,
       signal,
       waiting: (from, own) => {

@@ -13,7 +13,7 @@ import {
 } from "../../../../../src/core/base/errors.ts"
 import { shellWord, withoutPasteMarks } from "../../../../../src/core/base/typed.ts"
 import { type TakenFact, takenFacts } from "../../../../../src/core/oauth/servers/taken-facts.ts"
-import { keyPlace } from "../../../../../src/io/machine/keys/profile-key.ts"
+import { keyLocation } from "../../../../../src/io/machine/keys/profile-key.ts"
 import {
   openProfileDirectory,
   type ProfileDirectory,
@@ -35,7 +35,7 @@ import type { Context } from "../../context.ts"
 import { usage } from "../../failure.ts"
 import { readSecret } from "../../input.ts"
 import { whileStopped } from "../../service/keep-running.ts"
-import { keyPlaceOf } from "../../terminal/key-text.ts"
+import { keyLocationOf } from "../../terminal/key-text.ts"
 import { capitalized } from "../../terminal/text.ts"
 import { withSession } from "../../with-session.ts"
 
@@ -73,7 +73,7 @@ export async function init(context: Context, options: InitOptions): Promise<void
       cluster_id: record.clusterId,
       name: record.name,
       listen: record.listen,
-      key: keyPlace(directory),
+      key: keyLocation(directory),
       created,
       ...(taken !== null && {
         known_server: taken.server,
@@ -174,7 +174,7 @@ async function knownProfile(
   directory: ProfileDirectory,
   settings: SessionSettings,
 ): Promise<Profile | null> {
-  if (keyPlace(directory) === null) return null
+  if (keyLocation(directory) === null) return null
   return savedProfile(directory, await openKey(directory, settings))
 }
 
@@ -234,7 +234,7 @@ function settingsOf(
   { key: place, listen, name }: InitOptions,
   provider: ProviderOptions,
 ): SessionSettings {
-  const key = keyPlaceOf(place)
+  const key = keyLocationOf(place)
   try {
     return parseSessionOptions({ profile, provider, key, name, cluster: { listen } })
   } catch (error) {

@@ -24,7 +24,7 @@ import { loginFolderFor, type LoginFolder } from "../../../../mcp/src/login-fold
 import { endUnusedLogins } from "../../../../mcp/src/unused-logins.ts"
 import { looksLikeCode } from "../../../../../src/io/crypto/short-code.ts"
 import { parseTicket } from "../../../../../src/io/crypto/ticket.ts"
-import { keyPlace } from "../../../../../src/io/machine/keys/profile-key.ts"
+import { keyLocation } from "../../../../../src/io/machine/keys/profile-key.ts"
 import { machineLock } from "../../../../../src/io/machine/lock.ts"
 import {
   openProfileDirectory,
@@ -152,7 +152,7 @@ async function joinAt(
 function unfinishedProfile(folder: LoginFolder, key: string | undefined): string | null {
   const isOpen = (name: string): boolean => {
     const directory = openProfileDirectory(folder.profile(name))
-    const keptAt = keyPlace(directory)
+    const keptAt = keyLocation(directory)
     const isNew = attempt(() => !hasRecord(directory)) ?? false
     return isNew && (key === undefined || keptAt === null || keptAt === key)
   }

@@ -16,7 +16,7 @@ import type { LogParts } from "../raft/replicated-log.ts"
 import type { MemberContext } from "../types.ts"
 import type { OldDisk } from "./old-disk.ts"
 
-export interface StrangersOptions
+export interface UnknownPeersOptions
   extends
     Pick<MemberContext, "clock" | "crypto" | "self">,
     Pick<LogParts, "addressBook" | "runner" | "stateMachine"> {
@@ -27,14 +27,14 @@ export interface StrangersOptions
 const REMEMBER_CALL_MS = 180_000
 const CALLERS_MAX = 8
 
-export class Strangers implements Introductions {
-  readonly #options: StrangersOptions
+export class UnknownPeers implements Introductions {
+  readonly #options: UnknownPeersOptions
   /** When each caller called last, oldest first. */
   readonly #calledAtMs = new Map<MemberId, number>()
   /** Keys of callers that were admitted as full members by a member that this one knows. */
   readonly #proven = new Set<string>()
 
-  constructor(options: StrangersOptions) {
+  constructor(options: UnknownPeersOptions) {
     this.#options = options
   }
 

@@ -3,17 +3,17 @@ import { expect, test } from "vitest"
 import {
   helperOf,
   holderOf,
-  isStoredKeyPlace,
-  isKeyPlace,
-  placeText,
-} from "../../../src/core/base/key-place.ts"
+  isStoredKeyLocation,
+  isKeyLocation,
+  keyLocationText,
+} from "../../../src/core/base/key-location.ts"
 
 test("users can name the keychain, a file or a program as the key's place", () => {
   const said = ["keychain", "file", "helper:/opt/h", String.raw`helper:C:\h.exe`]
   const wrong = ["", "helper:h", "helper:/a\nb", "held:electron", 1, null]
 
-  expect(said.filter(isKeyPlace)).toEqual(said)
-  expect(wrong.filter(isKeyPlace)).toEqual([])
+  expect(said.filter(isKeyLocation)).toEqual(said)
+  expect(wrong.filter(isKeyLocation)).toEqual([])
 })
 
 test.each([
@@ -22,8 +22,8 @@ test.each([
   ["helper:/opt/h", "by /opt/h"],
   ["held:electron", "by the application itself (electron)"],
 ] as const)("the key's place %s is told as: %s", (place, text) => {
-  expect(isStoredKeyPlace(place)).toBe(true)
-  expect(placeText(place)).toBe(text)
+  expect(isStoredKeyLocation(place)).toBe(true)
+  expect(keyLocationText(place)).toBe(text)
   expect([helperOf(place), holderOf(place)].filter((one) => one !== null)).toHaveLength(
     place.includes(":") ? 1 : 0,
   )
