@@ -20,6 +20,7 @@ test.each([
   ["Google's download", '{"installed":{"client_id":"app","client_secret":"s3=cret=="}}'],
   ["a comment", "CLIENT_ID=app\nCLIENT_SECRET=s3=cret== # expires in March"],
   ["a comment above the secret alone", "# the work account\ns3=cret==\n"],
+  ["a banner", `${"/".repeat(100)}\nCLIENT_SECRET=s3=cret==`],
   ["YAML", "client_secret: s3=cret=="],
   ["PowerShell", '$env:CLIENT_SECRET = "s3=cret=="'],
   ["a label", "Client secret: s3=cret=="],

@@ -99,6 +99,7 @@ test.each([
   ["lines with comments", "# x\nACCESS_TOKEN=AT # y\nREFRESH_TOKEN='RT' ; z\nEXPIRES_IN=60"],
   ["lines with a prefix", "MY_ACCESS_TOKEN=AT\nMY_REFRESH_TOKEN=RT\nMY_EXPIRES_IN=60\nPORT=80"],
   ["an INI section", "[work]\naccess_token = AT\nrefresh_token = RT\nexpires_in = 60"],
+  ["old Mac line ends", "[work]\raccess_token = AT\rrefresh_token = RT\rexpires_in = 60"],
   ["short names", '{"access":"AT","refresh":"RT","expires":60}'],
   ["a legacy code page", '{"name":"Zo\ufffd","token":"AT","refresh_token":"RT","expires_in":60}'],
   ["camel case", '{"accessToken":"AT","refreshToken":"RT\\n","expiresIn":"60"}'],

@@ -34,7 +34,7 @@ const LITERAL = /"(?:[^"\\\n]|\\.)*"/g
 const DATE = /^\d{4}-\d\d-\d\d/
 const DEPTH_MAX = 8
 /** Some programs allow comments in JSON. */
-const JSON_START = /^(?:\s|\/\/.*|\/\*[^]*?\*\/)*\{/
+const JSON_START = /^(?:\s|\/\/[^\n]*\n|\/\*(?:[^*]|\*(?!\/))*\*\/)*\{/
 /** Give up after this many occurrences. A value such as `1` can be anywhere. */
 const CANDIDATES_MAX = 200
 

@@ -12,7 +12,13 @@ import {
   TIME_SECONDS_MIN,
 } from "../../../../src/core/oauth/answers/lifetime.ts"
 import { readTokens } from "../../../../src/core/oauth/answers/tokens.ts"
-import { isJsonObject, type JsonObject, pointedAt } from "../../../../src/core/oauth/json.ts"
+import {
+  isJsonObject,
+  type JsonObject,
+  objectOf,
+  plainName,
+  pointedAt,
+} from "../../../../src/core/oauth/json.ts"
 import {
   prefixedRefreshNames,
   type SavedNames,
@@ -155,9 +161,13 @@ function problemOf(
   return { message, hint: "name the access token's field with `fields.accessToken`" }
 }
 
-/** Returns a hint with the place of the file's first login. Null if it has none below its root. */
+/** Returns a hint for a file that seems to have a login under another name or at another place. */
 export function hintAtLogin(text: string): string | null {
-  const at = find(rootOf(text), "", (object) => savedNames(object).refresh !== undefined)
+  const root = rootOf(text)
+  const [name] = prefixedRefreshNames(objectOf(root))
+  if (name !== undefined)
+    return `if ${quote(name, 64)} is the refresh token, name it with \`fields.refreshToken\``
+  const at = find(root, "", (object) => savedNames(object).refresh !== undefined)
   return at ? `the file has a login at another place: set \`fields.at\` ${quote(at, 128)}` : null
 }
 
@@ -179,7 +189,7 @@ export function withNewTokens(
   const seconds = tokens.expiresInSeconds ?? ASSUMED_LIFETIME_SECONDS
   const endsAtMs = issuedAtMs + seconds * 1_000
   const names = savedNames(object, fields)
-  const changes: Record<string, unknown> = { [names.access ?? "access_token"]: accessToken }
+  const changes: Record<string, unknown> = { [names.access ?? newAccessName(names)]: accessToken }
   if (refreshToken !== null) changes[names.refresh ?? "refresh_token"] = refreshToken
   for (const [name, value] of Object.entries(object)) {
     const plain = names.plain(name)
@@ -203,6 +213,12 @@ export function withNewTokens(
   if (names.expiry.length === 0)
     changes[fields.expiresAt ?? "expires_at"] = timeLike(undefined, endsAtMs, fields.time, endsAtMs)
   return withMembers(text, fields.at, changes)
+}
+
+/** A new field gets the prefix of the refresh token, by which the login is recognized. */
+function newAccessName({ plain, refresh = "" }: SavedNames): string {
+  const hasPrefix = plain(refresh) !== plainName(refresh)
+  return `${hasPrefix ? refresh.replace(/refresh[_-]*token[_-]*$/i, "") : ""}access_token`
 }
 
 /** Returns the file's text without its refresh token, or null if the object is gone. */

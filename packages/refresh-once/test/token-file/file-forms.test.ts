@@ -17,7 +17,9 @@ afterEach(() => void vi.unstubAllEnvs())
 function saved(content: string | Buffer, lifetime = 3_600) {
   const file = join(directory(), "tokens.json")
   writeFileSync(file, content, { mode: 0o600 })
-  vi.stubEnv("XDG_STATE_HOME", directory())
+  // All tests use the same tokens, so each needs its own folder of recorded responses.
+  const home = directory()
+  for (const name of ["HOME", "XDG_STATE_HOME", "LOCALAPPDATA"]) vi.stubEnv(name, home)
   const sent: (string | null)[] = []
   const options: RefreshFileOptions = {
     tokenEndpoint: "https://as.example/token",
@@ -54,6 +56,15 @@ test.each<[string, string, (text: string) => Buffer]>([
   const expected = text.replaceAll("-old", "-new").replace("1000000001", String(expiry))
   expect(readFileSync(file)).toEqual(encode(expected))
   expect(sent).toEqual(["rt-old"])
+})
+
+test("a file with only a prefixed refresh token can be refreshed again", async () => {
+  const { file, options, sent } = saved('{"STRAVA_REFRESH_TOKEN": "rt-old"}')
+
+  await refreshFile(file, options)
+  await refreshFile(file, { ...options, force: true })
+
+  expect(sent).toEqual(["rt-old", "rt-new"])
 })
 
 test("whitespace around the refresh token is not sent", async () => {
