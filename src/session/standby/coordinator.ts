@@ -102,6 +102,7 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
 
   /** Commands are for the cluster. The standby login follows what they change. */
   async run<C extends CommandName>(command: C, argument: Argument<C>): Promise<Answer<C>> {
+    if (command === "revoke") await this.#standby.settled()
     // Start this first. After the logout, any process would delete the standby login unrevoked.
     const isStandbyRevoked = command === "revoke" ? this.#standby.revoke() : null
     try {
