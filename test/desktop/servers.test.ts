@@ -3,6 +3,8 @@
 
 import { expect, test } from "vitest"
 
+import { invitedLaptop } from "../process/cli/devices.ts"
+import { visit } from "../process/cli/person.ts"
 import { loggedIn, takeWholeWay } from "../process/others/way.ts"
 import { DEBIAN_SERVERS, startDebianServer } from "./servers/start.ts"
 
@@ -28,6 +30,40 @@ test.for(["Django OAuth Toolkit", "Doorkeeper"] as const)(
     expect(await one.run("token", "--scope", "read")).toMatchObject({ code: 2 })
     const { value } = await one.json("token", "--force")
     expect(await server.allowed(value)).toBe("read write")
+  },
+)
+
+test.for(["Django OAuth Toolkit", "Doorkeeper"] as const)(
+  "%s: a laptop without a quorum refreshes its standby login, and returns to the shared one",
+  async (name) => {
+    const server = await startDebianServer(name)
+    const one = await loggedIn(server)
+    const laptop = await invitedLaptop(one)
+
+    const login = one.start("login", "--standby", "--browser", ...laptop)
+    await visit(await login.printsNote(/log in at (\S+)\n/), server.person)
+    expect(await login.ended).toMatchObject({ code: 0 })
+    expect(await server.logins()).toBe(2)
+    // The first call switches, and the others refresh.
+    for (const generation of [2, 3, 4]) {
+      const { value } = await one.json("token", "--force", ...laptop)
+      expect([value["generation"], await server.allowed(value)]).toEqual([generation, "read write"])
+    }
+    expect(server.front.refreshes).toBe(2)
+
+    for (const profile of [[], laptop]) one.start("run", ...profile)
+    await expect
+      .poll(async () => (await one.json("status", ...laptop)).value)
+      .toMatchObject({ quorum: true, standby: "ready" })
+    const { value } = await one.json("token", ...laptop)
+    expect(await server.allowed(value)).toBe("read write")
+    expect(await one.json("token")).toMatchObject({
+      value: { access_token: value["access_token"] },
+    })
+    expect(await server.logins()).toBe(2)
+
+    expect(await one.json("logout", ...laptop)).toMatchObject({ value: { revoked: true } })
+    expect(await server.logins()).toBe(0)
   },
 )
 

@@ -66,3 +66,17 @@ export async function runningDevices(
   }
   return devices
 }
+
+/**
+ * Invites a laptop to the lab's profile. Afterwards no program runs, so the laptop has no quorum.
+ *
+ * @returns the options that select the laptop's profile.
+ */
+export async function invitedLaptop(one: Lab): Promise<readonly ["--profile", string]> {
+  const laptop = ["--profile", join(one.directory, "laptop")] as const
+  const inviting = one.start("invite")
+  const [, ticket = ""] = await inviting.prints(/^(QUORATE1[A-Z2-7]+)\n$/)
+  expect(await one.run("join", ticket, "--name", "laptop", ...laptop)).toMatchObject({ code: 0 })
+  await inviting.ended
+  return laptop
+}

@@ -1,0 +1,50 @@
+import { expect, test, vi } from "vitest"
+
+import { STATUS_ZERO } from "../../../../src/io/wire/status-fields.ts"
+import type { ClusterStatus, LoginOptions, Session } from "../../../../src/session/types.ts"
+import { DashboardContent } from "../../src/dashboard/content.ts"
+
+const MEMBER = { role: "voter", capability: "full", generation: 1, lastSeen: null } as const
+
+/** The dashboard of a device that has had no quorum and no token for this long. */
+function dashboardAfter(ms: number) {
+  const since = Date.now() - ms
+  const status: ClusterStatus = {
+    ...STATUS_ZERO,
+    cause: "no_quorum",
+    standby: "possible",
+    since,
+    noQuorumSince: since,
+    members: [
+      { ...MEMBER, id: "a", name: "desk", connected: false, self: false },
+      { ...MEMBER, id: "b", name: "laptop", connected: true, self: true },
+    ],
+  }
+  const login = vi.fn<(options: LoginOptions) => Promise<never>>(({ progress }) => {
+    progress?.({ type: "page", url: "https://login.example", redirectUri: "", scope: null })
+    return new Promise(() => {})
+  })
+  const session = { status: () => status, subscribe: () => () => {}, login }
+  return { content: new DashboardContent(session as unknown as Session, null), login }
+}
+
+test("a short outage offers no login", async () => {
+  const { content } = dashboardAfter(60_000)
+
+  expect(content.look().mayLogIn).toBe(false)
+  await expect(content.act({ do: "log-in", here: true })).rejects.toMatchObject({
+    code: "DECLINED",
+  })
+})
+
+test("after two minutes without a quorum the button creates a standby login", async () => {
+  const { content, login } = dashboardAfter(120_000)
+
+  const title = "Log in on this device to continue, or open desk"
+  expect(content.look()).toMatchObject({
+    mayLogIn: true,
+    said: { en: { title, warning: expect.any(String) } },
+  })
+  await content.act({ do: "log-in", here: true })
+  expect(login).toHaveBeenCalledWith(expect.objectContaining({ standby: true }))
+})

@@ -1,0 +1,62 @@
+import { existsSync } from "node:fs"
+
+import { expect, test } from "vitest"
+
+import { invitedLaptop } from "./devices.ts"
+import { visit } from "./person.ts"
+import { lab } from "./quorate.ts"
+
+test(
+  "without a quorum `login` offers a standby login at a terminal",
+  { tags: "long" },
+  async () => {
+    const one = await lab()
+    one.environment = { DISPLAY: "", WAYLAND_DISPLAY: "" }
+    const { access_token: shared } = await one.loggedIn()
+    const laptop = await invitedLaptop(one)
+    const stuck = await one.run("token", "--force", "--timeout", "1", ...laptop)
+    expect(stuck.stderr).toContain("quorate login --standby")
+
+    const login = one.startHere([() => "y"], "login", "--browser", ...laptop)
+    await visit(await login.printsNote(/log in at (\S+)\n/))
+    const { code, stderr, stdout } = await login.ended
+
+    expect([code, stdout]).toEqual([0, expect.stringContaining("has a standby login now")])
+    expect(stderr).toMatch(/logs your other devices out[^]*--witness[^]*this device only\?/)
+    const token = await one.json("token", "--rejected", shared, ...laptop)
+    expect(token).toMatchObject({ code: 0, value: { epoch: 1, generation: 2 } })
+    expect(await one.json("token", "--cached-only", ...laptop)).toMatchObject({
+      value: { access_token: token.value["access_token"], generation: 2, source: "cache" },
+    })
+    expect(await one.json("status", ...laptop)).toMatchObject({
+      value: { stage: "ready", quorum: false, standby: "active" },
+    })
+  },
+)
+
+test("`login --standby` takes no imported tokens, and at a terminal it can be declined", async () => {
+  const one = await lab()
+  await one.loggedIn()
+
+  const imported = await one.run("login", "--standby", "--import", "-")
+  const declined = await one.startHere([() => "n"], "login", "--standby").ended
+
+  expect(imported).toMatchObject({ code: 2, stderr: expect.stringContaining("exclude each other") })
+  expect(declined).toMatchObject({
+    code: 6,
+    stderr: expect.stringContaining("nothing was changed"),
+  })
+})
+
+test("`reset` leaves nothing of a standby login", async () => {
+  const one = await lab()
+  one.environment = { DISPLAY: "", WAYLAND_DISPLAY: "" }
+  await one.loggedIn()
+  const login = one.startHere("", "login", "--standby", "--browser")
+  await visit(await login.printsNote(/log in at (\S+)\n/))
+  expect(await login.ended).toMatchObject({ code: 0 })
+
+  expect(await one.run("reset", "--yes")).toMatchObject({ code: 0 })
+
+  expect(existsSync(one.profile)).toBe(false)
+})
