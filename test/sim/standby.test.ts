@@ -460,7 +460,7 @@ test("two devices reach the availability target in a week at the office", async 
     habit: HABITS.office,
     third: null,
     isToldOfSleep: false,
-    followsPrompt: true,
+    standby: "when asked",
     seed: 1,
   })
 

@@ -3,14 +3,15 @@
 import { HABITS } from "./habits.ts"
 import { runWeek, type WeekOptions, type WeekResult } from "./week.ts"
 
-type Setup = Pick<WeekOptions, "followsPrompt" | "third">
+type Setup = Pick<WeekOptions, "standby" | "third">
 
 const SETUPS: Readonly<Record<string, Setup>> = {
-  "two devices, no standby login": { third: null, followsPrompt: false },
-  "two devices": { third: null, followsPrompt: true },
-  "three devices": { third: "laptop", followsPrompt: true },
-  "two and a witness at home": { third: "home witness", followsPrompt: true },
-  "two and a public witness": { third: "public witness", followsPrompt: true },
+  "two devices, no standby login": { third: null, standby: "never" },
+  "two devices": { third: null, standby: "when asked" },
+  "three devices": { third: "laptop", standby: "when asked" },
+  "three, logins in advance": { third: "laptop", standby: "in advance" },
+  "two and a witness at home": { third: "home witness", standby: "when asked" },
+  "two and a public witness": { third: "public witness", standby: "when asked" },
 }
 
 /** What two devices must reach in each habit. */

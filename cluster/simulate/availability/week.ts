@@ -15,8 +15,8 @@ export interface WeekOptions {
   readonly third: "laptop" | "home witness" | "public witness" | null
   /** True if the application on a laptop calls `suspend()` and `resume()`. */
   readonly isToldOfSleep: boolean
-  /** False for a user who ignores the prompt. */
-  readonly followsPrompt: boolean
+  /** When the user creates a standby login on a device. */
+  readonly standby: "never" | "when asked" | "in advance"
   readonly seed: number
 }
 
@@ -63,6 +63,8 @@ class Week {
     const household = this.#household
     const { habit, seed, third } = this.#options
     if (third === "public witness") this.#device(2).place = EVERYWHERE
+    if (this.#options.standby === "in advance")
+      for (const device of household.devices) await this.#logIn(device)
     // The week begins with all devices on. The order in which they close decides who votes.
     const closing = habit.hasServer ? [1] : seed % 2 === 1 ? [0, 1] : [1, 0]
     for (const at of third === "laptop" ? [2, ...closing] : closing) {
@@ -153,8 +155,12 @@ class Week {
 
   async #look(at: number): Promise<void> {
     const device = this.#device(at)
-    if (!device.isOn || !this.#options.followsPrompt) return
+    if (!device.isOn || this.#options.standby === "never") return
     if (describeStage(device.status()).button !== "standby-login") return
+    await this.#logIn(device)
+  }
+
+  async #logIn(device: Device): Promise<void> {
     this.#result.logins += 1
     await this.#household.logInStandby(device)
   }
