@@ -274,6 +274,7 @@ declare global {
   const typedIn: string
   function show(text: string): void
   function showBanner(title: string, detail: string | null, action: string | null): void
+  function askUser(title: string, warning: string | undefined): Promise<boolean>
   function askToLogIn(): void
   function tryAgainLater(): void
   function report(...words: (string | undefined)[]): void
