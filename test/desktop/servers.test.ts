@@ -51,6 +51,17 @@ test.for(["Django OAuth Toolkit", "Doorkeeper"] as const)(
     }
     expect(server.front.refreshes).toBe(2)
 
+    // The response survives a kill of the command.
+    server.front.isSilent = true
+    const killed = one.start("token", "--force", ...laptop)
+    await expect.poll(() => server.front.refreshes).toBe(3)
+    killed.process.kill("SIGKILL")
+    await killed.ended
+    server.front.answer()
+    await expect
+      .poll(async () => (await one.json("token", "--cached-only", ...laptop)).value)
+      .toMatchObject({ generation: 5 })
+
     for (const profile of [[], laptop]) one.start("run", ...profile)
     await expect
       .poll(async () => (await one.json("status", ...laptop)).value)
