@@ -21,6 +21,7 @@ import type { Storage } from "../../core/ports/storage.ts"
 import { sqliteView } from "../../io/storage/sqlite.ts"
 import { validIdToken } from "../id-token.ts"
 import { StandbyFiles, standbyProfile } from "../standby/files.ts"
+import type { Selection } from "../standby/types.ts"
 import { withPublicVersion } from "../standby/versions.ts"
 import { bestToken } from "../token-match.ts"
 import { publicToken } from "../token-types.ts"
@@ -79,11 +80,21 @@ function selectedToken(profile: string, key: AtRest, shared: KeptToken | null): 
   const binding = files.readBinding()
   const selection = binding && files.readSelection()
   if (shared === null || selection?.epoch !== shared.epoch) return shared
-  if (selection.standby === null) return withPublicVersion(shared, selection)
+  if (selection.standby === null) return renumbered(shared, selection)
   if (selection.standby !== binding?.id) return shared
   const { stateDb } = profileDirectory(standbyProfile(profile, selection.standby))
   const standby = attempt(() => openView(sqliteView(stateDb).readBlob("view"), key))
-  return standby === null ? shared : withPublicVersion(standby, selection)
+  return standby === null ? shared : renumbered(standby, selection)
+}
+
+/**
+ * A host saves a token a moment after it has served it. Right after a switch the saved token may be
+ * one that the server has replaced, so it counts as expired and the caller asks the host.
+ */
+function renumbered(token: KeptToken, selection: Selection): KeptToken {
+  const isBehind = token.generation + selection.offset < selection.first
+  const expired = { ...token, expiresAtMs: 0, others: undefined, idToken: undefined }
+  return withPublicVersion(isBehind ? expired : token, selection)
 }
 
 /**

@@ -183,7 +183,7 @@ export class StandbyLogin {
     if (!isEnabled)
       throw usageError(
         "USAGE",
-        '`fallback: "never"` turns the standby login off',
+        'the option fallback: "never" turns the standby login off',
         "remove that option",
       )
     const status = shared.status()

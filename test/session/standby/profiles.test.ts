@@ -11,7 +11,7 @@ import { profileDirectory } from "../../../src/io/machine/profile.ts"
 import { commitKept } from "../../../src/session/process/commit-kept.ts"
 import { readCachedToken } from "../../../src/session/profile/cached-token.ts"
 import { openKey } from "../../../src/session/profile/settings.ts"
-import { standbyProfile } from "../../../src/session/standby/files.ts"
+import { StandbyFiles, standbyProfile } from "../../../src/session/standby/files.ts"
 import { readLoginOf } from "../../../src/session/standby/standby-profiles.ts"
 import type { SavedLogin } from "../../../src/session/standby/types.ts"
 import { API_SCOPES, FIRST, isFor, NOTES } from "../apis.ts"
@@ -236,6 +236,19 @@ test("a profile from a backup deletes its standby login unsent", { tags: ["long"
   await expect.poll(() => standbyIds(laptop.profile)).toEqual([])
   expect(restored.status().standby).not.toBe("ready")
   expect(as.counters()).toMatchObject({ posts, tokensSentTwice: 0 })
+})
+
+test("right after a switch, the saved token from before it isn't served", async () => {
+  const { profile, session } = await oneDevice(await server())
+  await inBrowser(session, { standby: true })
+  await session.close()
+  const files = new StandbyFiles(profile, await openKey(profileDirectory(profile)))
+  expect((await readCachedToken(profile))?.leftMs).toBeGreaterThan(0)
+
+  // A session has returned to generation 2 of the shared login, and the host hasn't saved it yet.
+  files.writeSelection({ epoch: 1, standby: null, first: 6, offset: 4, sharedGeneration: 2 })
+
+  expect((await readCachedToken(profile))?.leftMs).toBeLessThan(0)
 })
 
 test("the standby login has no key of its own, and the committer opens it with the parent's", async () => {
