@@ -9,6 +9,7 @@ import { existsSync, readdirSync } from "node:fs"
 import { join } from "node:path"
 import { setTimeout as pause } from "node:timers/promises"
 
+import { attempt } from "../core/base/errors.ts"
 import { DetachedCourier } from "../member/courier/detached.ts"
 import { InlineCourier } from "../member/courier/inline.ts"
 import { nodeCrypto } from "../io/crypto/node-crypto.ts"
@@ -137,7 +138,8 @@ class Spool {
   /** Other processes of this machine may be waiting for the slot. */
   #releaseSoon(slot: WorkerSlot): void {
     setTimeout(() => {
-      if (this.#locks.has(slot) && isEmpty(slot)) this.#drop(slot)
+      // A journal that can't be read keeps its slot. Throwing here would end the application.
+      if (this.#locks.has(slot) && attempt(() => isEmpty(slot)) === true) this.#drop(slot)
     }, KEEP_MS).unref()
   }
 
