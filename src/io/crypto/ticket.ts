@@ -129,12 +129,13 @@ function parseTicketBytes(code: string): Ticket | null {
   if (!equalBytes(ticketChecksum(body), bytes.slice(-CHECK_BYTES))) return null
   const addresses = unpackAddresses(body.subarray(HEAD_BYTES))
   if (addresses === null) return null
-  const listen = addresses.find((address) => WILDCARD.test(address))
+  const last = addresses.at(-1) ?? ""
+  const listen = WILDCARD.test(last) ? last : undefined
   return {
     inviter: memberKeyOf(body.slice(0, KEY_BYTES)),
     secret: body.slice(KEY_BYTES, KEY_BYTES + SECRET_BYTES),
     expiresAtMs: Buffer.from(body).readUInt32BE(KEY_BYTES + SECRET_BYTES) * 1_000,
-    addresses: addresses.filter((address) => address !== listen),
+    addresses: listen === undefined ? addresses : addresses.slice(0, -1),
     ...(listen !== undefined && { listen }),
   }
 }

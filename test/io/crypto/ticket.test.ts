@@ -16,7 +16,10 @@ const ticket: fc.Arbitrary<Ticket> = fc.record({
   inviter: fc.uint8Array({ minLength: 32, maxLength: 32 }).map(memberKeyOf),
   secret: fc.uint8Array({ minLength: 16, maxLength: 16 }),
   expiresAtMs: fc.nat(0xffff_ffff).map((seconds) => seconds * 1_000),
-  addresses: fc.array(address, { minLength: 1, maxLength: 8 }),
+  addresses: fc.array(
+    address.filter((one) => !/\/(?:0\.0\.0\.0|::)\//.test(one)),
+    { minLength: 1, maxLength: 8 },
+  ),
 })
 const ONE: Ticket = {
   inviter: memberKeyOf(new Uint8Array(32).fill(7)),
@@ -36,6 +39,17 @@ test("a ticket is read however it was copied", () => {
     }),
   )
 })
+
+test.each(["/ip4/0.0.0.0/tcp/4001", "/ip6/::/tcp/4001"])(
+  "the listen address %s takes the last of a ticket's eight places",
+  (listen) => {
+    const addresses = Array.from({ length: 9 }, (_, at) => `/ip4/192.0.2.${at}/tcp/1`)
+
+    const read = parseTicket(ticketText({ ...ONE, addresses, listen }))
+
+    expect(read).toEqual({ ...ONE, addresses: addresses.slice(0, 7), listen })
+  },
+)
 
 test("a ticket is read with the marks and the command that people paste with it", () => {
   const text = ticketText(ONE)
