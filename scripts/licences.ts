@@ -10,12 +10,17 @@ import { ROOT } from "../cluster/programs.ts"
 /** Greedy, because a package may contain its own version of another one. */
 const DIRECTORY = /^.*node_modules\/(?:@[^/]+\/)?[^/]+/
 
-/** Lists each package with its version and its licence. */
-export function licencesOf(made: readonly Metafile[]): string {
+/** Returns the directory of each npm package that went into these bundles. */
+export function bundledPackages(made: readonly Metafile[]): readonly string[] {
   const paths = made.flatMap(({ inputs }) => Object.keys(inputs))
   const directories = new Set(paths.flatMap((path) => DIRECTORY.exec(path)?.[0] ?? []))
+  return [...directories].map((directory) => join(ROOT, directory))
+}
+
+/** Lists each package with its version and its licence. */
+export function licencesOf(made: readonly Metafile[]): string {
   // Some packages are installed several times.
-  const licences = new Set([...directories].map((directory) => licenceOf(join(ROOT, directory))))
+  const licences = new Set(bundledPackages(made).map((directory) => licenceOf(directory)))
   return [...licences].toSorted().join("\n")
 }
 
@@ -38,7 +43,7 @@ export function licenceOf(directory: string): string {
   return `=== ${name} ${version} ===\n\n${texts.join("\n\n")}\n`
 }
 
-interface PackageFacts {
+export interface PackageFacts {
   readonly name: string
   readonly version: string
   readonly license?: string

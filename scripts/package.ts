@@ -13,6 +13,7 @@ import { bundled, checkLateParts } from "./bundle.ts"
 import { LATE_PARTS } from "./late-parts.ts"
 import { licencesOf } from "./licences.ts"
 import { manualPage } from "./reference/manual-page.ts"
+import { SBOM_FILE, sbomOf } from "./sbom.ts"
 import { ROOT } from "../cluster/programs.ts"
 import { builtWebModules } from "./refresh-once-web.ts"
 import { builtModules } from "./token-file.ts"
@@ -69,6 +70,7 @@ for (const [name, contents] of Object.entries(await builtWebModules()))
   writeFileSync(join(LIB, name), contents)
 writeFileSync(join(LIB, "third-party-licenses.txt"), licencesOf(made))
 writeFileSync(join(ROOT, "dist/quorate.1"), manualPage(packageJson.version))
+writeFileSync(join(LIB, SBOM_FILE), `${JSON.stringify(sbomOf(made), null, 2)}\n`)
 const forBrowsers = (options: BuildOptions) =>
   build({ absWorkingDir: ROOT, bundle: true, format: "esm", logLevel: "error", ...options })
 await Promise.all([

@@ -1,5 +1,6 @@
 # Builds the `quorate` executable on each system and attaches it to the release of a tag such as v0.5.0. A security release of Node
-# needs a new build, because the executable contains Node: run this workflow again by hand, after updating `node` in package.json.
+# needs a new release of quorate, because the executable contains Node: update `node` in package.json, raise the version, and push
+# its tag. A manual run only builds the files and keeps them as artifacts.
 name: release
 on: { push: { tags: ["v*"] }, workflow_dispatch: {} }
 permissions: { contents: read }
@@ -9,22 +10,24 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        os: [ubuntu-24.04, macos-26, windows-2025]
+        os: [ubuntu-24.04, ubuntu-24.04-arm, macos-26, macos-15-intel, windows-2025]
     runs-on: ${{ matrix.os }}
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v6
+        with: { fetch-depth: 0 }
       - uses: actions/setup-node@v6
         with: { node-version: 24 }
       - run: npm ci
       - run: npm run executable
+      - run: node scripts/audit.ts
       - if: runner.os == 'Linux'
         run: npx vitest run test/process/cli
         env: { QUORATE_EXECUTABLE: dist/executable/quorate }
       - if: runner.os != 'Linux'
         run: dist/executable/quorate --version
         shell: bash
-      - run: mv dist/executable/SHA256SUMS dist/executable/SHA256SUMS-${{ runner.os }}
+      - run: mv dist/executable/SHA256SUMS dist/executable/SHA256SUMS-${{ matrix.os }}
         shell: bash
       - uses: actions/upload-artifact@v7
         with:
@@ -36,7 +39,7 @@ jobs:
             dist/executable/SHA256SUMS-*
 
   publish:
-    if: github.ref_type == 'tag'
+    if: github.event_name == 'push'
     needs: build
     runs-on: ubuntu-24.04
     permissions: { contents: write }
