@@ -57,7 +57,8 @@ function waitsFor(status: ClusterStatus): Reason | null {
     return { text: `trying to reach ${quotedNames(silent.length > 0 ? silent : others)}` }
   }
   const refreshing = members.find(({ id }) => id === holder)
-  if (refreshing === undefined) return null
+  // A restored device holds the lock only as a precaution, and has sent nothing.
+  if (refreshing === undefined || cause === "restored") return null
   if (!refreshing.self)
     return { text: `waiting for ${quote(refreshing.name)}, which renews the token` }
   return cause === "in_doubt"

@@ -111,3 +111,7 @@ test("a command whose session can't be closed ends after ten seconds, if it wait
 
   await expect(ended).resolves.toBeUndefined()
 })
+
+test("a restored device doesn't claim to wait for the server, because it has sent nothing", () => {
+  expect(toldAfter(60_000, { cause: "restored", holder: "desk" })).toEqual([])
+})
