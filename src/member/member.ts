@@ -175,6 +175,7 @@ export class Member {
         if (key !== undefined) peers.refused(reason, key)
         login.runner.updateStage()
       },
+      unreachable: (key, codes) => peers.dialFailed(key, codes),
       dismissed: (by) => {
         if (membership.trust.believesRemovalBy(by)) membership.end()
         return membership.isRemoved ? login.finalResults.pairs : Promise.resolve([])

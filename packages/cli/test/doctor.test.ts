@@ -4,11 +4,13 @@ import { check, checksJson, checkText } from "../src/doctor/check.ts"
 import { whoCanRead, writable } from "../src/doctor/disk.ts"
 import {
   checkLifetimes,
+  localNetworkCheck,
   loginCheck,
   membersCheck,
   recordingsCheck,
   releasesCheck,
 } from "../src/doctor/login.ts"
+import { statusText } from "../src/terminal/status-text.ts"
 import { clockCheck } from "../src/doctor/server.ts"
 import { keychainAsks } from "../../../src/io/machine/keys/keychain.ts"
 import { SETTLED } from "./samples.ts"
@@ -155,5 +157,22 @@ test.runIf(isPosix)(
       result: "fault",
       detail: expect.stringMatching(/ENOENT/),
     })
+  },
+)
+
+test.each([
+  ["darwin", true, true],
+  ["darwin", undefined, false],
+  ["linux", true, false],
+] as const)(
+  "on %s, with noRoute %s, `doctor` and `status` name the Local Network permission: %s",
+  (platform, noRoute, isNamed) => {
+    pretend(platform)
+    const members = SETTLED.members.map((one) => (one.self ? one : { ...one, noRoute }))
+    const status = { ...SETTLED, members }
+    const look = { columns: 200, key: "", nowMs: 0, paint: plain, self: "this device" }
+
+    for (const text of [localNetworkCheck(status)[0]?.hint ?? "", statusText(status, look)])
+      expect(text.includes("Privacy & Security > Local Network")).toBe(isNamed)
   },
 )

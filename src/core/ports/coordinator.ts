@@ -176,6 +176,11 @@ export interface MemberStatus {
    */
   readonly turnedAway?: string | undefined
   /**
+   * True if the last attempt to connect to this member failed with `EHOSTUNREACH`. On macOS that is
+   * also the only sign of a missing Local Network permission. Absent otherwise.
+   */
+  readonly noRoute?: boolean | undefined
+  /**
    * True if the device's profile was restored from a backup. The device must be admitted again.
    * Absent if it wasn't.
    */

@@ -47,6 +47,7 @@ const MEMBER: Table<MemberStatus> = {
   olderProgram: maybe(flag),
   knowsOnly: maybe(text),
   turnedAway: maybe(text),
+  noRoute: maybe(flag),
   isRestored: maybe(flag),
 }
 

@@ -80,6 +80,8 @@ export class Peers {
    * when it is refused.
    */
   readonly #turnedAway = new Map<string, string>()
+  /** The keys of the peers for which the last dial failed with `EHOSTUNREACH`. */
+  readonly #noRoute = new Set<string>()
   /** Computed again only if the audit log has changed. */
   #inviters: {
     readonly of: AuditLog
@@ -129,6 +131,7 @@ export class Peers {
     if (!connected) return
     peer.seenMs = this.#clock.wallMs()
     this.#turnedAway.delete(keyOf(id))
+    this.#noRoute.delete(keyOf(id))
   }
 
   /** Remembers which quorate a member runs, as it said when it connected. */
@@ -203,6 +206,12 @@ export class Peers {
    */
   refused(reason: string, key: string): void {
     if (/^(?:wrong|bad)-/.test(reason)) this.#turnedAway.set(key, reason.replaceAll("-", "_"))
+  }
+
+  /** @param codes the system's error codes for the peer's addresses. */
+  dialFailed(key: string, codes: readonly string[]): void {
+    if (codes.includes("EHOSTUNREACH")) this.#noRoute.add(key)
+    else this.#noRoute.delete(key)
   }
 
   /** Returns the members whose quorate is too old to connect or to read the log. */
@@ -328,6 +337,7 @@ export class Peers {
         lastSeen: self ? this.#clock.wallMs() : (peer?.seenMs ?? earlierMs),
         self,
         ...defined({ invitedBy, turnedAway, release, knowsOnly }),
+        ...(this.#noRoute.has(keyOf(id)) && !this.isConnected(id) ? { noRoute: true } : {}),
         ...(this.#hasOlderProgram(id) ? { olderProgram: true } : {}),
       }
     })

@@ -79,3 +79,16 @@ test.each([
   expect(other).not.toHaveProperty("knowsOnly")
   expect(never?.lastSeen ?? null).toBeNull()
 })
+
+test("a peer is listed without a route until another dial or a connection says otherwise", () => {
+  const peers = new Peers("a.1", memberClock(virtualScheduler()), memoryDisk().openStorage())
+  const noRoute = (): unknown => peers.list(state, CONFIG).map((one) => one.noRoute ?? false)
+  for (const key of ["b", "c"]) peers.dialFailed(key, ["ETIMEDOUT", "EHOSTUNREACH"])
+  expect(noRoute()).toEqual([false, true, true])
+
+  peers.dialFailed("b", ["ECONNREFUSED"])
+  peers.set("c.1", true)
+  peers.set("c.1", false)
+
+  expect(noRoute()).toEqual([false, false, false])
+})

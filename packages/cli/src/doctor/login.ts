@@ -9,7 +9,13 @@ import type { ProfileFacts } from "../../../../src/session/profile/inspect.ts"
 import type { ClusterStatus, MemberStatus } from "../../../../src/session/types.ts"
 import { givenBackText } from "../adopted-programs.ts"
 import type { Context } from "../context.ts"
-import { loginEndText, lostText, turnedAwayText, updateText } from "../terminal/status-text.ts"
+import {
+  localNetworkText,
+  loginEndText,
+  lostText,
+  turnedAwayText,
+  updateText,
+} from "../terminal/status-text.ts"
 import { durationText } from "../terminal/text.ts"
 import { stepsWithoutQuorum } from "../terminal/next-steps.ts"
 import { waitForClusterState, withSession } from "../with-session.ts"
@@ -56,6 +62,7 @@ export async function checkMembers(context: Context): Promise<readonly Check[]> 
     return [
       given === null ? loginCheck(status) : check("ok", "login", given),
       membersCheck(status),
+      ...localNetworkCheck(status),
       releasesCheck(status),
       recordingsCheck(status),
     ]
@@ -96,6 +103,12 @@ export function membersCheck(status: ClusterStatus): Check {
   return isLate
     ? check("warn", "members", detail, "devices that are behind catch up within seconds")
     : check("ok", "members", detail)
+}
+
+export function localNetworkCheck(status: ClusterStatus): readonly Check[] {
+  const hint = localNetworkText(status)
+  if (hint === null) return []
+  return [check("warn", "local_network", "a connection failed with EHOSTUNREACH", hint)]
 }
 
 export function releasesCheck(status: ClusterStatus): Check {

@@ -144,6 +144,7 @@ function rowsOf(
         ? []
         : [["turned away", `${name}: ${turnedAwayText(turnedAway)}`] as const],
     ),
+    ["no route", localNetworkText(status)],
     ["too old", outdated === undefined ? null : updateText(status)],
     ["courier", courier === "inline" ? INLINE : null],
     ["key", key],
@@ -169,6 +170,16 @@ export function turnedAwayText(reason: string): string {
     default:
       return `this program can't read its answer (${reason})`
   }
+}
+
+/**
+ * macOS exempts commands in Terminal from the Local Network permission, but not launch agents, and
+ * may deny it to Node without a prompt (Apple TN3179). Returns null if nothing points to that.
+ */
+export function localNetworkText({ members }: Pick<ClusterStatus, "members">): string | null {
+  const names = members.filter(({ noRoute }) => noRoute === true).map(({ name }) => name)
+  if (process.platform !== "darwin" || names.length === 0) return null
+  return `macOS may be blocking the connection to ${names.join(" and ")}. In System Settings > Privacy & Security > Local Network, turn on node, quorate, or the application that runs the login`
 }
 
 /** `update quorate on desk and phone`. */
