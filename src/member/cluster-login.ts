@@ -17,7 +17,7 @@ import { plannerOf } from "./refresh/earliest.ts"
 import { cameFromRemoved, FinalResults } from "./refresh/final-results.ts"
 import { PeerCheck } from "./refresh/peer-check.ts"
 import { endpointOfCluster } from "./refresh/send.ts"
-import { UnendedLogin } from "./revocation.ts"
+import { PendingRevocations } from "./revocation.ts"
 import type { AppliedEntry } from "./state/state-machine.ts"
 import type { MemberContext, MemberOptions } from "./types.ts"
 
@@ -35,7 +35,7 @@ export class ClusterLogin {
   readonly finalResults: FinalResults
   readonly peerCheck: PeerCheck
   readonly runner: LoginRunner
-  readonly unendedLogin: UnendedLogin
+  readonly pendingRevocations: PendingRevocations
   readonly #options: ClusterLoginOptions
 
   constructor(options: ClusterLoginOptions) {
@@ -55,7 +55,7 @@ export class ClusterLogin {
       rank: () => queueRankOf(self, replicatedLog.leader, stateMachine.state.members),
     })
     const { commands, targets } = this.runner
-    this.unendedLogin = new UnendedLogin({ ...parts, commands })
+    this.pendingRevocations = new PendingRevocations({ ...parts, commands })
     this.finalResults = new FinalResults({ ...parts, targets })
   }
 
@@ -100,13 +100,13 @@ export class ClusterLogin {
     this.runner.decide({ type: "wake" })
     replicatedLog.parts.snapshots.scheduleCleanUp()
     // A short command ends before the server has responded.
-    if (isShortLived !== true) this.unendedLogin.start()
+    if (isShortLived !== true) this.pendingRevocations.start()
     await this.runner.effectRunner.offerFoundPairs()
   }
 
   /** Cancels the timers that would start a refresh or a revocation. */
   stop(): void {
-    this.unendedLogin.stop()
+    this.pendingRevocations.stop()
     this.peerCheck.stop()
     this.runner.stopWakeUps()
   }

@@ -51,7 +51,7 @@ export function memberCommands(options: CommandOptions): CommandTable {
   const { configured, makeTicket, membership, peers, proposals, runner, server, stateMachine } =
     options
   const { admissions, gracefulLeave, versionAnnouncer } = membership
-  const { runner: login, unendedLogin } = options.login
+  const { runner: login, pendingRevocations } = options.login
   const endLogin = async (revokes: boolean): Promise<void> => {
     const done = login.commands.logout(runner.status.quorum, revokes)
     login.tokenChanged()
@@ -75,7 +75,7 @@ export function memberCommands(options: CommandOptions): CommandTable {
       if (heir !== undefined) handOut(options, heir)
       return endLogin(false)
     },
-    revoke: () => unendedLogin.end(() => endLogin(true)),
+    revoke: () => pendingRevocations.end(() => endLogin(true)),
     "take-over": ({ preview }) => takeOver(options, preview),
     recover: (argument) => membership.recoverQuorum(argument),
     admit: ({ newcomer }) => admissions.admit(newcomer),

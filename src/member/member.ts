@@ -245,7 +245,7 @@ export class Member {
   /** Called when the system reports that the machine woke up or has other addresses. */
   woke(): void {
     this.context.sleep.woke()
-    this.login.unendedLogin.start()
+    this.login.pendingRevocations.start()
     this.#options.transport.kick()
   }
 

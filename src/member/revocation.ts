@@ -1,8 +1,8 @@
 /**
  * Ends a login at its authorization server (RFC 7009), and with it every copy, even a stolen one.
  * The cluster logs out first, so that no member refreshes a dead token. If the server can't be
- * reached, `UnendedLogin` remembers the refresh token and tries again for a week. It depends on the
- * server whether access tokens that were given out stay valid.
+ * reached, `PendingRevocations` remembers the refresh token and tries again for a week. It depends
+ * on the server whether access tokens that were given out stay valid.
  */
 
 import { attempt } from "../core/base/errors.ts"
@@ -58,7 +58,7 @@ async function revoked(
   }
 }
 
-export interface UnendedLoginOptions
+export interface PendingRevocationsOptions
   extends
     Pick<MemberContext, "clock" | "crypto" | "identity" | "send" | "storage">,
     Pick<LogParts, "proposals" | "runner" | "stateMachine"> {
@@ -68,7 +68,7 @@ export interface UnendedLoginOptions
   readonly replicatedLog: Pick<ReplicatedLog, "isCaughtUp">
 }
 
-interface Unended {
+interface PendingRevocation {
   /** When the user ended the login, in ms since 1970. */
   readonly sinceMs: number
   readonly epoch: Epoch
@@ -82,15 +82,15 @@ const LIFE_MS = 7 * 86_400_000
 const PAUSE_MS = 30_000
 const PAUSE_MS_MAX = 3_600_000
 
-export class UnendedLogin {
-  readonly #options: UnendedLoginOptions
+export class PendingRevocations {
+  readonly #options: PendingRevocationsOptions
   /** The user may have logged in again and ended that login, too, before the server answered. */
-  #logins: readonly Unended[]
+  #logins: readonly PendingRevocation[]
   #pauseMs = PAUSE_MS
   #attempt: Promise<boolean> | null = null
   #cancel: () => void = () => {}
 
-  constructor(options: UnendedLoginOptions) {
+  constructor(options: PendingRevocationsOptions) {
     this.#options = options
     this.#logins = this.#read()
   }
@@ -146,12 +146,12 @@ export class UnendedLogin {
     this.#cancel()
   }
 
-  #isTooOld({ sinceMs }: Unended): boolean {
+  #isTooOld({ sinceMs }: PendingRevocation): boolean {
     return this.#options.clock.wallMs() - sinceMs > LIFE_MS
   }
 
   /** True if the logout has failed, or the process was killed before it. */
-  #isInUse({ epoch }: Unended): boolean {
+  #isInUse({ epoch }: PendingRevocation): boolean {
     const { commands, stateMachine } = this.#options
     return stateMachine.state.pair?.epoch === epoch && !commands.isLoggedOut()
   }
@@ -160,7 +160,7 @@ export class UnendedLogin {
    * Returns the logins that can be ended now. Many servers would also end a newer login of the same
    * user with the same client. An imported login may even be the same one.
    */
-  #endable(): readonly Unended[] {
+  #endable(): readonly PendingRevocation[] {
     const { commands, stateMachine } = this.#options
     const { pair, provider } = stateMachine.state
     if (provider === null) return []
@@ -194,19 +194,19 @@ export class UnendedLogin {
     this.#pauseMs = Math.min(2 * this.#pauseMs, PAUSE_MS_MAX)
   }
 
-  #read(): readonly Unended[] {
+  #read(): readonly PendingRevocation[] {
     const { identity, storage } = this.#options
     const bytes = storage.readBlob("unended") ?? new Uint8Array()
     const text = attempt(() => Buffer.from(identity.open(bytes, CONTEXT)).toString("utf8"))
-    return text === null ? [] : (JSON.parse(text) as readonly Unended[])
+    return text === null ? [] : (JSON.parse(text) as readonly PendingRevocation[])
   }
 
-  #forget(isOver: (login: Unended) => boolean): void {
+  #forget(isOver: (login: PendingRevocation) => boolean): void {
     const left = this.#logins.filter((login) => !isOver(login))
     if (left.length < this.#logins.length) this.#write(left)
   }
 
-  #write(logins: readonly Unended[]): void {
+  #write(logins: readonly PendingRevocation[]): void {
     const { crypto, identity, storage } = this.#options
     this.#logins = logins
     this.#pauseMs = PAUSE_MS

@@ -163,7 +163,7 @@ export class StatusReport {
       ...defined({
         restoredFrom: oldDisk.restoredFromMs ?? undefined,
         copied: oldDisk.isCopied || undefined,
-        unendedSince: login.unendedLogin.sinceMs ?? undefined,
+        unendedSince: login.pendingRevocations.sinceMs ?? undefined,
         callers: unlessEmpty(trust.unknownPeers.callers),
         distrusted: unlessEmpty(trust.distrusted),
         outdated: unlessEmpty(peers.outdated(state)),
