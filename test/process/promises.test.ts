@@ -195,12 +195,11 @@ describe.each(VERSIONS)("quorate %s", (version) => {
   })
 
   test(`every path and field of the gateway of ${version} still exists`, () => {
-    const today = "packages/gateway/src/openapi.json"
-    const old = join(released.directory, "src/gateway/openapi.json")
-    const [before, now] = [
-      existsSync(old) ? old : join(released.directory, today),
-      join(ROOT, today),
-    ].map((path): unknown => JSON.parse(readFileSync(path, "utf8")))
+    const places = ["src/gateway", "src/integrations/gateway", "packages/gateway/src"]
+    const [before, now] = [released.directory, ROOT].map((root): unknown => {
+      const file = places.map((place) => join(root, place, "openapi.json")).find(existsSync)
+      return JSON.parse(readFileSync(file ?? "", "utf8"))
+    })
 
     expect(missingIn(before, now)).toEqual([])
   })
