@@ -8,6 +8,7 @@ export const ROOT: string = join(import.meta.dirname, "../..")
 /** All pages that are written for readers, by their paths in the repository. */
 export const PAGES: readonly string[] = [
   "README.md",
+  "CHANGELOG.md",
   "CONTRIBUTING.md",
   "SECURITY.md",
   ...globSync("docs/**/*.md", { cwd: ROOT }).map((path) => path.replaceAll("\\", "/")),
