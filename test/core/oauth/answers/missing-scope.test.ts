@@ -1,6 +1,6 @@
 import { expect, test } from "vitest"
 import { standardForm } from "../../../../src/core/oauth/answers/response-fields.ts"
-import { isScopeMissing } from "../../../../src/core/oauth/answers/refused-target.ts"
+import { isScopeMissing } from "../../../../src/core/oauth/answers/missing-scope.ts"
 import type { Exchange } from "../../../../src/core/oauth/types.ts"
 
 function refusal(status: number, body: string): Exchange {
