@@ -196,7 +196,8 @@ describe.each(releases)("quorate $version", (released: Release) => {
 
     const { accessToken } = await session.getToken({ mode: "cached-only" })
     expect(accessToken).not.toBe("")
-    expect(session.status()).toMatchObject({ stage: "ready", cause: null, epoch: 1 })
+    // This is a copy of the frozen profile, so its refresh token may have been used elsewhere.
+    expect(session.status()).toMatchObject({ stage: "ready", cause: "restored", epoch: 1 })
     const adopted = join(profile, "rclone.conf")
     if (!existsSync(adopted)) return
     const gateway = await gatewayOf(session, { clients: join(profile, "gateway") })
