@@ -40,16 +40,16 @@ const UNMET = { minTtlMs: "min_ttl", rejected: "rejected", force: "force" } as c
 export function tokenJson(token: Token): JsonObject {
   const { accessToken, epoch, expiresAt, generation, source, tokenType } = token
   const { refreshableAt, unmet } = token
-  return inSnakeCase({
-    accessToken,
-    tokenType,
-    expiresAt,
+  return {
+    access_token: accessToken,
+    token_type: tokenType,
+    expires_at: unixSeconds(expiresAt),
     generation,
     epoch,
     source,
-    unmet: unmet && UNMET[unmet],
-    refreshableAt: refreshableAt && Math.ceil(refreshableAt / 1_000),
-  })
+    ...(unmet !== undefined && { unmet: UNMET[unmet] }),
+    ...(refreshableAt !== undefined && { refreshable_at: Math.ceil(refreshableAt / 1_000) }),
+  }
 }
 
 /** What `quorate status --json` prints. Fields that are set to undefined here are left out. */

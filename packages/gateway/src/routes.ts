@@ -414,10 +414,15 @@ async function nextToken(
 
 /**
  * Checks the secret again, because it may have been revoked while the request waited for the token.
+ * Writes to Node's response directly, because the web stream inside a `Response` costs more than
+ * the rest of the request.
  */
 function answerToken(asked: RouteContext, current: Token, { tokens }: Source): Response {
   if (!asked.get("permit").holds) return answerProblem(asked, NO_CLIENT)
-  return jsonAnswer(tokens.json(current), { etag: etagOf(current) })
+  const body = JSON.stringify(tokens.json(current))
+  const own = { etag: etagOf(current), "content-length": Buffer.byteLength(body) }
+  asked.env.outgoing.writeHead(200, { ...JSON_HEADERS, ...own }).end(body)
+  return RESPONSE_ALREADY_SENT
 }
 
 async function answerRefreshRequest(
