@@ -38,7 +38,23 @@ const JSON_START = /^(?:\s|\/\/[^\n]*\n|\/\*(?:[^*]|\*(?!\/))*\*\/)*\{/
 /** Give up after this many occurrences. A value such as `1` can be anywhere. */
 const CANDIDATES_MAX = 200
 
+/**
+ * One move looks at the same few texts dozens of times, and large YAML is slow to parse. The texts
+ * hold tokens, so they are only kept until the next garbage collection.
+ */
+let recent: WeakRef<Map<string, ProgramDocument>> | null = null
+const RECENT_MAX = 8
+
 export function documentOf(text: string): ProgramDocument {
+  const known = recent?.deref() ?? new Map<string, ProgramDocument>()
+  recent = new WeakRef(known)
+  const document = known.get(text) ?? parsed(text)
+  if (!known.has(text) && known.size >= RECENT_MAX) known.clear()
+  known.set(text, document)
+  return document
+}
+
+function parsed(text: string): ProgramDocument {
   const plain = text.replace(/^\uFEFF/, "")
   const json = parseJson(plain)
   if (typeof json === "object" && json !== null) return { format: "json", root: json as JsonObject }
@@ -52,8 +68,8 @@ export function documentOf(text: string): ProgramDocument {
 }
 
 /** Turns the parsers' own classes, such as TOML's dates, into plain values that can be compared. */
-function plainOf(parsed: unknown): JsonObject {
-  return JSON.parse(JSON.stringify(parsed)) as JsonObject
+function plainOf(value: unknown): JsonObject {
+  return JSON.parse(JSON.stringify(value)) as JsonObject
 }
 
 function yamlIn(text: string): JsonObject | null {
