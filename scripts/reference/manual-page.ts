@@ -22,7 +22,7 @@ export function manualPage(version: string): string {
     ...program.commands.flatMap(section),
     ".SH SEE ALSO",
     escaped(
-      "The pages in docs/ of the repository: troubleshooting.md, devices.md, command-line.md.",
+      "The pages in docs/ of the repository: troubleshooting.md, guides/cluster.md, reference/cli.md.",
     ),
     "",
   ].join("\n")

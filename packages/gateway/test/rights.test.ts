@@ -21,7 +21,7 @@ import { directory } from "../../../test/session/profiles.ts"
 /** Returns the rows of the table whose first row begins with these names. */
 function table(...names: readonly string[]): readonly (readonly string[])[] {
   const lines = readFileSync("docs/concepts/security.md", "utf8").split("\n")
-  const start = lines.indexOf(`| ${names.join(" | ")} | ends with |`)
+  const start = lines.indexOf(`| ${names.join(" | ")} | Valid until |`)
   expect(start).toBeGreaterThan(0)
   const rows = lines.slice(start + 2, lines.indexOf("", start))
   return rows.map((row) => row.split("|").map((cell) => cell.trim())).map((row) => row.slice(1, -2))
@@ -60,7 +60,7 @@ test("each device can open what the manual says, also if it has kept its old key
   }
   const devices = [0, reader, witness, 1].map(opened)
 
-  const rows = table("secret", "full device", "reader", "witness", "removed device")
+  const rows = table("Secret", "Full member", "Read-only member", "Witness", "Removed member")
   expect(rows.map(([, ...cells]) => cells)).toEqual(
     [0, 1, 2].map((row) => devices.map((cells) => cells[row])),
   )
@@ -87,7 +87,13 @@ test("each secret of the gateway opens what the manual says", () => {
 
   const rights = secrets.map((secret) => new ClientFiles(clients).clientWithSecret(secret)?.rights)
 
-  const rows = table("secret", "tokens", "state", "log in on the dashboard", "token endpoint")
+  const rows = table(
+    "Secret",
+    "Gets tokens",
+    "Reads the status",
+    "Logs in on the dashboard",
+    "Uses the token endpoint",
+  )
   expect(rows.map(([, ...cells]) => cells)).toEqual(
     rights.map((has) =>
       (["use", "look", "act", "refresh"] as const).map((right) =>
