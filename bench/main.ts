@@ -37,6 +37,7 @@ import { scale } from "./scale.ts"
 import { stampedes } from "./stampede.ts"
 import { starts } from "./starts.ts"
 import { intoPage, type Line, print, short, tableOf } from "./table.ts"
+import { trace } from "./trace.ts"
 import { webServers } from "./web-servers.ts"
 
 const RAFT = fileURLToPath(new URL("raft.ts", import.meta.url))
@@ -92,6 +93,7 @@ const ROWS: Readonly<Record<string, () => Promise<readonly Line[]> | readonly Li
   refresh: refreshOfThree,
   stampede: () =>
     stampedes(fewer, values.processes === undefined ? null : Number(values.processes)),
+  trace: () => trace(fewer),
   killed: kills,
   courier: () => couriers(fewer),
   once: () => refreshesOnce(fewer),

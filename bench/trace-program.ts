@@ -1,0 +1,48 @@
+/**
+ * Lets a guest refresh a number of times, and prints when each refresh passed the points that are
+ * visible without a tracer. `trace.ts` runs this program under strace.
+ *
+ * Argument: the number of refreshes.
+ */
+
+import { setTimeout as pause } from "node:timers/promises"
+
+import { machineMs } from "../cluster/demo/protocol.ts"
+import { withCrowd } from "./crowd.ts"
+import { print } from "./table.ts"
+
+/** The times of one refresh, in ms since 1970 like those of strace. */
+export interface TracedRefresh {
+  readonly askedAt: number
+  readonly requestAt: number
+  readonly responseAt: number
+  readonly receivedAt: number
+}
+
+const SERVER_MS = 50
+const WARM_UPS = 5
+/** Long enough for the host to clean up after a refresh. */
+const GAP_MS = 250
+
+const rounds = Number(process.argv[2])
+const refreshes = await withCrowd(2, SERVER_MS, async ({ authority, processes: [, guest] }) => {
+  if (guest === undefined) throw new Error("no guest")
+  const calls: (readonly number[])[] = []
+  for (let round = 0; round < WARM_UPS + rounds; round += 1) {
+    await pause(GAP_MS)
+    calls.push(await guest.ask({ type: "get", atMs: 0 }))
+  }
+  const { served } = await authority.ask("account", "account")
+  if (served.length !== calls.length) throw new Error("a call didn't cause exactly one request")
+  const toWallMs = performance.timeOrigin + performance.now() - machineMs()
+  return served.map(({ arrivedAt, committedAt }, at): TracedRefresh => {
+    const [askedAt = NaN, receivedAt = NaN] = calls[at] ?? []
+    return {
+      askedAt: askedAt + toWallMs,
+      requestAt: arrivedAt + toWallMs,
+      responseAt: committedAt + SERVER_MS + toWallMs,
+      receivedAt: receivedAt + toWallMs,
+    }
+  })
+})
+print(JSON.stringify(refreshes.slice(WARM_UPS)))
