@@ -117,7 +117,7 @@ export function commandLine(
     command = parent.name()
   })
   program
-    .description("Several programs, one login: your devices agree who refreshes next.")
+    .description("Share one OAuth login between applications and devices, and refresh it safely.")
     .usage("COMMAND [options]")
     .exitOverride()
     .configureHelp({
@@ -140,10 +140,10 @@ export function commandLine(
     .option("--store-file <file>", "file with the store's URL, instead of QUORATE_STORE")
     .option(
       "--json",
-      "end stdout with one JSON object, on failure too: {error: {code, message, hint}}",
+      "print a JSON object as the last output on stdout; on failure it is {error: {code, message, hint}}",
     )
     .helpOption("-h, --help", "show help")
-    .helpCommand("help [command]", "Show the help of a command.")
+    .helpCommand("help [command]", "Show help for a command.")
   addVersion(program, output)
   addUpAndDown(program, context)
   addLoginCommands(program, context)
@@ -162,26 +162,25 @@ export function commandLine(
   return program
 }
 
-const PROFILE_HELP =
-  "directory of the profile (QUORATE_PROFILE; default: the user's state directory)"
+const PROFILE_HELP = "profile directory (QUORATE_PROFILE; default: the user's state directory)"
 
 const DETAILS = `
 Example:
   quorate up --issuer https://login.example --client-id my-cli
   quorate token --header | curl -H @- https://api.example/me
 
-Variables:
-  QUORATE_PROFILE        the profile's directory
-  QUORATE_STORE          URL of the store that has the login; may hold a password
+Environment variables:
+  QUORATE_PROFILE        the profile directory
+  QUORATE_STORE          URL of the store that holds the login; may contain a password
   QUORATE_KEY            the key for that store, or file:/PATH or command:/PATH
   QUORATE_PREFIX, QUORATE_SPOOL, QUORATE_REPLICAS, QUORATE_LISTEN: the store's other options
-  QUORATE_LOG            info or debug: writes what happens to stderr
-  QUORATE_DEBUG          1: shows where an internal error happened
-  HTTPS_PROXY, NO_PROXY  http://USER:PASSWORD@HOST:PORT; hosts without a proxy
-  NO_COLOR               no colours
+  QUORATE_LOG            log level, info or debug; logs go to stderr
+  QUORATE_DEBUG          1 prints the stack trace of an internal error
+  HTTPS_PROXY, NO_PROXY  http://USER:PASSWORD@HOST:PORT; hosts that bypass the proxy
+  NO_COLOR               disables colours
 
-Exit codes: 0 done; 1 internal error, or \`doctor\`, \`conformance\` or \`audit\` found a fault; 2 usage; 3 login or init needed;
-4 try again later; 5 the profile's files or key cannot be used; 6 refused; 129, 130 and 143 ended by a signal.`
+Exit codes: 0 success; 1 internal error, or \`doctor\`, \`conformance\` or \`audit\` found a problem; 2 usage error; 3 login or init needed;
+4 try again later; 5 the profile's files or key cannot be used; 6 refused; 129, 130 and 143 terminated by a signal.`
 
 function addVersion(program: Command, output: Output): void {
   program.option("--version", "show the version").on("option:version", () => {

@@ -15,11 +15,11 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
   "Your devices": ["join", "remove", "leave", "recover", "takeover", "harden"],
   "Other programs": ["gateway", "mcp", "adopt", "release", "refresh", "credential"],
   "This machine": ["run", "service", "down", "completion"],
-  "Finding faults": ["doctor", "audit", "conformance"],
+  Diagnostics: ["doctor", "audit", "conformance"],
 }
 
 const OPTIONS = `  --account NAME  the name of the login, if you have several
-  --json          print the answer as JSON`
+  --json          print the result as JSON`
 
 const MORE = "`quorate help COMMAND` explains a command, `quorate help all` lists everything."
 

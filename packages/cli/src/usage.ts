@@ -46,8 +46,7 @@ const WORDS: Readonly<Record<string, (message: string) => string>> = {
 const NAMES_ELSEWHERE: Readonly<Record<string, string>> = {
   whoami: "`quorate status` shows whose login it is",
   info: "`quorate status` shows the state of the login",
-  renew:
-    "`quorate token --force` refreshes now. Otherwise quorate refreshes by itself when it is time",
+  renew: "`quorate token --force` refreshes now. Otherwise quorate refreshes automatically",
   list: "`quorate devices` lists the devices, `quorate logins` the logins",
   ls: "`quorate devices` lists the devices, `quorate logins` the logins",
   peers: "`quorate devices` lists the devices",
@@ -60,11 +59,11 @@ const NAMES_ELSEWHERE: Readonly<Record<string, string>> = {
   pair: "`quorate invite` adds a device, and `quorate join` there",
   add: "`quorate invite` adds a device, and `quorate join` there",
   rm: "`quorate remove` removes a device",
-  delete: "`quorate remove` removes a device, `quorate logout` ends the login",
+  delete: "`quorate remove` removes a device, `quorate logout` logs out",
   start: "`quorate up` sets up this device, and keeps quorate running",
   stop: "`quorate down` stops what `quorate up` keeps running",
   serve: "`quorate gateway` serves tokens over HTTP",
-  config: "`quorate init` sets a login up, `quorate set` changes a setting",
+  config: "`quorate init` configures a login, `quorate set` changes a setting",
 }
 
 /** @param message - such as `unknown command 'sign-in'`. */

@@ -40,13 +40,15 @@ test("zsh and fish completion suggest every command with its description", async
 
   expect(zsh.stdout).toMatch(/^#compdef quorate\n/)
   expect(zsh.stdout).toContain(
-    String.raw`'--client-secret-file:file with the client'\''s secret, which only you may read'`,
+    String.raw`'--client-secret-file:file with the client secret; must be readable only by you'`,
   )
-  expect(zsh.stdout).toMatch(/ {4}takeover\) offer=\(\n {6}'--yes:do not ask'\n/)
+  expect(zsh.stdout).toMatch(
+    / {4}takeover\) offer=\(\n {6}'--yes:don'\\''t ask for confirmation'\n/,
+  )
   expect(fish).toMatchObject({ code: 0, value: { shell: "fish" } })
   const lines = String(fish.value["script"]).trimEnd().split("\n")
   expect(lines).toContain(
-    "complete -c quorate -n '__fish_seen_subcommand_from takeover' -l yes -d 'do not ask'",
+    String.raw`complete -c quorate -n '__fish_seen_subcommand_from takeover' -l yes -d 'don'\''t ask for confirmation'`,
   )
   for (const line of lines) {
     expect(line).toMatch(/^complete -c quorate -n '[a-z_ ]+' (?:-f -a [a-z]+|-l [a-z-]+) -d '.+'$/)

@@ -11,32 +11,30 @@ import { DAY_MS, durationBetween } from "../../terminal/seconds.ts"
 export function addUseCommands(program: Command, context: () => Context): void {
   program
     .command("token")
-    .description("Print a valid access token. Refreshes it if necessary.")
+    .description("Print a valid access token, refreshing it if necessary.")
     .option(
       "--min-ttl <time>",
-      "how long it must still be valid: seconds, or 5m",
+      "minimum remaining lifetime, in seconds or with a unit such as 5m",
       durationBetween(0, 366 * DAY_MS),
     )
     .option(
       "--rejected <token>",
-      "a token that the server refused: the token, its sha256:HEX, or - for stdin",
+      "a token that an API rejected: the token, its sha256:HEX, or - for stdin",
     )
     .option("--cached-only", "never refresh")
     .option("--force", "refresh, even if the current token is valid")
-    .option("--timeout <time>", "longest wait (default: 30)", durationBetween(0, DAY_MS))
-    .option("--header", "print it as an Authorization header")
-    .option("--resource <uri>", "for this API (RFC 8707), if the login is for several")
-    .option("--audience <name>", "the same, for servers that call it an audience")
-    .option("--scope <scopes>", "with only these scopes, if the login allows it")
+    .option("--timeout <time>", "maximum time to wait (default: 30)", durationBetween(0, DAY_MS))
+    .option("--header", "print the token as an Authorization header")
+    .option("--resource <uri>", "get a token for this API (RFC 8707), if the login covers several")
+    .option("--audience <name>", "like --resource, for servers that use an audience parameter")
+    .option("--scope <scopes>", "limit the token to these scopes, if the login allows it")
     .addHelpText("after", TOKEN_EXAMPLE)
     .action(loadedAction(context, () => import("./token.ts"), "token"))
   addForPrograms(program, context)
   addKeeping(program, context)
   program
     .command("status")
-    .description(
-      "Show whose login it is, its state, and which device continues if this one closes.",
-    )
+    .description("Show the account, the state of the login, and the cluster's health.")
     .option("--watch", "keep running, and update the display")
     .addHelpText("after", "\nExample:\n  quorate status --json | jq -r .stage")
     .action(loadedAction(context, () => import("./status.ts"), "status"))
@@ -63,8 +61,8 @@ Example:
   quorate logins`
 
 const TOKEN_EXAMPLE = `
-If a refresh would ask the server too often, it prints the current token, and explains on stderr what this token lacks. With --json,
-\`unmet\` says this, and \`refreshable_at\` says when the same call will refresh.
+If a refresh would exceed quorate's rate limit, the command prints the current token and explains on stderr which requirement it doesn't meet.
+With --json, \`unmet\` names the requirement, and \`refreshable_at\` says when the same call will refresh.
 
 Example:
   quorate token --header --min-ttl 60 | curl -H @- https://api.example/me
@@ -75,12 +73,12 @@ function addForPrograms(program: Command, context: () => Context): void {
   program
     .command("refresh")
     .argument("<file>", "JSON file with access_token and refresh_token")
-    .description("Print a valid token from another tool's login file, refreshed there if needed.")
+    .description("Print a valid token from another tool's token file, refreshing it if necessary.")
     .requiredOption("--client-id <id>", "the tool's client ID")
     .option("--issuer <url>", "the authorization server")
     .option("--token-endpoint <url>", "its token endpoint, if it has no metadata")
     .option("--client-secret-file <file>", "file that holds the client's secret; - for stdin")
-    .option("--at <place>", "where the file has its tokens, such as /user or /accounts/0")
+    .option("--at <place>", "JSON Pointer to the tokens in the file, such as /user or /accounts/0")
     .option(
       "--field <name=value>",
       "the file's name for access_token, refresh_token or expires_at, or time=local; repeatable",
@@ -88,12 +86,12 @@ function addForPrograms(program: Command, context: () => Context): void {
     )
     .option(
       "--min-ttl <time>",
-      "how long the token must still live: seconds, or 5m (default: 60)",
+      "minimum remaining lifetime, in seconds or with a unit such as 5m (default: 60)",
       durationBetween(0, 366 * DAY_MS),
     )
-    .option("--rejected <token>", "a token that an API refused; - for stdin")
-    .option("--force", "refresh, even though the current token is valid")
-    .option("--timeout <time>", "longest wait (default: 30)", durationBetween(0, DAY_MS))
+    .option("--rejected <token>", "a token that an API rejected; - for stdin")
+    .option("--force", "refresh, even if the current token is valid")
+    .option("--timeout <time>", "maximum time to wait (default: 30)", durationBetween(0, DAY_MS))
     .option("--header", "print the token as an Authorization header")
     .addHelpText("after", REFRESH_EXAMPLE)
     .action(loadedAction(context, () => import("./refresh.ts"), "refresh"))
@@ -101,9 +99,9 @@ function addForPrograms(program: Command, context: () => Context): void {
     .command("credential")
     .argument("<program>", "aws, docker, git or kubectl")
     .argument("[words...]", "the role's ARN, or the host that may get the token")
-    .description("Answer another program that asks for credentials, in its own protocol.")
-    .option("--id-token", "for kubectl, if the cluster wants the login's ID token (OIDC)")
-    .option("--username <name>", "for git and docker, if the server wants a certain name")
+    .description("Act as a credential helper for aws, docker, git or kubectl.")
+    .option("--id-token", "for kubectl, if the cluster requires the login's ID token (OIDC)")
+    .option("--username <name>", "for git and docker, if the server requires a specific user name")
     .addHelpText("after", CREDENTIAL_EXAMPLE)
     .action(async (tool: string, words: readonly string[], options: object) => {
       const { credential } = await import("./credential.ts")
@@ -112,14 +110,14 @@ function addForPrograms(program: Command, context: () => Context): void {
 }
 
 const REFRESH_EXAMPLE = `
-Needs no profile. All programs that refresh the file this way share one refresh, and a program that is killed loses nothing.
-Authors of tools in JavaScript call \`refreshFile\` of quorate/file instead.
+This command needs no profile. All processes that refresh the file this way share one refresh, and no tokens are lost if one of them is killed.
+In JavaScript, call \`refreshFile\` from quorate/file instead.
 
 Example:
   quorate refresh ~/.config/my-tool/credentials.json --issuer https://login.example --client-id my-tool`
 
 const CREDENTIAL_EXAMPLE = `
-Configure the program once, then it calls this by itself:
+Configure the program once, and it will call quorate whenever it needs credentials:
   git      git config --global --replace-all credential.https://git.example.helper ''
            git config --global --add credential.https://git.example.helper '!quorate credential git git.example'
   kubectl  kubectl config set-credentials quorate --exec-api-version=client.authentication.k8s.io/v1beta1 \\
@@ -129,17 +127,20 @@ Configure the program once, then it calls this by itself:
   docker   a script docker-credential-quorate: exec quorate credential docker registry.example "$@"
            and in config.json: "credHelpers": { "registry.example": "quorate" }
 
-Programs that want only a token (apiKeyHelper) call \`quorate token --min-ttl 300\`.`
+Programs that only need a token (apiKeyHelper) can call \`quorate token --min-ttl 300\`.`
 
 /** `run` and `service`, which keep the login running. */
 function addKeeping(program: Command, context: () => Context): void {
   program
     .command("run")
-    .description("Keep the login running in the foreground, until SIGINT or SIGTERM.")
-    .option("--relay", "let devices that can't connect to each other talk through this one")
-    .option("--no-relay", "don't relay, although this device is a witness")
-    .option("--mdns", "let devices of the local network find this one when its address has changed")
-    .option("--witness", "only vote and relay. This device can never read a token again")
+    .description("Run a cluster member in the foreground until it receives SIGINT or SIGTERM.")
+    .option("--relay", "relay traffic between devices that can't connect directly")
+    .option("--no-relay", "don't relay, even if this device is a witness")
+    .option(
+      "--mdns",
+      "use mDNS, so that devices on the local network find this one after its address changes",
+    )
+    .option("--witness", "only vote and relay; this device permanently loses access to tokens")
     .option(
       "--write-token <file>",
       "keep the access token in a file, for programs that can only read files",
@@ -160,7 +161,7 @@ function addKeeping(program: Command, context: () => Context): void {
     .action(loadedAction(context, () => import("./run.ts"), "run"))
   const service = program
     .command("service")
-    .description("Let the system start quorate, so that the login is always kept.")
+    .description("Manage the background service that starts quorate automatically.")
     .addHelpText("after", SERVICE_EXAMPLE)
   for (const [name, description] of Object.entries(SERVICE)) {
     service
@@ -171,11 +172,12 @@ function addKeeping(program: Command, context: () => Context): void {
 }
 
 /** Also for `gateway`. */
-export const STDIN_HELP = "stop when stdin ends, for programs that start this one"
+export const STDIN_HELP = "exit when stdin is closed, for use as a child process"
 
 const RUN_EXAMPLE = `
-With a witness on a machine that is always on, one of two laptops can refresh while the other one sleeps. A witness votes after its first ten
-minutes. On Windows \`kill\` ends a program in the middle of its work: use --until-stdin-ends.
+With a witness on a machine that is always on, one of two laptops can refresh while the other one sleeps. A witness can become a voter ten seconds
+after it starts, but containers that joined in the last ten minutes never form a majority by themselves. On Windows, \`kill\` allows no graceful
+shutdown, so use --until-stdin-ends.
 
 Example:
   quorate run --profile ~/.config/my-app/quorate
@@ -184,13 +186,13 @@ Example:
 
 const SERVICE = {
   install: "Install the service, and start it.",
-  status: "Show whether it is installed and running.",
+  status: "Show whether the service is installed and running.",
   uninstall: "Stop the service and remove it.",
 }
 const SERVICE_EXAMPLE = `
-This is a systemd user unit on Linux, a launch agent on macOS, and a task on Windows; the last two start when you log in. \`quorate up\` installs
-it too. Repeat \`install\` when Node or quorate is in another place. The service doesn't have your shell's variables, but on Linux and macOS it
-gets NODE_EXTRA_CA_CERTS and a proxy without a password.
+The service is a systemd user unit on Linux, a launch agent on macOS, and a scheduled task on Windows; the last two start when you log in.
+\`quorate up\` also installs it. Run \`install\` again after moving Node or quorate. The service doesn't inherit your shell's environment,
+except, on Linux and macOS, NODE_EXTRA_CA_CERTS and proxy settings that contain no password.
 
 Example:
   quorate service install`

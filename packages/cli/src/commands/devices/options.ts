@@ -8,26 +8,26 @@ import { DAY_MS, durationBetween } from "../../terminal/seconds.ts"
 export function addDeviceCommands(program: Command, context: () => Context): void {
   program
     .command("invite")
-    .description("Print a ticket with which one more device may join.")
-    .option("--expires <time>", "how long it works (default: 10m)", durationBetween(1_000, DAY_MS))
+    .description("Print a single-use ticket that lets another device join.")
     .option(
-      "--listen <address>",
-      "where others reach this device from now on; may be repeated",
-      repeated,
+      "--expires <time>",
+      "how long the ticket is valid (default: 10m)",
+      durationBetween(1_000, DAY_MS),
     )
+    .option("--listen <address>", "address to listen on from now on; repeatable", repeated)
     .option("--confirm", "show each device's fingerprint, and ask before it may join")
-    .option("--reader", "the device may use access tokens, but not refresh them or invite others")
+    .option(
+      "--reader",
+      "add a read-only member, which can use access tokens but can't refresh or invite",
+    )
     .option(
       "--witness",
-      "the device only votes and can read no token; for a machine that is always on",
+      "add a witness, which votes but can't decrypt tokens; for a machine that is always on",
     )
-    .option(
-      "--code",
-      "print a short code instead, to read out loud; one wrong try makes it invalid",
-    )
+    .option("--code", "print a short code instead, to read aloud; a wrong guess invalidates it")
     .option(
       "--dial <address>",
-      "also dial the new device at HOST:PORT, if it can't reach this one, as behind NAT",
+      "also dial the new device at HOST:PORT, if it can't reach this one (for example, because of NAT)",
     )
     .option("--ssh <host>", "add this machine over SSH, and copy quorate there if it is missing")
     .option("--program <file>", "the executable to copy, if this quorate runs on Node")
@@ -37,12 +37,12 @@ export function addDeviceCommands(program: Command, context: () => Context): voi
     .command("join")
     .argument(
       "[ticket...]",
-      "- for the first line of stdin, or the ticket or code itself (default: asks for it)",
+      "the ticket or code, or - to read it from the first line of stdin (default: prompt for it)",
     )
-    .description("Share the login of another device.")
-    .option("--listen <address>", "where this device listens; may be repeated", repeated)
-    .option("--name <name>", "what the others see (default: the host's name)")
-    .option("--key <place>", "where the profile's key is kept, as for init")
+    .description("Join another device's cluster and share its login.")
+    .option("--listen <address>", "address to listen on; repeatable", repeated)
+    .option("--name <name>", "device name shown to other devices (default: the hostname)")
+    .option("--key <place>", "where to store the profile's encryption key; see init")
     .addHelpText("after", JOIN_EXAMPLE)
     .action(loadedAction(context, () => import("./join.ts"), "join"))
 }
@@ -53,9 +53,9 @@ export function repeated(value: string, all: readonly string[] = []): readonly s
 }
 
 const INVITE_EXAMPLE = `
-The ticket lets one device join. That device gets the login and may invite others; with --reader or --witness it may do less. The command
-runs until the ticket is used or expires, unless quorate keeps running here anyway. From then on other devices can connect to this one, at a
-free port that stays the same, or at the address in --listen: 127.0.0.1:0 allows only this machine.
+The ticket lets one device join. That device shares the login and can invite others, unless you pass --reader or --witness. The command
+waits until the ticket is used or expires, unless quorate is already running on this device. From then on, this device accepts connections on a
+free port that stays the same, or on the address given with --listen. Use 127.0.0.1:0 to allow only this machine.
 
 Example:
   quorate invite
@@ -63,8 +63,8 @@ Example:
   quorate invite --witness --dial server.example:4001`
 
 const JOIN_EXAMPLE = `
-You don't have to run \`init\` or \`login\` before: the ticket brings both. A ticket gives access to your login, so don't type it as an
-argument. The shell would remember it, and other users of the machine might see it.
+You don't have to run \`init\` or \`login\` first. A ticket gives access to your login, so don't pass it as an
+argument: it would be saved in your shell history, and other users of the machine might see it.
 
 Example:
   quorate join -

@@ -14,12 +14,12 @@ export function addGatewayCommand(program: Command, context: () => Context): voi
     .option("--listen <place>", "PORT, HOST:PORT or unix:PATH (default: 127.0.0.1:7867)")
     .option(
       "--allow-host <name>",
-      "a host name that clients may use for the gateway; may be repeated",
+      "a host name that clients may use for the gateway; repeatable",
       repeated,
     )
     .option(
       "--allow-origin <origin>",
-      "a web origin whose pages may use the gateway; may be repeated",
+      "a web origin whose pages may use the gateway; repeatable",
       repeated,
     )
     .option("--tls-cert <file>", "certificate (PEM), required if other machines can connect")
@@ -27,7 +27,7 @@ export function addGatewayCommand(program: Command, context: () => Context): voi
     .option("--upstream <url>", "forward requests to this API, with the token added")
     .option(
       "--upstream-timeout <time>",
-      "longest time without data from that API (default: 300)",
+      "maximum time to wait for data from the upstream API (default: 300)",
       durationBetween(1_000, DAY_MS),
     )
     .option("--until-stdin-ends", STDIN_HELP)
@@ -35,19 +35,19 @@ export function addGatewayCommand(program: Command, context: () => Context): voi
     .action(loadedAction(context, () => import("./gateway.ts"), "gateway"))
   gateway
     .command("secret")
-    .description("Print a client's secret. Makes one if the client is new.")
+    .description("Print a client's secret. Creates one if the client is new.")
     .argument("[client]", "the client's name")
     .option("--look", "print a read-only secret, for /metrics, /v1/status and the dashboard")
     .addOption(
       new Option(
         "--refresh-token",
-        "print a placeholder that an OAuth program can use as refresh token, at /oauth/token",
+        "print a placeholder that an OAuth program can use as its refresh token, at /oauth/token",
       ).conflicts("look"),
     )
     .addOption(new Option("--revoke", "revoke the client's secret instead").conflicts("look"))
     .option(
       "--opens <account>",
-      "limit the secret to this account of a store; may be repeated",
+      "limit the secret to this account of a store; repeatable",
       repeated,
     )
     .action(loadedAction(context, () => import("./gateway-secret.ts"), "secret"))
@@ -57,33 +57,39 @@ export function addAdoptCommand(program: Command, context: () => Context): void 
   program
     .command("adopt")
     .description(
-      "Let an OAuth program use quorate's login. If there is none yet, takes over the program's.",
+      "Let an OAuth program use quorate's login. If there is none yet, import the program's.",
     )
-    .argument("<file>", "the program's file, such as the one that `rclone config file` names")
-    .option("--remote <name>", "which remote of rclone, if the file has several logins")
-    .option("--at <place>", "for other programs: the refresh token's place, as a JSON Pointer")
+    .argument(
+      "<file>",
+      "the program's token file, such as the one that `rclone config file` prints",
+    )
+    .option("--remote <name>", "the rclone remote, if the file has several logins")
+    .option(
+      "--at <place>",
+      "for other programs: the location of the refresh token, as a JSON Pointer",
+    )
     .addOption(
       new Option(
         "--token-url-at <place>",
-        "the token URL's place; without it, change the URL yourself",
+        "the location of the token URL; without it, change the URL yourself",
       ).conflicts("remote"),
     )
     .option("--gateway <url>", "this login's gateway (default: http://127.0.0.1:7867)")
-    .option("--yes", "do not ask")
+    .option("--yes", "don't ask for confirmation")
     .addHelpText("after", ADOPT_EXAMPLE)
     .action(loadedAction(context, () => import("./adopt.ts"), "adopt"))
   program
     .command("release")
-    .description("Let an adopted program have a login of its own again.")
+    .description("Undo `adopt`, so that the program manages its own login again.")
     .argument("<file>", "the program's file")
-    .option("--yes", "do not ask")
+    .option("--yes", "don't ask for confirmation")
     .addHelpText("after", RELEASE_EXAMPLE)
     .action(loadedAction(context, () => import("./release.ts"), "release"))
 }
 
 const ADOPT_EXAMPLE = `
-This changes the refresh token and the token URL in the file. quorate then runs and starts with this machine, unless a gateway runs already.
-In an INI file a place is /SECTION/NAME.
+The command replaces the refresh token and the token URL in the file. Unless a gateway is already running, it also starts quorate and sets it
+to start automatically. In an INI file, write a location as /SECTION/NAME.
 
 Example:
   quorate adopt ~/.config/rclone/rclone.conf

@@ -21,7 +21,7 @@ export function addMcpCommand(program: Command, contextOf: () => Context): void 
   }
   const mcp = program
     .command("mcp")
-    .description("Connect an MCP client with a remote server; all clients share one login.")
+    .description("Connect an MCP client to a remote server; all clients share one login.")
     .argument("[url]", "the remote server")
     .option(
       "--http",
@@ -29,7 +29,7 @@ export function addMcpCommand(program: Command, contextOf: () => Context): void 
     )
     .option(
       "--listen <place>",
-      "where --http serves: PORT, HOST:PORT or unix:PATH (default: 127.0.0.1:7868)",
+      "listen address for --http: PORT, HOST:PORT or unix:PATH (default: 127.0.0.1:7868)",
       repeated,
     )
   takeRemoteOptions(mcp)
@@ -73,7 +73,7 @@ function addLogins(mcp: Command, context: () => Context): void {
   )
   addFor(
     "logout",
-    "End the login for a server, also at the server.",
+    "Log out of a server and revoke the grant.",
     () => import("./mcp-login.ts"),
   ).addOption(ACCOUNT)
   addFor("status", "Show the login for a server.", () => import("./mcp-login.ts")).addOption(
@@ -85,15 +85,15 @@ function addLogins(mcp: Command, context: () => Context): void {
     .action(loadedAction(context, () => import("./mcp-login.ts"), "list"))
   addFor(
     "invite",
-    "Print a ticket with which another machine shares the login.",
+    "Print a ticket that lets another machine share the login.",
     () => import("./mcp-share.ts"),
   )
     .addOption(ACCOUNT)
-    .option("--listen <address>", "where the other machine reaches this one", repeated)
+    .option("--listen <address>", "address to listen on", repeated)
   takeRemoteOptions(
     addFor(
       "join",
-      "Share the login of another machine. Asks for its ticket.",
+      "Share the login of another machine. Prompts for the ticket.",
       () => import("./mcp-share.ts"),
     ),
   )
@@ -107,7 +107,7 @@ function addLogins(mcp: Command, context: () => Context): void {
 /** Lets a command take the same arguments after the URL as mcp-remote. */
 function takeRemoteOptions(command: Command): Command {
   for (const option of OPTIONS) command.addOption(option)
-  return command.argument("[port]", "the port for the browser's answer, if you registered one")
+  return command.argument("[port]", "the port of the redirect URI, if you registered one")
 }
 
 interface McpAction extends McpCommandOptions {
@@ -129,13 +129,13 @@ const OPTIONS: readonly Option[] = [
     "--header <header>",
     '"Name: value" for every request; ${NAME} is taken from the environment',
   ),
-  new Option("--header-file <file>", "the same, one on each line"),
+  new Option("--header-file <file>", "file with headers, one per line"),
   new Option(
     "--resource <uri>",
     "the resource to request tokens for, if not the server's own name",
   ),
   new Option("--disable-resource-parameter", "send no resource (needed for Entra ID)"),
-  several("--authorize-param <name=value>", "an extra parameter for the login page"),
+  several("--authorize-param <name=value>", "an extra parameter for the authorization request"),
   new Option("--static-oauth-client-info <json>", "a registered client: JSON or @FILE"),
   new Option(
     "--static-oauth-client-metadata <json>",
@@ -143,17 +143,17 @@ const OPTIONS: readonly Option[] = [
   ),
   new Option("--client-metadata-url <url>", "a client ID metadata document of your own"),
   new Option("--host <name>", "localhost or 127.0.0.1, as registered"),
-  new Option("--callback-path <path>", "path of the browser's answer, as registered"),
+  new Option("--callback-path <path>", "path of the redirect URI, as registered"),
   new Option("--device-code", "log in with a code on another device"),
   several("--ignore-tool <pattern>", "hide tools from the client, such as delete*"),
-  new Option("--key <place>", "where to keep the key: keychain, file or helper:/PATH"),
+  new Option("--key <place>", "where to store the encryption key: keychain, file or helper:/PATH"),
   new Option("--allow-http", "allow a server without TLS; needs a --header"),
   new Option("--transport <strategy>", "http-only or http-first; both do the same"),
   new Option(
     "--disable-cookies",
-    "send none of the server's cookies back to it; a load balancer may need them",
+    "don't send cookies back to the server; a load balancer may need them",
   ),
-  new Option("--debug", "write what happens to stderr, without secrets"),
+  new Option("--debug", "write debug logs to stderr, without secrets"),
   new Option("--silent", "write nothing to stderr"),
   ...[...Object.keys(NEEDLESS), ...Object.keys(REFUSED)].map((flags) =>
     new Option(flags).hideHelp(),
@@ -172,7 +172,7 @@ function allOf(own: Command): McpAction {
   const options = own.optsWithGlobals<McpAction>()
   for (const [flags, hint] of Object.entries(REFUSED)) {
     const option = new Option(flags)
-    if (option.attributeName() in options) throw usage(`${option.long} is not offered`, hint)
+    if (option.attributeName() in options) throw usage(`${option.long} is not supported`, hint)
   }
   if (options.debug === true) process.env["QUORATE_LOG"] ??= "debug"
   const needless = Object.entries(NEEDLESS).flatMap(([flags, instead]) => {

@@ -13,54 +13,57 @@ export function addRepairCommands(program: Command, context: () => Context): voi
   program
     .command("takeover")
     .description(
-      "Refresh here once, even if another device may have done so. Shows the risk first.",
+      "Force one refresh, even if another device may have used the refresh token. Shows the risk first.",
     )
-    .option("--yes", "do not ask")
+    .option("--yes", "don't ask for confirmation")
     .addHelpText("after", TAKEOVER_EXAMPLE)
     .action(loadedAction(context, () => import("./takeover.ts"), "takeover"))
   program
     .command("recover")
-    .description("Continue from this device after too many others were lost for good.")
-    .option("--preview", "only show which devices answer, and what a recovery would mean")
-    .option("--yes", "do not ask")
+    .description("Recover the cluster from this device after a permanent loss of quorum.")
+    .option("--preview", "only show which devices are reachable, and what a recovery would do")
+    .option("--yes", "don't ask for confirmation")
     .addHelpText("after", RECOVER_EXAMPLE)
     .action(loadedAction(context, () => import("./recover.ts"), "recover"))
   addRemove(program, context)
   program
     .command("leave")
-    .description("Remove this device from the login. The others continue.")
+    .description("Remove this device from the cluster. The other devices keep the login.")
     .addHelpText("after", LEAVE_EXAMPLE)
     .action(loadedAction(context, () => import("./leave.ts"), "leave"))
   program
     .command("harden")
-    .description("Make the devices vouch for each other. Locks out quorate 0.1.0.")
+    .description("Require signed membership changes. Locks out quorate 0.1.0.")
     .option("--preview", "only show whether every device supports it, and which ones it locks out")
-    .option("--yes", "do not ask")
+    .option("--yes", "don't ask for confirmation")
     .addHelpText("after", HARDEN_EXAMPLE)
     .action(loadedAction(context, () => import("./harden.ts"), "harden"))
   program
     .command("doctor")
     .description(
-      "Check for problems with the files, host, server, clock, token lifetimes and devices.",
+      "Check for problems with the files, primary process, server, clock, token lifetimes and devices.",
     )
     .addHelpText("after", DOCTOR_EXAMPLE)
     .action(loadedAction(context, () => import("./doctor.ts"), "doctor"))
   program
     .command("audit")
-    .description(
-      "Show who refreshed, logged in, joined or was removed, and check that the record is genuine.",
-    )
+    .description("Show and verify the audit log of refreshes, logins and membership changes.")
     .addHelpText("after", AUDIT_EXAMPLE)
     .action(loadedAction(context, () => import("./audit.ts"), "audit"))
   program
     .command("conformance")
-    .description("Test how an authorization server answers repeated refreshes, for its developers.")
+    .description(
+      "Test how an authorization server handles repeated refreshes. For server developers.",
+    )
     .requiredOption("--issuer <url>", "the authorization server")
-    .requiredOption("--client-id <id>", "a client for tests")
-    .option("--client-secret-file <file>", "file with the client's secret, which only you may read")
+    .requiredOption("--client-id <id>", "ID of a test client")
+    .option(
+      "--client-secret-file <file>",
+      "file with the client secret; must be readable only by you",
+    )
     .requiredOption(
       "--import <file>",
-      "a token response from a test login, which this ends; - for stdin",
+      "a token response from a test login, which the test invalidates; - for stdin",
     )
     .addHelpText("after", CONFORMANCE_EXAMPLE)
     .action(loadedAction(context, () => import("./conformance.ts"), "conformance"))
@@ -73,21 +76,21 @@ function addRemove(program: Command, context: () => Context): void {
       "<device>",
       "its name or fingerprint, as `quorate devices` shows them, or the first 6 characters of its id",
     )
-    .description("Remove another device from the login.")
+    .description("Remove another device from the cluster.")
     .option(
       "--holder-is-gone",
-      "even if it may be refreshing right now, which can end the login; for a lost device, not a stolen one",
+      "remove it even if it may hold the refresh lock, at the risk that the server revokes the grant; for a lost device, not a stolen one",
     )
     .option(
       "--compromised",
-      "it was stolen, or may have been: also end the login everywhere, and remove the devices that it invited",
+      "the device may have been stolen: also revoke the grant, and remove the devices that it invited",
     )
     .option(
       "--keep <device>",
-      "with --compromised: a device that it invited and that stays; may be repeated",
+      "with --compromised: keep this device although the stolen one invited it; repeatable",
       repeated,
     )
-    .option("--yes", "with --compromised: do not ask about other devices that do not answer")
+    .option("--yes", "with --compromised: don't ask about other unreachable devices")
     .addHelpText("after", REMOVE_EXAMPLE)
     .action(async (member: string, options: RemoveOptions) => {
       const { remove } = await import("./remove.ts")
@@ -102,60 +105,60 @@ function addRemove(program: Command, context: () => Context): void {
 }
 
 const TAKEOVER_EXAMPLE = `
-Use this command when a refresh is blocked, because the device that started it is gone or too few devices can be reached.
-Don't use the other devices until they have connected to this one again: they would send the old refresh token, and the server can end the login.
+Use this command when a refresh is blocked because the lock holder is gone or the cluster has no quorum.
+Don't use the other devices until they have reconnected to this one: they would send the old refresh token, and the server may revoke the grant.
 \`quorate login --standby\` keeps this device working without that risk.
-Without a terminal it needs --yes.
+In a script, \`takeover\` requires --yes.
 
 Example:
   quorate takeover`
 
 const RECOVER_EXAMPLE = `
 The command offers a new login, which is the safe choice. A lost device still has the old login. If it starts again while this device is off,
-it can end that login for all devices. With --yes you keep the old login. A lost device that comes back gets the login of this one.
+it can cause the server to revoke that login for all devices. --yes keeps the old login. A lost device that returns receives this device's login.
 Also use this for a profile that was restored from a backup or copied, if no other device can readmit it.
 
 Example:
   quorate recover --preview`
 
 const REMOVE_EXAMPLE = `
-The other devices change their keys and refresh, so that the removed device's copy of the login is useless. After a theft use --compromised.
-It first ends the login, then removes the device even if the others can't decide without it, and then asks you to log in again. It also
-removes the devices that the stolen one had invited, because one of them may be the thief's. This device and those in --keep stay.
+The other devices rotate their keys and refresh, so that the removed device's copy of the login is useless. After a theft, use --compromised.
+It revokes the grant, removes the device even without a quorum, and then asks you to log in again. It also removes the devices that the
+stolen one invited, because one of them may be the thief's. This device and those named with --keep are not removed.
 
 Example:
   quorate devices
   quorate remove laptop`
 
 const LEAVE_EXAMPLE = `
-Another device of the login must be running. A profile that has left can't come back. Join with a new one.
+Another device in the cluster must be running. A profile that has left can't rejoin; use a new profile instead.
 
 Example:
   quorate leave`
 
 const HARDEN_EXAMPLE = `
-For a login with a witness (\`run --witness\`, \`invite --witness\`). Otherwise a dishonest witness could add a device of its own, which would get
-the next tokens. Every device needs quorate 0.2.0 or newer. The command names those that are too old.
+Use this command if the cluster has a witness (\`run --witness\`, \`invite --witness\`). Otherwise a malicious witness could add a device of its own, which would receive
+future tokens. Every device needs quorate 0.2.0 or newer. The command lists those that are too old.
 
 Example:
   quorate harden --preview`
 
 const DOCTOR_EXAMPLE = `
-Prints one line for each check. Exit code 1 means that a check found a fault. It uses no refresh token and prints no secrets.
+Prints one line for each check. Exit code 1 means that a check failed. The command never sends the refresh token and prints no secrets.
 
 Example:
   quorate doctor --json | jq '.checks[] | select(.result != "ok")'`
 
 const AUDIT_EXAMPLE = `
-Each line is signed by the device that did it, together with its place in the record. The command only reads this profile's files. Exit
-code 1 means that the record was altered, and the output says where. The hash of the last line is the same on every device. Some older lines
-may be missing. The output says from which line on the record is complete.
+Each entry is signed, together with its position in the log, by the device that performed the action. The command only reads this profile's
+files. Exit code 1 means that the log was altered, and the output says where. The hash of the last entry is the same on every device. Older
+entries may be missing; the output says where the complete part of the log begins.
 
 Example:
   quorate audit --json | jq '.lines[] | select(.what == "result")'`
 
 const CONFORMANCE_EXAMPLE = `
-Needs no profile. Exit code 1 means that the server does not conform.
+This command needs no profile. Exit code 1 means that the server does not conform.
 
 Example:
   quorate conformance --issuer http://127.0.0.1:9000 --client-id test --import tokens.json`

@@ -10,8 +10,8 @@ const SHELLS: readonly Shell[] = ["bash", "zsh", "fish"]
 export function addShellCommands(program: Command, output: Output): void {
   program
     .command("completion")
-    .addArgument(new Argument("<shell>", "whose script").choices(SHELLS))
-    .description("Print the script that completes this command in a shell.")
+    .addArgument(new Argument("<shell>", "the shell to generate the script for").choices(SHELLS))
+    .description("Print a shell completion script.")
     .addHelpText("after", COMPLETION_EXAMPLE)
     .action(async (shell: Shell) => {
       const { completion } = await import("./completion.ts")
