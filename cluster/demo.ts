@@ -7,16 +7,17 @@ import { parseArgs } from "node:util"
 
 import { type Account, openAccount } from "./demo/account.ts"
 import { holderDies, leaderDies } from "./demo/failures.ts"
+import { quorumLost } from "./demo/fallback.ts"
 import {
   checkAllTokens,
-  cutOff,
   oneLogin,
   oneRefresh,
+  partition,
   printCounts,
   type Scene,
 } from "./demo/scenes.ts"
 import { type LiveScreen, screen } from "./demo/screen.ts"
-import { ClaimFailedError, Story } from "./demo/story.ts"
+import { CheckFailedError, Story } from "./demo/story.ts"
 import { table } from "./demo/table.ts"
 import { World } from "./demo/world.ts"
 
@@ -27,8 +28,8 @@ import { World } from "./demo/world.ts"
 const LIMIT_MS = 240_000
 const REDRAW_MS = 200
 const NEXT = `
-Next, break five devices in your browser:  npm start -- --web
-Then write your first program:             see README.md
+Inject failures into five members in your browser:  npm start -- --web
+Use quorate in your own application:                see README.md
 `
 const USAGE = "usage: npm start [-- --json | --web]\n"
 
@@ -68,7 +69,7 @@ async function main(): Promise<number> {
   }
   if (!web) return perform(run, account)
   if (account.server === null) {
-    process.stderr.write("--web has a server of its own: unset QUORATE_DEMO_ISSUER\n")
+    process.stderr.write("--web runs its own authorization server: unset QUORATE_DEMO_ISSUER\n")
     return 2
   }
   const { playInBrowser } = await import("./demo/web.ts")
@@ -87,7 +88,7 @@ function interruptible(run: Run): void {
   process.on("SIGINT", () => end(130, "interrupted"))
   process.on("SIGTERM", () => end(143, "terminated"))
   // The reader of stdout has gone, as in `npm start | head`.
-  process.stdout.on("error", () => run.exitCode === null && end(141, "nobody reads any more"))
+  process.stdout.on("error", () => run.exitCode === null && end(141, "stdout was closed"))
 }
 
 async function perform(run: Run, account: Account): Promise<number> {
@@ -107,7 +108,7 @@ async function perform(run: Run, account: Account): Promise<number> {
   })
   const story = new Story(view, run.stop.signal)
   const limit = setTimeout(() => {
-    const what = `${LIMIT_MS / 1_000} s were not enough: it was waiting for ${story.waitingFor}`
+    const what = `timed out after ${LIMIT_MS / 1_000} s while waiting for ${story.waitingFor}`
     run.stop.abort(new Error(what))
   }, LIMIT_MS)
   const redraw = setInterval(() => view.refresh(), REDRAW_MS)
@@ -128,45 +129,48 @@ async function play(scene: Scene, run: Run): Promise<void> {
   try {
     story.tell(
       world.account.server === null
-        ? `quorate at ${issuer}, an external server: the members' records are counted, and scene 4 is left out.`
-        : "quorate: three clients, one login. The authorization server revokes a login whose refresh token comes twice.",
+        ? `Three members share one OAuth login at ${issuer}. Scenes 4 and 6 are skipped for an external server.`
+        : "Three members share one OAuth login, using Raft over libp2p. The authorization server rotates refresh tokens, and revokes the grant if one is reused.",
     )
     await oneLogin(scene)
     await oneRefresh(scene)
-    await cutOff(scene)
+    await partition(scene)
     await holderDies(scene)
     await leaderDies(scene)
+    await quorumLost(scene)
     await checkAllTokens(scene)
   } catch (error) {
     if (run.exitCode !== null) return
-    if (!(error instanceof ClaimFailedError)) {
+    if (!(error instanceof CheckFailedError)) {
       const detail = error instanceof Error ? error.message : String(error)
-      const expected = `expected the story to go on from "${story.waitingFor}"`
       story.record({
-        name: "the story came to its end",
+        name: "the demo runs to completion",
         ok: false,
-        detail: `${expected}; saw: ${detail}`,
+        detail: `failed while waiting for ${story.waitingFor}: ${detail}`,
       })
     }
   }
 }
 
 function finish(run: Run, { world, story }: Scene, view: LiveScreen): number {
-  const { claims } = story
+  const { checks } = story
   const durationMs = Math.round(performance.now() - run.startedAt)
-  const ok = run.exitCode === null && claims.length > 0 && claims.every((claim) => claim.ok)
-  const held = claims.filter((claim) => claim.ok).length
+  const ok = run.exitCode === null && checks.length > 0 && checks.every((check) => check.ok)
+  const failed = checks.filter((check) => !check.ok).length
+  const result = ok
+    ? `All ${checks.length} checks passed`
+    : `${failed} of ${checks.length} checks failed`
   const verdict =
     run.exitCode === null
-      ? `${held} of ${claims.length} claims held, in ${(durationMs / 1_000).toFixed(1)} s.`
+      ? `${result} in ${(durationMs / 1_000).toFixed(1)} s.`
       : String(run.stop.signal.reason instanceof Error ? run.stop.signal.reason.message : "")
-  view.end(claims, verdict, ok)
+  view.end(checks, verdict, ok)
   if (ok && !run.json) process.stdout.write(NEXT)
   if (run.json) {
     const counts = world.counts()
     const report = {
       ok,
-      claims,
+      claims: checks,
       members: world.members.length,
       refreshes: counts.refreshes,
       posts: counts.posts,

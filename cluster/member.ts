@@ -7,6 +7,7 @@ import { createHash } from "node:crypto"
 
 import { isQuorateError, joinCluster, openSession } from "../src/index.ts"
 import type { ClusterStatus, Session, Token } from "../src/index.ts"
+import { visit } from "../test/process/cli/person.ts"
 import {
   type Answers,
   type Command,
@@ -18,7 +19,7 @@ import {
 } from "./demo/protocol.ts"
 import { ownClient } from "./own-client.ts"
 import { ownGateway } from "./own-gateway.ts"
-import { raftActivity } from "./raft-activity.ts"
+import { raftActivity, raftTerm } from "./raft-activity.ts"
 import { detourConnections } from "./port-redirect.ts"
 import { setWallClock } from "./wall-clock.ts"
 
@@ -42,7 +43,11 @@ function seenOf(status: ClusterStatus): MemberReport {
     stage: status.stage,
     cause: status.cause,
     role: status.role,
+    term: raftTerm() ?? undefined,
     quorum: status.quorum,
+    voters: status.members.filter(({ role }) => role === "voter").map(({ name }) => name),
+    standby: status.standby,
+    fallbackRefreshes: status.fallbackRefreshes,
     epoch: status.epoch,
     generation: status.generation,
     expiresAtMs: status.expiresAt,
@@ -139,6 +144,9 @@ async function perform(command: Command): Promise<Answers[keyof Answers]> {
       const { generation } = await session.login(command.tokens, command.issuedAtMs)
       return { generation }
     }
+    case "standby-login":
+      await session.login({ standby: true, way: "browser", openBrowser: (url) => void visit(url) })
+      return null
     case "get":
       return get(session, command)
     case "fetch": {

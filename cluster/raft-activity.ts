@@ -1,6 +1,6 @@
 /**
- * Counts the inputs of this process's Raft core, to check that an idle member gets none. Load this
- * before a session is opened.
+ * Counts the inputs of this process's Raft core, to check that an idle member gets none. Also reads
+ * its term, which a session doesn't report. Load this before a session is opened.
  */
 
 import type { Input } from "../src/core/raft/types.ts"
@@ -9,15 +9,25 @@ import type { RaftActivity } from "./demo/protocol.ts"
 
 let messages = 0
 let timers = 0
+/** A standby login has a Raft core too, but that one never receives a message. */
+let termOfCluster = (): number | null => null
 let isArmed = (): boolean => false
 
 type RunnerInput = (this: RaftRunner, input: Input) => void
 const originalInput = Reflect.get(RaftRunner.prototype, "input") as RunnerInput
 RaftRunner.prototype.input = function (this: RaftRunner, given) {
   isArmed = () => this.wakeAt !== null
-  if (given.type === "message") messages += 1
+  if (given.type === "message") {
+    messages += 1
+    termOfCluster = () => this.status.term
+  }
   if (given.type === "wake") timers += 1
   originalInput.call(this, given)
+}
+
+/** Returns the current term, or null until this member has heard from another. */
+export function raftTerm(): number | null {
+  return termOfCluster()
 }
 
 export function raftActivity(): RaftActivity {

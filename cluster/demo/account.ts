@@ -26,7 +26,7 @@ export interface Account {
   readonly provider: ProviderOptions & { readonly issuer: string }
   /** Null for an external server, which has no knobs and doesn't show its counters. */
   readonly server: AuthorizationServer | null
-  /** Makes the only login of the demonstration. */
+  /** Creates the shared login of the demonstration. */
   login(): Promise<{ readonly tokens: TokenResponse; readonly issuedAtMs: number }>
   /** Called when a refresh took effect at our own server, before the answer is sent. */
   onCommit: (token: number) => void
@@ -84,8 +84,7 @@ function foreignAccount(issuer: string, text: string, clientId: string | undefin
   const body: unknown = JSON.parse(text)
   const own = typeof body === "object" && body !== null && "client_id" in body ? body.client_id : ""
   const id = clientId ?? String(own)
-  if (id === "")
-    throw new Error("name the client: QUORATE_DEMO_CLIENT_ID, or client_id in the file")
+  if (id === "") throw new Error("set QUORATE_DEMO_CLIENT_ID, or add client_id to the token file")
   const first = imported(text, Date.now())
   return {
     provider: { issuer, clientId: id },

@@ -25,6 +25,8 @@ export class RefusalError extends Error {
 
 export interface TokenSeen {
   readonly generation: number
+  /** The SHA-256 of the access token. */
+  readonly hash: string
   readonly here: boolean
   readonly at: number
 }
@@ -119,7 +121,7 @@ export class Member {
   /** @throws RefusalError with the code of the member's error; Error if the member ends first. */
   ask<K extends keyof Answers>(command: Extract<Command, { type: K }>): Promise<Answers[K]> {
     const child = this.#process
-    if (child === null) return Promise.reject(new Error(`${this.name} does not run`))
+    if (child === null) return Promise.reject(new Error(`${this.name} is not running`))
     const id = (this.#sequence += 1)
     return new Promise((resolve, reject) => {
       // The type of an answer follows from its command. `member.ts` makes sure of that.

@@ -7,29 +7,27 @@ import type { AuthorizationServer } from "../authorization-server/start.ts"
 import { endProcess, servantsOf } from "../processes.ts"
 import type { Member } from "./child.ts"
 import { attempts } from "./journals.ts"
-import { leaderOf, requestCount, SOON_MS, type Scene } from "./scenes.ts"
+import { leaderOf, requestCount, type Scene, SOON_MS, tokenOf } from "./scenes.ts"
 
 /**
- * Delays the server's answers, so that there is time to cut the member off before it has the
- * answer.
+ * Delays the server's responses, so that the member can be partitioned before one arrives.
  */
 const REPLY_DELAY_MS = 400
-/** How long it may take until all devices vote, in ms. */
+/** How long it may take until all members are voters, in ms. */
 const VOTING_MS = 60_000
 /** How long the other members ask for a token that they can't get. */
 const VAIN_MS = 1_500
 
-/** The member dies after it has recorded the answer, and before another member has it. */
+/** The member crashes after it has journaled the response, and before another member has it. */
 export async function holderDies(scene: Scene): Promise<void> {
   const { world, story } = scene
-  story.scene("4. A device dies with the new token")
-  await story.until("all three devices to vote", () => world.isSafe, VOTING_MS)
-  story.tell("By now all three devices vote, so any one may vanish.")
+  story.scene("4. Crash during a refresh: recovery from the journal")
+  if (!world.isSafe) story.tell("New members become voters after ten seconds. Waiting for that.")
+  await story.until("all three members to be voters", () => world.isSafe, VOTING_MS)
+  story.tell("All three members are voters, so the cluster tolerates the loss of any one.")
   const { server } = world.account
   if (server === null) {
-    story.tell(
-      "Left out: when this server has answered and its answer is on its way, nobody tells us.",
-    )
+    story.tell("Skipped: an external server can't be made to delay its response.")
     return
   }
   const leader = await leaderOf(scene)
@@ -55,26 +53,25 @@ async function die(
   }
   server.knobs.delayAfterCommitMs = REPLY_DELAY_MS
   story.tell(
-    `${holder.name} asks, so it refreshes. The server's answers now take ${REPLY_DELAY_MS} ms.`,
+    `${holder.name} takes the refresh lock. The server delays its response by ${REPLY_DELAY_MS} ms.`,
   )
   // The member is killed before it can answer this.
   world.get(holder, "force").catch(() => undefined)
   await story.until("the server to issue the next pair", () => spent !== null, SOON_MS)
   story.tell(
-    `The server has issued the next tokens; ${holder.name} is cut off before the answer is there.`,
+    `The server rotates the refresh token. ${holder.name} is partitioned before the response arrives.`,
   )
   const path = world.courierDb(holder.name)
   const recorded = (): boolean => attempts(path).some(({ phase }) => phase === "answered")
-  await story.until("the answer in the holder's journal", recorded, SOON_MS)
-  const pid = holder.pid
-  // The courier has to end too. It would start a host that hands in the answer, through connections
-  // that aren't cut.
+  await story.until("the response in the lock holder's journal", recorded, SOON_MS)
+  // Kill the refresh worker too. Otherwise it would start a member that commits the response,
+  // over connections that bypass the partition.
   for (const servant of servantsOf(path)) endProcess(servant.pid)
-  await story.doing("the holder's death", holder.kill())
+  await story.doing("the lock holder to exit", holder.kill())
   world.account.onCommit = () => undefined
   server.knobs.delayAfterCommitMs = 0
   story.tell(
-    `The answer is on its disk, and nowhere else. kill -9 ${pid}: as if the machine were off.`,
+    `kill -9 ${holder.name} and its refresh worker. The new tokens exist only in its journal.`,
   )
   return spent ?? 0
 }
@@ -86,35 +83,28 @@ async function demandInVain(
   before: number,
 ): Promise<void> {
   const names = others.map(({ name }) => name).join(" and ")
-  story.tell(
-    `${names} insist on a newer token for ${VAIN_MS / 1_000} s, and cannot know whether the old one is spent.`,
-  )
+  story.tell(`${names} ask for a new token, but can't know whether the refresh token was used.`)
   const insisted = await story.doing(
-    "the others to insist in vain",
+    "the other members to time out",
     Promise.all(others.map((one) => world.get(one, "force", VAIN_MS))),
   )
-  await story.claim("the others do not guess", {
-    expected: "no second request, and a time-out for whoever insists",
+  await story.check("the refresh lock prevents a second request", {
+    expected: "1 request in total, and TIMEOUT at both",
     holds: () => world.counts().posts === before + 1 && insisted.every((one) => one === "TIMEOUT"),
     seen: () =>
-      `${requestCount(world.counts().posts - before)}; ${others
-        .map(({ name }, at) => `${name} got ${outcome(insisted[at])}`)
+      `${requestCount(world.counts().posts - before)} in total; ${others
+        .map(({ name }, at) => `${name} got ${tokenOf(insisted[at])}`)
         .join(", ")}`,
   })
   const served = await Promise.all(others.map((one) => world.get(one, "need")))
   const statuses = (await world.use(others)) ?? []
-  await story.claim("and keep working with the token they have", {
-    expected: `token ${head} and HTTP 200 at both`,
+  await story.check("both keep serving the cached access token", {
+    expected: `generation ${head} and HTTP 200 at both`,
     holds: () =>
       served.every((one) => typeof one !== "string" && one.generation === head) &&
       statuses.every((status) => status === 200),
-    seen: () => `token ${world.generations(others)}; HTTP ${statuses.join(", ")}`,
+    seen: () => `${world.generations(others)}; HTTP ${statuses.join(", ")}`,
   })
-}
-
-function outcome(answer: { readonly generation: number } | string | undefined): string {
-  if (answer === undefined) return "nothing"
-  return typeof answer === "string" ? answer : `token ${answer.generation}`
 }
 
 interface Death {
@@ -130,67 +120,65 @@ async function saved(
   { holder, head, before, spent }: Death,
 ): Promise<void> {
   world.heal(holder.name)
-  const startedAt = performance.now()
-  await story.doing(`${holder.name} to start again`, holder.start())
-  const ms = Math.round(performance.now() - startedAt)
-  story.tell(`${holder.name} starts again on the same profile (${ms} ms), with its network healed.`)
-  await story.claim("what it wrote down saves the login", {
-    expected: `token ${head + 1} at every member`,
+  await story.doing(`${holder.name} to restart`, holder.start())
+  story.tell(`${holder.name} restarts, and the partition heals.`)
+  await story.check(`${holder.name} recovers the new tokens from its journal`, {
+    expected: `generation ${head + 1} at every member`,
     holds: () => world.all(head + 1),
-    seen: () =>
-      `token ${world.generations()}; ${Math.round(performance.now() - startedAt)} ms after its start`,
+    seen: () => world.generations(),
     withinMs: 2 * SOON_MS,
   })
   const of = (): number => server.counters().postsPerToken[spent] ?? 0
-  await story.claim("the old refresh token was sent once", {
-    expected: "1 request with it and no login revoked",
+  await story.check("the old refresh token was sent once", {
+    expected: "1 request with it and no grant revoked",
     holds: () =>
       of() === 1 && world.counts().posts === before + 1 && world.counts().familiesRevoked === 0,
-    seen: () => `${requestCount(of())}, ${world.counts().familiesRevoked} logins revoked`,
+    seen: () => `${requestCount(of())}, ${world.counts().familiesRevoked} grants revoked`,
   })
 }
 
 /**
- * The leader dies. The others elect a new one and continue. The old leader returns and catches up.
+ * The leader crashes. The others elect a new one and continue. The old leader returns and catches up.
  */
 export async function leaderDies(scene: Scene): Promise<void> {
   const { world, story } = scene
-  story.scene("5. The leader dies")
+  story.scene("5. Leader crash: election")
   const leader = await leaderOf(scene)
   const others = world.others(leader.name)
   const [asker = leader] = others
   const head = world.generation(asker)
   const before = world.counts().posts
-  const { pid } = leader
-  await story.doing("the leader's death", leader.kill())
+  const term = world.term()
+  await story.doing("the leader to exit", leader.kill())
   const killedAt = performance.now()
   story.tell(
-    `kill -9 ${pid}: that was ${leader.name}, the leader. ${asker.name} asks for a newer token.`,
+    `kill -9 ${leader.name}, the leader in term ${term}. An application on ${asker.name} asks for a new token.`,
   )
   await story.doing("a refresh without the old leader", world.get(asker, "force"))
   const ms = Math.round(performance.now() - killedAt)
-  await story.claim("the others elect a leader and refresh", {
-    expected: `1 request and token ${head + 1} at both`,
+  await story.check("the other two hold an election", {
+    expected: `another leader, in a term after ${term}`,
+    holds: () => world.leader() !== null && world.leader() !== leader && world.term() > term,
+    seen: () => world.leadership(),
+    withinMs: SOON_MS,
+  })
+  await story.check("the refresh succeeds", {
+    expected: `1 request and generation ${head + 1} at both`,
     holds: () =>
       world.all(head + 1, others) &&
       world.counts().posts === before + 1 &&
-      world.leader() !== null &&
-      world.leader() !== leader &&
       world.refresher(head + 1) !== null &&
       world.refresher(head + 1) !== leader.name,
     seen: () =>
-      `${world.leader()?.name ?? "nobody"} leads, ${world.refresher(head + 1) ?? "nobody"} refreshed ` +
-      `${ms} ms after the kill; token ${world.generations(others)}; ` +
-      requestCount(world.counts().posts - before),
+      `${requestCount(world.counts().posts - before)}, ${ms} ms after the crash; ` +
+      world.generations(others),
     withinMs: SOON_MS,
   })
-  const startedAt = performance.now()
-  await story.doing(`${leader.name} to start again`, leader.start())
-  await story.claim("the old leader returns and catches up", {
-    expected: `token ${head + 1} at every member`,
+  await story.doing(`${leader.name} to restart`, leader.start())
+  await story.check("the old leader restarts and catches up", {
+    expected: `generation ${head + 1} at every member`,
     holds: () => world.all(head + 1),
-    seen: () =>
-      `token ${world.generations()}; ${Math.round(performance.now() - startedAt)} ms after its start`,
+    seen: () => world.generations(),
     withinMs: SOON_MS,
   })
 }

@@ -4,7 +4,7 @@
  */
 
 import type { TokenResponse } from "../../src/core/oauth/types.ts"
-import type { ProviderOptions, Stage } from "../../src/session/types.ts"
+import type { ClusterStatus, ProviderOptions, Stage } from "../../src/session/types.ts"
 import type { OwnClient } from "../own-client.ts"
 import type { Detours } from "../port-redirect.ts"
 
@@ -45,6 +45,8 @@ export interface FleetStore {
 export type Command =
   | Opening
   | { readonly type: "login"; readonly tokens: TokenResponse; readonly issuedAtMs: number }
+  /** Runs the authorization code flow for a standby login, with a scripted user. */
+  | { readonly type: "standby-login" }
   /**
    * `need`: a valid token. `force`: a newer one. `refused`: a newer one, because an API no longer
    * accepts the last one.
@@ -69,6 +71,7 @@ export type Command =
 export interface Answers {
   readonly open: null
   readonly login: { readonly generation: number }
+  readonly "standby-login": null
   /** The times are from {@link machineMs}. */
   readonly get: {
     readonly epoch: number
@@ -111,7 +114,12 @@ export interface MemberReport {
   readonly stage: Stage
   readonly cause: string | null
   readonly role: string
+  /** Absent until the member has heard from another. */
+  readonly term?: number | undefined
   readonly quorum: boolean
+  readonly voters?: readonly string[]
+  readonly standby?: ClusterStatus["standby"]
+  readonly fallbackRefreshes?: number | undefined
   readonly epoch: number
   readonly generation: number
   /** Milliseconds since 1970. Null if there is no token. */

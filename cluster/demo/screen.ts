@@ -5,7 +5,7 @@
 
 import type { WriteStream } from "node:tty"
 
-import type { Claim, Screen } from "./story.ts"
+import type { Check, Screen } from "./story.ts"
 import type { Mood, TableLine } from "./table.ts"
 
 /** stdout or stderr, which may be a terminal or not. */
@@ -57,15 +57,15 @@ function plain({ output, elapsedMs }: ScreenOptions): LiveScreen {
   return {
     scene: (title) => line(title),
     line: (text) => line(`  ${text}`),
-    claim: ({ ok, name, detail }) => line(`  ${mark(ok)} ${name}: ${detail}`),
-    end: (claims, verdict) => void output.write(`\n${failures(claims)}${verdict}\n`),
+    check: ({ ok, name, detail }) => line(`  ${mark(ok)} ${name}: ${detail}`),
+    end: (checks, verdict) => void output.write(`\n${failures(checks)}${verdict}\n`),
     refresh: () => undefined,
   }
 }
 
-/** Only lists the claims that failed. The others were printed above. */
-function failures(claims: readonly Claim[]): string {
-  return claims
+/** Only lists the checks that failed. The others were printed above. */
+function failures(checks: readonly Check[]): string {
+  return checks
     .filter(({ ok }) => !ok)
     .map(({ name, detail }) => `${mark(false)} ${name}: ${detail}\n`)
     .join("")
@@ -104,9 +104,9 @@ function terminal({ output, elapsedMs, table }: ScreenOptions, paint: Paint): Li
       line(title, BOLD)
     },
     line: (text) => line(`  ${text}`),
-    claim: ({ ok, name, detail }) => line(`  ${mark(ok)} ${name}: ${detail}`, ok ? GREEN : RED),
-    end: (claims, verdict, ok) => {
-      output.write(`\n${failures(claims)}${paint(verdict, ok ? GREEN : RED)}\n`)
+    check: ({ ok, name, detail }) => line(`  ${mark(ok)} ${name}: ${detail}`, ok ? GREEN : RED),
+    end: (checks, verdict, ok) => {
+      output.write(`\n${failures(checks)}${paint(verdict, ok ? GREEN : RED)}\n`)
     },
     refresh: () => {
       if (drawn > 0) output.write(`${erase()}${below()}`)

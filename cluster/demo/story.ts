@@ -1,9 +1,9 @@
 /**
- * The lines and claims of the demonstration. Decides when a claim holds, and how a failed one is
+ * The lines and checks of the demonstration. Decides when a check passes, and how a failed one is
  * reported.
  */
 
-export interface Claim {
+export interface Check {
   readonly name: string
   readonly ok: boolean
   readonly detail: string
@@ -13,28 +13,28 @@ export interface Claim {
 export interface Screen {
   scene(title: string): void
   line(text: string): void
-  claim(claim: Claim): void
+  check(check: Check): void
   /** Prints the end. Nothing is drawn after it. */
-  end(claims: readonly Claim[], verdict: string, ok: boolean): void
+  end(checks: readonly Check[], verdict: string, ok: boolean): void
 }
 
 export interface Expectation {
   readonly expected: string
   /** Checked again and again until it returns true or the time is up. */
   readonly holds: () => boolean
-  /** Describes what was seen, once the claim holds or the time is up. */
+  /** Describes what was seen, once the check passes or the time is up. */
   readonly seen: () => string
   /** @defaultValue 0, which means that it must be true at once */
   readonly withinMs?: number | undefined
 }
 
-/** A claim didn't hold. The story ends, because the other scenes depend on it. */
-export class ClaimFailedError extends Error {}
+/** A check failed. The story ends, because the other scenes depend on it. */
+export class CheckFailedError extends Error {}
 
 export class Story {
   readonly #screen: Screen
   readonly #signal: AbortSignal
-  readonly #claims: Claim[] = []
+  readonly #checks: Check[] = []
   readonly #looks = new Set<() => void>()
   #waitingFor = "the members to start"
 
@@ -44,8 +44,8 @@ export class Story {
     this.#signal = signal
   }
 
-  get claims(): readonly Claim[] {
-    return this.#claims
+  get checks(): readonly Check[] {
+    return this.#checks
   }
 
   /** What the story is waiting for, to explain a run that hangs. */
@@ -79,26 +79,26 @@ export class Story {
     throw new Error(`waited ${withinMs / 1_000} s for ${what}`)
   }
 
-  /** Checks a claim and prints it. @throws ClaimFailedError if it doesn't hold in time. */
-  async claim(name: string, expectation: Expectation): Promise<void> {
+  /** Runs a check and prints its result. @throws CheckFailedError if it doesn't hold in time. */
+  async check(name: string, expectation: Expectation): Promise<void> {
     const { expected, holds, seen, withinMs = 0 } = expectation
     const ok = await this.#wait(name, holds, withinMs)
     this.record({ name, ok, detail: ok ? seen() : `expected ${expected}; saw ${seen()}` })
-    if (!ok) throw new ClaimFailedError(name)
+    if (!ok) throw new CheckFailedError(name)
   }
 
   /**
-   * Checks a claim that nothing else depends on. It must be true now, or it is recorded as false.
+   * Runs a check that nothing else depends on. It must be true now, or it is recorded as false.
    * This also works after an interrupted run.
    */
-  check(name: string, { expected, holds, seen }: Omit<Expectation, "withinMs">): void {
+  checkNow(name: string, { expected, holds, seen }: Omit<Expectation, "withinMs">): void {
     const ok = holds()
     this.record({ name, ok, detail: ok ? seen() : `expected ${expected}; saw ${seen()}` })
   }
 
-  record(claim: Claim): void {
-    this.#claims.push(claim)
-    this.#screen.claim(claim)
+  record(check: Check): void {
+    this.#checks.push(check)
+    this.#screen.check(check)
   }
 
   async #wait(what: string, holds: () => boolean, withinMs: number): Promise<boolean> {

@@ -18,9 +18,9 @@ export interface TableLine {
   readonly mood: Mood | null
 }
 
-const HEAD = ["member", "process", "role", "token", "stage", "token left"] as const
+const HEAD = ["member", "role", "term", "generation", "stage", "expires in"] as const
 /** The widths add up to 79 columns, with an indent of two. */
-const WIDTHS = [9, 9, 11, 11, 27, 10] as const
+const WIDTHS = [9, 13, 6, 12, 27, 10] as const
 
 /** @param nowMs the time of the wall clock, in ms since 1970. */
 export function table(rows: readonly Row[], nowMs: number): readonly TableLine[] {
@@ -40,10 +40,12 @@ function columns(cells: readonly string[]): string {
 function cells(row: Row, nowMs: number): readonly string[] {
   const { name, pid, cut, seen } = row
   if (pid === null) return [name, "-", "-", "-", "not running", "-"]
-  if (seen === null) return [name, String(pid), "-", "-", "starting", "-"]
-  const role = cut ? "cut off" : seen.role
+  if (seen === null) return [name, "-", "-", "-", "starting", "-"]
+  const role = cut ? "partitioned" : seen.role
   const stage = seen.cause === null ? seen.stage : `${seen.stage}: ${seen.cause}`
-  return [name, String(pid), role, String(seen.generation), stage, timeLeft(seen, nowMs)]
+  const shown = seen.standby === "active" ? `${seen.stage}: local fallback` : stage
+  const term = String(seen.term ?? "-")
+  return [name, role, term, String(seen.generation), shown, timeLeft(seen, nowMs)]
 }
 
 function timeLeft({ expiresAtMs }: MemberReport, nowMs: number): string {

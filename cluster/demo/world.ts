@@ -3,7 +3,7 @@
  * authorization server.
  */
 
-import { mkdtempSync } from "node:fs"
+import { globSync, mkdtempSync } from "node:fs"
 import { rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
@@ -83,7 +83,7 @@ export class World {
             this.#watch(member)
             events.changed()
           },
-          died: (member, how) => events.died(`${member.name} ended by itself (${how})`),
+          died: (member, how) => events.died(`${member.name} exited unexpectedly (${how})`),
         }),
     )
   }
@@ -119,7 +119,16 @@ export class World {
     return this.member(first)
   }
 
-  /** True if any one member may vanish. Each has to run for ten seconds before it votes. */
+  /** Returns the highest term that a running member knows. */
+  term(): number {
+    return Math.max(0, ...this.members.map(({ seen }) => seen?.term ?? 0))
+  }
+
+  leadership(): string {
+    return `${this.leader()?.name ?? "no member"} is the leader in term ${this.term()}`
+  }
+
+  /** True if the cluster tolerates the loss of any one member. A new one votes after ten seconds. */
   get isSafe(): boolean {
     return this.members.every(({ seen }) => seen?.isSafe === true)
   }
@@ -177,14 +186,10 @@ export class World {
   }
 
   generations(members: readonly Member[] = this.members): string {
-    return members.map((one) => `${one.name} ${one.seen?.generation ?? "-"}`).join(", ")
-  }
-
-  /** Lists each member's generation, before and now. */
-  change(from: readonly number[], members: readonly Member[] = this.members): string {
-    return members
-      .map((one, at) => `${one.name} ${from[at] ?? "-"} → ${one.seen?.generation ?? "-"}`)
-      .join(", ")
+    const [first, ...rest] = members.map((one) => this.generation(one))
+    if (rest.every((generation) => generation === first))
+      return `${rest.length === 1 ? "both" : "all members"} are at generation ${first}`
+    return members.map((one) => `${one.name} at generation ${this.generation(one)}`).join(", ")
   }
 
   /**
@@ -209,9 +214,20 @@ export class World {
     return this.#names.get(keyOf(id)) ?? null
   }
 
-  /** Returns what the members sent, according to their couriers' journals. */
+  /** Returns what the members sent, according to the journals of all their logins. */
   sent(): Sent {
-    return countSent([...this.#directories.values()].map(({ courierDb }) => courierDb))
+    const shared = [...this.#directories.values()].map(({ courierDb }) => courierDb)
+    const logins = [shared, ...this.#standbyJournals().map((path) => [path])].map(countSent)
+    return {
+      posts: logins.reduce((sum, { posts }) => sum + posts, 0),
+      twice: logins.reduce((sum, { twice }) => sum + twice, 0),
+    }
+  }
+
+  /** Returns the journal of each standby login that has been refreshed. */
+  #standbyJournals(): readonly string[] {
+    const paths = globSync("*/standby/*/courier.db", { cwd: this.#folder })
+    return paths.map((path) => join(this.#folder, path))
   }
 
   /** The members that asked the user to log in although there was a login. */

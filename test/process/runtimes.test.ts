@@ -134,7 +134,7 @@ describe.each(RUNTIMES)("%s", (runtime) => {
   })
 
   if (runtime !== RUNTIMES[0]) return
-  test("every claim of the demonstration holds", () => {
+  test("every check of the demonstration passes", () => {
     const args = [join(ROOT, "cluster/demo.ts"), "--json"]
     const said = execFileSync(executable ?? "", args, { encoding: "utf8", stdio: "pipe" })
 

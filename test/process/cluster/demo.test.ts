@@ -47,33 +47,39 @@ function demo(...args: readonly string[]): {
   return { child, stdout: text(child.stdout), stderr: text(child.stderr), exit, temporary }
 }
 
-test("the demonstration shows every result that it claims", { tags: "long" }, async () => {
-  const { stdout, stderr, exit, temporary } = demo("--json")
+test(
+  "the demonstration passes all its checks, including the local fallback",
+  { tags: "long" },
+  async () => {
+    const { stdout, stderr, exit, temporary } = demo("--json")
 
-  const [[code], out, err] = await Promise.all([exit, stdout, stderr])
+    const [[code], out, err] = await Promise.all([exit, stdout, stderr])
 
-  const lines = out.trimEnd().split("\n")
-  const report = JSON.parse(lines.at(-1) ?? "") as Report
-  expect(report.claims.filter(({ ok }) => !ok)).toEqual([])
-  expect(report.claims.length).toBeGreaterThanOrEqual(6)
-  for (const claim of report.claims) {
-    expect(claim).toEqual({ name: expect.any(String), ok: true, detail: expect.any(String) })
-  }
-  expect(report).toEqual({
-    ok: true,
-    claims: report.claims,
-    members: 3,
-    refreshes: expect.any(Number),
-    posts: expect.any(Number),
-    tokens_spent_twice: 0,
-    families_revoked: 0,
-    relogins: 0,
-    duration_ms: expect.any(Number),
-  })
-  expect(code).toBe(0)
-  expect(err).toContain(`${report.claims.length} of ${report.claims.length} claims held`)
-  expect(filesLeft(temporary)).toEqual([])
-})
+    const lines = out.trimEnd().split("\n")
+    const report = JSON.parse(lines.at(-1) ?? "") as Report
+    expect(report.claims.filter(({ ok }) => !ok)).toEqual([])
+    expect(report.claims.length).toBeGreaterThanOrEqual(6)
+    for (const claim of report.claims) {
+      expect(claim).toEqual({ name: expect.any(String), ok: true, detail: expect.any(String) })
+    }
+    expect(report).toEqual({
+      ok: true,
+      claims: report.claims,
+      members: 3,
+      refreshes: expect.any(Number),
+      posts: expect.any(Number),
+      tokens_spent_twice: 0,
+      families_revoked: 0,
+      relogins: 0,
+      duration_ms: expect.any(Number),
+    })
+    expect(code).toBe(0)
+    expect(err).toContain(`All ${report.claims.length} checks passed in `)
+    expect(err).toMatch(/✓ the other two hold an election: \w+ is the leader in term \d+/)
+    expect(err).toMatch(/✓ quorum lost[^]*✓ local fallback[^]*✓ \w+ rejoins the shared login/)
+    expect(filesLeft(temporary)).toEqual([])
+  },
+)
 
 test("an interrupted demonstration leaves nothing behind", { tags: "long" }, async () => {
   const { child, exit, temporary, stdout } = demo()
@@ -81,7 +87,7 @@ test("an interrupted demonstration leaves nothing behind", { tags: "long" }, asy
     let told = ""
     child.stdout?.on("data", (chunk: Buffer) => {
       told += chunk.toString()
-      const pids = /run \((?<list>[^)]+)\)/.exec(told)?.groups?.["list"]?.match(/\d+/g)
+      const pids = /running \((?<list>[^)]+)\)/.exec(told)?.groups?.["list"]?.match(/\d+/g)
       if (pids != null) resolve(pids.map(Number))
     })
   })

@@ -1,0 +1,140 @@
+/**
+ * The scene in which the cluster loses its quorum. The last member goes through the stages,
+ * refreshes its standby login locally, and returns to the shared login.
+ */
+
+import { describeStage } from "../../src/index.ts"
+import type { AuthorizationServer } from "../authorization-server/start.ts"
+import type { Member } from "./child.ts"
+import { leaderOf, requestCount, type Scene, SOON_MS, tokenOf } from "./scenes.ts"
+
+/** Access tokens expire this soon during the scene, so that nobody has to wait, in seconds. */
+const SHORT_LIFE_SECONDS = 5
+/** How often the application asks for its token, in ms. */
+const USE_EVERY_MS = 300
+/** How long the application waits for a token that it can't get, in ms. */
+const TIMEOUT_MS = 500
+/** The limit for a step that includes an expiry or an election, in ms. */
+const STEP_MS = SHORT_LIFE_SECONDS * 1_000 + 3 * SOON_MS
+
+export async function quorumLost(scene: Scene): Promise<void> {
+  const { world, story } = scene
+  story.scene("6. Quorum lost: local fallback")
+  const { server } = world.account
+  if (server === null) return story.tell("Skipped: a standby login at this server needs a user.")
+  const leader = await leaderOf(scene)
+  const [survivor = leader] = world.others(leader.name)
+  const usualLife = server.knobs.accessTokenTtlSeconds
+  server.knobs.accessTokenTtlSeconds = SHORT_LIFE_SECONDS
+  await loseQuorum(scene, survivor)
+  const use = setInterval(() => void world.get(survivor, "need").catch(() => {}), USE_EVERY_MS)
+  try {
+    await degrade(scene, survivor)
+    await fallBack(scene, survivor, server, usualLife)
+    await rejoin(scene, survivor)
+  } finally {
+    clearInterval(use)
+  }
+}
+
+async function loseQuorum({ world, story }: Scene, survivor: Member): Promise<void> {
+  const others = world.others(survivor.name)
+  const generation = world.generation(survivor) + 1
+  await story.doing("a short-lived token", world.get(survivor, "force"))
+  await story.until("every member to have it", () => world.all(generation), SOON_MS)
+  await story.doing("two members to exit", Promise.all(others.map((one) => one.kill())))
+  story.tell(
+    `Access tokens now expire after ${SHORT_LIFE_SECONDS} s. kill -9 ${namesOf(others)}: ` +
+      "1 of 3 voters is left, and a quorum is 2.",
+  )
+  const served = await story.doing("the cached token", world.get(survivor, "need"))
+  await story.check(`${survivor.name} serves its cached access token`, {
+    expected: `generation ${generation}`,
+    holds: () => typeof served !== "string" && served.generation === generation,
+    seen: () => tokenOf(served),
+  })
+}
+
+async function degrade({ world, story }: Scene, survivor: Member): Promise<void> {
+  const before = world.counts().posts
+  await story.check("quorum lost, and the token has expired", {
+    expected: "stage connecting, cause no_quorum",
+    holds: () => survivor.seen?.stage === "connecting" && survivor.seen.cause === "no_quorum",
+    seen: () => `${stageOf(survivor)}; the user sees "${titleOf(survivor)}"`,
+    withinMs: STEP_MS,
+  })
+  const served = await story.doing("a timeout", world.get(survivor, "need", TIMEOUT_MS))
+  await story.check("the shared refresh token is not sent without a quorum", {
+    expected: "0 requests, and TIMEOUT",
+    holds: () => world.counts().posts === before && served === "TIMEOUT",
+    seen: () => `${requestCount(world.counts().posts - before)}; getToken: ${tokenOf(served)}`,
+  })
+}
+
+async function fallBack(
+  { world, story }: Scene,
+  survivor: Member,
+  server: AuthorizationServer,
+  usualLife: number,
+): Promise<void> {
+  const members = world.members.map(({ name }) => {
+    const self = name === survivor.name
+    return { id: name, name, self, connected: self }
+  })
+  const lastStage = { stage: "connecting", cause: "no_quorum", standby: "needed" } as const
+  const { title } = describeStage({ ...lastStage, members, suspects: [] })
+  story.tell(`After two minutes the user would see "${title}". The demo doesn't wait for that.`)
+  story.tell(`The user creates a standby login: a second grant that only ${survivor.name} holds.`)
+  const before = world.counts().posts
+  await story.doing("the standby login", survivor.ask({ type: "standby-login" }))
+  server.knobs.accessTokenTtlSeconds = usualLife
+  const refreshes = (): number => survivor.seen?.fallbackRefreshes ?? 0
+  await story.until("a local refresh", () => refreshes() > 0, STEP_MS)
+  const [status] = (await story.doing("an API request", world.use([survivor]))) ?? []
+  await story.check(`local fallback: ${survivor.name} refreshes its standby login`, {
+    expected: "1 request for each local refresh and HTTP 200, without a quorum",
+    holds: () =>
+      survivor.seen?.standby === "active" &&
+      !survivor.seen.quorum &&
+      world.counts().posts === before + refreshes() &&
+      status === 200,
+    seen: () =>
+      `${requestCount(world.counts().posts - before)}, HTTP ${status}, ${stageOf(survivor)}`,
+    withinMs: SOON_MS,
+  })
+}
+
+async function rejoin({ world, story }: Scene, survivor: Member): Promise<void> {
+  const others = world.others(survivor.name)
+  await story.doing("two members to restart", Promise.all(others.map((one) => one.start())))
+  story.tell(`${namesOf(others)} restart.`)
+  await story.check("quorum restored", {
+    expected: "a leader, and a quorum at every member",
+    holds: () => world.leader() !== null && world.members.every(({ seen }) => seen?.quorum),
+    seen: () => world.leadership(),
+    withinMs: STEP_MS,
+  })
+  // A member's generation also counts the tokens of its standby login, so compare the tokens.
+  const distinct = (): number => new Set(world.members.map(({ token }) => token?.hash)).size
+  await story.check(`${survivor.name} rejoins the shared login`, {
+    expected: "one access token at all members, and the standby login kept",
+    holds: () => survivor.seen?.standby === "ready" && survivor.token !== null && distinct() === 1,
+    seen: () =>
+      `${distinct() === 1 ? "all members have the same access token" : "the tokens differ"}; ` +
+      `standby login: ${survivor.seen?.standby ?? "none"}`,
+    withinMs: STEP_MS,
+  })
+}
+
+function namesOf(members: readonly Member[]): string {
+  return members.map(({ name }) => name).join(" and ")
+}
+
+function stageOf({ seen }: Member): string {
+  if (seen === null) return "not running"
+  return seen.cause === null ? `stage ${seen.stage}` : `stage ${seen.stage} (${seen.cause})`
+}
+
+function titleOf({ seen }: Member): string {
+  return seen === null ? "" : describeStage({ ...seen, members: [], suspects: [] }).title
+}
