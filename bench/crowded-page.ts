@@ -62,6 +62,8 @@ export async function crowdedPage(
     holder,
     members: membersOf(ids, generation, holder),
     links: ids.slice(1).map((to) => [ids[0] ?? "", to] as const),
+    raft: { term: 1, voters: 5, needed: 3, reachable: 5 },
+    fallback: null,
     log: linesOf(ids, generation),
     refreshes: activity.refreshes,
     story: activity.story,

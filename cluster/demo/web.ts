@@ -19,8 +19,8 @@ import { pictureOf, type Watched } from "./web/view.ts"
 /** Long enough that the user can see a token expire and the next one arrive. */
 const TOKEN_SECONDS = 45
 /**
- * For this time the server repeats its answer if a used refresh token is sent again, so that the
- * user can see how a lost answer is recovered. Later that ends the login.
+ * For this time the server repeats its response if a used refresh token is sent again, so that the
+ * user can see how a lost response is recovered. Later, reuse revokes the grant.
  */
 const WINDOW_SECONDS = 30
 /**
@@ -31,14 +31,14 @@ const LOG_EVERY_MS = 25
 /** The page is also updated this often, in ms, because not every change causes an event. */
 const LOOK_EVERY_MS = 500
 
-/** With five devices, two may vanish one after the other. */
+/** Five members tolerate two failures. */
 const NAMES = ["laptop", "desktop", "phone", "devbox", "server"]
 
 export interface Play {
   /** Ends the playground. */
   readonly stop: AbortSignal
   readonly say: (text: string) => void
-  /** @defaultValue five devices */
+  /** @defaultValue five members */
   readonly names?: readonly string[]
 }
 
@@ -58,11 +58,11 @@ export async function playInBrowser(given: Account, play: Play): Promise<void> {
       watched.log.read()
     }
     activity.viewChanged(pictureOf(watched), Date.now())
+    for (const { name, seen } of watched.playground.world.members)
+      activity.memberChanged(name, seen, Date.now())
     for (const tell of listeners) tell()
   }
-  say(
-    `${names.length} devices start, a person logs in at one of them, and all get ready to go on without it...\n`,
-  )
+  say(`Starting ${names.length} members and logging in. They become voters after ten seconds...\n`)
   const playground = await Playground.open(account, names, {
     changed,
     did: (what, who) => activity.addNews(what, Date.now(), { who, ours: true }),
@@ -85,7 +85,7 @@ export async function playInBrowser(given: Account, play: Play): Promise<void> {
   const web = await servePage(dashboard, await demoFiles())
   try {
     const { port } = web.address() as AddressInfo
-    say(`\n  Open http://127.0.0.1:${port}/dashboard/#${secret}\n\nCtrl-C ends it.\n`)
+    say(`\n  Open http://127.0.0.1:${port}/dashboard/#${secret}\n\nPress Ctrl-C to stop.\n`)
     if (!stop.aborted) await once(stop, "abort")
   } finally {
     clearInterval(often)

@@ -21,7 +21,9 @@ import { firstLogin, secondMachine } from "./terminal.ts"
 const DEMO = join(import.meta.dirname, "../../cluster/demo.ts")
 /** After this time the page's animation of a refresh is over. */
 const CALM_MS = 2_000
-const SIZE = { width: 1_280, height: 1_090 }
+const MARGIN = 12
+/** The README shows the pictures 720 px wide, so use the narrowest page that has two columns. */
+const SIZE = { width: 960, height: 1_090 }
 
 const { positionals, values } = parseArgs({
   allowPositionals: true,
@@ -75,9 +77,12 @@ async function play(page: Page, address: string): Promise<void> {
     const features = [{ name: "prefers-color-scheme", value }]
     await page.say("Emulation.setEmulatedMedia", { features })
     await pause(200)
-    // Only the devices, so that the picture can be read on a phone.
-    const place = "JSON.stringify(document.querySelector('#cluster').getBoundingClientRect())"
-    const clip = { ...JSON.parse(String(await page.evaluate(place))), scale: 1 }
+    // The row with the cluster, the table of members and the Raft log.
+    const place = "document.querySelector('#cluster').getBoundingClientRect().toJSON()"
+    const { height, x, y } = (await page.evaluate(place)) as Record<"height" | "x" | "y", number>
+    const [left, top] = [x - MARGIN, y - MARGIN]
+    const width = SIZE.width - 2 * left
+    const clip = { x: left, y: top, width, height: height + 2 * MARGIN, scale: 1.5 }
     const { data } = await page.say("Page.captureScreenshot", { format: "png", clip })
     writeFileSync(join(directory, `failover-${value}.png`), Buffer.from(String(data), "base64"))
   }

@@ -8,6 +8,7 @@ const CALM = {
   stage: "ready" as const,
   quorum: true,
   leader: "desktop",
+  raft: { term: 1 },
   holder: null as string | null,
   life: { untilMs: 10_000 },
   members: [
@@ -16,7 +17,7 @@ const CALM = {
   ],
 }
 
-test("the demonstration also tells who leads, and once if a turn has no answer", () => {
+test("the demonstration reports the leader, and a long refresh once", () => {
   const activity = new DemoActivityLog()
   const held = { ...CALM, holder: "laptop" }
   for (const atMs of [0, 100, 1_700, 9_000]) activity.viewChanged(atMs === 0 ? CALM : held, atMs)
@@ -37,4 +38,20 @@ test("the demonstration does not report again that the user has stopped a device
   activity.viewChanged(CALM, 200)
 
   expect(activity.story.map(({ what }) => what)).toEqual(["leads"])
+})
+
+test("the demonstration reports each local refresh, and the return to the shared login", () => {
+  const activity = new DemoActivityLog()
+  const states = [
+    { standby: "active" },
+    { standby: "active", fallbackRefreshes: 1 },
+    { standby: "active", fallbackRefreshes: 1 },
+    { standby: "active", fallbackRefreshes: 2 },
+    { standby: "ready", fallbackRefreshes: 2 },
+    null,
+    { standby: "ready" },
+  ] as const
+  for (const state of states) activity.memberChanged("laptop", state, 0)
+
+  expect(activity.story.map(({ what }) => what)).toEqual(["local", "local", "rejoined"])
 })

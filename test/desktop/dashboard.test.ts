@@ -92,7 +92,7 @@ test("the dashboard waits for a gateway that is away, and asks for a secret if t
   const strangers = join(directory(), "gateway")
   const secret = secretOf(strangers, "default")
   await again(strangers)
-  await page.until(shows("Who is there?"))
+  await page.until(shows("Enter the gateway's secret"))
   await page.evaluate(`document.querySelector("#secret").value = ${JSON.stringify(secret)}`)
   await page.evaluate("document.querySelector('#door').requestSubmit()")
 
@@ -153,7 +153,7 @@ test("a browser that asks for the dashboard's code is let in by the address with
   onTestFinished(served.close)
 
   await page.open(served.url.replace("#code", ""))
-  await page.until(shows("Who is there?"))
+  await page.until(shows("Enter the gateway's secret"))
   await page.open(served.url)
 
   await page.until(shows("desk carries on"))
@@ -186,7 +186,7 @@ test("the dashboard's button kills the leader, and asks another member for a tok
   const { page } = browser
 
   await page.open(demo.url)
-  await page.until(shows("5 devices share one login"))
+  await page.until(shows("5 members share one OAuth login"))
   await page.evaluate("document.querySelector('#strike').click()")
 
   await vi.waitFor(() =>

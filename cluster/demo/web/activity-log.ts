@@ -1,6 +1,7 @@
-/** The demonstration's story also shows how the devices agree with each other. */
+/** The demonstration's activity log also has elections, long refreshes and the local fallback. */
 
 import { ActivityLog } from "../../../packages/gateway/src/dashboard/activity-log.ts"
+import type { MemberReport } from "../protocol.ts"
 import type { DemoPicture } from "./picture.ts"
 
 /** The user causes these states here, and the story lists them with their reason. */
@@ -9,9 +10,14 @@ const CAUSED_HERE: ReadonlySet<string> = new Set(["killed", "frozen", "cut", "as
 /** A turn that is shorter than this (ms) is an ordinary refresh, and not an event. */
 const LONG_TURN_MS = 1_500
 
-type View = Parameters<ActivityLog["viewChanged"]>[0] & Pick<DemoPicture, "leader">
+type View = Parameters<ActivityLog["viewChanged"]>[0] &
+  Pick<DemoPicture, "leader"> & {
+    readonly raft: Pick<DemoPicture["raft"], "term">
+  }
+type Standby = Pick<MemberReport, "fallbackRefreshes" | "standby">
 
 export class DemoActivityLog extends ActivityLog {
+  readonly #standby = new Map<string, Standby>()
   #leader: string | null = null
   #turn = { name: "", sinceMs: 0, isTold: false }
 
@@ -22,10 +28,19 @@ export class DemoActivityLog extends ActivityLog {
     this.#turns(view, atMs)
   }
 
-  #lead({ leader }: View, atMs: number): void {
+  memberChanged(who: string, now: Standby | null, atMs: number): void {
+    const before = this.#standby.get(who) ?? {}
+    this.#standby.set(who, now ?? {})
+    if ((now?.fallbackRefreshes ?? 0) > (before.fallbackRefreshes ?? 0))
+      this.addNews("local", atMs, { who })
+    if (before.standby === "active" && now?.standby === "ready")
+      this.addNews("rejoined", atMs, { who })
+  }
+
+  #lead({ leader, raft }: View, atMs: number): void {
     if (leader === null || leader === this.#leader) return
     this.#leader = leader
-    this.addNews("leads", atMs, { who: leader })
+    this.addNews("leads", atMs, { who: leader, number: raft.term })
   }
 
   #turns({ epoch, generation, holder: who }: View, atMs: number): void {

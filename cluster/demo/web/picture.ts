@@ -7,17 +7,41 @@ import type { Picture } from "../../../packages/gateway/src/dashboard/page/pictu
 
 /** The actions by name. `who` is a member. */
 export type Order =
-  | { readonly do: "ask" | "cut" | "freeze" | "kill" | "sleep" | "undo"; readonly who: string }
-  | { readonly do: "drop" | "login" | "offline" | "online" | "stampede" }
+  | {
+      readonly do: "ask" | "cut" | "freeze" | "kill" | "sleep" | "standby" | "undo"
+      readonly who: string
+    }
+  | { readonly do: "drop" | "login" | "lose-quorum" | "offline" | "online" | "stampede" }
 
 /** What the user has done to a member, until it is undone. */
 export type Harm = "asleep" | "cut" | "frozen" | "killed" | "starting"
 
 export interface DemoPicture extends Picture {
+  readonly raft: Raft
+  /** Null while there is a quorum, or if no member is running. */
+  readonly fallback: Fallback | null
   /** Oldest first. */
   readonly log: readonly Line[]
   /** The authorization server's own counters. */
   readonly server: Server
+}
+
+export interface Raft {
+  readonly term: number
+  readonly voters: number
+  /** The size of a quorum. */
+  readonly needed: number
+  /** How many voters are running and can reach each other. */
+  readonly reachable: number
+}
+
+export type FallbackStep = "cached" | "backoff" | "prompt" | "local"
+
+/** The member that the page follows without a quorum, and its step on the fallback ladder. */
+export interface Fallback {
+  readonly member: string
+  readonly step: FallbackStep
+  readonly hasStandby: boolean
 }
 
 export type DemoFrame = DemoPicture & { readonly nowMs: number }

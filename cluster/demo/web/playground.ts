@@ -14,6 +14,8 @@ import type { Harm, Order } from "./picture.ts"
 
 /** How often an application asks for its token. */
 const USE_EVERY_MS = 1_000
+/** Without a quorum, access tokens expire this soon, so that visitors see the stages quickly. */
+const SHORT_LIFE_SECONDS = 10
 const LOOK_MS = 100
 /** How long an action may wait, in ms. */
 const PATIENCE_MS = 20_000
@@ -30,7 +32,9 @@ export class Playground {
   readonly #events: PlaygroundEvents
   readonly #harmed = new Map<string, Harm>()
   readonly #use: NodeJS.Timeout
+  readonly #usualLifeSeconds: number
   #isOnline = true
+  #standbyLogins = 0
 
   /** Starts everything and logs in. */
   static async open(
@@ -59,11 +63,16 @@ export class Playground {
     this.world = world
     this.server = server
     this.#events = events
+    this.#usualLifeSeconds = server.knobs.accessTokenTtlSeconds
     this.#use = setInterval(() => this.#inUse(), USE_EVERY_MS)
   }
 
   get isOnline(): boolean {
     return this.#isOnline
+  }
+
+  get standbyLogins(): number {
+    return this.#standbyLogins
   }
 
   stateOf({ name, seen }: Member): Harm | "up" {
@@ -84,6 +93,8 @@ export class Playground {
         return this.#did(order.do, null)
       case "login":
         return this.#login()
+      case "lose-quorum":
+        return this.#loseQuorum()
       case "stampede": {
         this.#did("stampede", null)
         const able = this.#able()
@@ -129,13 +140,34 @@ export class Playground {
         await member.ask({ type: "suspend" })
         if (this.#harmed.get(name) === "asleep") member.signal("SIGSTOP")
         return
+      case "standby":
+        this.#did("standby", name)
+        await member.ask({ type: "standby-login" })
+        this.#standbyLogins += 1
+        return
       default:
         return what satisfies never
     }
   }
 
+  /** Kills all running members but one. A member with a standby login is the one that stays. */
+  async #loseQuorum(): Promise<void> {
+    const up = this.world.members.filter((one) => this.stateOf(one) === "up")
+    const survivor =
+      up.find(({ seen }) => seen?.standby === "ready") ??
+      up.find(({ seen }) => seen?.role !== "leader")
+    if (survivor === undefined) throw new QuorateError("USAGE", "usage", "no follower is running")
+    this.server.knobs.accessTokenTtlSeconds = SHORT_LIFE_SECONDS
+    await this.world.get(survivor, "force", PATIENCE_MS)
+    const others = up.filter((one) => one !== survivor)
+    for (const { name } of others) this.#harmed.set(name, "killed")
+    this.#did("outage", survivor.name)
+    await Promise.all(others.map((one) => one.kill()))
+  }
+
   async #undo(member: Member, harm: Harm | undefined): Promise<void> {
     const { name } = member
+    this.server.knobs.accessTokenTtlSeconds = this.#usualLifeSeconds
     switch (harm) {
       case undefined:
       case "starting":
@@ -178,7 +210,7 @@ export class Playground {
 
   async #login(): Promise<void> {
     const [member] = this.#able()
-    if (member === undefined) throw new QuorateError("USAGE", "usage", "no member is awake")
+    if (member === undefined) throw new QuorateError("USAGE", "usage", "no member is running")
     const { tokens, issuedAtMs } = await this.world.account.login()
     await this.world.login(member.name, tokens, issuedAtMs)
   }

@@ -7,7 +7,8 @@ import type { ActivityLog } from "../../../packages/gateway/src/dashboard/activi
 import type { DashboardLog } from "./log.ts"
 import { stageTextsOf } from "../../../packages/gateway/src/dashboard/content.ts"
 import type { Member } from "../child.ts"
-import type { DemoPicture } from "./picture.ts"
+import type { MemberReport } from "../protocol.ts"
+import type { DemoPicture, Fallback, Raft } from "./picture.ts"
 import type { Playground } from "./playground.ts"
 
 export interface Watched {
@@ -42,16 +43,18 @@ export function pictureOf(watched: Watched): Omit<DemoPicture, "format"> {
 }
 
 /** Shows the view of the member that knows the most, among those that can answer. */
-function whole({
-  lives,
-  playground,
-}: Watched): Omit<DemoPicture, "demo" | "format" | "log" | "refreshes" | "server" | "story"> {
+function whole(
+  watched: Watched,
+): Omit<DemoPicture, "demo" | "format" | "log" | "refreshes" | "server" | "story"> {
+  const { lives, playground } = watched
   const { world } = playground
-  const members = world.members.map((one) => viewOfMember(one, playground))
+  const members = world.members.map((one) => viewOfMember(one, watched))
   const awake = world.members.filter((one) => playground.stateOf(one) === "up")
-  const [best] = awake.toSorted((a, b) => rank(b) - rank(a))
+  const [best] = awake.toSorted((a, b) => rank(b, watched) - rank(a, watched))
   const seen = best?.seen ?? null
-  const { cause = "no_quorum", epoch = 0, expiresAtMs = null, generation = 0 } = seen ?? {}
+  const { cause = "no_quorum", epoch = 0, expiresAtMs = null, standby } = seen ?? {}
+  const raft = raftOf(world.term(), awake, seen?.voters ?? members.map(({ name }) => name))
+  const hasQuorum = raft.reachable >= raft.needed
   const stage = seen?.stage ?? "connecting"
   const known = members.map(({ id, name, self, state }) => ({
     id,
@@ -60,16 +63,20 @@ function whole({
     connected: state === "up",
   }))
   return {
+    raft,
+    fallback: hasQuorum || best === undefined ? null : fallbackOf(best),
     stage,
-    said: stageTextsOf({ stage, cause, suspects: [], members: known }),
+    said: stageTextsOf({ stage, cause, standby, suspects: [], members: known }),
     nextMs: seen?.nextAttemptAtMs ?? null,
     epoch,
-    generation,
+    generation: Math.max(...members.map(({ generation }) => generation ?? 0)),
+    isOnStandby: standby === "active",
     life:
       expiresAtMs === null ? null : { fromMs: firstSeen(lives, expiresAtMs), untilMs: expiresAtMs },
     quorum: seen?.quorum ?? false,
-    leader: seen?.leader ?? null,
-    holder: seen?.holder ?? null,
+    leader: hasQuorum ? (seen?.leader ?? null) : null,
+    // A standby login has a lock of its own, which is not in the Raft log.
+    holder: standby === "active" ? null : (seen?.holder ?? null),
     members,
     links: world.members.flatMap(({ name, seen: own }) =>
       (own?.peers ?? []).filter((peer) => name < peer).map((peer) => [name, peer] as const),
@@ -77,9 +84,41 @@ function whole({
   }
 }
 
-function rank({ seen }: Member): number {
+function raftOf(term: number, awake: readonly Member[], voters: readonly string[]): Raft {
+  const reachable = awake.filter(({ name }) => voters.includes(name)).length
+  return { term, voters: voters.length, needed: Math.floor(voters.length / 2) + 1, reachable }
+}
+
+function fallbackOf({ name: member, seen }: Member): Fallback {
+  const hasStandby = seen !== null && hasStandbyLogin(seen)
+  if (seen?.standby === "active") return { member, hasStandby, step: "local" }
+  if (seen?.standby === "needed") return { member, hasStandby, step: "prompt" }
+  const hasToken = (seen?.expiresAtMs ?? 0) > Date.now()
+  return { member, hasStandby, step: hasToken ? "cached" : "backoff" }
+}
+
+function hasStandbyLogin({ standby }: MemberReport): boolean {
+  return standby === "active" || standby === "ready"
+}
+
+/** Prefers a member with a quorum, then one with a standby login, then the newest tokens. */
+function rank(member: Member, { log }: Watched): number {
+  const { seen } = member
   if (seen === null) return -1
-  return (seen.quorum ? 1e12 : 0) + seen.epoch * 1e6 + seen.generation
+  const preference = seen.quorum ? 2 : Number(hasStandbyLogin(seen))
+  return preference * 1e12 + seen.epoch * 1e6 + (sharedGeneration(member, log) ?? 0)
+}
+
+/**
+ * Returns a member's generation of the shared login. The generation that a member reports also
+ * counts the tokens of its standby login, so in that case its Raft log decides.
+ */
+function sharedGeneration({ name, seen }: Member, log: DashboardLog): number | null {
+  if (seen === null || !hasStandbyLogin(seen)) return seen?.generation ?? null
+  const newest = log.lines.findLast(
+    ({ held, kind }) => (kind === "result" || kind === "login") && held?.includes(name),
+  )
+  return newest?.generation ?? seen.generation
 }
 
 function firstSeen(lives: Map<number, number>, untilMs: number): number {
@@ -91,7 +130,7 @@ function firstSeen(lives: Map<number, number>, untilMs: number): number {
   return Date.now()
 }
 
-function viewOfMember(member: Member, playground: Playground): Shown {
+function viewOfMember(member: Member, { log, playground }: Watched): Shown {
   const { name, seen } = member
   const role = seen === null ? null : seen.role
   return {
@@ -99,13 +138,14 @@ function viewOfMember(member: Member, playground: Playground): Shown {
     name,
     self: false,
     role: role as Shown["role"],
-    generation: seen?.generation ?? null,
+    generation: sharedGeneration(member, log),
     stage: seen?.stage ?? null,
+    isOnStandby: seen?.standby === "active",
     state: playground.stateOf(member),
   }
 }
 
-function serverOf({ isOnline, server }: Playground): DemoPicture["server"] {
+function serverOf({ isOnline, server, standbyLogins }: Playground): DemoPicture["server"] {
   const { familiesRevoked, minted, posts, refreshes, tokensSentTwice } = server.counters()
   const dropping = server.knobs.dropReplyAfterCommit !== 0
   return {
@@ -115,6 +155,6 @@ function serverOf({ isOnline, server }: Playground): DemoPicture["server"] {
     refreshes,
     sentTwice: tokensSentTwice,
     familiesRevoked,
-    logins: minted,
+    logins: minted + standbyLogins,
   }
 }

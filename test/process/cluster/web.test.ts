@@ -1,6 +1,6 @@
 /**
  * Uses `npm start -- --web` as its page does: the leader is killed, another member becomes the
- * leader, and the login continues.
+ * leader, and the login continues. Then the quorum is lost and restored.
  */
 
 import { onTestFinished, expect, test, vi } from "vitest"
@@ -11,10 +11,10 @@ import type { DemoFrame, Order } from "../../../cluster/demo/web/picture.ts"
 
 /** Starting the members can take long on a busy machine. */
 const PATIENCE_MS = 60_000
-vi.setConfig({ testTimeout: 2 * PATIENCE_MS })
+vi.setConfig({ testTimeout: 3 * PATIENCE_MS })
 
 test(
-  "visitors of the demonstration's page can kill the leader, and see another member refresh",
+  "visitors of the demonstration's page can kill the leader, lose the quorum, refresh locally and rejoin",
   { tags: "long" },
   async () => {
     const stop = new AbortController()
@@ -61,14 +61,27 @@ test(
       return status
     }
 
-    const { leader } = await seen((one) => one.leader !== null && one.generation === 1)
+    const { leader, raft } = await seen((one) => one.leader !== null && one.generation === 1)
     expect(await order({ do: "kill", who: leader ?? "" })).toBe(200)
     expect(await order({ do: "freeze", who: leader ?? "" })).toBe(400)
     expect(await order({ do: "stampede" })).toBe(200)
     const after = await seen((one) => one.generation === 2 && one.leader !== leader)
-    socket.close()
 
     expect(after.members.find(({ id }) => id === leader)?.state).toBe("killed")
     expect(after.server).toMatchObject({ refreshes: 1, sentTwice: 0, familiesRevoked: 0 })
+    await seen((one) => one.raft.term > raft.term)
+
+    expect(await order({ do: "lose-quorum" })).toBe(200)
+    const lost = await seen((one) => one.fallback?.step === "backoff" && one.stage === "connecting")
+    expect(lost.raft).toMatchObject({ voters: 3, needed: 2, reachable: 1 })
+    const survivor = lost.fallback?.member ?? ""
+    expect(await order({ do: "standby", who: survivor })).toBe(200)
+    const local = await seen((one) => one.story.some(({ what }) => what === "local"))
+    expect(local).toMatchObject({ fallback: { step: "local" }, generation: lost.generation })
+
+    expect(await order({ do: "undo", who: leader ?? "" })).toBe(200)
+    const rejoined = await seen((one) => one.story.some(({ what }) => what === "rejoined"))
+    socket.close()
+    expect(rejoined.server).toMatchObject({ sentTwice: 0, familiesRevoked: 0, logins: 2 })
   },
 )

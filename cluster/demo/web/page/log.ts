@@ -1,4 +1,4 @@
-/** Shows what the members agreed on: the newest entries of their log, and which disks have each. */
+/** Shows the newest entries of the Raft log, with their terms and the members that store them. */
 
 import {
   byId,
@@ -16,37 +16,38 @@ const DOTS_MAX = 9
 type Names = ReadonlyMap<string, string>
 
 export class Log {
-  readonly #log = new ElementList<Line, Agreed>(byId("log"), lineItem)
+  readonly #log = new ElementList<Line, EntryItem>(byId("log"), lineItem)
 
   show({ log, members }: DemoFrame): void {
     const names = namesOf(members)
     this.#log.show(
       log.toReversed(),
       ({ index, term }) => `${index}.${term}`,
-      (item, line) => agree(item, line, names),
+      (item, line) => writeEntry(item, line, names),
     )
   }
 }
 
-interface Agreed {
+interface EntryItem {
   readonly root: HTMLLIElement
-  readonly at: HTMLElement
+  readonly term: Text
   readonly text: Text
   readonly held: HTMLElement
   readonly dots: Text
 }
 
-function lineItem({ index }: Line): Agreed {
-  const [at, text, dots] = [make("b", {}, String(index)), new Text(), new Text()]
+function lineItem({ index }: Line): EntryItem {
+  const [term, text, dots] = [new Text(), new Text(), new Text()]
+  const position = [make("b", {}, String(index)), make("small", {}, term)]
   const held = make("i", {}, dots)
-  return { root: make("li", {}, at, make("span", {}, text), held), at, text, held, dots }
+  return { root: make("li", {}, ...position, make("span", {}, text), held), term, text, held, dots }
 }
 
-function agree({ at, dots, held, root, text }: Agreed, line: Line, names: Names): void {
+function writeEntry({ dots, held, root, term, text }: EntryItem, line: Line, names: Names): void {
   const { cause, epoch, generation, held: on, kind, late } = line
   const number = kind === "login" ? epoch : generation
   const who = nameOf(line.who, names)
-  put(at, "title", say("term", { number: line.term }))
+  write(term, say("term", { number: line.term }))
   // For example `found_unsent`.
   const why = cause?.replaceAll("_", " ") ?? null
   write(text, say(`log.${late ? "late" : kind}`, { who, number, cause: why }))

@@ -7,6 +7,7 @@ import { byId, make } from "../../../../packages/gateway/src/dashboard/page/dom.
 import { draw, order, start } from "../../../../packages/gateway/src/dashboard/page/page.ts"
 import { learn } from "../../../../packages/gateway/src/dashboard/page/words.ts"
 import type { DemoFrame, Order } from "../picture.ts"
+import { Consensus } from "./consensus.ts"
 import { FirstStep } from "./first-step.ts"
 import { Log } from "./log.ts"
 import { HarmedMembers } from "./members.ts"
@@ -20,18 +21,22 @@ function section(id: string, word: string, ...parts: readonly Node[]): HTMLEleme
 
 learn(WORDS)
 byId("outlook").after(make("p", { id: "about" }))
-byId("log-in").before(make("button", { id: "strike", class: "main", type: "button" }))
+byId("log-in").before(
+  make("button", { id: "strike", class: "main", type: "button" }),
+  make("button", { id: "outage", class: "main", type: "button" }),
+)
 document
   .querySelector("#members thead th")
   ?.after(make("th", { scope: "col", class: "number", "data-word": "token" }))
 byId("rows").after(make("div", { id: "harm", role: "toolbar" }))
 const bar = make("div", { role: "toolbar", "aria-labelledby": "server-title" })
-byId("refreshes").before(section("server", "server", make("dl"), bar))
+const server = section("server", "server", make("dl"), bar)
+byId("below").append(make("div", { id: "outside" }, server, byId("refreshes")))
 const log = make("ol", { id: "log", "aria-labelledby": "agreed-title", tabindex: "0" })
-byId("below").append(section("agreed", "log", log))
+byId("side").append(section("agreed", "log", log))
 
 const act = (what: Order): void => void order(what)
-const parts = [new FirstStep(order), new ServerPanel(act), new Log()]
+const parts = [new FirstStep(order), new Consensus(), new ServerPanel(act), new Log()]
 const members = new HarmedMembers(act, draw)
 const picture = byId("nodes")
 let shown: DemoFrame["members"] = []

@@ -92,6 +92,7 @@ export class DashboardContent implements Show {
         status.cause !== "removed" &&
         othersToLogIn(status.members).length === 0,
       said: stageTextsOf(status),
+      ...(status.standby === "active" && { isOnStandby: true }),
       nextMs: status.nextAttemptAt,
       leader: status.leader,
       ...view,

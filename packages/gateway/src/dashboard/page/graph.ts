@@ -73,7 +73,7 @@ export class Graph {
   }
 
   /** Updates the remaining time, also between two frames. */
-  tick({ demo, generation, life, stage }: Frame, nowMs: number): void {
+  tick({ demo, generation, isOnStandby, life, stage }: Frame, nowMs: number): void {
     const leftMs = life === null ? 0 : Math.max(0, life.untilMs - nowMs)
     const whole = life === null ? 1 : Math.max(1, life.untilMs - life.fromMs)
     put(this.#ring, "stroke-dasharray", `${Math.min(1, leftMs / whole).toFixed(3)} 1`)
@@ -83,7 +83,8 @@ export class Graph {
     const word = life === null ? "noToken" : leftMs === 0 ? ended : null
     write(this.#left, word === null ? clock(leftMs) : say(word))
     write(this.#ends, word === null ? say("valid") : "")
-    const number = demo ? say("numbered", { number: generation }) : ""
+    const numbered = demo ? say("numbered", { number: generation }) : ""
+    const number = isOnStandby === true ? say("state.standby") : numbered
     write(this.#number, isAtRest ? say("nextUse") : number)
     put(this.#left, "y", isAtRest || number !== "" ? 2 : 10)
     put(this.#left, "class", word === null ? "" : "word")

@@ -16,10 +16,11 @@ export interface Row {
  * is `behind`, which the page shows as "catching up".
  */
 export function shownState(
-  { generation, isWitness = false, stage, state }: Member,
+  { generation, isOnStandby = false, isWitness = false, stage, state }: Member,
   newest: number,
 ): string {
   if (state !== "up") return state
+  if (isOnStandby && stage === "ready") return "standby"
   if (stage !== null) return stage
   return !isWitness && generation !== null && generation < newest ? "behind" : "up"
 }

@@ -43,6 +43,8 @@ export interface Picture {
   readonly nextMs?: number | null
   readonly epoch: number
   readonly generation: number
+  /** True if `life` is that of a standby login's token. @defaultValue false */
+  readonly isOnStandby?: boolean
   /** The life of the access token, or null if there is no token. */
   readonly life: { readonly fromMs: number; readonly untilMs: number } | null
   readonly quorum: boolean
@@ -85,6 +87,8 @@ export interface Member {
   readonly isOutdated?: boolean
   /** True if it is a witness, which opens no tokens and doesn't need one. @defaultValue false */
   readonly isWitness?: boolean
+  /** True if it serves the tokens of its standby login. @defaultValue false */
+  readonly isOnStandby?: boolean
   /** The member's version of quorate. Absent if it isn't known. */
   readonly release?: string | undefined
 }
