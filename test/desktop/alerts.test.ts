@@ -127,7 +127,7 @@ test("promtool accepts the alert rules, and each alert waits as long as it shoul
   const said = (args: readonly string[]): string =>
     execFileSync("promtool", args, { encoding: "utf8" })
 
-  expect(said(["check", "rules", ALERTS])).toContain("5 rules found")
+  expect(said(["check", "rules", ALERTS])).toContain("6 rules found")
   expect(said(["test", "rules", join(import.meta.dirname, "alerts.test.yml")])).toContain("SUCCESS")
 })
 

@@ -83,3 +83,15 @@ tests:
         exp_samples:
           - labels: 'ALERTS{alertname="LoginNeeded", alertstate="firing", severity="critical", instance="dead", stage="relogin"}'
             value: 1
+
+  - name: a member without a quorum needs a standby login
+    interval: 15s
+    input_series:
+      - { series: 'quorate_standby_needed{instance="alone"}', values: "0 1x20" }
+      - { series: 'quorate_standby_needed{instance="well"}', values: "0x21" }
+    promql_expr_test:
+      - expr: ALERTS
+        eval_time: 30s
+        exp_samples:
+          - labels: 'ALERTS{alertname="StandbyLoginNeeded", alertstate="firing", severity="critical", instance="alone"}'
+            value: 1

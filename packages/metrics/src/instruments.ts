@@ -11,6 +11,7 @@ import { usageError } from "../../../src/core/base/errors.ts"
 import { isCauseCode } from "../../../src/core/oauth/cause.ts"
 import { isOlder, type TokenVersion } from "../../../src/plugin/tokens.ts"
 import type { AttemptEvent, ClusterStatus, Stage } from "../../../src/session/types.ts"
+import { fallbackMeter } from "./fallback.ts"
 
 /** The parts of a session that the metrics use. */
 export interface MeteredSession {
@@ -118,13 +119,18 @@ const GAUGES: readonly Gauge[] = [
     read: ({ epoch }) => epoch,
   },
   {
-    name: "quorate_quorum",
-    description: "1 while this member can reach a majority of the voters.",
-    read: ({ quorum }) => Number(quorum),
+    name: "quorate_standby_active",
+    description: "1 while callers get the tokens of the standby login.",
+    read: ({ standby }) => Number(standby === "active"),
+  },
+  {
+    name: "quorate_standby_needed",
+    description: "1 while the user should create a standby login, because there is no quorum.",
+    read: ({ standby }) => Number(standby === "needed"),
   },
   {
     name: "quorate_turn_open",
-    description: "1 while a member has the right to refresh.",
+    description: "1 while a member holds the refresh lock.",
     read: ({ holder }) => Number(holder !== null),
   },
   {
@@ -182,6 +188,7 @@ export function instrument(
       }),
     ),
     stages(session, meter, labels),
+    quorumAndFallback(session, meter, labels),
     session.subscribe(take),
   ]
   return () => {
@@ -202,7 +209,7 @@ interface Counters {
 
 function counters(meter: Instruments, labels: Labels): Counters {
   const failures = meter.createCounter("token_refresh_failures_total", {
-    description: "Refreshes that brought no token, by `error_code`.",
+    description: "Failed refresh attempts, by `error_code`.",
   })
   const latency = meter.createHistogram("token_refresh_latency_seconds", {
     description: "How long successful refreshes took.",
@@ -210,10 +217,10 @@ function counters(meter: Instruments, labels: Labels): Counters {
     advice: { explicitBucketBoundaries: [0.1, 0.5, 1, 2, 5] },
   })
   const refreshes = meter.createCounter("quorate_refreshes_total", {
-    description: "Refreshes that this member tried, by `outcome`.",
+    description: "Refresh attempts by this member, by `outcome`.",
   })
   const turnWait = meter.createHistogram("quorate_turn_wait_seconds", {
-    description: "How long this member waited for a turn, the sole right to refresh.",
+    description: "How long this member waited for the refresh lock.",
     unit: "s",
     advice: { explicitBucketBoundaries: [0.005, 0.02, 0.1, 0.5, 2, 10] },
   })
@@ -263,6 +270,36 @@ function stages(session: MeteredSession, meter: Instruments, labels: Labels): ()
     const now = session.status().stage
     for (const stage of STAGES) tell(Number(stage === now), { ...labels, stage })
   })
+}
+
+function quorumAndFallback(
+  session: MeteredSession,
+  meter: Instruments,
+  labels: Labels,
+): () => void {
+  // Reading this gauge also updates the counters. Create it first, so that it is collected first.
+  const description = "1 while this member can reach a majority of the voters."
+  const stopObserving = observe(meter, { name: "quorate_quorum", description }, (tell) => {
+    update()
+    tell(Number(session.status().quorum), labels)
+  })
+  const seconds = meter.createCounter("quorate_no_quorum_seconds_total", {
+    description: "Time that this member has spent without a quorum.",
+    unit: "s",
+  })
+  const refreshes = meter.createCounter("quorate_fallback_refreshes_total", {
+    description: "Successful refreshes that this member made without the cluster.",
+  })
+  const update = fallbackMeter(() => session.status(), {
+    addSeconds: (value) => seconds.add(value, labels),
+    addRefreshes: (value) => refreshes.add(value, labels),
+  })
+  update()
+  const unsubscribe = session.subscribe(update)
+  return () => {
+    unsubscribe()
+    stopObserving()
+  }
 }
 
 function secondsSince(ms: number): number {

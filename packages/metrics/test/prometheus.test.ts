@@ -1,4 +1,6 @@
-import { expect, test } from "vitest"
+import { readFileSync } from "node:fs"
+
+import { expect, test, vi } from "vitest"
 
 import { sessionMetrics } from "../src/prometheus.ts"
 import type { Coordinator } from "../../../src/core/ports/coordinator.ts"
@@ -66,6 +68,41 @@ test("the metrics show how long a refresh is in doubt, and the clock's offset on
   expect(await series()).toMatchObject({ [doubt]: 90, [offset]: -2.5 })
   coordinator.told = {}
   expect(await series()).not.toHaveProperty([offset])
+})
+
+test("the metrics count the time without a quorum, also during an outage", async () => {
+  const { coordinator, series } = metered("cli", new FakeMember())
+  const seconds = 'quorate_no_quorum_seconds_total{client_type="cli"}'
+  const quorumAt = (ms: number, quorum: boolean): void => {
+    vi.setSystemTime(NOW + ms)
+    coordinator.told = { quorum }
+    coordinator.tell({ type: "status", status: coordinator.status() })
+  }
+
+  quorumAt(0, true)
+  quorumAt(10_000, false)
+  vi.setSystemTime(NOW + 40_000)
+  expect(await series()).toMatchObject({ [seconds]: 30 })
+  quorumAt(50_000, true)
+  // This outage begins and ends between two scrapes.
+  quorumAt(60_000, false)
+  quorumAt(65_000, true)
+  quorumAt(90_000, false)
+  vi.setSystemTime(NOW)
+  expect(await series()).toMatchObject({ [seconds]: 45 })
+})
+
+test("the metrics reference lists every metric", async () => {
+  const { metrics } = metered("cli", new FakeMember())
+  const page = readFileSync(new URL("../../../docs/reference/metrics.md", import.meta.url), "utf8")
+
+  const families = [...(await metrics.text()).matchAll(/^# TYPE (\S+) (\S+)/gm)]
+  const rows = families.map(
+    ([, name, type]) => `| \`${name}${type === "counter" ? "_total" : ""}\` | ${type} |`,
+  )
+
+  expect(rows.length).toBeGreaterThan(10)
+  expect(rows.filter((row) => !page.includes(row))).toEqual([])
 })
 
 test("the metrics have at most 64 series of causes, and no label with a server's own text", async () => {
