@@ -1,6 +1,6 @@
 /**
- * What the examples share: an authorization server that revokes a login if a refresh token is used
- * twice, a place for profiles, and checks. Applications need none of this.
+ * What the examples share: an authorization server that revokes the grant if a refresh token is
+ * reused, a place for profiles, and checks. Applications need none of this.
  */
 
 import { type ChildProcess, spawn } from "node:child_process"
@@ -70,7 +70,7 @@ export async function show(run: (lab: Lab) => Promise<void>): Promise<void> {
     await run(lab)
     const { familiesRevoked, tokensSentTwice } = server.counters()
     lab.claim(
-      "no refresh token was used twice, and no login was lost",
+      "no refresh token was reused, and no grant was revoked",
       tokensSentTwice + familiesRevoked === 0,
     )
   } finally {

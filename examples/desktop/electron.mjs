@@ -35,7 +35,7 @@ export const autoUpdater = Object.assign(new EventEmitter(), { quitAndInstall: (
 export const ipcMain = { handle: (name, handler) => handlers.set(name, handler) }
 export const shell = { openExternal: async (url) => tell("opened", url) }
 export class BrowserWindow {
-  webContents = { send: (_channel, text) => tell("shown", text) }
+  webContents = { send: (_channel, { text }) => tell("shown", text) }
   loadFile = async () => appendFileSync(`${executable}.windows`, "1")
 }
 

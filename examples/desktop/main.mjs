@@ -16,12 +16,14 @@ else app.exit()
 async function start() {
   const window = new BrowserWindow({
     width: 480,
-    height: 240,
+    height: 360,
     webPreferences: { preload: join(import.meta.dirname, "preload.cjs") },
   })
   await window.loadFile(join(import.meta.dirname, "window.html"))
-  const show = ({ action, detail, title }) =>
-    window.webContents.send("status", [title, detail, action].filter(Boolean).join(" · "))
+  const show = ({ action, button, detail, title, warning }) => {
+    const text = [title, detail, action].filter(Boolean).join(" · ")
+    window.webContents.send("status", { text, button, warning })
+  }
 
   const session = await openSession({
     profile: join(app.getPath("userData"), "login"),
@@ -38,25 +40,29 @@ async function start() {
     // Users with a working login don't need to see anything about refreshes.
     show(
       described.silent
-        ? { title: `Logged in (token ${status.generation})`, detail: null, action: null }
+        ? { title: `Logged in (generation ${status.generation})`, detail: null, action: null }
         : described,
     )
   }
   session.subscribe(showStatus)
   showStatus()
 
-  ipcMain.handle("login", () =>
+  const logIn = (options) =>
     session
-      .login({ openBrowser: (url) => shell.openExternal(url) })
+      .login({ ...options, openBrowser: (url) => shell.openExternal(url) })
+      // The result is a token, which the page must not get.
       .then(() => {})
-      .catch((error) => show(describeError(error))),
-  )
+      .catch((error) => show({ ...describeStage(session.status()), ...describeError(error) }))
+  ipcMain.handle("login", () => logIn({}))
+  // The page shows this button when `describeStage` asks for it, after two minutes without a quorum
+  // or a token.
+  ipcMain.handle("standby-login", () => logIn({ standby: true }))
   ipcMain.handle("logout", () => session.logout({ revoke: true }))
   powerMonitor.on("suspend", () => void session.suspend())
   powerMonitor.on("resume", () => session.resume())
 
-  // If a refresh is in progress, the process that `entry.mjs` makes possible finishes it without
-  // the application.
+  // If a refresh is in progress, the refresh worker finishes it without the application. See
+  // `entry.mjs`.
   let isClosed = false
   const close = async () => {
     await session.close()

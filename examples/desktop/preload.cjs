@@ -4,6 +4,7 @@ const { contextBridge, ipcRenderer } = require("electron")
 
 contextBridge.exposeInMainWorld("account", {
   login: () => ipcRenderer.invoke("login"),
+  standbyLogin: () => ipcRenderer.invoke("standby-login"),
   logout: () => ipcRenderer.invoke("logout"),
-  onStatus: (listener) => ipcRenderer.on("status", (_, text) => listener(text)),
+  onStatus: (listener) => ipcRenderer.on("status", (_, status) => listener(status)),
 })

@@ -6,10 +6,17 @@
 import { hostname } from "node:os"
 import { createInterface } from "node:readline"
 
-import { type ClusterStatus, describeError, joinCluster, openSession, type Session } from "quorate"
+import {
+  type ClusterStatus,
+  describeError,
+  describeStage,
+  joinCluster,
+  openSession,
+  type Session,
+} from "quorate"
 
-// Your application knows its server. The demonstration has one of its own, and three devices on one
-// machine.
+// A real application has these values built in. This example runs three devices on one machine,
+// against a test server.
 const {
   API = "",
   HOST = "0.0.0.0",
@@ -21,7 +28,7 @@ const device = { profile: PROFILE, name: NAME, key: "file" } as const
 const listen = [`${HOST}:0`]
 
 let session: Session | null = null
-let shownBar = ""
+let shown: readonly string[] = []
 const show = (text: string): void => void process.stdout.write(`${text}\n`)
 
 /** Once logged in or joined, this is all that the application does at each start. */
@@ -30,9 +37,10 @@ async function open(): Promise<Session> {
   const provider = { issuer: ISSUER, clientId: "quorate-public" }
   session = await openSession({ ...device, provider, cluster: { listen } })
   session.subscribe((event) => {
+    if (event.type === "status") showStatus(event.status)
     if (event.type !== "token" || event.token === null) return
     const { generation, source } = event.token
-    show(`${source === "refresh" ? "fetched" : "has"} token ${generation}`)
+    show(`${source === "refresh" ? "refreshed to" : "received"} generation ${generation}`)
   })
   return session
 }
@@ -44,6 +52,10 @@ const buttons: Record<string, (text: string) => Promise<void>> = {
   },
   async login() {
     await (await open()).login({ openBrowser: (url) => show(`opens ${url}`) })
+  },
+  /** Creates a second grant that only this device holds. It is used while there is no quorum. */
+  async standby() {
+    await (await open()).login({ standby: true, openBrowser: (url) => show(`opens ${url}`) })
   },
   async invite() {
     const { ticket } = await (await open()).invite()
@@ -60,21 +72,41 @@ const buttons: Record<string, (text: string) => Promise<void>> = {
   },
 }
 
-/** Says whether the login survives if one device is lost without warning. */
-function statusBar({ irreplaceable, members }: ClusterStatus): string {
-  if (irreplaceable === undefined || members.length < 2) return ""
-  const names = members.filter(({ id }) => irreplaceable.includes(id)).map(({ name }) => name)
-  return names.length === 0 ? "any one device may vanish" : `needs ${names.join(" and ")}`
+/** Prints the parts of the status bar that have changed. */
+function showStatus(status: ClusterStatus): void {
+  const { button, silent, title, warning } = describeStage(status)
+  const parts = [
+    faultTolerance(status),
+    loginInUse(status),
+    silent ? "" : title,
+    button === "standby-login" ? `offers the button "standby": ${warning}` : "",
+  ]
+  for (const part of parts) if (part !== "" && !shown.includes(part)) show(part)
+  shown = parts
 }
 
-/** The application uses its token all the time. It doesn't know which device renews it. */
+function loginInUse({ fallbackRefreshes = 0, standby }: ClusterStatus): string {
+  if (standby === "active") return `uses its standby login, local refreshes: ${fallbackRefreshes}`
+  return standby === "ready" ? "uses the shared login" : ""
+}
+
+/** Says whether the cluster keeps its quorum if one device is lost without warning. */
+function faultTolerance({ irreplaceable, members }: ClusterStatus): string {
+  if (irreplaceable === undefined || members.length < 2) return ""
+  const names = members.filter(({ id }) => irreplaceable.includes(id)).map(({ name }) => name)
+  return names.length === 0
+    ? "tolerates the loss of any one device"
+    : `depends on ${names.join(" and ")}`
+}
+
+/** The application uses its token all the time. It doesn't know which device refreshes it. */
 const work = setInterval(() => {
   if (session === null) return
-  const bar = statusBar(session.status())
-  if (bar !== shownBar) show((shownBar = bar))
+  showStatus(session.status())
   session.fetch(API).then(
     (response) => response.body?.cancel(),
-    (error: unknown) => show(describeError(error).title),
+    // The status bar already says why there is no token.
+    () => {},
   )
 }, 1_000)
 

@@ -1,4 +1,4 @@
-/** Stands for a device of the user. Types into the window, and reads what it shows. */
+/** Runs the application as one device. Presses its buttons, and reads what its window shows. */
 
 import { type ChildProcess, spawn } from "node:child_process"
 import { once } from "node:events"
@@ -9,8 +9,8 @@ import type { Lab } from "../lab.ts"
 
 export class Device {
   readonly name: string
-  /** The newest token that this device has fetched itself. */
-  fetched = 0
+  /** The newest generation that this device obtained from the authorization server. */
+  refreshed = 0
   readonly #environment: NodeJS.ProcessEnv
   readonly #watchers = new Set<(line: string) => void>()
   #app: ChildProcess
@@ -36,7 +36,7 @@ export class Device {
     })
     if (app.stdout !== null) {
       createInterface({ input: app.stdout }).on("line", (line) => {
-        this.fetched = Number(/^fetched token (\d+)/.exec(line)?.[1] ?? this.fetched)
+        this.refreshed = Number(/^refreshed to generation (\d+)/.exec(line)?.[1] ?? this.refreshed)
         if (!/^(?:opens|ticket) /.test(line)) process.stdout.write(`  ${this.name}: ${line}\n`)
         for (const watch of this.#watchers) watch(line)
       })
@@ -48,7 +48,7 @@ export class Device {
     this.#app.stdin?.write(`${button}\n`)
   }
 
-  /** Waits for such a line. @returns its first group. */
+  /** Waits for a matching line. @returns its first group. */
   shows(pattern: RegExp): Promise<string> {
     return new Promise((resolve) => {
       const watch = (line: string): void => {

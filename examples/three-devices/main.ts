@@ -1,18 +1,19 @@
 /**
- * Runs the application on three devices, and kills the one that has renewed the token. Another one
- * goes on, and nobody has to log in again.
+ * Runs the application on three devices. When one is killed, the other two keep refreshing. When
+ * two are killed, the last one falls back to a standby login until the quorum returns.
  */
 
 import { join } from "node:path"
 
 import { visit } from "../../test/process/cli/person.ts"
-import { show } from "../lab.ts"
+import { type Lab, show } from "../lab.ts"
 import { Device } from "./device.ts"
 
-/** Short enough that there is soon a next token to watch. */
+/** Short, so that the next refresh comes soon. */
 const TOKEN_SECONDS = 8
 
-await show(async ({ claim, profile, server }) => {
+await show(async (lab) => {
+  const { claim, profile, server } = lab
   server.knobs.accessTokenTtlSeconds = TOKEN_SECONDS
   const [laptop, ...others] = ["laptop", "desktop", "studio"].map(
     (name) => new Device(name, join(profile, name), server),
@@ -25,24 +26,76 @@ await show(async ({ claim, profile, server }) => {
     for (const device of others) {
       laptop.click("invite")
       device.click(`join ${await laptop.shows(/^ticket (.+)/)}`)
-      await device.shows(/token (\d+)/)
+      await device.shows(/generation (\d+)/)
     }
-    claim("one login reaches all three devices", true)
+    claim("all three devices share one login", true)
+    await laptop.shows(/^tolerates the loss of any one device/)
 
-    await laptop.shows(/^any one device may vanish/)
-    const [killed = laptop] = devices.toSorted((a, b) => b.fetched - a.fetched)
-    const last = killed.fetched
-    await killed.kill()
-    claim(`${killed.name} fetched token ${last}, and is killed`, true)
-    const rest = devices.filter((device) => device !== killed)
-    const next = await Promise.race(rest.map(async (one) => (await one.shows(/^fetched/), one)))
-    claim(`${next.name} goes on, and fetches token ${next.fetched}`, next.fetched === last + 1)
-
-    killed.start()
-    killed.click("open")
-    const newest = Number(await killed.shows(/^has token (\d+)/))
-    claim(`${killed.name} is back, and has token ${newest} from the others`, newest > last)
+    await nextRefresh(devices)
+    const [newest = laptop] = devices.toSorted((a, b) => b.refreshed - a.refreshed)
+    const survivor = await loseOneDevice(lab, newest, devices)
+    await loseQuorum(lab, survivor, devices)
   } finally {
     for (const device of devices) await device.kill()
   }
 })
+
+/**
+ * Devices are killed right after a refresh. One that was killed while it held the refresh lock would
+ * block the others until its restart.
+ */
+async function nextRefresh(devices: readonly Device[]): Promise<void> {
+  await Promise.all(devices.map((device) => device.shows(/^(?:received|refreshed)/)))
+}
+
+/** @returns the device that refreshed in place of the killed one. */
+async function loseOneDevice(
+  { claim }: Lab,
+  killed: Device,
+  devices: readonly Device[],
+): Promise<Device> {
+  await killed.kill()
+  const last = Math.max(...devices.map(({ refreshed }) => refreshed))
+  const rest = devices.filter((device) => device !== killed)
+  const next = await Promise.race(rest.map(async (one) => (await one.shows(/^refreshed/), one)))
+  claim(`${killed.name} is killed, and ${next.name} refreshes instead`, next.refreshed === last + 1)
+
+  killed.start()
+  killed.click("open")
+  const newest = Number(await killed.shows(/^received generation (\d+)/))
+  claim(`${killed.name} restarts and catches up with generation ${newest}`, newest > last)
+  return next
+}
+
+async function loseQuorum(
+  { claim, server }: Lab,
+  survivor: Device,
+  devices: readonly Device[],
+): Promise<void> {
+  const others = devices.filter((device) => device !== survivor)
+  await nextRefresh(devices)
+  const { posts } = server.counters()
+  await Promise.all([survivor.shows(/^Connecting/), ...others.map((device) => device.kill())])
+  claim(
+    `quorum lost: the token expires, and ${survivor.name} doesn't send the shared refresh token`,
+    server.counters().posts === posts,
+  )
+
+  // The application would offer this button after two minutes. It works at any time.
+  survivor.click("standby")
+  await Promise.all([
+    survivor.shows(/^opens (.+)/).then(visit),
+    survivor.shows(/^uses its standby login, local refreshes: [1-9]/),
+  ])
+  claim(
+    `local fallback: ${survivor.name} refreshes its standby login`,
+    server.counters().posts > posts,
+  )
+
+  for (const device of others) {
+    device.start()
+    device.click("open")
+  }
+  await survivor.shows(/^uses the shared login/)
+  claim(`quorum restored: ${survivor.name} rejoins the shared login`, true)
+}
