@@ -25,8 +25,6 @@ export class RefusalError extends Error {
 
 export interface TokenSeen {
   readonly generation: number
-  /** The SHA-256 of the access token. */
-  readonly hash: string
   readonly here: boolean
   readonly at: number
 }

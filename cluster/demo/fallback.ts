@@ -114,15 +114,19 @@ async function rejoin({ world, story }: Scene, survivor: Member): Promise<void> 
     seen: () => world.leadership(),
     withinMs: STEP_MS,
   })
-  // A member's generation also counts the tokens of its standby login, so compare the tokens.
-  const distinct = (): number => new Set(world.members.map(({ token }) => token?.hash)).size
+  const isBack = (): boolean => survivor.seen?.standby === "ready"
+  await story.until(`${survivor.name} to return to the shared login`, isBack, STEP_MS)
+  const tokens = await story.doing(
+    "a token at every member",
+    Promise.all(world.members.map((one) => world.get(one, "need"))),
+  )
+  // A member's generation also counts the tokens of its standby login, so compare the hashes.
+  const hashes = tokens.flatMap((token) => (typeof token === "string" ? [] : [token.hash]))
+  const same = hashes.filter((hash) => hash === hashes[0]).length
   await story.check(`${survivor.name} rejoins the shared login`, {
-    expected: "one access token at all members, and the standby login kept",
-    holds: () => survivor.seen?.standby === "ready" && survivor.token !== null && distinct() === 1,
-    seen: () =>
-      `${distinct() === 1 ? "all members have the same access token" : "the tokens differ"}; ` +
-      `standby login: ${survivor.seen?.standby ?? "none"}`,
-    withinMs: STEP_MS,
+    expected: "the same access token at all members",
+    holds: () => same === world.members.length,
+    seen: () => `${same} members have the same access token`,
   })
 }
 
