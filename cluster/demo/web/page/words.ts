@@ -84,7 +84,7 @@ const EN = {
   "story.woke": "You resumed {who}.",
   "log.config": "membership change",
   "log.keys": "new keys",
-  "log.late": "refresh lock denied to {who}",
+  "log.late": "lock denied to {who}",
   "log.level": "feature level",
   "log.login": "login, epoch {number}",
   "log.logout": "logout",
