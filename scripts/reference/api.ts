@@ -111,5 +111,5 @@ function tableOf(declaration: Declaration): readonly string[] {
         commentAsLine(member.comment),
       ]
     })
-  return rows.length === 0 ? [] : [table("member", rows)]
+  return rows.length === 0 ? [] : [table(["Member", "Description"], rows)]
 }

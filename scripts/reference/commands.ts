@@ -6,8 +6,8 @@ import { inMarkdown, table } from "./markdown.ts"
 export function commandReference(): string {
   const program = programHelp()
   return [
-    table("command", rowsOf(program.commands)),
-    table("option of every command", rowsOf(program.options)),
+    table(["Command", "Description"], rowsOf(program.commands)),
+    table(["Global option", "Description"], rowsOf(program.options)),
     ...program.paragraphs.filter((one) => !one.startsWith("Example:")).map(paragraphOf),
   ].join("\n\n")
 }

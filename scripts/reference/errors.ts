@@ -25,9 +25,9 @@ export function errorReference(): string {
     ],
   )
   return [
-    table("code", own),
-    "Only the gateway answers with these, and their HTTP status:",
-    table("code", ofGateway),
+    table(["Code", "Kind", "Meaning"], own),
+    "Only the gateway returns these codes:",
+    table(["Code", "HTTP status", "Meaning"], ofGateway),
   ].join("\n\n")
 }
 
@@ -64,5 +64,5 @@ export function causeReference(): string {
     inMarkdown(details[reason].replace(/ \(\{code\}\)/, "")),
     inMarkdown((actions[reason] ?? "").replace("{device}", "that device")),
   ])
-  return table("cause", rows)
+  return table(["Cause", "Explanation for the user", "Suggested action"], rows)
 }

@@ -1,9 +1,8 @@
 /** Makes tables for the generated pages. */
 
-export function table(head: string, rows: readonly (readonly string[])[]): string {
+export function table(titles: readonly string[], rows: readonly (readonly string[])[]): string {
   const line = (cells: readonly string[]): string =>
     `|${cells.map((cell) => (cell === "" ? " |" : ` ${cell} |`)).join("")}`
-  const titles = (rows[0] ?? []).map((_, at) => (at === 0 ? head : ""))
   return [line(titles), `|${"---|".repeat(titles.length)}`, ...rows.map(line)].join("\n")
 }
 

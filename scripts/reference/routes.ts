@@ -25,7 +25,7 @@ export function routeReference(): string {
   )
   const told = new Set<string>()
   return table(
-    "request",
+    ["Request or parameter", "Description"],
     operations.flatMap(([name, about]) => [
       [`\`${name}\``, textOf(about.summary, about.description)],
       ...withoutRepetition(fieldsOf(about), told),
