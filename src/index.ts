@@ -1,6 +1,6 @@
 /**
- * quorate keeps one OAuth login for several programs and machines. All that name the same profile,
- * or have joined its cluster, share each refresh:
+ * quorate coordinates OAuth token refresh between processes and machines. All processes that open
+ * the same profile, and all members of its cluster, share each refresh:
  *
  * ```ts
  * const session = await openSession({
@@ -11,7 +11,7 @@
  * const { accessToken } = await session.getToken()
  * ```
  *
- * This file lists the public names one by one, and loads no network.
+ * This file lists every export explicitly, and loads no networking code.
  */
 
 export { isQuorateError, PendingRefreshError, QuorateError } from "./core/base/errors.ts"

@@ -9,7 +9,7 @@ import type { GetTokenOptions, Session, Token } from "../session/types.ts"
 
 export type { FleetKey } from "../io/machine/keys/fleet-secret.ts"
 
-/** The store that keeps the logins of a fleet. Name one of `redis`, `postgres` and `etcd`. */
+/** The store that holds the logins of a fleet. Set one of `redis`, `postgres` and `etcd`. */
 export interface FleetStoreOptions {
   /**
    * A URL that starts with `redis://` or `rediss://`, or your own client from `ioredis` or `redis`.
@@ -21,62 +21,61 @@ export interface FleetStoreOptions {
   /** A URL that starts with `https://` or `http://`. Separate several members with commas. */
   readonly etcd?: string | undefined
   /**
-   * All names in the store start with this. 1 to 32 of `a-z`, `0-9` and `_`, starting with a
-   * letter.
+   * The prefix of all names in the store: 1 to 32 characters of `a-z`, `0-9` and `_`, starting with
+   * a letter.
    *
    * @defaultValue "quorate"
    */
   readonly prefix?: string | undefined
   /**
-   * Redis only: how many replicas must confirm a turn before it is used.
+   * Redis only: how many replicas must acknowledge the refresh lock before it is used.
    *
-   * @defaultValue enough to be a majority together with the primary, counting the most replicas
-   *   that were ever connected at one time
+   * @defaultValue enough to form a majority with the primary, based on the highest number of
+   *   replicas that were ever connected at once
    */
   readonly replicas?: number | undefined
-  /** PostgreSQL only: a direct URL for `LISTEN`, if `postgres` leads through a pooler. */
+  /** PostgreSQL only: a direct URL for `LISTEN`, if `postgres` goes through a pooler. */
   readonly listen?: string | undefined
   /**
-   * Absolute path of a directory on this machine. A separate process keeps the answer to each
-   * refresh there, encrypted, in case this process is killed. Processes of one machine can share
-   * the directory.
+   * The absolute path of a local directory. The refresh worker journals each response there,
+   * encrypted, in case this process is killed. Processes on one machine can share the directory.
    *
-   * @defaultValue none, so an answer is lost if its process is killed
+   * @defaultValue none, so a response is lost if its process is killed
    */
   readonly spool?: string | undefined
 }
 
-/** For processes that share a login through a store, without devices. */
+/** Options for a process that shares a login through a store instead of a cluster. */
 export interface FleetSessionOptions {
   readonly cluster: FleetStoreOptions & {
     /** The name of the login, 1 to 128 characters. @defaultValue "default" */
     readonly account?: string | undefined
   }
   /**
-   * Where to find the fleet's key, which is 32 bytes in base64: `env:NAME`, `file:/PATH`, or
-   * `command:/PATH` for a program that prints it. In a list, the first key encrypts, and every key
-   * decrypts.
+   * The source of the fleet's key, which is 32 bytes in base64: `env:NAME`, `file:/PATH`, or
+   * `command:/PATH` for a program that prints it. If you pass a list, the first key encrypts, and
+   * any of them can decrypt.
    */
   readonly key: FleetKey | readonly FleetKey[]
-  /** Needed for the first login. */
+  /** Required for the first login. */
   readonly provider?: ProviderOptions | undefined
   /**
-   * The same as for a session with a profile.
+   * See {@link SessionOptions.lastResort}.
    *
-   * @defaultValue a process sends again only what it has sent itself, because another one may have
-   *   the answer
+   * @defaultValue a process resends only its own requests, because another process may have
+   *   received the response to its request
    */
   readonly lastResort?: "ask" | "resend" | undefined
-  /** The same as for a session with a profile. */
+  /** See {@link SessionOptions.log}. */
   readonly log?: WriteLog | undefined
 }
 
-/** For a process that uses many accounts. */
+/** Options for a process that uses many accounts. */
 export interface AccountsOptions extends Omit<FleetSessionOptions, "cluster"> {
   readonly cluster: FleetStoreOptions
 }
 
-/** Many logins over one connection to the store. An unused account costs nothing. */
+/** Many logins that share one connection to the store. An unused account uses no resources. */
 export interface Accounts {
   /**
    * The same as {@link Session.getToken}, for the account with that name.
@@ -90,6 +89,6 @@ export interface Accounts {
    * session until it is closed.
    */
   open(account: string): Promise<Session>
-  /** Waits for the answers to refreshes in progress, up to 120 s. */
+  /** Closes all accounts. Waits up to 120 s for the responses to refreshes in progress. */
   close(): Promise<void>
 }

@@ -5,8 +5,8 @@ import type { SessionOptions } from "../io/wire/options/session.ts"
 import type { JoinRefusal } from "../io/wire/pairing.ts"
 
 /**
- * The device that asks to join. It proves the key behind `did` and `fingerprint`, but can choose
- * its name and platform freely.
+ * A device that asks to join. The key behind `did` and `fingerprint` is authenticated, but the name
+ * and platform are not.
  */
 export interface Joiner {
   readonly name: string
@@ -18,7 +18,7 @@ export interface Joiner {
   readonly fingerprint: string
 }
 
-/** What happens to an invitation, for applications that show it. */
+/** An event of an open invitation, for applications that display its progress. */
 export type PairingAttempt =
   | { readonly type: "asked"; readonly joiner: Joiner }
   | { readonly type: "joined"; readonly joiner: Joiner }
@@ -34,10 +34,7 @@ export type InvitationEnd =
   | { readonly type: "expired" }
   | { readonly type: "withdrawn" }
 
-/**
- * The device that invited this one. Its key is proven by the ticket, but it can choose its name
- * freely.
- */
+/** The device that invited this one. The ticket authenticates its key, but not its name. */
 export interface Inviter {
   readonly name: string
   readonly did: string
@@ -45,11 +42,10 @@ export interface Inviter {
 }
 
 export interface InviteOptions {
-  /** How long the ticket is valid: a second to a day. @defaultValue 600_000 */
+  /** How long the ticket is valid, from one second to one day. @defaultValue 600_000 */
   readonly expiresInMs?: number | undefined
   /**
-   * Also makes a short code, which one user can read out to another. It stops working after one
-   * wrong guess.
+   * Also creates a short code that can be read aloud. One wrong guess invalidates it.
    *
    * @defaultValue false
    */
@@ -64,14 +60,17 @@ export interface InviteOptions {
    */
   readonly dial?: string | undefined
   /**
-   * What the new device may use. `full`: the whole login, so it can refresh. `owner-only`: access
-   * tokens only. `witness`: nothing. It votes and passes on encrypted tokens.
+   * The new member's access. `full`: it can decrypt all tokens and refresh. `owner-only`: it is a
+   * read-only member, which can decrypt only access tokens. `witness`: it votes and relays, but
+   * can't decrypt tokens.
    *
    * @defaultValue "full"
    */
   readonly capability?: Capability | undefined
   /**
-   * Asks the user, who compares the fingerprint with the one on the joining device's screen.
+   * Called to approve the device. The user should compare the fingerprint with the one that the
+   * joining device shows.
+   *
    * @defaultValue any device that has the ticket may join
    */
   readonly confirm?: ((joiner: Joiner) => boolean | Promise<boolean>) | undefined
@@ -97,8 +96,8 @@ export interface JoinClusterOptions {
   /** See {@link SessionOptions.asking}. */
   readonly asking?: SessionOptions["asking"]
   /**
-   * Called while a user on the inviting device is asked. That user sees `fingerprint`, which
-   * belongs to this device.
+   * Called while the inviting device waits for its user's approval. `fingerprint` is this device's,
+   * and is shown to that user.
    */
   readonly waiting?: ((inviter: Inviter, fingerprint: string) => void) | undefined
   readonly signal?: AbortSignal | undefined
@@ -111,54 +110,52 @@ export interface Joined {
   readonly inviter: Inviter
 }
 
-/** An open invitation for one device. It ends when this session closes. */
+/** An open invitation for one device. It is withdrawn when this session closes. */
 export interface OpenInvitation {
-  /** One word of capital letters and digits. Any device that has it may join. */
+  /** A string of capital letters and digits. Any device that has it can join. */
   readonly ticket: string
-  /** `XXXX-XXXX-XXXX-XXXX`. Null if no code was asked for. */
+  /** `XXXX-XXXX-XXXX-XXXX`. Null if no code was requested. */
   readonly code: string | null
   /** Milliseconds since 1970. */
   readonly expiresAt: number
   /** This member's fingerprint, which the joining device shows. */
   readonly fingerprint: string
   /**
-   * `machine` means that this member only listens on the loopback address, so only another profile
-   * on the same machine can join.
+   * `machine` means that this member listens only on loopback, so only another profile on the same
+   * machine can join.
    */
   readonly reach: "machine" | "network"
   readonly ended: Promise<InvitationEnd>
-  /** Ends the invitation. No device can join with it any more. */
+  /** Withdraws the invitation, so that no device can join with it. */
   withdraw(): Promise<void>
 }
 
 export interface RemovalOptions {
-  /**
-   * The user confirms that the device won't come back. Required if it may be using the refresh
-   * token right now.
-   */
+  /** The user confirms that the device won't come back. Required if it holds the refresh lock. */
   readonly holderIsGone?: boolean | undefined
   /**
-   * Someone else may have copied what is on the device. The login is ended everywhere, here and at
-   * the server, and the user has to log in again.
+   * Treats the device as stolen or copied. All members log out, the grant is revoked, and the user
+   * has to log in again.
    *
    * @defaultValue false
    */
   readonly compromised?: boolean | undefined
   /**
-   * Also removes the devices that the removed device had invited, directly or through others, but
-   * never this device. After a theft the thief's own device may be among them.
+   * Also removes the members that the removed device invited, directly or indirectly, except for
+   * this one. After a theft, they may include the thief's own device.
    *
    * @defaultValue the same as `compromised`
    */
   readonly withInvited?: boolean | undefined
   /**
-   * The IDs of invited members that stay, together with the members that they invited.
+   * The IDs of invited members to keep. The members that they invited are kept too.
+   *
    * @defaultValue none
    */
   readonly keep?: readonly string[] | undefined
 }
 
-/** A member that the removed device had invited, directly or through others. */
+/** A member that the removed device invited, directly or indirectly. */
 export interface InvitedMember {
   readonly id: string
   readonly name: string
@@ -168,31 +165,30 @@ export interface InvitedMember {
 
 export interface Removal {
   /**
-   * True if the server confirmed that the login has ended. If false, the user has to end it at the
-   * provider. Null if the server wasn't asked.
+   * True if the authorization server confirmed the revocation. If false, the user has to revoke the
+   * grant at the provider. Null if no revocation was requested.
    */
   readonly revoked: boolean | null
   /**
-   * True if the removed device knows the client's secret. Change the secret at the provider, then
-   * give the new one to the cluster with `setProvider`.
+   * True if the removed device knows the client secret. Rotate the secret at the provider, then
+   * pass the new one to `setProvider`.
    */
   readonly knowsClientSecret?: boolean | undefined
   /**
-   * The members that the removed device had invited, as far as the log remembers. Absent if there
-   * are none, or if an older program hosts this member.
+   * The members that the removed device invited, as far as the log records that. Absent if there
+   * are none, or if the primary process runs an older version.
    */
   readonly invited?: readonly InvitedMember[] | undefined
   /**
-   * Only after a theft: members that are still there, although the log doesn't say who invited
-   * them. They founded the cluster, or joined long ago. Ask the user to recognise each of them
-   * before the next login, because a thief's device would get that login too. Absent if there are
-   * none.
+   * Only with `compromised`: remaining members whose inviter isn't in the log, because they founded
+   * the cluster or joined long ago. Ask the user to confirm each of them before the next login,
+   * because a thief's device would receive that login too. Absent if there are none.
    */
   readonly unclear?: readonly Pick<InvitedMember, "id" | "name">[] | undefined
 }
 
 export interface RecoverOptions {
-  /** Only reports what a recovery would mean. @defaultValue false */
+  /** Only reports the consequences of a recovery. @defaultValue false */
   readonly preview?: boolean | undefined
   /**
    * The user will log in again. Until then no device refreshes, and the current access token can be

@@ -4,7 +4,7 @@ import type { TargetOptions } from "../core/oauth/targets.ts"
 import type { TokenResponse } from "../core/oauth/types.ts"
 import type { LoginEnd } from "../core/ports/redirect.ts"
 
-/** What the user has to do now, or has just done. `console.log` prints it as a sentence. */
+/** A step of an interactive login. `console.log` prints it as a sentence. */
 export type LoginStep =
   /**
    * The browser opens this page. Show the URL as a link too, because the browser may fail to open.
@@ -13,8 +13,8 @@ export type LoginStep =
       readonly type: "page"
       readonly url: string
       /**
-       * The provider must allow this redirect URI for the client. Otherwise its page shows an error
-       * that only the user sees.
+       * The redirect URI, which must be registered for the client. Otherwise the login page shows
+       * an error that only the user sees.
        */
       readonly redirectUri: string
       /** Null if the server chooses the scope. */
@@ -23,28 +23,28 @@ export type LoginStep =
   | {
       readonly type: "code"
       readonly userCode: string
-      /** The page where the user types the code, on any device. */
+      /** The page on which the user enters the code, on any device. */
       readonly url: string
       /** The same page with the code filled in. Null if the server has none. */
       readonly completeUrl: string | null
       /** Milliseconds since 1970. */
       readonly expiresAt: number
     }
-  /** The user has answered in the browser. */
+  /** The user has completed the page in the browser. */
   | { readonly type: "answered" }
 
 export interface LoginOptions extends TargetOptions {
   /**
-   * `browser` opens a page on this machine. `device` shows a code that the user types on another
-   * device.
+   * `browser` opens the login page on this machine. `device` uses the device flow (RFC 8628), in
+   * which the user enters a code on another device.
    *
    * @defaultValue `browser` if there is a display or `openBrowser`, otherwise `device`
    */
   readonly way?: "browser" | "device" | undefined
   /**
-   * Where the browser brings the server's answer. A URL of 127.0.0.1 or localhost uses the port it
-   * names, or any free port if it names none. For a URL of the application's own scheme, such as
-   * `com.example.app:/callback`, see {@link Session.takeRedirect}.
+   * The redirect URI. For 127.0.0.1 or localhost, quorate listens on the given port, or on any free
+   * port if there is none. For a custom scheme such as `com.example.app:/callback`, see
+   * {@link Session.takeRedirect}.
    *
    * @defaultValue `http://127.0.0.1/callback`
    */
@@ -52,30 +52,32 @@ export interface LoginOptions extends TargetOptions {
   /** Opens the login page. @defaultValue the system's browser */
   readonly openBrowser?: ((url: string) => unknown) | undefined
   /**
-   * Returns the HTML of the last page that the browser shows. `elsewhere` means that another device
-   * logged in meanwhile.
+   * Returns the HTML that the browser shows when the login has finished. `elsewhere` means that
+   * another device logged in first.
+   *
    * @defaultValue a plain page in English
    */
   readonly page?: ((end: LoginEnd) => string) | undefined
   /**
-   * Tokens of a login that was made elsewhere: the server's response as it is, or with this
-   * library's field names. The user isn't asked, and of the other options only `ifNeeded`,
-   * `resource` and `refreshParameters` have an effect. If the cluster was given these tokens before
-   * and has refreshed them since, nothing changes and the current token is returned.
+   * Tokens that were obtained elsewhere: the token response, either unchanged or with this
+   * library's field names. The user isn't prompted, and of the other options only `ifNeeded`,
+   * `resource` and `refreshParameters` apply. If the cluster has already imported and refreshed
+   * these tokens, nothing changes and the current token is returned.
    */
   readonly tokens?: TokenResponse | ServerTokens | undefined
   /** When the `tokens` were received, in ms since 1970. @defaultValue now */
   readonly issuedAtMs?: number | undefined
   /**
-   * The scope to ask for in this login, separated by spaces.
+   * The scope to request for this login, separated by spaces.
    *
    * @defaultValue the provider's `scope`
    */
   readonly scope?: string | undefined
-  /** More parameters for the server's login page: `login_hint`, `prompt`, `ui_locales`. */
+  /** Extra parameters for the authorization request, such as `login_hint` or `prompt`. */
   readonly parameters?: Readonly<Record<string, string>> | undefined
   /**
-   * Shows the user what to do. Required for a login with a code, and if no browser can be opened.
+   * Called with each step, so that you can show the user what to do. Required for the device flow,
+   * and if no browser can be opened.
    */
   readonly progress?: ((step: LoginStep) => void) | undefined
   /**
@@ -90,26 +92,23 @@ export interface LoginOptions extends TargetOptions {
    * @defaultValue false
    */
   readonly standby?: boolean | undefined
-  /** Logs in only if it is needed, and otherwise returns the current token. @defaultValue false */
+  /** If there is a working login already, returns its token instead. @defaultValue false */
   readonly ifNeeded?: boolean | undefined
   /** Cancels the login. */
   readonly signal?: AbortSignal | undefined
-  /** How long the user may take, in ms. @defaultValue 300_000 */
+  /** How long to wait for the user, in ms. @defaultValue 300_000 */
   readonly timeoutMs?: number | undefined
 }
 
 export interface LogoutOptions {
   /**
-   * Whether to end the login at the server too. `own` does so only if this library made the login,
-   * because another program may use a login that was imported.
+   * Whether to revoke the grant at the authorization server. `own` revokes it only if quorate
+   * performed the login, because another application may still use an imported one.
    */
   readonly revoke: boolean | "own"
 }
 
-/**
- * The response of a token endpoint as the server sent it (RFC 6749 section 5.1). Further fields are
- * ignored.
- */
+/** An unmodified token response (RFC 6749 section 5.1). Other fields are ignored. */
 export interface ServerTokens {
   readonly access_token: string
   readonly refresh_token: string

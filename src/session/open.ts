@@ -20,28 +20,28 @@ import type {
 
 /**
  * Opens a session for a profile, and takes part in its cluster. Any number of processes can open
- * the same profile. One of them hosts the member and the others ask it. When the host ends, another
- * process takes over.
+ * the same profile. One of them, the primary process, runs the member, and the others are its IPC
+ * clients. When the primary process exits, another takes over.
  *
- * A new profile needs `provider`. Resolves when the member runs, without waiting for other devices
- * or a token. An open session doesn't keep the process alive, but a call that waits for a token
- * does.
+ * A new profile needs `provider`. Resolves once the member is running, without waiting for other
+ * devices or a token. An open session doesn't keep the process alive, but a call that waits for a
+ * token does.
  *
- * With `cluster.gateway` there is no profile: a gateway sends the tokens and events. If the gateway
- * can't be reached, `openSession` still resolves and `getToken` waits for it. Such a session can't
- * log in or out, take over, or remove devices.
+ * With `cluster.gateway` there is no profile, and tokens and events come from a gateway. If the
+ * gateway is unreachable, `openSession` still resolves and `getToken` waits for it. Such a session
+ * can't log in or out, take over, or remove devices.
  *
- * With `cluster.redis`, `cluster.postgres` or `cluster.etcd` there is no profile either. Any number
- * of processes share the login through that store. If the store can't be reached, `openSession`
- * still resolves and `getToken` waits for it.
+ * With `cluster.redis`, `cluster.postgres` or `cluster.etcd` there is no profile either. The
+ * session belongs to a fleet, whose processes share the login through that store. If the store is
+ * unreachable, `openSession` still resolves and `getToken` waits for it.
  *
  * With `follow` the session uses another tool's login. It never refreshes, and `getToken` waits
  * until the tool does.
  *
- * @throws QuorateError `INVALID_OPTIONS` naming every problem, `NOT_INITIALIZED`,
- *   `PROVIDER_MISMATCH`, `TIMEOUT` if the host of a new profile doesn't answer, `HOST_BUSY` if the
- *   host has another version or too many guests, kind `store` if the profile's files can't be used;
- *   `GATEWAY_REFUSED`.
+ * @throws QuorateError `INVALID_OPTIONS`, which lists every problem; `NOT_INITIALIZED`;
+ *   `PROVIDER_MISMATCH`; `TIMEOUT` if the primary process of a new profile doesn't respond;
+ *   `HOST_BUSY` if the primary process runs another version or has too many IPC clients; kind
+ *   `store` if the profile's files are unusable; `GATEWAY_REFUSED`.
  */
 export async function openSession(
   options: SessionOptions | GatewaySessionOptions | FleetSessionOptions | FollowerSessionOptions,
@@ -65,8 +65,8 @@ export async function openSession(
 }
 
 /**
- * Opens the accounts of a fleet, which shares many logins through a store. An account is only read
- * when it is first used.
+ * Opens the accounts of a fleet, which shares many logins through a store. Each account is loaded
+ * on first use.
  *
  * @throws QuorateError `INVALID_OPTIONS`, `KEY_UNUSABLE`.
  */
@@ -108,9 +108,9 @@ function clusterOf(options: unknown): object {
 }
 
 /**
- * Prepares a profile to join another profile's cluster. Pass what its `describe()` returns to
- * `session.admitMember` on a member of that cluster, and pass what that returns to `complete`. Then
- * open the profile as usual.
+ * Prepares a profile to join a cluster without a ticket. Pass the result of `describe()` to
+ * `session.admitMember` on a member of that cluster, and pass that call's result to `complete`.
+ * Then open the profile as usual.
  *
  * @throws QuorateError `ALREADY_INITIALIZED` if the profile has a cluster; `INVALID_OPTIONS`,
  *   `HOST_BUSY`, kind `store`.
@@ -122,9 +122,9 @@ export async function prepareJoin(options: JoinOptions): Promise<Joining> {
 }
 
 /**
- * Joins the cluster of another device, with a ticket or a code from `session.invite` or
- * `quorate invite`. Then open the profile as usual, without `provider`. If the answer was lost, the
- * same ticket can be used again.
+ * Joins another device's cluster, with a ticket or code from `session.invite` or `quorate invite`.
+ * Then open the profile as usual, without `provider`. If the inviter's response was lost, you can
+ * retry with the same ticket.
  *
  * @throws QuorateError `BAD_TICKET`, `DECLINED` (refused); `ALREADY_INITIALIZED` if the profile has
  *   a cluster, in which case nothing is changed on either device; `TIMEOUT`, `NO_QUORUM`

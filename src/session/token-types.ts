@@ -7,8 +7,8 @@ import { bound } from "../io/http/fetch.ts"
 import { proverFor } from "../io/oauth/proofs.ts"
 
 /**
- * An access token, ready to use. `epoch` counts the logins, and `generation` the refreshes since
- * the last login. The refresh token never leaves the cluster.
+ * An access token. `epoch` identifies the login, and `generation` the token pair within it. The
+ * refresh token never leaves the cluster.
  */
 export interface Token {
   readonly accessToken: string
@@ -19,18 +19,18 @@ export interface Token {
   readonly epoch: number
   readonly scope: string | null
   /**
-   * Where the token came from. `cache`: it was here already. `refresh`: this member refreshed.
-   * `adopted`: another member refreshed. `gateway`: a gateway sent it.
+   * Where the token came from. `cache`: this member already had it. `refresh`: this member
+   * refreshed. `adopted`: another member refreshed. `gateway`: a gateway sent it.
    */
   readonly source: "cache" | "refresh" | "adopted" | "gateway"
   /**
-   * The option of `getToken` that this token doesn't meet. No better token can be had at the
-   * moment. Absent if the token meets them all.
+   * The option of `getToken` that this token doesn't satisfy, when no better token is currently
+   * available. Absent if it satisfies all of them.
    */
   readonly unmet?: Unmet | undefined
   /**
-   * Only with `unmet`: when the same call will refresh, in ms since 1970. Until then it returns
-   * this token again, to spare the server.
+   * Set together with `unmet`: the time from which the same call will refresh, in ms since 1970.
+   * Until then it returns this token, to limit the load on the authorization server.
    */
   readonly refreshableAt?: number | undefined
 }
@@ -38,41 +38,42 @@ export interface Token {
 export type { Unmet }
 
 /**
- * Without `resource`, `audience` and `scope` you get the login's own token. With them you get the
- * token for that API or scope, which the login must have named (`login({ targets })`).
+ * By default, `getToken` returns the login's main access token. With `resource`, `audience` or
+ * `scope` it returns the token for that target, which must have been listed in
+ * `login({ targets })`.
  *
- * Callers can't make the server refresh again and again. `minTtlMs` alone never replaces a token
- * that is less than a minute old. `force` and `rejected` cause at most five refreshes a minute on
- * all devices together. In these cases you get the current token, and {@link Token.unmet} names the
- * option that it doesn't meet.
+ * Refreshes are rate limited. `minTtlMs` alone never replaces a token that is less than a minute
+ * old. `force` and `rejected` cause at most five refreshes a minute across all devices. When a
+ * limit applies, you get the current token, and {@link Token.unmet} says which option it doesn't
+ * satisfy.
  */
 export interface GetTokenOptions extends TokenTarget {
   /**
-   * How long the token must still be valid, in ms. The server may not issue tokens that live so
-   * long: see {@link Token.unmet}.
+   * The minimum remaining lifetime of the token, in ms. The authorization server may not issue
+   * tokens that last this long: see {@link Token.unmet}.
    *
    * @defaultValue 0
    */
   readonly minTtlMs?: number | undefined
   /**
-   * The access token that an API refused, or `sha256:HEX` of it. It is refreshed only if it is
-   * still the current token.
+   * An access token that an API rejected, or its hash as `sha256:HEX`. It is refreshed only if it
+   * is still the current token.
    */
   readonly rejected?: string | undefined
   /**
-   * `cached-only` never refreshes. `force` refreshes even if the current token is valid, for a user
-   * who asks for a new one.
+   * `cached-only` never refreshes. `force` refreshes even if the current token is valid, and is
+   * meant for an explicit request by the user.
    *
    * @defaultValue "refresh-if-needed"
    */
   readonly mode?: "cached-only" | "refresh-if-needed" | "force" | undefined
-  /** Ends only this caller's wait. A refresh in progress continues. */
+  /** Aborts only this caller's wait. A refresh in progress continues. */
   readonly signal?: AbortSignal | undefined
-  /** The longest wait, in ms. @defaultValue 30_000 */
+  /** The maximum wait, in ms. @defaultValue 30_000 */
   readonly timeoutMs?: number | undefined
   /**
-   * Makes one attempt, and fails with its reason. This suits short commands. Otherwise attempts are
-   * repeated until `timeoutMs` is over.
+   * Makes a single attempt and fails with its cause, which suits short-lived commands. Otherwise
+   * quorate retries until `timeoutMs` has elapsed.
    *
    * @defaultValue false
    */
@@ -80,8 +81,8 @@ export interface GetTokenOptions extends TokenTarget {
 }
 
 /**
- * An ID token says who the user is (OIDC Core section 2). Some programs ask for one, such as
- * Kubernetes. It contains personal data.
+ * An ID token identifies the user (OIDC Core section 2), and contains personal data. Some services,
+ * such as Kubernetes, require one.
  */
 export interface IdToken {
   readonly idToken: string

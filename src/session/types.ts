@@ -55,8 +55,8 @@ export type {
 } from "./device-types.ts"
 
 /**
- * Options for a program that isn't a member of the cluster. A gateway (`quorate gateway`) gives it
- * access tokens and nothing else.
+ * Options for an application that isn't a cluster member. It gets access tokens, and nothing else,
+ * from a gateway (`quorate gateway`).
  */
 export interface GatewaySessionOptions {
   readonly cluster: {
@@ -72,14 +72,14 @@ export interface GatewaySessionOptions {
   readonly log?: WriteLog | undefined
 }
 
-/** Another tool that keeps a login on this machine and refreshes it. */
+/** Another tool on this machine that stores and refreshes its own login. */
 export interface FollowedTool {
   /** The file in which the tool saves its tokens. quorate reads it and never writes it. */
   readonly path: string
   /**
-   * Where the token is in the file: a JSON Pointer (RFC 6901), or a function that takes the file's
-   * text and returns the object that contains the token. The object may call its fields
-   * `access_token`, `expires_at` or other common names.
+   * The location of the token in the file: a JSON Pointer (RFC 6901), or a function that takes the
+   * file's text and returns the object that contains the token. That object may use `access_token`,
+   * `expires_at` or other common field names.
    *
    * @defaultValue the whole document
    */
@@ -87,8 +87,8 @@ export interface FollowedTool {
 }
 
 /**
- * Options for a program that uses another tool's login. It gets the access tokens that the tool
- * saves.
+ * Options for an application that uses another tool's login. It gets the access tokens that the
+ * tool saves.
  */
 export interface FollowerSessionOptions {
   readonly follow: FollowedTool
@@ -102,7 +102,7 @@ export type SessionEvent =
   | { readonly type: "member"; readonly id: string; readonly connected: boolean }
   | AttemptEvent
 
-/** The session for one target of the login. `subscribe` reports the tokens of this target. */
+/** A view of a session for one target of the login. `subscribe` reports that target's tokens. */
 export type TargetSession = Pick<Session, "getToken" | "peekToken" | "fetch" | "subscribe">
 
 export interface Session {
@@ -117,19 +117,20 @@ export interface Session {
    * Returns the login's ID token, and refreshes it if it has expired. Not available through a
    * gateway.
    *
-   * @throws QuorateError `NO_ID_TOKEN` (login) if only a new login brings one; as {@link getToken}.
+   * @throws QuorateError `NO_ID_TOKEN` (login) if an ID token requires a new login; the errors of
+   *   {@link getToken}.
    */
   idToken(options?: IdTokenOptions): Promise<IdToken>
   /**
-   * Returns a valid token at once, without waiting.
+   * Returns a valid token synchronously.
    *
    * @throws PendingRefreshError if there is none yet, after starting a refresh; QuorateError
    *   `LOGIN_REQUIRED`.
    */
   peekToken(): Token
   /**
-   * Returns the same login for one of its targets. The adapters of this package accept this object
-   * in place of a session.
+   * Returns a view of this session for one of the login's targets. The adapters accept it in place
+   * of a session.
    *
    * @throws QuorateError `INVALID_OPTIONS`.
    */
@@ -139,144 +140,148 @@ export interface Session {
   /** Calls the listener with each {@link SessionEvent}. @returns a function that unsubscribes. */
   subscribe(listener: (event: SessionEvent) => void): () => void
   /**
-   * Like `fetch`, with the token added. After a 401 it refreshes once and sends the request again,
-   * if the body can be read twice.
+   * Like `fetch`, but adds the access token. After a 401 it refreshes and retries once, provided
+   * that the request body can be read again.
    */
   fetch(input: string | URL | Request, init?: RequestInit): Promise<Response>
   /**
-   * Asks the user to log in, with this machine's browser or with a code for another device.
-   * Resolves when the cluster has the login. If another device logs in meanwhile, resolves with the
-   * token of that login.
+   * Asks the user to log in, in this machine's browser or with the device flow. Resolves when the
+   * cluster has committed the login. If another device logs in first, resolves with the token of
+   * that login.
    *
    * @throws QuorateError `DECLINED`, `TIMEOUT`, `LOGIN_FAILED`, `DISCOVERY_FAILED`, `NO_QUORUM`,
-   *   `CANNOT_LISTEN` if another program uses the port of `redirectUri`, `NO_BROWSER`,
-   *   `INVALID_OPTIONS`; the signal's reason. A failed login leaves no unused login at the server.
+   *   `CANNOT_LISTEN` if the port of `redirectUri` is in use, `NO_BROWSER`, `INVALID_OPTIONS`; the
+   *   signal's reason. A failed login leaves no unused grant at the authorization server.
    */
   login(options?: LoginOptions): Promise<Token>
   /**
-   * Gives the cluster a login that was made elsewhere.
+   * Imports tokens that were obtained elsewhere as the cluster's login.
    *
-   * @param tokens the server's response as it is, or with this library's field names.
+   * @param tokens the token response, either unchanged or with this library's field names.
    * @param issuedAtMs when the response was received, in ms since 1970. Lifetimes count from this
    *   time. @defaultValue now
    * @throws QuorateError `NO_QUORUM`, `PROVIDER_MISMATCH`, `NOT_A_MEMBER` if this device was
-   *   removed, `USAGE` without a refresh token.
+   *   removed, `USAGE` if there is no refresh token.
    */
   login(tokens: TokenResponse | ServerTokens, issuedAtMs?: number): Promise<Token>
   /**
-   * Takes the URL with which the system opened the application, if a login uses a `redirectUri` of
-   * the application's own scheme. Pass every URL: other links are ignored.
+   * Handles a URL with which the system opened the application, for a login whose `redirectUri` has
+   * a custom scheme. You can pass every such URL, because unrelated ones are ignored.
    *
-   * @returns true if the URL was the answer to a login of this session.
+   * @returns true if the URL was the authorization response for a login of this session.
    */
   takeRedirect(url: string): boolean
   /**
-   * Changes the client's settings for the whole cluster, without a new login: its secret (for
-   * example because a stolen device knows the old one), the replay policy, or the scope of the next
-   * login. Settings that are left out stay as they are. The server and the client ID can't change.
+   * Changes the client's settings for the whole cluster, without a new login. You can change the
+   * client secret (for example after a device was stolen), the replay policy, and the scope of the
+   * next login. Omitted settings are unchanged. The authorization server and the client ID can't be
+   * changed.
    *
    * @throws QuorateError `INVALID_OPTIONS`, `PROVIDER_MISMATCH` (usage); `DECLINED` (refused) as
    *   with `invite`; `NO_QUORUM`.
    */
   setProvider(change: ProviderChange): Promise<void>
   /**
-   * Ends the login on every member. Without a quorum it ends here at once, and on the other members
-   * as soon as there is a quorum.
+   * Logs out on every member. Without a quorum, this member logs out immediately, and the others
+   * follow once there is a quorum.
    *
    * @throws QuorateError `DECLINED` (refused) as with `invite`; `NO_QUORUM`.
    */
   logout(): Promise<void>
   /**
-   * Ends the login on every member and, with `revoke`, at the server too, for every copy of the
-   * login. `revoked` is false if the server didn't confirm it, and null if the server wasn't asked.
+   * Logs out on every member. With `revoke`, also revokes the grant, which invalidates every copy
+   * of its tokens. `revoked` is false if the authorization server didn't confirm the revocation,
+   * and null if none was requested.
    */
   logout(options: LogoutOptions): Promise<Pick<Removal, "revoked">>
   /**
-   * Refreshes now, although another member may have used the refresh token already. Call it only
-   * after the user has accepted that risk. Without a quorum the risk continues afterwards: another
-   * device that is used before it has connected to this one sends the old token again.
+   * Refreshes now, even though another member may already have used the refresh token. Call this
+   * only after the user has accepted that risk. Without a quorum the risk persists afterwards: if
+   * another device refreshes before it has reconnected to this one, it replays the old token.
    *
-   * Doesn't wait for the new token. If the server is busy or unreachable, the request is retried
-   * with backoff.
+   * Doesn't wait for the new token. If the authorization server is busy or unreachable, the request
+   * is retried with backoff.
    *
    * @param options.preview only reports the risk.
-   * @returns the risk. `safe`: none. `risky`: the login may be lost, with the reason and the member
-   *   that may have used the token. `hopeless`: there is no login left to refresh.
+   * @returns the risk. `safe`: there is none. `risky`: the grant may be revoked; the result gives
+   *   the reason, and the member that may have used the token. `hopeless`: there is no login left
+   *   to refresh.
    */
   takeOver(options?: { readonly preview?: boolean | undefined }): Promise<TakeOverPreview>
   /**
-   * Continues from this device after too many others were lost for good. The member restarts at
-   * once and keeps the login. But if a lost device starts again while this one is closed, it can
-   * end the login everywhere. To prevent that, keep this device open, or have the user log in again
-   * (`newLogin`).
+   * Continues from this member after a permanent loss of quorum. The member restarts immediately
+   * and keeps the login. If a lost device comes back while this one is closed, it can replay a
+   * refresh token and get the grant revoked. To prevent that, keep this member running, or have the
+   * user log in again (`newLogin`).
    *
-   * @returns what a recovery means. Nothing is done unless its type is `possible`.
+   * @returns the consequences of the recovery. Nothing is changed unless the type is `possible`.
    * @throws QuorateError `NOT_A_MEMBER` (refused).
    */
   recover(options?: RecoverOptions): Promise<RecoverPreview>
   /**
-   * Makes this device a witness: it votes and passes on encrypted tokens, but can no longer open
-   * them. This suits an always-on machine beside two other devices, because then only one of the
-   * two has to be on. It can't be undone. Does nothing if this device is a witness already.
+   * Permanently turns this member into a witness, which votes and relays but can't decrypt tokens.
+   * With an always-on witness, either of two other devices can refresh while the other is off. Does
+   * nothing if this member is already a witness.
    *
    * @throws QuorateError `HOLDS_TURN`, `DECLINED` (refused) if no other device could refresh;
    *   `NO_QUORUM`.
    */
   becomeWitness(): Promise<void>
   /**
-   * From now on the devices that refresh vouch for all devices and their keys, so that a dishonest
-   * witness can't add a key of its own. This can't be undone, and quorate 0.1.0 can no longer use
-   * this login on any device. Does nothing if it was done before.
+   * Hardens the cluster. From then on, full members sign the list of members and their keys, so
+   * that a malicious witness can't add its own key. This can't be undone, and locks out quorate
+   * 0.1.0 on every device. Does nothing if the cluster is already hardened.
    *
-   * @param options.preview only finds out whether it is possible.
-   * @throws QuorateError `UPDATE_NEEDED` (retryable), naming the devices that are too old;
-   *   `DECLINED` (refused) on a device that may not hold the login; `NO_QUORUM`.
+   * @param options.preview only checks whether hardening is possible.
+   * @throws QuorateError `UPDATE_NEEDED` (retryable), which lists the outdated devices; `DECLINED`
+   *   (refused) if this isn't a full member; `NO_QUORUM`.
    */
   harden(options?: { readonly preview?: boolean | undefined }): Promise<void>
   /**
-   * Makes a ticket for one device, and admits the device that brings it to `joinCluster`.
+   * Creates a single-use ticket, and admits the device that passes it to `joinCluster`.
    *
-   * @throws QuorateError `INVALID_OPTIONS`; `PAIRING_LOCKED` (refused) for a code, after three
-   *   wrong ones; `DECLINED` (refused) on a device that may not hold the login.
+   * @throws QuorateError `INVALID_OPTIONS`; `PAIRING_LOCKED` (refused) if a code is requested after
+   *   three wrong guesses; `DECLINED` (refused) if this isn't a full member.
    */
   invite(options?: InviteOptions): Promise<OpenInvitation>
   /**
-   * Makes a ticket that another process serves: the one that hosts this profile and keeps running.
-   * This session can then close before the device joins.
+   * Creates a ticket that the profile's long-running primary process serves, so that this session
+   * can close before the device joins.
    *
    * @returns the ticket, or null if there is no such process.
    */
   leaveTicket(expiresInMs: number): Promise<string | null>
   /**
-   * Admits another profile. It first learns from the cluster and may vote later. On that device,
-   * `describe()` of `prepareJoin` returns the `newcomer`.
+   * Admits another profile as a learner, which may be promoted to voter later. To get `newcomer`,
+   * call `prepareJoin` and then `describe()` on the new device.
    *
-   * @returns what {@link Joining.complete} needs on the new device. Give it to no other device.
-   * @throws QuorateError `NO_QUORUM`; `DECLINED` (refused) if there is no room, or as with
+   * @returns the data to pass to {@link Joining.complete} on the new device. Don't give it to any
+   *   other device.
+   * @throws QuorateError `NO_QUORUM`; `DECLINED` (refused) if the cluster is full, or as with
    *   `invite`.
    */
   admitMember(newcomer: Newcomer): Promise<Uint8Array>
   /**
-   * Takes this profile out of its cluster for good. The other devices continue without it, and it
-   * has no token any more.
+   * Permanently removes this member from its cluster. The other members continue, and this one no
+   * longer has a token.
    *
-   * @throws QuorateError `HOLDS_TURN` (refused) while it may be refreshing; `LAST_VOTER` (refused)
-   *   if no other device can take its place; `NO_QUORUM`.
+   * @throws QuorateError `HOLDS_TURN` (refused) while it holds the refresh lock; `LAST_VOTER`
+   *   (refused) if no other member can replace it; `NO_QUORUM`.
    */
   leave(): Promise<void>
   /**
-   * Removes a member from the cluster. The remaining members change their keys and refresh, so that
-   * the removed one has no copy of the new tokens.
+   * Removes a member from the cluster. The remaining members rotate their keys and refresh, so that
+   * the removed member has no copy of the new tokens.
    *
    * @throws QuorateError `NOT_A_MEMBER` (usage), `HOLDS_TURN` (refused), `DECLINED` (refused) as
    *   with `invite`; `NO_QUORUM`.
    */
   removeMember(id: string, options?: RemovalOptions): Promise<Removal>
   /**
-   * Prepares for the machine's sleep. Waits for the answer to a refresh in progress, which would
-   * otherwise be lost, starts no new one, and leaves decisions to a member that stays awake.
-   * Resolves within 5 s and never rejects. On Linux systems with logind quorate notices the sleep
-   * by itself. On other systems call it from the application's power events:
+   * Prepares for system sleep. Waits for the response to a refresh in progress, which would
+   * otherwise be lost, starts no new refresh, and hands this member's vote to one that stays awake.
+   * Resolves within 5 s and never rejects. On Linux with logind, quorate detects sleep
+   * automatically. On other systems, call this from the application's power events.
    *
    * @example Electron's main process
    * ```ts
@@ -286,15 +291,15 @@ export interface Session {
    */
   suspend(): Promise<void>
   /**
-   * The machine woke up, or didn't fall asleep after all. Without this call the member notices by
-   * its clocks, a few seconds later.
+   * Reports that the machine has woken up, or that the sleep was cancelled. Without this call, the
+   * member detects that from its clocks a few seconds later.
    */
   resume(): void
   /**
-   * Closes the session and releases the profile. The answer to a refresh in progress isn't lost: a
-   * separate process, the courier, waits for it and saves it. If this process is the main process
-   * of a container, the courier would end with it, so `close` waits for the answer itself, for 120
-   * s at most.
+   * Closes the session and releases the profile. The response to a refresh in progress isn't lost,
+   * because the refresh worker receives and journals it. If this is the main process of a
+   * container, the worker would be killed with it, so `close` waits for the response itself, for up
+   * to 120 s.
    */
   close(): Promise<void>
 }

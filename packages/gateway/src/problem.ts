@@ -8,16 +8,16 @@ import { forCommand } from "./command-words.ts"
 
 /** The codes that only the gateway has. All others come from the library. */
 export type GatewayCode =
-  | "UNAUTHORIZED" // the secret is missing or wrong
-  | "FOREIGN_HOST" // the gateway was called by another name: `--allow-host`
-  | "FOREIGN_ORIGIN" // a web page that is not allowed: `--allow-origin`
-  | "FOREIGN_ACCOUNT" // the client's secret does not open this account
-  | "NOT_FOUND" // there is no such path
-  | "INVALID_REQUEST" // the query, header or body is wrong
-  | "BODY_TOO_LARGE" // the body is longer than the gateway allows
-  | "TOO_MANY_REQUESTS" // one client has too many requests open
-  | "UPSTREAM_UNREACHABLE" // the API behind `--upstream` cannot be reached
-  | "UPSTREAM_TIMEOUT" // the API behind `--upstream` did not answer in time
+  | "UNAUTHORIZED" // The secret is missing or wrong.
+  | "FOREIGN_HOST" // The request's host name isn't allowed. See `--allow-host`.
+  | "FOREIGN_ORIGIN" // The web page's origin isn't allowed. See `--allow-origin`.
+  | "FOREIGN_ACCOUNT" // The client's secret gives no access to this account.
+  | "NOT_FOUND" // There is no such path.
+  | "INVALID_REQUEST" // The query, a header or the body is invalid.
+  | "BODY_TOO_LARGE" // The body exceeds the gateway's size limit.
+  | "TOO_MANY_REQUESTS" // The client has too many open requests.
+  | "UPSTREAM_UNREACHABLE" // The API behind `--upstream` is unreachable.
+  | "UPSTREAM_TIMEOUT" // The API behind `--upstream` didn't respond in time.
 
 export interface Problem {
   readonly status: number

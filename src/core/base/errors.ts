@@ -1,10 +1,10 @@
 /**
- * The errors that applications meet: their codes, and what each kind asks of the caller. Messages
- * may change in any release. The expected results of a refresh are values and not errors
+ * The errors that applications receive, with their codes and kinds. Messages may change in any
+ * release. The expected outcomes of a refresh are values, not errors
  * (`core/oauth/answers/outcome.ts`).
  */
 
-/** What the caller should do. The command has one exit code for each kind. */
+/** What the caller should do about an error. The CLI has one exit code for each kind. */
 export type ErrorKind =
   /** Fix the call or the configuration (exit code 2). */
   | "usage"
@@ -12,62 +12,62 @@ export type ErrorKind =
   | "login"
   /** Nothing is lost; try again later (4). */
   | "retryable"
-  /** The store, the key or the folder can't be used (5). */
+  /** The store, the key or the directory is unusable (5). */
   | "store"
   /**
-   * The user, a device or the provider refused: not a member, an invalid ticket, a client that the
-   * server rejects (6).
+   * The user, a member or the authorization server rejected the request, for example because of an
+   * invalid ticket or an unknown client (6).
    */
   | "refused"
-  /** A defect of this library (1). */
+  /** A bug in quorate (1). */
   | "internal"
 
 /**
- * Codes stay the same in all releases, so match on them and never on messages.
+ * Codes are stable across releases, so match on them and never on messages.
  * docs/reference/errors.md explains each.
  */
 export type ErrorCode =
-  | "USAGE" // The command or call can't be understood.
-  | "INVALID_OPTIONS" // Options are wrong. The message names each.
-  | "PROVIDER_MISMATCH" // The profile or cluster belongs to another server or client. Use the same settings, or another profile.
-  | "ALREADY_INITIALIZED" // The profile was set up with other settings, or has a cluster already.
+  | "USAGE" // The command or call is invalid.
+  | "INVALID_OPTIONS" // One or more options are invalid. The message lists them.
+  | "PROVIDER_MISMATCH" // The profile or cluster belongs to a different authorization server or client. Use the same settings, or another profile.
+  | "ALREADY_INITIALIZED" // The profile was created with different settings, or already belongs to a cluster.
   | "NOT_INITIALIZED" // There is no profile yet. Pass `provider`, or join with a ticket (`quorate init`, `quorate join`).
   | "LOGIN_REQUIRED" // The user has to log in. The hint says why.
-  | "NO_VALID_TOKEN" // There is no valid token, and none can be fetched now. The message says why. With `cached-only` no attempt was made.
+  | "NO_VALID_TOKEN" // There is no valid token, and none can be obtained now. The message says why. With `cached-only`, no refresh was attempted.
   | "NO_ID_TOKEN" // The login has no valid ID token. Log in again, with `openid` in the scope.
-  | "TARGET_UNKNOWN" // The login wasn't made for that API or scope. Log in again, and name it in `targets`.
-  | "TARGET_REFUSED" // The server gives no token for that API or scope. The login itself is unaffected.
+  | "TARGET_UNKNOWN" // That API or scope isn't a target of the login. Log in again, and list it in `targets`.
+  | "TARGET_REFUSED" // The authorization server won't issue a token for that API or scope. The login itself is unaffected.
   | "PENDING_REFRESH" // `peekToken`: a refresh is in progress.
-  | "TIMEOUT" // There was no answer in time, or the next attempt begins too late for the caller.
-  | "NO_QUORUM" // Too few devices can be reached to decide who refreshes. Open quorate on another device, then try again. No login is needed.
-  | "HOST_BUSY" // The process that runs the profile has another version or too much to do, or this command needs a profile that no program uses.
-  | "RESTART_NEEDED" // quorate was updated while this program ran. Restart the program.
+  | "TIMEOUT" // The operation timed out, or the next retry is due after the caller's deadline.
+  | "NO_QUORUM" // A majority of the voters is unreachable. Start quorate on another device, then try again. No new login is needed.
+  | "HOST_BUSY" // The profile's primary process runs another version or is overloaded, or this command needs a profile that isn't in use.
+  | "RESTART_NEEDED" // quorate was updated while this application was running. Restart the application.
   | "CLOSED" // The session or file was closed.
-  | "STORE_UNUSABLE" // The directory or a file can't be used: it is damaged, belongs to another user, is open to others, or is on other machines too.
-  | "STORE_FULL" // The disk is full. quorate goes on by itself when there is room.
-  | "STORE_FOREIGN" // A file there isn't quorate's. It was not changed.
-  | "STORE_FENCED" // Another process has taken the profile over.
-  | "STORE_UNREACHABLE" // The store of a fleet doesn't answer. quorate goes on by itself when it does.
-  | "OUTDATED" // The other devices use a newer quorate. Update this one.
-  | "UPDATE_NEEDED" // A device needs a newer quorate for this. The message names it.
-  | "KEY_UNUSABLE" // The profile's key is missing, wrong or open to others.
-  | "KEYCHAIN_LOCKED" // The keychain is locked, or didn't answer within 2 minutes (3 s without a display).
-  | "KEYCHAIN_UNAVAILABLE" // There is no keychain here, it doesn't have the key, or another application keeps it. Services need `quorate init --key file`.
-  | "NOT_A_MEMBER" // This device was removed, or there is no device of that name.
-  | "HOLDS_TURN" // That device may be refreshing right now. Try again in a moment.
-  | "LAST_VOTER" // No other device could carry on.
-  | "CLIENT_REFUSED" // The server refuses the client or its request. The message says what it wants.
-  | "DECLINED" // The user said no, or this device may not do that.
-  | "BAD_TICKET" // The ticket or code is wrong, used or expired.
-  | "PAIRING_LOCKED" // Three codes were wrong. Wait ten minutes, or use a ticket.
-  | "DISCOVERY_FAILED" // The server's metadata can't be read. Check the issuer and the network.
-  | "LOGIN_FAILED" // The server refused the login, or the login was not finished.
-  | "NO_BROWSER" // `login` couldn't open a browser, and nothing showed the address. Pass `progress`.
-  | "AWS_REFUSED" // AWS refuses the role. Check its ARN and whom it trusts.
-  | "AWS_UNAVAILABLE" // AWS STS doesn't answer.
-  | "CANNOT_LISTEN" // The address of the gateway or of a login's `redirectUri` is taken or not allowed.
-  | "GATEWAY_REFUSED" // The gateway doesn't accept the secret or the origin.
-  | "INTERNAL" // A defect of quorate. Please report it.
+  | "STORE_UNUSABLE" // The directory or a file is damaged, owned by another user, accessible to others, or shared with other machines.
+  | "STORE_FULL" // The disk is full. quorate resumes automatically when there is space.
+  | "STORE_FOREIGN" // A file in the directory doesn't belong to quorate. It was not changed.
+  | "STORE_FENCED" // Another process has taken over the profile.
+  | "STORE_UNREACHABLE" // The fleet's store is unreachable. quorate resumes automatically when it is back.
+  | "OUTDATED" // The other members run a newer version of quorate. Update this one.
+  | "UPDATE_NEEDED" // This operation needs a newer version of quorate on a device. The message says which.
+  | "KEY_UNUSABLE" // The profile's key is missing, wrong, or accessible to other users.
+  | "KEYCHAIN_LOCKED" // The keychain is locked, or didn't respond within 2 minutes (3 s without a display).
+  | "KEYCHAIN_UNAVAILABLE" // There is no keychain, the key isn't in it, or another application holds the key. Services need `quorate init --key file`.
+  | "NOT_A_MEMBER" // This device was removed, or there is no member with that name.
+  | "HOLDS_TURN" // That member holds the refresh lock, and may be refreshing. Try again in a moment.
+  | "LAST_VOTER" // No other member could take over as voter.
+  | "CLIENT_REFUSED" // The authorization server rejects the client or its request. The message has the details.
+  | "DECLINED" // The user declined, or this member isn't permitted to do that.
+  | "BAD_TICKET" // The ticket or code is wrong, already used, or expired.
+  | "PAIRING_LOCKED" // Pairing is locked after three wrong codes. Wait ten minutes, or use a ticket.
+  | "DISCOVERY_FAILED" // The authorization server's metadata can't be read. Check the issuer and the network.
+  | "LOGIN_FAILED" // The authorization server rejected the login, or the user didn't complete it.
+  | "NO_BROWSER" // `login` couldn't open a browser, and had no way to show the URL. Pass `progress`.
+  | "AWS_REFUSED" // AWS rejected the request to assume the role. Check the role's ARN and trust policy.
+  | "AWS_UNAVAILABLE" // AWS STS is unreachable.
+  | "CANNOT_LISTEN" // The address of the gateway or of a login's `redirectUri` is in use or not permitted.
+  | "GATEWAY_REFUSED" // The gateway rejected the secret or the origin.
+  | "INTERNAL" // A bug in quorate. Please report it.
 
 const BRAND: unique symbol = Symbol.for("quorate.error")
 
@@ -79,15 +79,15 @@ export interface QuorateErrorOptions extends ErrorOptions {
 }
 
 /**
- * The class of all errors that applications get from this package. Messages name members, files and
- * fields, never a token.
+ * The class of all errors that this package throws to applications. Messages may mention members,
+ * files and fields, but never a token.
  */
 export class QuorateError extends Error {
   override readonly name: string = "QuorateError"
   readonly code: ErrorCode
   readonly kind: ErrorKind
   readonly hint: string | undefined
-  /** Why no token could be had, as in `status().cause`, for example `no_quorum` or `logged_out`. */
+  /** Why no token was available, as in `status().cause`: for example, `no_quorum`. */
   declare readonly statusCause?: string
 
   constructor(
@@ -125,7 +125,7 @@ export const retryableError: MakeError = errorOfKind("retryable")
 export const storeError: MakeError = errorOfKind("store")
 export const refusedError: MakeError = errorOfKind("refused")
 
-/** True for a {@link QuorateError}, even if another copy of this package has made it. */
+/** True for a {@link QuorateError}, even one from another copy of this package. */
 export function isQuorateError(error: unknown): error is QuorateError {
   return error instanceof Error && Object.hasOwn(error, BRAND)
 }

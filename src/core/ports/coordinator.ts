@@ -144,35 +144,35 @@ export interface MemberStatus {
   /** The newest generation that this device has reported. Null if it hasn't reported any. */
   readonly generation: Generation | null
   /**
-   * When this device was last heard from, in ms since 1970. Exact to the hour if that was before
-   * this run. Null if unknown.
+   * When this member was last heard from, in ms since 1970. Accurate only to the hour if that was
+   * before the local member started. Null if unknown.
    */
   readonly lastSeen: number | null
   readonly self: boolean
   /**
-   * The member that admitted it. Absent if it founded the cluster, or if that was too long ago for
-   * the log to say.
+   * The member that admitted this one. Absent if this one founded the cluster, or if the log no
+   * longer records its admission.
    */
   readonly invitedBy?: MemberId | undefined
   /**
-   * The version of quorate that it runs, such as `0.2.0`. Absent if it hasn't connected in this
-   * run.
+   * The version of quorate that this member runs, such as `0.2.0`. Absent if it hasn't connected
+   * since the local member started.
    */
   readonly release?: string | undefined
   /**
-   * True if an older quorate used the profile on that device within 30 days, for example a command
-   * beside a newer application. `harden` locks it out. Absent if none is known.
+   * True if an older version of quorate has used this member's profile in the last 30 days, for
+   * example an old CLI next to a newer application. `harden` locks it out. Absent if none is known.
    */
   readonly olderProgram?: boolean | undefined
   /**
-   * The only other member that this member knows, because it was away when the rest joined. If that
-   * other member goes away first, this member may not find the rest again. Absent if this member
-   * knows more than one.
+   * The only peer that this member knows, because it was offline when the others joined. If that
+   * peer disappears, this member may be unable to find the others. Absent if it knows more than
+   * one.
    */
   readonly knowsOnly?: MemberId | undefined
   /**
-   * Why the device that shows this status refused the last connection of this member, for example
-   * `wrong_version` or `wrong_genesis`. Absent if it didn't, or if the member has connected since.
+   * Why the local member rejected this member's last connection, for example `wrong_version` or
+   * `wrong_genesis`. Absent if it wasn't rejected, or has connected since.
    */
   readonly turnedAway?: string | undefined
   /**
@@ -181,29 +181,30 @@ export interface MemberStatus {
    */
   readonly noRoute?: boolean | undefined
   /**
-   * True if the device's profile was restored from a backup. The device must be admitted again.
-   * Absent if it wasn't.
+   * True if this member's profile was restored from a backup, so that it must be admitted again.
+   * Absent otherwise.
    */
   readonly isRestored?: boolean | undefined
 }
 
 /** What happens if this device closes now. */
 export interface IfClosed extends Omit<Outlook, "cause"> {
-  /** Why no device would carry on, as an `OutlookCause`. Null if some would. */
+  /** Why no other member could continue, as an `OutlookCause`. Null if one could. */
   readonly cause: string | null
   /**
-   * If no device can carry on yet, from when one can, in ms since 1970. Null if unknown, or if some
-   * device can.
+   * If no other member can continue yet, the time from which one can, in ms since 1970. Null if
+   * that is unknown, or if one already can.
    */
   readonly from: number | null
 }
 
 /**
- * `stage` is what the user should know, and `cause` is the reason. `epoch` counts the logins, and
- * `generation` the refreshes of one login. Devices are named by their id.
+ * The state of a login and its cluster. `stage` summarises it for the user, and `cause` gives the
+ * reason. `epoch` identifies the login, and `generation` the token pair within it. Members are
+ * referred to by ID.
  */
 export interface ClusterStatus {
-  /** The name of the account, such as an email address. Absent if the server didn't say. */
+  /** The account name, such as an email address. Absent if the server didn't provide one. */
   readonly account?: string | undefined
   /**
    * The issuer, or the token endpoint if no issuer is set. Absent if neither is set or this isn't a
@@ -212,7 +213,7 @@ export interface ClusterStatus {
   readonly server?: string | undefined
   readonly stage: Stage
   readonly cause: StageCause
-  /** Since when the login has been in this stage, in ms since 1970. */
+  /** When the login entered this stage, in ms since 1970. */
   readonly since: number
   /**
    * When the next attempt to get a token starts, in ms since 1970. Null if none is needed or one is
@@ -223,41 +224,42 @@ export interface ClusterStatus {
   readonly epoch: Epoch
   readonly expiresAt: number | null
   /**
-   * Until when the login works, in ms since 1970, if this device can get no new token at present.
-   * Absent if the token will be renewed, or has ended.
+   * When the access token expires, in ms since 1970, if this member currently can't get a new one.
+   * Absent if the token will be refreshed, or has already expired.
    */
   readonly stopsAt?: number | undefined
   /**
-   * Set if this device's files were moved or restored from a backup, and no other device has said
-   * whether they are up to date: when their newest token was issued, in ms since 1970. Ask the user
-   * whether the login was used after that. If not, call `takeOver()`. Otherwise open another
-   * device, or log in.
+   * Set if this profile was moved or restored from a backup, and no other member has confirmed that
+   * it is up to date. The value is when its newest token was issued, in ms since 1970. Ask the user
+   * whether the login was used after that time. If not, call `takeOver()`. Otherwise the user must
+   * open another device or log in.
    */
   readonly restoredFrom?: number | undefined
   /**
-   * True if another machine uses a copy of this device's disk. Only one of the two stays a member.
-   * The notice ends after a day, or when the next device joins.
+   * True if another machine uses a clone of this device's disk. Only one of the two remains a
+   * member. The flag is cleared after a day, or when the next device joins.
    */
   readonly copied?: boolean | undefined
   /**
-   * When the login ends according to the server, in ms since 1970. A refresh may extend it. During
-   * the last week each new token also causes a `status` event. Absent if the server didn't say.
+   * When the grant expires according to the authorization server, in ms since 1970. A refresh may
+   * extend it. During the final week, each new token also emits a `status` event. Absent if the
+   * server didn't say.
    */
   readonly loginEndsAt?: number | undefined
   /**
-   * Set if the user has ended a login and the server hasn't confirmed that, in ms since 1970: since
-   * when. quorate tries again for a week while there is no newer login. After that, only the user
-   * can end the old one, on the provider's page.
+   * Set while a requested revocation is unconfirmed: when it was requested, in ms since 1970.
+   * quorate retries for a week, unless there is a newer login. After that, the user has to revoke
+   * the old grant at the provider.
    */
   readonly unendedSince?: number | undefined
   /**
-   * Permissions that the login once had and that the server has removed at a refresh, separated by
-   * spaces. Absent if none are known.
+   * Scopes that the login used to have and that the authorization server dropped in a refresh,
+   * separated by spaces. Absent if none are known.
    */
   readonly lostScope?: string | undefined
   /**
-   * True if a majority of the voters can be reached. Without one, a device refreshes only where
-   * that is safe.
+   * True if a majority of the voters is reachable. Without a quorum, the member refreshes only as
+   * the `fallback` option allows.
    */
   readonly quorum: boolean
   /**
@@ -284,48 +286,48 @@ export interface ClusterStatus {
   readonly fallbackRefreshes?: number | undefined
   readonly leader: MemberId | null
   readonly leaderSeenAt: number | null
-  /** The member whose turn it is to refresh. */
+  /** The member that holds the refresh lock. */
   readonly holder: MemberId | null
   /**
-   * Since when the holder may have used the refresh token without getting an answer, in ms since
-   * 1970. Null if there is no such doubt.
+   * When the in-doubt refresh began, in ms since 1970: the holder may have used the refresh token
+   * without receiving a response. Null if no refresh is in doubt.
    */
   readonly inDoubtSince: number | null
-  /** Members that may hold a newer token than this cluster, while that isn't settled. */
+  /** Members that may hold a newer token than the committed one, until that is resolved. */
   readonly suspects: readonly MemberId[]
   /**
-   * Devices that this one doesn't know and that claim to belong to the cluster. They may have the
-   * login. Absent if there are none.
+   * Unknown peers that claim to be members of the cluster, and may have the login. Absent if there
+   * are none.
    */
   readonly callers?: readonly MemberId[] | undefined
   /**
-   * Members that described the cluster in an impossible way. This device no longer follows them.
+   * Members that reported an impossible state of the cluster. This member no longer follows them.
    * Absent if there are none.
    */
   readonly distrusted?: readonly MemberId[] | undefined
-  /** Members whose quorate is too old and should be updated. Absent if none are known. */
+  /** Members that run an outdated version of quorate. Absent if none are known. */
   readonly outdated?: readonly MemberId[] | undefined
-  /** True if members vouch for all devices and keys (`quorate harden`). Absent if they don't. */
+  /** True if the cluster is hardened (`quorate harden`). Absent otherwise. */
   readonly hardened?: boolean | undefined
   /**
-   * Members that haven't sent a key that resists quantum computers yet. While there are any, such a
-   * computer could one day read tokens that are recorded today. If the list is empty, all have sent
-   * one, and the next refresh ends the risk. Absent if there is no such risk, or if `hardened` is
-   * absent.
+   * Members that haven't published a post-quantum key yet. While there are any, tokens recorded
+   * today could later be decrypted with a quantum computer. An empty list means that all have
+   * published one, and the next refresh removes the risk. Absent if there is no such risk, or if
+   * the cluster isn't hardened.
    */
   readonly withoutHybridKey?: readonly MemberId[] | undefined
   /** Absent if there is no login, or if this device isn't a member of its cluster. */
   readonly ifClosed?: IfClosed | undefined
   /**
-   * If one of these devices disappears without warning (in a power failure, say), nothing can be
-   * refreshed until it is back. Absent if unknown.
+   * Members whose sudden loss, for example in a power failure, would block refreshes until they
+   * return. Absent if unknown.
    */
   readonly irreplaceable?: readonly MemberId[] | undefined
   readonly role: "leader" | "follower" | "candidate" | "learner"
   /**
-   * What sends this member's refresh requests: a separate process that survives its host, or the
-   * host itself. If the host itself dies during a request, it is unclear whether the token was
-   * used.
+   * What sends this member's refresh requests. `process`: the refresh worker, which outlives the
+   * primary process. `inline`: the primary process itself, so a crash during a request leaves the
+   * refresh in doubt.
    */
   readonly courier: "process" | "inline"
   /**
@@ -336,27 +338,27 @@ export interface ClusterStatus {
   readonly members: readonly MemberStatus[]
 }
 
-/** An attempt of this member to refresh has ended. */
+/** Emitted when a refresh attempt of this member has finished. */
 export interface AttemptEvent {
   readonly type: "attempt"
   /**
-   * `granted` means that the attempt brought a token. After `unspent` and `retry-later` nothing is
-   * lost. For the other outcomes, see the stage.
+   * `granted`: the attempt returned a token. `unspent`: the refresh token wasn't used.
+   * `retry-later`: the server asked for a delay. For the other outcomes, check the stage.
    */
   readonly outcome: Outcome["type"]
   /**
-   * A short identifier such as `invalid_grant` or `ECONNREFUSED`. Null if the attempt brought a
+   * A short identifier such as `invalid_grant` or `ECONNREFUSED`. Null if the attempt returned a
    * token.
    */
   readonly cause: CauseCode | null
   /** The epoch of the token that was to be replaced. */
   readonly epoch: Epoch
   readonly generation: Generation
-  /** Null if an earlier run of this member started the attempt and only its record is known. */
+  /** Null if the attempt began before this member restarted, and was read from the journal. */
   readonly durationMs: number | null
   /**
-   * How long this member waited for the other members to give it the turn. Null if it needed no
-   * turn or already had it.
+   * How long this member waited for the refresh lock. Null if it didn't need the lock or already
+   * held it.
    */
   readonly waitedMs: number | null
   /** True if the attempt was for the standby login. Absent for the shared login. */

@@ -41,16 +41,15 @@ export interface ClusterOptions {
    */
   readonly members?: string | undefined
   /**
-   * Lets members that can't reach each other connect through this one. This works only while this
-   * process hosts the member.
+   * Relays connections between members that can't reach each other. Applies only while this is the
+   * profile's primary process.
    *
    * @defaultValue true for a witness, otherwise false
    */
   readonly relay?: boolean | undefined
   /**
-   * Lets members in the same local network find each other by multicast DNS after their addresses
-   * have changed. What they send doesn't show others in the network which user, device or login it
-   * belongs to.
+   * Lets members on the same local network find each other with mDNS after their addresses have
+   * changed. The announcements don't reveal the user, device or login.
    *
    * @defaultValue false
    */
@@ -59,19 +58,19 @@ export interface ClusterOptions {
 
 export interface SessionOptions extends PersonOptions {
   /**
-   * The profile's directory, on a local disk. All processes that use this directory share one
-   * login. If the directory is missing, it is made, and closed to other users.
+   * The profile's directory, on a local disk. All processes that open it share one login. If it
+   * doesn't exist, it is created, accessible only to this user.
    */
   readonly profile: string
   /**
-   * The authorization server and the client. Required for a new profile. Later you can leave it
-   * out, or give the same again.
+   * The authorization server and the client. Required for a new profile. Afterwards, omit it or
+   * pass the same settings.
    */
   readonly provider?: ProviderOptions | undefined
   readonly cluster?: ClusterOptions | undefined
   /**
-   * What to do if the server's answer to a refresh was lost, sending again could end the login, and
-   * the access token is about to expire. `resend` sends the refresh token once more. `ask` leaves
+   * What to do when the response to a refresh was lost, the access token is about to expire, and
+   * resending could get the grant revoked. `resend` sends the refresh token once more. `ask` leaves
    * the decision to the user.
    *
    * @defaultValue "resend"
@@ -90,22 +89,22 @@ export interface SessionOptions extends PersonOptions {
    */
   readonly fallback?: "proof" | "eager" | "never" | undefined
   /**
-   * How long to keep an unused login alive, in ms. Until then the refresh token is renewed before
-   * it expires. 0 means that only a login in use is kept alive.
+   * How long to keep an unused login alive, in ms. During that time, it is refreshed before its
+   * refresh token expires. With 0, only a login in use is kept alive.
    *
    * @defaultValue 30 days
    */
   readonly idleLimitMs?: number | undefined
   /**
-   * Where to keep the key of a new profile. `keychain`: only in the system's keychain. `file`: in a
-   * file in the profile, which only this user can read. `helper:/absolute/path`: with this program,
-   * which works like Docker's credential helpers (`docker-credential-pass`, for instance). It is
-   * started with `get` or `store`, and gets only a few environment variables, such as `HOME` and
-   * `PATH`. It must answer within 30 s, or 2 minutes if it can ask the user. A {@link KeyHolder}:
-   * by the application itself.
+   * Where to store the key of a new profile. `keychain`: only in the system keychain. `file`: in a
+   * file in the profile, which only this user can read. A {@link KeyHolder}: the application stores
+   * it. `helper:/absolute/path`: in a program that implements Docker's credential helper protocol,
+   * such as `docker-credential-pass`. The helper is run with `get` or `store` and only a few
+   * environment variables, such as `HOME` and `PATH`. It must respond within 30 s, or 2 minutes if
+   * it can prompt the user.
    *
-   * An existing profile keeps its key where it is. If this option names another place, the profile
-   * isn't opened.
+   * The key of an existing profile is never moved. If this option specifies a different location,
+   * the profile isn't opened.
    *
    * @defaultValue the keychain, or a file on a machine that has no keychain
    */
@@ -117,9 +116,9 @@ export interface SessionOptions extends PersonOptions {
    */
   readonly name?: string | undefined
   /**
-   * Called with a line of text for each event, to help with support. A line contains the time, the
-   * level, the process, the event and its reason, but never a secret. With the variable QUORATE_LOG
-   * (`info` or `debug`), the same lines are written to stderr.
+   * Called with a log line for each event. A line contains the time, the level, the process, the
+   * event and its cause, but never a secret. Setting QUORATE_LOG to `info` or `debug` writes the
+   * same lines to stderr.
    *
    * @defaultValue none
    */
