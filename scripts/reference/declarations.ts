@@ -146,10 +146,13 @@ function oneLine(text: string): string {
  */
 export function withTypesSpelledOut({ file, signature }: Member): string {
   const short = /^export type \w+ = ((?:[\w"]|`\w).*)\n$/
-  return signature.replaceAll(/(?<=[:|] |readonly )[A-Z]\w+(?=$| \||\[\])/g, (name) => {
+  return signature.replaceAll(/(?<=[:|] |readonly )[A-Z]\w+(?=$| \||\[\])/g, (name, at: number) => {
     const [found] = findDeclarations(name, file)
     const [, type = ""] = short.exec(found?.text ?? "") ?? []
     if (found === undefined || type === "" || /[<(]|(?<!\$)\{/.test(type)) return name
-    return withTypesSpelledOut({ file: found.file, signature: `: ${type}`, comment: "" }).slice(2)
+    const member = { file: found.file, signature: `: ${type}`, comment: "" }
+    const spelledOut = withTypesSpelledOut(member).slice(2)
+    const isElement = signature.startsWith("[]", at + name.length)
+    return isElement && spelledOut.includes(" | ") ? `(${spelledOut})` : spelledOut
   })
 }
