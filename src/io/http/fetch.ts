@@ -49,10 +49,10 @@ export function isBound(token: TokenToSend): boolean {
 }
 
 /**
- * Returns the headers that authorize one request: `authorization`, and `dpop` if the token is bound
- * to a key. Call this again for each request, because a proof is valid only once.
+ * Returns the headers that authorize one request: `authorization`, and `dpop` if the token is
+ * sender-constrained. Call this for each request, because a DPoP proof is valid only once.
  *
- * @param answer this server's answer to the same request, if it refused the proof. It names the
+ * @param answer the API's response to the same request, if it rejected the proof. It contains the
  *   nonce to use.
  */
 export function requestHeaders(

@@ -16,8 +16,8 @@ import type { ClientAuthentication, ProviderSettings } from "../../../core/oauth
 import { SETTING_DEFAULTS, settingsOf } from "./settings.ts"
 
 /**
- * The authorization server and the client. Required for a new cluster. Later it must be the same as
- * in the cluster.
+ * The authorization server and the client. Required for a new cluster. Afterwards it must match the
+ * cluster's settings.
  */
 export interface ProviderOptions {
   /**
@@ -25,21 +25,21 @@ export interface ProviderOptions {
    * only on loopback.
    */
   readonly issuer?: string | undefined
-  /** The URL for refreshes, if the server doesn't publish its metadata. */
+  /** The token endpoint, for a server that doesn't publish metadata. */
   readonly tokenEndpoint?: string | undefined
   /**
-   * The URL of the login page. This and the next two options replace the URLs in the server's
-   * metadata, for logins and logouts on this device.
+   * The authorization endpoint. This option and the next two override the server's metadata, for
+   * logins and logouts on this device only.
    */
   readonly authorizationEndpoint?: string | undefined
-  /** The URL at which the server gives out codes for a login on another device (RFC 8628). */
+  /** The device authorization endpoint (RFC 8628). */
   readonly deviceEndpoint?: string | undefined
-  /** The URL at which the server ends logins (RFC 7009). */
+  /** The token revocation endpoint (RFC 7009). */
   readonly revocationEndpoint?: string | undefined
   readonly clientId: string
   /**
-   * The secret, if the client has one. All devices share it, encrypted like a refresh token. So if
-   * it changes at the provider, you only have to set it on one device.
+   * The client secret, if there is one. It is replicated to all devices, encrypted like a refresh
+   * token, so you only have to set a new one on one device.
    */
   readonly clientSecret?: string | undefined
   /**
@@ -48,7 +48,7 @@ export interface ProviderOptions {
    * @defaultValue `client_secret_basic` (RFC 6749 §2.3.1) if there is a secret, otherwise `none`
    */
   readonly clientAuthentication?: ClientAuthentication | undefined
-  /** The scopes to ask for, separated by spaces. @defaultValue the server's default */
+  /** The scopes to request, separated by spaces. @defaultValue the server's default */
   readonly scope?: string | undefined
   /**
    * What the server does if a refresh token is used twice: `strict`, `reject`, `multi-use`,
