@@ -40,7 +40,7 @@ const EN = {
   "state.frozen": "frozen",
   "state.cut": "partitioned",
   "state.asleep": "asleep",
-  "state.standby": "local fallback",
+  "state.standby": "fallback",
   "do.ask": "Refresh",
   "do.cut": "Partition",
   "do.freeze": "Freeze",
