@@ -78,6 +78,11 @@ export class AccountServices {
     return this.#ownService.session.status().members.some(({ self }) => !self)
   }
 
+  /** Returns the service of the gateway's own account, or null if the permit is for another. */
+  ownFor({ account }: Permit<"use">): AccountService | null {
+    return this.#accounts === null || account === this.#accounts.own ? this.#ownService : null
+  }
+
   /**
    * Returns the account's service. It stays open until `request` has closed, and for a while after
    * that.

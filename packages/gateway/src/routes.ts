@@ -28,6 +28,7 @@ import {
   type Permit,
 } from "./access.ts"
 import { tellOtherDevices } from "./adopted.ts"
+import { writeToken } from "./cached-token.ts"
 import type { Right } from "./clients.ts"
 import { PROOF_PATH, proofFor, type Successors } from "./gateway-proof.ts"
 import { Dashboard } from "./dashboard/server.ts"
@@ -414,14 +415,10 @@ async function nextToken(
 
 /**
  * Checks the secret again, because it may have been revoked while the request waited for the token.
- * Writes to Node's response directly, because the web stream inside a `Response` costs more than
- * the rest of the request.
  */
 function answerToken(asked: RouteContext, current: Token, { tokens }: Source): Response {
   if (!asked.get("permit").holds) return answerProblem(asked, NO_CLIENT)
-  const body = JSON.stringify(tokens.json(current))
-  const own = { etag: etagOf(current), "content-length": Buffer.byteLength(body) }
-  asked.env.outgoing.writeHead(200, { ...JSON_HEADERS, ...own }).end(body)
+  writeToken(asked.env.outgoing, current, tokens)
   return RESPONSE_ALREADY_SENT
 }
 

@@ -21,6 +21,7 @@ import { sessionMetrics } from "../../metrics/src/prometheus.ts"
 import type { Session } from "../../../src/session/types.ts"
 import { AccountServices, type AccountSource, serviceOf } from "./accounts.ts"
 import { type Guarded, opensWebSocket } from "./access.ts"
+import { answerFromCache } from "./cached-token.ts"
 import { requestCounter } from "./client-limits.ts"
 import { ClientFiles, type Clients } from "./clients.ts"
 import { limitConnections } from "./connections.ts"
@@ -31,7 +32,7 @@ import { Successors } from "./gateway-proof.ts"
 import { type ListenAddress, listenIn, refuseClearText, type Tls } from "./listen-address.ts"
 import { alsoListenAt } from "./other-ports.ts"
 import { Upstream, type UpstreamOptions } from "./proxy.ts"
-import { gatewayApp, type Health } from "./routes.ts"
+import { gatewayApp, type Health, type Parts } from "./routes.ts"
 import { serveSockets } from "./websockets.ts"
 
 export interface GatewayOptions {
@@ -118,7 +119,7 @@ export async function startGateway(session: Session, options: GatewayOptions): P
 
   const hasUpstream = options.upstream !== null
   const successors = new Successors()
-  const app = gatewayApp({
+  const listener = listenerOf({
     services,
     hasAccounts,
     hasUpstream,
@@ -129,7 +130,7 @@ export async function startGateway(session: Session, options: GatewayOptions): P
     dashboard,
     log: openLog(undefined),
   })
-  const server = serverOf(tls, getRequestListener(app.fetch, LISTENER))
+  const server = serverOf(tls, listener)
   // Requests to an API may take long. `proxy.ts` checks that they make progress.
   if (hasUpstream) server.requestTimeout = 0
   serveSockets(server, services, guarded, dashboard)
@@ -188,7 +189,17 @@ function healthOf(session: Session, isOfStore: boolean): Health & { readonly end
  */
 const LISTENER = { overrideGlobalObjects: false, autoCleanupIncoming: false } as const
 
-function serverOf(tls: Tls | null, listener: ReturnType<typeof getRequestListener>): Server {
+function listenerOf(parts: Parts): RequestListener {
+  const listener = getRequestListener(gatewayApp(parts).fetch, LISTENER)
+  const route: RequestListener = (incoming, outgoing) => void listener(incoming, outgoing)
+  // Only the router logs requests.
+  if (parts.log?.debug !== undefined) return route
+  return (incoming, outgoing) => {
+    if (!answerFromCache(incoming, outgoing, parts)) route(incoming, outgoing)
+  }
+}
+
+function serverOf(tls: Tls | null, onRequest: RequestListener): Server {
   const options: ServerOptions = {
     headersTimeout: HEADERS_MS,
     requestTimeout: REQUEST_MS,
@@ -197,7 +208,6 @@ function serverOf(tls: Tls | null, listener: ReturnType<typeof getRequestListene
     noDelay: true,
     shouldUpgradeCallback: ({ headers }) => opensWebSocket(headers),
   }
-  const onRequest = (...asked: Parameters<typeof listener>): void => void listener(...asked)
   const server =
     tls === null ? createServer(options, onRequest) : tlsServer(options, tls, onRequest)
   server.on("checkContinue", (request, response) => {

@@ -1,0 +1,59 @@
+/**
+ * Answers the most frequent request, `GET /v1/token` without parameters, while the token is valid.
+ * It skips the router, which is a large part of the cost of so small a request. The request is
+ * admitted like any other, and whatever needs a refusal or a wait is left to `routes.ts`.
+ */
+
+import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:http"
+
+import { attempt } from "../../../src/core/base/errors.ts"
+import { etagOf } from "../../../src/plugin/status.ts"
+import type { Token } from "../../../src/session/types.ts"
+import { admit, type Guarded, isProblem } from "./access.ts"
+import type { AccountServices } from "./accounts.ts"
+import type { Closing } from "./client-limits.ts"
+import { JSON_HEADERS } from "./problem.ts"
+import type { Tokens } from "./tokens.ts"
+
+/** Request headers that change the response. */
+const ROUTED_HEADERS = ["origin", "if-none-match", "quorate-rejected"]
+/** The client's limit applies, but a request that is passed on must not be counted twice. */
+const CLOSED_AT_ONCE: Closing = { once: (_, listener) => listener() }
+
+interface Parts {
+  readonly guarded: Guarded
+  readonly services: AccountServices
+}
+
+/** @returns false if nothing was written, and the router has to answer. */
+export function answerFromCache(
+  { headers, method, url }: IncomingMessage,
+  outgoing: ServerResponse,
+  parts: Parts,
+): boolean {
+  if (method !== "GET" || url !== "/v1/token") return false
+  if (ROUTED_HEADERS.some((name) => name in headers)) return false
+  // The router meets the same error, and turns it into a response.
+  const cached = attempt(() => cachedTokenFor(headers, parts))
+  if (cached === null) return false
+  writeToken(outgoing, cached.token, cached.tokens)
+  return true
+}
+
+function cachedTokenFor(
+  headers: IncomingHttpHeaders,
+  { guarded, services }: Parts,
+): { readonly token: Token; readonly tokens: Tokens } | null {
+  const permit = admit(headers, CLOSED_AT_ONCE, guarded, "use")
+  const service = isProblem(permit) ? null : services.ownFor(permit)
+  // Without a valid token, `peekToken` would start a refresh that `getToken` might hold back.
+  if (service === null || service.tokens.current === null) return null
+  return { token: service.session.peekToken(), tokens: service.tokens }
+}
+
+/** Writes to Node's response directly, because a `Response` would need a web stream for its body. */
+export function writeToken(outgoing: ServerResponse, token: Token, tokens: Tokens): void {
+  const body = JSON.stringify(tokens.json(token))
+  const own = { etag: etagOf(token), "content-length": Buffer.byteLength(body) }
+  outgoing.writeHead(200, { ...JSON_HEADERS, ...own }).end(body)
+}

@@ -1,0 +1,48 @@
+// `GET /v1/token` without parameters skips the router, and must be answered as if it hadn't.
+
+import { expect, test } from "vitest"
+
+import { passWith, revokeClient, secretOf } from "../src/clients.ts"
+import { raw, served } from "./gateways.ts"
+
+/** The default value, so that the request means the same but takes the router. */
+const ROUTED = "/v1/token?min_ttl=0"
+
+test("the cached token has the same headers and fields as from the router", async () => {
+  const { ask } = await served()
+  const read = async (path: string): Promise<unknown> => {
+    const response = await ask(path)
+    const headers = { ...Object.fromEntries(response.headers), date: "" }
+    const body = { ...((await response.json()) as object), expires_in: 0 }
+    return { status: response.status, headers, body }
+  }
+
+  expect(await read("/v1/token")).toEqual(await read(ROUTED))
+})
+
+test("the cached token is refused wherever the router refuses it", async () => {
+  const one = await served()
+  const secret = secretOf(one.clients, "editor")
+  const authorization = `Bearer ${secret}`
+  const statuses = (headers: Record<string, string>): Promise<unknown> =>
+    Promise.all(["/v1/token", ROUTED].map(async (path) => (await raw(one, path, headers)).status))
+
+  expect(await statuses({ authorization })).toEqual([200, 200])
+  expect(await statuses({})).toEqual([401, 401])
+  expect(await statuses({ authorization: `Bearer ${passWith(secret)}` })).toEqual([401, 401])
+  expect(await statuses({ authorization, host: "other.example" })).toEqual([403, 403])
+  expect(await statuses({ authorization, origin: "https://other.example" })).toEqual([403, 403])
+  expect(await statuses({ authorization, "sec-fetch-site": "cross-site" })).toEqual([403, 403])
+  revokeClient(one.clients, "editor")
+  await expect.poll(() => statuses({ authorization })).toEqual([401, 401])
+})
+
+test("the cached token follows a refresh and ends with a logout", async () => {
+  const { ask, session } = await served()
+
+  const { accessToken } = await session.getToken({ mode: "force" })
+  expect(await (await ask("/v1/token")).json()).toMatchObject({ access_token: accessToken })
+
+  await session.logout()
+  expect(await (await ask("/v1/token")).json()).toMatchObject({ error: { code: "LOGIN_REQUIRED" } })
+})
