@@ -86,6 +86,9 @@ test.each([
   ['{"accessToken":"a","refreshToken":"new","expiresIn":3600,"id":12345678901234567890}'],
   ["access_token=a&refresh_token=new&expires_in=3600"],
   ['{"data":{"access_token":"a","refresh_token":"new"}}'],
+  ['{"data":{"tokens":{"access_token":"a","refresh_token":"new"}}}'],
+  ['<b>Notice</b>: deprecated\n{"access_token":"a","refresh_token":"new"}'],
+  ['{"access_token":"a","refresh_token":"new"}\n<!-- 12 ms -->'],
   ['{"linked":{"refresh_token":"other"},"access_token":"a","refresh_token":"new"}'],
 ])("the response %s is kept unchanged, and leads to its token", async (body) => {
   const { once, sent } = client(() => new Response(body))

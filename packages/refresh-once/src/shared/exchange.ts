@@ -29,7 +29,10 @@ export async function exchange(
 ): Promise<KeptResponse> {
   const response = await sendRequest(request, fetch, options)
   const { body, error, status } = response
-  const issued = error ? salvagedToken(body) : tokenFields(body)["refreshtoken"]
+  const { accesstoken, refreshtoken } = tokenFields(body)
+  // Without an access token, the text may be an error that quotes the request.
+  const isUnparsed = !accesstoken && !refreshtoken && /access[_-]?token"/i.test(body)
+  const issued = error || isUnparsed ? salvagedToken(body) : refreshtoken
   const next = status < 300 && issued !== token && tokenOf(issued)
   return { ...response, kind, place, at: Date.now(), ...(next && { next }) }
 }

@@ -49,10 +49,13 @@ export function tokenFields(body: string): Fields {
   return found ?? {}
 }
 
-/** Returns the refresh token of a response that was cut off, if all of the token arrived. */
+/**
+ * Returns the refresh token of a response that is cut off, has other text around its JSON, or has
+ * several envelopes. A token of which only a part arrived is not returned.
+ */
 export function salvagedToken(body: string): unknown {
-  if (!isJson(body)) return tokenFields(body.replace(/[^&]*$/, ""))["refreshtoken"]
-  return parseJson([...body.matchAll(JSON_TOKEN)][0]?.[2] ?? "")
+  const quoted = [...body.matchAll(JSON_TOKEN)][0]?.[2]
+  return quoted ? parseJson(quoted) : tokenFields(body.replace(/[^&]*$/, ""))["refreshtoken"]
 }
 
 /** Replaces one refresh token in a body or a URL, and changes nothing else. */
