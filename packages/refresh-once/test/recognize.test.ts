@@ -1,6 +1,6 @@
 // The forms in which real services send refreshes, token responses and logouts.
 
-import { expect, test, vi } from "vitest"
+import { expect, onTestFinished, test, vi } from "vitest"
 
 import { logOut, settle } from "../src/shared/algorithm.ts"
 import { exchange } from "../src/shared/exchange.ts"
@@ -199,4 +199,15 @@ test("a caller may reuse its URL and its buffer right after the call", async () 
   await Promise.all(calls)
 
   expect(sent).toEqual([`${SERVER}/api?a a`, `${SERVER}/api?b b`])
+})
+
+test("in a page, a relative URL is resolved against `<base>`", async () => {
+  vi.stubGlobal("location", { href: `${SERVER}/app/orders/1` })
+  vi.stubGlobal("document", { baseURI: `${SERVER}/app/` })
+  onTestFinished(() => void vi.unstubAllGlobals())
+  const { once, sent } = client()
+
+  await once("auth/token", post(form()))
+
+  expect(sent).toEqual([`${SERVER}/app/auth/token ${form()}`])
 })

@@ -12,6 +12,12 @@ const OPTIONS = ["credentials", "mode", "redirect", "referrerPolicy"] as const
 
 type Input = Parameters<typeof fetch>[0]
 
+/** What a browser resolves a relative URL against. A worker has no document. */
+interface Page {
+  readonly document?: { readonly baseURI: string }
+  readonly location?: { readonly href: string }
+}
+
 export interface Call {
   /** What to pass on in place of the caller's `init`, whose stream may have been split. */
   readonly init: RequestInit | undefined
@@ -60,9 +66,10 @@ export function readCall(input: Input, init: RequestInit | undefined): Call {
     if (type !== null && !headers.has("content-type")) headers.set("content-type", type)
     // The body may get another token, of another length.
     headers.delete("content-length")
+    const { document, location } = globalThis as Page
     const options = OPTIONS.map((name) => [name, init?.[name] ?? given?.[name]] as const)
     return {
-      url: new URL(url, (globalThis as { location?: { href: string } }).location?.href).href,
+      url: new URL(url, document?.baseURI ?? location?.href).href,
       method,
       headers: [...headers],
       body,
