@@ -94,7 +94,11 @@ function prefixOf(object: JsonObject): string {
   const [name, other] = prefixedRefreshNames(object)
   if (name === undefined || other !== undefined) return ""
   if (plainNames.includes("refreshtoken") || plainNames.includes("accesstoken")) return ""
-  return plainName(name).slice(0, -"refreshtoken".length)
+  const prefix = plainName(name).slice(0, -"refreshtoken".length)
+  const hasAccess = (start: string): boolean =>
+    ACCESS_NAMES.some((access) => plainNames.includes(start + access))
+  // Beside a plain `token`, the prefixed refresh token belongs to another login.
+  return hasAccess("") && !hasAccess(prefix) ? "" : prefix
 }
 
 /**

@@ -67,6 +67,27 @@ test("a file with only a prefixed refresh token can be refreshed again", async (
   expect(sent).toEqual(["rt-old", "rt-new"])
 })
 
+test("the prefixed refresh token of another login is not sent", async () => {
+  const { file, options, sent } = saved('{"token": "at-old", "github_refresh_token": "rt-other"}')
+
+  expect(await refreshFile(file, options)).toMatchObject({ token: "at-old" })
+  await expect(refreshFile(file, { ...options, force: true })).rejects.toMatchObject({
+    code: "LOGIN_REQUIRED",
+  })
+  expect(sent).toEqual([])
+})
+
+test.each([
+  ["in two envelopes", '{"data":{"tokens":TOKENS}}'],
+  ["after a notice", "<b>Notice</b>: deprecated\nTOKENS"],
+])("a new refresh token %s replaces the spent one", async (_, body) => {
+  const { file, options } = saved(PLAIN)
+  const tokens = '{"access_token":"at-new","refresh_token":"rt-new"}'
+  const fetch = async (): Promise<Response> => new Response(body.replace("TOKENS", tokens))
+
+  expect(await refreshFile(file, { ...options, fetch })).toMatchObject({ refresh_token: "rt-new" })
+})
+
 test("whitespace around the refresh token is not sent", async () => {
   const { file, options, sent } = saved(PLAIN.replace("rt-old", " rt-old "))
 
