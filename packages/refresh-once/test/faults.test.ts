@@ -74,6 +74,33 @@ test.each(["fetch", "http"])(
   },
 )
 
+test.each(["fetch", "http", "its own fetch"])(
+  "a process that has used a token through %s, and asks again, gets another one",
+  async (way) => {
+    const { refresh, start } = await machine()
+    // Slack and many GraphQL APIs reject a token with the status 200.
+    const api = createServer((_, response) =>
+      response.writeHead(200, { connection: "close" }).end('{"error":"invalid_auth"}'),
+    )
+    await once(api.listen(0, "127.0.0.1"), "listening")
+    onTestFinished(() => void api.close())
+    const url = `http://127.0.0.1:${(api.address() as AddressInfo).port}`
+    const program = await start({}, way === "its own fetch" ? ownFetch() : undefined)
+    const use = async (token: unknown): Promise<unknown> => {
+      const headers = { Authorization: `Bearer ${String(token)}` }
+      if (way !== "http") return (way === "fetch" ? fetch : program)(url, { headers })
+      return new Promise((resolve) => get(url, { headers }, (answer) => resolve(answer.resume())))
+    }
+    const { access_token } = await refresh(program)
+
+    await use(access_token)
+    await use("the token of a stale caller")
+    expect(await refresh(program)).toMatchObject({ access_token })
+    await use(access_token)
+    expect((await refresh(program))["access_token"]).not.toBe(access_token)
+  },
+)
+
 test("a failure from the time when the clock was ahead is not shared", async () => {
   const { refresh, start } = await machine()
   const own = ownFetch().mockResolvedValueOnce(Response.json({}, { status: 503 }))

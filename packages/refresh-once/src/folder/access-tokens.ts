@@ -1,8 +1,9 @@
-/** What this process knows about access tokens: when it got them, and which an API has rejected. */
+/** What this process knows about access tokens: when it got them, and how APIs responded. */
 
 import channels from "node:diagnostics_channel"
 import type { ClientRequest, IncomingMessage } from "node:http"
 
+import { attempt } from "../../../../src/core/base/errors.ts"
 import { tokenFields, tokenOf } from "../shared/fields.ts"
 import { bearerToken } from "../shared/recognize.ts"
 import type { KeptResponse } from "../shared/types.ts"
@@ -18,6 +19,12 @@ const REMEMBERED_MAX = 1_000
 /** The keys are record names, and the values are epoch ms. */
 const returned = new Map<string, number>()
 const rejected = new Map<string, number>()
+let lastReturnedAt = 0
+/**
+ * The record name of the token that an API responded to last. If the process asks again after that,
+ * the API may have rejected it with a status other than 401. A stale caller has used another token.
+ */
+let lastUsed: string | undefined
 let isWatching = false
 
 function remember(tokens: Map<string, number>, name: string | undefined): void {
@@ -33,12 +40,16 @@ function accessName({ body, next }: KeptResponse): string | undefined {
 
 export function noteReturned(response: KeptResponse): void {
   remember(returned, accessName(response))
+  lastReturnedAt = Date.now()
 }
 
-/** @param authorization the header of a request that got a 401. */
-export function noteRejected(authorization: unknown): void {
-  const token = bearerToken(String(authorization))
-  remember(rejected, token && recordName(token))
+/** @param authorization returns the request's header. Most responses don't need it. */
+export function noteApiResponse(status: number | undefined, authorization: () => unknown): void {
+  if (status !== 401 && Date.now() - lastReturnedAt >= STALE_CALLERS_MS) return
+  const token = bearerToken(String(attempt(authorization)))
+  if (token === undefined) return
+  lastUsed = recordName(token)
+  if (status === 401) remember(rejected, lastUsed)
 }
 
 export function isRejected(name: string): boolean {
@@ -48,7 +59,8 @@ export function isRejected(name: string): boolean {
 /** False if this process needs another access token than that of the response. */
 export function accepts(response: KeptResponse): boolean {
   const name = accessName(response) ?? ""
-  return !rejected.has(name) && Date.now() - (returned.get(name) ?? Infinity) < STALE_CALLERS_MS
+  if (rejected.has(name) || (returned.has(name) && lastUsed === name)) return false
+  return Date.now() - (returned.get(name) ?? Infinity) < STALE_CALLERS_MS
 }
 
 interface FetchMessage {
@@ -58,7 +70,7 @@ interface FetchMessage {
 }
 
 /**
- * Notices each 401 that Node's `fetch` or `http` receives. Often only the OAuth library gets the
+ * Notices each response that Node's `fetch` or `http` receives. Often only the OAuth library gets the
  * `fetch` of `refreshOnce`, and the calls of the API go another way.
  */
 export function watchRejections(): void {
@@ -66,12 +78,13 @@ export function watchRejections(): void {
   isWatching = true
   channels.subscribe?.("undici:request:headers", (message) => {
     const { request, response } = message as FetchMessage
-    if (response.statusCode !== 401) return
-    const lines = [request.headers].flat().join("\n")
-    noteRejected(/^authorization(?:: |\n)(.*)/im.exec(lines)?.[1])
+    noteApiResponse(response.statusCode, () => {
+      const lines = [request.headers].flat().join("\n")
+      return /^authorization(?:: |\n)(.*)/im.exec(lines)?.[1]
+    })
   })
   channels.subscribe?.("http.client.response.finish", (message) => {
     const { request, response } = message as { request: ClientRequest; response: IncomingMessage }
-    if (response.statusCode === 401) noteRejected(request.getHeader("authorization"))
+    noteApiResponse(response.statusCode, () => request.getHeader("authorization"))
   })
 }

@@ -8,7 +8,7 @@ import { warnOnce } from "../warn.ts"
 import {
   accepts,
   isRejected,
-  noteRejected,
+  noteApiResponse,
   noteReturned,
   watchRejections,
 } from "./access-tokens.ts"
@@ -25,10 +25,9 @@ export function folderPlatform(
   return {
     async fetch(input, init) {
       const response = await (init === undefined ? fetch(input) : fetch(input, init))
-      if (response.status === 401) {
-        const headers = new Headers(init?.headers ?? (input as Partial<Request>).headers)
-        noteRejected(headers.get("authorization"))
-      }
+      noteApiResponse(response.status, () =>
+        new Headers(init?.headers ?? (input as Partial<Request>).headers).get("authorization"),
+      )
       return response
     },
     async refresh(refresh, { init, signal }) {
