@@ -221,6 +221,21 @@ describe("switching", () => {
     expect(laptop.application.session.peekToken()).toMatchObject({ accessToken, generation })
   })
 
+  test("after a restart the standby login waits two seconds for the cluster, and then no more", async () => {
+    const { home, laptop, leave, grantInUse } = await twoDevices()
+    await leave()
+    const grant = await home.logInStandby(laptop)
+    laptop.losePower()
+    await home.runFor(2 * HOUR_MS)
+    await home.finish(laptop.start())
+    const startMs = home.nowMs
+
+    expect(await grantInUse()).toBe(grant)
+    await home.getToken(laptop, { mode: "force" })
+
+    expect(Math.floor((home.nowMs - startMs) / 1_000)).toBe(2)
+  })
+
   test("the idle standby login is kept alive without events", async () => {
     const { home, laptop, server } = await twoDevices()
     const grant = await home.logInStandby(laptop)
@@ -401,6 +416,23 @@ describe("ending", () => {
 
     await expect(home.getToken(laptop)).rejects.toMatchObject({ code: "LOGIN_REQUIRED" })
     expect(laptop.store.profiles.size).toBe(0)
+  })
+
+  test("a process that starts on its standby login first gives the cluster time to connect", async () => {
+    const { home, desk, laptop, leave, comeBack } = await twoDevices()
+    await leave()
+    await home.logInStandby(laptop)
+    laptop.losePower()
+    await home.finish(run(desk)("logout", {}))
+    await home.runFor(2 * HOUR_MS)
+    await home.finish(laptop.start())
+
+    // A command ends as soon as it has a token, so it would never hear of the logout.
+    const result = laptop.application.session.getToken().catch((error: unknown) => error)
+    await home.runFor(1_500)
+    await comeBack()
+
+    expect(await result).toMatchObject({ code: "LOGIN_REQUIRED" })
   })
 
   test.each([

@@ -22,7 +22,13 @@ import {
   tokenFor,
 } from "../../core/ports/coordinator.ts"
 import { isValid, sameToken } from "../../member/remote/guest.ts"
-import { ASK_USER_AFTER_MS, FALL_BACK_AFTER_MS, isOpen, OpenDemands } from "./demands.ts"
+import {
+  ASK_USER_AFTER_MS,
+  CONNECT_FIRST_MS,
+  FALL_BACK_AFTER_MS,
+  isOpen,
+  OpenDemands,
+} from "./demands.ts"
 import { type RunningStandby, StandbyLogin, type StandbyOptions } from "./login.ts"
 import { Selector } from "./selector.ts"
 import { canRefresh, mergedStatus } from "./status.ts"
@@ -235,7 +241,8 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
     const voters = members.filter(({ role }) => role === "voter")
     const reachable = voters.filter(({ connected, self }) => connected || self)
     const lostMs = this.#options.clock.nowMs() - (this.#noQuorumSince?.nowMs ?? Infinity)
-    return lostMs >= FALL_BACK_AFTER_MS && reachable.length <= voters.length / 2
+    const limitMs = this.#selector.active === null ? FALL_BACK_AFTER_MS : CONNECT_FIRST_MS
+    return lostMs >= limitMs && reachable.length <= voters.length / 2
   }
 
   #forwardDemands(): void {
@@ -248,10 +255,8 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
     // The shared token may be valid but rejected, in which case no schedule refreshes it.
     if (isActive && status.quorum && token !== null && !this.#selector.hasFreshSharedToken())
       demandNext(shared, { force: false })
-    // With a quorum the cluster gets the first chance, so that the shared login takes over again.
-    const isDue = isActive
-      ? !status.quorum || this.#demands.waitedMs() >= FALL_BACK_AFTER_MS
-      : !status.quorum && this.#hasWaitedForCluster(status)
+    // The cluster gets the first chance, so that the shared login takes over again.
+    const isDue = (isActive || !status.quorum) && this.#hasWaitedForCluster(status)
     if (!isDue || !canRefresh(standby.coordinator.status())) return
     for (const demand of this.#demands.all.filter((one) => !this.#forwarded.has(one))) {
       this.#forwarded.add(demand)

@@ -10,6 +10,11 @@ import {
   tokenFor,
 } from "../../core/ports/coordinator.ts"
 
+/**
+ * While the standby login is in use, a new process gives the cluster this long to connect, in ms.
+ * Otherwise short commands would end first, and the device would never hear of a logout or removal.
+ */
+export const CONNECT_FIRST_MS = 2_000
 /** An election takes up to three seconds. After this time the standby login is used, in ms. */
 export const FALL_BACK_AFTER_MS = 4_000
 /** After this time without a token the user is asked for a standby login, in ms. */
@@ -25,7 +30,7 @@ export class OpenDemands {
   #since: { readonly nowMs: number; readonly uptimeMs: number } | null = null
   #cancelTimer: () => void = () => {}
 
-  /** @param due called when the wait reaches one of the two limits above. */
+  /** @param due called when the wait reaches one of the three limits above. */
   constructor(clock: Clock, due: () => void) {
     this.#clock = clock
     this.#due = due
@@ -67,7 +72,8 @@ export class OpenDemands {
     this.#cancelTimer()
     const [nowMs, uptimeMs] = [this.#clock.nowMs(), this.#clock.uptimeMs()]
     this.#since = this.isEmpty ? null : { nowMs, uptimeMs }
-    if (!this.isEmpty) this.#wakeAt([nowMs + FALL_BACK_AFTER_MS, nowMs + ASK_USER_AFTER_MS])
+    const limitsMs = [CONNECT_FIRST_MS, FALL_BACK_AFTER_MS, ASK_USER_AFTER_MS]
+    if (!this.isEmpty) this.#wakeAt(limitsMs.map((limitMs) => nowMs + limitMs))
   }
 
   #wakeAt([atMs, ...later]: readonly number[]): void {
