@@ -49,7 +49,7 @@ const NO_LOGIN = { stage: "relogin", expiresAt: null, generation: 0, ifClosed: u
 
 /** Each state has a text that the visitor must be able to read. */
 export const STATES: Readonly<Record<string, readonly [changes: Changes, says: string]>> = {
-  ready: [{}, "If laptop closes now, desk carries on."],
+  ready: [{}, "If laptop closes now, desk takes over."],
   "at-rest": [{ leftMs: -MINUTE_MS }, "refreshed on use"],
   alone: [
     { members: [LAPTOP], ifClosed: { successors: [], cause: "alone", from: null } },
@@ -66,7 +66,7 @@ export const STATES: Readonly<Record<string, readonly [changes: Changes, says: s
   ],
   "logged-out": [
     { ...NO_LOGIN, cause: "logged_out", members: [LAPTOP, device("desk", { generation: null })] },
-    "The login was ended on one of your devices.",
+    "Someone logged out on one of your devices.",
   ],
   "never-logged-in": [
     { ...NO_LOGIN, cause: "never_logged_in", epoch: 0, members: [LAPTOP] },

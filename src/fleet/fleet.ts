@@ -155,7 +155,7 @@ export class Fleet {
       // The answer had no tokens. The login stays open, because only this process can send again.
       if (this.settings.lastResort === null && login.hasEachRequest) return login.used()
     } catch (error) {
-      this.log?.info("an answer that was left in the spool cannot be handed in", { error })
+      this.log?.info("a response left in the spool could not be committed", { error })
     }
     if (this.#openToHandIn.has(name)) await this.#closeAfterHandIn(name)
   }

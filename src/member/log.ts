@@ -116,7 +116,7 @@ export function logPlannerInput(log: MaybeLog, input: PlannerInput): void {
     case "busy":
       return log.debug("an earlier request is still under way", { turn: input.turn })
     case "refused":
-      return log.debug("the journal has a refused token", { cause: input.cause })
+      return log.debug("the journal has a rejected token", { cause: input.cause })
     case "found-pairs":
       return log.debug("pairs that the log may lack", { pairs: input.results.length })
     case "consent":
@@ -166,7 +166,11 @@ export function logPlannerEffect(log: MaybeLog, effect: PlannerEffect): void {
     case "spend-offline": {
       const { epoch, generation } = effect.pair
       const consent = effect.consent || null
-      return log.debug("sends the refresh request without a turn", { epoch, generation, consent })
+      return log.debug("sends the refresh request without the refresh lock", {
+        epoch,
+        generation,
+        consent,
+      })
     }
     case "judge": {
       const { cause, turn } = effect
@@ -179,7 +183,7 @@ export function logPlannerEffect(log: MaybeLog, effect: PlannerEffect): void {
 
 /** Logs why this member ended a connection. The peer was refused, or has stopped answering. */
 export function logRefused(log: MaybeLog, reason: string, key: string | undefined): void {
-  log?.info("ended a connection", { reason, peer: key === undefined ? null : shortId(key) })
+  log?.info("closed a connection", { reason, peer: key === undefined ? null : shortId(key) })
 }
 
 /** Logs after a failure when the next attempt may start. */

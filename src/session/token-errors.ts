@@ -30,7 +30,7 @@ export function targetUnknown(target: TokenTarget): QuorateError {
 export function targetRefused(target: TokenTarget, cause: string): QuorateError {
   const what = quote(nameOfTarget(target))
   if (cause === "one_token") {
-    const message = `the server has one token for a login, and a second one for ${what} would end the login`
+    const message = `the server has one token for a login, and a second one for ${what} would invalidate the login`
     return refusedError(
       "TARGET_REFUSED",
       message,
@@ -49,8 +49,7 @@ export function targetRefused(target: TokenTarget, cause: string): QuorateError 
 }
 
 export function noAccessToken(): QuorateError {
-  const message =
-    "the server's answer has no usable access token, because it is missing or too long"
+  const message = "the access token in the server's response is missing or too long"
   return new QuorateError("NO_VALID_TOKEN", "retryable", message, {
     hint: "you are still logged in. Ask the provider to put fewer groups or claims into the token",
     statusCause: "no_access_token",
@@ -131,7 +130,7 @@ export function noTokenComes(
   const failure = permanentFailureOf(cause)
   if (cause === null || failure === null) return timedOut(status)
   const { action, detail } = describeStage({ ...status, stage: "connecting", cause })
-  const message = detail ?? "the server refuses the client"
+  const message = detail ?? "the server rejected the client"
   if (failure === "fault") {
     const hint = action ?? undefined
     return new QuorateError("NO_VALID_TOKEN", "retryable", message, { hint, statusCause: cause })

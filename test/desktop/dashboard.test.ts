@@ -156,7 +156,7 @@ test("a browser that asks for the dashboard's code is let in by the address with
   await page.until(shows("Enter the gateway's secret"))
   await page.open(served.url)
 
-  await page.until(shows("desk carries on"))
+  await page.until(shows("desk takes over"))
   expect(await page.evaluate("document.querySelector('#door').hidden")).toBe(true)
 })
 
@@ -175,7 +175,7 @@ test("a user who runs the gateway can log in from the dashboard, and one who may
   )
   await page.evaluate("sessionStorage.clear()")
   await page.open(other.url)
-  await page.until(shows("The login was ended on one of your devices."))
+  await page.until(shows("Someone logged out on one of your devices."))
   expect(await page.evaluate("document.querySelector('#log-in').checkVisibility()")).toBe(false)
 })
 

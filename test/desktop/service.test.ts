@@ -82,7 +82,7 @@ test.skipIf(!existsSync("/sys/fs/cgroup/systemd"))(
     await expect
       .poll(async () => (await one.json("doctor")).value["checks"], { timeout: 60_000 })
       .toContainEqual(
-        expect.objectContaining({ name: "host", detail: expect.stringContaining("answers") }),
+        expect.objectContaining({ name: "host", detail: expect.stringContaining("responds") }),
       )
 
     const token = one.start("token", "--force")

@@ -54,7 +54,7 @@ test(
 
     expect(host.events).toEqual(
       expect.arrayContaining([
-        "hosts the profile",
+        "became the primary process",
         expect.stringMatching(/^leader: member=z6Mk\w{8}\.1 term=1$/),
         expect.stringMatching(/^log entry login: epoch=1 generation=1 by=z6Mk/),
         expect.stringMatching(/^log entry turn: holder=z6Mk\w{8}\.1 epoch=1 generation=1$/),
@@ -67,7 +67,7 @@ test(
     )
     expect(guest.events).toEqual(
       expect.arrayContaining([
-        "is a guest of the host",
+        "connected to the primary process",
         expect.stringMatching(/^refresh granted: /),
       ]),
     )

@@ -88,7 +88,7 @@ test("a session that follows another tool says why it has no token", async () =>
   expect(elsewhere.status()).toMatchObject({ stage: "relogin", cause: "tool_token_elsewhere" })
   expect(unreadable.status()).toMatchObject({ stage: "relogin", cause: "tool_unreadable" })
   await expect(unreadable.getToken()).rejects.toMatchObject({
-    hint: "Check who may read that file.",
+    hint: "Check the permissions of that file.",
   })
 })
 

@@ -16,9 +16,9 @@ async function refused(session: Session, options: object = LONG): Promise<Quorat
 }
 
 test.each([
-  ["a wrong client", 401, { error: "invalid_client" }, "CLIENT_REFUSED", /refuses the client/],
+  ["a wrong client", 401, { error: "invalid_client" }, "CLIENT_REFUSED", /rejected the client/],
   ["a client without DPoP", 400, { error: "use_dpop_nonce" }, "CLIENT_REFUSED", /DPoP/],
-  ["an unknown API", 400, { error: "invalid_target" }, "CLIENT_REFUSED", /refuses the API/],
+  ["an unknown API", 400, { error: "invalid_target" }, "CLIENT_REFUSED", /rejected the API/],
   ["a moved endpoint", 308, {}, "NO_VALID_TOKEN", /another address/],
   ["a proxy's login", 407, {}, "NO_VALID_TOKEN", /proxy/],
 ])(

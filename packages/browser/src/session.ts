@@ -328,7 +328,7 @@ async function isRejected({ accessToken }: Token, rejected: string | undefined):
 function tokenRefused(): QuorateError {
   return refusedError(
     "GATEWAY_REFUSED",
-    "the gateway refuses this page",
+    "the gateway rejected this page",
     "check the secret, and that the gateway allows this origin",
   )
 }

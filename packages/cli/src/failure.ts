@@ -52,7 +52,7 @@ export function printedFailure(thrown: unknown): PrintedFailure {
   return {
     code: "INTERNAL",
     message: `internal error: ${isError ? error.name : typeof error}${systemCode === null ? "" : ` (${systemCode})`}`,
-    hint: "this is a defect; QUORATE_DEBUG=1 shows where, please report it",
+    hint: "this is a bug, please report it; QUORATE_DEBUG=1 prints the stack trace",
   }
 }
 

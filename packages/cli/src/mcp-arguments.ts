@@ -72,7 +72,7 @@ export const NEEDLESS: Readonly<Record<string, string>> = {
 export const REFUSED: Readonly<Record<string, string>> = {
   "--client-credentials":
     "quorate keeps the logins of users; a service can get its token by itself",
-  "--token-endpoint <url>": "it belongs to --client-credentials, which is not offered",
+  "--token-endpoint <url>": "it belongs to --client-credentials, which is not supported",
   "--use-id-token": "an MCP server needs the access token. To send another token, use --header",
   "--protocol <mode>": "messages pass unchanged, so use a client that speaks the server's protocol",
 }
@@ -114,7 +114,7 @@ export function remoteOf(
     throw usage("the server must be an http(s) URL without a name or password in it", EXAMPLE)
   if (/^sse-(?:only|first)$/.test(typed.transport ?? ""))
     throw usage(
-      "--transport: MCP has given up SSE",
+      "--transport: MCP has deprecated SSE",
       "use the server's newer address, which often ends in /mcp",
     )
   if (!/^http-(?:only|first)$/.test(typed.transport ?? "http-only"))
@@ -217,7 +217,7 @@ function headersOf({
     const isHeader =
       /^[!#$%&'*+\-.^_`|~0-9a-z]+$/.test(name) && !/[^\t\x20-\x7e\x80-\xff]/.test(value)
     if (at > 0 && isHeader) return [name, value]
-    throw usage('--header must be "Name: value", without line ends')
+    throw usage('--header must be "Name: value", without line breaks')
   })
 }
 

@@ -115,7 +115,7 @@ function warnOfCopies(output: Context["output"], path: string): void {
   const folder = sharedFolder(path)
   if (folder?.type !== "synced") return
   output.note(
-    `the profile ${path} is in ${folder.name}, which copies it to other machines. If one of them uses it, the login can end. ` +
+    `the profile ${path} is in ${folder.name}, which copies it to other machines. If one of them uses it, the server may revoke the login. ` +
       "Move the folder to another place, or name another --profile and log in there",
   )
 }

@@ -34,7 +34,7 @@ test("`doctor` prints each check in one line: result, name, finding and hint", (
 })
 
 test.each([
-  [null, "warn", "the server's answer had no time to compare with"],
+  [null, "warn", "the server's response had no Date header to compare with"],
   [{ offsetMs: 400, uncertaintyMs: 600 }, "ok", "agrees with the server's"],
   [{ offsetMs: -20_000, uncertaintyMs: 600 }, "ok", "20 s ahead of the server's"],
   [{ offsetMs: -30_601, uncertaintyMs: 600 }, "warn", "30 s ahead of the server's"],
@@ -115,7 +115,7 @@ test("`doctor` lists the devices, and says which are away or still lack the newe
   expect(membersCheck({ ...SETTLED, quorum: false })).toMatchObject({
     result: "warn",
     hint: expect.stringMatching(
-      /^too few are reachable to agree; start quorate on "desk": quorate up;.* quorate recover;/,
+      /^too few are reachable for a quorum; start quorate on "desk": quorate up;.* quorate recover;/,
     ),
   })
 })

@@ -36,6 +36,6 @@ test("a failure is told in a folder that was removed meanwhile, too", () => {
 
 test("a removed device learns the two commands that let it in again", () => {
   expect(printedFailure(removed()).hint).toBe(
-    "let it in again from another device (`quorate invite`), then run `quorate up` here",
+    "invite it again from another device (`quorate invite`), then run `quorate up` here",
   )
 })

@@ -26,10 +26,10 @@ test("`recover` names the lost devices, and those that answer but can't decide a
   const text = previewText(POSSIBLE, { ...SETTLED, members })
 
   expect(text.split("\n").slice(0, 4)).toEqual([
-    "These devices answer:",
+    "These devices are reachable:",
     '  "desk"',
     '  "laptop", which was restored from a backup',
-    'These do not: "server".',
+    'These are not: "server".',
   ])
   expect(previewText(POSSIBLE, { ...SETTLED, members: members.slice(0, 2) })).not.toContain("lost")
 })

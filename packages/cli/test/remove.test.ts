@@ -47,7 +47,7 @@ test("`remove` refuses a name that two devices have, and shows their fingerprint
   const [one, other] = [fingerprint(DESK), fingerprint(keyOf("twin"))]
 
   expect(() => memberMeant("desk", twins)).toThrow(
-    `"desk" is more than one device: "desk" (${one}), "desk" (${other})`,
+    `"desk" matches more than one device: "desk" (${one}), "desk" (${other})`,
   )
   expect(memberMeant(other, twins).id).toBe(`${keyOf("twin")}.1`)
 })
@@ -65,6 +65,6 @@ test("`remove` names the devices that the removed one had invited, and says how 
     expect.stringContaining("quorate invite"),
   ])
   expect(invitedText([left], false)).toEqual([
-    expect.stringMatching(/^"desk" had been let in .* quorate remove [\da-f-]{24}$/),
+    expect.stringMatching(/^"desk" was invited .* quorate remove [\da-f-]{24}$/),
   ])
 })

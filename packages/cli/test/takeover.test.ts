@@ -56,7 +56,7 @@ test("without a terminal a yes-or-no question fails, and the error contains the 
 
   await expect(confirmed("It costs.\nReally?", never, at)).rejects.toMatchObject({
     kind: "usage",
-    message: "--yes is needed, because there is no terminal to ask at. It costs.",
+    message: "--yes is needed, because there is no interactive terminal. It costs.",
   })
   expect(at.shown()).toBe("")
 })
@@ -67,7 +67,7 @@ test("the warning of `takeover` names the device that may have sent the token, a
   const risky = (because: "in_doubt" | "open_turn", holder: string): string =>
     costText({ type: "risky", because, holder }, renamed)
 
-  expect(risky("in_doubt", "z6MkB.1")).toMatch(/^The answer .* of "desk\\nall is well" was lost/)
+  expect(risky("in_doubt", "z6MkB.1")).toMatch(/^The response .* by "desk\\nall is well" was lost/)
   expect(risky("open_turn", "z6MkC.1")).toMatch(/^"z6MkC.1" may be refreshing right now. If so, /)
   expect(costText({ type: "safe" }, SETTLED)).toContain("there is no risk")
 })
@@ -78,7 +78,7 @@ test("without a quorum, `takeover` warns against using the unreachable device be
 
   const text = costText({ type: "risky", because: "no_quorum", holder: null }, status)
 
-  expect(text).toMatch(/^Too few devices .* If "desk.* or is used before it has connected/)
+  expect(text).toMatch(/^The cluster has no quorum\. If "desk.* or is used before it has connected/)
   expect(text).toContain("quorate login --standby")
   expect(costText({ type: "safe" }, status)).toContain("may get no new token until")
 })

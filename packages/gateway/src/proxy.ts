@@ -348,7 +348,7 @@ function answerFromApi(
         resolve(answer)
       })
     const fail = (why: string, cause?: Error): void => {
-      const what = problem("UPSTREAM_UNREACHABLE", `no answer from the upstream (${why})`)
+      const what = problem("UPSTREAM_UNREACHABLE", `no response from the upstream (${why})`)
       const wasIdle =
         sent.reusedSocket && REPEATABLE.has(sent.method) && /^(?:ECONNRESET|EPIPE)$/.test(why)
       reject(Object.assign(new RequestProblem(what), { cause, wasIdle }))

@@ -55,7 +55,7 @@ function addressWithPort(port: number): string {
 
 /** Tells the user that another program has the port that the adopted programs' files name. */
 export function strangerText(url: string): string {
-  return `FAILURE: another program listens at ${url}, where your programs send their client secrets. Find out which one it is and end it. If it is a gateway of quorate 0.3.0 or older, start it again with this version.`
+  return `FAILURE: another program listens at ${url}, where your programs send their client secrets. Find out which one it is and stop it. If it is a gateway of quorate 0.3.0 or older, start it again with this version.`
 }
 
 /**

@@ -194,7 +194,7 @@ export function errorText(error: unknown): string {
 }
 
 const tooLongFor = (bytes: number): string =>
-  `the answer has ${Math.ceil(bytes / 1e6)} MB, and clients take at most 10 MB from a program. A client that is connected by URL gets the whole answer`
+  `the response is ${Math.ceil(bytes / 1e6)} MB, and clients take at most 10 MB from a program. A client that is connected by URL gets the whole response`
 
 const TOO_LONG = `a message may have ${MESSAGE_MAX / 1_048_576} MB at most`
 

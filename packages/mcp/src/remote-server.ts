@@ -148,10 +148,10 @@ export class RemoteServer {
     const isFirst = message.method === "initialize" && NOT_POSTED.has(status)
     if (isFirst && (await this.#hasOldTransport(signal))) throw new RemoteError(OLD_TRANSPORT, true)
     if (isWebPage(text) && status < 500) throw new RemoteError(WEB_PAGE, true)
-    if (status < 300) throw new RemoteError("the MCP server did not answer the request")
+    if (status < 300) throw new RemoteError("the MCP server did not respond to the request")
     const reason = answers[0]?.error ?? refusalReason(text)
     throw new RemoteError(
-      `the MCP server refused the request (HTTP ${status})${reason === "" ? "" : `: ${reason}`}`,
+      `the MCP server rejected the request (HTTP ${status})${reason === "" ? "" : `: ${reason}`}`,
     )
   }
 
@@ -220,6 +220,6 @@ function isHeaderMismatch({ text }: ServerAnswer, message: Message): boolean {
 }
 
 const OLD_TRANSPORT =
-  "this MCP server has only the old SSE transport, which MCP has given up; ask for its newer address, which often ends in /mcp"
+  "this MCP server has only the old SSE transport, which MCP has deprecated; ask for its newer address, which often ends in /mcp"
 const WEB_PAGE =
   "a web page answered instead of the MCP server: if this network wants you to sign in, do that in a browser; otherwise check the server's address"

@@ -102,7 +102,7 @@ export class SharedLogin implements TokenSource {
     const current = refused && (await this.token(asking))
     if (refused === null || current === null) return this.#logIn({ challenge: header }, asking)
     if (current.accessToken !== refused.accessToken) return current
-    this.#log?.info("the MCP server refused the access token")
+    this.#log?.info("the MCP server rejected the access token")
     const next = await this.#ask({ rejected: fingerprintOf(refused.accessToken) }, asking)
     return next.accessToken === refused.accessToken ? null : next
   }

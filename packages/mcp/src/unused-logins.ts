@@ -67,6 +67,6 @@ async function completeStatus(
  */
 async function leave(session: Session, signal: AbortSignal): Promise<void> {
   if (!(await waitUntil(session, signal, OTHERS_MS, isAnotherConnected)))
-    throw retryableError("NO_QUORUM", "no other machine of this login answers")
+    throw retryableError("NO_QUORUM", "no other machine of this login is reachable")
   await session.leave()
 }

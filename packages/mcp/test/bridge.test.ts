@@ -202,7 +202,7 @@ test("a call whose connection breaks is not sent again, and its client is told",
 
   const { error } = await bridgeClient(url).ask("tools/call", { name: "pay" })
 
-  expect(error?.message).toMatch(/broke before .* it may have done what was asked/)
+  expect(error?.message).toMatch(/broke before .* it may have processed the request/)
   expect(calls).toEqual(["tools/call"])
 })
 
@@ -222,7 +222,9 @@ test.each([
   onTestFinished(() => client.close())
   await client.connect(new StreamableHTTPClientTransport(new URL(await localUrl(url))) as Transport)
 
-  await expect(client.callTool({ name: "pay" })).rejects.toThrow("it may have done what was asked")
+  await expect(client.callTool({ name: "pay" })).rejects.toThrow(
+    "it may have processed the request",
+  )
 })
 
 test("a stream with event IDs is resumed where it broke", async () => {
@@ -325,5 +327,5 @@ test("a client gets the server's own reason for refusing a request, without line
 
   const { error } = await bridgeClient(url).ask("tools/list")
 
-  expect(error?.message).toBe("the MCP server refused the request (HTTP 403): not for you")
+  expect(error?.message).toBe("the MCP server rejected the request (HTTP 403): not for you")
 })

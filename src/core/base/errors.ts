@@ -138,7 +138,7 @@ export function removed(): QuorateError {
   const message =
     "this device was removed: it no longer belongs to the devices that share the login"
   return new QuorateError("NOT_A_MEMBER", "refused", message, {
-    hint: "let it in again from another device, with a new profile",
+    hint: "invite it again from another device, with a new profile",
     statusCause: "removed",
   })
 }

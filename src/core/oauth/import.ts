@@ -97,7 +97,7 @@ function refuseOtherTool(names: readonly string[]): Parsed<never> {
  */
 function objectIn(text: string): Parsed<JsonObject> {
   const plain = text.trim()
-  if (plain.startsWith("<")) return { ok: false, problem: "it is a web page, not the answer" }
+  if (plain.startsWith("<")) return { ok: false, problem: "it is a web page, not a token response" }
   if (!plain.includes("{")) {
     const form = parseForm(plain)
     if (form !== null) return { ok: true, value: form }
@@ -161,7 +161,7 @@ function problemOfImport(
   const [refreshToken] = fields("refresh_token")
   if (refreshToken === undefined && isErrorBody(response)) {
     const code = findError(JSON.stringify(response), [])?.code
-    return `it is the server's refusal${code === undefined ? "" : ` (${code})`}, without tokens`
+    return `it is an error response${code === undefined ? "" : ` (${code})`}, without tokens`
   }
   if (refreshToken === undefined) {
     const found = prefixedRefreshNames(response).slice(0, 3)

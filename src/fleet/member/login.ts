@@ -451,7 +451,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
 }
 
 function storeUnreachable(): QuorateError {
-  const message = "the store that keeps the login did not answer within 30 s"
+  const message = "the store that keeps the login did not respond within 30 s"
   return new QuorateError("STORE_UNREACHABLE", "retryable", message, {
     hint: "check the store and the network",
     statusCause: "store_unreachable",

@@ -36,7 +36,7 @@ export function isUntrusted(error: unknown): boolean {
 
 /** Makes the error for a store that answers, but refuses the request. */
 export function refusalError(label: string, error: unknown, hint?: string): QuorateError {
-  return storeError("STORE_UNUSABLE", `${label} refused the request: ${messageOf(error)}`, hint)
+  return storeError("STORE_UNUSABLE", `${label} rejected the request: ${messageOf(error)}`, hint)
 }
 
 export function invalidOption(message: string, hint?: string): QuorateError {

@@ -186,7 +186,7 @@ async function eachLine(incoming: IncomingMessage, take: (line: string) => void)
   for await (const text of incoming as AsyncIterable<string>) {
     const lines = (rest + text).split("\n")
     rest = lines.pop() ?? ""
-    if (rest.length > BYTES_MAX) throw new Error("the store's answer is too long")
+    if (rest.length > BYTES_MAX) throw new Error("the store's response is too long")
     for (const line of lines) if (line !== "") take(line)
   }
 }

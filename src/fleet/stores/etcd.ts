@@ -55,7 +55,7 @@ const HINTS: Readonly<Record<number, string>> = {
   8: "etcd is full: run etcdctl compact, defrag and alarm disarm",
   16: "check the user and password in the URL",
   [CERTIFICATE_WITH_NAME]:
-    "if etcd has users, it refuses client certificates with a common name: use one without",
+    "if etcd has users, it rejects client certificates with a common name: use one without",
 }
 /**
  * @param store the URLs of the members of one cluster, separated by commas. @throws QuorateError

@@ -92,7 +92,7 @@ function replication(
   const there = option === null ? connected - portless : connected
   if (there < wanted) {
     const hint =
-      "start the missing ones. If they are gone for good, set `replicas` to the number that is enough"
+      "start the missing ones. If they are permanently gone, set `replicas` to the number that is enough"
     return [`a refresh waits for ${wanted}, but only ${there} are connected`, hint]
   }
   if (there === 0) {

@@ -97,5 +97,5 @@ function sentinelError(error: unknown): unknown {
   if (/^(?:NOAUTH|WRONGPASS)\b/.test(reason)) {
     return refusalError("Redis Sentinel", new Error(reason), "add ?sentinelPassword=... to the URL")
   }
-  return new Error(`no Sentinel answers: ${reason}`)
+  return new Error(`no Sentinel responds: ${reason}`)
 }

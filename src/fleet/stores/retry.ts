@@ -22,7 +22,7 @@ export class NoAnswerError extends Error {
   override readonly name: string = "Silence"
 
   constructor(ms: number) {
-    super(`no answer within ${ms / 1_000} s`)
+    super(`no response within ${ms / 1_000} s`)
   }
 }
 

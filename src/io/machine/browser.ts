@@ -42,7 +42,7 @@ export async function openBrowser(url: string): Promise<void> {
   const [exitCode] = (await once(child, "exit")) as [number | null]
   // On Windows the program's exit code means nothing.
   if (exitCode !== 0 && exitCode !== null && !isWindows())
-    throw new Error(`${command} ended with ${exitCode}`)
+    throw new Error(`${command} exited with ${exitCode}`)
 }
 
 function systemCommand(): readonly [string, ...string[]] {

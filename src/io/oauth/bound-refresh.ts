@@ -97,7 +97,7 @@ async function askForNonce({ body, headers, url }: PreparedRequest): Promise<Res
       sent,
     )
   } catch (error) {
-    const message = "the token endpoint doesn't answer"
+    const message = "the token endpoint doesn't respond"
     throw new QuorateError("DISCOVERY_FAILED", "retryable", message, {
       statusCause: errorCodeFor(error),
     })

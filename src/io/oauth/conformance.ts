@@ -49,7 +49,7 @@ const ANSWER_MS = 30_000
 const CUT_MS = 5
 
 /** The result of a trial for which no login was left. */
-export const NOT_TRIED = "not tried, since the login had ended by then"
+export const NOT_TRIED = "not tried, because the grant was already revoked"
 
 /**
  * Runs all trials, and returns their results in order.
@@ -180,7 +180,7 @@ const describePairs = (pairs: number): string =>
 
 function describeAnswer({ accessToken, error, status }: TrialAnswer, named = true): string {
   if (accessToken !== "") return "new tokens"
-  if (status === 0) return error === "TIMEOUT" ? `no answer within ${ANSWER_MS / 1_000} s` : error
+  if (status === 0) return error === "TIMEOUT" ? `no response within ${ANSWER_MS / 1_000} s` : error
   return named && error !== "" ? `${status} ${error}` : String(status)
 }
 

@@ -100,7 +100,7 @@ function parseAnswer(status: number, text: string): RoleCredentials | null {
   }
   throw refusedError(
     "AWS_REFUSED",
-    `AWS STS refuses the role (${code})`,
+    `AWS STS rejected the role (${code})`,
     "Check the role's ARN, and whether the role trusts the issuer and the client.",
   )
 }
@@ -114,7 +114,7 @@ function elementOf(xml: string, name: string): string | undefined {
 export function refusesLogin(): QuorateError {
   return refusedError(
     "AWS_REFUSED",
-    "AWS STS says that every access token has expired, or refuses the token's claims",
+    "AWS STS says that every access token has expired, or rejects the token's claims",
     "Check the role's conditions, and the token lifetime and the clock of the authorization server.",
   )
 }

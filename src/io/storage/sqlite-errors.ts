@@ -35,9 +35,14 @@ export function storeForeign(path: string, what: string): QuorateError {
 }
 
 export function storeFenced(path: string): QuorateError {
-  return new QuorateError("STORE_FENCED", "store", `${path} was taken over by a newer host`, {
-    hint: "This process no longer runs the member; the newer host does.",
-  })
+  return new QuorateError(
+    "STORE_FENCED",
+    "store",
+    `${path} was taken over by a newer primary process`,
+    {
+      hint: "This process no longer runs the member; the newer primary process does.",
+    },
+  )
 }
 
 /** True if another process holds SQLite's lock. Nothing was read or written then. */

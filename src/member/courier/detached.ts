@@ -146,7 +146,7 @@ export class DetachedCourier extends InlineCourier {
         committer,
       }
       this.#newestProcess = CourierProcess.start(this.#program, setup)
-      this.#options.log?.debug?.("starts a courier")
+      this.#options.log?.debug?.("starting a refresh worker")
       if (this.#newestProcess === null) this.#failed()
     }
     return this.#newestProcess
@@ -171,7 +171,7 @@ export class DetachedCourier extends InlineCourier {
 
   #failed(): void {
     this.#failedUntilMs = this.#options.clock.nowMs() + RETRY_START_AFTER_MS
-    this.#options.log?.info("no courier can be started: sends by itself")
+    this.#options.log?.info("cannot start a refresh worker; sending from this process")
   }
 
   #found(key: AttemptKey): SendResult {
@@ -189,7 +189,7 @@ export class DetachedCourier extends InlineCourier {
    */
   async #lost(key: AttemptKey, courier: CourierProcess): Promise<SendResult> {
     const { clock, journal, lock, log } = this.#options
-    log?.info("the courier ended without an answer")
+    log?.info("the refresh worker exited without a response")
     const isGone = await within(clock, ENDING_MS, courier.exited)
     if (isGone === null || !lock.tryAcquire()) return { type: "in-doubt", cause: "courier_died" }
     try {

@@ -190,7 +190,7 @@ export class GracefulLeave {
 
 export function refreshStillOpen(inDoubt: boolean): QuorateError {
   const message = inDoubt
-    ? "this device may hold the newest login, and its answer was lost"
+    ? "this device may hold the newest login, and the response to its refresh was lost"
     : "this device is refreshing the login right now"
   return new QuorateError("HOLDS_TURN", "refused", message, {
     hint: inDoubt ? "call `takeOver()` or log in again, then repeat this" : "try again in a moment",

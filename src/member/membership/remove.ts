@@ -102,8 +102,8 @@ function lastFullMember(): QuorateError {
 }
 
 function mayRefresh(name: string): QuorateError {
-  const message = `${quote(name)} may be refreshing right now: removing it can end the login for all`
+  const message = `${quote(name)} may be refreshing right now: removing it can make the server revoke the login`
   return new QuorateError("HOLDS_TURN", "refused", message, {
-    hint: "bring it back, or say that it is lost for good (`holderIsGone`) or stolen (`compromised`)",
+    hint: "bring it back, or say that it is permanently lost (`holderIsGone`) or stolen (`compromised`)",
   })
 }

@@ -145,7 +145,7 @@ export class Trust {
           : this.#problemOfSnapshot(message.snapshot, this.believes(from))
       if (doubt === null) return this.#acceptsTerm(term, mayLead)
       if (doubt === "impossible") this.#forgers.add(keyOf(from))
-      this.#options.log?.info("refuses a member's state", { member: shortId(from), doubt })
+      this.#options.log?.info("rejected a member's state", { member: shortId(from), doubt })
     }
     this.#askForLeader()
     return false

@@ -152,7 +152,7 @@ export class Proposals {
 }
 
 function noQuorum(): QuorateError {
-  return new QuorateError("NO_QUORUM", "retryable", "no quorum answered within 30 s", {
+  return new QuorateError("NO_QUORUM", "retryable", "no quorum responded within 30 s", {
     hint: "start more of the cluster's members, or check `status().members`",
   })
 }

@@ -64,7 +64,7 @@ export class ThroughGateway extends Announcer<CoordinatorEvent> implements Coord
     })
     if (this.#client.state.trouble !== "gateway_refused") return
     await this.close()
-    throw new QuorateError("GATEWAY_REFUSED", "refused", "the gateway refuses this client", {
+    throw new QuorateError("GATEWAY_REFUSED", "refused", "the gateway rejected this client", {
       hint: "give `cluster.secret` a secret that the gateway knows; its machine makes them",
     })
   }

@@ -137,12 +137,14 @@ export async function ticketOfCode(text: string, signal?: AbortSignal): Promise<
   if (knocked.type === "unreachable") {
     throw retryableError(
       "TIMEOUT",
-      `no device answers at ${address}`,
+      `no device responds at ${address}`,
       `${UNREACHABLE} The code can still be used`,
     )
   }
   if (knocked.type !== "open") {
-    throw badTicket("the invitation has ended: the code was used, withdrawn or has expired")
+    throw badTicket(
+      "the invitation is no longer valid: the code was used, withdrawn or has expired",
+    )
   }
   const { conversation } = knocked
   try {
@@ -158,7 +160,7 @@ export async function ticketOfCode(text: string, signal?: AbortSignal): Promise<
     conversation.send({ type: "proof", text: proven })
     const ticket = await nextText(conversation, "ticket")
     if (ticket === null)
-      throw badTicket("the inviting device went away, and the code no longer works")
+      throw badTicket("the inviting device disconnected, and the code no longer works")
     return parseTicket(ticket)
   } finally {
     await conversation.close()

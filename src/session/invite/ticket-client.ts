@@ -114,7 +114,7 @@ async function replyOf(conversation: Conversation, timeoutMs: number): Promise<J
   try {
     return parseJoinReply(value)
   } catch (error) {
-    const message = "the inviter's answer cannot be read"
+    const message = "the inviter's response cannot be read"
     throw new QuorateError("TIMEOUT", "retryable", message, {
       cause: error,
       hint: "do both devices run the same version of quorate?",
@@ -129,7 +129,7 @@ async function replyOf(conversation: Conversation, timeoutMs: number): Promise<J
 function noAnswerToTicket(): QuorateError {
   return retryableError(
     "TIMEOUT",
-    "the inviter went away before it answered",
+    "the inviter disconnected before it responded",
     "try the same ticket again",
   )
 }
@@ -149,9 +149,11 @@ function notOpen(
 ): QuorateError {
   switch (why) {
     case "closed":
-      return badTicket("the invitation has ended: the ticket was used, withdrawn or has expired")
+      return badTicket(
+        "the invitation is no longer valid: the ticket was used, withdrawn or has expired",
+      )
     case "turned-away":
-      return badTicket("the device that answers doesn't know this ticket")
+      return badTicket("the device at that address doesn't know this ticket")
     case "unreachable": {
       const message = `the inviter cannot be reached at ${addresses.join(", ")}`
       const until = new Date(expiresAtMs).toLocaleTimeString("en-GB")
@@ -183,7 +185,7 @@ function refusalError(reason: JoinRefusal): QuorateError {
     case "no-quorum":
       return retryableError(
         "NO_QUORUM",
-        "too few devices can be reached to admit this one",
+        "the cluster has no quorum, so it can't admit this device",
         "bring another device online, then try the same ticket again",
       )
     case "outdated":

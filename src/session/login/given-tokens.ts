@@ -105,7 +105,7 @@ export function refuseTargets(known: KnownServer | null, { targets = [] }: Reque
   )
 }
 
-const HINT = "give the token endpoint's answer as it came, or an object of the type TokenResponse"
+const HINT = "pass the token endpoint's response unchanged, or an object of the type TokenResponse"
 
 function unusableTokens(problem: string, hint: string = HINT): QuorateError {
   return usageError("USAGE", `the tokens cannot be used: ${problem}`, hint)

@@ -164,7 +164,7 @@ function withOwnScope(options: LoginOptions, { settings }: KnownProvider): TermO
 }
 
 function noQuorum({ standby }: ClusterStatus): QuorateError {
-  const message = "too few devices can be reached to agree on a new login"
+  const message = "the cluster has no quorum, so it can't commit a new login"
   const hint =
     "start more of them, then log in again. `status()` names them, and says what to do if they are lost"
   const alone = ". To continue on this device alone, call `login({ standby: true })`"

@@ -43,7 +43,7 @@ export interface HostElectionOptions {
 }
 
 const STRANGER_HINT =
-  "quorate 0.1.0 can't prove it on Windows: update or end the program that uses it"
+  "quorate 0.1.0 can't prove it on Windows: update or stop the program that uses it"
 /**
  * How long `openSession` waits for a host before it resolves without one, in ms. A host that is
  * starting may have to load its network.
@@ -195,7 +195,7 @@ export class HostElection {
       },
       lost: () => {
         role.lost = true
-        this.#options.log?.info("the host is gone")
+        this.#options.log?.info("the primary process is gone")
         if (this.#currentRole === role) this.#seekAgain()
       },
     })
@@ -229,7 +229,9 @@ export class HostElection {
   #accept(role: CurrentRole | null): boolean {
     if (role === null || role.lost) return false
     this.#currentRole = role
-    this.#options.log?.info(role.role === "host" ? "hosts the profile" : "is a guest of the host")
+    this.#options.log?.info(
+      role.role === "host" ? "became the primary process" : "connected to the primary process",
+    )
     this.coordinator.connect(role.coordinator)
     if (role.role === "host") {
       const stop = (): Promise<void> => this.#stopHosting(role)
@@ -248,7 +250,7 @@ export class HostElection {
    */
   #stopHosting(role: CurrentRole): Promise<void> {
     if (this.#currentRole !== role) return Promise.resolve()
-    this.#options.log?.info("hosts the profile no more")
+    this.#options.log?.info("is no longer the primary process")
     this.#currentRole = null
     this.coordinator.disconnect()
     return (this.#seeking = role.close())
@@ -283,7 +285,7 @@ export class HostElection {
         if (this.#closed) return await role?.close()
         if (this.#accept(role)) return
       } catch (error) {
-        this.#options.log?.info("found no host, and cannot become the host", { error })
+        this.#options.log?.info("found no primary process, and cannot take that role", { error })
         this.coordinator.explain(isQuorateError(error) ? error.code.toLowerCase() : "internal")
         pauseMs = pauseAfterTrouble()
       }
@@ -339,6 +341,6 @@ function hostSilent({ hostLock, path }: ProfileDirectory, isStranger: boolean): 
   }
   const message = `${who} uses ${path}, and doesn't answer`
   return new QuorateError("TIMEOUT", "retryable", message, {
-    hint: "it may be suspended. Continue it or end it, then try again",
+    hint: "it may be suspended. Resume it or stop it, then try again",
   })
 }

@@ -140,7 +140,7 @@ test.each([
   [
     "the server's refusal",
     '{"error":"invalid_grant","error_description":"secret"}',
-    "the server's refusal (invalid_grant)",
+    "an error response (invalid_grant)",
   ],
   ["a placeholder", '{"refresh_token":"<your secret>"}', "refresh_token is a placeholder"],
   ["a variable's name", '{"refresh_token":"$secret"}', "refresh_token is a placeholder"],

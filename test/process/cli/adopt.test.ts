@@ -59,7 +59,7 @@ test("on a device that has a login, an adopted rclone uses that login, and its o
 
   const ran = await one.run("adopt", second.file, "--yes", ...at)
 
-  expect(ran.stderr).toContain("forgotten here, and not ended at the server")
+  expect(ran.stderr).toContain("forgotten here, but not revoked at the server")
   expect([await refreshLikeRclone(first.file), await refreshLikeRclone(second.file)]).toEqual([
     200, 200,
   ])
@@ -73,7 +73,7 @@ test("`adopt` leaves rclone's settings unchanged if quorate could not continue w
   const whole = read(file)
   const cases: readonly (readonly [text: string, options: readonly string[], says: string])[] = [
     [whole, at, "--yes is needed"],
-    [whole, ["--yes", "--gateway", "http://127.0.0.1:1"], "no gateway answers"],
+    [whole, ["--yes", "--gateway", "http://127.0.0.1:1"], "no gateway responds"],
     [whole, ["--yes", "--gateway", "http://gateway.example"], "must be an https: URL"],
     [whole, ["--yes", "--remote", "other", ...at], "no [other] with a login"],
     [whole.replace("quorate-public", "another"), ["--yes", ...at], "not set up for"],

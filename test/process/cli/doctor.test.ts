@@ -95,7 +95,7 @@ test(
     const who = process.platform === "linux" ? `process ${host.process.pid}` : "a process"
     expect(running.of("host")).toMatchObject({
       result: "ok",
-      detail: `${who} runs the login and answers`,
+      detail: `${who} runs the login and responds`,
     })
     expect(running.of("members")?.result).toBe("ok")
     expect(stopped).toMatchObject({ code: 1, ok: false })

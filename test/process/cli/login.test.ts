@@ -192,7 +192,7 @@ test("`logout` leaves an imported login at the server unless --revoke is given, 
   const ended = await one.run("logout", "--revoke")
 
   expect(kept.stderr).toMatch(/still accepts the login, because it was imported/)
-  expect(ended.stderr).toMatch(/the server has ended it, too/)
+  expect(ended.stderr).toMatch(/the server has revoked the login/)
   const { refresh_token: token } = JSON.parse(tokens) as { refresh_token: string }
   expect(one.server.isAlive(token)).toBe(false)
 })

@@ -126,10 +126,10 @@ test(
     expect(joined.code).toBe(0)
     expect([used.code, codeOf(used.value)]).toEqual([6, "BAD_TICKET"])
     expect(removed.stdout).toMatch(
-      /^Removed "phone" .*\nThe server has ended the login, for every copy/,
+      /^Removed "phone" .*\nThe server has revoked the login, so no copy/,
     )
     expect(removed.stdout).toMatch(
-      /only the provider can end it sooner.\nThen log in again: quorate login/,
+      /only the provider can revoke it sooner.\nThen log in again: quorate login/,
     )
     expect((await one.run("token")).code).toBe(3)
   },

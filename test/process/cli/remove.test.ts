@@ -24,7 +24,9 @@ test(
     const left = await one.json("members", ...desk.at)
 
     expect(refused).toMatchObject({ code: 6, value: { error: { code: "HOLDS_TURN" } } })
-    expect(errorOf(refused.value)["message"]).toContain("removing it can end the login for all")
+    expect(errorOf(refused.value)["message"]).toContain(
+      "removing it can make the server revoke the login",
+    )
     expect(errorOf(refused.value)["hint"]).toContain("--holder-is-gone")
     expect(still.value["members"]).toHaveLength(2)
     expect(removed).toEqual({ code: 0, value: { removed: true, id: phone.id, name: "phone" } })
@@ -91,7 +93,7 @@ test(
     const { code, stderr } = await one.run("remove", "phone", ...options)
 
     expect(code).toBe(0)
-    expect(stderr).toMatch(/who let in "tablet" .*: quorate remove [\da-f-]{24}\n$/)
+    expect(stderr).toMatch(/who invited "tablet" .*: quorate remove [\da-f-]{24}\n$/)
     expect(stderr).not.toMatch(/"(?:desk|server)"/)
   },
 )

@@ -59,7 +59,7 @@ test(
 
     expect(refused).toMatchObject({ code: 2, stdout: "" })
     expect(refused.stderr).toMatch(
-      /The answer to the refresh of ".+" was lost.*have to log in again/,
+      /The response to the refresh by ".+" was lost.*have to log in again/,
     )
     expect(done).toMatchObject({ code: 3, value: { error: { code: "LOGIN_REQUIRED" } } })
     expect(one.server.counters()).toMatchObject({ posts: 2, familiesRevoked: 1 })

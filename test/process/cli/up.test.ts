@@ -222,6 +222,9 @@ test.runIf(process.platform === "linux")(
 
     const done = await one.run("reset", "--yes")
 
-    expect(done).toMatchObject({ code: 0, stderr: expect.stringContaining("provider's own pages") })
+    expect(done).toMatchObject({
+      code: 0,
+      stderr: expect.stringContaining("account settings at the provider"),
+    })
   },
 )

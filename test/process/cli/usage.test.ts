@@ -133,7 +133,7 @@ test.runIf(process.platform === "linux")(
 
     expect({ status, stderr }).toEqual({
       status: 1,
-      stderr: "quorate: the answer could not be written (ENOSPC)\n",
+      stderr: "quorate: the output could not be written (ENOSPC)\n",
     })
   },
 )

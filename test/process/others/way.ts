@@ -63,7 +63,9 @@ export async function takeWholeWay(server: OtherServer): Promise<number> {
   const { code, stderr } = await one.run("logout")
   const left = await server.logins()
   expect(code).toBe(0)
-  expect(stderr).toContain(left === 0 ? "the server has ended it" : "the server did not confirm")
+  expect(stderr).toContain(
+    left === 0 ? "the server has revoked the login" : "the server did not confirm",
+  )
   expect(await one.run("token")).toMatchObject({ code: 3 })
   return left
 }

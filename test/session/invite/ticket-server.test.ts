@@ -153,7 +153,7 @@ test("an expired or withdrawn ticket is refused, whatever time the new device's 
   for (const { ticket } of [short, gone]) {
     await expect(present(ticket, phone)).rejects.toMatchObject({
       code: "BAD_TICKET",
-      message: "the invitation has ended: the ticket was used, withdrawn or has expired",
+      message: "the invitation is no longer valid: the ticket was used, withdrawn or has expired",
     })
   }
 })
@@ -180,7 +180,7 @@ test("a ticket of another invitation is refused, and the inviter is told", async
   })
 
   await expect(present(foreign, phone)).rejects.toMatchObject({
-    message: "the device that answers doesn't know this ticket",
+    message: "the device at that address doesn't know this ticket",
   })
   expect(one.seen).toEqual(["stranger"])
 })

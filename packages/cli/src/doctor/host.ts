@@ -14,8 +14,8 @@ import { type Check, check, faultFrom } from "./check.ts"
 
 const NAME = "host"
 const GREETING_MS = 3_000
-const SUSPENDED = "it may be suspended or still starting. Continue it or end it"
-const STRANGER = "it is another user's program, or runs quorate 0.1.0. Update it or end it"
+const SUSPENDED = "it may be suspended or still starting. Resume it or stop it"
+const STRANGER = "it is another user's program, or runs quorate 0.1.0. Update it or stop it"
 
 export interface Host {
   readonly check: Check
@@ -41,9 +41,9 @@ async function hostCheck(directory: ProfileDirectory): Promise<Check> {
   switch (contact.type) {
     case "link":
       contact.link.close()
-      return check("ok", NAME, `${who} runs the login and answers`)
+      return check("ok", NAME, `${who} runs the login and responds`)
     case "silent":
-      return check("fault", NAME, `${who} runs the login but doesn't answer`, SUSPENDED)
+      return check("fault", NAME, `${who} runs the login but doesn't respond`, SUSPENDED)
     case "stranger": {
       const detail = `${who} listens for this profile's programs but doesn't prove that it is yours`
       return check("fault", NAME, detail, STRANGER)
@@ -72,7 +72,7 @@ function lockCheck({ hostLock }: ProfileDirectory, who: string): Check {
     } finally {
       lock.close()
     }
-    return check("warn", NAME, `${who} has locked the profile but doesn't answer`, SUSPENDED)
+    return check("warn", NAME, `${who} has locked the profile but doesn't respond`, SUSPENDED)
   } catch (error) {
     return faultFrom(NAME, error)
   }

@@ -94,7 +94,7 @@ export function membersCheck(status: ClusterStatus): Check {
   const { generation, members, quorum } = status
   const detail = members.map((member) => memberText(member, generation)).join(", ")
   if (!quorum) {
-    const hint = ["too few are reachable to agree", ...stepsWithoutQuorum(status)].join("; ")
+    const hint = ["too few are reachable for a quorum", ...stepsWithoutQuorum(status)].join("; ")
     return check("warn", "members", detail, hint)
   }
   const isLate = members.some(

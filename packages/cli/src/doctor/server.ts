@@ -36,7 +36,8 @@ export async function checkServer(settings: ProviderSettings): Promise<readonly 
  */
 export function clockCheck(clock: ClockOffset | null): Check {
   const name = "clock"
-  if (clock === null) return check("warn", name, "the server's answer had no time to compare with")
+  if (clock === null)
+    return check("warn", name, "the server's response had no Date header to compare with")
   const { offsetMs, uncertaintyMs } = clock
   const ms = Math.abs(offsetMs)
   if (ms <= uncertaintyMs) return check("ok", name, "agrees with the server's")
@@ -49,7 +50,7 @@ export function clockCheck(clock: ClockOffset | null): Check {
 const REPEATS = check(
   "warn",
   "replay_policy",
-  "the server repeats its answer to a refresh, but quorate isn't set to use that",
+  "the server repeats its response to a refresh, but quorate isn't set to use that",
   "quorate set replay-policy idempotent",
 )
 
@@ -76,8 +77,8 @@ function offered(
       ? check(
           "warn",
           "revocation",
-          "not offered, so a logout can't end the login at the server",
-          "after a theft, end the login on the provider's own pages. If the server has an endpoint that its metadata doesn't name: quorate init --revocation-endpoint URL",
+          "not offered, so a logout can't revoke the login at the server",
+          "after a theft, revoke the login in your account settings at the provider. If the server has an endpoint that its metadata doesn't name: quorate init --revocation-endpoint URL",
         )
       : check("ok", "revocation", "offered (RFC 7009)"),
     server.introspection_endpoint === undefined
@@ -98,7 +99,7 @@ function replayPolicy(
   const detail =
     known?.hasOneToken === undefined
       ? policy
-      : `${policy}; a refresh ends the previous access token. If its answer is lost, both tokens are`
+      : `${policy}; a refresh invalidates the previous access token, so a lost response leaves no valid token`
   const is = known?.replayPolicy
   const advice = is ?? known?.policyAdvice
   if (known === null || advice === undefined || is === policy) {

@@ -34,7 +34,7 @@ export async function confirmed(
 ): Promise<boolean> {
   if (terminal.stdin.isTTY !== true) {
     throw usage(
-      `--yes is needed, because there is no terminal to ask at. ${question.split("\n")[0] ?? ""}`,
+      `--yes is needed, because there is no interactive terminal. ${question.split("\n")[0] ?? ""}`,
       HINT,
     )
   }

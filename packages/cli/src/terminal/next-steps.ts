@@ -12,11 +12,11 @@ import type { ClusterStatus, MemberStatus } from "../../../../src/session/types.
 import { momentText } from "./text.ts"
 
 /**
- * Shown if a device that joined while this one was away is connecting to it now. `recover` would
+ * Shown if a device that joined while this one was offline is connecting to it now. `recover` would
  * end the login on that device, so waiting is the only way.
  */
 const WAIT_FOR_CALLER =
-  "wait: a device that joined while this one was away has the login, and is connecting"
+  "wait: a device that joined while this one was offline has the login, and is connecting"
 
 const STEPS: Readonly<Partial<Record<Reason, (status: ClusterStatus) => readonly string[]>>> = {
   no_quorum: stepsWithoutQuorum,
@@ -109,7 +109,7 @@ export function stepsWithoutQuorum(status: ClusterStatus): readonly string[] {
     startAdvice(namesOf(away)),
     ...(away.length > 1 && away.length === others.length ? [IN_MINORITY] : []),
     "if it runs there, but the devices don't find each other, run this on both at the same time: quorate up",
-    "if it is lost for good: quorate recover",
+    "if it is permanently lost: quorate recover",
     `if it was stolen: quorate remove --compromised ${away.length === 1 ? shellWord(first.name) : "NAME"}`,
   ]
 }
@@ -142,8 +142,8 @@ function afterBackup({ members, restoredFrom }: ClusterStatus): readonly string[
   const there = others.filter(({ capability, connected }) => connected && capability === "full")
   if (there.some(({ isRestored }) => isRestored === true)) return [ALL_RESTORED]
   return there.length === 0
-    ? [start, "if the others are lost for good: quorate recover"]
-    : [`if this lasts, run it on ${namesOf(there)}: quorate recover`]
+    ? [start, "if the others are permanently lost: quorate recover"]
+    : [`if this persists, run it on ${namesOf(there)}: quorate recover`]
 }
 
 function loginAdvice({ members }: ClusterStatus): string {

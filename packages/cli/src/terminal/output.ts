@@ -66,7 +66,7 @@ export class Output {
       // one.
       if (error.code !== "EPIPE" && !this.gone.aborted) {
         this.#failed = true
-        this.note(`the answer could not be written (${error.code ?? error.name})`)
+        this.note(`the output could not be written (${error.code ?? error.name})`)
       }
       this.#gone.abort()
     })

@@ -45,7 +45,7 @@ export interface StatusLook {
 }
 
 /** Shown if this host can't start a courier process. */
-const INLINE = "none: if this profile's program is killed during a refresh, the login may end"
+const INLINE = "none: if this profile's program is killed during a refresh, the login may be lost"
 
 const INVITE = "quorate invite --witness"
 /**
@@ -102,8 +102,8 @@ export function headOf(status: ClusterStatus, look: StatusLook): readonly string
 function standbyText({ singleGrant, standby }: ClusterStatus): string | null {
   if (singleGrant === true)
     return `the server seems to allow only one login, so use an always-on device instead: ${INVITE}`
-  if (standby === "active") return "in use, until enough devices can be reached"
-  return standby === "ready" ? "ready for when too few devices can be reached" : null
+  if (standby === "active") return "in use until the cluster has a quorum again"
+  return standby === "ready" ? "ready for when the cluster has no quorum" : null
 }
 
 function rowsOf(
@@ -168,7 +168,7 @@ export function turnedAwayText(reason: string): string {
     case "wrong_version":
       return "its quorate is too old"
     default:
-      return `this program can't read its answer (${reason})`
+      return `this program can't read its response (${reason})`
   }
 }
 
@@ -195,16 +195,16 @@ export function updateText({ members, outdated = [] }: ClusterStatus): string {
 export function loginEndText(status: ClusterStatus, nowMs: number = Date.now()): string | null {
   const { loginEndsAt = 0 } = status
   if (!endsSoon(status, nowMs)) return null
-  return `the server ends it ${ahead(loginEndsAt, nowMs)}, unless a refresh extends it`
+  return `expires ${ahead(loginEndsAt, nowMs)}, unless a refresh extends it`
 }
 
 /** Says what becomes of a login that the user has ended and the server still accepts. */
 export function unendedText({ epoch, generation, unendedSince }: ClusterStatus): string | null {
   if (unendedSince === undefined) return null
-  const what = `the server may still accept the login that you ended on ${momentText(unendedSince)}`
+  const what = `the server may still accept the login that you logged out of on ${momentText(unendedSince)}`
   return epoch > 0 && generation > 0
-    ? `${what}. End it on the provider's page for connected apps`
-    : `${what}. quorate ends it there as soon as the server answers`
+    ? `${what}. Revoke it on the provider's page for connected apps`
+    : `${what}. quorate revokes it as soon as the server responds`
 }
 
 /** Says which permissions the login has lost, on servers that reduce them with a refresh. */

@@ -46,8 +46,8 @@ export async function checkStore(options: FleetSessionOptions): Promise<readonly
     const { inspectFleetLogin } = await import("../../../../src/fleet/open.ts")
     const { settings: client, status } = await inspectFleetLogin(options)
     if (!status.quorum)
-      return [check("fault", "store", "does not answer", "check its URL, and the network")]
-    const store = check("ok", "store", "answers, and the key opens the login")
+      return [check("fault", "store", "does not respond", "check its URL, and the network")]
+    const store = check("ok", "store", "responds, and the key decrypts the login")
     const settings = (await inspectStore(options)).map(({ detail, hint, isSound, name }) =>
       check(isSound ? "ok" : "warn", name, detail, hint),
     )

@@ -38,7 +38,7 @@ export function nextRefreshText(
 ): string | null {
   if (cause !== "earlier_request" || nextAttemptAt === null || nextAttemptAt <= nowMs) return null
   const seconds = Math.ceil((nextAttemptAt - nowMs) / 1_000)
-  return `The next refresh begins at ${clockText(nextAttemptAt)}, in ${seconds} s: an earlier request may still be on its way to the server, and a second one could end the login.`
+  return `The next refresh begins at ${clockText(nextAttemptAt)}, in ${seconds} s: an earlier request may still be on its way to the server, and a second one could make it revoke the login.`
 }
 
 /** Returns what a command is waiting for. Null if that doesn't concern the user. */
@@ -48,7 +48,7 @@ function waitsFor(status: ClusterStatus): Reason | null {
   const next = nextRefreshText(status, Date.now())
   if (next !== null) return { text: next, kind: "earlier_request" }
   if (cause === "host_silent")
-    return { text: "waiting for the program that runs this login here, which doesn't answer" }
+    return { text: "waiting for the program that runs this login here, which isn't responding" }
   if (cause === "store_unreachable")
     return { text: "waiting for the login's store, which cannot be reached" }
   const others = members.filter(({ self }) => !self)
@@ -60,10 +60,10 @@ function waitsFor(status: ClusterStatus): Reason | null {
   // A restored device holds the lock only as a precaution, and has sent nothing.
   if (refreshing === undefined || cause === "restored") return null
   if (!refreshing.self)
-    return { text: `waiting for ${quote(refreshing.name)}, which renews the token` }
+    return { text: `waiting for ${quote(refreshing.name)}, which is refreshing the token` }
   return cause === "in_doubt"
-    ? { text: "the answer of the last refresh was lost; waiting in case it still comes" }
-    : { text: "waiting for the authorization server's answer", afterMs: SERVER_MS }
+    ? { text: "the response to the last refresh was lost; waiting in case it still arrives" }
+    : { text: "waiting for the authorization server's response", afterMs: SERVER_MS }
 }
 
 /**
@@ -79,7 +79,7 @@ export async function closeAfterAnswer(
     return members.some(({ id, self }) => self && id === holder)
   }
   const note = setTimeout(() => {
-    if (refreshes() && !output.json) output.note("waiting for the server's answer to a refresh")
+    if (refreshes() && !output.json) output.note("waiting for the server's response to a refresh")
   }, SILENT_MS)
   const timers = [note]
   const isOver = new Promise<void>((resolve) => {

@@ -55,6 +55,6 @@ test.runIf(isPosix)(
       [0, null],
       [1, null],
     ])
-    expect(await said).toContain("the answer could not be written (ENOSPC)")
+    expect(await said).toContain("the output could not be written (ENOSPC)")
   },
 )

@@ -27,11 +27,11 @@ const WELL: ClusterStatus = {
 test("`status` begins with the account, the server, and which device would take over", () => {
   expect(statusText(WELL, look).split("\n")).toEqual([
     "ada@example.com at login.example",
-    "Ready. If this laptop closes now, desk carries on.",
-    "If this laptop loses power, no token is renewed until it is back.",
+    "Ready. If this laptop closes now, desk takes over.",
+    "If this laptop loses power, tokens can't be refreshed until it is back.",
     "A third device that both can always reach prevents that:",
     "quorate invite --witness",
-    "If it is only reachable at home, a laptop that travels becomes the minority.",
+    "If it is only reachable at home, a laptop can't refresh while it is away.",
     "",
     "  token        valid for 42 min",
     "  key          in a file",
@@ -64,9 +64,7 @@ test("`status` warns if the server will end the login within days", () => {
   const shown = (days: number): string =>
     statusText({ ...WELL, loginEndsAt: look.nowMs + days * day }, look)
 
-  expect(shown(2)).toContain(
-    "\n  login        the server ends it in 2 d, unless a refresh extends it\n",
-  )
+  expect(shown(2)).toContain("\n  login        expires in 2 d, unless a refresh extends it\n")
   expect(shown(30)).not.toContain("login   ")
 })
 
@@ -93,7 +91,7 @@ test("`status` shows first what the user has to do, and leaves out which device 
     '  what to do   start quorate on "desk": quorate up',
     "  or           if it runs there, but the devices don't find each other, run this",
     "               on both at the same time: quorate up",
-    "  or           if it is lost for good: quorate recover",
+    "  or           if it is permanently lost: quorate recover",
     "  or           if it was stolen: quorate remove --compromised desk",
     "  since        1 min 40 s ago",
     "  token        expired 1 min 40 s ago",
@@ -128,7 +126,7 @@ test("`status` says who tries next after a lost answer, and what is faster", () 
   const lines = statusText({ ...WELL, ...lost, ...times }, look).split("\n")
 
   expect(lines.slice(3, 7)).toEqual([
-    "  because      the answer of the last refresh was lost",
+    "  because      the response to the last refresh was lost",
     "  next attempt in 2 min, by desk",
     "  or now       log in: quorate login",
     "  or           try again at once: quorate takeover",
@@ -152,7 +150,7 @@ test("`status` says how long the login still works without a new token, and whic
   expect(help).toBe('  what to do   start quorate on "desk": quorate up')
 })
 
-test("`status` asks for a login if the answer of the last refresh was lost and no device can have it", () => {
+test("`status` asks for a login if the response to the last refresh was lost and no device can have it", () => {
   const status = { ...WELL, members: [LAPTOP!], cause: "in_doubt", stopsAt: 4_220_000 } as const
 
   expect(statusText(status, look)).toContain("what to do   log in: quorate login")
@@ -179,16 +177,16 @@ test("`status` says from when another device could take over, or why none can", 
   })
 
   expect(said(none("command", 1_710_000))).toMatch(
-    /^Ready\. If this laptop closes now, no device carries on before \d\d:28:30\. After that, desk does\.$/,
+    /^Ready\. If this laptop closes now, no device can take over until \d\d:28:30\. After that, desk takes over\.$/,
   )
   expect(said(none("command"))).toContain(
-    "no device carries on, because no program keeps running on desk.",
+    "no device can take over, because no program keeps running on desk.",
   )
-  expect(said(none("behind"))).toContain("desk can't carry on yet. Wait a moment.")
+  expect(said(none("behind"))).toContain("desk can't take over yet. Wait a moment.")
   expect(said({ ...none("alone"), members: [LAPTOP!] })).toBe(
-    "Ready. If this laptop closes now, no device carries on: it is the only one.",
+    "Ready. If this laptop closes now, no device can take over: it is the only one.",
   )
-  expect(said(none("a cause of tomorrow"))).toContain("closes now, no device carries on.")
+  expect(said(none("a cause of tomorrow"))).toContain("closes now, no device can take over.")
 })
 
 test("no line of `status` is longer than the terminal is wide", () => {

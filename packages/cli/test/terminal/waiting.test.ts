@@ -37,17 +37,17 @@ test.each([
   [
     "another device's refresh",
     { holder: "laptop" },
-    'waiting for "laptop", which renews the token',
+    'waiting for "laptop", which is refreshing the token',
   ],
   [
     "the answer to a refresh that was probably lost",
     { cause: "in_doubt", holder: "desk" },
-    "the answer of the last refresh was lost; waiting in case it still comes",
+    "the response to the last refresh was lost; waiting in case it still arrives",
   ],
   [
     "a host that does not answer",
     { cause: "host_silent" },
-    "waiting for the program that runs this login here, which doesn't answer",
+    "waiting for the program that runs this login here, which isn't responding",
   ],
   [
     "a store that cannot be reached",
@@ -81,7 +81,7 @@ test("a command does not mention an ordinary refresh, and with --json it reports
 
 test("a command that waits for the authorization server says so after three seconds", () => {
   expect(toldAfter(5_000, { holder: "desk" })).toEqual([
-    "waiting for the authorization server's answer",
+    "waiting for the authorization server's response",
   ])
 })
 
@@ -94,7 +94,7 @@ test("a command that ends during its refresh says that it waits, and gives up if
 
   const ended = closeAfterAnswer(session, { json: false, note: (text) => void notes.push(text) })
   vi.advanceTimersByTime(1_000)
-  expect(notes).toEqual(["waiting for the server's answer to a refresh"])
+  expect(notes).toEqual(["waiting for the server's response to a refresh"])
   vi.advanceTimersByTime(130_000)
 
   await ended

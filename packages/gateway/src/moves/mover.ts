@@ -162,9 +162,9 @@ export class Mover {
     try {
       await this.#leaveCluster(target)
       const [found] = this.#records.all().filter(([, move]) => move.standIn === target.standIn)
-      if (found === undefined) throw tryLater("the login has ended meanwhile")
+      if (found === undefined) throw tryLater("the login is no longer valid")
       const [name, { epoch, tokens }] = found
-      if (tokens === null) throw tryLater("the login has ended meanwhile")
+      if (tokens === null) throw tryLater("the login is no longer valid")
       await this.#changeFile(name, { ...target, epoch }, () => ({
         ...plan(tokens),
         edits: [],
@@ -241,7 +241,7 @@ export class Mover {
     // A member that has just started may not know yet that the cluster has this login.
     const isUnclear = status.stage === "connecting" || status.leader === null
     if (status.epoch <= epoch && isUnclear)
-      throw tryLater("too few devices answer to take the login in")
+      throw tryLater("the cluster has no quorum, so it can't import the login")
     // Only log in if the log's epoch is still the same. If the epoch is older, the log never gave
     // the login up. If it is newer, the log has this login, or the user has logged in since.
     if (status.epoch === epoch)
@@ -376,7 +376,7 @@ function hasPlaceholder({ at, file, standIn }: ExportTarget): boolean {
 
 function loginRefused(file: string, cause: unknown): QuorateError {
   const why = cause instanceof Error ? cause.message : "it gave no reason"
-  const message = `the server refuses the login in ${file}: ${why}`
+  const message = `the server rejected the login in ${file}: ${why}`
   return new QuorateError("LOGIN_REQUIRED", "login", message, {
     cause,
     hint: "the file is as it was; run `quorate login`, then repeat this",

@@ -150,7 +150,7 @@ function errorAfter(outcome: Exclude<Outcome, { type: "granted" | "rejected" }>)
   if (cause === "ENOSPC") return storeError("STORE_FULL", "the disk is full", FREE_SPACE)
   if (outcome.type === "unspent") return serverUnreachable(cause)
   if (outcome.type === "misconfigured") {
-    const message = `the server refuses the client or its request (${cause})`
+    const message = `the server rejected the client or its request (${cause})`
     return new QuorateError("CLIENT_REFUSED", "refused", message, {
       hint: "check the client ID and secret; the login is kept",
       statusCause: cause,
@@ -177,7 +177,7 @@ function errorAfter(outcome: Exclude<Outcome, { type: "granted" | "rejected" }>)
 }
 
 function answerLost(cause: string): QuorateError {
-  const message = `the answer to the last refresh did not come (${cause})`
+  const message = `the response to the last refresh did not arrive (${cause})`
   return new QuorateError("NO_VALID_TOKEN", "retryable", message, {
     hint: "try again; a new login may be needed",
     statusCause: cause,

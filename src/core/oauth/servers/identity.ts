@@ -68,7 +68,7 @@ export const IDENTITY: readonly KnownServer[] = [
     scope: "openid offline_access",
     clientAuthentication: ["none"],
     policyAdvice:
-      "strict where refresh tokens rotate, grace:SECONDS with a leeway, multi-use without rotation",
+      "strict if refresh tokens rotate, grace:SECONDS if they rotate with a leeway, otherwise multi-use",
     needsLocalhost: true,
     offer: {
       issuer: "https://*/",
@@ -91,7 +91,7 @@ export const IDENTITY: readonly KnownServer[] = [
     scope: "openid offline_access",
     hasEndpointAsAudience: true,
     policyAdvice:
-      "grace:SECONDS with the leeway of the application, 30 by default, where refresh tokens rotate; else multi-use",
+      "grace:SECONDS with the application's grace period (30 by default) if refresh tokens rotate, otherwise multi-use",
     fixedRedirect: true,
     needsLocalhost: true,
     offer: {
@@ -114,7 +114,7 @@ export const IDENTITY: readonly KnownServer[] = [
     name: "Keycloak",
     host: /./,
     path: /^(?:\/auth)?\/realms\/[^/]+/,
-    policyAdvice: "multi-use unless the realm revokes refresh tokens, then strict",
+    policyAdvice: "strict if the realm revokes used refresh tokens, otherwise multi-use",
     offer: {
       issuer: "*",
       asks: "The address of your realm, such as https://login.example.com/realms/main:",
@@ -131,7 +131,8 @@ export const IDENTITY: readonly KnownServer[] = [
   {
     name: "Amazon Cognito",
     host: /^cognito-idp\.[a-z0-9-]+\.amazonaws\.com$/,
-    policyAdvice: "multi-use without rotation, else grace:SECONDS with its retry period",
+    policyAdvice:
+      "grace:SECONDS with the client's retry grace period if refresh tokens rotate, otherwise multi-use",
     from: ["docs.aws.amazon.com API_RefreshTokenRotationType"],
     read: "2026-12-21",
   },
@@ -159,7 +160,8 @@ export const IDENTITY: readonly KnownServer[] = [
   {
     name: "Doorkeeper",
     looks: { jwks_uri: /\/oauth\/discovery\/keys$/ },
-    policyAdvice: "confirm, or reject where its table has no column previous_refresh_token",
+    policyAdvice:
+      "confirm if its token table has the column previous_refresh_token, otherwise reject",
     hasOneToken: true,
     from: ["doorkeeper-gem/doorkeeper lib/doorkeeper/oauth/refresh_token_request.rb"],
     read: "2026-12-22",
@@ -173,7 +175,7 @@ export const IDENTITY: readonly KnownServer[] = [
     },
     endpoints: { revocation: "$issuer/revoke_token/" },
     policyAdvice:
-      "reject; grace:SECONDS:same with REFRESH_TOKEN_GRACE_PERIOD_SECONDS, strict with REFRESH_TOKEN_REUSE_PROTECTION",
+      "reject by default, grace:SECONDS:same if REFRESH_TOKEN_GRACE_PERIOD_SECONDS is set, strict if REFRESH_TOKEN_REUSE_PROTECTION is set",
     hasOneToken: true,
     from: [
       "jazzband/django-oauth-toolkit docs/settings.rst",
@@ -185,7 +187,7 @@ export const IDENTITY: readonly KnownServer[] = [
     name: "LemonLDAP::NG",
     looks: { introspection_endpoint: /\/oauth2\/introspect$/, jwks_uri: /\/oauth2\/jwks$/ },
     scope: "openid",
-    policyAdvice: "multi-use, or reject where the client's refresh tokens rotate",
+    policyAdvice: "reject if the client's refresh tokens rotate, otherwise multi-use",
     fixedRedirect: true,
     from: ["LemonLDAP::NG Portal/Issuer/OpenIDConnect.pm"],
     read: "2026-12-21",

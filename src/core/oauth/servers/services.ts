@@ -65,7 +65,7 @@ export const SERVICES: readonly KnownServer[] = [
     name: "Salesforce",
     host: /^(?:login|test)\.salesforce\.com$|\.my\.salesforce\.com$/,
     scope: "api refresh_token",
-    policyAdvice: "multi-use unless the application rotates refresh tokens, then strict",
+    policyAdvice: "strict if the application rotates refresh tokens, otherwise multi-use",
     needsLocalhost: true,
     offer: {
       issuer: "https://login.salesforce.com",

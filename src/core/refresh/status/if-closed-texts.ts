@@ -42,13 +42,14 @@ const EN = {
   sentences: {
     whose: "{account} at {server}",
     nameless: "Login at {server}",
-    successors: "If {self} closes now, {devices} carries on.",
-    later: "If {self} closes now, no device carries on before {time}. After that, {devices} does.",
-    soon: "If {self} closes now, {devices} can't carry on yet. Wait a moment.",
-    noSuccessor: "If {self} closes now, no device carries on",
-    vanishes: "If {devices} loses power, no token is renewed until it is back.",
+    successors: "If {self} closes now, {devices} takes over.",
+    later:
+      "If {self} closes now, no device can take over until {time}. After that, {devices} takes over.",
+    soon: "If {self} closes now, {devices} can't take over yet. Wait a moment.",
+    noSuccessor: "If {self} closes now, no device can take over",
+    vanishes: "If {devices} loses power, tokens can't be refreshed until it is back.",
     remedy: "A third device that both can always reach prevents that",
-    caveat: "If it is only reachable at home, a laptop that travels becomes the minority.",
+    caveat: "If it is only reachable at home, a laptop can't refresh while it is away.",
     or: " or ",
   },
   /** The end of the sentence `noSuccessor`, for each cause. */
@@ -59,7 +60,7 @@ const EN = {
     reader: ", because no other device may refresh.",
     in_doubt: ", because it is unknown whether the last refresh worked.",
     no_quorum: ", because too few devices are connected.",
-    no_signal: " until it is back, because this system doesn't say when it goes to sleep.",
+    no_signal: " until it is back, because this system gives no notice before it goes to sleep.",
   } satisfies Readonly<Record<Exclude<OutlookCause, "behind" | "refreshing">, string>>,
 }
 
@@ -75,7 +76,7 @@ const ZH: OutlookTexts = {
     noSuccessor: "如果{self}现在关闭，没有设备会接手",
     vanishes: "如果{devices}突然断电，在它恢复之前令牌无法续期。",
     remedy: "两台设备随时都能连接的第三台设备可以避免这种情况",
-    caveat: "如果它只能在家里连接，带出门的笔记本电脑就会成为少数。",
+    caveat: "如果它只能在家里连接，带出门的笔记本电脑就无法刷新令牌。",
     or: " 或 ",
   },
   causes: {

@@ -22,7 +22,7 @@ export function othersToLogIn(members: readonly Device[]): readonly string[] {
 
 const REFUSALS = {
   "log in": "this device only uses the other devices' login, so it can't log in by itself",
-  "log out": "this device only uses the other devices' login, so it can't end it",
+  "log out": "this device only uses the other devices' login, so it can't log out",
   invite: "this device doesn't hold the login, so it can't invite other devices",
   harden: "this device doesn't hold the login, so it can't vouch for the others",
   "remove it": "this device doesn't hold the login, so it can't remove devices",

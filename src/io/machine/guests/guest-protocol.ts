@@ -184,7 +184,7 @@ export type HostFrame =
  */
 export function failureToSend(error: unknown): WireFailure {
   if (!isQuorateError(error)) {
-    return { code: "INTERNAL", kind: "internal", message: "the host failed", hint: null }
+    return { code: "INTERNAL", kind: "internal", message: "the primary process failed", hint: null }
   }
   const { code, kind, message, hint } = error
   return { code, kind, message: message.slice(0, MESSAGE_MAX), hint: hint ?? null }
@@ -354,7 +354,11 @@ export function answerIn<C extends CommandName>(command: C, result: CallResult):
   const answer = field === null ? undefined : result[field]
   // For a ticket, null is a valid answer: the guest must serve the ticket itself.
   if (answer !== null || field === "ticket") return answer as Answer<C>
-  throw new QuorateError("INTERNAL", "internal", `the host's answer to "${command}" has no result`)
+  throw new QuorateError(
+    "INTERNAL",
+    "internal",
+    `the primary process's response to "${command}" has no result`,
+  )
 }
 
 export const NO_VIEW: HostView = { token: null, status: STATUS_ZERO, provider: null }

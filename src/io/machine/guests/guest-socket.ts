@@ -300,15 +300,15 @@ class Link implements GuestLink {
 }
 
 function hostHasEnded(): QuorateError {
-  const message = "the process that hosts the profile ended before it answered"
+  const message = "the profile's primary process exited before it responded"
   return new QuorateError("TIMEOUT", "retryable", message, {
     hint: "Check the status, and try again.",
   })
 }
 
 function hostDidNotAnswer(timeoutMs: number): QuorateError {
-  const message = `the process that hosts the profile did not answer within ${timeoutMs} ms`
+  const message = `the profile's primary process did not respond within ${timeoutMs} ms`
   return new QuorateError("TIMEOUT", "retryable", message, {
-    hint: "That process may be suspended. Continue or end it, then try again.",
+    hint: "That process may be suspended. Resume or stop it, then try again.",
   })
 }

@@ -169,7 +169,7 @@ class HostServer {
       },
     })
     if (this.#connections.size >= GUESTS_MAX) {
-      const message = `the host of this profile serves ${GUESTS_MAX} processes already`
+      const message = `the profile's primary process already serves ${GUESTS_MAX} processes`
       connection.refuse(new QuorateError("HOST_BUSY", "retryable", message))
       return
     }
@@ -253,7 +253,7 @@ class HostServer {
     to.waiting += 1
     try {
       if (to.waiting > REQUESTS_MAX) {
-        const message = `more than ${REQUESTS_MAX} requests of one process wait for an answer`
+        const message = `more than ${REQUESTS_MAX} requests from one process are pending`
         throw new QuorateError("HOST_BUSY", "retryable", message)
       }
       const result = await this.#perform(call)

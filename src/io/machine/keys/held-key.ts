@@ -74,7 +74,7 @@ async function askHolder<T>(
       ? holderLocked(holder, why, error)
       : holderUnavailable(holder, why, error)
   }
-  if (answer === null) throw holderLocked(holder, `no answer within ${USER_ANSWER_MS / 1_000} s`)
+  if (answer === null) throw holderLocked(holder, `no response within ${USER_ANSWER_MS / 1_000} s`)
   return answer
 }
 

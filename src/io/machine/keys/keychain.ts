@@ -92,7 +92,7 @@ export async function readKeychain(
   if (answer === null) throw keychainUnavailable(helper, "it doesn't have the key of this profile")
   const { Secret } = attempt<{ readonly Secret?: unknown }>(() => JSON.parse(answer)) ?? {}
   if (typeof Secret === "string" && /^[0-9a-f]{64}$/.test(Secret)) return Buffer.from(Secret, "hex")
-  throw keychainUnavailable(helper, "its answer doesn't contain a key")
+  throw keychainUnavailable(helper, "its response doesn't contain a key")
 }
 
 /** Stores `key`, and reads it back. @throws like {@link readKeychain}. */
@@ -135,9 +135,9 @@ async function askKeychainProgram(
     stop.abort()
   }
   // The keychain exists, and may be asking the user for the password.
-  if (outcome === null) throw keychainLocked(helper, `no answer within ${limitMs / 1_000} s`)
+  if (outcome === null) throw keychainLocked(helper, `no response within ${limitMs / 1_000} s`)
   const { code, output } = outcome
-  if (code === null) throw keychainLocked(helper, "it was ended before it answered")
+  if (code === null) throw keychainLocked(helper, "it was terminated before it responded")
   if (code === 0) return output
   if (output.includes(NOT_FOUND)) return null
   const missing = `${isElectron() ? "Electron's fuse runAsNode is off, or " : ""}@napi-rs/keyring does not run here`
@@ -174,7 +174,7 @@ function run(
       // Stop reading at once, because a program that the helper has started may continue to write.
       child.stdout.destroy()
       child.kill("SIGKILL")
-      fail("its answer is too long")
+      fail("its response is too long")
     })
     child.on("close", (code) => resolve({ output, code }))
     // A program that the helper has started may continue to run, as gpg's agent does. It would keep
@@ -254,6 +254,6 @@ function keychainUnavailable(helper: string | null, why: string): QuorateError {
     message,
     helper === null
       ? 'Run this where the keychain is available. Elsewhere, make a new profile with `key: "file"`.'
-      : "This program keeps the profile's key. It must answer `get` and `store`, as Docker's credential helpers do.",
+      : "This program keeps the profile's key. It must support `get` and `store`, as Docker's credential helpers do.",
   )
 }

@@ -133,7 +133,7 @@ async function poll(
  * too early.
  */
 function expiresTooEarly(lifeSeconds: number, intervalSeconds: number): QuorateError {
-  const message = `the server's code expires after ${lifeSeconds} s, but the server answers only after ${intervalSeconds} s`
+  const message = `the server's code expires after ${lifeSeconds} s, but the server allows polling only after ${intervalSeconds} s`
   return refusedError(
     "LOGIN_FAILED",
     message,

@@ -227,7 +227,7 @@ function loginError(error: unknown): unknown {
   }
   if (word === "expired_token") return codeExpired()
   if (isServerError(error)) {
-    return new QuorateError("LOGIN_FAILED", "refused", `the server refused the login (${word})`, {
+    return new QuorateError("LOGIN_FAILED", "refused", `the server rejected the login (${word})`, {
       hint: CLIENT_REFUSED.has(word)
         ? "Check `clientId`, `clientSecret` and `clientAuthentication`. After a change at the provider, call `setProvider()`."
         : "Check the client's registration with the provider: grant types, redirect URI, scope.",
@@ -237,11 +237,11 @@ function loginError(error: unknown): unknown {
     })
   }
   if (error instanceof OperationProcessingError) {
-    const message = `the answer doesn't match this server (${word})`
+    const message = `the response doesn't match this server (${word})`
     return refusedError(
       "LOGIN_FAILED",
       message,
-      "Check the issuer's address. Another server may have answered.",
+      "Check the issuer's address. Another server may have responded.",
     )
   }
   return new QuorateError(

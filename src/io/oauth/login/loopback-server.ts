@@ -116,10 +116,10 @@ async function listenAt(host: string, port: string, handle: RequestListener): Pr
     await once(server, "listening")
     return server
   } catch (error) {
-    const message = `the browser's answer cannot be received at ${host}:${port} (${codeOf(error) ?? "UNKNOWN"})`
+    const message = `the browser's redirect cannot be received at ${host}:${port} (${codeOf(error) ?? "UNKNOWN"})`
     throw new QuorateError("CANNOT_LISTEN", "usage", message, {
       cause: error,
-      hint: "End the other login or the program that uses this port, or choose another redirect URI.",
+      hint: "Cancel the other login or stop the program that uses this port, or choose another redirect URI.",
     })
   }
 }

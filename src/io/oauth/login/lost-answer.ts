@@ -49,7 +49,7 @@ export function isUsedCode(error: unknown): boolean {
 }
 
 export function lostAnswerError(): QuorateError {
-  const message = "the answer with the login's tokens was lost, or the server failed"
+  const message = "the response with the login's tokens was lost, or the server failed"
   return retryableError(
     "LOGIN_FAILED",
     message,

@@ -95,7 +95,7 @@ function errorCodeIn({ headers, status }: Response, text: string, field: unknown
   if (status !== 401) return null
   const isPage = /^\s*</.test(text)
   if (headers.has("www-authenticate") && !isPage) return "invalid_client"
-  const message = "the server, or a firewall in front of it, refused the login without a reason"
+  const message = "the server, or a firewall in front of it, rejected the login without a reason"
   throw new QuorateError("LOGIN_FAILED", "retryable", `${message} (HTTP 401)`, {
     hint: "Log in again later or from another network. If that doesn't help, check the client ID and its secret.",
     statusCause: causeOfStatus(status),

@@ -49,14 +49,14 @@ describe("an error in words for people", () => {
       "a login that the server refused says why, and that it is over",
       errorWith("LOGIN_FAILED", "refused", "invalid_client"),
       "That did not work",
-      "the server refuses the client (invalid_client)",
+      "the server rejected the client (invalid_client)",
       "Check the client's id and secret with the provider.",
     ],
     [
       "a late answer is late",
       errorWith("TIMEOUT", "retryable"),
       "That did not work",
-      "there was no answer in time",
+      "the request timed out",
       "Try again.",
     ],
     [
@@ -78,7 +78,7 @@ describe("an error in words for people", () => {
       errorWith("NOT_A_MEMBER", "refused", "removed"),
       "This device was removed",
       "another device removed it, or another machine uses a copy of its files",
-      "Let it in again from another device, with a new profile.",
+      "Invite it again from another device, with a new profile.",
     ],
     [
       "a failed `fetch` has the words of its system error",

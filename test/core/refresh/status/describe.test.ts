@@ -14,7 +14,7 @@ test("an application's texts from an earlier release are completed with later on
 
   const { detail, title } = describeStage(laptopStatus("connecting", "restart_needed"), own)
 
-  expect(detail).toBe("quorate was updated while this application ran")
+  expect(detail).toBe("quorate was updated while this application was running")
   expect(title).toBe(stageTexts("zh-Hans").titles.connecting)
 })
 

@@ -20,24 +20,24 @@ const closing = (cause: string | null, from: number | null = null): OutlookStatu
 })
 
 test.each([
-  [null, null, "If this laptop closes now, desk carries on."],
+  [null, null, "If this laptop closes now, desk takes over."],
   [
     "command",
     5,
-    "If this laptop closes now, no device carries on before 5 ms. After that, desk does.",
+    "If this laptop closes now, no device can take over until 5 ms. After that, desk takes over.",
   ],
-  ["behind", null, "If this laptop closes now, desk can't carry on yet. Wait a moment."],
+  ["behind", null, "If this laptop closes now, desk can't take over yet. Wait a moment."],
   [
     "command",
     null,
-    "If this laptop closes now, no device carries on, because no program keeps running on desk.",
+    "If this laptop closes now, no device can take over, because no program keeps running on desk.",
   ],
   [
     "in_doubt",
     null,
-    "If this laptop closes now, no device carries on, because it is unknown whether the last refresh worked.",
+    "If this laptop closes now, no device can take over, because it is unknown whether the last refresh worked.",
   ],
-  ["of_a_later_release", null, "If this laptop closes now, no device carries on."],
+  ["of_a_later_release", null, "If this laptop closes now, no device can take over."],
 ])("with the cause %s (from %s) the user reads who carries on", (cause, from, closes) => {
   expect(describeOutlook(closing(cause, from), ENGLISH).closes).toBe(closes)
   expect(describeOutlook(closing(cause, from), CHINESE).closes).toMatch(/^如果此电脑现在关闭/)
@@ -47,7 +47,7 @@ test("the status only mentions a power failure if others would carry on, and onl
   const { remedy, vanishes } = describeOutlook(closing(null), ENGLISH)
   const three = { ...closing(null), members: [...MEMBERS, { ...MEMBERS[1], id: "c" }] }
 
-  expect(vanishes).toBe("If this laptop loses power, no token is renewed until it is back.")
+  expect(vanishes).toBe("If this laptop loses power, tokens can't be refreshed until it is back.")
   expect(remedy).toMatch(/^A third device/)
   expect(describeOutlook(three, ENGLISH)).toMatchObject({ remedy: null, vanishes })
   expect(describeOutlook(closing("alone"), ENGLISH)).toMatchObject({ remedy: null, vanishes: null })

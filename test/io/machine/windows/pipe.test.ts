@@ -160,7 +160,7 @@ test.runIf(isPosix)(
 
     await expect(election(place, 2_000).take()).rejects.toMatchObject({
       code: "HOST_BUSY",
-      hint: expect.stringContaining("update or end"),
+      hint: expect.stringContaining("update or stop"),
     })
   },
 )

@@ -242,7 +242,7 @@ test("a login with a code is refused at once if the server answers only after th
 
   await expect(deviceLogin(at, show)).rejects.toMatchObject({
     code: "LOGIN_FAILED",
-    message: expect.stringContaining("answers only after 3000000 s"),
+    message: expect.stringContaining("allows polling only after 3000000 s"),
   })
   expect(show).not.toHaveBeenCalled()
 })

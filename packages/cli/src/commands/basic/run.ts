@@ -196,7 +196,7 @@ export async function host(session: Session, context: Context, tell: Tell): Prom
       failed.abort(
         storeError(
           "STORE_UNUSABLE",
-          `the files of ${profile} failed`,
+          `a storage error occurred in ${profile}`,
           "check the disk, then start it again",
         ),
       )
@@ -237,7 +237,7 @@ export function printedEvent(event: SessionEvent, nameOf: (id: string) => string
       if (event.token === null) {
         return {
           json: { event: "token", generation: null, epoch: null, expires_at: null },
-          text: "the login has ended",
+          text: "the login is no longer valid",
         }
       }
       const { epoch, expiresAt, generation } = event.token

@@ -46,7 +46,7 @@ export async function status(context: Context, options: StatusOptions): Promise<
 }
 
 const NOT_RUNNING =
-  "quorate doesn't keep running on this device. While no other one runs it, the login gets new tokens only when a command asks. To change that: quorate up"
+  "quorate doesn't keep running on this device. Unless it runs on another device, tokens are only refreshed when a command needs one. To change that: quorate up"
 
 function notRunningText(profile: string): string {
   const broken = brokenServiceText(profile)

@@ -62,7 +62,7 @@ const STAYING_MS = 1_000
 
 export async function invite(context: Context, options: InviteCommandOptions): Promise<void> {
   if (options.confirm === true && !process.stdin.isTTY) {
-    throw usage("--confirm needs a terminal to ask at")
+    throw usage("--confirm needs an interactive terminal")
   }
   const capability = capabilityOf(options)
   requireProfile(context.profile)
@@ -99,7 +99,7 @@ async function openInvitation(
   let mayHaveJoined = true
   await keepSession(context, async (session) => {
     if (!(await waitForClusterState(session, signal, QUORUM_MS))) {
-      const message = "too few devices can be reached to admit another one"
+      const message = "the cluster has no quorum, so it can't admit another device"
       throw retryableError(
         "NO_QUORUM",
         message,
@@ -179,7 +179,7 @@ export function capabilityOf({
   witness = false,
 }: InviteCommandOptions): Capability {
   if (reader && witness) {
-    throw usage("--reader and --witness exclude each other", "a witness reads no token")
+    throw usage("--reader and --witness exclude each other", "a witness can't read tokens")
   }
   if (witness) return "witness"
   return reader ? "owner-only" : "full"
@@ -224,13 +224,13 @@ const QR_MEANING =
 function printAttempt({ output }: Context, attempt: PairingAttempt): void {
   switch (attempt.type) {
     case "stranger":
-      return output.note("a device without the ticket tried to connect and was refused")
+      return output.note("a device without the ticket tried to connect and was rejected")
     case "wrong-code":
       return output.note("a device tried a wrong code")
     case "asked":
       return output.note(`${deviceText(attempt.joiner)} asks to join`)
     case "refused":
-      return output.note(`${deviceText(attempt.joiner)} was refused (${attempt.reason})`)
+      return output.note(`${deviceText(attempt.joiner)} was rejected (${attempt.reason})`)
     case "joined":
       return output.note(`${deviceText(attempt.joiner)} joined`)
     default:

@@ -187,9 +187,9 @@ const QUORATE_MUST_RUN =
 const GATEWAY_MUST_RUN =
   "your gateway must run whenever the program needs a token; to have it start with the machine: quorate service install"
 const LOGIN_NOT_TRIED =
-  "the server could not be asked yet whether it accepts this login. If it refuses it later, the program's file gets it back"
+  "quorate could not check this login with the server yet. If the server rejects it later, it is restored to the program's file"
 const TOO_OLD =
-  "update quorate there before a program on that device uses this file; until then it refuses the file's placeholder"
+  "update quorate there before a program on that device uses this file; until then it rejects the file's placeholder"
 const NOTICED_MS = 2_000
 /** A service takes up to half a minute to start. */
 const STARTING_MS = 30_000
@@ -250,8 +250,8 @@ function questionOf(
   const whose = account === undefined ? "" : `, of ${quote(account)}`
   const client = clientId === null ? "" : `client ${quote(clientId)} `
   if (moves)
-    return `The login of ${name} in ${path} moves to quorate: ${client}at ${server}.\nEnd the program first, rclone's mounts too: one that goes on with the old login can end it.`
+    return `The login of ${name} in ${path} moves to quorate: ${client}at ${server}.\nStop the program first, including any rclone mounts: if it keeps using the old refresh token, the server may revoke the login.`
   const gets = `${name} in ${path} gets the login that quorate has at ${server}${whose}.`
   if (isPlaceholder(refreshToken)) return gets
-  return `${gets}\nIts own login is forgotten here, and not ended at the server. If it is for another account, stop here and adopt it with --account NAME.`
+  return `${gets}\nIts own login is forgotten here, but not revoked at the server. If it is for another account, stop here and adopt it with --account NAME.`
 }

@@ -58,7 +58,7 @@ export async function isServed(
 export function noGateway(gateway: string): QuorateError {
   return retryableError(
     "HOST_BUSY",
-    `no gateway answers at ${gateway}`,
+    `no gateway responds at ${gateway}`,
     "start `quorate gateway` for this login, then repeat this; nothing is lost",
   )
 }

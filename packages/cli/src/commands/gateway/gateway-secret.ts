@@ -85,7 +85,10 @@ async function secretFromFleetKey(
   { look = false, opens, refreshToken = false, revoke = false }: SecretOptions,
 ): Promise<string> {
   if (revoke) {
-    throw usage("a secret of a login in a store ends with the fleet's key", "replace QUORATE_KEY")
+    throw usage(
+      "for a login in a store, a secret stays valid until the fleet's key changes",
+      "replace QUORATE_KEY",
+    )
   }
   if (look && opens !== undefined)
     throw usage(

@@ -142,9 +142,9 @@ async function giveBack(
 }
 
 const END_PROGRAM =
-  "End the program first, rclone's mounts too: one that is running gets no new token before it is started again."
+  "Stop the program first, including any rclone mounts: a running program gets no new token until it is restarted."
 const CANNOT_KEEP_LOGIN =
-  "doesn't save the new refresh token that it gets each time, so a login of its own soon ends. Better leave it with quorate."
+  "doesn't save the new refresh token that it gets each time, so its own login would soon stop working. It is safer to leave it with quorate."
 
 /**
  * Returns the login that this profile's gateway serves to the program. Null if the program already
@@ -203,14 +203,14 @@ async function newLogin(
     type === undefined
       ? `, at its own token URL ${tokenUrl ?? ""}`
       : `: rclone config reconnect ${shellWord(`${name.slice(1, -1)},token_url='${formerUrl(gateway) ?? ""}':`)}`
-  output.note(`now log in with the program${how}\n(Ctrl-C: it goes on with quorate)`)
+  output.note(`now log in with the program${how}\n(Ctrl-C: it keeps using quorate)`)
   const untilMs = process.stdin.isTTY === true ? Infinity : performance.now() + LOGIN_MS
   while ((textAt(readProgramFile(file).text, at) ?? placeholder) === placeholder) {
     if (performance.now() > untilMs)
       throw retryableError(
         "TIMEOUT",
         "the user hasn't logged in with the program",
-        "it goes on with quorate. Log in with it, then repeat this",
+        "it keeps using quorate. Log in with it, then repeat this",
       )
     await sleep(LOOK_EVERY_MS, undefined, { signal })
   }

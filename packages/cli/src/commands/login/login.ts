@@ -62,7 +62,7 @@ export async function login(context: Context, options: LoginOptions): Promise<vo
 }
 
 const STANDBY_CREATED =
-  "This device has a standby login now. It is used whenever too few devices can be reached."
+  "This device has a standby login now. It is used whenever the cluster has no quorum."
 
 /** The options that a standby login can't take, because it follows the shared login. */
 const NOT_WITH_STANDBY = {
@@ -229,7 +229,7 @@ async function importLogin(
   const text = await readInput("--import", source, context.signal)
   const parsed = parseTokenImport(text)
   if (!parsed.ok) {
-    const hint = parsed.hint ?? "give the token endpoint's answer as it came"
+    const hint = parsed.hint ?? "pass the token endpoint's response unchanged"
     throw usage(`--import: ${parsed.problem}`, hint)
   }
   const tokens = parsed.value.response as unknown as ServerTokens

@@ -43,13 +43,13 @@ export async function logout(context: Context, options: LogoutOptions): Promise<
       ? "Logged out on every device."
       : `Logged out. ${away.join(", ")} will log out when it is back.`
   output.answer({ logged_out: true, epoch, ...(revoked === null ? {} : { revoked }) }, text)
-  if (revoked === true) output.note("the server has ended it, too")
+  if (revoked === true) output.note("the server has revoked the login")
   if (revoked === true && members.length > 1) output.note(STANDBY_NOT_REVOKED)
   if (wasLoggedIn && !keepGrant && revoked !== true)
     output.note(revoked === null ? NOT_REVOKED_AT_SERVER : (unendedText(done) ?? REVOCATION_FAILED))
 }
 
 const NOT_REVOKED_AT_SERVER =
-  "the server still accepts the login, because it was imported and another tool may use it. To end it there too: quorate logout --revoke"
+  "the server still accepts the login, because it was imported and another tool may use it. To revoke it: quorate logout --revoke"
 export const REVOCATION_FAILED =
-  "the server did not confirm that the login is over: end it on the provider's own pages"
+  "the server did not confirm that the login is revoked: revoke it in your account settings at the provider"

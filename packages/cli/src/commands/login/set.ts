@@ -67,7 +67,7 @@ export async function listenOn(context: Context, listen: readonly string[]): Pro
     const message = "a program runs this login here, and would not notice the new address"
     throw new QuorateError("HOST_BUSY", "retryable", message, {
       cause: error,
-      hint: "end it (`quorate run`, `quorate gateway` or an application), repeat this, then start it again",
+      hint: "stop it (`quorate run`, `quorate gateway` or an application), repeat this, then start it again",
     })
   })
 }

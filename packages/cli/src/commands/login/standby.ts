@@ -31,10 +31,10 @@ export async function wantsStandbyInstead(
   if (!isQuorateError(error) || error.code !== "NO_QUORUM" || !canAsk(output)) return false
   // The library names the standby login only if this device could have one.
   if (error.hint?.includes("standby: true") !== true) return false
-  const problem = "Too few devices can be reached to log in on all of them."
+  const problem = "The cluster has no quorum, so you can't log in for all devices."
   return confirmed(`${problem}\n${EXPLANATION}\nLog in on this device only?`, signal)
 }
 
 /** No device knows whether another one has a standby login, so none can revoke it. */
 export const STANDBY_NOT_REVOKED =
-  "a standby login on another device stays valid at the server: end it on the provider's own pages"
+  "a standby login on another device stays valid at the server: revoke it in your account settings at the provider"

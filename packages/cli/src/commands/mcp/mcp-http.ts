@@ -129,7 +129,7 @@ export async function secret(
 ): Promise<void> {
   if (revoke) {
     revokeClient(CLIENTS, DEFAULT_CLIENT)
-    const text = "The secret opens nothing any more. For a new one: quorate mcp secret"
+    const text = "The secret is revoked. For a new one: quorate mcp secret"
     return output.answer({ revoked: true }, text)
   }
   const value = secretOf(CLIENTS, DEFAULT_CLIENT)

@@ -125,7 +125,7 @@ export async function status(
   const ends = new Date(token.expiresAt).toLocaleString()
   context.output.answer(
     { url: address, usable: isUsable, expires_at: unixSeconds(token.expiresAt) },
-    `${isUsable ? "Logged in until" : "The login ended on"} ${ends}. This server gives no refresh token, so you log in again then.`,
+    `${isUsable ? "Logged in until" : "The login expired on"} ${ends}. This server issues no refresh token, so you have to log in again after that.`,
   )
 }
 

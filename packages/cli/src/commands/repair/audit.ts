@@ -114,7 +114,7 @@ function deedText(line: AuditLine, nameOf: (id: string) => string): string {
 }
 
 const WORDS: Readonly<Record<string, string>> = {
-  "hybrid-key": "published its key against quantum computers",
+  "hybrid-key": "published its post-quantum key",
   keys: "made new keys",
   level: "vouches for the devices and their keys",
   provider: "set the authorization server",
@@ -123,7 +123,7 @@ const WORDS: Readonly<Record<string, string>> = {
   recover: "continued without the other devices, which were lost",
   unspent: "did not send the refresh token",
   "retry-later": "was told by the server to wait",
-  "in-doubt": "may have sent the refresh token, and has no answer",
-  rejected: "was refused by the server",
-  misconfigured: "was refused as a client by the server",
+  "in-doubt": "may have sent the refresh token, and got no response",
+  rejected: "was rejected by the server",
+  misconfigured: "was rejected as a client by the server",
 }

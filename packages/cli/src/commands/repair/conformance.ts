@@ -25,7 +25,7 @@ function policyCheck(policy: string | null): Check {
     return check("warn", name, "the tests don't show which policy suits the server")
   const seconds = "; the server's settings say for how many SECONDS it takes a used token"
   const hint = `quorate set replay-policy ${policy}${policy.includes("SECONDS") ? seconds : ""}`
-  return check("ok", name, `${policy} fits the server's answers`, hint)
+  return check("ok", name, `${policy} matches the server's responses`, hint)
 }
 
 export async function conformance(context: Context, options: ConformanceOptions): Promise<void> {

@@ -41,6 +41,6 @@ export function agreeToLeave(
   if (alone.length === 0) return
   const names = quotedNames(alone)
   agree(
-    `${names} has been away since before the other devices joined. Without the device that leaves, it may not find them again.\nTo prevent that, open ${names} once while all are running. Otherwise invite it again: quorate invite`,
+    `${names} has been offline since before the other devices joined. Without the device that leaves, it may not find them again.\nTo prevent that, open ${names} once while all are running. Otherwise invite it again: quorate invite`,
   )
 }

@@ -56,11 +56,11 @@ export function loginEndReason({ ageMs, because }: LoginEnd): string {
     case "logged-out":
       return "The last login ended because one of your devices logged out."
     case "lifetime":
-      return `The server ends every login${after}. Only its administrator can change that.`
+      return `The server expires every login${after}. Only its administrator can change that.`
     case "repeated":
-      return "The last login ended because the answer to a refresh was lost. The server took the second try for a theft."
+      return "The last login ended because the response to a refresh was lost. The server treated the retry as token theft."
     case "elsewhere":
-      return `The server ended the last login${after}, and not because of your devices. Either the password was changed, an administrator ended the login, or a program without quorate used it. Is that time the same each day? Then the server ends every login after it, and only its administrator can change that.`
+      return `The server revoked the last login${after}, and not because of your devices. Either the password was changed, an administrator revoked the login, or a program used it without quorate. If this always happens after the same time, the server limits the lifetime of logins, and only its administrator can change that.`
     default:
       return because satisfies never
   }

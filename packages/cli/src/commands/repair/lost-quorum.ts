@@ -13,7 +13,7 @@ import { logInHere } from "../login/login.ts"
 import { waitUntil } from "../../../../../src/session/wait-for-status.ts"
 
 /**
- * How long to wait for devices that joined while this one was away, in ms. They try to reach it
+ * How long to wait for devices that joined while this one was offline, in ms. They try to reach it
  * once a minute.
  */
 const CALL_MS = 60_000
@@ -37,7 +37,7 @@ export function missingDevices(
 export async function waitForCallers(session: Session, { output, signal }: Context): Promise<void> {
   const { leaderSeenAt } = session.status()
   if (leaderSeenAt !== null && Date.now() - leaderSeenAt < CURRENT_MS) return
-  output.note("waiting a minute for devices that may have joined while this one was away")
+  output.note("waiting a minute for devices that may have joined while this one was offline")
   await waitUntil(session, signal, CALL_MS, (now) => now.quorum || now.callers !== undefined)
 }
 
@@ -95,7 +95,7 @@ export function whyNoRecovery(
 }
 
 const UNKNOWN =
-  "a device that joined while this one was away is trying to connect, and the login continues there"
+  "a device that joined while this one was offline is trying to connect, and the login continues there"
 
 /** True if the device that knows the most is calling this one, and this one doesn't know it. */
 function isUnknown({ best, type }: RecoverPreview, { members }: ClusterStatus): boolean {
@@ -103,8 +103,8 @@ function isUnknown({ best, type }: RecoverPreview, { members }: ClusterStatus): 
 }
 
 const WHY_NOT = {
-  needless: "enough devices answer, so there is nothing to recover",
-  elsewhere: "another device that answers knows more than this one",
+  needless: "the cluster has a quorum, so there is nothing to recover",
+  elsewhere: "another reachable device has newer data than this one",
   incapable: "this device may not refresh the login, so it can't continue alone",
 } as const
 

@@ -68,7 +68,8 @@ const LOG_IN = [
   "(Use a private window of the browser if you can: some servers tie the logins of one window together.)",
 ].join("\n")
 
-const LOG_IN_NEXT = "now log in. Until then the current token works to its end, and isn't renewed"
+const LOG_IN_NEXT =
+  "now log in. Until then the current token works until it expires, but isn't refreshed"
 
 /**
  * True if a lost device could end the login. When it comes back alone, it may send its old refresh
@@ -90,10 +91,10 @@ export function previewText(preview: RecoverPreview, status: ClusterStatus, canE
   const restored = missing.filter(({ connected }) => connected)
   const lost = missing.filter(({ connected }) => !connected)
   const known = [
-    "These devices answer:",
+    "These devices are reachable:",
     ...preview.survivors.map(({ id }) => {
       const best =
-        id === preview.best && preview.survivors.length > 1 ? ", which knows the most" : ""
+        id === preview.best && preview.survivors.length > 1 ? ", which has the newest data" : ""
       return `  ${deviceName(id, status)}${best}`
     }),
     ...restored.map(({ name }) => `  ${quote(name)}, which was restored from a backup`),
@@ -104,15 +105,15 @@ export function previewText(preview: RecoverPreview, status: ClusterStatus, canE
   if (missing.length === 0) return linesText([...known, "No other device belongs to this login."])
   return linesText([
     ...known,
-    lost.length > 0 && `These do not: ${quotedNames(lost)}.`,
+    lost.length > 0 && `These are not: ${quotedNames(lost)}.`,
     preview.holder !== null &&
-      `${deviceName(preview.holder, status)} may have used the newest refresh token, so nothing is renewed until \`quorate login\` or \`quorate takeover\`.`,
+      `${deviceName(preview.holder, status)} may have used the newest refresh token, so nothing is refreshed until \`quorate login\` or \`quorate takeover\`.`,
     canEnd && lost.length > 0 && RISK,
   ])
 }
 
 const RISK =
-  "Only go on if they are lost for good. They still have the login, and if one of them ever starts while this device is off, the login can end everywhere. Logging in again prevents that."
+  "Only continue if they are permanently lost. They still have the login, and if one of them ever starts while this device is off, the server may revoke the login. Logging in again prevents that."
 
 function doneText(
   preview: RecoverPreview,
@@ -128,7 +129,7 @@ function doneText(
     preview.holder !== null && "Next: `quorate login`, or `quorate takeover`.",
     now.stage === "relogin" && "Next: quorate login",
     canEnd &&
-      `If ${quotedNames(missing)} ever starts again, this device must be running, or the login can end everywhere. To prevent that: quorate login`,
+      `If ${quotedNames(missing)} ever starts again, this device must be running, or the server may revoke the login. To prevent that: quorate login`,
     first !== undefined && `If it was stolen: quorate remove --compromised ${name}`,
     nextRefreshText(now, Date.now()),
   ])

@@ -51,7 +51,7 @@ export async function removeStolen(
       context,
       yes,
       (agree) => regainMajority(session, stolen, keep, context, agree),
-      "too few devices can be reached",
+      "the cluster has no quorum",
     )
     const options = { holderIsGone: true, withInvited: true, keep }
     const removal = await session.removeMember(stolen.id, options)
@@ -66,13 +66,13 @@ export async function removeStolen(
   }
 }
 
-const REVOKED = "the server has ended the login, so the thief cannot use it"
+const REVOKED = "the server has revoked the login, so the thief cannot use it"
 const NOT_REVOKED =
-  "the login has ended here, but not at the server: end it at the provider's own pages"
+  "you are logged out here, but the server has not revoked the login: revoke it in your account settings at the provider"
 
 const TRY_AGAIN = [
-  "So the server can't end the login now, and the thief can still use it.",
-  "Try again? Otherwise quorate does it as soon as the server answers.",
+  "So the server can't revoke the login now, and the thief can still use it.",
+  "Try again? Otherwise quorate does it as soon as the server responds.",
 ].join("\n")
 /** How long a device may take to come back after a recovery, in ms. */
 const RETURN_MS = 10_000

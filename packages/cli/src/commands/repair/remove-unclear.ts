@@ -23,7 +23,7 @@ export async function removeUnclear(context: Context, kept: readonly string[] = 
     const keep = kept.map((device) => memberMeant(device, members).id)
     for (const { id, name } of ofUnknownOrigin({ members }, keep)) {
       const short = fingerprint(keyOf(id))
-      const text = `The log doesn't say who let in ${quote(name)} (${short}). It may be your first device, or one of the thief's.`
+      const text = `The log doesn't say who invited ${quote(name)} (${short}). It may be your first device, or one of the thief's.`
       if (!canAsk(output)) {
         output.note(
           `${text} If it isn't yours, remove it before you log in: quorate remove ${short}`,

@@ -64,7 +64,10 @@ export async function remove(
   { compromised = false, holderIsGone = false, keep: kept = [], yes = false }: RemoveOptions,
 ): Promise<boolean> {
   if (kept.length > 0 && !compromised) {
-    throw usage("--keep needs --compromised", "without it those that the device let in stay")
+    throw usage(
+      "--keep needs --compromised",
+      "without it, the devices that this device invited are kept anyway",
+    )
   }
   const { output, profile, signal } = context
   requireProfile(profile)
@@ -131,18 +134,18 @@ export async function remove(
 
 /**
  * Returns the error for a removal that isn't even tried. It would wait half a minute for devices
- * that may be lost for good, including the one to remove.
+ * that may be permanently lost, including the one to remove.
  */
 function tooFewToRemove(
   { connected, name }: MemberStatus,
   { members }: ClusterStatus,
 ): QuorateError {
   const away = members.filter((one) => !one.self && !one.connected)
-  const message = `too few devices answer to remove ${quote(name)}; away: ${quotedNames(away)}`
+  const message = `there is no quorum to remove ${quote(name)}; unreachable: ${quotedNames(away)}`
   const isOnlyOne = !connected && away.length === 1
   const hint = isOnlyOne
-    ? `if it is lost for good: quorate recover. If it was stolen: quorate remove --compromised ${shellWord(name)}`
-    : "start one of them, then repeat this. If they are lost for good: quorate recover"
+    ? `if it is permanently lost: quorate recover. If it was stolen: quorate remove --compromised ${shellWord(name)}`
+    : "start one of them, then repeat this. If they are permanently lost: quorate recover"
   return retryableError("NO_QUORUM", message, hint)
 }
 
@@ -156,15 +159,15 @@ export function invitedText(
 ): readonly string[] {
   const lines = invited.map(({ id, name, removed }) => {
     if (removed)
-      return `Removed ${quote(name)} (${shortOf(id)}) too: it had been let in by that device.`
-    const why = wasToGo ? "could not be removed now" : "had been let in by that device, and stays"
+      return `Removed ${quote(name)} (${shortOf(id)}) too: it was invited by that device.`
+    const why = wasToGo ? "could not be removed now" : "was invited by that device, and stays"
     return `${quote(name)} ${why}; to remove it: quorate remove ${shortOf(id)}`
   })
   return invited.some(({ removed }) => removed) ? [...lines, LET_IN_AGAIN] : lines
 }
 
 const LET_IN_AGAIN =
-  "If one of them is yours, let it in again: quorate invite here, then quorate up there"
+  "If one of them is yours, invite it again: quorate invite here, then quorate up there"
 
 /**
  * Waits for a refresh. Returns true if the refresh token that the removed device knows was
@@ -196,11 +199,11 @@ function heldRefreshMs(status: ClusterStatus): number | null {
 }
 
 const REVOKED = [
-  "The server has ended the login, for every copy of it.",
-  "If that device had a standby login, it may still work: end it at the provider's own pages, where it lists devices or applications.",
+  "The server has revoked the login, so no copy of it works any more.",
+  "If that device had a standby login, it may still work: revoke it in your account settings at the provider, under devices or applications.",
 ].join("\n")
 const NOT_REVOKED =
-  "The server did not end the login: do it at the provider's own pages, where it lists devices or applications."
+  "The server did not revoke the login: do that in your account settings at the provider, under devices or applications."
 const CHANGE_SECRET =
   "It knows the client's secret: change that at the provider, then repeat `quorate init` with a new --client-secret-file."
 const LOG_IN = "Then log in again: quorate login"
@@ -210,7 +213,7 @@ const LOG_IN = "Then log in again: quorate login"
  */
 function accessTokenText(expiresAtMs: number | null): string | null {
   if (expiresAtMs === null || expiresAtMs <= Date.now()) return null
-  return `The access token that it has may work until ${clockText(expiresAtMs)}: only the provider can end it sooner.`
+  return `The access token that it has may work until ${clockText(expiresAtMs)}: only the provider can revoke it sooner.`
 }
 
 /** Returns the fingerprint that `quorate devices` shows for an ID. */
@@ -231,8 +234,8 @@ export function memberMeant(meant: string, members: readonly MemberStatus[]): Me
   const [member, ...others] = fitting
   if (member === undefined) throw notFound(meant, members)
   if (others.length > 0) {
-    const message = `${quote(meant)} is more than one device: ${listed(fitting)}`
-    throw usage(message, "say the fingerprint")
+    const message = `${quote(meant)} matches more than one device: ${listed(fitting)}`
+    throw usage(message, "use the fingerprint instead")
   }
   if (member.self) {
     const hint = "run `quorate leave` here, or remove it from another device"

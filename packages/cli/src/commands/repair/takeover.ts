@@ -145,7 +145,7 @@ function throwIfHopeless(cost: TakeOverPreview, status: ClusterStatus): Possible
 }
 
 /** For a login whose only refresh token was refused by the server. */
-const REFUSED = `The server has refused the refresh token of this login. It can be sent once more, in case the server was wrong or has changed its mind. If it is refused again, you have to log in, and some servers then end the account's other logins with this application.`
+const REFUSED = `The server has rejected the refresh token of this login. It can be sent once more, in case the rejection was temporary. If it is rejected again, you have to log in, and some servers then revoke the account's other logins with this application.`
 
 const TOLERATED = `The login is not at risk. The other devices may get no new token until they have connected to this one again.`
 
@@ -163,11 +163,11 @@ export function costText(cost: PossibleTakeOver, status: CostStatus): string {
   if (cost.because === "refused" && id === null) return REFUSED
   const name = quote(status.members.find((member) => member.id === id)?.name ?? id ?? "a member")
   const cause = {
-    in_doubt: `The answer to the refresh of ${name} was lost, so the refresh token may have been used.`,
+    in_doubt: `The response to the refresh by ${name} was lost, so the refresh token may have been used.`,
     open_turn: `${name} may be refreshing right now.`,
-    refused: `The server refuses the token that ${name} brought; the one before it is still here, and may have been used.`,
+    refused: `The server rejects the token that came from ${name}; the previous one is still here, and may have been used.`,
   }[cost.because]
-  return `${cause} If so, a second use of the refresh token can end the login on every device, and you have to log in again.`
+  return `${cause} If so, a second use of the refresh token can make the server revoke the login for every device, and you have to log in again.`
 }
 
 /** The larger risk lies ahead: an unreachable device still has the token that is used up here. */
@@ -180,7 +180,7 @@ function noQuorumText({ members, standby }: CostStatus): string {
     standby === "possible" || standby === "needed"
       ? " `quorate login --standby` keeps this device working without that risk."
       : ""
-  return `Too few devices can be reached to agree on a refresh. If ${other} has refreshed in the meantime, or is used before it has connected to this device again, the same refresh token is sent twice. That can end the login on every device, and you have to log in again.${safer}`
+  return `The cluster has no quorum. If ${other} has refreshed in the meantime, or is used before it has connected to this device again, the same refresh token is sent twice. That can make the server revoke the login for every device, and you have to log in again.${safer}`
 }
 
 function costJson(cost: PossibleTakeOver): JsonObject {

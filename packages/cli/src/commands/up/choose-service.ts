@@ -26,7 +26,7 @@ export async function askForClient(context: Context): Promise<InitOptions> {
   if (service?.choose !== undefined) output.note(`  choose ${service.choose}`)
   if (service?.caveat !== undefined) output.note(`  note that ${service.caveat}`)
   if (service?.takesAnyRedirect !== true)
-    output.note(`  redirect address (callback URL): ${redirectFor(issuer)}`)
+    output.note(`  redirect URI (callback URL): ${redirectFor(issuer)}`)
   const clientId = await answerOrThrow("The client ID that you get there:", signal)
   const secret = service?.hasSecret === true ? await askSecret("Its client secret", signal) : ""
   const client = { issuer, clientId, clientSecret: secret || undefined }

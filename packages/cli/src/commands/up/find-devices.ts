@@ -106,7 +106,7 @@ export async function findDevices(
  */
 function notFound(names: string, { quorum }: ClusterStatus): string {
   const [from, to] = quorum ? ["here", "there"] : ["there", "here"]
-  return `no answer from ${names}. A device that is off connects when it starts. If it runs in another network: \`quorate invite\` ${from}, then \`quorate up TICKET\` ${to}`
+  return `no response from ${names}. A device that is off connects when it starts. If it runs in another network: \`quorate invite\` ${from}, then \`quorate up TICKET\` ${to}`
 }
 
 async function lookOnce(

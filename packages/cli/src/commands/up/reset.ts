@@ -55,7 +55,7 @@ export async function reset(
     throw retryableError(
       "HOST_BUSY",
       `a program uses ${profile}`,
-      "end it first; `quorate doctor` names it",
+      "stop it first; `quorate doctor` names it",
     )
   const { epoch, ...ended } = await whenAgreed(context, yes, (agree) =>
     endLogin(context, force, agree),
@@ -158,7 +158,7 @@ function consequencesText(status: ClusterStatus): string {
     return `This device leaves the login to ${quotedNames(others)}, and forgets it here.`
   }
   return status.generation > 0 && status.cause !== "removed"
-    ? "No other device has this login: it ends, here and at the server, and you must log in again."
+    ? "No other device has this login: it is deleted here and revoked at the server, and you must log in again."
     : "This device forgets its settings. It has no login."
 }
 

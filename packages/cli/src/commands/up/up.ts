@@ -214,7 +214,7 @@ async function printResult(context: Context, kept: RestartsWhen | null): Promise
   if (self !== undefined && self.release !== version) {
     const who = processText(openProfileDirectory(profile).hostLock)
     output.note(
-      `${who} runs the login with quorate ${self.release}, and this is ${version}. End it, then repeat: quorate up`,
+      `${who} runs the login with quorate ${self.release}, and this is ${version}. Stop it, then repeat: quorate up`,
     )
   }
   output.answer(
@@ -234,7 +234,7 @@ async function printResult(context: Context, kept: RestartsWhen | null): Promise
           ? [FIRST_RESULT, kept === "background" && keepRunningText(kept, profile)]
           : [
               ...headOf(status, lookOf(context)),
-              nextSteps(status).length > 0 && "Why, and what helps: quorate status",
+              nextSteps(status).length > 0 && "For the cause and what to do: quorate status",
               reachText(reach),
               kept === null ? "quorate runs here already." : keepRunningText(kept, profile),
             ],
