@@ -150,7 +150,7 @@ function loginOf(
 ): RemoteLoginOptions {
   const { account, callbackPath, clientMetadataUrl, host, resource } = typed
   if (resource !== undefined && typed.disableResourceParameter === true) {
-    throw usage("--resource and --disable-resource-parameter exclude each other")
+    throw usage("--resource and --disable-resource-parameter cannot be combined")
   }
   if (port !== undefined && !(/^\d+$/.test(port) && +port > 0 && +port < 65_536)) {
     throw usage("the port must be a number from 1 to 65535", EXAMPLE)

@@ -6,5 +6,5 @@ test("`invite` gives the new device all rights unless an option restricts them",
   expect(capabilityOf({})).toBe("full")
   expect(capabilityOf({ reader: true })).toBe("owner-only")
   expect(capabilityOf({ witness: true })).toBe("witness")
-  expect(() => capabilityOf({ reader: true, witness: true })).toThrow(/exclude each other/)
+  expect(() => capabilityOf({ reader: true, witness: true })).toThrow(/cannot be combined/)
 })

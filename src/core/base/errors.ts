@@ -181,7 +181,7 @@ export function attempt<T>(work: () => T): T | null {
 export class PendingRefreshError extends QuorateError {
   override readonly name: string = "PendingRefreshError"
 
-  constructor(message = "no valid token is at hand; a refresh is pending") {
+  constructor(message = "no valid token is available; a refresh is pending") {
     super("PENDING_REFRESH", "retryable", message)
   }
 }

@@ -41,7 +41,7 @@ test("`login --standby` takes no imported tokens, and at a terminal it can be de
   const imported = await one.run("login", "--standby", "--import", "-")
   const declined = await one.startHere([() => "n"], "login", "--standby").ended
 
-  expect(imported).toMatchObject({ code: 2, stderr: expect.stringContaining("exclude each other") })
+  expect(imported).toMatchObject({ code: 2, stderr: expect.stringContaining("cannot be combined") })
   expect(declined).toMatchObject({
     code: 6,
     stderr: expect.stringContaining("nothing was changed"),

@@ -146,7 +146,7 @@ function rowsOf(
     ),
     ["no route", localNetworkText(status)],
     ["too old", outdated === undefined ? null : updateText(status)],
-    ["courier", courier === "inline" ? INLINE : null],
+    ["worker", courier === "inline" ? INLINE : null],
     ["key", key],
   ]
 }

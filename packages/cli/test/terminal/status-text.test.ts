@@ -229,9 +229,9 @@ test("`devices` does not show an unreachable device as the leader", () => {
 
 test("`status` explains what can happen if the profile's program cannot start a courier", () => {
   expect(statusText({ ...SETTLED, courier: "inline" }, look)).toContain(
-    "courier      none: if this profile's program is killed",
+    "worker       none: if this profile's program is killed",
   )
-  expect(statusText(SETTLED, look)).not.toContain("courier")
+  expect(statusText(SETTLED, look)).not.toContain("worker")
 })
 
 test("`status` explains which devices were turned away and which are outdated", () => {

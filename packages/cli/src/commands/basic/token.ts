@@ -19,7 +19,7 @@ export interface TokenOptions extends TokenTarget {
 
 export async function token(context: Context, options: TokenOptions): Promise<void> {
   const { cachedOnly = false, force = false, header = false } = options
-  if (cachedOnly && force) throw usage("--cached-only and --force exclude each other")
+  if (cachedOnly && force) throw usage("--cached-only and --force cannot be combined")
   const rejected = await rejectedOf(options.rejected, context.signal)
   const { minTtl: minTtlMs, timeout: timeoutMs } = options
   const mode = cachedOnly ? "cached-only" : force ? "force" : "refresh-if-needed"

@@ -68,12 +68,12 @@ export async function invite(context: Context, options: InviteCommandOptions): P
   requireProfile(context.profile)
   const { program, ssh } = options
   if (options.code === true && options.dial !== undefined)
-    throw usage("--code and --dial exclude each other")
+    throw usage("--code and --dial cannot be combined")
   if (ssh === undefined) {
     if (program !== undefined) throw usage("--program needs --ssh HOST")
     return openInvitation(context, options, capability, null)
   }
-  if (options.code === true) throw usage("--code and --ssh exclude each other")
+  if (options.code === true) throw usage("--code and --ssh cannot be combined")
   const host = new SshHost(context, ssh)
   try {
     await host.prepare(program)
@@ -179,7 +179,7 @@ export function capabilityOf({
   witness = false,
 }: InviteCommandOptions): Capability {
   if (reader && witness) {
-    throw usage("--reader and --witness exclude each other", "a witness can't read tokens")
+    throw usage("--reader and --witness cannot be combined", "a witness can't read tokens")
   }
   if (witness) return "witness"
   return reader ? "owner-only" : "full"

@@ -173,7 +173,7 @@ function checkedOptions(typed: GatewayCommandOptions): Omit<GatewayOptions, "cli
   if (place === null) throw usage("--listen must be PORT, HOST:PORT or unix:PATH")
   const { tlsCert: certificate, tlsKey: key } = typed
   if ((certificate === undefined) !== (key === undefined))
-    throw usage("--tls-cert and --tls-key need each other")
+    throw usage("--tls-cert and --tls-key must be used together")
   const tls = certificate === undefined || key === undefined ? null : readTls(certificate, key)
   refuseClearText(place, tls)
   const { upstream: url, upstreamTimeout: silenceMs = UPSTREAM_MS } = typed

@@ -82,7 +82,7 @@ async function logInOrStandBy(
   if (options.standby === true) {
     if (conflict !== undefined) {
       const hint = "a standby login is a new authorization with the settings of the shared login"
-      throw usage(`--standby and ${conflict} exclude each other`, hint)
+      throw usage(`--standby and ${conflict} cannot be combined`, hint)
     }
     requireLogin(context)
     await agreeToStandby(context)
@@ -100,7 +100,7 @@ async function logInOrStandBy(
 export async function logInHere(context: Context, options: LoginOptions): Promise<LoggedIn> {
   const ways = (["browser", "device", "import"] as const).filter((way) => options[way] != null)
   const [way, ...others] = ways
-  if (others.length > 0) throw usage(`--${ways.join(" and --")} exclude each other`)
+  if (others.length > 0) throw usage(`--${ways.join(" and --")} cannot be combined`)
   requireLogin(context)
   const { clientKeyFile: keyFile } = options
   const shared = {

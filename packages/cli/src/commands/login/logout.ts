@@ -20,7 +20,7 @@ export interface LogoutOptions {
 export async function logout(context: Context, options: LogoutOptions): Promise<void> {
   const { output, signal } = context
   const { keepGrant = false, revoke = false } = options
-  if (keepGrant && revoke) throw usage("--keep-grant and --revoke exclude each other")
+  if (keepGrant && revoke) throw usage("--keep-grant and --revoke cannot be combined")
   // If `quorate adopt` was killed while it moved a login here, finish that first. Otherwise the
   // login would arrive after the logout.
   if (context.store === undefined)

@@ -64,10 +64,7 @@ export async function remove(
   { compromised = false, holderIsGone = false, keep: kept = [], yes = false }: RemoveOptions,
 ): Promise<boolean> {
   if (kept.length > 0 && !compromised) {
-    throw usage(
-      "--keep needs --compromised",
-      "without it, the devices that this device invited are kept anyway",
-    )
+    throw usage("--keep needs --compromised", "without it, invited devices are kept anyway")
   }
   const { output, profile, signal } = context
   requireProfile(profile)
