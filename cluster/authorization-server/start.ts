@@ -27,10 +27,10 @@ export type * from "./types.ts"
 const HOST = "127.0.0.1"
 
 /**
- * Starts the server. The promise resolves when it listens.
+ * Starts the server, and resolves once it is listening.
  *
- * @param options - the first values of the knobs (default: policy `strict`, rotation, access tokens
- *   for 300 s, no faults), the port and the callbacks.
+ * @param options - the initial values of the knobs (default: policy `strict`, rotation, access
+ * tokens that last 300 s, no faults), the port and the callbacks.
  */
 export async function startAuthorizationServer(
   options: AuthorizationServerOptions = {},

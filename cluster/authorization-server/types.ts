@@ -5,73 +5,80 @@
 
 import type { ReplayPolicy } from "../../src/core/oauth/types.ts"
 
-/** Answers that are given without looking at the refresh token. The token isn't used up. */
+/**
+ * An error response that is sent before the refresh token is checked, so the token stays unused.
+ */
 export interface TurnAway {
   /** The HTTP status, from 400 to 599. */
   readonly status: number
-  /** How many more requests get this answer. */
+  /** How many more requests get this response. */
   remaining: number
-  /** Sent unchanged: seconds or an HTTP date. Null means no such header. */
+  /** The `Retry-After` header, sent unchanged: seconds or an HTTP date. Null omits it. */
   readonly retryAfter: string | null
   /** The value of `error` in the JSON body. @defaultValue `temporarily_unavailable` */
   readonly error?: string | undefined
 }
 
-/** Everything that can be changed while the server runs. Each request reads the current values. */
+/**
+ * The settings that can be changed while the server runs. Each request reads the current values.
+ */
 export interface AuthorizationServerKnobs {
   /** What happens when a refresh token is used a second time. */
   replayPolicy: ReplayPolicy
-  /** If false, the old refresh token stays valid and comes back in the answer. */
+  /** If false, the refresh token stays valid, and the response returns it again. */
   rotate: boolean
   /** In whole seconds, at least 1. */
   accessTokenTtlSeconds: number
   /** In whole seconds, at least 1, counted from each refresh. */
   refreshTokenTtlSeconds: number
   /**
-   * How long to wait after the token was found and before it is used up, in ms. `Infinity` waits
-   * until this value is changed.
+   * The delay between looking up the refresh token and consuming it, in ms. `Infinity` waits until
+   * this value is changed.
    */
   delayBeforeCommitMs: number
   /**
-   * How long to wait after the new pair exists and before it is sent, in ms. `Infinity` waits until
-   * this value is changed.
+   * The delay between storing the new token pair and sending it, in ms. `Infinity` waits until this
+   * value is changed.
    */
   delayAfterCommitMs: number
   /**
-   * Closes the connection instead of answering, after the new pair was stored. A number says how
-   * often, `true` means always.
+   * Closes the connection without responding, after the new token pair was stored. A number does so
+   * for that many requests, and `true` for all.
    */
   dropReplyAfterCommit: number | boolean
-  /** How often the store fails after the token was used up (HTTP 500, the pair is lost). */
+  /**
+   * How many requests fail with HTTP 500 after their refresh token was consumed. The new token pair
+   * is lost.
+   */
   failAfterConsume: number
-  /** Answers that are given before the token is looked at, such as 429 and 503. */
+  /** An error response, such as 429 or 503, that is sent before the refresh token is checked. */
   turnAway: TurnAway | null
 }
 
 /**
- * One refresh request that arrived completely. Tokens appear as numbers, counted from 1 in the
- * order in which they were created.
+ * A refresh request that was received in full. Tokens are identified by number, starting at 1 in
+ * order of creation.
  */
 export interface RequestEvent {
   /** The number of the refresh token in the request. */
   readonly token: number
-  /** How often this token was sent so far, including this time. */
+  /** How many times this token has been sent, including this request. */
   readonly posts: number
 }
 
-/** A refresh that took effect. The pair exists, whether or not its answer arrives. */
+/** A refresh that took effect. The new token pair exists, whether or not the response arrives. */
 export interface CommitEvent {
   readonly token: number
   /**
-   * The number of the refresh token in the answer. The same as `token` if the server keeps refresh
-   * tokens.
+   * The number of the refresh token in the response. It equals `token` if the server doesn't rotate
+   * refresh tokens.
    */
   readonly successor: number
-  /** The SHA-256 of both tokens in the answer, in hexadecimal. */
+  /** The SHA-256 hashes of both tokens in the response, in hexadecimal. */
   readonly hashes: { readonly access: string; readonly refresh: string }
 }
 
-/** A refresh that was refused. */
+/** A refresh that was rejected. */
 export interface RejectEvent {
   readonly token: number
   readonly status: number
@@ -79,73 +86,72 @@ export interface RejectEvent {
 }
 
 export interface AuthorizationServerOptions extends Partial<AuthorizationServerKnobs> {
-  /** The TCP port on 127.0.0.1. @defaultValue 0, which means any free one */
+  /** The TCP port on 127.0.0.1. @defaultValue 0, which selects a free port */
   readonly port?: number | undefined
   /**
-   * The scopes of APIs. If they are set, clients register themselves (RFC 7591) and get tokens for
-   * any API that they name (RFC 8707) and for no other. The client `basic` may ask what a token is
-   * for.
+   * The scopes of APIs. Setting them enables dynamic client registration (RFC 7591) and resource
+   * indicators (RFC 8707): a token is valid only for the API that the client requested. The client
+   * `basic` may introspect tokens.
    *
    * @defaultValue none
    */
   readonly apiScopes?: readonly string[] | undefined
   /**
-   * Binds tokens to a key if the client proves that it has one (RFC 9449), and wants a nonce in
-   * each proof.
+   * Issues sender-constrained tokens to clients that send a DPoP proof (RFC 9449), and requires a
+   * nonce in each proof.
    *
    * @defaultValue false
    */
   readonly dpop?: boolean | undefined
   /**
-   * The public key of the client `quorate-key`, which proves its identity with the private one
-   * (`private_key_jwt`).
+   * The public key of the client `quorate-key`, which authenticates with `private_key_jwt`.
    *
    * @defaultValue no such client
    */
   readonly clientKey?: Readonly<Record<string, unknown>> | undefined
-  /** Accepts logins only as pushed authorization requests (RFC 9126). @defaultValue false */
+  /** Requires pushed authorization requests (RFC 9126). @defaultValue false */
   readonly pushed?: boolean | undefined
-  /** Called when a refresh request has arrived, before anything is done with it. */
+  /** Called when a refresh request has arrived, before it is processed. */
   readonly onRequest?: ((event: RequestEvent) => void) | undefined
-  /** Called when a refresh took effect, before the answer is sent. */
+  /** Called when a refresh has taken effect, before the response is sent. */
   readonly onCommit?: ((event: CommitEvent) => void) | undefined
   readonly onReject?: ((event: RejectEvent) => void) | undefined
-  /** Called when the second use of a refresh token has revoked a login. */
+  /** Called when the server has revoked a grant because a refresh token was reused. */
   readonly onFamilyRevoked?: (() => void) | undefined
 }
 
 /**
- * What the server itself counted, where requests arrive and where tokens are stored.
+ * Counters that the server records as requests arrive and tokens are stored.
  *
  * `posts` always equals `refreshes + replays + rejected + turnedAway + serverErrors + inFlight`.
  */
 export interface AuthorizationServerCounters {
   /** How many refresh requests arrived. */
   readonly posts: number
-  /** How often each token was sent, by its number. */
+  /** How many times each token was sent, indexed by its number. */
   readonly postsPerToken: Readonly<Record<number, number>>
   /**
-   * How many tokens were looked at more than once. Requests that were answered without a look at
-   * the token don't count.
+   * How many tokens were checked more than once. Requests that got a response before their token
+   * was checked don't count.
    */
   readonly tokensSentTwice: number
-  /** How many logins were revoked because a refresh token was used twice. */
+  /** How many grants were revoked because a refresh token was reused. */
   readonly familiesRevoked: number
   /** How many refreshes took effect. */
   readonly refreshes: number
-  /** How many second uses were answered with the pair of the first one. */
+  /** How many requests reused a token and got the same token pair as the first use. */
   readonly replays: number
-  /** How many requests were refused with a 4xx. */
+  /** How many requests were rejected with a 4xx status. */
   readonly rejected: number
   readonly turnedAway: number
   readonly serverErrors: number
   readonly inFlight: number
   readonly inFlightMax: number
-  /** How many logins `mint` created. */
+  /** How many grants `mint` created. */
   readonly minted: number
   /**
-   * How long the server itself took for each refresh that took effect, in ms, without the delays
-   * that were set. Only the latest 10,000.
+   * The server's processing time for each of the last 10,000 refreshes that took effect, in ms,
+   * excluding the configured delays.
    */
   readonly refreshMs: readonly number[]
   /** Null before the first refresh. */
@@ -165,15 +171,15 @@ export interface MintOptions {
   /** One of the registered clients. @defaultValue the public one */
   readonly clientId?: string | undefined
   /**
-   * The APIs for which tokens may be asked, with all `apiScopes`. The access token is for the first
-   * one.
+   * The APIs for which tokens may be requested, with all `apiScopes`. The access token is for the
+   * first one.
    *
    * @defaultValue none
    */
   readonly resources?: readonly string[] | undefined
 }
 
-/** A token response (RFC 6749 §5.1), as a login would have given it. */
+/** A token response (RFC 6749 §5.1), like that of an interactive login. */
 export interface MintedTokens {
   readonly access_token: string
   readonly refresh_token: string
@@ -183,12 +189,12 @@ export interface MintedTokens {
 }
 
 export interface AuthorizationServer {
-  /** `http://127.0.0.1:PORT`. The metadata is at its two well-known addresses. */
+  /** `http://127.0.0.1:PORT`. The metadata is served at both well-known URLs. */
   readonly issuer: string
   readonly tokenEndpoint: string
   readonly introspectionEndpoint: string
   readonly revocationEndpoint: string
-  /** A resource that wants a valid access token. It answers 200 or 401. */
+  /** A protected resource that requires a valid access token. It responds with 200 or 401. */
   readonly userinfoEndpoint: string
   /** The public client. */
   readonly clientId: string
@@ -200,21 +206,20 @@ export interface AuthorizationServer {
     readonly post: RegisteredClient
   }
   readonly knobs: AuthorizationServerKnobs
-  /** Creates a login without a browser. */
+  /** Creates a grant without a browser. */
   mint(options?: MintOptions): Promise<MintedTokens>
   counters(): AuthorizationServerCounters
   /** Returns the number of a refresh token that this server has seen. */
   numberOf(refreshToken: string): number | undefined
   /**
-   * True if the token's login wasn't revoked and no newer token has replaced this one. Changes
-   * nothing.
+   * True if the token's grant hasn't been revoked and the token hasn't been rotated. Has no side
+   * effects.
    */
   isAlive(refreshToken: string): boolean
-  /** Ends the login, as an administrator would. `familiesRevoked` doesn't count this. */
+  /** Revokes the grant, as an administrator would. `familiesRevoked` doesn't count this. */
   revokeFamily(refreshToken: string): void
   /**
-   * If true, connections are refused and open ones are cut. If false, the server is back on the
-   * same port.
+   * If true, closes all connections and refuses new ones. If false, listens again on the same port.
    */
   setOffline(offline: boolean): Promise<void>
   close(): Promise<void>

@@ -30,9 +30,9 @@ import { simulatedWorld, type World } from "../world/world.ts"
 export interface SimulationReport {
   readonly seed: number
   readonly policy: string
-  /** What went wrong, in words. Empty if nothing did. */
+  /** A description of each violation. Empty if there were none. */
   readonly violations: readonly string[]
-  /** The last events of the story, as readable lines. */
+  /** The last events of the simulation, as readable lines. */
   readonly trace: readonly string[]
   /** The same seed gives the same hash. */
   readonly hash: string
@@ -42,7 +42,7 @@ export interface SimulationReport {
   readonly stages: Readonly<Counts>
   readonly sends: Readonly<Counts>
   readonly doubts: Readonly<Counts>
-  /** The highest level that the log reached. */
+  /** The highest format level that the log reached. */
   readonly level: number
   readonly simulatedMs: number
   /** The time from the last fault until the cluster had recovered, in ms. */
@@ -83,10 +83,11 @@ export interface Listener {
 }
 
 /**
- * Runs one seed to its end.
+ * Runs the simulation for one seed.
  *
- * @param listener gets the events. With a listener, the story ends when the faults do.
- * @param programs each start of a member chooses one of them.
+ * @param listener receives the events. With a listener, the simulation stops when fault injection
+ * does.
+ * @param programs the versions of quorate to run. A member picks one at each start.
  */
 export async function runSeed(
   seed: number,

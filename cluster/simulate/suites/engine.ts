@@ -44,7 +44,7 @@ const ONE = Uint8Array.of(1)
 const TWO = Uint8Array.of(2)
 const nothing = (): void => undefined
 
-/** Registers the suite. `make` returns an empty store each time. */
+/** Registers the test suite. `make` must return an empty store each time. */
 export function engineSuite(runner: TestRunner, make: () => Promise<EngineSubject>): void {
   const rule: Rule = (title, body) =>
     runner.test(title, async () => {

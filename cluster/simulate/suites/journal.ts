@@ -20,7 +20,7 @@ const EARLIER: AttemptKey = { ...KEY, attempt: 1 }
 const LATER: AttemptKey = { ...KEY, attempt: 3 }
 const SEALED: Uint8Array = Uint8Array.of(1, 0, 255)
 
-/** Registers the suite. `make` returns an empty journal each time. */
+/** Registers the test suite. `make` must return an empty journal each time. */
 export function journalSuite(runner: TestRunner, make: () => JournalSubject): void {
   const rule = (title: string, body: (open: () => Journal) => void): void =>
     runner.test(title, () => {

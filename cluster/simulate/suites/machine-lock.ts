@@ -15,7 +15,7 @@ export interface MachineLockSubject {
   destroy(): void
 }
 
-/** Registers the suite. `make` returns a free lock each time. */
+/** Registers the test suite. `make` must return an unheld lock each time. */
 export function machineLockSuite(runner: TestRunner, make: () => MachineLockSubject): void {
   const rule = (title: string, body: (open: () => MachineLock) => void): void =>
     runner.test(title, () => {

@@ -24,7 +24,7 @@ const GENESIS: Persisted = genesis(
   Uint8Array.of(7, 0, 255),
 )
 
-/** Registers the suite. `make` returns an empty store each time. */
+/** Registers the test suite. `make` must return an empty store each time. */
 export function storageSuite(runner: TestRunner, make: () => StorageSubject): void {
   const rule = (title: string, body: (open: () => Storage) => void): void =>
     runner.test(title, () => {

@@ -74,7 +74,7 @@ function large(length: number): WireMessage {
   return { type: "raft", message: { type: "snapshot", term: 1, snapshot } }
 }
 
-/** Registers the suite. `make` returns three members that have never run. */
+/** Registers the test suite. `make` must return three members that have never run. */
 export function transportSuite(runner: TestRunner, make: () => Promise<TransportSubject>): void {
   const rule: Rule = (title, body) =>
     runner.test(title, async () => {

@@ -7,21 +7,21 @@
 import { invariant } from "../../../src/core/base/assert.ts"
 import type { Clock } from "../../../src/core/ports/clock.ts"
 
-/** The world's time, in ms from 0. Members can't read it. */
+/** Runs events in simulated time, which is in ms and starts at 0. Members can't read that time. */
 export interface Scheduler {
   readonly nowMs: number
-  /** How many events were neither run nor cancelled. */
+  /** How many events have neither run nor been cancelled. */
   readonly pending: number
   /**
-   * Runs `fire` at `atMs`, or now if that is past. Events of one moment run in the order in which
-   * they were scheduled.
+   * Runs `fire` at `atMs`, or at the current time if that has passed. Simultaneous events run in
+   * the order in which they were scheduled.
    *
-   * @returns a function that cancels the event. Calling it later does no harm.
+   * @returns a function that cancels the event. It does nothing once the event has run.
    */
   schedule(atMs: number, fire: () => void): () => void
-  /** Moves the time to the next event and runs it. False if there is none. */
+  /** Advances to the next event and runs it. Returns false if there is none. */
   step(): boolean
-  /** Runs everything up to and including `ms`, then stops at `ms`. */
+  /** Runs all events up to and including `ms`, and advances the time to `ms`. */
   runUntil(ms: number): void
   runFor(ms: number): void
   /** Returns when the next event is due, or null if there is none. */
@@ -138,27 +138,27 @@ function popEvent(heap: Event[]): void {
 
 export interface MemberClockOptions {
   /**
-   * What the wall clock shows at the world's time 0, in epoch ms.
+   * The wall clock's value at simulated time 0, in ms since 1970.
    *
    * @defaultValue 1_800_000_000_000
    */
   readonly wallOffsetMs?: number | undefined
   /**
-   * How much faster than the world both clocks run, for example 0.0001. Greater than -1.
+   * The drift rate of both clocks relative to simulated time. For example, 0.0001 makes them 0.01 %
+   * fast. Must be greater than -1.
    * @defaultValue 0
    */
   readonly drift?: number | undefined
-  /** What the monotonic clock shows at the world's time 0. @defaultValue 0 */
+  /** The monotonic clock's value at simulated time 0. @defaultValue 0 */
   readonly monotoneOffsetMs?: number | undefined
   /**
-   * True if the monotonic clock runs on while the machine sleeps, as on macOS and Windows. On Linux
-   * it doesn't.
+   * True if the monotonic clock advances during sleep, as on macOS and Windows but not on Linux.
    *
    * @defaultValue false
    */
   readonly countsSleep?: boolean | undefined
   /**
-   * The world's time at which the machine was started. Its uptime counts from here.
+   * The simulated time at which the machine booted. Its uptime counts from then.
    *
    * @defaultValue 0
    */
@@ -166,16 +166,17 @@ export interface MemberClockOptions {
 }
 
 export interface MemberClock extends Clock {
-  /** Changes only the wall clock, as NTP or a person does. Timers don't notice. */
+  /** Steps only the wall clock, as NTP or a user would. Timers are unaffected. */
   jumpWall(ms: number): void
-  /** The machine sleeps: no timer fires until {@link MemberClock.wake}. */
+  /** Puts the machine to sleep. No timer fires until {@link MemberClock.wake}. */
   sleep(): void
   /**
-   * Timers that became due meanwhile fire at once, in their order. Without `countsSleep` none did.
+   * Wakes the machine. With `countsSleep`, timers that became due during the sleep fire
+   * immediately, in order.
    */
   wake(): void
   readonly asleep: boolean
-  /** Cancels every timer, because the process died. Timers that are set later never fire. */
+  /** Cancels all timers, as if the process had crashed. Timers that are set later never fire. */
   stop(): void
 }
 
@@ -185,7 +186,7 @@ interface Timer {
   cancel: () => void
 }
 
-/** A member's clocks over the world's time. */
+/** Returns a member's clocks, driven by the scheduler's simulated time. */
 export function memberClock(scheduler: Scheduler, options: MemberClockOptions = {}): MemberClock {
   const rate = 1 + (options.drift ?? 0)
   invariant(rate > 0, "drift must be greater than -1")

@@ -7,35 +7,39 @@
 import { QuorateError } from "../../../src/core/base/errors.ts"
 import type { Changed, Engine, EngineRecord } from "../../../src/core/ports/engine.ts"
 
-/** What travels between a process and the store. */
+/** The kind of message between a process and the store: a request, a response or a notification. */
 export type EngineLeg = "request" | "answer" | "notice"
 
 export interface MemoryEngineOptions {
   /**
-   * Delivers requests, answers and notices. Call `arrive` to deliver one, now or later. Call `fail`
-   * to break the connection of a request or an answer. Notices may also be lost, repeated or late.
-   * @defaultValue everything arrives at once
+   * Delivers requests, responses and notifications. Call `arrive` to deliver one, now or later.
+   * Call `fail` to break the connection of a request or a response. Notifications may also be lost,
+   * duplicated or delayed.
+   * @defaultValue immediate delivery
    */
   readonly carry?: ((leg: EngineLeg, arrive: () => void, fail: () => void) => void) | undefined
-  /** False if a failover may forget any write. `secure` then returns false. @defaultValue true */
+  /** False if a failover can lose any write. `secure` then returns false. @defaultValue true */
   readonly secures?: boolean | undefined
 }
 
-/** The store. It continues when the processes that use it end. */
+/** An in-memory fleet store, which outlives the processes that use it. */
 export interface MemoryEngine {
-  /** Opens the connection of another process. */
+  /** Opens a connection for another process. */
   open(): Engine
   /**
-   * Breaks all connections and restarts the store. It forgets this many of its last writes, as
-   * after a failover, but none that was secured.
+   * Breaks all connections and restarts the store. As in a failover, it loses its last `forgotten`
+   * writes, except those that `secure` has made durable.
    */
   restart(forgotten?: number): void
   /**
-   * Deletes a record, secured or not, as a store does that is short of memory. Without a name it
+   * Deletes a record even if it is durable, like a store that is low on memory. Without a name,
    * deletes all records.
    */
   evict(name?: string): void
-  /** While the store can't be reached, every call fails and no notices are sent. */
+  /**
+   * Sets whether the store is reachable. While it isn't, all calls fail and no notifications are
+   * sent.
+   */
   reach(isReachable: boolean): void
   /** The number of writes so far. */
   readonly writes: number

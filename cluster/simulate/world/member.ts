@@ -53,11 +53,11 @@ export interface ProfileOptions {
   readonly hasStandby: () => boolean
 }
 
-/** How a machine's clocks differ from the world's time. */
+/** How a machine's clocks differ from simulated time. */
 export interface MachineClock {
-  /** How far the wall clock is ahead of the world's time, in ms. */
+  /** How far the wall clock is ahead of simulated time, in ms. */
   readonly skewMs: number
-  /** How much faster than the world's time both clocks run. */
+  /** The drift rate of both clocks relative to simulated time. */
   readonly drift: number
   /** True if the monotonic clock continues during sleep. */
   readonly countsSleep: boolean

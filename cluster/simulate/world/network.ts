@@ -21,12 +21,15 @@ import { topology } from "./topology.ts"
 
 export interface SimulatedNetworkOptions {
   /**
-   * The most messages on their way in one direction. Further messages are dropped.
+   * The maximum number of messages in flight in one direction. Further messages are dropped.
    *
    * @defaultValue 1_024
    */
   readonly queueMax?: number | undefined
-  /** Only encode and decode every nth message. 0 encodes none, which is fastest. @defaultValue 1 */
+  /**
+   * Encodes and decodes only every nth message. 0 encodes none, which is fastest.
+   * @defaultValue 1
+   */
   readonly codecEvery?: number | undefined
   /** Called with the bytes of every message that is encoded. */
   readonly observeBytes?: ((bytes: Uint8Array) => void) | undefined
@@ -57,9 +60,10 @@ export interface NetworkCounts {
 
 export interface SimulatedNetwork {
   /**
-   * Sets the machine that the member runs on. The member tells the others when it starts next.
+   * Sets the machine that the member runs on. The member announces it at its next start.
    *
-   * @param bootMinute see `PeerProgram`. @defaultValue 0
+   * @param bootMinute see `PeerProgram`.
+   * @defaultValue 0
    */
   house(id: MemberId, machine: string, bootMinute?: number | null): void
   /**
@@ -69,20 +73,24 @@ export interface SimulatedNetwork {
   transport(self: MemberId, options?: SimulatedTransportOptions): Transport
   /** Blocks all messages from `from` to `to`. The other direction still works. */
   cut(from: MemberId, to: MemberId): void
-  /** Ends one cut. Without arguments, ends all cuts and partitions. */
+  /** Undoes one `cut`. Without arguments, heals all cuts and partitions. */
   heal(from?: MemberId, to?: MemberId): void
-  /** Members of different groups can't reach each other. A member in no group is alone. */
+  /** Partitions the network into groups. A member that isn't in any group is isolated. */
   partition(groups: readonly (readonly MemberId[])[]): void
-  /** Ends the process without a message to its peers. They notice after `noticeMs`. */
+  /** Kills the process without notifying its peers. They detect it after `noticeMs`. */
   crash(id: MemberId): void
   /**
-   * Freezes the process. Messages to it wait until {@link SimulatedNetwork.resume}, up to a limit.
+   * Freezes the process. Messages to it are queued, up to a limit, until
+   * {@link SimulatedNetwork.resume}.
    */
   suspend(id: MemberId): void
   resume(id: MemberId): void
-  /** Changes only the faults that are named. */
+  /** Changes the given faults, and leaves the others unchanged. */
   setFaults(faults: NetworkFaults): void
-  /** Since when any question of `from` would have got a prompt answer. Null if it wouldn't now. */
+  /**
+   * Returns the time since which `to` would have responded promptly to any request of `from`, or
+   * null if it wouldn't now.
+   */
   reachableSinceMs(from: MemberId, to: MemberId): number | null
   readonly counts: NetworkCounts
 }
@@ -130,7 +138,10 @@ const CALL_AGAIN_MS = 60_000
 /** How long a probe waits for a response, in ms. */
 const PROBE_MS = 3_000
 
-/** @param random the only source of random numbers, so that the same seed gives the same run. */
+/**
+ * Returns a simulated network, with fault injection.
+ * @param random the only source of randomness, so that the same seed gives the same run.
+ */
 export function simulatedNetwork(
   scheduler: Scheduler,
   random: Random,

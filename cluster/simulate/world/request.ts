@@ -9,21 +9,24 @@ import type { Scheduler } from "./clock.ts"
 import type { ServerAnswer, SimulatedServer } from "./server.ts"
 import type { Sending, SendingEnd, SendingWatch, SimulatedMember } from "./watch.ts"
 
-/** The faults on the way to the server. Each is a ratio from 0 to 1, except `slowMs`. */
+/**
+ * Faults on the network path to the authorization server. Each is a probability from 0 to 1, except
+ * `slowMs`.
+ */
 export interface RouteFaults {
   readonly refused: number
   readonly requestLost: number
   readonly replyLost: number
   /**
-   * Requests that arrive long after they were sent, at most {@link LATE_MS}, even if the caller no
-   * longer waits.
+   * Requests that are delayed by up to {@link LATE_MS}, and arrive even if the caller has stopped
+   * waiting.
    */
   readonly late: number
-  /** How long the server waits with its answer, in ms. */
+  /** How long the server delays its response, in ms. */
   readonly slowMs: number
   /**
-   * Answers that are too long for the pipe between a courier and its host, so that the host has to
-   * read them from the journal.
+   * Responses that are too large for the pipe from the refresh worker, so that the primary process
+   * has to read them from the journal.
    */
   readonly long: number
 }

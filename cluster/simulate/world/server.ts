@@ -52,35 +52,35 @@ export interface Outage {
   readonly retryAfterSeconds?: number | undefined
 }
 
-/** What the server does to requests. It can be changed at any time. */
+/** The faults that the server injects. They can be changed at any time. */
 export interface ServerFaults {
-  /** Answers 429 before it looks at the token. */
+  /** Responds with 429 before checking the token. */
   readonly throttled: boolean
-  /** Answers 503 with Retry-After before it looks at the token. */
+  /** Responds with 503 and `Retry-After` before checking the token. */
   readonly unavailable: boolean
-  /** The seconds in `Retry-After` of both answers. */
+  /** The value of `Retry-After` in both of those responses, in seconds. */
   readonly retryAfterSeconds: number
-  /** Answers every request like this before it looks at the token. Null if it doesn't. */
+  /** The response to every request, sent before checking the token. Null if there is no outage. */
   readonly outage: Outage | null
-  /** Answers 500 after the new pair was stored. */
+  /** Responds with 500 after storing the new token pair. */
   readonly failsAfterCommit: boolean
   readonly garbage: Garbage | null
-  /** Leaves out `expires_in`, `token_type` and `scope`. */
+  /** Omits `expires_in`, `token_type` and `scope`. */
   readonly terse: boolean
-  /** Gives only a part of the scope. */
+  /** Grants only part of the scope. */
   readonly narrows: boolean
-  /** Gives a new access token and keeps the refresh token. */
+  /** Issues a new access token without rotating the refresh token. */
   readonly keepsToken: boolean
   /**
-   * Refuses every request from these networks, as Salesforce does outside the networks that a
-   * company allows.
+   * Rejects all requests from these networks, as Salesforce does outside a company's allowed
+   * networks.
    */
   readonly refusedPlaces: readonly string[]
-  /** Refuses a refresh while the last access token is valid, as Exact Online does. */
+  /** Rejects a refresh while the last access token is valid, as Exact Online does. */
   readonly refusesEarly: boolean
-  /** Refuses every request with a code of its own, as if a limit had been reached. */
+  /** Rejects all requests with a non-standard error code, as if a limit had been reached. */
   readonly isLimited: boolean
-  /** Refuses every refresh token for good by mistake. */
+  /** Wrongly rejects every refresh token as permanently invalid. */
   readonly isWrong: boolean
 }
 
@@ -116,9 +116,10 @@ export function refreshTokenOf(accessToken: string): string {
 
 export interface SimulatedServer {
   /**
-   * Creates a login: the first pair of a new family.
+   * Creates a grant, and returns the first pair of its token family.
    *
-   * @param nowMs the world's time. @defaultValue 0
+   * @param nowMs the simulated time.
+   * @defaultValue 0
    */
   mint(nowMs?: number): {
     readonly accessToken: string
@@ -126,10 +127,12 @@ export interface SimulatedServer {
     readonly family: number
   }
   /**
-   * Judges one POST at the world's time `nowMs`.
+   * Handles one refresh request at the simulated time `nowMs`.
    *
-   * @param api what the request asks for. @defaultValue null, if it names no API
-   * @param place the network that the request comes from. @defaultValue "", which no server refuses
+   * @param api the requested API.
+   * @defaultValue null, for none
+   * @param place the network that the request comes from.
+   * @defaultValue "", which is never rejected
    */
   post(refreshToken: string, nowMs: number, api?: string | null, place?: string): ServerAnswer
   setFaults(faults: Partial<ServerFaults>): void
@@ -144,9 +147,9 @@ export interface SimulatedServer {
     readonly posts: number
     readonly refreshes: number
     readonly rejected: number
-    /** How many tokens were used in more than one request that was judged. */
+    /** How many tokens were checked in more than one request. */
     readonly sentTwice: number
-    /** How many families were revoked by a second use. */
+    /** How many token families were revoked because a token was reused. */
     readonly revoked: number
   }
 }

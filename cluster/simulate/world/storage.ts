@@ -23,33 +23,33 @@ import {
 } from "./disk.ts"
 import { memoryJournalOn } from "./journal.ts"
 
-/** What happens in one operation of a {@link MemoryDisk}. */
+/** A fault in one operation of a {@link MemoryDisk}. */
 export type DiskFault =
   /**
-   * The disk answers EIO. `written` says whether the bytes were written anyway. After a failed
-   * fsync the member can't know that.
+   * The operation fails with EIO. `written` says whether the bytes were written anyway, which a
+   * member can't know after a failed fsync.
    */
   | { readonly type: "io-error"; readonly written: boolean }
-  /** Nothing is written, and the caller is told. */
+  /** The operation fails, and nothing is written. */
   | { readonly type: "disk-full" }
   /**
-   * The process dies in this operation: after it if `written` is true, otherwise before it. Throws
+   * The process crashes: after the operation if `written` is true, otherwise before it. Throws
    * {@link SimulatedCrash}.
    */
   | { readonly type: "crash"; readonly written: boolean }
   /**
-   * The process dies while its bytes are written. This share of them, from 0 to 1, is on the disk.
+   * The process crashes during the write. `share`, from 0 to 1, is the part that reaches the disk.
    */
   | { readonly type: "torn"; readonly share: number }
   /**
-   * The process dies between write and sync. The next process finds the bytes. If the machine dies
-   * before that process has synced anything, they are gone.
+   * The process crashes between write and sync. The next process can read the bytes, but they are
+   * lost if the machine crashes before that process has synced anything.
    */
   | { readonly type: "unsynced" }
 
 /**
- * Thrown where the process dies. The simulator catches it, drops the member and opens the disk
- * again.
+ * Thrown at the point where the process crashes. The simulator catches it, discards the member and
+ * reopens the disk.
  */
 export class SimulatedCrash extends Error {
   override readonly name: string = "SimulatedCrash"
@@ -57,50 +57,52 @@ export class SimulatedCrash extends Error {
 
 /** A disk that outlives the processes that use it. */
 export interface MemoryDisk {
-  /** Opens the state as its host. Every storage that was opened before stops working. */
-  openStorage(): Storage
-  /** Opens the courier's journal. Several can be open. */
-  openJournal(): Journal
   /**
-   * Returns how many writing operations were started so far, of the storage and the journal
-   * together.
+   * Opens the storage as the primary process. Any storage that was opened earlier stops working.
    */
+  openStorage(): Storage
+  /** Opens the refresh worker's journal. Several handles can be open at once. */
+  openJournal(): Journal
+  /** Returns how many writes have been started, in the storage and the journal together. */
   operations(): number
   /**
-   * Lets `fault` happen in the `nth` writing operation from now (1 is the next one). Several faults
-   * can be planned.
+   * Schedules `fault` for the `nth` write from now, where 1 is the next. Several faults can be
+   * scheduled.
    */
   plan(nth: number, fault: DiskFault): void
-  /** Removes the planned faults. */
+  /** Cancels all scheduled faults. */
   unplan(): void
-  /** While the disk is full, every writing operation fails and the caller is told. */
+  /** Sets whether the disk is full. While it is, every write fails with an error. */
   fill(full: boolean): void
   /**
-   * The machine dies. From now on every open storage and journal throws {@link SimulatedCrash}.
-   * Only what was never synced is lost.
+   * Crashes the machine, which loses only unsynced data. Every open storage and journal then throws
+   * {@link SimulatedCrash}.
    */
   crash(): void
-  /** What a process reads, synced or not. It isn't a copy, so only read it. */
+  /** The data that a process reads, synced or not. It isn't a copy, so don't modify it. */
   readonly content: DiskImage
-  /** Returns what would be left if the machine died now. It isn't a copy, so only read it. */
+  /**
+   * Returns the data that would survive a crash of the machine. It isn't a copy, so don't modify
+   * it.
+   */
   durable(): DiskImage
-  /** Returns a copy of everything that would survive, as a backup would have it. */
+  /** Returns a copy of the durable data, like a backup. */
   image(): DiskImage
   /** Restores an older image, as from a backup. Open handles stop working, as in a crash. */
   restore(image: DiskImage): void
 }
 
-/** An empty disk. */
+/** Returns an empty disk. */
 export function memoryDisk(): MemoryDisk {
   return new Disk()
 }
 
-/** Returns a storage on a disk of its own, or the next host's storage on `disk`. */
+/** Returns a storage on a new disk, or opens the one on `disk` as its next primary process. */
 export function memoryStorage(disk: MemoryDisk = memoryDisk()): Storage {
   return disk.openStorage()
 }
 
-/** Returns a journal on a disk of its own, or on `disk`. */
+/** Returns a journal on a new disk, or on `disk`. */
 export function memoryJournal(disk: MemoryDisk = memoryDisk()): Journal {
   return disk.openJournal()
 }

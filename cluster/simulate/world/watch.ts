@@ -11,123 +11,130 @@ import type { MemberProgram } from "./member-program.ts"
 import type { SimulatedCoordinator } from "./coordinator.ts"
 import type { MemoryDisk } from "./storage.ts"
 
-/** One profile. Its disk and keys outlive every process. */
+/** A simulated profile. Its disk and keys outlive its processes. */
 export interface SimulatedMember {
   readonly id: MemberId
-  /** Its place in {@link World.members}. */
+  /** Its index in {@link World.members}. */
   readonly at: number
   readonly disk: MemoryDisk
-  /** Null while no process runs or the machine sleeps. */
+  /** Null while no process is running or the machine is asleep. */
   readonly coordinator: SimulatedCoordinator | null
   readonly running: boolean
-  /** The program that it runs or ran last. Null if it never ran. */
+  /** The version of quorate that it runs, or last ran. Null if it has never run. */
   readonly program: MemberProgram | null
-  /** True if it was let into the cluster or founded it. Before that there is nothing to start. */
+  /** True once it has founded the cluster or been admitted. It can't be started before that. */
   readonly enrolled: boolean
   readonly asleep: boolean
-  /** Where it would send a refresh token, by what it was told last. */
+  /**
+   * The provider settings that it last received, which determine where it sends a refresh token.
+   */
   readonly provider: ProviderSettings | null
-  /** True if its disk failed in this run. It does nothing more until it is started again. */
+  /** True if its disk has failed since it started. It then does nothing until it is restarted. */
   readonly broken: boolean
-  /** True while a courier of this profile sends a request or waits for its answer. */
+  /** True while one of its refresh workers is sending a request or waiting for the response. */
   readonly carrying: boolean
-  /** How far its wall clock is ahead of the world's time. */
+  /** How far its wall clock is ahead of simulated time, in ms. */
   readonly clockErrorMs: number
   /** What another member must know to admit this one. */
   readonly newcomer: Newcomer
-  /** The further key that a hardened cluster needs. */
+  /** Returns its post-quantum public key, which a hardened cluster needs. */
   hybridKey(): Promise<Uint8Array>
   /**
-   * Called after another member has admitted this one. It takes part from its next start on. Its
-   * disk must be empty.
+   * Completes the join after another member has admitted this one. The member takes part from its
+   * next start. Its disk must be empty.
    */
   enter(admission: Uint8Array): void
   wallMs(): number
   /** The login on its disk. Null if it holds none. */
   savedLogin(): Promise<SavedLogin | null>
-  /** With `isShortLived`, the process ends after it has answered a command. */
+  /** Starts a process. With `isShortLived`, the process exits after one command. */
   start(isShortLived?: boolean): void
-  /** The application dies at once. */
+  /** Crashes the application immediately. */
   crash(): void
   /**
-   * The courier dies during a request. If it isn't a process of its own, the application dies too.
+   * Crashes the refresh worker during a request. If the worker isn't a separate process, the
+   * application crashes too.
    */
   crashCourier(): void
-  /** The machine dies, with everything that runs on it. */
+  /** Crashes the machine, with all its processes. */
   crashMachine(): void
   /**
-   * The machine dies, and an older image of its disk is restored. With `isNoticed`, its next
-   * programs know that the disk was restored, from what the machine notes outside of the profile.
-   * With `isMoved`, they know that its files lie in another place than before.
+   * Crashes the machine, and restores an older image of its disk. With `isNoticed`, later processes
+   * detect the restore from the notes kept outside the profile. With `isMoved`, they detect that
+   * the profile's files have moved.
    */
   restore(image: DiskImage, isNoticed?: boolean, isMoved?: boolean): void
-  /** The machine sleeps and wakes. */
+  /** Puts the machine to sleep until `wake` is called. */
   sleep(): void
   wake(): void
-  /**
-   * Moves the wall clock by this time. `rightClock` undoes that, and so does a restart of the
-   * machine.
-   */
+  /** Steps the wall clock by `ms`. `rightClock` or a reboot undoes that. */
   jumpClock(ms: number): void
   rightClock(): void
-  /** The network that its machine is in, as five letters or digits. It may change at any time. */
+  /**
+   * The network that its machine is in, as five letters or digits. It can be changed at any time.
+   */
   place: string
-  /** Calls `die` this long after the next request begins, unless the request has ended by then. */
+  /**
+   * Calls `die` `afterMs` after the next refresh request starts, unless the request has finished by
+   * then.
+   */
   dieInNextPost(die: () => void, afterMs: number): void
-  /** The application dies directly after its `nth` message from now. */
+  /** Crashes the application immediately after its `nth` message from now. */
   dieAtSend(nth: number): void
 }
 
-/** One refresh request of a member, or of anything else that sends in a simulated world. */
+/** A refresh request from a member, or from any other sender in a simulation. */
 export interface Sending<M = SimulatedMember> {
   readonly member: M
   readonly key: AttemptKey
   readonly refreshToken: string
-  /** The API that the request asks for. Null or absent if it names none. */
+  /** The requested API. Null or absent if there is none. */
   readonly api?: string | null
   /** The network from which it is sent. */
   readonly place?: string
 }
 
-/** How a request ended for its sender. */
+/** The outcome of a request, as its sender sees it. */
 export type SendingEnd =
-  /** The claim or the connection failed, so no byte was sent. */
+  /** The journal claim or the connection failed, so nothing was sent. */
   | { readonly type: "unsent" }
   | {
       readonly type: "answered"
       readonly status: number
       readonly refreshToken: string | null
       readonly retryAfterSeconds: number | null
-      /** The server refused, and the refresh token is as good as before. */
+      /** The server rejected the request, but the refresh token is still valid. */
       readonly isKept?: boolean
     }
   | { readonly type: "no-answer" }
 
 /** Called with what happens to each request. */
 export interface SendingWatch<M = SimulatedMember> {
-  /** A courier was told to send a request. */
+  /** Called when a refresh worker is told to send a request. */
   carries(sending: Sending<M>): void
-  /** The request was claimed, and its first byte is sent now. */
+  /** Called when a request has been claimed in the journal, and its first byte is sent. */
   leaves(sending: Sending<M>): void
-  /** The server handled the request, even if no process waits for the answer. */
+  /**
+   * Called when the server has handled a request, even if no process is waiting for the response.
+   */
   judged(sending: Sending<M>, status: number, isKept: boolean): void
   ends(sending: Sending<M>, end: SendingEnd): void
-  /** The answer to the request is on the member's disk. */
+  /** Called when the response to a request is on the member's disk. */
   recorded(sending: Sending<M>, end: SendingEnd): void
 }
 
 export interface WorldWatch extends SendingWatch {
-  /** A member has the server revoke the token and its family. */
+  /** Called when a member asks the server to revoke a token and its family. */
   revokes(member: SimulatedMember, refreshToken: string): void
-  /** A second use revoked a family. */
+  /** Called when the server revokes a token family because a token was reused. */
   revoked(family: number, current: string): void
-  /** A member sends a message. */
+  /** Called when a member sends a message. */
   message(from: SimulatedMember, to: SimulatedMember, message: WireMessage): void
-  /** The bytes of a message that was encoded. */
+  /** Called with the bytes of each encoded message. */
   bytes(bytes: Uint8Array): void
-  /** A write is durable on the member's disk. */
+  /** Called when a write is durable on the member's disk. */
   wrote(member: SimulatedMember, write: Write): void
-  /** A process of the member was started, or died. */
+  /** Called when a process of the member starts. `died` is called when it stops. */
   started(member: SimulatedMember): void
   died(member: SimulatedMember): void
 }

@@ -32,10 +32,10 @@ export interface WorldOptions {
   readonly learners?: number | undefined
   readonly policy: ReplayPolicy
   readonly lifetimeSeconds: number
-  /** The longest time that a request can be on its way, in ms. @defaultValue 140_000 */
+  /** The maximum time for a request to reach the server, in ms. @defaultValue 140_000 */
   readonly lateMs?: number | undefined
   /**
-   * True if the courier continues when its application dies, because it is a process of its own.
+   * True if the refresh worker is a separate process, and so survives a crash of its application.
    */
   readonly courierSurvives: boolean
   readonly lastResort: LastResort
@@ -43,22 +43,22 @@ export interface WorldOptions {
   readonly fallback?: Fallback | undefined
   /** How long an unused login is kept alive, in ms. @defaultValue 0 */
   readonly idleLimitMs?: number | undefined
-  /** Returns true if the member's device has a standby login. @defaultValue none has */
+  /** Returns true if the member's device has a standby login. @defaultValue no member has one */
   readonly hasStandby?: ((member: SimulatedMember) => boolean) | undefined
-  /** How fast Raft elects a leader. @defaultValue as on a desktop */
+  /** Raft's timing options. @defaultValue those of a desktop */
   readonly pacing?: Omit<RaftOptions, "self"> | undefined
   /**
-   * True uses real cryptography, and encodes every message. False uses a fast replacement, and
-   * encodes every eighth.
+   * If true, uses real cryptography and encodes every message. If false, uses a fast substitute and
+   * encodes every eighth message.
    * @defaultValue true
    */
   readonly real?: boolean | undefined
-  /** The clock of each member. @defaultValue all are right */
+  /** The clock of each member. @defaultValue accurate clocks */
   readonly clocks?: readonly MachineClock[] | undefined
   readonly watch?: WorldWatch | undefined
   /**
-   * Newest first. With several programs, each start of a member chooses one at random.
-   * @defaultValue only today's
+   * The versions of quorate to run, newest first. A member picks one at random at each start.
+   * @defaultValue only the current version
    */
   readonly programs?: readonly MemberProgram[] | undefined
 }
@@ -68,23 +68,22 @@ export interface World {
   readonly network: SimulatedNetwork
   readonly server: SimulatedServer
   readonly programs: readonly MemberProgram[]
-  /** In the order in which they were made. */
+  /** The members, in order of creation. */
   readonly members: readonly SimulatedMember[]
-  /** Makes a profile that belongs to no cluster yet. */
+  /** Creates a profile that doesn't belong to a cluster yet. */
   arrive(): SimulatedMember
-  /** Makes a profile that is a cluster of its own, like a standby login. It is not in `members`. */
+  /** Creates a profile that forms its own cluster, like a standby login. It is not in `members`. */
   foundAlone(): SimulatedMember
   setRoute(faults: Partial<RouteFaults>): void
-  /** New refresh tokens on their way to a living courier. */
+  /** New refresh tokens that are in flight to a running refresh worker. */
   readonly coming: ReadonlySet<string>
-  /** Runs what a user does, which may wait for the cluster. */
+  /** Runs a user action, which may wait for the cluster. */
   ask(act: () => Promise<void>): void
   /**
-   * Runs the next event and everything that follows from it at once. Returns false if there are no
-   * more events.
+   * Runs the next event and its immediate consequences. Returns false if there are no more events.
    */
   step(): Promise<boolean>
-  /** Runs until the world's time is `ms`, or until `stop` returns true after an event. */
+  /** Runs until the simulated time is `ms`, or until `stop` returns true after an event. */
   runUntil(ms: number, stop?: () => boolean): Promise<void>
 }
 

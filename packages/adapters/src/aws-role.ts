@@ -15,10 +15,11 @@ import type { Session } from "../../../src/session/types.ts"
 export type { Role, RoleCredentials } from "../../../src/io/oauth/sts.ts"
 
 /**
- * Pass this as the client's option `credentials`. The client asks again before the credentials end.
+ * Returns a provider to pass as an AWS client's `credentials` option. The client calls it again
+ * before the credentials expire.
  *
- * @throws QuorateError (from the provider) `AWS_REFUSED`, `AWS_UNAVAILABLE`, and what `getToken`
- *   throws.
+ * @throws QuorateError (from the provider) `AWS_REFUSED`, `AWS_UNAVAILABLE`, and the errors of
+ * `getToken`.
  */
 export function roleCredentials(
   session: Pick<Session, "getToken">,

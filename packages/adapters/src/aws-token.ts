@@ -41,11 +41,11 @@ interface Stack<Input, Output> {
 }
 
 export interface TokenProvider {
-  /** Pass this as the client's option `token`. */
+  /** Pass the provider as the client's `token` option. */
   (): Promise<TokenIdentity>
   /**
-   * Pass this to `client.middlewareStack.use(provider)`. If an operation is refused with 401, it is
-   * tried once more with the next token.
+   * Called by `client.middlewareStack.use(provider)`. An operation that is rejected with 401 is
+   * then retried once with a new token.
    */
   applyToStack<Input extends object, Output extends object>(stack: Stack<Input, Output>): void
 }

@@ -25,10 +25,10 @@ import type { Session } from "../../../src/session/types.ts"
 
 export interface AttachOptions {
   /**
-   * The origins that get the token, such as `https://api.example.com`. Paths are ignored.
+   * The origins that receive the token, such as `https://api.example.com`. Paths are ignored.
    *
-   * @defaultValue the origin of the instance's `baseURL`. Without `origins` and `baseURL` every
-   *   host gets the token, and a warning is printed, because this is deprecated.
+   * @defaultValue the origin of the instance's `baseURL`. With neither `origins` nor `baseURL`,
+   * every host receives the token; that is deprecated, and prints a warning.
    */
   readonly origins?: readonly (string | URL)[] | undefined
 }
@@ -37,8 +37,8 @@ export interface AttachOptions {
 const PAGE = "https://page.invalid"
 
 /**
- * @deprecated `axios` itself can ask any host, and each one would get the token. Name the hosts
- *   that it is for: `{ origins: ["https://api.example.com"] }`.
+ * @deprecated The global `axios` can call any host, and each would receive the token. List the
+ * intended hosts: `{ origins: ["https://api.example.com"] }`.
  */
 export function attachSession(
   instance: AxiosStatic,
@@ -47,8 +47,8 @@ export function attachSession(
 ): () => void
 /**
  * Makes `instance` send the session's token to `options.origins`, or to the origin of its
- * `baseURL`. Call this before you add interceptors for responses, so that they see only one
- * response for each request.
+ * `baseURL`. Call this before you add response interceptors, so that they see only one response for
+ * each request.
  *
  * @returns a function that removes the interceptors.
  * @throws QuorateError `INVALID_OPTIONS` for an invalid origin.

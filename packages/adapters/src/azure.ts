@@ -8,16 +8,13 @@ import type { Session } from "../../../src/session/types.ts"
 import { GivenTokens } from "./given-tokens.ts"
 import { plainToken } from "./plain-token.ts"
 
-/** The part of `GetTokenOptions` that this file uses. */
+/** The part of the Azure SDK's `GetTokenOptions` that this adapter uses. */
 export interface CredentialOptions {
   readonly abortSignal?: {
     readonly aborted: boolean
     addEventListener(type: "abort", listener: () => void): void
   }
-  /**
-   * Set after an API has refused the last token. It says what was missing (continuous access
-   * evaluation).
-   */
+  /** The claims challenge of an API that rejected the last token (continuous access evaluation). */
   readonly claims?: string
 }
 
@@ -33,8 +30,8 @@ export interface TokenCredential {
 }
 
 /**
- * The client always gets the login's own token, whatever scopes it asks for. So the login must have
- * these scopes.
+ * Returns a credential for an Azure SDK client. The client always gets the login's own token,
+ * whichever scopes it requests, so the login must include those scopes.
  */
 export function tokenCredential(
   session: Pick<Session, "getToken"> & Partial<Pick<Session, "peekToken">>,

@@ -6,10 +6,10 @@
 import type { Session } from "../../../src/session/types.ts"
 
 /**
- * Works with anything that takes a `fetch`.
+ * Returns a `fetch` that adds the session's token, for any library that accepts one.
  *
- * @param origins the servers that get the token, such as `https://api.example.com`. Paths are
- *   ignored.
+ * @param origins the origins that receive the token, such as `https://api.example.com`. Paths are
+ * ignored.
  */
 export function fetchFor(
   session: Pick<Session, "fetch">,

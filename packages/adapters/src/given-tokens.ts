@@ -26,8 +26,8 @@ export class GivenTokens<T extends { readonly accessToken: string }> {
   }
 
   /**
-   * Returns the current token for a request. This isn't `async`, because the caller's own context
-   * has to remember the request.
+   * Returns the current token for a request. This isn't `async`, because the request has to be
+   * recorded in the caller's own context.
    */
   token(wait: Wait = {}): Promise<T> {
     const request: { token: string | null } = { token: null }
@@ -39,7 +39,7 @@ export class GivenTokens<T extends { readonly accessToken: string }> {
     })
   }
 
-  /** Returns the token for the second attempt of a refused request. */
+  /** Returns the token with which to retry a rejected request. */
   replace(wait: Wait = {}): Promise<T> {
     const refused = this.#requests.getStore()?.token ?? this.#last
     return refused === null ? this.token(wait) : this.#rejected.replace(refused, wait)

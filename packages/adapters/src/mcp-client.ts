@@ -10,8 +10,8 @@ export interface AuthProvider {
 }
 
 /**
- * Pass this as a transport's option `authProvider`. The transport asks for the token before each
- * request, and once more after a 401.
+ * Returns a provider to pass as a transport's `authProvider` option. The transport requests the
+ * token before each request, and again after a 401.
  */
 export function authProvider(session: Pick<Session, "getToken">): AuthProvider {
   const given = new GivenTokens((options) => session.getToken(options))

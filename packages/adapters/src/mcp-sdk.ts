@@ -26,8 +26,8 @@ interface LoginSession extends Pick<Session, "getToken"> {
 export interface TransportAuth {
   readonly authProvider: OAuthClientProvider
   /**
-   * Answers a 401 with one refresh. The SDK itself would begin a new login, because it has no
-   * refresh token.
+   * Refreshes once after a 401. The SDK alone would start a new login, because it has no refresh
+   * token.
    */
   readonly fetch: typeof fetch
 }
@@ -39,7 +39,8 @@ export interface TransportAuth {
 const GIVEN_MAX = 8
 
 /**
- * Options for `new StreamableHTTPClientTransport(url, options)`. The transport needs both of them.
+ * Returns the options for `new StreamableHTTPClientTransport(url, options)`. The transport needs
+ * both of them.
  */
 export function transportAuth(session: LoginSession, provider: OAuthClientProvider): TransportAuth {
   let given: readonly string[] = []

@@ -7,9 +7,9 @@ import { isBound, type TokenToSend } from "../../../src/io/http/fetch.ts"
 import { usageError } from "../../../src/core/base/errors.ts"
 
 /**
- * Returns the token itself.
+ * Returns the token unchanged.
  *
- * @throws QuorateError `USAGE` if it is bound to a key.
+ * @throws QuorateError `USAGE` if the token is sender-constrained (DPoP).
  */
 export function plainToken<T extends TokenToSend>(token: T): T {
   if (!isBound(token)) return token

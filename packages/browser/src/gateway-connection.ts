@@ -4,7 +4,9 @@ import { GatewayClient } from "../../../src/plugin/gateway-client.ts"
 import { stateAfter, type State } from "./state.ts"
 
 export interface GatewayAddress {
-  /** For instance `http://127.0.0.1:7867`. The gateway must allow the page's origin. */
+  /**
+   * The gateway's URL, such as `http://127.0.0.1:7867`. The gateway must allow the page's origin.
+   */
   readonly gateway: string
   /** The output of `quorate gateway secret NAME`. */
   readonly secret: string

@@ -18,7 +18,9 @@ import {
   text,
 } from "../../../src/io/wire/shape.ts"
 
-/** Has the same shape as a session's token elsewhere, so that adapters accept it. */
+/**
+ * An access token. It has the same shape as the `Token` of `quorate`, so the adapters accept it.
+ */
 export interface Token extends TokenVersion {
   readonly accessToken: string
   readonly tokenType: string
@@ -28,19 +30,21 @@ export interface Token extends TokenVersion {
   /** `cache` if the tab already had the token, `gateway` if the token was fetched for this call. */
   readonly source: "cache" | "gateway"
   /**
-   * The option of `getToken` that this token doesn't meet, although it is the best one available.
-   * Absent if the token is what was asked for.
+   * The option of `getToken` that this token doesn't satisfy, when no better token is currently
+   * available. Absent if it satisfies all of them.
    */
   readonly unmet?: "minTtlMs" | "rejected" | "force" | undefined
-  /** Set together with `unmet`: from this time on (epoch ms) the same call refreshes. */
+  /**
+   * Set together with `unmet`: the time from which the same call will refresh, in ms since 1970.
+   */
   readonly refreshableAt?: number | undefined
 }
 
-/** As much of the cluster's status as `describeStage` needs. */
+/** The part of the cluster's status that `describeStage` needs. */
 export interface Status extends StageStatus, TokenVersion {
   /** Epoch ms. */
   readonly since: number
-  /** When the token expires, epoch ms. Null if there is no token. */
+  /** When the token expires, in ms since 1970. Null if there is no token. */
   readonly expiresAt: number | null
 }
 

@@ -31,13 +31,13 @@ interface MeteredToken extends TokenVersion {
 
 export interface MetricsOptions {
   /**
-   * What kind of program this is, such as `desktop` or `cli`. Becomes the label `client_type`. Use
-   * 1 to 32 of a-z, 0-9, _ and -.
+   * The value of the `client_type` label: the kind of application, such as `desktop` or `cli`. 1 to
+   * 32 characters of `a-z`, `0-9`, `_` and `-`.
    */
   readonly clientType: string
   /**
-   * Tells several sessions of one process apart. Becomes the label `account`, with the same
-   * characters as `clientType`. Never use an e-mail address.
+   * The value of the `account` label, which distinguishes the sessions of one process. It has the
+   * same format as `clientType`. Never use an email address.
    */
   readonly account?: string | undefined
 }

@@ -9,14 +9,14 @@ import { type Meter, metrics } from "@opentelemetry/api"
 import { instrument, type MeteredSession, type MetricsOptions } from "./instruments.ts"
 
 export interface MeterOptions extends MetricsOptions {
-  /** @defaultValue the meter `quorate` of the global provider, which must have been set before */
+  /** @defaultValue the meter `quorate` of the global provider, which must already be registered */
   readonly meter?: Meter | undefined
 }
 
 /**
- * Measures a session until the returned function is called.
+ * Collects a session's metrics until the returned function is called.
  *
- * @throws QuorateError `INVALID_OPTIONS` if the client type can't be a label.
+ * @throws QuorateError `INVALID_OPTIONS` if `clientType` isn't a valid label value.
  */
 export function meterSession(session: MeteredSession, options: MeterOptions): () => void {
   return instrument(session, options.meter ?? metrics.getMeter("quorate"), options)

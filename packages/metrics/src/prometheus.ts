@@ -12,13 +12,13 @@ import { type AnyRegistry, instrumentsOf } from "./registry.ts"
 export type { AnyRegistry } from "./registry.ts"
 
 export interface SessionMetrics {
-  /** Send this as the text's `Content-Type`. */
+  /** The `Content-Type` header to send with the text. */
   readonly contentType: string
-  /** For further metrics in the same text, such as those of another session. */
+  /** The registry, to which you can add other metrics, such as those of another session. */
   readonly registry: AnyRegistry
   /** Returns the current values. */
   readonly text: () => Promise<string>
-  /** Stops measuring. The session stays open. */
+  /** Stops collecting metrics. The session stays open. */
   readonly close: () => void
 }
 
@@ -26,15 +26,15 @@ export interface SessionMetricsOptions extends MetricsOptions {
   /**
    * The application's own registry, or one that several sessions share.
    *
-   * @defaultValue a new one, in the format OpenMetrics
+   * @defaultValue a new registry in the OpenMetrics format
    */
   readonly registry?: AnyRegistry | undefined
 }
 
 /**
- * Measures a session from now on.
+ * Starts collecting a session's metrics.
  *
- * @throws QuorateError `INVALID_OPTIONS` if the client type or the account can't be a label.
+ * @throws QuorateError `INVALID_OPTIONS` if `clientType` or `account` isn't a valid label value.
  */
 export function sessionMetrics(
   session: MeteredSession,

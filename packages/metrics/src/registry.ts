@@ -14,7 +14,7 @@ import {
 
 import { type Instruments, LABELS, type Labels, type ReadGauge } from "./instruments.ts"
 
-/** A registry of prom-client, in either of its formats. */
+/** A prom-client registry, in OpenMetrics or Prometheus format. */
 export type AnyRegistry = Registry<OpenMetricsContentType> | Registry<PrometheusContentType>
 
 /** The functions that read each gauge. There is one for each session that is measured. */

@@ -18,9 +18,9 @@ export type * from "./types.ts"
 const IN_NODE = { cipher: nodeCipher, warn: warnOnce }
 
 /**
- * Returns a `fetch` for an OAuth library. All requests pass through it untouched, except those that
- * refresh a token. Of the processes, tabs or server instances that refresh the same login, one sends the request, and all get
- * its response.
+ * Returns a `fetch` for an OAuth library. It passes all requests through unchanged, except token
+ * refreshes. If several processes, tabs or server instances refresh the same login, one sends the
+ * request and all get its response.
  */
 export function refreshOnce(options?: RefreshOnceOptions): typeof globalThis.fetch
 /** @param fetch sends the requests. @defaultValue the global `fetch` */
@@ -48,11 +48,11 @@ export function refreshOnce(
 }
 
 /**
- * Reports a logout that `refreshOnce` cannot see, and erases the kept responses of that login. A
- * refresh token is never sent again. An access token counts as revoked, and the newest refresh
- * token stays usable.
+ * Reports a logout that `refreshOnce` can't observe, and erases the stored responses of that login.
+ * If `token` is a refresh token, it is never sent again. If it is an access token, it is treated as
+ * revoked, and the newest refresh token stays usable.
  *
- * @param options the options that `refreshOnce` was given.
+ * @param options the options that were passed to `refreshOnce`.
  */
 export async function forget(token: string, options: RefreshOnceOptions = {}): Promise<void> {
   if (typeof token !== "string" || token === "") throw new TypeError("forget needs a token")
@@ -61,8 +61,8 @@ export async function forget(token: string, options: RefreshOnceOptions = {}): P
 }
 
 /**
- * Resolves when the refreshes that are in flight through a `store` have ended, and their responses
- * are stored. Await it before a server exits, or pass it to `waitUntil`. It never rejects.
+ * Resolves when all refreshes in flight through a `store` have finished and their responses are
+ * stored. Await it before a server exits, or pass it to `waitUntil`. It never rejects.
  */
 export function refreshesSettled(): Promise<void> {
   return allSettled()

@@ -3,55 +3,59 @@
  * unchanged. So TypeScript finds the types with all its settings.
  */
 
-/** Any function that is called like `fetch`, also one with narrower types. */
+/** Any function that is called like `fetch`, including one with narrower types. */
 export type AnyFetch = (input: never, init: never) => Promise<Response>
 
 export interface RefreshOnceOptions {
   /**
-   * Where the server's responses are kept for the other processes. All processes that share a login
-   * need the same folder.
+   * The directory that stores the server's responses for other processes. All processes that share
+   * a login must use the same one.
    *
-   * @defaultValue `refresh-once` in the folder where the system keeps a user's state
+   * @defaultValue `refresh-once` in the user's state directory
    */
   readonly folder?: string | undefined
   /**
-   * Whether a separate process sends each refresh, so that its response is kept even if this process
-   * is killed. `true` also does so if you pass a `fetch` of your own, which then sends no refresh.
-   * A command, such as `["node", "-"]`, runs a JavaScript program from its standard input.
-   * Executables that contain their own Node need one.
+   * Whether a separate process sends each refresh, so that the response is stored even if this
+   * process is killed. `true` uses that process even if you pass your own `fetch`, which then sends
+   * no refreshes. An executable that embeds Node must pass a command that runs JavaScript from its
+   * standard input, such as `["node", "-"]`.
    *
    * @defaultValue a separate process, unless `fetch` or its connections aren't Node's own
    */
   readonly sender?: boolean | readonly [string, ...string[]] | undefined
   /**
-   * For web servers: where all instances share each user's refresh, in place of the folder. An
-   * ioredis or node-redis client, a `pg` pool, your own store, or `"memory"` for a single instance.
+   * For web servers: the store through which all instances share each user's refresh, instead of
+   * `folder`. Pass an ioredis or node-redis client, a `pg` pool, your own store, or `"memory"` for
+   * a single instance.
    */
   readonly store?: RefreshStore | RedisLike | PoolLike | "memory" | undefined
   /**
-   * With a `store`: how long a rotated refresh token still gets the stored response, in ms. After
-   * that it goes to the authorization server, which may revoke the grant.
+   * With a `store`: how long a request with a rotated refresh token still gets the stored response,
+   * in ms. After that, the request goes to the authorization server, which may revoke the grant.
    *
    * @defaultValue 60000
    */
   readonly windowMs?: number | undefined
   /**
-   * In a browser: who sends a refresh. `true` is a shared worker, and `false` is the page. The URL of
-   * this package's `worker.js` on your origin selects a service worker, which outlives its tab in more
-   * browsers.
+   * In a browser: what sends a refresh. `true` selects a shared worker, and `false` the page. The
+   * URL of this package's `worker.js` on your origin selects a service worker, which outlives its
+   * tab in more browsers.
    *
-   * @defaultValue true, unless you pass a `fetch` of your own
+   * @defaultValue true, unless you pass your own `fetch`
    */
   readonly worker?: boolean | string | { readonly href: string } | undefined
   /**
-   * For how long the server accepts a refresh token again after its first use, in ms. Within this
-   * time, a retry after a lost response is always sent. Afterwards it is held back while the access
-   * token is known to be valid, because the server would revoke that token too.
+   * The server's grace period: how long it still accepts a refresh token after its first use, in
+   * ms. Within that period, a retry after a lost response is always sent. After it, the retry is
+   * held back while the access token is known to be valid, because the server would revoke that
+   * token too.
    *
    * @defaultValue 0
    */
   readonly gracePeriodMs?: number | undefined
-  /** Called after each refresh with how it was protected. It gets no token. */
+  /**
+   * Called after each refresh, with a report of how it was protected. The report contains no token.
+   */
   readonly onRefresh?: ((report: RefreshReport) => void) | undefined
 }
 
@@ -61,7 +65,7 @@ export interface RefreshReport {
   readonly shared: boolean
   /** True if no other caller could send the refresh token at the same time. */
   readonly locked: boolean
-  /** True if the response would have been kept even if this process had been killed. */
+  /** True if the response would have been stored even if this process had been killed. */
   readonly crashSafe: boolean
   /** Why `locked` or `crashSafe` is false. */
   readonly reason?: string

@@ -22,13 +22,11 @@ export type { Payload, TokenAdapter, TokenRecords, Write } from "./unit-of-work.
 export { sqliteTokens } from "./sqlite-tokens.ts"
 
 export interface RefreshConcurrencyOptions {
-  /**
-   * Where the server's records are stored. The store must be able to write several records at once.
-   */
+  /** The store for the server's records. It must be able to write several records atomically. */
   readonly records: TokenRecords
   /**
-   * After a token was replaced, another request with it may come from a client that is late, or
-   * from a thief. For this many seconds it is taken for a late client.
+   * For how many seconds after a rotation a request with the old refresh token is attributed to a
+   * late client rather than to a thief.
    *
    * @defaultValue 60
    */
@@ -48,9 +46,9 @@ interface Context {
 }
 
 export interface RefreshConcurrency {
-  /** Pass this as the option `adapter` of `oidc-provider`. */
+  /** Pass this as the `adapter` option of `oidc-provider`. */
   readonly adapter: (model: string) => TokenAdapter
-  /** Pass this as the option `discovery` of `oidc-provider`. */
+  /** Pass this as the `discovery` option of `oidc-provider`. */
   readonly metadata: { readonly refresh_concurrency_supported: true }
   /** Pass this to `provider.use()`. */
   readonly middleware: (context: Context, next: () => Promise<unknown>) => Promise<void>

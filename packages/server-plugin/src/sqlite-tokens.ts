@@ -20,7 +20,10 @@ CREATE INDEX IF NOT EXISTS by_end ON records (ends_at);
 const CLEAN_EVERY = 1_000
 
 /**
- * @param database is closed by the caller. From now on only the server's user can read its files.
+ * Returns a store for the server's records in SQLite.
+ *
+ * @param database an open database, which the caller must close. Its files are made readable only
+ * by the server's user.
  */
 export function sqliteTokens(database: DatabaseSync): TokenRecords {
   closeFilesToOthers(database.location())

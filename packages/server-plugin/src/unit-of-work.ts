@@ -13,7 +13,7 @@ export type Payload = Readonly<Record<string, unknown>> & {
   readonly consumed?: unknown
 }
 
-/** An adapter of `oidc-provider`. It stores one kind of record. */
+/** An `oidc-provider` adapter, which stores one kind of record. */
 export interface TokenAdapter {
   upsert(id: string, payload: Payload, expiresIn: number): Promise<void>
   find(id: string): Promise<Payload | undefined | void>
@@ -38,12 +38,12 @@ export type Write =
   | { readonly type: "destroy"; readonly model: string; readonly id: string }
   | { readonly type: "revoke"; readonly model: string; readonly grantId: string }
 
-/** Where the server's records are stored. */
+/** The store for the server's records. */
 export interface TokenRecords {
   adapter(model: string): TokenAdapter
   /**
-   * Makes all writes durable in their order, or none of them. Resolves to false if a token was
-   * already consumed.
+   * Makes all writes durable, atomically and in order. Resolves to false if a token was already
+   * consumed.
    */
   commit(writes: readonly Write[]): Promise<boolean>
 }

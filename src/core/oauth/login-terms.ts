@@ -7,13 +7,13 @@ import type { LoginTerms, SigningKey } from "./types.ts"
 
 /** The terms of a login, as the application or the user sets them. */
 export interface TermOptions {
-  /** Which API the tokens are for, or which APIs. Use the API's own name (RFC 8707). */
+  /** The resource indicator of the API that the tokens are for, or a list of them (RFC 8707). */
   readonly resource?: string | readonly string[] | undefined
-  /** Further parameters for each refresh, if the server needs them. */
+  /** Extra parameters for each refresh request, if the server needs them. */
   readonly refreshParameters?: Readonly<Record<string, string>> | undefined
   /**
-   * Binds the tokens to a key (DPoP, RFC 9449). `true` makes a new key. If you import tokens that
-   * are already bound, give their private JSON Web Key.
+   * Requests sender-constrained tokens (DPoP, RFC 9449). `true` generates a new key. To import
+   * tokens that are already sender-constrained, pass their private JSON Web Key.
    */
   readonly dpop?: boolean | SigningKey | undefined
   /**

@@ -9,15 +9,17 @@ import { loginTerms, resourceProblem, resourcesOf, type TermOptions } from "./lo
 import type { LoginTerms } from "./types.ts"
 
 /**
- * Says which API a token is for, in the terms of its authorization server. At least one field must
- * be set.
+ * Identifies the API that a token is for, as its authorization server expects. At least one field
+ * must be set.
  */
 export interface TokenTarget {
-  /** The API's own name, which is an absolute URI (RFC 8707). */
+  /** The API's resource indicator, an absolute URI (RFC 8707). */
   readonly resource?: string | undefined
-  /** The API's name, if the server uses the parameter `audience` instead of `resource`. */
+  /**
+   * The API's identifier, for a server that uses the `audience` parameter instead of `resource`.
+   */
   readonly audience?: string | undefined
-  /** Some of the login's scopes, or the API's own scopes, separated by spaces. */
+  /** A subset of the login's scopes, or the API's own scopes, separated by spaces. */
   readonly scope?: string | undefined
 }
 
@@ -101,8 +103,8 @@ function firstTarget(targets: readonly TokenTarget[]): TokenTarget | null {
 
 export interface TargetOptions extends TermOptions {
   /**
-   * The APIs and scopes for which this login can get tokens, with one token for each. 16 at most.
-   * Calls without a target get the token for the first one, if that names an API.
+   * The APIs and scopes for which this login can get tokens, 16 at most. Each has its own token.
+   * Calls without a target get the token of the first one, if that specifies an API.
    */
   readonly targets?: readonly TokenTarget[] | undefined
 }

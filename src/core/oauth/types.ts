@@ -142,8 +142,8 @@ export interface Exchange {
 }
 
 /**
- * The fields of a token response (RFC 6749 §5.1) that matter here, checked. A missing field is
- * null, and the caller keeps the earlier value.
+ * The validated fields of a token response (RFC 6749 §5.1) that quorate uses. A missing field is
+ * null, and the caller keeps its previous value.
  */
 export interface TokenResponse {
   /** Empty if only the refresh token could be saved. `expiresInSeconds` is then 0. */
@@ -159,21 +159,24 @@ export interface TokenResponse {
   /** Null if the scope is unchanged (RFC 6749 §5.1). */
   readonly scope: string | null
   /**
-   * How many seconds the refresh token is valid, under any of the names that servers use. Null if
-   * it isn't known.
+   * The refresh token's lifetime in seconds, from any of the fields that servers use for it. Null
+   * if unknown.
    */
   readonly refreshExpiresInSeconds: number | null
   /**
-   * `sub` of the ID token, if there was one: the identity of the account. Only TLS vouches for it
-   * (OIDC Core §3.1.3.7 point 6).
+   * The `sub` claim of the ID token, if there was one, which identifies the account. It is
+   * authenticated only by TLS (OIDC Core §3.1.3.7 point 6).
    */
   readonly subject: string | null
   /**
-   * The ID token as it came, if it is a JWT that says when it ends. It holds personal data, so it
+   * The unmodified ID token, if it is a JWT with an expiry time. It contains personal data, so it
    * is never logged.
    */
   readonly idToken?: string | undefined
-  /** Further fields that clients of this server need. See `core/oauth/answers/server-fields.ts`. */
+  /**
+   * Non-standard fields that clients of this server need. See
+   * `core/oauth/answers/server-fields.ts`.
+   */
   readonly serverFields?: ServerFields | undefined
 }
 

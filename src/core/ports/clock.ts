@@ -2,24 +2,24 @@
 
 export interface Clock {
   /**
-   * Milliseconds of a clock that never goes back, for pacing Raft and timers. Whether it runs while
-   * the machine sleeps depends on the system.
+   * Returns the monotonic time in ms, for Raft and timers. Whether it advances during sleep depends
+   * on the system.
    */
   nowMs(): number
   /**
-   * Milliseconds since 1970, to show to people and to compare times across restarts of the machine.
-   * May jump.
+   * Returns the wall-clock time in ms since 1970, for display and for comparing times across
+   * reboots. It may jump.
    */
   wallMs(): number
   /**
-   * Milliseconds since the machine started. This clock never goes back, runs while the machine
-   * sleeps, and is the same for all processes. A token's lifetime is measured with it, because
-   * neither a person nor NTP can change it.
+   * Returns the time since boot, in ms. It is monotonic, advances during sleep, and is the same for
+   * all processes. Token lifetimes are measured with it, because neither the user nor NTP can
+   * change it.
    */
   uptimeMs(): number
   /**
-   * Identifies the machine's current run. {@link Clock.uptimeMs} counts from the start of this run.
-   * Null if the system doesn't say.
+   * Identifies the current boot, from which {@link Clock.uptimeMs} counts. Null if the system
+   * doesn't provide an ID.
    */
   bootId(): string | null
   /**

@@ -88,7 +88,7 @@ export interface MovingLogin extends ExportTarget {
 export interface Newcomer {
   /** Its public key, `z6Mk...`. */
   readonly key: string
-  /** A name to show, at most 64 characters. */
+  /** The display name, at most 64 characters. */
   readonly name: string
   /** X25519 public key, 32 bytes. */
   readonly encryptionKey: Uint8Array
@@ -98,11 +98,11 @@ export interface Newcomer {
    */
   readonly hybridKey?: Uint8Array | undefined
   readonly capability: Capability
-  /** Multiaddrs at which it can be reached. If empty, it calls the other members. */
+  /** Its multiaddrs. If there are none, it dials the other members. */
   readonly addresses: readonly string[]
   /**
-   * The highest level of the log that its program can read. Absent if unknown; a program that is
-   * too old then refuses the admission itself.
+   * The highest format level of the log that its version of quorate can read. Absent if unknown; a
+   * version that is too old then rejects the admission itself.
    */
   readonly level?: number | undefined
 }

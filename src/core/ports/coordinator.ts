@@ -280,8 +280,8 @@ export interface ClusterStatus {
    */
   readonly singleGrant?: boolean | undefined
   /**
-   * How many refreshes this session has seen this device make for its callers without the cluster:
-   * of the standby login, or of the shared login without a quorum. Absent if none.
+   * How many refreshes this device has made for its callers without the cluster, as observed by
+   * this session: of the standby login, or of the shared login without a quorum. Absent if none.
    */
   readonly fallbackRefreshes?: number | undefined
   readonly leader: MemberId | null

@@ -3,16 +3,17 @@
 import type { KeyLocation } from "../base/key-location.ts"
 
 /**
- * Examples are Electron's `safeStorage` (`safeStorageKey` of `quorate/electron`) and VS Code's
- * `SecretStorage`. A key holder can encrypt the key: the profile then stores what `seal` returns.
- * Or it can store the key under a name: then `seal` returns that name.
+ * Protects a profile's key for the application, for example with Electron's `safeStorage`
+ * (`safeStorageKey` of `quorate/electron`) or VS Code's `SecretStorage`. A key holder either
+ * encrypts the key, or stores it under a name. `seal` returns the ciphertext or that name, and the
+ * profile stores the result.
  *
- * Only the application can open such a profile. Command-line tools can't.
+ * Only the application can open such a profile. The CLI can't.
  */
 export interface KeyHolder {
   /**
-   * The profile remembers this name and can only be opened by the holder of that name. 1 to 64
-   * letters, digits, `.`, `_` and `-`.
+   * The key holder's name: 1 to 64 letters, digits, `.`, `_` and `-`. The profile records it, and
+   * can only be opened by a key holder with the same name.
    */
   readonly name: string
   /**
@@ -28,11 +29,11 @@ export interface KeyHolder {
 /** What opening a profile may need from the user, since a keychain may ask for its password. */
 export interface PersonOptions {
   /**
-   * Called if the place that keeps the key hasn't answered within a second. It may be asking the
-   * user, who has 2 minutes.
+   * Called if the keychain or key holder hasn't responded within a second. It may be prompting the
+   * user, who has 2 minutes to respond.
    */
   readonly asking?: (() => void) | undefined
-  /** Stops waiting. Nothing is changed. */
+  /** Aborts the wait, without changing anything. */
   readonly signal?: AbortSignal | undefined
 }
 

@@ -5,8 +5,8 @@
  */
 
 /**
- * How a login in the browser ended, for the last page that the user sees. `elsewhere` means that
- * the user finished it on another device.
+ * The outcome of a browser login, for the final page that the user sees. `elsewhere` means that the
+ * user logged in on another device.
  */
 export type LoginEnd = "done" | "declined" | "failed" | "elsewhere"
 

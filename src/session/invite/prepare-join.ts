@@ -59,18 +59,18 @@ type Closable = {
 }
 
 /**
- * A profile between the two steps. It stays locked until you dispose of it, so do that even after
- * an error.
+ * A profile that is prepared to join, but hasn't joined yet. It stays locked until you dispose of
+ * it, so do that even after an error.
  */
 export interface Joining extends Closable {
   readonly identity: Identity
   /**
-   * Returns what a member of the cluster has to know:
-   * `session.admitMember(await joining.describe())`. A member that runs 0.1.0 refuses it, and needs
-   * `newcomer`.
+   * Returns the data that an existing member needs:
+   * `session.admitMember(await joining.describe())`. A member that runs 0.1.0 rejects it, and needs
+   * `newcomer` instead.
    */
   describe(): Promise<Newcomer>
-  /** For a member that runs 0.1.0: the same without the key that a hardened cluster needs. */
+  /** The result of `describe()` without the post-quantum key, for a member that runs 0.1.0. */
   readonly newcomer: Newcomer
   /**
    * Completes the join with what `admitMember` returned. Then open the profile as usual.

@@ -38,9 +38,9 @@ const NEVER_MS = 2 ** 30
  * await import("./main.js")
  * ```
  *
- * In the application it returns `undefined`, and sessions then know how to start the courier. In a
- * process that quorate has started it does the courier's work and ends the process. In Electron the
- * main file must be an ES module. In an editor's extension it does nothing, because the main file
+ * In the application it returns `undefined`, and lets sessions start the refresh worker. In a
+ * process that quorate has started, it runs the refresh worker and then exits. In Electron, the
+ * main file must be an ES module. In an editor extension it does nothing, because the main file
  * belongs to the editor.
  */
 export function runProgram(): Promise<never> | undefined {

@@ -37,13 +37,13 @@ const TIMEOUT_MS = 30_000
 const HANDOVERS_MAX = 3
 
 /**
- * Returns the tokens in a tool's file, and refreshes them first if that is needed. All processes
- * that call this share one refresh. The file keeps its form, and everything else that is in it.
+ * Returns the tokens in an application's file, and refreshes them first if necessary. All processes
+ * that call this share one refresh. The file's format and other contents are preserved.
  *
- * @throws QuorateError `LOGIN_REQUIRED`: the user has to log in. `NO_VALID_TOKEN`, `TIMEOUT`,
- *   `DISCOVERY_FAILED`: try again later, the login is kept. `CLIENT_REFUSED`: the server refuses
- *   the client. `STORE_UNUSABLE`, `STORE_FULL`: the file cannot be understood or written. If the server has
- *   answered already, the next call saves its answer.
+ * @throws QuorateError `LOGIN_REQUIRED` if the user has to log in; `NO_VALID_TOKEN`, `TIMEOUT` or
+ * `DISCOVERY_FAILED` if the login is intact and you should retry later; `CLIENT_REFUSED` if the
+ * server rejects the client; `STORE_UNUSABLE` or `STORE_FULL` if the file can't be parsed or
+ * written. If the server has already responded, the next call saves that response.
  */
 export async function refreshFile<T extends object = TokenObject>(
   path: string,
@@ -132,15 +132,16 @@ async function withLocks<T>(
 }
 
 /**
- * Moves a login out of a tool's file, such as into a session: `takeFromFile(path, options, (tokens)
- * => session.login({ tokens, ifNeeded: true }))`. No other process refreshes the file until `take`
- * has resolved. Then the file loses the refresh token that was taken, and keeps everything else.
+ * Moves a login out of an application's file, for example into a session:
+ * `takeFromFile(path, options, (tokens) => session.login({ tokens, ifNeeded: true }))`. No other
+ * process refreshes the file's tokens until `take` has resolved. The refresh token is then removed
+ * from the file, and everything else is preserved.
  *
- * @param take gets the tokens. The login stays in the file if `session.login` kept a login that the
- *   session already had. If no session got the tokens, it stays if `take` throws or resolves to
- *   `false`.
- * @returns what `take` has returned. Null if the file has no refresh token, or if it stays there.
- * @throws what `take` throws, unchanged; otherwise like {@link refreshFile}.
+ * @param take receives the tokens. The login stays in the file if `session.login` kept the
+ * session's existing login. It also stays if no session received the tokens and `take` throws or
+ * resolves to `false`.
+ * @returns the result of `take`, or null if the file has no refresh token or the login stays in it.
+ * @throws the error of `take`, unchanged, and the errors of {@link refreshFile}.
  */
 export async function takeFromFile<T>(
   path: string,

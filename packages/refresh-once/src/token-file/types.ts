@@ -4,7 +4,7 @@
  * `@types/node`.
  */
 
-/** Where a file has its tokens. Only needed if the names in the file don't show that. */
+/** The location of the tokens in a file. Needed only if its field names aren't recognised. */
 export interface TokenFields {
   /**
    * The object that holds the tokens, as a JSON Pointer such as `/profiles/default` or
@@ -17,22 +17,25 @@ export interface TokenFields {
   readonly accessToken?: string | undefined
   /** @defaultValue `refresh_token` in any spelling */
   readonly refreshToken?: string | undefined
-  /** When the access token ends. @defaultValue `expires_at` and the other names in use */
+  /**
+   * The field with the access token's expiry time.
+   * @defaultValue `expires_at` or another common name
+   */
   readonly expiresAt?: string | undefined
   /**
-   * How a time is written. With `local`, an ISO date without a time zone is in local time instead
-   * of UTC.
+   * The format of times. With `local`, an ISO date without a time zone is local time instead of
+   * UTC.
    *
-   * @defaultValue as the file has it, and `seconds` where it has none
+   * @defaultValue the format that the file already uses, otherwise `seconds`
    */
   readonly time?: "seconds" | "milliseconds" | "iso" | "local" | undefined
 }
 
-/** Where the tokens come from, and the client they belong to. */
+/** The authorization server and the client. */
 export interface TokenServer {
   /**
-   * The server's issuer, whose metadata names the endpoints. One of `issuer` and `tokenEndpoint` is
-   * needed.
+   * The server's issuer, whose metadata lists the endpoints. Either this or `tokenEndpoint` is
+   * required.
    */
   readonly issuer?: string | undefined
   readonly tokenEndpoint?: string | undefined
@@ -40,62 +43,64 @@ export interface TokenServer {
   /** Absent if the client is public. */
   readonly clientSecret?: string | undefined
   /**
-   * @defaultValue `none` without a secret. With a secret, `client_secret_basic`, or what the
-   *   server's metadata wants
+   * @defaultValue `none` without a secret. With a secret, `client_secret_basic`, or the method that
+   * the server's metadata requires
    */
   readonly clientAuthentication?: "none" | "client_secret_basic" | "client_secret_post" | undefined
-  /** Further parameters for each refresh request, such as `scope` or `resource`. */
+  /** Extra parameters for each refresh request, such as `scope` or `resource`. */
   readonly refreshParameters?: Readonly<Record<string, string>> | undefined
-  /** Further headers for each refresh request, such as `User-Agent`. */
+  /** Extra headers for each refresh request, such as `User-Agent`. */
   readonly headers?: Readonly<Record<string, string>> | undefined
 }
 
 export interface RefreshFileOptions extends TokenServer {
   /**
-   * Refreshes a token that expires sooner than this, in ms, unless it has just been refreshed.
+   * The minimum remaining lifetime of the token, in ms. A token with less is refreshed, unless it
+   * has just been refreshed.
    *
    * @defaultValue 60_000
    */
   readonly minTtlMs?: number | undefined
   /**
-   * The access token that an API has just refused with 401. If the file still has this token, it is
-   * refreshed, even if it hasn't expired.
+   * An access token that an API rejected with 401. If the file still contains it, it is refreshed
+   * even if it hasn't expired.
    */
   readonly rejected?: string | undefined
-  /** Refreshes in any case. @defaultValue false */
+  /** Refreshes even if the current token is valid. @defaultValue false */
   readonly force?: boolean | undefined
   /**
-   * The longest wait, in ms. Afterwards the file's token is returned if it is still valid.
+   * The maximum wait, in ms. After that, the file's token is returned if it is still valid.
    * @defaultValue 30_000
    */
   readonly timeoutMs?: number | undefined
   /**
-   * Ends the wait. A request that was already sent continues, and its answer is saved in the file.
+   * Aborts the wait. A request that was already sent continues, and its response is saved in the
+   * file.
    */
   readonly signal?: AbortSignal | undefined
-  /** Only for files whose names or times are not recognised. */
+  /** Needed only if the file's field names or time format aren't recognised. */
   readonly fields?: TokenFields | undefined
   /**
-   * The URL of the proxy, for tools that read the proxy variables themselves.
+   * The proxy URL, for applications that read the proxy environment variables themselves.
    *
-   * @defaultValue what Node uses for the tool's other requests
+   * @defaultValue the proxy that Node uses for the application's other requests
    */
   readonly proxy?: string | undefined
   /**
-   * Sends the requests, for instance in a test. A refresh then needs the tool to live until the
-   * answer comes.
+   * Sends the requests, for example in a test. The application must then keep running until the
+   * response to a refresh arrives.
    *
-   * @defaultValue the global `fetch`, or a separate process that sends in the same way
+   * @defaultValue the global `fetch`, or a separate process that sends the same request
    */
   readonly fetch?: ((url: string, init: RequestInit) => Promise<Response>) | undefined
   /**
-   * A command that runs a JavaScript program from its standard input, such as `["node", "-"]`. Only
-   * an executable that contains its own Node needs it, so that `kill -9` loses no login.
+   * A command that runs JavaScript from its standard input, such as `["node", "-"]`. Only an
+   * executable that embeds Node needs it, to keep the login safe from `kill -9`.
    */
   readonly sender?: readonly [string, ...string[]] | undefined
 }
 
-/** The object that holds the tokens, as it is in the file. */
+/** The object that holds the tokens, as stored in the file. */
 export interface TokenObject {
   readonly access_token: string
   readonly refresh_token?: string
@@ -103,8 +108,8 @@ export interface TokenObject {
 }
 
 /**
- * The tokens that leave a file, with the names of RFC 6749. The object also has everything else
- * that was next to the tokens.
+ * The tokens taken from a file, with the field names of RFC 6749. The object also contains all
+ * other fields that were stored beside them.
  */
 export interface TakenTokens {
   readonly access_token: string
@@ -114,22 +119,22 @@ export interface TakenTokens {
   readonly id_token?: string
 }
 
-/** What `refreshFile` throws. Match on `code`, never on the message. */
+/** The error that `refreshFile` throws. Match on `code`, never on the message. */
 export interface RefreshFileError extends Error {
   readonly code:
     | "LOGIN_REQUIRED" // the user has to log in
-    | "NO_VALID_TOKEN" // the server cannot be reached, or asks to try again later; the login is kept
-    | "TIMEOUT" // no token came within `timeoutMs`; the login is kept
+    | "NO_VALID_TOKEN" // the server is unreachable, or asks for a later retry; the login is intact
+    | "TIMEOUT" // no token arrived within `timeoutMs`; the login is intact
     | "DISCOVERY_FAILED" // the server's metadata cannot be used: check `issuer`
-    | "CLIENT_REFUSED" // the server refuses the client: check `clientId` and `clientSecret`
-    | "STORE_UNUSABLE" // the file cannot be read, understood, written or locked; the login is kept
+    | "CLIENT_REFUSED" // the server rejects the client: check `clientId` and `clientSecret`
+    | "STORE_UNUSABLE" // the file cannot be read, parsed, written or locked; the login is intact
     | "STORE_FULL" // the disk is full
     | "INVALID_OPTIONS"
-    | "INTERNAL" // a defect
+    | "INTERNAL" // a bug
   /** What the caller can do about it. */
   readonly kind: "usage" | "login" | "retryable" | "store" | "refused" | "internal"
   /** One sentence for the user that says what to do. */
   readonly hint: string | undefined
-  /** Why, in a short word such as `ECONNREFUSED` or `invalid_grant`. */
+  /** A short identifier of the cause, such as `ECONNREFUSED` or `invalid_grant`. */
   readonly statusCause?: string
 }

@@ -69,9 +69,9 @@ const ERRORS_NOT_SHOWN: ReadonlySet<string> = new Set(["CLOSED", "PENDING_REFRES
 const ERRORS_WHILE_WAITING: ReadonlySet<ErrorCode> = new Set(["TIMEOUT", "NO_VALID_TOKEN"])
 
 /**
- * Returns why something failed and what the user can do about it. Accepts any error. If it isn't
- * one of quorate's, only its system error code is used (`ECONNREFUSED`). Its message isn't, because
- * it may contain a secret.
+ * Describes an error, and what the user can do about it. Accepts any error. If the error isn't
+ * quorate's, its message may contain a secret, so only its system error code is used, such as
+ * `ECONNREFUSED`.
  */
 export function describeError(error: unknown, own: OwnTexts = {}): StageDescription {
   const known = isQuorateError(error) ? error : null

@@ -20,7 +20,7 @@ export interface StageStatus {
   readonly stage: Stage
   readonly cause: string | null
   readonly suspects: readonly MemberId[]
-  /** Since when the stage holds, in ms since 1970. @defaultValue unknown */
+  /** When the login entered this stage, in ms since 1970. @defaultValue unknown */
   readonly since?: number | undefined
   /** See `ClusterStatus`. */
   readonly stopsAt?: number | undefined
@@ -41,10 +41,13 @@ export interface StageStatus {
 }
 
 export interface StageDescription {
-  /** True if a user interface should show nothing. The words are then only for users who ask. */
+  /**
+   * True if the user interface should show nothing. The texts are then only for users who ask for
+   * details.
+   */
   readonly silent: boolean
   readonly title: string
-  /** Why the stage is what it is. Null if there is nothing to explain. */
+  /** The reason for the stage. Null if there is nothing to explain. */
   readonly detail: string | null
   /** What the user can do. Null if nothing is needed. */
   readonly action: string | null
@@ -58,8 +61,8 @@ export interface StageDescription {
 }
 
 /**
- * Describes a stage and its cause in words. An application's own texts may lack sentences that a
- * later release has added.
+ * Describes a stage and its cause for the user. `own` may be incomplete, because later releases can
+ * add texts.
  */
 export function describeStage(status: StageStatus, own: OwnTexts = {}): StageDescription {
   const texts = stageTexts("en", own)

@@ -31,7 +31,7 @@ export type OutlookCause =
   | "no_signal" // this device has the deciding vote, and isn't told by its system before it sleeps; the application has to call `suspend`
 
 export interface Outlook {
-  /** The devices that carry on if this one closes now. Empty if none does. */
+  /** The members that can continue if this one closes now. Empty if there are none. */
   readonly successors: readonly MemberId[]
   /** Null if there are successors. */
   readonly cause: OutlookCause | null

@@ -16,7 +16,7 @@ import { awaitsLogin } from "../state/recover.ts"
 import { permanentFailureOf } from "./fail-fast.ts"
 import type { ClusterState, Doubt, MemberId, TokenPair } from "../types.ts"
 
-/** Ordered by how much the user has to care. The first three show nothing. */
+/** The stages, in order of increasing severity. The first three need not be shown to the user. */
 export type Stage = "ready" | "refreshing" | "retrying" | "connecting" | "relogin"
 
 /**

@@ -7,7 +7,7 @@ import type { Stage } from "./status.ts"
 import { EN } from "./texts-en.ts"
 import { ZH_HANS } from "./texts-zh.ts"
 
-/** The names of the sentences for causes. */
+/** The keys of the texts that explain a cause. */
 export type Reason = keyof (typeof EN)["details"]
 
 /**
@@ -33,7 +33,7 @@ export interface StageTexts {
   readonly or: string
 }
 
-/** The texts that an application replaces. */
+/** An application's replacements for the built-in texts. */
 export type OwnTexts = {
   readonly [K in keyof StageTexts]?: StageTexts[K] extends string ? string : Partial<StageTexts[K]>
 }
@@ -43,7 +43,7 @@ export type Language = "en" | "zh-Hans"
 
 const TEXTS: Readonly<Record<Language, typeof EN>> = { en: EN, "zh-Hans": ZH_HANS }
 
-/** Returns the texts of a language, in which the application's own texts replace the others. */
+/** Returns the texts of a language, with the application's replacements applied. */
 export function stageTexts(language: Language = "en", own: OwnTexts = {}): StageTexts {
   const texts = TEXTS[language]
   const noActions = Object.keys(texts.details).map((reason) => [reason, null])

@@ -8,14 +8,16 @@ import type { KeyHolder } from "../../../core/ports/key-holder.ts"
 
 export type { KeyHolder } from "../../../core/ports/key-holder.ts"
 
-/** The part of `safeStorage` that is used in newer releases of Electron. */
+/** The part of `safeStorage` that quorate uses in newer releases of Electron. */
 export interface AsyncSafeStorage {
   isAsyncEncryptionAvailable(): Promise<boolean>
   encryptStringAsync(text: string): Promise<Uint8Array>
   decryptStringAsync(sealed: Uint8Array): Promise<{ readonly result: string }>
 }
 
-/** The part that is used in older releases, where each call blocks the window. */
+/**
+ * The part of `safeStorage` that quorate uses in older releases, where each call blocks the window.
+ */
 export interface SyncSafeStorage {
   isEncryptionAvailable(): boolean
   encryptString(text: string): Uint8Array
@@ -35,11 +37,12 @@ export type SafeStorage = (AsyncSafeStorage | SyncSafeStorage) & {
 const PUBLIC_PASSWORD_PREFIX = Buffer.from("v10")
 
 /**
- * Pass this as the option `key` of `openSession`, after `app.whenReady()`. A command-line tool
- * can then no longer open the profile. Only macOS also keeps the key from the user's other programs.
+ * Returns a key holder to pass as the `key` option of `openSession`, after `app.whenReady()`. The
+ * CLI can then no longer open the profile. Only macOS also protects the key from the user's other
+ * applications.
  *
- * On a Linux desktop without a working keychain `safeStorage` encrypts with a password that everybody
- * knows. A new profile there keeps its key in a file.
+ * On a Linux desktop without a working keychain, `safeStorage` encrypts with a publicly known
+ * password, so a new profile stores its key in a file instead.
  *
  * @example
  * ```ts
