@@ -83,7 +83,7 @@ export interface SessionOptions extends PersonOptions {
    * - `eager`: always, unless this device has a standby login. If another device refreshes before
    *   the two have connected again, a server with reuse detection revokes the grant. With two
    *   devices that are used apart, expect that on the first day.
-   * - `never`: not at all.
+   * - `never`: not at all. This also turns the standby login off.
    *
    * @defaultValue "proof"
    */
