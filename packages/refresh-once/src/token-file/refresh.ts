@@ -102,7 +102,9 @@ async function send(
   )
   const outcome = outcomeOf(response)
   if (outcome.type === "granted") {
-    const toSave = newest ?? response.next ?? refreshToken
+    // `classify` finds a refresh token in more forms of response than the records do.
+    const unrecorded = response.next === undefined ? outcome.tokens.refreshToken : null
+    const toSave = unrecorded ?? newest ?? response.next ?? refreshToken
     const answer = { ...outcome.tokens, refreshToken: toSave, issuedAtMs: response.at }
     await saveTokens(path, fields, { answer, lastText: text, sent })
   }

@@ -79,6 +79,7 @@ test("the prefixed refresh token of another login is not sent", async () => {
 
 test.each([
   ["in two envelopes", '{"data":{"tokens":TOKENS}}'],
+  ["beside another access token", '{"bot":{"access_token":"b"},"data":{"user":TOKENS}}'],
   ["after a notice", "<b>Notice</b>: deprecated\nTOKENS"],
 ])("a new refresh token %s replaces the spent one", async (_, body) => {
   const { file, options } = saved(PLAIN)
