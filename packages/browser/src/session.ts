@@ -33,18 +33,18 @@ export type { GatewayAddress } from "./gateway-connection.ts"
 export type { Status, Token } from "./state.ts"
 
 export interface GetTokenOptions {
-  /** How long the token must still live, in ms. @defaultValue 0 */
+  /** The minimum remaining lifetime of the token, in ms. @defaultValue 0 */
   readonly minTtlMs?: number | undefined
   /**
-   * The access token that an API has refused, or `sha256:HEX` of it. Refreshes only if this is
-   * still the current token.
+   * An access token that an API rejected, or its hash as `sha256:HEX`. It is refreshed only if it
+   * is still the current token.
    */
   readonly rejected?: string | undefined
   /** @defaultValue "refresh-if-needed" */
   readonly mode?: "cached-only" | "refresh-if-needed" | "force" | undefined
-  /** Ends only this caller's wait. */
+  /** Aborts only this caller's wait. */
   readonly signal?: AbortSignal | undefined
-  /** The longest wait, in ms. @defaultValue 30_000 */
+  /** The maximum wait, in ms. @defaultValue 30_000 */
   readonly timeoutMs?: number | undefined
 }
 
@@ -52,15 +52,15 @@ export type SessionEvent =
   | { readonly type: "token"; readonly token: Token | null }
   | { readonly type: "status"; readonly status: Status }
   /**
-   * Another tab runs a newer version of the page. This tab continues with a connection of its own,
-   * and should be reloaded.
+   * Another tab runs a newer version of the page. This tab continues with its own connection, and
+   * should be reloaded.
    */
   | { readonly type: "outdated" }
 
 const TIMEOUT_MS = 30_000
 
 /**
- * Opens this tab's session without waiting for anything.
+ * Opens this tab's session, and returns immediately.
  *
  * @throws QuorateError `INVALID_OPTIONS`.
  */
@@ -104,16 +104,16 @@ export class TabSession {
     })
   }
 
-  /** True after the event `outdated`. */
+  /** True after an `outdated` event. */
   get isOutdated(): boolean {
     return this.#isOutdated
   }
 
   /**
-   * Returns a token that is valid now. All callers in all tabs share one refresh.
+   * Returns a valid token. All callers in all tabs share one refresh.
    *
    * @throws QuorateError `LOGIN_REQUIRED`, `GATEWAY_REFUSED`, `NO_VALID_TOKEN` (cached-only),
-   *   `TIMEOUT`, `CLOSED`; the signal's reason.
+   * `TIMEOUT`, `CLOSED`; the signal's reason.
    */
   async getToken(options: GetTokenOptions = {}): Promise<Token> {
     this.#closed.signal.throwIfAborted()
@@ -153,7 +153,7 @@ export class TabSession {
   }
 
   /**
-   * Returns the token without waiting. If there is none, asks for a refresh and throws.
+   * Returns a valid token synchronously. If there is none, requests a refresh and throws.
    *
    * @throws PendingRefreshError; QuorateError `LOGIN_REQUIRED`.
    */
@@ -166,7 +166,7 @@ export class TabSession {
     throw new PendingRefreshError()
   }
 
-  /** Computed at every call. `describeStage` puts it into words. */
+  /** Returns the current status. `describeStage` turns it into text for the user. */
   status(): Status {
     const { status, token, trouble } = this.#state
     // Show the token's end by this machine's clock, as the token itself does.
@@ -182,14 +182,14 @@ export class TabSession {
   }
 
   /**
-   * `fetch` with the token. After a 401 it refreshes once, and repeats the request if the body can
-   * be read twice.
+   * Like `fetch`, but adds the access token. After a 401 it refreshes and retries once, provided
+   * that the request body can be read again.
    */
   fetch(input: string | URL | Request, init?: RequestInit): Promise<Response> {
     return this.#fetch(input, init)
   }
 
-  /** Ends this tab's session. Another tab takes over the connection. */
+  /** Closes this tab's session. Another tab takes over the connection. */
   close(): void {
     this.#closed.abort(retryableError("CLOSED", "the session was closed"))
     this.#tabs.close()

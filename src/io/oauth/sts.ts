@@ -17,11 +17,13 @@ import { parseTarget } from "../http/target.ts"
 
 export interface Role {
   readonly roleArn: string
-  /** The name that AWS's logs show. @defaultValue "quorate" */
+  /** The role session name, which appears in AWS's logs. @defaultValue "quorate" */
   readonly sessionName?: string | undefined
   /**
-   * @defaultValue that of the region in `AWS_REGION` or `AWS_DEFAULT_REGION`, or
-   *   "https://sts.amazonaws.com"
+   * The STS endpoint.
+   *
+   * @defaultValue the endpoint of the region in `AWS_REGION` or `AWS_DEFAULT_REGION`, otherwise
+   * "https://sts.amazonaws.com"
    */
   readonly endpoint?: string | undefined
 }
