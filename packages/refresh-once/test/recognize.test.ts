@@ -144,6 +144,10 @@ test.each<[string, Call]>([
   ],
   ["a secret store", [`${SERVER}/secrets`, json({ refresh_token: "new/1" })]],
   ["a login", [TOKEN, post("grant_type=authorization_code&code=c")]],
+  [
+    "an API call that revokes a key",
+    [`${SERVER}/keys/1/revoke`, post(null, { authorization: "Bearer access-1" })],
+  ],
 ])("%s is neither a logout nor a refresh", async (_, call) => {
   const { once, warn } = client()
   await once(TOKEN, post(form()))

@@ -8,6 +8,12 @@ export const MAY_MATTER: RegExp = /token|refresh|revo[ck]|(?:log|sign)[_-]?out|d
 
 /** The path of a revocation (RFC 7009) or a logout. An introspection has the same body. */
 const LOGOUT = /(?:revoke|revocation|(?:log|sign)[_-]?out|deauthorize)(?:[_-]?token)?\/?$/i
+/**
+ * A path at which the bearer token itself is revoked, such as `/logout` or `/2/auth/token/revoke`.
+ * At `/keys/1/revoke` the bearer token only authorizes a call about something else.
+ */
+const OWN_LOGOUT =
+  /(?:^|auth\d?|oidc|connect|\/(?:token|session|api|v\d+|me|user|account))[/.][a-z_-]+\/?$/i
 /** GitHub revokes with a `DELETE` of these paths. */
 const DELETED = /\/applications\/[^/]+\/(?:token|grant)$/
 /** The path of a refresh without `grant_type`, such as `/auth/refresh`. */
@@ -53,7 +59,8 @@ export function recognize(request: HttpRequest): Recognized {
     const named = [token, fields["token"], fields["accesstoken"]].flatMap(
       (one) => tokenOf(one) ?? [],
     )
-    return { revoked: named.length > 0 || bearer === undefined ? named : [bearer] }
+    const isOwn = named.length === 0 && bearer !== undefined && OWN_LOGOUT.test(pathname)
+    return { revoked: isOwn ? [bearer] : named }
   }
   const mentionsToken = /refresh_?token"?\s*[:=]|"refresh_token"\s*[,}]/i.test(body ?? "")
   const isMissed = TOKEN_PATH.test(pathname)
