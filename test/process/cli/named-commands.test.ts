@@ -59,7 +59,7 @@ test("`adopt` of another client's login names the command that sets this client 
   expect(same.stderr).toContain("--yes is needed")
 })
 
-test("a file that isn't there, or has no tokens, is named by `refresh`", async () => {
+test("a file that isn't there, or isn't JSON, is named by `refresh`", async () => {
   const one = await lab()
   const { clientId, issuer } = one.server
   const client = ["--issuer", issuer, "--client-id", clientId]
@@ -68,7 +68,7 @@ test("a file that isn't there, or has no tokens, is named by `refresh`", async (
   const text = await one.run("refresh", one.file("notes.txt", "hello"), ...client)
 
   expect(missing.stderr).toContain('there is no file "/none/tokens.json"')
-  expect(text.stderr).toContain("say where the file has its tokens")
+  expect(text.stderr).toContain("line 1: it is not JSON")
 })
 
 test("a proxy that is away is named, and not the server's metadata", async () => {
