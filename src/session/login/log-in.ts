@@ -16,7 +16,7 @@ import type { LoginTokens } from "../../core/ports/commands.ts"
 import type { ClusterStatus, CurrentToken } from "../../core/ports/coordinator.ts"
 import type { KnownProvider } from "../profile/inspect.ts"
 import type { FallbackCoordinator } from "../standby/coordinator.ts"
-import { revokesOneGrant, standbyScope } from "../standby/matching.ts"
+import { revokesOneGrant, sharedLoginChanged, standbyScope } from "../standby/matching.ts"
 import type { LoginOptions } from "../types.ts"
 import { requestedAccess, refuseTargets } from "./given-tokens.ts"
 import { type AttemptDependencies, authorize } from "./authorize.ts"
@@ -83,12 +83,13 @@ export interface StandbyLogInDependencies extends AttemptDependencies {
 }
 
 /** See `LoginOptions.standby`. Asks for the same access that the shared login has. */
-export function logInStandby(
+export async function logInStandby(
   options: LoginOptions,
   dependencies: StandbyLogInDependencies,
 ): Promise<CurrentToken> {
   const { fallback } = dependencies
-  return authorize(options, dependencies, async (ended) => {
+  let created: CurrentToken | null = null
+  const token = await authorize(options, dependencies, async (ended) => {
     const shared = await fallback.standbyTemplate()
     const { provider, target, targets, terms } = shared
     const found = await serverOf(provider, ended)
@@ -101,10 +102,13 @@ export function logInStandby(
       provider,
       server: { ...found, scope: scopeWith(scope, [target ?? {}, ...(targets ?? [])]) },
       asks: defined({ target, targets, terms: ownTerms ?? undefined }),
-      store: (login) => fallback.createStandby(login, shared),
+      store: async (login) => (created = await fallback.createStandby(login, shared)),
       revokesUnused: revokesOneGrant(provider.settings),
     }
   })
+  // `authorize` also resolves if a newer shared login arrives, such as one that this device missed.
+  if (token !== created) throw sharedLoginChanged()
+  return token
 }
 
 function serverOf(provider: KnownProvider, ended: AbortSignal): Promise<LoginServer> {

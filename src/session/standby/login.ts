@@ -3,20 +3,20 @@
  * and deletes it afterwards. `coordinator.ts` decides when callers get its tokens.
  */
 
-import {
-  loginError,
-  refusedError,
-  retryableError,
-  storeError,
-  usageError,
-} from "../../core/base/errors.ts"
+import { loginError, refusedError, storeError, usageError } from "../../core/base/errors.ts"
 import { permanentFailureOf } from "../../core/refresh/status/fail-fast.ts"
 import { throwIfForbiddenHere } from "../../core/refresh/status/permissions.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import type { LoginTokens } from "../../core/ports/commands.ts"
 import type { ClusterStatus, Coordinator, CoordinatorEvent } from "../../core/ports/coordinator.ts"
 import type { Log } from "../../core/ports/log.ts"
-import { accessOf, checkStandbyTokens, isStillBound, revokesOneGrant } from "./matching.ts"
+import {
+  accessOf,
+  checkStandbyTokens,
+  isStillBound,
+  revokesOneGrant,
+  sharedLoginChanged,
+} from "./matching.ts"
 import type { Binding, SavedLogin, StandbyStore } from "./types.ts"
 
 export interface StandbyOptions {
@@ -207,10 +207,8 @@ export class StandbyLogin {
     return this.#inTurn(async () => {
       const { clock, store } = this.#options
       const shared = await this.template()
-      if (shared.epoch !== template.epoch || shared.member !== template.member) {
-        const message = "the shared login changed while the standby login was created"
-        throw retryableError("LOGIN_FAILED", message, "log in again")
-      }
+      if (shared.epoch !== template.epoch || shared.member !== template.member)
+        throw sharedLoginChanged()
       for (const known of [template, shared]) checkStandbyTokens(login.tokens, known)
       const id = await this.#newProfile(login, shared)
       const earlier = store.readBinding()?.id ?? null

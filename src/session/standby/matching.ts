@@ -1,6 +1,6 @@
 /** Keeps a standby login interchangeable with the shared login: same account, same access. */
 
-import { refusedError } from "../../core/base/errors.ts"
+import { type QuorateError, refusedError, retryableError } from "../../core/base/errors.ts"
 import { serverOfSettings } from "../../core/oauth/servers/find.ts"
 import { keyOfTarget } from "../../core/oauth/targets.ts"
 import type { ProviderSettings, TokenResponse } from "../../core/oauth/types.ts"
@@ -64,6 +64,11 @@ export function isStillBound(binding: Binding, shared: SavedLogin): boolean {
 /** False if revoking one grant may revoke all grants of the same user and client. */
 export function revokesOneGrant(settings: ProviderSettings | null): boolean {
   return settings !== null && serverOfSettings(settings)?.endsOneLogin === true
+}
+
+export function sharedLoginChanged(): QuorateError {
+  const message = "the shared login changed while the standby login was being created"
+  return retryableError("LOGIN_FAILED", message, "log in again")
 }
 
 /** @throws QuorateError `LOGIN_FAILED` if these tokens can't stand in for the shared login. */

@@ -122,6 +122,21 @@ test("a standby login for another account is refused", async () => {
   expect(standbyIds(profile)).toEqual([])
 })
 
+test("a new shared login in the meantime isn't reported as a standby login", async () => {
+  const as = await server()
+  const { profile, session } = await oneDevice(as)
+  const opened = Promise.withResolvers<void>()
+  const result = session
+    .login({ standby: true, way: "browser", openBrowser: () => opened.resolve() })
+    .catch((error: unknown) => error)
+  await opened.promise
+
+  await session.login({ ...(await as.mint()) })
+
+  expect(await result).toMatchObject({ code: "LOGIN_FAILED", hint: "log in again" })
+  expect(standbyIds(profile)).toEqual([])
+})
+
 test("a standby login has the refresh parameters of the shared login, and its own DPoP key", async () => {
   const as = await server({ dpop: true })
   const { profile, session } = await oneDevice(as, {
