@@ -15,6 +15,8 @@ export interface NameValueLine {
 
 export interface NameValueLines {
   readonly lines: readonly NameValueLine[]
+  /** The names of all INI sections, including empty ones. */
+  readonly sections: readonly string[]
   /** The numbers of the lines that are not blank, a comment, a section or an assignment. */
   readonly unreadable: readonly number[]
 }
@@ -31,7 +33,7 @@ const SINGLE_QUOTED = /^'([^']*)'[;,]?\s*(?:(?:[#;]|\/\/).*)?$/
 export function readNameValueLines(text: string): NameValueLines {
   const lines: NameValueLine[] = []
   const unreadable: number[] = []
-  let section: string | null = null
+  const sections: string[] = []
   for (const [index, raw] of text.split(/\r\n?|\n/).entries()) {
     const line = raw.trim()
     if (line === "" || COMMENT.test(line)) continue
@@ -39,15 +41,16 @@ export function readNameValueLines(text: string): NameValueLines {
     // cmd.exe quotes the whole assignment: `set "NAME=value"`.
     const assignment = line.replace(/^set "(\w+=.*)"$/i, "$1").replace(KEYWORD, "")
     const at = assignment.search(/[=:]/)
-    if (heading !== undefined) section = heading
+    if (heading !== undefined) sections.push(heading)
     else if (at < 1) unreadable.push(index + 1)
     else {
       const name = assignment.slice(0, at).trim()
       const value = valueOf(assignment.slice(at + 1))
+      const section = sections.at(-1) ?? null
       lines.push({ number: index + 1, section, name: name.replace(/^"(.+)"$/, "$1"), value })
     }
   }
-  return { lines, unreadable }
+  return { lines, sections, unreadable }
 }
 
 function valueOf(text: string): string | null {

@@ -89,9 +89,9 @@ function yamlIn(text: string): JsonObject | null {
 /** Of two lines or sections with the same name, the first one counts. */
 function linesIn(text: string): JsonObject {
   const root = new Map<string, unknown>()
-  const sections = new Map<string, Map<string, unknown>>()
-  for (const { name, section, value } of readNameValueLines(text).lines) {
-    if (section !== null && !sections.has(section)) sections.set(section, new Map())
+  const file = readNameValueLines(text)
+  const sections = new Map(file.sections.map((name) => [name, new Map<string, unknown>()]))
+  for (const { name, section, value } of file.lines) {
     const within = section === null ? root : (sections.get(section) ?? root)
     const json = parseJson(value ?? "")
     if (!within.has(name)) within.set(name, isJsonObject(json) ? json : value)
