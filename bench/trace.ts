@@ -16,13 +16,13 @@ const PROGRAM = join(import.meta.dirname, "trace-program.ts")
 
 /** Each step begins where the one before it ends. */
 const STEPS = [
-  "The demand reaches the host, which plans and signs the turn",
-  "Sync: the turn in the log",
-  "The host applies the turn and prepares the request; the courier takes the lock",
-  "Sync: the claim in the journal",
+  "The demand reaches the member, which plans and signs the lock entry",
+  "Sync: the lock entry in the log",
+  "The member applies the entry, and passes the request to the worker",
+  "Sync: the intent in the journal",
   "The request reaches the server",
   "The server",
-  "The response reaches the host, which checks, encrypts and signs the tokens",
+  "The response reaches the member, which checks, encrypts and signs the tokens",
   "Sync: the tokens in the log",
   "The host applies the entry, and the guest receives the token",
 ] as const

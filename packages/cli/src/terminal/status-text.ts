@@ -99,6 +99,11 @@ export function headOf(status: ClusterStatus, look: StatusLook): readonly string
   ]
 }
 
+/** True if the standby login makes up for a missing quorum. */
+function isOnStandby({ cause, stage, standby }: ClusterStatus): boolean {
+  return standby === "active" && cause === "no_quorum" && stage !== "connecting"
+}
+
 function standbyText({ singleGrant, standby }: ClusterStatus): string | null {
   if (singleGrant === true)
     return `the server seems to allow only one login, so use an always-on device instead: ${INVITE}`
@@ -114,17 +119,17 @@ function rowsOf(
   const { inDoubtSince, nextAttemptAt, outdated, since } = status
   const { detail, silent } = describeStage(status)
   const isLooking = cause === "no_quorum" && nowMs - since < LOOKING_MS
-  const [first = null, ...others] = nextSteps(status, isLooking)
+  // The row "standby" explains the missing quorum, and the user has nothing to do.
+  const isCovered = isOnStandby(status)
+  const [first = null, ...others] = isCovered ? [] : nextSteps(status, isLooking)
+  const reason = isLooking ? "it is looking for your other devices" : detail
   const names = (ids: readonly string[]): string =>
     ids.map((id) => members.find((one) => one.id === id)?.name ?? "an unknown device").join(", ")
   // Only the holder of a turn in doubt may send again.
   const isWaiting = inDoubtSince !== null && nextAttemptAt !== null && holder !== null
   const by = isWaiting ? `, by ${names([holder])}` : ""
   return [
-    [
-      cause === null ? "but" : "because",
-      isLooking ? "it is looking for your other devices" : detail,
-    ],
+    [cause === null ? "but" : "because", isCovered ? null : reason],
     ["next attempt", nextAttemptAt === null ? null : ahead(nextAttemptAt, nowMs) + by],
     [isWaiting ? "or now" : "what to do", first],
     ...others.map((step) => ["or", step] as const),
@@ -154,6 +159,7 @@ function rowsOf(
 /** Returns one line for `run`, and for `status --watch` if the terminal can't redraw. */
 export function statusLine(status: ClusterStatus): string {
   const { detail, title } = describeStage(status)
+  if (isOnStandby(status)) return `${title} (no quorum, using the standby login)`
   return inLine(detail === null ? title : `${title} (${detail})`)
 }
 

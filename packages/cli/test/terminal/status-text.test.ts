@@ -256,3 +256,11 @@ test("the one-line status contains the stage and its cause", () => {
     "Ready (too few devices can be reached to agree on the next token)",
   )
 })
+
+test("a device on its standby login says so, and reports no problem", () => {
+  const status: ClusterStatus = { ...WELL, quorum: false, cause: "no_quorum", standby: "active" }
+
+  expect(statusText(status, look)).toContain("in use until the cluster has a quorum again")
+  expect(statusText(status, look)).not.toMatch(/^ {2}(?:because|what to do)/m)
+  expect(statusLine(status)).toBe("Ready (no quorum, using the standby login)")
+})
