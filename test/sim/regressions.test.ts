@@ -110,3 +110,28 @@ test("a read-only member that had to postpone its snapshot restarts with the new
 
   expect(cluster.status(reader).generation).toBe(before + 1)
 })
+
+test("a member whose removal is not complete restarts with the newest token", async () => {
+  const cluster = await Cluster.loggedIn()
+  await cluster.runFor(MINUTE_MS)
+  const removed = [0, 1, 2].find((at) => cluster.status(at).role !== "leader") ?? 0
+  const others = [0, 1, 2].filter((at) => at !== removed)
+  const { id } = cluster.status(removed).members.find(({ self }) => self)!
+  const before = cluster.status(removed).generation
+  cluster.demand(others[0]!, true)
+  await cluster.until("it has the pair", () => cluster.status(removed).generation > before)
+  // A member takes no snapshot after its own removal. The others crash before it stops voting.
+  cluster
+    .at(others[0]!)
+    .remove(id, false)
+    .catch(() => {})
+  await cluster.until("it knows of it", () => cluster.status(removed).members.length === 2)
+  for (const at of others) cluster.member(at).crash()
+  await cluster.runFor(5_000)
+
+  cluster.member(removed).crash()
+  cluster.member(removed).start()
+  await cluster.until("it has started", () => true)
+
+  expect(cluster.status(removed).generation).toBe(before + 1)
+})

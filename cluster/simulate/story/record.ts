@@ -359,11 +359,13 @@ export class StoryRecord implements WorldWatch {
     // Callers are served once the member has started, which applies the committed entries.
     const kept = this.#kept.get(member)
     const { scheduler } = this.#world
-    scheduler.schedule(scheduler.nowMs + 1, () => {
+    const check = (): void => {
       if (member.coordinator !== coordinator || member.broken) return
       const wrong = neverBack(member, kept, versionOf(coordinator))
       this.#complain(wrong === null ? null : `after a restart ${wrong}`)
-    })
+    }
+    // The start continues in promises, and the story may run the next event before they settle.
+    queueMicrotask(() => scheduler.schedule(scheduler.nowMs + 1, check))
     this.#heads.delete(member)
     // A snapshot contains committed entries, including some that an earlier process had no time to
     // report.

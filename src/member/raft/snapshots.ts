@@ -67,7 +67,7 @@ export class Snapshots {
       // If there is no snapshot, the journal stays as it is. The next run finds the old turn in the
       // log, and only the journal tells how the turn ended.
       if (this.#takeSnapshot()) listener.compacted()
-      else if (this.#isPostponed && !runner.isClosed) runner.saveCommit()
+      else if (!runner.isClosed) runner.saveCommit()
     } catch (error) {
       listener.failed(error)
     }
