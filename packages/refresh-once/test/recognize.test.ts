@@ -118,6 +118,7 @@ test.each<[string, Call]>([
 
 test.each<[string, Call]>([
   ["a form", [`${SERVER}/revoke`, post("token=new%2F1")]],
+  ["a bearer token", [`${SERVER}/any/logout`, post(null, { authorization: "Bearer access-1" })]],
   ["JSON", [`${SERVER}/logout`, json({ refreshToken: "new/1" })]],
   ["a query string", [`${SERVER}/revoke?token=access-1`, { method: "POST" }]],
   [

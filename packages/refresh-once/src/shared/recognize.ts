@@ -12,8 +12,7 @@ const LOGOUT = /(?:revoke|revocation|(?:log|sign)[_-]?out|deauthorize)(?:[_-]?to
  * A path at which the bearer token itself is revoked, such as `/logout` or `/2/auth/token/revoke`.
  * At `/keys/1/revoke` the bearer token only authorizes a call about something else.
  */
-const OWN_LOGOUT =
-  /(?:^|auth\d?|oidc|connect|\/(?:token|session|api|v\d+|me|user|account))[/.][a-z_-]+\/?$/i
+const OWN_LOGOUT = /(?:log|sign)[_-]?out|deauthorize|(?:^|auth\d?|oidc|\/token|\/v\d+)[/.]revo/i
 /** GitHub revokes with a `DELETE` of these paths. */
 const DELETED = /\/applications\/[^/]+\/(?:token|grant)$/
 /** The path of a refresh without `grant_type`, such as `/auth/refresh`. */
