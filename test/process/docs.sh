@@ -86,7 +86,7 @@ case ${0##*/} in
   npx)
     # The file comes last.
     for word in "$@"; do file=$word; done
-    if [ "$1" = vitest ]; then test -f "$ROOT/$file"; else genuine npx --yes "$@"; fi
+    if [ "$1" = vitest ]; then test -e "$ROOT/$file"; else genuine npx --yes "$@"; fi
     ;;
   docker)
     # The container has the secret, and the socket as soon as the gateway listens.
