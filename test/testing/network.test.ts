@@ -254,3 +254,19 @@ test("a simulated member that has closed its transport gets no message", async (
   expect(seen["a"]).toEqual(["b+", "b-"])
   expect(scheduler.pending).toBe(0)
 })
+
+test("a suspended member hears once of a new connection, as it would from a real transport", () => {
+  const { network, scheduler, seen, start } = world()
+  network.suspend("a")
+  network.crash("b")
+  start("b")
+  for (let round = 0; round < 3; round += 1) {
+    scheduler.runFor(1_000)
+    network.heal()
+  }
+
+  network.resume("a")
+  scheduler.runFor(1_000)
+
+  expect(seen["a"]).toEqual(["b+", "b-", "b+"])
+})

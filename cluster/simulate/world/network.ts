@@ -408,6 +408,8 @@ class Network implements SimulatedNetwork {
       if (known === pair.connection) return
       const { connection } = pair
       this.#hand(node, () => {
+        // Several notices of one connection may have waited for a suspended member.
+        if (node.up.get(peer) === connection) return
         if (node.up.delete(peer)) node.handlers?.peer(peer, false)
         node.up.set(peer, connection)
         node.handlers?.peer(peer, true, other && this.#programOf(other))
