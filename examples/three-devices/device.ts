@@ -7,10 +7,14 @@ import { createInterface } from "node:readline"
 
 import type { Lab } from "../lab.ts"
 
+const PATIENCE_MS = 180_000
+
 export class Device {
   readonly name: string
   /** The newest generation that this device obtained from the authorization server. */
   refreshed = 0
+  /** True while this device reports that the cluster tolerates the loss of any one device. */
+  isRedundant = false
   readonly #environment: NodeJS.ProcessEnv
   readonly #watchers = new Set<(line: string) => void>()
   #app: ChildProcess
@@ -29,6 +33,7 @@ export class Device {
   }
 
   start(): ChildProcess {
+    this.isRedundant = false
     const program = [...process.execArgv, join(import.meta.dirname, "app.ts")]
     const app = spawn(process.execPath, program, {
       env: this.#environment,
@@ -37,6 +42,7 @@ export class Device {
     if (app.stdout !== null) {
       createInterface({ input: app.stdout }).on("line", (line) => {
         this.refreshed = Number(/^refreshed to generation (\d+)/.exec(line)?.[1] ?? this.refreshed)
+        if (/^(?:tolerates|depends on) /.test(line)) this.isRedundant = line.startsWith("tolerates")
         if (!/^(?:opens|ticket) /.test(line)) process.stdout.write(`  ${this.name}: ${line}\n`)
         for (const watch of this.#watchers) watch(line)
       })
@@ -50,10 +56,13 @@ export class Device {
 
   /** Waits for a matching line. @returns its first group. */
   shows(pattern: RegExp): Promise<string> {
-    return new Promise((resolve) => {
+    return new Promise((resolve, reject) => {
+      const late = new Error(`${this.name} never showed ${pattern}`)
+      const timer = setTimeout(reject, PATIENCE_MS, late).unref()
       const watch = (line: string): void => {
         const found = pattern.exec(line)
         if (found === null) return
+        clearTimeout(timer)
         this.#watchers.delete(watch)
         resolve(found[1] ?? line)
       }

@@ -29,7 +29,6 @@ await show(async (lab) => {
       await device.shows(/generation (\d+)/)
     }
     claim("all three devices share one login", true)
-    await laptop.shows(/^tolerates the loss of any one device/)
 
     await nextRefresh(devices)
     const [newest = laptop] = devices.toSorted((a, b) => b.refreshed - a.refreshed)
@@ -41,11 +40,12 @@ await show(async (lab) => {
 })
 
 /**
- * Devices are killed right after a refresh. One that was killed while it held the refresh lock would
- * block the others until its restart.
+ * Waits for a refresh after which all three devices vote. Devices are killed at that moment: one that
+ * was killed while it held the refresh lock would block the others until its restart.
  */
 async function nextRefresh(devices: readonly Device[]): Promise<void> {
-  await Promise.all(devices.map((device) => device.shows(/^(?:received|refreshed)/)))
+  do await Promise.all(devices.map((device) => device.shows(/^(?:received|refreshed)/)))
+  while (!devices.every((device) => device.isRedundant))
 }
 
 /** @returns the device that refreshed in place of the killed one. */
