@@ -8,6 +8,7 @@ import { expect, test } from "vitest"
 
 import type { AuthorizationServerOptions } from "../../cluster/authorization-server/start.ts"
 import { type Fault, runTraced } from "../../cluster/crash/strace.ts"
+import { removeClient } from "../../packages/gateway/src/clients.ts"
 import { programOf } from "../../cluster/programs.ts"
 import { clientForFile } from "../../packages/gateway/src/adopted.ts"
 import { SERVER_KINDS } from "../../packages/gateway/test/server-kinds.ts"
@@ -62,6 +63,8 @@ for (const { kind, options, tags } of KINDS) {
           expect([point, await refreshLikeRclone(file)]).toEqual([point, 200])
           expect(await session.getToken({ mode: "force" })).toMatchObject({ source: "refresh" })
           expect(readdirSync(one.directory).filter((name) => name.endsWith(".new"))).toEqual([])
+          // A device can adopt only so many programs.
+          removeClient(join(one.profile, "gateway"), clientForFile(file))
         }
       }
 
