@@ -159,7 +159,7 @@ export class ClaimedCourier implements Courier {
     return this.#slotOfNewest()?.courier.sentAgoMs?.(this.#inJournal(turn)) ?? null
   }
 
-  kept(): readonly RecordedAnswer[] {
+  kept(isWanted: (key: AttemptKey) => boolean = () => true): readonly RecordedAnswer[] {
     return this.#slots.opened.flatMap((slot) =>
       slot.courier
         .kept(({ parent }) => parent.startsWith(this.#prefix))
@@ -167,7 +167,8 @@ export class ClaimedCourier implements Courier {
           const key = { ...inJournal, parent: inJournal.parent.slice(this.#prefix.length) }
           this.#keptAt.set(key, slot)
           return { key, exchange }
-        }),
+        })
+        .filter(({ key }) => isWanted(key)),
     )
   }
 

@@ -359,6 +359,10 @@ test("no process sends what another one may have an answer to, whatever fails", 
   expect(await badDays(5, true)).toEqual([])
 })
 
+test("the response to an earlier refresh in a shared spool is not taken for that of the next", async () => {
+  expect(await liveBadDay(93, true)).toEqual([])
+})
+
 test("while its journals are kept, a fleet needs no user after any outage", async () => {
   expect(await badDays(5, false)).toEqual([])
 })
