@@ -94,10 +94,13 @@ async function application(browser: Browser, settings: Settings = {}): Promise<A
     else if (url === "/freeze") frozen.resolve(response)
     else if (!url.startsWith("/supabase/")) send("text/html", html)
     else
-      void supabase(grant, request).then(async (reply) => {
-        response.statusCode = reply.status
-        send("application/json", await reply.text())
-      })
+      void supabase(grant, request).then(
+        async (reply) => {
+          response.statusCode = reply.status
+          send("application/json", await reply.text())
+        },
+        () => response.destroy(),
+      )
   })
   onTestFinished(site.close)
   const open = () => site.tab((query) => browser.open(`http://127.0.0.1:${site.port}/${query}`))
