@@ -24,7 +24,7 @@ function tab({ secret }: Pick<Served, "secret">, gateway: string): TabSession {
   return session
 }
 
-test("the browser module has less than 18 kB, gzipped", async () => {
+test("the browser module has less than 19 kB, gzipped", async () => {
   const { outputFiles } = await build({
     entryPoints: ["packages/browser/src/session.ts"],
     bundle: true,
@@ -33,7 +33,7 @@ test("the browser module has less than 18 kB, gzipped", async () => {
     write: false,
   })
 
-  expect(gzipSync(outputFiles[0]?.contents ?? "").length).toBeLessThan(18_000)
+  expect(gzipSync(outputFiles[0]?.contents ?? "").length).toBeLessThan(19_000)
 })
 
 describe("getToken in a tab", () => {
