@@ -24,7 +24,7 @@ const STEPS = [
   "The server",
   "The response reaches the member, which checks, encrypts and signs the tokens",
   "Sync: the tokens in the log",
-  "The host applies the entry, and the guest receives the token",
+  "The member applies the entry, and the caller receives the token",
 ] as const
 
 interface Sync {

@@ -24,8 +24,8 @@ import type {
  * clients. When the primary process exits, another takes over.
  *
  * A new profile needs `provider`. Resolves once the member is running, without waiting for other
- * devices or a token. An open session doesn't keep the process alive, but a call that waits for a
- * token does.
+ * devices or a token. An open session keeps the process alive only while a call waits for a token,
+ * or while it talks to other members. Call `close()` to let the process exit.
  *
  * With `cluster.gateway` there is no profile, and tokens and events come from a gateway. If the
  * gateway is unreachable, `openSession` still resolves and `getToken` waits for it. Such a session
