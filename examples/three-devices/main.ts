@@ -30,10 +30,8 @@ await show(async (lab) => {
     }
     claim("all three devices share one login", true)
 
-    await nextRefresh(devices)
-    const [newest = laptop] = devices.toSorted((a, b) => b.refreshed - a.refreshed)
-    const survivor = await loseOneDevice(lab, newest, devices)
-    await loseQuorum(lab, survivor, devices)
+    await loseOneDevice(lab, devices)
+    await loseQuorum(lab, devices)
   } finally {
     for (const device of devices) await device.kill()
   }
@@ -42,18 +40,17 @@ await show(async (lab) => {
 /**
  * Waits for a refresh after which all three devices vote. Devices are killed at that moment: one that
  * was killed while it held the refresh lock would block the others until its restart.
+ *
+ * @returns the device that has refreshed.
  */
-async function nextRefresh(devices: readonly Device[]): Promise<void> {
+async function nextRefresh(devices: readonly Device[]): Promise<Device> {
   do await Promise.all(devices.map((device) => device.shows(/^(?:received|refreshed)/)))
   while (!devices.every((device) => device.isRedundant))
+  return devices.reduce((newest, one) => (one.refreshed > newest.refreshed ? one : newest))
 }
 
-/** @returns the device that refreshed in place of the killed one. */
-async function loseOneDevice(
-  { claim }: Lab,
-  killed: Device,
-  devices: readonly Device[],
-): Promise<Device> {
+async function loseOneDevice({ claim }: Lab, devices: readonly Device[]): Promise<void> {
+  const killed = await nextRefresh(devices)
   await killed.kill()
   const last = Math.max(...devices.map(({ refreshed }) => refreshed))
   const rest = devices.filter((device) => device !== killed)
@@ -64,16 +61,13 @@ async function loseOneDevice(
   killed.click("open")
   const newest = Number(await killed.shows(/^received generation (\d+)/))
   claim(`${killed.name} restarts and catches up with generation ${newest}`, newest > last)
-  return next
 }
 
-async function loseQuorum(
-  { claim, server }: Lab,
-  survivor: Device,
-  devices: readonly Device[],
-): Promise<void> {
+async function loseQuorum({ claim, server }: Lab, devices: readonly Device[]): Promise<void> {
+  // The device that has just refreshed must survive. Its refresh worker would outlive it, commit the
+  // response, and hand its vote to the last device, which would then never lose the quorum.
+  const survivor = await nextRefresh(devices)
   const others = devices.filter((device) => device !== survivor)
-  await nextRefresh(devices)
   const { posts } = server.counters()
   await Promise.all([survivor.shows(/^Connecting/), ...others.map((device) => device.kill())])
   claim(

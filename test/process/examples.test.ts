@@ -20,5 +20,5 @@ test.each([
 
   expect(output).not.toContain("✗")
   expect(output).toContain("✓")
-  expect(code).toBe(0)
+  expect(code, `It printed:\n${output}`).toBe(0)
 })
