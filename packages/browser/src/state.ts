@@ -142,6 +142,7 @@ const status = shape<Status>({
       connected: flag,
       self: flag,
       capability: maybe(oneOf("full", "owner-only", "witness")),
+      role: maybe(oneOf("voter", "learner")),
     }),
   ),
 })

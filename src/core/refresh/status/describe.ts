@@ -37,6 +37,8 @@ export interface StageStatus {
     readonly self: boolean
     /** @defaultValue "full" */
     readonly capability?: Capability | undefined
+    /** @defaultValue "voter" */
+    readonly role?: "voter" | "learner" | undefined
   }[]
 }
 
@@ -102,18 +104,30 @@ function describeLastStage(
   texts: StageTexts,
   reason: Reason | null,
 ): StageDescription {
-  const others = members.filter(({ self }) => !self)
-  const unreachable = others.filter(({ connected }) => !connected)
-  // A device that sleeps may still look connected.
-  const names = (unreachable.length > 0 ? unreachable : others).map(({ name }) => name)
+  const names = inLine(devicesForQuorum(members, texts))
   return {
     silent: false,
-    title: texts.titles.standby.replaceAll("{device}", () => inLine(names.join(texts.or))),
+    title: texts.titles.standby.replaceAll("{device}", () => names),
     detail: texts.details[reason ?? "no_quorum"],
     action: texts.standby,
     button: "standby-login",
     warning: texts.standbyWarning,
   }
+}
+
+/** Names the voters that would restore the quorum: any one of them, or as many as are missing. */
+function devicesForQuorum(members: StageStatus["members"], texts: StageTexts): string {
+  const voters = members.filter(({ role = "voter" }) => role === "voter")
+  const unreachable = voters.filter(({ connected, self }) => !connected && !self)
+  const missing = Math.floor(voters.length / 2) + 1 - (voters.length - unreachable.length)
+  if (missing > 1) return namesOf(unreachable.slice(0, missing)).join(texts.and)
+  // A device that sleeps may still look connected.
+  const others = members.filter(({ self }) => !self)
+  return namesOf(missing === 1 ? unreachable : others).join(texts.or)
+}
+
+function namesOf(members: StageStatus["members"]): readonly string[] {
+  return members.map(({ name }) => name)
 }
 
 const HALF_DAY_MS = 43_200_000

@@ -185,4 +185,5 @@ export const EN = {
   standbyWarning:
     "If your provider allows only one login per account, this logs your other devices out.",
   or: " or ",
+  and: " and ",
 }

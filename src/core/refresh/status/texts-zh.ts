@@ -169,4 +169,5 @@ export const ZH_HANS: typeof EN = {
   standby: "请在此设备上登录，并使用与其他设备相同的账号。",
   standbyWarning: "如果你的服务商只允许每个账号有一个登录，此操作会使其他设备退出登录。",
   or: " 或 ",
+  and: " 和 ",
 }

@@ -31,6 +31,8 @@ export interface StageTexts {
   readonly standbyWarning: string
   /** The word between the names of two devices. */
   readonly or: string
+  /** Stands between the names of devices that are all needed. */
+  readonly and: string
 }
 
 /** An application's replacements for the built-in texts. */

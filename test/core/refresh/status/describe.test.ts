@@ -18,6 +18,27 @@ test("an application's texts from an earlier release are completed with later on
   expect(title).toBe(stageTexts("zh-Hans").titles.connecting)
 })
 
+test.each([
+  ["laptop desk? phone?", "desk or phone"],
+  ["*laptop desk? *phone?", "desk"],
+  ["*laptop desk? phone? studio?", "desk and phone"],
+  ["laptop desk phone? studio? server?", "phone or studio or server"],
+  // The only voter sleeps, and its connection still looks open.
+  ["*laptop desk", "desk"],
+])("the last stage of %s names the devices that restore the quorum: %s", (devices, names) => {
+  // A star marks a learner, and a question mark an unreachable device.
+  const members = devices.split(" ").map((device, at) => ({
+    id: device,
+    name: device.replaceAll(/\W/g, ""),
+    role: device.startsWith("*") ? ("learner" as const) : ("voter" as const),
+    connected: !device.endsWith("?"),
+    self: at === 0,
+  }))
+  const status = { ...laptopStatus("connecting", "no_quorum"), members, standby: "needed" }
+
+  expect(describeStage(status).title).toBe(`Log in on this device to continue, or open ${names}`)
+})
+
 describe("the texts of a stage", () => {
   test.each<[StageStatus, string]>([
     [laptopStatus("connecting", "no_quorum"), "Connecting..."],
