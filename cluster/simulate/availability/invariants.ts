@@ -61,11 +61,12 @@ export class StandbyInvariants {
     if (before !== undefined && (before.isStandby || owner !== undefined))
       expect(isOlder(before, token), "the token's version didn't rise")
     if (owner === undefined) return
-    const { epoch, quorum } = shared.status()
+    const { epoch, quorum, suspects } = shared.status()
     expect(token.epoch >= epoch, "serves a standby login of an earlier shared login")
     if (before?.isStandby === true) return
     expect(isValid(token, clock), "switched to an expired token")
-    expect(!quorum || this.#creating.has(device), "switched although there is a quorum")
+    const couldRefresh = quorum && suspects.length === 0
+    expect(!couldRefresh || this.#creating.has(device), "switched although the cluster can refresh")
   }
 
   #ownerOf(refreshToken: string): Device | undefined {

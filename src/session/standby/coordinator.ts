@@ -31,7 +31,7 @@ import {
 } from "./demands.ts"
 import { type RunningStandby, StandbyLogin, type StandbyOptions } from "./login.ts"
 import { Selector } from "./selector.ts"
-import { canRefresh, mergedStatus } from "./status.ts"
+import { canRefresh, isCutOff, mergedStatus } from "./status.ts"
 import type { SavedLogin } from "./types.ts"
 import { publicGeneration } from "./versions.ts"
 
@@ -227,7 +227,7 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
     if (this.#standby.isOpening(status)) return
     this.#demands.settle(this.token())
     const standby = this.#standby.usable(status)
-    const fallsBack = switchesNow || (!status.quorum && this.#hasWaitedForCluster(status))
+    const fallsBack = switchesNow || (isCutOff(status) && this.#hasWaitedForCluster(status))
     this.#selector.update(
       { status, standby, epoch: binding.epoch, fallsBack },
       this.#announcedToken,
@@ -256,7 +256,7 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
     if (isActive && status.quorum && token !== null && !this.#selector.hasFreshSharedToken())
       demandNext(shared, { force: false })
     // The cluster gets the first chance, so that the shared login takes over again.
-    const isDue = (isActive || !status.quorum) && this.#hasWaitedForCluster(status)
+    const isDue = (isActive || isCutOff(status)) && this.#hasWaitedForCluster(status)
     if (!isDue || !canRefresh(standby.coordinator.status())) return
     for (const demand of this.#demands.all.filter((one) => !this.#forwarded.has(one))) {
       this.#forwarded.add(demand)

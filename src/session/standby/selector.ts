@@ -4,7 +4,7 @@ import { attempt } from "../../core/base/errors.ts"
 import type { ClusterStatus, Coordinator, CurrentToken } from "../../core/ports/coordinator.ts"
 import { isValid } from "../../member/remote/guest.ts"
 import type { RunningStandby, StandbyOptions } from "./login.ts"
-import { canRefresh } from "./status.ts"
+import { canRefresh, isCutOff } from "./status.ts"
 import type { Selection } from "./types.ts"
 import { continueAfter, publicGeneration, withPublicVersion } from "./versions.ts"
 
@@ -105,7 +105,7 @@ export class Selector {
     if (standby === null) return false
     const hasValidToken = isValid(standby.coordinator.token(), this.#options.clock)
     // The standby login never hides that the shared login needs the user.
-    if (status.quorum && status.stage === "relogin") return false
+    if (status.stage === "relogin" && !isCutOff(status)) return false
     if (current?.standby == null) return fallsBack && hasValidToken
     if (!this.hasFreshSharedToken(current)) return true
     return !status.quorum && (hasValidToken || canRefresh(standby.coordinator.status()))

@@ -1,6 +1,7 @@
 /** Merges the status of the cluster and of the standby login into the one that callers see. */
 
 import { defined } from "../../core/base/defined.ts"
+import type { OwnCause } from "../../core/refresh/causes.ts"
 import { reasonOf } from "../../core/refresh/status/describe.ts"
 import type { Reason } from "../../core/refresh/status/texts.ts"
 import type { ClusterStatus, CurrentToken } from "../../core/ports/coordinator.ts"
@@ -31,6 +32,24 @@ const CLUSTER_REASONS: ReadonlySet<Reason> = new Set([
   "spent_elsewhere",
   "stuck",
 ])
+
+/** The reasons for which a cluster with a quorum waits for one of its members. */
+const WAITS_FOR_MEMBER: ReadonlySet<Reason> = new Set([
+  "in_doubt",
+  "holder_away",
+  "spent_elsewhere",
+  "stuck",
+])
+
+/**
+ * True if the shared login can't be refreshed until other devices return: there is no quorum, or the
+ * cluster waits for an unreachable member that may have used the refresh token.
+ */
+export function isCutOff({ cause, members, quorum, stage, suspects }: ClusterStatus): boolean {
+  if (!quorum) return true
+  if (cause === null || !WAITS_FOR_MEMBER.has(reasonOf(stage, cause))) return false
+  return members.some(({ connected, id, self }) => !self && !connected && suspects.includes(id))
+}
 
 /** False once the server has rejected the standby login, or only the user could resend its token. */
 export function canRefresh(standby: ClusterStatus | null): standby is ClusterStatus {
@@ -66,6 +85,12 @@ function versionFields({
   return { epoch, generation, members, ...(isActive && { expiresAt: standby?.expiresAt ?? null }) }
 }
 
+/** Why the standby login is in use. Null if the shared login is about to take over again. */
+function fallbackCause(shared: ClusterStatus): OwnCause | null {
+  if (!shared.quorum) return "no_quorum"
+  return isCutOff(shared) ? "holder_away" : null
+}
+
 function stageFields(view: StatusView): Partial<ClusterStatus> {
   const { hasValidToken, isActive, isWaiting, renumbered, shared, standby } = view
   if (!canRefresh(standby)) {
@@ -78,13 +103,13 @@ function stageFields(view: StatusView): Partial<ClusterStatus> {
         }
       : {}
   }
-  if (!isActive && shared.quorum) return {}
+  if (!isActive && !isCutOff(shared)) return {}
   if (!isActive && hasValidToken) return { stopsAt: undefined }
   const { cause, inDoubtSince, nextAttemptAt, since, stage, stopsAt } = standby
   const self = shared.members.find((member) => member.self)?.id ?? null
   return {
     stage: stage === "ready" && isWaiting && !hasValidToken ? "refreshing" : stage,
-    cause: cause ?? (shared.quorum ? null : "no_quorum"),
+    cause: cause ?? fallbackCause(shared),
     since,
     nextAttemptAt,
     stopsAt,

@@ -99,15 +99,17 @@ export function headOf(status: ClusterStatus, look: StatusLook): readonly string
   ]
 }
 
-/** True if the standby login makes up for a missing quorum. */
+/** True if the standby login makes up for devices that are unreachable. */
 function isOnStandby({ cause, stage, standby }: ClusterStatus): boolean {
-  return standby === "active" && cause === "no_quorum" && stage !== "connecting"
+  const isCutOff = cause === "no_quorum" || cause === "holder_away"
+  return standby === "active" && isCutOff && stage !== "connecting"
 }
 
-function standbyText({ singleGrant, standby }: ClusterStatus): string | null {
+function standbyText({ quorum, singleGrant, standby }: ClusterStatus): string | null {
   if (singleGrant === true)
     return `the server seems to allow only one login, so use an always-on device instead: ${INVITE}`
-  if (standby === "active") return "in use until the cluster has a quorum again"
+  if (standby === "active")
+    return `in use until the cluster ${quorum ? "can refresh the shared login" : "has a quorum"} again`
   return standby === "ready" ? "ready for when the cluster has no quorum" : null
 }
 
@@ -159,7 +161,8 @@ function rowsOf(
 /** Returns one line for `run`, and for `status --watch` if the terminal can't redraw. */
 export function statusLine(status: ClusterStatus): string {
   const { detail, title } = describeStage(status)
-  if (isOnStandby(status)) return `${title} (no quorum, using the standby login)`
+  if (isOnStandby(status))
+    return `${title} (${status.quorum ? "" : "no quorum, "}using the standby login)`
   return inLine(detail === null ? title : `${title} (${detail})`)
 }
 
