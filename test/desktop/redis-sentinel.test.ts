@@ -2,7 +2,7 @@
 
 import { execFile } from "node:child_process"
 import { once } from "node:events"
-import { type AddressInfo, createServer } from "node:net"
+import type { AddressInfo } from "node:net"
 import { promisify } from "node:util"
 
 import { Redis } from "ioredis"
@@ -12,6 +12,7 @@ import { redisEngine } from "../../src/fleet/stores/redis.ts"
 import { freePort } from "../../cluster/free-port.ts"
 import { type RedisServer, redisServer } from "../../cluster/stores/redis-server.ts"
 import { SENTINEL_NAME, sentinelServer } from "../../cluster/stores/sentinel-server.ts"
+import { createServer } from "../helpers/tcp.ts"
 
 const ONE = Uint8Array.of(1)
 const TWO = Uint8Array.of(2)
@@ -69,7 +70,7 @@ test.each([
 
 test("Redis is found even if the first Sentinel does not answer", async () => {
   const { sentinel } = await watched()
-  const silent = createServer(() => undefined).listen(0, "127.0.0.1")
+  const silent = createServer().listen(0, "127.0.0.1")
   await once(silent, "listening")
   onTestFinished(() => void silent.close())
   const { port } = silent.address() as AddressInfo

@@ -2,7 +2,7 @@
 // Today's host must serve guests of each release, and today's guest must be able to use hosts of
 // each release. The released side consists of its frozen reader and writer.
 
-import { createServer, type Socket } from "node:net"
+import type { Socket } from "node:net"
 
 import { describe, expect, onTestFinished, test } from "vitest"
 
@@ -26,6 +26,7 @@ import {
   TOKEN,
 } from "../io/machine/guests.ts"
 import { type Release, releaseOf, VERSIONS } from "./releases.ts"
+import { createServer } from "../helpers/tcp.ts"
 
 const releases = await Promise.all(VERSIONS.map(releaseOf))
 

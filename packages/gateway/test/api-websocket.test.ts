@@ -23,6 +23,7 @@ async function echo(refuses: (token: string) => boolean = () => false): Promise<
   const api = createServer((_, response) => response.writeHead(418).end("no"))
   const sockets = new WebSocketServer({ noServer: true })
   api.on("upgrade", (request, socket, head) => {
+    socket.on("error", () => {})
     heard.push(request)
     if (refuses(request.headers.authorization?.slice("Bearer ".length) ?? ""))
       return void socket.end("HTTP/1.1 401 Unauthorized\r\ncontent-length: 4\r\n\r\nold!")
@@ -113,9 +114,11 @@ test("a client is told why the API opens no WebSocket", async () => {
 
 test("the API's refusal of a WebSocket is passed on completely, but sets no cookie for a page", async () => {
   const api = createServer().on("upgrade", (_, socket) =>
-    socket.end(
-      "HTTP/1.1 403 Forbidden\r\nset-cookie: a=b\r\ntransfer-encoding: chunked\r\n\r\n3\r\nno!\r\n0\r\n\r\n",
-    ),
+    socket
+      .on("error", () => {})
+      .end(
+        "HTTP/1.1 403 Forbidden\r\nset-cookie: a=b\r\ntransfer-encoding: chunked\r\n\r\n3\r\nno!\r\n0\r\n\r\n",
+      ),
   )
   api.listen(0, "127.0.0.1")
   await once(api, "listening")

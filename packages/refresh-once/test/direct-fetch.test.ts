@@ -26,6 +26,7 @@ test("a request goes over TLS, directly or through a proxy, to a server that the
       socket.write("HTTP/1.1 200 OK\r\n\r\n")
       socket.pipe(through).pipe(socket)
     })
+    for (const end of [socket, through]) end.on("error", () => {})
   })
   for (const one of [server, proxy]) {
     await once(one.listen(0, "127.0.0.1"), "listening")
@@ -53,7 +54,7 @@ test("a proxy with TLS proves its own name, not that of the server behind it", a
   tls.setDefaultCACertificates([...trusted, cert])
   onTestFinished(() => tls.setDefaultCACertificates(trusted))
   const proxy = createTlsServer({ cert, key }).on("connect", (_, socket) => {
-    socket.end("HTTP/1.1 403 Forbidden\r\n\r\n")
+    socket.on("error", () => {}).end("HTTP/1.1 403 Forbidden\r\n\r\n")
   })
   await once(proxy.listen(0, "127.0.0.1"), "listening")
   onTestFinished(() => void proxy.close())

@@ -1,7 +1,6 @@
 // The profile's socket: how a host copes with a guest that misbehaves, and what each side learns
 // about the other's version.
 
-import { createServer } from "node:net"
 import { once } from "node:events"
 import { chmodSync } from "node:fs"
 import { join } from "node:path"
@@ -24,6 +23,7 @@ import {
   TOKEN,
 } from "./guests.ts"
 import { isPosix } from "../../helpers/portable.ts"
+import { createServer } from "../../helpers/tcp.ts"
 
 test("a guest with too many unanswered requests gets an error, and the others are still answered", async () => {
   const { path, member } = await serveMember()

@@ -1,10 +1,11 @@
 import { once } from "node:events"
-import { connect, createServer } from "node:net"
+import { connect } from "node:net"
 
 import { expect, onTestFinished, test, vi } from "vitest"
 
 import { deskAndPhone } from "./devices.ts"
 import { lab, objectOf } from "./quorate.ts"
+import { createServer } from "../../helpers/tcp.ts"
 
 const STATUS_KEYS = [
   "stage",

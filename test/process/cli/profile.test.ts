@@ -9,13 +9,13 @@ import {
   symlinkSync,
   writeFileSync,
 } from "node:fs"
-import { createServer } from "node:net"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 
 import { expect, onTestFinished, test } from "vitest"
 
 import { lab } from "./quorate.ts"
+import { createServer } from "../../helpers/tcp.ts"
 
 test("`init` prints what it has created, and running it again changes nothing", async () => {
   const one = await lab()
@@ -247,7 +247,7 @@ test("a profile whose socket belongs to another user is refused, and the socket 
   const one = await lab()
   await one.loggedIn()
   const socket = join(one.profile, "socket")
-  const listening = createServer(() => {})
+  const listening = createServer()
   onTestFinished(() => void listening.close())
   const refused = async (message: RegExp): Promise<void> => {
     const before = lstatSync(socket)

@@ -2,12 +2,12 @@
 // keychain are in test/desktop.
 
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
-import { createServer } from "node:net"
 import { join } from "node:path"
 
 import { expect, onTestFinished, test } from "vitest"
 
 import { type Lab, lab, objectOf } from "../cli/quorate.ts"
+import { createServer } from "../../helpers/tcp.ts"
 
 /** A session without a D-Bus, like that of a service or a script. */
 async function withoutKeychain(): Promise<Lab> {
@@ -20,7 +20,7 @@ async function withoutKeychain(): Promise<Lab> {
 /** Accepts connections but never answers. @returns its address. */
 async function silentBus(directory: string): Promise<string> {
   const path = join(directory, "bus")
-  const server = createServer(() => {})
+  const server = createServer()
   await new Promise<void>((resolve) => server.listen(path, resolve))
   onTestFinished(() => void server.close())
   return `unix:path=${path}`

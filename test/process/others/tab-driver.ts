@@ -72,7 +72,7 @@ export async function startSite(serve: RequestListener): Promise<Site> {
   const arrivals = new EventEmitter()
   const tabs: Tab[] = []
   new WebSocketServer({ server }).on("connection", (socket, { url = "" }) => {
-    tabs.push(new Tab(socket))
+    tabs.push(new Tab(socket.on("error", () => {})))
     arrivals.emit(url.slice(1), tabs.at(-1))
   })
   await once(server.listen(0, "127.0.0.1"), "listening")

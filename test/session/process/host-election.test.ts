@@ -3,7 +3,7 @@
 
 import { once } from "node:events"
 import { chmodSync, existsSync, rmSync, statSync, writeFileSync } from "node:fs"
-import { createConnection, createServer } from "node:net"
+import { createConnection } from "node:net"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 
@@ -18,6 +18,7 @@ import { readCachedToken } from "../../../src/session/profile/cached-token.ts"
 import { encodeFrame } from "../../../src/io/wire/frame.ts"
 import { directory, loggedIn, login, open, server } from "../profiles.ts"
 import { isPosix } from "../../helpers/portable.ts"
+import { createServer } from "../../helpers/tcp.ts"
 
 test("a second session in the same process is a guest, and can do everything that the host can", async () => {
   const as = await server()

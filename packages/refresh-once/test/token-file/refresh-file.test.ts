@@ -257,7 +257,7 @@ test("a refresh goes through the proxy that the tool names", async () => {
   const asked: string[] = []
   const proxy = createServer().on("connect", (request, socket) => {
     asked.push(`${request.url} ${request.headers["proxy-authorization"]}`)
-    socket.end("HTTP/1.1 407 Proxy Authentication Required\r\n\r\n")
+    socket.on("error", () => {}).end("HTTP/1.1 407 Proxy Authentication Required\r\n\r\n")
   })
   await once(proxy.listen(0, "127.0.0.1"), "listening")
   onTestFinished(() => void proxy.close())

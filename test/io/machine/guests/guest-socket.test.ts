@@ -3,7 +3,7 @@
 
 import { once } from "node:events"
 import { existsSync, mkdirSync, statSync, writeFileSync } from "node:fs"
-import { createConnection, createServer } from "node:net"
+import { createConnection } from "node:net"
 import { dirname, join } from "node:path"
 
 import { expect, onTestFinished, test, vi } from "vitest"
@@ -22,6 +22,7 @@ import { testDirectory } from "../../storage/directory.ts"
 import { FakeMember } from "../fake-member.ts"
 import { linkTo, EMPTY_ANSWER, serveAt, serveMember, TOKEN } from "../guests.ts"
 import { isPosix, pretend } from "../../../helpers/portable.ts"
+import { createServer } from "../../../helpers/tcp.ts"
 
 test.runIf(isPosix)(
   "the host's socket is closed to other users, and replaces one that a dead host left",
