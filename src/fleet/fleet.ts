@@ -4,7 +4,6 @@
  */
 
 import { createHash, randomBytes } from "node:crypto"
-import { hostname } from "node:os"
 import { setTimeout as pause } from "node:timers/promises"
 
 import { wrongOptions } from "../session/check-options.ts"
@@ -23,6 +22,7 @@ import { systemClock } from "../io/machine/clock.ts"
 import { withFields } from "../io/machine/log.ts"
 import { currentNetwork } from "../io/machine/network-name.ts"
 import { FLEET_KEY, isFleetKey, readFleetKey } from "../io/machine/keys/fleet-secret.ts"
+import { hostName } from "../io/machine/system-names.ts"
 import { FleetLogin } from "./member/login.ts"
 import type { FleetParts } from "./member/types.ts"
 import { TurnOrder } from "./member/turn-order.ts"
@@ -82,7 +82,7 @@ export class Fleet {
       server: new ServerClock(systemClock, { readBlob: () => null, writeBlob: () => {} }),
       claimant: {
         run: randomBytes(9).toString("base64url"),
-        host: hostname().slice(0, HOST_LENGTH_MAX),
+        host: hostName().slice(0, HOST_LENGTH_MAX),
       },
       slots,
       endpoint: (client, clientSecret) =>

@@ -4,10 +4,9 @@
  * longer accepts that client, another one is registered.
  */
 
-import { hostname } from "node:os"
-
 import { isRegistered, registerClient } from "../../../src/io/oauth/registration.ts"
 import { canShowBrowser } from "../../../src/io/machine/browser.ts"
+import { hostName } from "../../../src/io/machine/system-names.ts"
 import type { FoundLogin } from "./find-login.ts"
 import type { RemoteLoginOptions } from "./log-in.ts"
 import type { OwnClient, LoginFolder } from "./login-folder.ts"
@@ -83,7 +82,7 @@ export async function newClient(needs: LoginNeeds): Promise<ChosenClient> {
     return { clientId: metadataUrl, profile, endsAtMs: null }
   }
   const registration = {
-    name: `quorate (${hostname()})`,
+    name: `quorate (${hostName()})`,
     redirectUris: redirectUris(options),
     scope: scopes.length === 0 ? null : scopes.join(" "),
     isDevice: options.way === "device" || !canShowBrowser(),

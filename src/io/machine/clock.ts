@@ -23,6 +23,13 @@ function fineClockMs(): number {
   return seconds * 1_000 + nanoseconds / 1e6
 }
 
+function systemUptimeMs(): number | null {
+  return attempt(() => uptime() * 1_000)
+}
+
+/** libuv reads `mach_continuous_time` on macOS. */
+const fineClockCountsSleep = (): boolean => process.platform === "darwin"
+
 /**
  * Returns the time since boot, with a fine resolution and at a low cost.
  *
@@ -32,9 +39,22 @@ function fineClockMs(): number {
  * but on Linux it stands still in sleep. So it only measures the time between two reads of the
  * coarse clock. After a sleep it lags behind the wall clock, which shows that the coarse clock must
  * be read again. Comparing `performance.now()` with the wall clock costs a tenth of reading /proc.
+ *
+ * A sandbox may forbid `os.uptime()`. On macOS the fine clock replaces it, because it counts from
+ * the boot and through sleep there. Elsewhere the wall clock does, which also counts sleep and is
+ * the same for all processes. Setting it forward then counts as time that has passed, and setting it
+ * back is ignored, so this process may take a token for expired too early, but not too late.
  */
 export function refinedUptime(): () => number {
-  let mark = { uptimeMs: uptime() * 1_000, fineMs: fineClockMs(), wallMs: Date.now() }
+  const start = { systemMs: systemUptimeMs(), fineMs: fineClockMs(), wallMs: Date.now() }
+  const substituteMs = fineClockCountsSleep() ? start.fineMs : start.wallMs
+  // A clock that began with a substitute can't change to another origin later.
+  const coarseMs = start.systemMs === null ? () => null : systemUptimeMs
+  let mark = {
+    uptimeMs: start.systemMs ?? substituteMs,
+    fineMs: start.fineMs,
+    wallMs: start.wallMs,
+  }
   let last = mark.uptimeMs
   let seenMs = mark.wallMs
   return () => {
@@ -48,14 +68,26 @@ export function refinedUptime(): () => number {
     const estimate = mark.uptimeMs + ran
     const agree = Math.abs(wall - mark.wallMs - ran) < AGREE_MS
     if (agree && ran < LOOK_MS) return (last = Math.max(last, estimate))
-    const coarse = uptime() * 1_000
+    const sleptMs = fineClockCountsSleep() ? 0 : Math.max(0, wall - mark.wallMs - ran)
+    const coarse = coarseMs() ?? estimate + sleptMs
     const uptimeMs = Math.abs(coarse - estimate) <= TICK_MS ? estimate : coarse
     mark = { uptimeMs: (last = Math.max(last, uptimeMs)), fineMs: fine, wallMs: wall }
     return last
   }
 }
 
-/** Linux gives an ID to each boot. Other systems don't. Undefined until it was read. */
+/**
+ * Linux gives an ID to each boot. Other systems don't. Where the wall clock replaces the uptime, it
+ * may have been set between two processes. So each process counts as a boot of its own, and trusts no
+ * uptime that another one has stored.
+ */
+export function readBootId(): string | null {
+  if (systemUptimeMs() === null && !fineClockCountsSleep())
+    return `process ${process.pid} at ${Date.now()}`
+  return attempt(() => readFileSync("/proc/sys/kernel/random/boot_id", "utf8").trim())
+}
+
+/** Undefined until it was read. */
 let boot: string | null | undefined
 
 export const systemClock: Clock = {
@@ -63,8 +95,7 @@ export const systemClock: Clock = {
   wallMs: () => Date.now(),
   uptimeMs: refinedUptime(),
   bootId: () => {
-    if (boot === undefined)
-      boot = attempt(() => readFileSync("/proc/sys/kernel/random/boot_id", "utf8").trim())
+    if (boot === undefined) boot = readBootId()
     return boot
   },
   timer(atMs, fire) {

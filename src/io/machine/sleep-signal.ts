@@ -10,10 +10,10 @@
  */
 
 import { existsSync } from "node:fs"
-import { release } from "node:os"
 
 import { attempt } from "../../core/base/errors.ts"
 import { type Listener, listenTo, untilInputEnds } from "./system-program.ts"
+import { isWsl } from "./system-names.ts"
 
 export interface SleepWatcher {
   /**
@@ -54,7 +54,7 @@ const RETRY_MS = { min: 1_000, max: 60_000 }
  * `suspend()`.
  */
 export function isToldBeforeSleep(): boolean {
-  return process.platform === "linux" && !/microsoft/i.test(release())
+  return process.platform === "linux" && !isWsl()
 }
 
 /** @returns a function that ends the watch, and lets the machine sleep. */

@@ -7,9 +7,10 @@
 
 import { hash } from "node:crypto"
 import { readFileSync } from "node:fs"
-import { hostname, release, uptime } from "node:os"
+import { uptime } from "node:os"
 
 import { attempt } from "../../core/base/errors.ts"
+import { hostName, isWsl } from "../machine/system-names.ts"
 
 /** Names that many machines have. */
 const COMMON = /^(?:localhost|raspberrypi|ubuntu|debian)?$/
@@ -17,7 +18,7 @@ const COMMON = /^(?:localhost|raspberrypi|ubuntu|debian)?$/
 /** Returns the hash, or undefined if many machines have this name. */
 export function machineHash(clusterId: string): string | undefined {
   // macOS adds the network's domain, and Windows writes capitals.
-  const ownName = (attempt(hostname) ?? "").toLowerCase().split(".")[0] ?? ""
+  const ownName = hostName().toLowerCase().split(".")[0] ?? ""
   if (COMMON.test(ownName)) return undefined
   const text = `quorate machine\n${clusterId}\n${ownName}`
   return hash("sha256", text, "base64url").slice(0, 22)
@@ -25,14 +26,16 @@ export function machineHash(clusterId: string): string | undefined {
 
 /**
  * Returns when this computer started, in minutes since 1970. Returns null in a container and in
- * WSL, because they are only a part of a computer, and may end with their last program.
+ * WSL, because they are only a part of a computer, and may end with their last program. Also
+ * null in a sandbox that hides the uptime.
  */
 export function bootMinute(): number | null {
-  return isContainer() ? null : Math.round((Date.now() / 1_000 - uptime()) / 60)
+  const seconds = isContainer() ? null : attempt(uptime)
+  return seconds === null ? null : Math.round((Date.now() / 1_000 - seconds) / 60)
 }
 
 export function isContainer(): boolean {
   const mounts = attempt(() => readFileSync("/proc/self/mountinfo", "utf8"))
   // Docker, Podman and Kubernetes put a file of their own there.
-  return / \/etc\/hosts /.test(mounts ?? "") || /microsoft/i.test(release())
+  return / \/etc\/hosts /.test(mounts ?? "") || isWsl()
 }

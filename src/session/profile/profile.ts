@@ -3,7 +3,6 @@
  * the first open creates, and what later ones may change.
  */
 
-import { hostname } from "node:os"
 import { isDeepStrictEqual } from "node:util"
 
 import { retryableError } from "../../core/base/errors.ts"
@@ -11,6 +10,7 @@ import { createIdentity, openIdentity } from "../../io/crypto/identity.ts"
 import { nodeCrypto } from "../../io/crypto/node-crypto.ts"
 import { machineLock } from "../../io/machine/lock.ts"
 import type { ProfileDirectory } from "../../io/machine/profile.ts"
+import { hostName } from "../../io/machine/system-names.ts"
 import type { AtRest, Identity } from "../../core/ports/crypto.ts"
 import type { MachineLock } from "../../core/ports/machine-lock.ts"
 import type { Storage } from "../../core/ports/storage.ts"
@@ -163,7 +163,7 @@ export async function setUp(
 /** Translates the session's options into the profile's settings. */
 export function wantedSettings(settings: SessionSettings): WantedSettings {
   return {
-    name: settings.name ?? hostname().slice(0, 64),
+    name: settings.name ?? hostName().slice(0, 64),
     listen: settings.cluster.listen,
     provider: settings.provider,
   }

@@ -1,7 +1,8 @@
 import os, { uptime } from "node:os"
 
 import { expect, test } from "vitest"
-import { refinedUptime, systemClock } from "../../../src/io/machine/clock.ts"
+import { readBootId, refinedUptime, systemClock } from "../../../src/io/machine/clock.ts"
+import { pretend } from "../../helpers/portable.ts"
 import { replaceIn } from "./imitated.ts"
 
 /**
@@ -80,4 +81,60 @@ test("the machine's uptime is the system's own", () => {
   const tick = process.platform === "darwin" ? 1_200 : 50
   expect(Math.abs(systemClock.uptimeMs() - uptime() * 1_000)).toBeLessThan(tick)
   expect(systemClock.bootId() === null).toBe(process.platform !== "linux")
+})
+
+function forbidUptime(): void {
+  replaceIn(os, {
+    uptime() {
+      throw new Error("uv_uptime returned EPERM")
+    },
+  })
+}
+
+test.each(["from the start", "later"])(
+  "if the uptime is forbidden %s, sleep still counts, and setting the clock back doesn't stop it",
+  (when) => {
+    pretend("linux")
+    const { at, pass, uptimeMs: startedEarlier } = machine()
+    forbidUptime()
+    const uptimeMs = when === "later" ? startedEarlier : refinedUptime()
+    const start = uptimeMs()
+
+    pass(3_600_000, true)
+    expect(uptimeMs() - start).toBeCloseTo(3_600_000, 0)
+    at.wall -= 7_200_000
+    pass(2_000)
+    expect(uptimeMs() - start).toBeCloseTo(3_602_000, 0)
+  },
+)
+
+test("without the uptime, a process that starts after a sleep agrees with an older one", () => {
+  pretend("linux")
+  const { pass } = machine()
+  forbidUptime()
+  const older = refinedUptime()
+  pass(3_600_000, true)
+
+  expect(refinedUptime()()).toBeCloseTo(older(), 0)
+})
+
+test("without the uptime, a process trusts no uptime that an earlier one has stored", () => {
+  pretend("linux")
+  const { pass } = machine()
+  forbidUptime()
+  const earlier = readBootId()
+  pass(10)
+
+  expect([earlier, null]).not.toContain(readBootId())
+})
+
+test("without the uptime, macOS uses the fine clock, which counts from the boot", () => {
+  pretend("darwin")
+  const { at, pass } = machine()
+  forbidUptime()
+  const uptimeMs = refinedUptime()
+  at.wall += 3_600_000
+  pass(2_000)
+
+  expect(uptimeMs()).toBeCloseTo(at.fine, 6)
 })

@@ -1,9 +1,9 @@
 /** What texts call this device, such as "this laptop". */
 
 import { readFileSync } from "node:fs"
-import { hostname } from "node:os"
 
 import { attempt } from "../../../../src/core/base/errors.ts"
+import { hostName } from "../../../../src/io/machine/system-names.ts"
 
 /** Portable, laptop, notebook, sub-notebook, convertible, detachable (SMBIOS §7.4.1). */
 const LAPTOPS: ReadonlySet<string> = new Set(["8", "9", "10", "14", "31", "32"])
@@ -12,6 +12,6 @@ const LAPTOP_NAME = /macbook|^laptop/i
 
 export function thisDevice(): string {
   const chassis = attempt(() => readFileSync("/sys/class/dmi/id/chassis_type", "utf8"))
-  const isLaptop = chassis === null ? LAPTOP_NAME.test(hostname()) : LAPTOPS.has(chassis.trim())
+  const isLaptop = chassis === null ? LAPTOP_NAME.test(hostName()) : LAPTOPS.has(chassis.trim())
   return isLaptop ? "this laptop" : "this device"
 }

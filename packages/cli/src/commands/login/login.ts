@@ -3,11 +3,10 @@
  * the rest.
  */
 
-import { userInfo } from "node:os"
-
 import { codeOf, isQuorateError } from "../../../../../src/core/base/errors.ts"
 import { parseTokenImport } from "../../../../../src/core/oauth/import.ts"
 import { canShowBrowser } from "../../../../../src/io/machine/browser.ts"
+import { userName } from "../../../../../src/io/machine/system-names.ts"
 import { pageHelp } from "../../../../../src/session/login/redirect-inbox.ts"
 import { unixSeconds } from "../../../../../src/session/json.ts"
 import type {
@@ -256,7 +255,7 @@ function forwarding(redirectUri: string): string {
   const [, , address = "HOST", sshPort = "22"] = process.env["SSH_CONNECTION"]?.split(" ") ?? []
   const { hostname, port } = new URL(redirectUri)
   const at = sshPort === "22" ? "" : `-p ${sshPort} `
-  return `ssh ${at}-N -L ${port}:${hostname}:${port} ${userInfo().username}@${address}`
+  return `ssh ${at}-N -L ${port}:${hostname}:${port} ${userName()}@${address}`
 }
 
 /** Returns what the user has to do now. */
