@@ -5,10 +5,11 @@
  */
 
 import { createHash } from "node:crypto"
-import { homedir, userInfo } from "node:os"
+import { homedir } from "node:os"
 import { join } from "node:path"
 
 import { AGENT } from "../exit.ts"
+import { userName } from "../../../../src/io/machine/system-names.ts"
 import { systemProgram } from "../../../../src/io/machine/windows/access.ts"
 
 export interface Service {
@@ -16,6 +17,8 @@ export interface Service {
   readonly name: string
   readonly path: string
   readonly text: string
+  /** The folder for the service's own copy of Node and quorate, if it needs one. */
+  readonly copies: string
   /** @defaultValue UTF-8 */
   readonly encoding?: BufferEncoding
   /** The commands to run, in this order. */
@@ -97,6 +100,7 @@ function systemdUnit(
   return {
     name,
     path: join(unitFolder, unit),
+    copies: join(homedir(), ".local", "share", `${name}-service`),
     text: `[Unit]
 Description=quorate: shares a login between programs and devices
 # Without its program the service would fail again and again.
@@ -126,7 +130,7 @@ WantedBy=default.target
     ],
     // A shell that was opened by cron or `sudo` has no session, so `loginctl` can't know the user
     // there.
-    always: ["loginctl", "--no-ask-password", "enable-linger", userInfo().username],
+    always: ["loginctl", "--no-ask-password", "enable-linger", userName()],
     uninstall: [systemctl("disable", "--now", unit)],
     stop: [systemctl("stop", unit)],
     log: `journalctl --user --unit ${unit} --lines 20`,
@@ -161,6 +165,7 @@ function launchAgent(name: string, words: readonly string[]): Service {
   return {
     name,
     path,
+    copies: join(homedir(), "Library", "Application Support", `${name}-service`),
     text: `<?xml version="1.0" encoding="UTF-8"?>
 <!DOCTYPE plist PUBLIC "-//Apple//DTD PLIST 1.0//EN" "http://www.apple.com/DTDs/PropertyList-1.0.dtd">
 <plist version="1.0">
@@ -208,6 +213,7 @@ function windowsTask(name: string, words: readonly string[]): Service {
   return {
     name,
     path,
+    copies: join(homedir(), "AppData", "Local", `${name}-service`),
     // Needs a byte order mark. Otherwise Windows reads the file in the machine's old code page, and
     // doesn't find paths with accents.
     encoding: "utf16le",

@@ -1,6 +1,7 @@
 /**
- * The command that a service file or a crontab stores. `process.execPath` has all links resolved,
- * so under Homebrew and version managers it names a folder that an upgrade of Node deletes.
+ * The command that a crontab stores, and a service without a private copy of Node.
+ * `process.execPath` has all links resolved, so under Homebrew and version managers it names a
+ * folder that an upgrade of Node deletes.
  */
 
 import { realpathSync } from "node:fs"

@@ -8,10 +8,12 @@ import { existsSync, mkdirSync, readFileSync, rmdirSync, rmSync, writeFileSync }
 import { dirname, isAbsolute } from "node:path"
 
 import { attempt, codeOf } from "../../../../src/core/base/errors.ts"
+import { ownCommand } from "../../../../src/io/machine/own-program.ts"
 import { defaultProfileDirectory, systemSpelling } from "../../../../src/io/machine/profile.ts"
 import { FOR_WAITING } from "../own-process.ts"
 import { type Call, commandIn, type Service, serviceOf } from "./files.ts"
 import { lastingCommand } from "./lasting-command.ts"
+import { privateCopy, removeUnusedCopies } from "./private-copy.ts"
 import { isRunning, requestStop } from "./stop-file.ts"
 
 /** The longest wait for a service manager, in ms. It answers quickly or not at all. */
@@ -38,12 +40,15 @@ export function hasServiceManager(): boolean {
   return process.platform !== "linux" || run(["systemctl", "--user", "show-environment"]) === null
 }
 
-export function ownService(named: string): Service {
+export function ownService(
+  named: string,
+  command: readonly string[] = lastingCommand(FOR_WAITING),
+): Service {
   const profile = systemSpelling(named)
   return serviceOf({
     profile,
     isDefault: profile === systemSpelling(defaultProfileDirectory()),
-    command: lastingCommand(FOR_WAITING),
+    command,
     unitFolder: unitFolder(),
   })
 }
@@ -65,7 +70,9 @@ function unitFolder(): string | undefined {
  * left behind.
  */
 export function installService(profile: string): Installed {
-  const service = ownService(profile)
+  const { copies } = ownService(profile)
+  const command = privateCopy(ownCommand(FOR_WAITING), copies) ?? lastingCommand(FOR_WAITING)
+  const service = ownService(profile, command)
   const { always, encoding = "utf8", install, path, text, uninstall } = service
   // A loaded launch agent can't be loaded again. systemd needs no such step, because it can restart
   // a unit.
@@ -76,17 +83,20 @@ export function installService(profile: string): Installed {
     const why = runPatiently(call)
     if (why === null) continue
     removeFile(path)
+    removeUnusedCopies([], copies)
     return { type: "refused", why }
   }
+  removeUnusedCopies(command, copies)
   return { type: "installed", service, always: always !== undefined && run(always) === null }
 }
 
 /** @returns false if there was no service. */
 export function uninstallService(profile: string): boolean {
-  const { path, uninstall } = ownService(profile)
+  const { copies, path, uninstall } = ownService(profile)
   if (!existsSync(path)) return false
   endService(profile, uninstall)
   removeFile(path)
+  removeUnusedCopies([], copies)
   return true
 }
 
