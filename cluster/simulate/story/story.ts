@@ -400,9 +400,15 @@ class Story implements StoryContext {
     }
   }
 
-  /** True if the member's program can't read the log of the others. The user updates it. */
-  #isLeftBehind({ program }: SimulatedMember): boolean {
-    return program !== null && Math.max(program.level, 1) < levelOf(this.world)
+  /**
+   * True if the member's program can't read the log of the others, or a login that a newer release
+   * made at an idempotent server. The user updates it, as the compatibility page says.
+   */
+  #isLeftBehind({ coordinator, program }: SimulatedMember): boolean {
+    if (program === null) return false
+    if (Math.max(program.level, 1) < levelOf(this.world)) return true
+    const lacksSecret = program.version === "0.2.0" && this.#plan.policy.type === "idempotent"
+    return lacksSecret && coordinator?.status().cause === "prepare_failed"
   }
 
   /** Returns the members that still belong to the cluster. */
