@@ -1,11 +1,7 @@
 /** Decides whether the sender may send a refresh: only if it would do the same as this process. */
 
-import net from "node:net"
-
 import { hasFlag } from "../../../../src/io/http/proxy.ts"
-import { certificateOptions } from "../../../../src/io/machine/program-environment.ts"
 import type { RefreshOnceOptions } from "../types.ts"
-import type { Network } from "./main.ts"
 import { type Command, ownCommand } from "./start-sender.ts"
 
 export type SenderChoice =
@@ -67,16 +63,4 @@ function isDefaultDispatcher(dispatcher: object): boolean {
     (field("factory") as (() => void) | undefined)?.name === "defaultFactory" &&
     options.every((value) => value === undefined || value === Infinity)
   )
-}
-
-export async function networkSettings(url: string): Promise<Network> {
-  const connectAttemptMs = net.getDefaultAutoSelectFamilyAttemptTimeout?.()
-  const { env, execArgv, versions } = process
-  const isInherited = certificateOptions(env, execArgv) !== "" || env["NODE_USE_SYSTEM_CA"] === "1"
-  if (!url.startsWith("https:") || isInherited || versions["bun"]) return { connectAttemptMs }
-  const tls = await import("node:tls")
-  if (!("setDefaultCACertificates" in tls)) return { connectAttemptMs }
-  const used = tls.getCACertificates()
-  const usual = [...tls.getCACertificates("bundled"), ...tls.getCACertificates("extra")]
-  return { connectAttemptMs, authorities: used.join() === usual.join() ? undefined : used }
 }

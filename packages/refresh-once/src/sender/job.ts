@@ -71,7 +71,7 @@ export async function runJob(job: Job, send: Send, isLastTry: boolean): Promise<
 }
 
 /** Once the request has left, the caller must get its response whatever happens to the disk. */
-function ignoringErrors(write: () => void): void {
+export function ignoringErrors(write: () => void): void {
   try {
     write()
   } catch {

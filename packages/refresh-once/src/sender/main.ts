@@ -4,12 +4,13 @@
  */
 
 import { subscribe } from "node:diagnostics_channel"
+import { closeSync } from "node:fs"
 import net from "node:net"
 
 import { exchange } from "../shared/exchange.ts"
 import type { Send } from "../shared/types.ts"
 import { directFetch, withinOrigin } from "./direct-fetch.ts"
-import { type Job, runJob } from "./job.ts"
+import { ignoringErrors, type Job, runJob } from "./job.ts"
 
 /** The application's network settings that a new process does not inherit. */
 export interface Network {
@@ -18,12 +19,18 @@ export interface Network {
   readonly connectAttemptMs?: number | undefined
 }
 
-export interface SenderJob extends Job, Network {
+export interface SenderJob extends Job {
   /** Present if the request follows the rules of `refreshFile`. Otherwise `fetch` sends it. */
   readonly direct?: { readonly proxy: string | null } | undefined
 }
 
-export async function main(job: SenderJob): Promise<void> {
+/** The job as the sender receives it. */
+export interface ReceivedJob extends SenderJob, Network {
+  /** The inherited descriptors that hold locks. */
+  readonly locks: readonly number[]
+}
+
+export async function main(job: ReceivedJob): Promise<void> {
   for (const signal of ["SIGINT", "SIGHUP", "SIGQUIT", "SIGPIPE", "SIGTERM"])
     process.on(signal, () => {})
   const { authorities, connectAttemptMs, direct } = job
@@ -33,7 +40,9 @@ export async function main(job: SenderJob): Promise<void> {
     ? (attempt) => exchange(attempt, withinOrigin(directFetch(direct.proxy)))
     : sendByFetch
   const response = await runJob(job, send, direct !== undefined)
-  process.stdout.on("error", () => {}).write(JSON.stringify(response), () => process.exit())
+  // The application continues when it has read the line, and doesn't wait for this process to exit.
+  for (const descriptor of job.locks) ignoringErrors(() => closeSync(descriptor))
+  process.stdout.on("error", () => {}).write(`${JSON.stringify(response)}\n`, () => process.exit())
 }
 
 /** Node's `fetch` reports when a request is written, which is more exact than an error code. */

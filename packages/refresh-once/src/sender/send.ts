@@ -4,10 +4,9 @@ import { codeOf } from "../../../../src/core/base/errors.ts"
 import type { FileLock } from "../folder/file-lock.ts"
 import { readRecord } from "../folder/record.ts"
 import { exchange } from "../shared/exchange.ts"
-import { parseJson } from "../shared/fields.ts"
 import type { Fetch, KeptResponse, Refresh } from "../shared/types.ts"
 import { warnOnce } from "../warn.ts"
-import { networkSettings, type SenderChoice } from "./choose-sender.ts"
+import type { SenderChoice } from "./choose-sender.ts"
 import { type Job, runJob } from "./job.ts"
 import type { SenderJob } from "./main.ts"
 import { type Command, runSender } from "./start-sender.ts"
@@ -62,21 +61,15 @@ async function sendApart(
   signal: AbortSignal | undefined,
 ): Promise<KeptResponse | string> {
   const { attempt, direct, records, state } = job
-  let output: string
+  let printed: KeptResponse | null
   try {
-    output = await runSender(
-      command,
-      { ...job, ...(await networkSettings(attempt.request.url)) },
-      locks,
-      signal,
-    )
+    printed = await runSender(command, job, locks, signal)
   } catch (error) {
     return `the sender process cannot be started (${codeOf(error) ?? (error as Error).message})`
   }
-  const printed = parseJson(output) as KeptResponse | undefined
   if (printed?.error?.isUnsent && !direct)
     return `the sender process cannot reach the server (${printed.error.code})`
-  if (typeof printed?.status === "number") return printed
+  if (printed !== null) return printed
   // The sender writes `sent` before the request leaves.
   const { response, sent } = readRecord(records, attempt.token)
   if (sent !== state.sent) return `${command[0]} did not run the sender's program`

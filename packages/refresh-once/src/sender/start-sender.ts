@@ -9,7 +9,10 @@ import { hasFlag } from "../../../../src/io/http/proxy.ts"
 import { certificateOptions } from "../../../../src/io/machine/program-environment.ts"
 import type { FileLock } from "../folder/file-lock.ts"
 import { readFileText } from "../folder/record.ts"
-import type { SenderJob } from "./main.ts"
+import { parseJson } from "../shared/fields.ts"
+import type { KeptResponse } from "../shared/types.ts"
+import type { ReceivedJob, SenderJob } from "./main.ts"
+import { networkSettings } from "./network-settings.ts"
 import { programText } from "./program-text.ts"
 
 /** A program that runs JavaScript from its standard input, and its arguments. */
@@ -50,9 +53,11 @@ export function findProgram(name: string): string | undefined {
 }
 
 /**
- * Resolves with the sender's output when it has ended.
+ * Resolves with the response as soon as the sender has printed it, or with null if the sender has
+ * ended without one.
  *
- * @param locks the sender holds them until it ends. They include the files of the job.
+ * @param locks the sender holds them until it has stored the response. They include the files of
+ *   the job.
  * @param signal aborted when no caller waits any more. Then the application may exit.
  * @throws the system's error if the sender cannot be started.
  */
@@ -61,13 +66,14 @@ export async function runSender(
   job: SenderJob,
   locks: readonly FileLock[],
   signal: AbortSignal | undefined,
-): Promise<string> {
+): Promise<KeptResponse | null> {
   const program = findProgram(name)
   if (program === undefined) throw new Error(`${name} is not on PATH`)
   const inherited = locks.flatMap(({ descriptor, socket }) => [descriptor, socket ?? []].flat())
   const inSender = (descriptor: number): number => FIRST_LOCK + inherited.indexOf(descriptor)
-  const own: SenderJob = {
+  const own: ReceivedJob = {
     ...job,
+    locks: inherited.map(inSender),
     records: job.records.map(({ descriptor, path }) => ({
       path,
       descriptor: inSender(descriptor),
@@ -82,12 +88,25 @@ export async function runSender(
     let output = ""
     child.on("error", reject).once("close", () => {
       signal?.removeEventListener("abort", leave)
-      resolve(output)
+      resolve(null)
     })
-    child.stdout?.setEncoding("utf8").on("data", (part: string) => (output += part))
+    child.stdout?.setEncoding("utf8").on("data", (part: string) => {
+      output += part
+      const printed = (part.endsWith("\n") ? parseJson(output) : null) as KeptResponse | null
+      if (typeof printed?.status === "number") resolve(printed)
+    })
     if (signal?.aborted) leave()
     signal?.addEventListener("abort", leave, { once: true })
-    input?.on("error", () => {}).end(`const job = ${JSON.stringify(own)};\n${programText}`)
+    input?.on("error", () => {})
+    // Comparing the certificate authorities takes a while, so it is done while the sender starts.
+    networkSettings(job.attempt.request.url).then(
+      (network) =>
+        input?.end(`const job = ${JSON.stringify({ ...own, ...network })};\n${programText}`),
+      (error: unknown) => {
+        input?.destroy()
+        reject(error)
+      },
+    )
   })
 }
 
