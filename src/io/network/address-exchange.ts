@@ -1,0 +1,46 @@
+/**
+ * Tells members each other's addresses. So two members that have both moved find each other through
+ * a third one.
+ */
+
+import type { Sighting } from "../wire/messages.ts"
+import type { Link } from "./link.ts"
+import type { Peer } from "./peer.ts"
+import type { PeerAddresses } from "./peer-addresses.ts"
+
+export class AddressExchange {
+  readonly #peers: ReadonlyMap<string, Peer>
+  readonly #peerAddresses: PeerAddresses
+
+  /** @param peers the members by their keys. */
+  constructor(peers: ReadonlyMap<string, Peer>, peerAddresses: PeerAddresses) {
+    this.#peers = peers
+    this.#peerAddresses = peerAddresses
+  }
+
+  /** Call this when a link to a member is ready, unless that member was removed. */
+  linked(peer: Peer, link: Link): void {
+    const others = this.#connectedExcept(peer).map(({ key }) => key)
+    link.reportAddresses(this.#peerAddresses.reportedAddresses(others))
+    this.#learnAddresses(peer, link, link.addresses)
+  }
+
+  #learnAddresses(peer: Peer, link: Link, addresses: readonly string[]): void {
+    const from = link.connection.remoteAddr.toString()
+    if (!this.#peerAddresses.learnFromMember(peer.key, addresses, from)) return
+    for (const other of this.#connectedExcept(peer))
+      other.link?.reportAddresses(this.#peerAddresses.reportedAddresses([peer.key]))
+  }
+
+  /** Call this when a member reports its own addresses, or those of another member. */
+  seen(from: Peer, link: Link, sighting: Sighting): void {
+    const about = this.#peers.get(sighting.key)
+    if (about === from) this.#learnAddresses(from, link, sighting.addresses)
+    else if (about !== undefined && this.#peerAddresses.learnFromOther(sighting))
+      about.redial?.kick()
+  }
+
+  #connectedExcept(peer: Peer): readonly Peer[] {
+    return [...this.#peers.values()].filter((one) => one !== peer && one.link !== null)
+  }
+}

@@ -1,0 +1,108 @@
+/**
+ * Connects to members: at their known addresses, at newly found ones, and through relays.
+ * `reconnect.ts` decides when to try, and `dialer.ts` races the addresses of one attempt.
+ */
+
+import type { Connection, Stream } from "@libp2p/interface"
+
+import { Dialer } from "./dialer.ts"
+import { type Link, PROTOCOLS } from "./link.ts"
+import type { P2pOptions } from "./options.ts"
+import type { Peer } from "./peer.ts"
+import type { PeerAddresses } from "./peer-addresses.ts"
+import { reconnect } from "./reconnect.ts"
+import type { Relays } from "./relay.ts"
+import type { TcpService } from "./tcp-service.ts"
+import { stepSignal } from "./timeouts.ts"
+import { orNullAfter } from "./timer.ts"
+
+/** The head start of each way to reach a member over the next one, in ms. */
+const NEXT_WAY_MS = 2_000
+
+export interface OutboundOptions extends Pick<P2pOptions, "publicKeyOf" | "random"> {
+  readonly peerAddresses: PeerAddresses
+  readonly relays: Relays
+  /** Takes over a new stream. Returns null if it was refused. */
+  readonly startLink: (stream: Stream, connection: Connection) => Link | null
+  /** Called with the system's error codes if a member answered at none of its addresses. */
+  readonly unreachable: (key: string, codes: readonly string[]) => void
+}
+
+export class Outbound {
+  readonly #options: OutboundOptions
+
+  constructor(options: OutboundOptions) {
+    this.#options = options
+  }
+
+  /** Keeps the member connected, unless it was removed. */
+  keepConnected(peer: Peer, tcp: TcpService | undefined): void {
+    this.stop(peer)
+    if (peer.listed === null || tcp === undefined) return
+    peer.dialer = new Dialer(tcp, peer.peerId)
+    peer.redial = reconnect({
+      attempt: async (failures) => this.dial(peer, failures),
+      random: this.#options.random,
+    })
+  }
+
+  stop(peer: Peer): void {
+    peer.redial?.stop()
+    peer.dialer?.cancel()
+    peer.redial = null
+    peer.dialer = null
+  }
+
+  /**
+   * Tries each way to reach the member. A slow way goes on while the next one begins, and even
+   * after this has returned, so that it delays neither a relay nor the next attempt.
+   *
+   * @param doubted the current link if it may be dead. Then a new link may replace it.
+   */
+  async dial(peer: Peer, failures: number, doubted: Link | null = null): Promise<void> {
+    const isNeeded = (): boolean =>
+      peer.dialer !== null &&
+      !peer.isGreeting &&
+      (peer.link === null || (peer.link === doubted && doubted.isAwaitingAnswer))
+    const ways = [
+      async () => this.#options.peerAddresses.find(peer.key, peer.listed ?? []),
+      // Look for new addresses, because the known ones may be outdated, and another machine may
+      // answer there.
+      async () => this.#options.peerAddresses.seek(peer.key, failures),
+      async () => this.#options.relays.to(this.#options.publicKeyOf(peer.key)),
+    ]
+    for (const way of ways) {
+      if (!isNeeded()) return
+      const called = way()
+        .then(async (addresses) => this.#call(peer, addresses, isNeeded))
+        .catch(() => false)
+      if ((await orNullAfter(NEXT_WAY_MS, called)) === true) return
+    }
+  }
+
+  /** Returns true if the member has answered, even if it then refused the hello. */
+  async #call(peer: Peer, addresses: readonly string[], isNeeded: () => boolean): Promise<boolean> {
+    if (peer.dialer === null || !isNeeded()) return false
+    const { connection, failures } = await peer.dialer.dial(addresses)
+    if (connection === null) {
+      const codes = [...new Set(failures.flatMap(({ code }) => code ?? []))]
+      if (codes.length > 0 && peer.link === null) this.#options.unreachable(peer.key, codes)
+      return false
+    }
+    if (!isNeeded()) {
+      connection.abort(new Error("no longer needed"))
+      return true
+    }
+    peer.isGreeting = true
+    try {
+      const stream = await connection.newStream([...PROTOCOLS], { signal: stepSignal(connection) })
+      await this.#options.startLink(stream, connection)?.settled
+      return true
+    } catch {
+      connection.abort(new Error("no stream"))
+      return false
+    } finally {
+      peer.isGreeting = false
+    }
+  }
+}
