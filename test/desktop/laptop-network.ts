@@ -43,8 +43,9 @@ function configure({ pid }: Machine, script: string): void {
 }
 
 /** Makes the machine drop incoming connections, as if it were behind NAT. */
-export function dropIncoming(machine: Machine): void {
-  const rules = "type filter hook input priority 0; iifname eth0 ct state new drop;"
+export function dropIncoming(machine: Machine, openPort?: number): void {
+  const open = openPort === undefined ? "" : `tcp dport ${openPort} accept;`
+  const rules = `type filter hook input priority 0; ${open} iifname eth0 ct state new drop;`
   configure(machine, `nft 'table ip host { chain in { ${rules} }; }'`)
 }
 
@@ -107,6 +108,13 @@ export class LaptopNetwork {
     }
     this.moveTo(laptop, router)
     return laptop
+  }
+
+  /** A server with an address on the internet, whose own firewall leaves one port open. */
+  async publicServer(name: string, port: number): Promise<Machine> {
+    const machine = await this.#machine(name)
+    dropIncoming(machine, port)
+    return machine
   }
 
   /** A server whose public address is on none of its interfaces, and which has one open port. */

@@ -126,6 +126,20 @@ test("laptops behind different NATs invite a cloud witness, refresh through its 
   expect(network.server.counters()).toMatchObject({ tokensSentTwice: 0 })
 }, 900_000)
 
+test("a server with one open port invites a laptop behind NAT", async () => {
+  const network = await LaptopNetwork.make()
+  const laptop = await network.laptop("travel", await network.router("cafe"))
+  const server = await network.publicServer("server", 4001)
+  await logIn(server, network)
+  await server.run(["set", "listen", "4001"])
+  await start(server)
+
+  await invite(server, laptop)
+
+  expect(await refresh(laptop)).toBeGreaterThan(0)
+  expect(await peersOf(server)).toEqual(["travel"])
+}, 900_000)
+
 /** The addresses that the device has stored for its peers. */
 function storedAddresses({ home }: Machine): string | null {
   return blobText(sqliteView(join(home, ".local/state/quorate/state.db")), "whereabouts")

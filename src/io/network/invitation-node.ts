@@ -10,20 +10,18 @@
 
 import type { Connection, Stream } from "@libp2p/interface"
 
+import { isLoopbackAddress } from "../crypto/ticket.ts"
 import { isOwnAddress } from "../machine/interfaces.ts"
 import { REQUEST_BYTES_MAX } from "../wire/pairing.ts"
 import { type DialFailure, Dialer } from "./dialer.ts"
 import { Conversation } from "./take-turns.ts"
 import { memberGater } from "./gater.ts"
+import { JOIN_PROTOCOLS, type MemberPort } from "./member-port.ts"
 import { type InboundLimits, peerIdText, startNode, stopNode } from "./node.ts"
+import { endpointOf } from "./tcp-address.ts"
 import { stepSignal } from "./timeouts.ts"
 import { orNullAfter } from "./timer.ts"
 
-/**
- * The protocols, the newest one first. Two programs use the first one that both know. The second
- * one can never change: it is the only one that 0.1.0 knows, and 0.1.0 refuses new fields.
- */
-export const JOIN_PROTOCOLS: readonly [string, string] = ["/quorate-join/2", "/quorate-join/1"]
 /**
  * These limits are low, because a new device makes only a few attempts, and no other program has a
  * reason to connect.
@@ -38,6 +36,8 @@ export interface InvitationNodeOptions {
   readonly listen: readonly string[]
   /** The raw Ed25519 key that the other side must prove. Null means any key. */
   readonly guest: Uint8Array | null
+  /** Also accepts `guest` at this port, which belongs to the member with the same `signingSeed`. */
+  readonly memberPort?: MemberPort | undefined
   /** The longest frame that the other side may send. @defaultValue {@link REQUEST_BYTES_MAX} */
   readonly frameBytesMax?: number
   /** Called when a caller has opened a stream. If it fails, only this conversation ends. */
@@ -47,7 +47,7 @@ export interface InvitationNodeOptions {
 }
 
 export interface InvitationNode {
-  /** The multiaddrs on which the node listens, best first. */
+  /** The multiaddrs at which the other side can call, best first. */
   readonly addresses: readonly string[]
   /** Dials the other side. Never rejects. */
   call(addresses: readonly string[]): Promise<CallResult>
@@ -73,18 +73,16 @@ export async function startInvitationNode(options: InvitationNodeOptions): Promi
   const node = await startNode({ signingSeed, listen, gater, limits: LIMITS })
   const conversationOn = (stream: Stream, connection: Connection): Conversation =>
     new Conversation({ self: node.peerId, stream, connection, frameBytesMax })
-  await node.handle(
-    [...JOIN_PROTOCOLS],
-    (stream, connection) => {
-      visit(conversationOn(stream, connection)).catch(() =>
-        connection.abort(new Error("the conversation failed")),
-      )
-    },
-    { maxInboundStreams: 1 },
-  )
+  const answer = (stream: Stream, connection: Connection): void => {
+    visit(conversationOn(stream, connection)).catch(() =>
+      connection.abort(new Error("the conversation failed")),
+    )
+  }
+  await node.handle([...JOIN_PROTOCOLS], answer, { maxInboundStreams: 1 })
+  const shared = expected === null ? null : await options.memberPort?.share(expected, answer)
   const dialer = new Dialer(node.services.tcp, expected)
   return {
-    addresses: node.services.tcp.addresses(),
+    addresses: atMemberPort(node.services.tcp.addresses(), shared?.addresses ?? []),
     async call(addresses) {
       let { connection, failures } = await dialer.dial(addresses)
       // Address resolution gives up after three seconds, which a sleeping Wi-Fi adapter or a slow
@@ -102,10 +100,18 @@ export async function startInvitationNode(options: InvitationNodeOptions): Promi
       }
     },
     async close() {
+      shared?.close()
       dialer.cancel()
       await stopNode(node)
     },
   }
+}
+
+/** Prefers the member's port at each address, except on loopback, where no firewall interferes. */
+function atMemberPort(own: readonly string[], member: readonly string[]): readonly string[] {
+  const preferred = (address: string): string =>
+    member.find((one) => endpointOf(one)?.host === endpointOf(address)?.host) ?? address
+  return [...new Set(own.map((one) => (isLoopbackAddress(one) ? one : preferred(one))))]
 }
 
 export interface InviterCallOptions {

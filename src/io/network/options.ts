@@ -4,6 +4,7 @@ import type { QuorateError } from "../../core/base/errors.ts"
 import type { Random } from "../../core/base/random.ts"
 import type { MemberId } from "../../core/refresh/types.ts"
 import type { PeerAddress } from "../../core/ports/transport.ts"
+import type { JoinHandler } from "./member-port.ts"
 import type { PeerAddressesOptions } from "./peer-addresses.ts"
 
 export interface P2pOptions {
@@ -54,6 +55,8 @@ export interface P2pOptions {
    * incarnation. The list may contain this member itself.
    */
   readonly peers: readonly PeerAddress[]
+  /** See `MemberPort.invitations`. The entries change while the transport runs. */
+  readonly invitations?: ReadonlyMap<string, JoinHandler> | undefined
   /** Finds members that have moved. Running programs of older releases pass it under this name. */
   readonly whereabouts: PeerAddressesOptions
   /** True if members that can't reach each other may connect through this one. */

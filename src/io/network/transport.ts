@@ -27,6 +27,7 @@ import { Link, PROTOCOLS } from "./link.ts"
 import { Links } from "./links.ts"
 import { Listeners } from "./listeners.ts"
 import { bootMinute, machineHash } from "./machine.ts"
+import { JOIN_PROTOCOLS } from "./member-port.ts"
 import { type Node, peerIdText, startNode, stopNode } from "./node.ts"
 import type { P2pOptions } from "./options.ts"
 import { Outbound } from "./outbound.ts"
@@ -112,8 +113,9 @@ class P2pTransport implements Transport {
 
   async start(handlers: TransportHandlers): Promise<void> {
     this.#handlers = handlers
+    const { invitations } = this.#options
     const gater = memberGater(
-      (peerId) => this.#byPeerId.has(peerId),
+      (peerId) => this.#byPeerId.has(peerId) || invitations?.has(peerId) === true,
       () => this.#handlers?.refused?.("not-a-member"),
       () => this.#introductions?.hearsCallers() === true && this.#unknownCallers.takeSlot(),
     )
@@ -124,6 +126,15 @@ class P2pTransport implements Transport {
     await node.handle(
       [...PROTOCOLS],
       (stream, connection) => void this.#startLink(stream, connection),
+      { maxInboundStreams: 1 },
+    )
+    await node.handle(
+      [...JOIN_PROTOCOLS],
+      (stream, connection) => {
+        const handler = invitations?.get(connection.remotePeer.toString())
+        if (handler === undefined) connection.abort(new Error("not invited"))
+        else handler(stream, connection)
+      },
       { maxInboundStreams: 1 },
     )
     // The last address is the loopback address, if there is one.

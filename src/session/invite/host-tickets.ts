@@ -7,6 +7,7 @@ import { retryableError } from "../../core/base/errors.ts"
 import { loadPart } from "../../core/base/late.ts"
 import { systemClock } from "../../io/machine/clock.ts"
 import type { ProfileDirectory } from "../../io/machine/profile.ts"
+import type { MemberPort } from "../../io/network/member-port.ts"
 import type { Admit } from "../../core/ports/commands.ts"
 import type { AtRest } from "../../core/ports/crypto.ts"
 import type { OpenInvitation } from "../types.ts"
@@ -16,6 +17,7 @@ const TICKETS_MAX = 8
 export class HostTickets {
   readonly #directory: ProfileDirectory
   readonly #key: AtRest
+  readonly #memberPort: MemberPort | undefined
   /** Invitations whose device hasn't come yet. */
   readonly #open = new Set<OpenInvitation>()
   /**
@@ -24,9 +26,10 @@ export class HostTickets {
    */
   readonly #listening = new Set<OpenInvitation>()
 
-  constructor(directory: ProfileDirectory, key: AtRest) {
+  constructor(directory: ProfileDirectory, key: AtRest, memberPort?: MemberPort) {
     this.#directory = directory
     this.#key = key
+    this.#memberPort = memberPort
   }
 
   /** @throws QuorateError like `session.invite`; `HOST_BUSY`. */
@@ -36,7 +39,12 @@ export class HostTickets {
       throw retryableError("HOST_BUSY", message, "use one of them")
     }
     const { openInvitation } = await loadPart(import("./invite.ts"))
-    const parts = { directory: this.#directory, key: this.#key, admit }
+    const parts = {
+      directory: this.#directory,
+      key: this.#key,
+      admit,
+      memberPort: this.#memberPort,
+    }
     const invitation = await openInvitation(parts, { expiresInMs: lifetimeMs })
     for (const one of this.#listening) {
       if (one.expiresAt <= systemClock.wallMs()) this.#listening.delete(one)

@@ -9,6 +9,7 @@ import { isLoopbackAddress } from "../../io/crypto/ticket.ts"
 import { systemClock } from "../../io/machine/clock.ts"
 import { guesses } from "../../io/machine/pairing-guesses.ts"
 import type { ProfileDirectory } from "../../io/machine/profile.ts"
+import type { MemberPort } from "../../io/network/member-port.ts"
 import { isPlain } from "../../io/network/tcp-address.ts"
 import { addressProblem, asMultiaddr } from "../../io/wire/options/typed-address.ts"
 import type { Admit } from "../../core/ports/commands.ts"
@@ -31,11 +32,13 @@ export interface InviteDependencies {
   readonly key: AtRest
   /** Asks the member to admit a device. @throws QuorateError */
   readonly admit: Admit
+  /** Present if the member runs in this process. */
+  readonly memberPort?: MemberPort | undefined
 }
 
 /** @throws QuorateError `INVALID_OPTIONS`, `PAIRING_LOCKED` for a code after three wrong ones. */
 export async function openInvitation(
-  { admit, directory, key }: InviteDependencies,
+  { admit, directory, key, memberPort }: InviteDependencies,
   options: InviteOptions,
 ): Promise<OpenInvitation> {
   const lifetimeMs = options.expiresInMs ?? TICKET_LIFETIME_MS
@@ -54,6 +57,7 @@ export async function openInvitation(
     identity,
     name: record.name,
     listen: record.listen,
+    memberPort,
     dial,
     clock: systemClock,
     lifetimeMs,

@@ -7,7 +7,8 @@ import { QuorateError, retryableError, refusedError, storeError } from "../../co
 import { fingerprint, publicKeyOf } from "../../io/crypto/member-key.ts"
 import { badTicket, type Ticket, ticketKey } from "../../io/crypto/ticket.ts"
 import type { Conversation } from "../../io/network/take-turns.ts"
-import { JOIN_PROTOCOLS, callInviter } from "../../io/network/invitation-node.ts"
+import { callInviter } from "../../io/network/invitation-node.ts"
+import { JOIN_PROTOCOLS } from "../../io/network/member-port.ts"
 import type { Identity } from "../../core/ports/crypto.ts"
 import { FRAME_BYTES_MAX } from "../../io/wire/frame.ts"
 import {
@@ -153,7 +154,9 @@ function notOpen(
         "the invitation is no longer valid: the ticket was used, withdrawn or has expired",
       )
     case "turned-away":
-      return badTicket("the device at that address doesn't know this ticket")
+      return badTicket(
+        "the device at that address doesn't know this ticket, or it is no longer valid",
+      )
     case "unreachable": {
       const message = `the inviter cannot be reached at ${addresses.join(", ")}`
       const until = new Date(expiresAtMs).toLocaleTimeString("en-GB")

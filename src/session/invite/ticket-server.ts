@@ -11,9 +11,10 @@ import { isQuorateError } from "../../core/base/errors.ts"
 import { pause } from "../../core/base/wait.ts"
 import { fingerprint, verify } from "../../io/crypto/member-key.ts"
 import { nodeCrypto } from "../../io/crypto/node-crypto.ts"
-import { SECRET_BYTES, ticketKey, ticketText } from "../../io/crypto/ticket.ts"
+import { isLoopbackAddress, SECRET_BYTES, ticketKey, ticketText } from "../../io/crypto/ticket.ts"
 import type { Conversation } from "../../io/network/take-turns.ts"
 import { type InvitationNode, startInvitationNode } from "../../io/network/invitation-node.ts"
+import type { MemberPort } from "../../io/network/member-port.ts"
 import { withPort } from "../../io/network/tcp-address.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import type { Identity } from "../../core/ports/crypto.ts"
@@ -32,6 +33,8 @@ export interface InvitationOptions {
   readonly name: string
   /** The member's multiaddrs. The invitation listens on a free port of each address. */
   readonly listen: readonly string[]
+  /** Present if the member runs in this process. */
+  readonly memberPort?: MemberPort | undefined
   /** The multiaddr at which to dial the new device, if it may not be able to reach this one. */
   readonly dial?: string | undefined
   readonly clock: Clock
@@ -76,9 +79,12 @@ export class Invitation {
     const { publicKey } = ticketKey(secret)
     // Null while the listener opens. No device can come then, because the ticket doesn't exist yet.
     let invitation: Invitation | null = null
+    // A user who has fixed the member's port has probably opened only that one in a firewall.
+    const isFixed = options.listen.some((one) => !one.endsWith("/tcp/0") && !isLoopbackAddress(one))
     const node = await startInvitationNode({
       signingSeed: options.identity.signingSeed,
       listen: options.listen.map((address) => withPort(address, 0)),
+      memberPort: isFixed ? options.memberPort : undefined,
       guest: publicKey,
       visit: async (conversation) =>
         invitation === null ? undefined : invitation.#talkTo(conversation),
@@ -225,10 +231,13 @@ export class Invitation {
   }
 }
 
-/** Returns where a device has to listen so that it can be dialled at `address`. */
+/**
+ * Returns where a device has to listen so that it can be dialled at `address`. The IPv6 wildcard
+ * stands for both families, which a name needs, because it may resolve to either.
+ */
 function wildcardFor(address: string): string {
   const port = address.split("/").at(-1)
-  return /^\/(?:ip6|dns6)\//.test(address) ? `/ip6/::/tcp/${port}` : `/ip4/0.0.0.0/tcp/${port}`
+  return /^\/(?:ip4|dns4)\//.test(address) ? `/ip4/0.0.0.0/tcp/${port}` : `/ip6/::/tcp/${port}`
 }
 
 export function joinerOf({ key, name, platform }: Applicant): Joiner {

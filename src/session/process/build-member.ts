@@ -29,6 +29,7 @@ import { packageVersion } from "../../io/machine/version.ts"
 import { clusterCoordinator, type ClusterCoordinatorOptions } from "../../member/coordinator.ts"
 import { readMark } from "../../member/membership/mark.ts"
 import { answerQuestions, askNetwork } from "../../io/network/mdns.ts"
+import type { MemberPort } from "../../io/network/member-port.ts"
 import type { MakeTicket, MovingLogin } from "../../core/ports/commands.ts"
 import type { Coordinator } from "../../core/ports/coordinator.ts"
 import type { Log } from "../../core/ports/log.ts"
@@ -57,6 +58,7 @@ export interface BuildMemberOptions {
   /** True if this process ends as soon as its command has an answer. */
   readonly isShortLived: boolean
   readonly makeTicket?: MakeTicket | undefined
+  readonly memberPort?: MemberPort | undefined
   readonly log: Log | null
   /** See `OlderPrograms.level`. */
   readonly oldestLevel: () => number
@@ -67,7 +69,7 @@ function network(
   { identity, record }: Profile,
   storage: Storage,
   { self, founders, digest }: FirstLog,
-  { log, oldestLevel, settings }: BuildMemberOptions,
+  { log, memberPort, oldestLevel, settings }: BuildMemberOptions,
   notedPort: string | null,
 ): Transport {
   const { listen } = record
@@ -104,6 +106,7 @@ function network(
         },
         addressesChanged,
         peers,
+        invitations: memberPort?.invitations,
         whereabouts: near.whereabouts,
         relays: relay,
         relaysAsWitness: relayAsWitness,
@@ -199,6 +202,8 @@ export function buildMember(
   })
   const { notedPort, ...checked } = checkedStore(storage, directory.stateDb, self)
   if (checked.isRestored) options.log?.info("the profile was put back from a backup, or copied")
+  const transport = network(profile, storage, genesis, options, notedPort)
+  options.memberPort?.attach(transport)
   const coordinator = clusterCoordinator({
     self,
     founders,
@@ -213,7 +218,7 @@ export function buildMember(
     clock: systemClock,
     network: () => currentNetwork(founders.clusterId),
     random: Math.random,
-    transport: network(profile, storage, genesis, options, notedPort),
+    transport,
     courier,
     ...aboutProvider(profile, storage),
     crypto: nodeCrypto,

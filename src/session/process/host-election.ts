@@ -18,11 +18,13 @@ import type { Coordinator } from "../../core/ports/coordinator.ts"
 import type { Log } from "../../core/ports/log.ts"
 import type { MachineLock } from "../../core/ports/machine-lock.ts"
 import { hasRecord } from "../profile/settings.ts"
+import type { MemberPort } from "../../io/network/member-port.ts"
 import { FailoverCoordinator } from "./failover.ts"
 
 /** The member that runs in this process. */
 export interface HostedMember {
   readonly coordinator: Coordinator
+  readonly memberPort?: MemberPort | undefined
   /** Closes the socket, then the member, then the lock. */
   close(): Promise<void>
 }
@@ -114,6 +116,11 @@ export class HostElection {
   /** Null between two hosts. */
   get role(): "host" | "guest" | null {
     return this.#currentRole?.role ?? null
+  }
+
+  /** Undefined unless this process is the host. */
+  get memberPort(): MemberPort | undefined {
+    return this.#currentRole?.memberPort
   }
 
   /**

@@ -11,6 +11,7 @@ import { machineLock } from "../../io/machine/lock.ts"
 import type { ProfileDirectory } from "../../io/machine/profile.ts"
 import { onNetworkChange } from "../../io/machine/network-change.ts"
 import { beforeSleep } from "../../io/machine/sleep-signal.ts"
+import { MemberPort } from "../../io/network/member-port.ts"
 import type { Coordinator } from "../../core/ports/coordinator.ts"
 import type { AtRest } from "../../core/ports/crypto.ts"
 import type { Log } from "../../core/ports/log.ts"
@@ -64,7 +65,8 @@ export async function hostProfile(
     try {
       const profile = openProfile(directory, storage, sealed, wantedSettings(settings))
       await learnTimeAfterBoot({ directory, atRest: sealed, storage, log })
-      const left = isShortLived ? null : new HostTickets(directory, sealed)
+      const memberPort = new MemberPort()
+      const left = isShortLived ? null : new HostTickets(directory, sealed, memberPort)
       const older = new OlderPrograms(storage)
       const coordinator = buildMember(profile, storage, {
         oldestLevel: () => older.level(),
@@ -72,10 +74,11 @@ export async function hostProfile(
         isShortLived,
         log,
         reopen,
+        memberPort,
         makeTicket: left === null ? undefined : (...about) => left.make(...about),
       })
       const hosted = await serve(coordinator, storage, profile, lock, older)
-      return { coordinator, close: () => (left?.close(), hosted.close()) }
+      return { coordinator, memberPort, close: () => (left?.close(), hosted.close()) }
     } catch (error) {
       storage.close()
       throw error

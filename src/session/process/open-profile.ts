@@ -136,7 +136,8 @@ async function open(
       invite: async (given) => {
         const { openInvitation } = await loadPart(import("../invite/invite.ts"))
         const admit: Admit = (newcomer) => shared.run("admit", { newcomer })
-        const opened = await openInvitation({ directory, key: await keyOf(false), admit }, given)
+        const parts = { directory, key: await keyOf(false), admit, memberPort: election.memberPort }
+        const opened = await openInvitation(parts, given)
         invitations.add(opened)
         return opened
       },

@@ -1,11 +1,12 @@
 import { randomBytes } from "node:crypto"
 import { connect, createServer } from "node:net"
+import { networkInterfaces } from "node:os"
 
 import { expect, onTestFinished, test } from "vitest"
 
 import { freePort } from "../../../cluster/free-port.ts"
 import { codeText, parseCode } from "../../../src/io/crypto/short-code.ts"
-import { parseTicket } from "../../../src/io/crypto/ticket.ts"
+import { parseTicket, ticketText } from "../../../src/io/crypto/ticket.ts"
 import { startInvitationNode } from "../../../src/io/network/invitation-node.ts"
 import { joinCluster } from "../../../src/session/invite/join.ts"
 import { ticketOfCode } from "../../../src/session/invite/short-code.ts"
@@ -58,6 +59,55 @@ test("an inviter that can't be reached dials the new device, which keeps that po
   expect(await ended).toMatchObject({ type: "joined" })
   const { accessToken } = await session.getToken()
   await expect.poll(async () => (await joined.getToken()).accessToken).toBe(accessToken)
+})
+
+const hasIpv6 = Object.values(networkInterfaces()).some((all) =>
+  all?.some(({ address }) => address === "::1"),
+)
+
+test.runIf(hasIpv6)(
+  "an inviter dials the new device over IPv6, also after it has joined",
+  async () => {
+    const { session } = await loggedIn(await server(), { cluster: { listen: [] } })
+    const [port, profile] = [await freePort(), directory()]
+    const { ticket } = await session.invite({ dial: `[::1]:${port}` })
+
+    await joinCluster({ profile, ticket, key: "file" })
+    const joined = await open({ profile })
+
+    const { accessToken } = await session.getToken()
+    await expect.poll(async () => (await joined.getToken()).accessToken).toBe(accessToken)
+  },
+)
+
+test("a device that is dialled by name listens on IPv6 too, because the name may have no other address", async () => {
+  const { session } = await loggedIn(await server(), { cluster: { listen: [] } })
+  const port = await freePort()
+
+  const { ticket } = await session.invite({ dial: `/dns/localhost/tcp/${port}` })
+
+  expect(parseTicket(ticket).listen).toBe(`/ip6/::/tcp/${port}`)
+})
+
+test("a member's fixed port admits a device only with the secret of an open invitation", async () => {
+  const port = await freePort()
+  const { session } = await loggedIn(await server(), { cluster: { listen: [String(port)] } })
+  const [invitation, withdrawn] = [await session.invite(), await session.invite()]
+  await withdrawn.withdraw()
+  const joinThere = async (text: string, changes = {}): Promise<unknown> => {
+    const addresses = [`/ip4/127.0.0.1/tcp/${port}`]
+    const ticket = ticketText({ ...parseTicket(text), addresses, ...changes })
+    return joinCluster({ profile: directory(), ticket, key: "file" })
+  }
+
+  const refusal = { code: "BAD_TICKET" }
+  await expect(joinThere(withdrawn.ticket)).rejects.toMatchObject(refusal)
+  const guessed = joinThere(invitation.ticket, { secret: randomBytes(16) })
+  await expect(guessed).rejects.toMatchObject(refusal)
+  expect(session.status().members).toHaveLength(1)
+
+  await joinThere(invitation.ticket)
+  expect(await invitation.ended).toMatchObject({ type: "joined" })
 })
 
 test("a device at the dialled address gets nothing without the ticket's secret, and the right one still joins", async () => {

@@ -180,7 +180,7 @@ test("a ticket of another invitation is refused, and the inviter is told", async
   })
 
   await expect(present(foreign, phone)).rejects.toMatchObject({
-    message: "the device at that address doesn't know this ticket",
+    message: "the device at that address doesn't know this ticket, or it is no longer valid",
   })
   expect(one.seen).toEqual(["stranger"])
 })

@@ -1,0 +1,52 @@
+/**
+ * Lets invitations use the port of the member that runs in the same process, because a firewall may
+ * leave no other port open. While an invitation is open, the member's node accepts the ticket's key
+ * too, which a caller proves in the Noise handshake. That key gets nothing but the join protocol.
+ */
+
+import type { Connection, Stream } from "@libp2p/interface"
+
+import type { Transport } from "../../core/ports/transport.ts"
+
+/**
+ * The protocols, the newest one first. Two programs use the first one that both know. The second
+ * one can never change: it is the only one that 0.1.0 knows, and 0.1.0 refuses new fields.
+ */
+export const JOIN_PROTOCOLS: readonly [string, string] = ["/quorate-join/2", "/quorate-join/1"]
+
+export type JoinHandler = (stream: Stream, connection: Connection) => void
+
+export interface SharedPort {
+  /** The member's multiaddrs. Empty if it can't listen. */
+  readonly addresses: readonly string[]
+  /** Refuses the ticket's key from now on, and ends its connections. */
+  close(): void
+}
+
+export class MemberPort {
+  /** The open invitations, by the peer ID of their ticket's key. */
+  readonly invitations: Map<string, JoinHandler> = new Map()
+  #transport: Transport | null = null
+
+  attach(transport: Transport): void {
+    this.#transport = transport
+  }
+
+  /** Makes the member listen, and passes it the calls of this peer. Never rejects. */
+  async share(peerId: string, handler: JoinHandler): Promise<SharedPort> {
+    const connections = new Set<Connection>()
+    this.invitations.set(peerId, (stream, connection) => {
+      connections.add(connection)
+      connection.addEventListener("close", () => connections.delete(connection))
+      handler(stream, connection)
+    })
+    await this.#transport?.listening().catch(() => {})
+    return {
+      addresses: this.#transport?.addresses() ?? [],
+      close: () => {
+        this.invitations.delete(peerId)
+        for (const connection of connections) void connection.close().catch(() => {})
+      },
+    }
+  }
+}
