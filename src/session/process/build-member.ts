@@ -84,7 +84,7 @@ function network(
     storage,
     lan: mdns ? { answer: answerQuestions, ask: askNetwork } : null,
   })
-  return new LazyTransport({
+  const transport = new LazyTransport({
     mayHaveForgottenPeers: () => readMark(storage).type === "restored",
     open: async (peers, addressesChanged) => {
       const { p2pTransport } = await loadPart(import("../../io/network/transport.ts"))
@@ -119,6 +119,8 @@ function network(
       return near.announce(addresses)
     },
   })
+  memberPort?.attach(transport)
+  return transport
 }
 
 /** Below the ports that systems give to outgoing connections. */
@@ -202,8 +204,6 @@ export function buildMember(
   })
   const { notedPort, ...checked } = checkedStore(storage, directory.stateDb, self)
   if (checked.isRestored) options.log?.info("the profile was put back from a backup, or copied")
-  const transport = network(profile, storage, genesis, options, notedPort)
-  options.memberPort?.attach(transport)
   const coordinator = clusterCoordinator({
     self,
     founders,
@@ -218,7 +218,7 @@ export function buildMember(
     clock: systemClock,
     network: () => currentNetwork(founders.clusterId),
     random: Math.random,
-    transport,
+    transport: network(profile, storage, genesis, options, notedPort),
     courier,
     ...aboutProvider(profile, storage),
     crypto: nodeCrypto,
