@@ -93,7 +93,7 @@ export class OpenAccounts implements Accounts {
 
   #start(account: string): OpenAccount {
     if (!accountName.safeParse(account).success) {
-      const message = "an account's name has 1 to 128 characters"
+      const message = "an account name must have 1 to 128 characters"
       throw new QuorateError("INVALID_OPTIONS", "usage", message)
     }
     const session = this.#session(account)

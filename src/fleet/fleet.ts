@@ -136,7 +136,7 @@ export class Fleet {
     this.#slots
       .takeOverLeft()
       .catch((error: unknown) =>
-        this.log?.info("what was left in the spool cannot be handed in", { error }),
+        this.log?.info("cannot commit the responses left in the spool", { error }),
       )
   }
 
@@ -171,7 +171,7 @@ export class Fleet {
    * @param account null if the login is open only to hand in an answer, and no caller has named it.
    */
   #open(name: string, account: string | null = null): FleetLogin {
-    invariant(!this.#logins.has(name), "an account is open once")
+    invariant(!this.#logins.has(name), "the account is already open")
     const log = this.logFor(account ?? `#${name.slice(0, NAME_SHOWN)}`)
     const login = new FleetLogin({ ...this.#parts, name, log })
     this.#logins.set(name, login)

@@ -231,7 +231,7 @@ class Spool {
   }
 
   #passOver(directory: string, error: unknown): void {
-    this.#options.log?.info("a directory of the spool is passed over", { directory, error })
+    this.#options.log?.info("skipped a directory of the spool", { directory, error })
   }
 
   /** Returns null if another process uses the directory. */

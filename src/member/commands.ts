@@ -114,7 +114,11 @@ function handOut(options: CommandOptions, target: ExportTarget): void {
   const { refreshToken, terms } = stateMachine.refreshSecret(pair)
   const { idempotencySecret: _, parameters = [], ...keys } = terms ?? {}
   if (parameters.length > 0 || Object.keys(keys).length > 0)
-    throw new QuorateError("DECLINED", "refused", "the login has terms that only quorate keeps")
+    throw new QuorateError(
+      "DECLINED",
+      "refused",
+      "the login has parameters that only quorate stores",
+    )
   const { accessToken, expiresAtMs, tokenType } = stateMachine.token ?? {}
   const tokens = {
     access_token: accessToken,
@@ -134,7 +138,7 @@ async function takeOver(options: CommandOptions, preview: boolean): Promise<Take
   const risk = login.commands.previewTakeOver(knowsAll, previous !== null)
   if (preview || risk.type === "hopeless") return risk
   if (rejoin.waitsToRejoin) {
-    const message = "this device still asks the others whether its files are up to date"
+    const message = "this device is still checking with the others whether its files are up to date"
     throw new QuorateError("NO_QUORUM", "retryable", message, { hint: "try again in a minute" })
   }
   if (previous !== null && stateMachine.state.dead !== null) {

@@ -109,18 +109,20 @@ export function logPlannerInput(log: MaybeLog, input: PlannerInput): void {
         force: input.force || null,
       })
     case "unsent":
-      return log.debug("the refresh request did not leave", {
+      return log.debug("the refresh request was not sent", {
         turn: input.turn.number,
         cause: input.cause,
       })
     case "busy":
-      return log.debug("an earlier request is still under way", { turn: input.turn })
+      return log.debug("an earlier request is still in flight", { turn: input.turn })
     case "refused":
       return log.debug("the journal has a rejected token", { cause: input.cause })
     case "found-pairs":
-      return log.debug("pairs that the log may lack", { pairs: input.results.length })
+      return log.debug("token pairs that may be missing from the log", {
+        pairs: input.results.length,
+      })
     case "consent":
-      return log.debug("a person allowed a takeover")
+      return log.debug("the user allowed a takeover")
     case "proposal-ended":
       if (input.result === "committed") return
       return log.debug("a proposal was not committed", { result: input.result })
@@ -150,13 +152,13 @@ export function logPlannerEffect(log: MaybeLog, effect: PlannerEffect): void {
     case "vouch":
       return log.debug("proposes vouch", aboutEntry(effect.entry))
     case "make-keys":
-      return log.debug("proposes new token keys")
+      return log.debug("proposing new token keys")
     case "say-hybrid-key":
-      return log.debug("tells the others its hybrid key")
+      return log.debug("publishing this member's hybrid key")
     case "spend": {
       const { consent, turn } = effect
       const { epoch, generation, number } = turn
-      return log.debug("sends the refresh request", {
+      return log.debug("sending the refresh request", {
         turn: number,
         epoch,
         generation,
@@ -166,7 +168,7 @@ export function logPlannerEffect(log: MaybeLog, effect: PlannerEffect): void {
     case "spend-offline": {
       const { epoch, generation } = effect.pair
       const consent = effect.consent || null
-      return log.debug("sends the refresh request without the refresh lock", {
+      return log.debug("sending the refresh request without the refresh lock", {
         epoch,
         generation,
         consent,
@@ -174,7 +176,7 @@ export function logPlannerEffect(log: MaybeLog, effect: PlannerEffect): void {
     }
     case "judge": {
       const { cause, turn } = effect
-      return log.debug("looks up what became of a request", { turn: turn.number, cause })
+      return log.debug("looking up the outcome of a request", { turn: turn.number, cause })
     }
     case "send":
       return log.debug(`tells ${effect.message.type}`, { to: shortId(effect.to) })
@@ -199,5 +201,6 @@ export function logRetry(
   if (!log || !isFailure) return
   const at = member.now()
   const untilMs = member.planner.heldUntil(at)
-  if (untilMs !== null) log.info("the next attempt waits", { ms: Math.round(untilMs - at.now) })
+  if (untilMs !== null)
+    log.info("backing off before the next attempt", { ms: Math.round(untilMs - at.now) })
 }

@@ -92,7 +92,7 @@ export class LoginCommands {
         "PROVIDER_MISMATCH",
         "usage",
         "the cluster belongs to another authorization server or client",
-        { hint: "use the settings of the other members, or a profile of its own" },
+        { hint: "use the same settings as the other members, or a separate profile" },
       )
     }
   }
@@ -141,9 +141,14 @@ export class LoginCommands {
     if (sameToken !== null) return sameToken
     const token = this.#stateMachine.token
     if (verdict.type === "ignored" || token === null || token.epoch !== epoch) {
-      throw new QuorateError("TIMEOUT", "retryable", "another login came first; it is in use now", {
-        hint: "check `status()`, then log in again if it is the wrong account",
-      })
+      throw new QuorateError(
+        "TIMEOUT",
+        "retryable",
+        "another login was committed first, and is in use now",
+        {
+          hint: "check `status()`, then log in again if it is the wrong account",
+        },
+      )
     }
     return token
   }
@@ -166,7 +171,7 @@ export class LoginCommands {
     if (!isKnownLogin(state, this.#box(), lineage, login)) return null
     if (state.dead === null) return token
     if (lineage === state.pair?.lineage) return null
-    const message = "these tokens were replaced by newer ones, and the login has ended since"
+    const message = "these tokens were replaced by newer ones, and that login is no longer valid"
     throw new QuorateError("LOGIN_REQUIRED", "login", message, { hint: "call `login()`" })
   }
 
@@ -246,7 +251,7 @@ export class LoginCommands {
 }
 
 function tokenTooLong(which: string): QuorateError {
-  const message = `the ${which} is longer than the devices of a login can share`
+  const message = `the ${which} is too long to be shared between devices`
   return new QuorateError("LOGIN_FAILED", "refused", message, {
     hint: "ask the provider to put fewer groups or claims into it",
   })

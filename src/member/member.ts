@@ -122,7 +122,7 @@ export class Member {
   #membershipListener(): MembershipListener {
     return {
       logLost: () => {
-        this.#options.log?.info("stops voting until another member has admitted it again")
+        this.#options.log?.info("not voting until another member readmits this one")
         this.#stopUnits()
         this.login.runner.updateStage()
       },
@@ -256,7 +256,7 @@ export class Member {
   #sleepEnded(): void {
     const { log, self, transport } = this.#options
     const { runner, voting } = this.replicatedLog.parts
-    log?.info("woke from a sleep, or moved")
+    log?.info("resumed from sleep, or the network changed")
     this.login.runner.effectRunner.resume()
     this.login.peerCheck.woke()
     voting.memberStays(self)

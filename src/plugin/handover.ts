@@ -51,6 +51,6 @@ export async function loginOrKeepAccessToken(
  */
 function handoverOf(session: Session): SessionHandover {
   if ("exportLogin" in session) return session as Session & SessionHandover
-  const message = "quorate was updated while this program ran: restart this program"
+  const message = "quorate was updated while this program was running: restart this program"
   throw new QuorateError("RESTART_NEEDED", "retryable", message)
 }

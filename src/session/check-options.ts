@@ -60,7 +60,7 @@ export function wantedProvider(options: SessionOptions): ProfileRecord["provider
 }
 
 export function wrongOptions(what: string): QuorateError {
-  return usageError("INVALID_OPTIONS", `the options are wrong: ${what}`)
+  return usageError("INVALID_OPTIONS", `the options are invalid: ${what}`)
 }
 
 const MODES: readonly unknown[] = ["cached-only", "refresh-if-needed", "force", undefined]
@@ -77,8 +77,9 @@ export function checkGetTokenOptions({
   rejected,
   timeoutMs,
 }: GetTokenOptions): void {
-  if (!isTime(minTtlMs)) throw wrongOptions("minTtlMs: must be a number of milliseconds from 0")
-  if (!isTime(timeoutMs)) throw wrongOptions("timeoutMs: must be a number of milliseconds from 0")
+  if (!isTime(minTtlMs)) throw wrongOptions("minTtlMs: must be a number of milliseconds, 0 or more")
+  if (!isTime(timeoutMs))
+    throw wrongOptions("timeoutMs: must be a number of milliseconds, 0 or more")
   if (!MODES.includes(mode))
     throw wrongOptions("mode: must be cached-only, refresh-if-needed or force")
   if (rejected?.startsWith("sha256:") === true && !/^sha256:[0-9a-f]{64}$/i.test(rejected)) {
@@ -111,7 +112,8 @@ export function checkLoginOptions(options: LoginOptions): void {
     if (given !== undefined && typeof given !== "function")
       throw wrongOptions(`${name}: must be a function`)
   }
-  if (!isTime(timeoutMs)) throw wrongOptions("timeoutMs: must be a number of milliseconds from 0")
+  if (!isTime(timeoutMs))
+    throw wrongOptions("timeoutMs: must be a number of milliseconds, 0 or more")
 }
 
 function isTime(ms: number | undefined): boolean {

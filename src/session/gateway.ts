@@ -34,7 +34,7 @@ function addressOf(options: object): GatewayAddress {
   const { gateway: url, secret, ...more } = cluster as Readonly<Record<string, unknown>>
   const unknown = [...Object.keys(others), ...Object.keys(more).map((key) => `cluster.${key}`)]
   if (unknown.length > 0)
-    throw wrongOptions(`${unknown.join(", ")}: not for a session through a gateway`)
+    throw wrongOptions(`${unknown.join(", ")}: not supported for a session through a gateway`)
   if (typeof url !== "string") throw wrongOptions("cluster.gateway: must be a URL")
   const problem = gatewayAddressProblem(url)
   if (problem !== null) throw wrongOptions(`cluster.gateway: ${problem}`)

@@ -69,7 +69,7 @@ export async function idTokenFrom(
 function noIdToken(): QuorateError {
   return loginError(
     "NO_ID_TOKEN",
-    "the login has no ID token that is valid",
+    "the login has no valid ID token",
     "log in again with `openid` in the scope, because this server sends no ID token with a refresh",
   )
 }

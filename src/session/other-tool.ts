@@ -55,7 +55,8 @@ function toolOf(options: object): FollowedTool {
   const { follow, log: _, ...others } = options as Readonly<Record<string, unknown>>
   const { path, read, ...more } = follow as Readonly<Record<string, unknown>>
   const unknown = [...Object.keys(others), ...Object.keys(more).map((key) => `follow.${key}`)]
-  if (unknown.length > 0) throw wrongOptions(`${unknown.join(", ")}: not for another tool's login`)
+  if (unknown.length > 0)
+    throw wrongOptions(`${unknown.join(", ")}: not supported for another tool's login`)
   if (typeof path !== "string" || !isAbsolute(path) || path.includes("\0")) {
     throw wrongOptions("follow.path: must be the absolute path of the tool's file")
   }

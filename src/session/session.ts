@@ -212,7 +212,7 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
       throw usageError(
         "USAGE",
         "only a member of the cluster can log in",
-        "log in on a device that has a profile of the login",
+        "log in on a device that is a member of the cluster",
       )
     }
     const { logIn } = await loadPart(import("./login/log-in.ts"))
@@ -389,5 +389,6 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
 }
 
 const NO_HYBRID_KEY =
-  "admitMember() was not told the newcomer's key against quantum computers, so this hardened login is not safe from them: " +
-  "give it `await joining.describe()` in place of `joining.newcomer`"
+  "admitMember() did not get the new member's post-quantum key, so this " +
+  "hardened login is not protected against quantum computers: pass `await " +
+  "joining.describe()` instead of `joining.newcomer`"

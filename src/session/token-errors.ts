@@ -23,24 +23,24 @@ export function noValidToken(): QuorateError {
 }
 
 export function targetUnknown(target: TokenTarget): QuorateError {
-  const message = `the login was not made for ${quote(nameOfTarget(target))}`
-  return usageError("TARGET_UNKNOWN", message, "call `login()` again, and name it in `targets`")
+  const message = `the login was not authorized for ${quote(nameOfTarget(target))}`
+  return usageError("TARGET_UNKNOWN", message, "call `login()` again, and list it in `targets`")
 }
 
 export function targetRefused(target: TokenTarget, cause: string): QuorateError {
   const what = quote(nameOfTarget(target))
   if (cause === "one_token") {
-    const message = `the server has one token for a login, and a second one for ${what} would invalidate the login`
+    const message = `the server allows only one token per login, and a second one for ${what} would invalidate the login`
     return refusedError(
       "TARGET_REFUSED",
       message,
-      "use the login's own token, which may do the same",
+      "use the login's own token, which has the same permissions",
     )
   }
   const isGiven = cause === "not_given"
   const message = isGiven
-    ? `the server gave no token for ${what}, or one that is too long to be shared`
-    : `the server gives no token for ${what} (${cause})`
+    ? `the server issued no token for ${what}, or one that is too long to be shared`
+    : `the server issues no token for ${what} (${cause})`
   return refusedError(
     "TARGET_REFUSED",
     message,
@@ -61,7 +61,7 @@ export function tokensAlreadyExpired(): QuorateError {
   return retryableError(
     "NO_VALID_TOKEN",
     message,
-    "ask the provider for tokens that live longer, and check this machine's load",
+    "ask the provider for a longer token lifetime, and check this machine's load",
   )
 }
 
@@ -101,7 +101,7 @@ export function timedOut(status: ClusterStatus): QuorateError {
   // The status may be older than the call, and still say `ready`.
   const now = stage === "ready" ? "refreshing" : stage
   const because = cause === null ? now : `${now}, ${cause}`
-  const message = `no valid token came in time (${because})`
+  const message = `no valid token was available in time (${because})`
   const { action, detail } = describeStage({ ...status, stage: "connecting", standby: undefined })
   const leftMs = (status.nextAttemptAt ?? 0) - Date.now()
   const next = leftMs < 1_000 ? null : `The next attempt begins in ${Math.ceil(leftMs / 1_000)} s.`

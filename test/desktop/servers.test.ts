@@ -26,7 +26,7 @@ test.for(["Django OAuth Toolkit", "Doorkeeper"] as const)(
 
     const { code, stderr } = await one.run("login", "--browser", "--target", "scope=read")
 
-    expect([code, stderr]).toEqual([2, expect.stringContaining(`${name} has one token`)])
+    expect([code, stderr]).toEqual([2, expect.stringContaining(`${name} allows only one token`)])
     expect(await one.run("token", "--scope", "read")).toMatchObject({ code: 2 })
     const { value } = await one.json("token", "--force")
     expect(await server.allowed(value)).toBe("read write")

@@ -37,5 +37,5 @@ test("an unused account is closed after ten minutes, but not while an answer to 
 
   // An account that is open can't be opened a second time.
   await vi.waitFor(() => expect(() => fleet.login("idle")).not.toThrow())
-  expect(() => fleet.login("doubtful")).toThrow("open once")
+  expect(() => fleet.login("doubtful")).toThrow("already open")
 })

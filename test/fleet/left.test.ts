@@ -94,7 +94,7 @@ test("the answer that a killed process left behind is saved once the store can b
   world.store.reach(false)
   const { accounts, events } = started(world)
   onTestFinished(() => accounts.close())
-  await vi.waitFor(() => expect(events).toContain("the store is out of reach"))
+  await vi.waitFor(() => expect(events).toContain("the store is unreachable"))
 
   world.store.reach(true)
 
@@ -118,7 +118,7 @@ test.runIf(isPosix)(
     onTestFinished(() => accounts.close())
 
     await vi.waitFor(async () => expect((await accounts.getToken("acme")).generation).toBe(2))
-    await vi.waitFor(() => expect(events).toContain("a directory of the spool is passed over"))
+    await vi.waitFor(() => expect(events).toContain("skipped a directory of the spool"))
     const open = [place, ...readdirSync(place).map((name) => join(place, name))]
     expect(open.filter((path) => (statSync(path).mode & 0o077) !== 0)).toEqual([])
   },
@@ -175,7 +175,7 @@ test("a process that starts before its store never returns a token that has expi
   onTestFinished(() => morning.accounts.close())
 
   const asked = morning.accounts.getToken("acme", { timeoutMs: 60_000 })
-  await vi.waitFor(() => expect(morning.events).toContain("the store is out of reach"))
+  await vi.waitFor(() => expect(morning.events).toContain("the store is unreachable"))
   store.reach(true)
 
   const token = await asked

@@ -105,6 +105,6 @@ test("a program that misses a part of its package reports that it must be restar
   started.go()
 
   expect(await started.line()).toBe(
-    "RESTART_NEEDED retryable quorate was updated while this program ran: restart this program",
+    "RESTART_NEEDED retryable quorate was updated while this program was running: restart this program",
   )
 })

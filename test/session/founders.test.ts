@@ -49,7 +49,7 @@ test(
     await again.close()
     await expect(open({ profile: copy, cluster: { members } })).rejects.toMatchObject({
       code: "INVALID_OPTIONS",
-      message: expect.stringContaining("another cluster"),
+      message: expect.stringContaining("a different cluster"),
     })
   },
 )

@@ -61,7 +61,7 @@ test(
         expect.stringMatching(/^refresh granted: epoch=1 generation=1 ms=\d+ waitedMs=\d+$/),
         expect.stringMatching(/^device connected: member=z6Mk/),
         expect.stringMatching(/^refresh unspent: cause=ECONNREFUSED epoch=1 generation=2 /),
-        expect.stringMatching(/^the next attempt waits: ms=\d+$/),
+        expect.stringMatching(/^backing off before the next attempt: ms=\d+$/),
         expect.stringMatching(/^log entry remove: member=z6Mk/),
       ]),
     )

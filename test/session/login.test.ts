@@ -317,7 +317,7 @@ test("a logout with revoke ends the login at the server", async () => {
 })
 
 test.each([
-  [{ redirectUri: "http://example.com/callback" }, /redirectUri: http: is for 127.0.0.1/],
+  [{ redirectUri: "http://example.com/callback" }, /redirectUri: http: is only for 127.0.0.1/],
   [{ redirectUri: "callback" }, /redirectUri: must be a URL/],
   [{ parameters: { state: "mine" } }, /parameters: state is set by the login/],
 ])("a login with the option %j is refused before a page opens", async (options, message) => {

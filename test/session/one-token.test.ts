@@ -42,7 +42,7 @@ test("if the server has only one token for each login, a login for a second scop
 
   await expect(inBrowser(session, { targets: [READ] })).rejects.toMatchObject({
     code: "INVALID_OPTIONS",
-    message: expect.stringContaining("Doorkeeper has one token for a login"),
+    message: expect.stringContaining("Doorkeeper allows only one token per login"),
   })
 
   expect(as.asked).toEqual([])

@@ -148,7 +148,7 @@ function originsFrom(given: readonly (string | URL)[]): ReadonlySet<string | und
 function checkedOrigin(given: string | URL): string {
   const url = URL.parse(String(given))
   if (url?.protocol === "https:" || url?.protocol === "http:") return url.origin
-  const message = `origins: ${quote(String(given))} is none; write it as https://api.example.com`
+  const message = `origins: ${quote(String(given))} is not an origin; use the form https://api.example.com`
   throw usageError("INVALID_OPTIONS", message)
 }
 
@@ -156,8 +156,9 @@ function checkedOrigin(given: string | URL): string {
 function warnOfEveryHost(): void {
   const { process } = globalThis as { readonly process?: Partial<NodeJS.Process> }
   process?.emitWarning?.(
-    "an axios instance without baseURL sends the access token to every host that it asks, which is deprecated; " +
-      'name those it is for: attachSession(instance, session, { origins: ["https://api.example.com"] })',
+    "an axios instance without baseURL sends the access token to every host that " +
+      "it calls, which is deprecated; list the allowed origins: " +
+      'attachSession(instance, session, { origins: ["https://api.example.com"] })',
     { type: "QuorateWarning", code: "QUORATE_AXIOS_ORIGINS" },
   )
 }

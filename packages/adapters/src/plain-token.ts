@@ -13,6 +13,7 @@ import { usageError } from "../../../src/core/base/errors.ts"
  */
 export function plainToken<T extends TokenToSend>(token: T): T {
   if (!isBound(token)) return token
-  const message = "this login's tokens are bound to a key (DPoP), and this library cannot prove it"
+  const message =
+    "this login's tokens are bound to a key (DPoP), and this library cannot create DPoP proofs"
   throw usageError("USAGE", message, "use `session.fetch`, or log in without `dpop`")
 }

@@ -126,7 +126,7 @@ test("the axios adapter warns once if it has no baseURL, and obeys a list of ori
   expect(warnings).toEqual([expect.stringMatching(/without baseURL .* origins: \[/)])
   expect(later).toBe(0)
   expect(() => attachSession(open, session, { origins: ["localhost:3000"] })).toThrow(
-    'origins: "localhost:3000" is none; write it as https://api.example.com',
+    'origins: "localhost:3000" is not an origin; use the form https://api.example.com',
   )
 })
 

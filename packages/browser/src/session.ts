@@ -67,7 +67,7 @@ const TIMEOUT_MS = 30_000
 export function openSession(address: GatewayAddress): TabSession {
   const { hostname = "", protocol } = URL.parse(address.gateway) ?? {}
   if (protocol !== "https:" && !(protocol === "http:" && isLoopback(hostname))) {
-    const message = "gateway must be an https: URL, or one of this machine"
+    const message = "gateway must be an https: URL, or a loopback URL"
     throw usageError("INVALID_OPTIONS", message)
   }
   return new TabSession(address)

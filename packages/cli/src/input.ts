@@ -93,7 +93,7 @@ export function readFile(option: string, named: string, isSecret = false): strin
     const descriptor = openSync(path, "r")
     try {
       if (isSecret && isOpenByMistake(path, fstatSync(descriptor).mode))
-        throw usage(`${option}: ${path} is open to other users`, closingAdvice(path, "600"))
+        throw usage(`${option}: ${path} is accessible to other users`, closingAdvice(path, "600"))
       const bytes = readWithin(descriptor, BYTES_MAX)
       if (bytes === null) throw inputTooLong(option)
       return decodeText(bytes)
@@ -103,7 +103,7 @@ export function readFile(option: string, named: string, isSecret = false): strin
   } catch (error) {
     if (error instanceof QuorateError) throw error
     const code = codeOf(error) ?? "unknown"
-    throw usage(`${option}: ${path} cannot be read (${code})`, "name a file, or - for stdin")
+    throw usage(`${option}: ${path} cannot be read (${code})`, "specify a file, or - for stdin")
   }
 }
 

@@ -53,7 +53,7 @@ export interface Remote {
 }
 
 const NO_LIMIT = "a request waits as long as the client does"
-const NO_PING = "if the server ends the session, a new one starts by itself"
+const NO_PING = "if the server ends the session, a new one starts automatically"
 
 /** Options of mcp-remote that are accepted without effect, and what quorate does instead. */
 export const NEEDLESS: Readonly<Record<string, string>> = {
@@ -70,8 +70,7 @@ export const NEEDLESS: Readonly<Record<string, string>> = {
 
 /** Options of mcp-remote that are refused, and what to do instead. */
 export const REFUSED: Readonly<Record<string, string>> = {
-  "--client-credentials":
-    "quorate keeps the logins of users; a service can get its token by itself",
+  "--client-credentials": "quorate manages user logins; a service can request its own token",
   "--token-endpoint <url>": "it belongs to --client-credentials, which is not supported",
   "--use-id-token": "an MCP server needs the access token. To send another token, use --header",
   "--protocol <mode>": "messages pass unchanged, so use a client that speaks the server's protocol",

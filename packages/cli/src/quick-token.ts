@@ -46,7 +46,10 @@ export async function quickToken(
   if (credential === null) return null
   if (!idToken && !tokenFits(token.accessToken, token.leftMs, { force, minTtlMs })) return null
   const { epoch, generation } = token
-  openLog(undefined)?.info("token at hand, no host was asked", { epoch, generation })
+  openLog(undefined)?.info("used the cached token without contacting the primary process", {
+    epoch,
+    generation,
+  })
   const output = new Output(json, streams)
   if (ask === null) printToken(output, token, header)
   else {

@@ -38,19 +38,19 @@ export function storeOf(choice: StoreChoice, command: string): FleetSessionOptio
   const { account, profile, storeFile } = choice
   const isNamed = account !== undefined || storeFile !== undefined
   if (profile !== undefined && isNamed)
-    throw usage("--profile already names the login: leave out --account and --store-file")
+    throw usage("--profile already selects the login: omit --account and --store-file")
   const address = process.env[STORE_VARIABLE] ?? ""
   if (profile !== undefined || (address === "" && storeFile === undefined)) {
     if (account === undefined || !process.env[KEY_VARIABLE]) return null
-    const message = `${KEY_VARIABLE} is for a login in a store, but no store is named`
-    throw usage(message, `set ${STORE_VARIABLE} or give --store-file`)
+    const message = `${KEY_VARIABLE} is for a login in a store, but no store is configured`
+    throw usage(message, `set ${STORE_VARIABLE} or pass --store-file`)
   }
   const url = (storeFile === undefined ? address : readFile("--store-file", storeFile, true)).trim()
   const store = storeKindOf(url)
   if (store === undefined) {
     throw usage(
       `${storeFile === undefined ? STORE_VARIABLE : "--store-file"} is not the URL of a store`,
-      "it begins with redis://, redis+sentinel:// or postgres://, or with https:// for etcd",
+      "it must begin with redis://, redis+sentinel:// or postgres://, or with https:// for etcd",
     )
   }
   if (!IN_STORE.has(command)) {

@@ -71,7 +71,9 @@ function formatter(format: string): TokenFile["text"] {
   const wrong = names.find((name) => !Object.hasOwn(VALUES, name))
   if (wrong !== undefined || !names.includes("access_token")) {
     const what = wrong === undefined ? "has no {access_token}" : `has an unknown {${wrong}}`
-    const hint = `say plain, header, or a text that contains {access_token}. It may also contain {token_type} and {expires_at}`
+    const hint =
+      "use plain, header, or a template that contains {access_token}. " +
+      "It may also contain {token_type} and {expires_at}"
     throw usage(`--token-format ${what}`, hint)
   }
   const isJson = /^\s*[[{]\s*["{[]/.test(format)
@@ -221,6 +223,6 @@ function write(file: Pick<TokenFile, "isInPlace" | "path">, text: string): void 
     const code = codeOf(error) ?? "unknown"
     if (!isInPlace && before !== undefined && IRREPLACEABLE.has(code))
       return write({ path, isInPlace: true }, text)
-    throw usage(`${path} cannot be written (${code})`, "name a file in a directory of your own")
+    throw usage(`${path} cannot be written (${code})`, "choose a file in a directory that you own")
   }
 }

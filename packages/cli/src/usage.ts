@@ -104,12 +104,12 @@ function unknownOption(message: string): string {
 
 function invalidArgument(message: string): string {
   const match = /^option '(--[a-z-]+)[^']*' argument '.*' is invalid\. (.*)$/s.exec(message)
-  if (match !== null) return `${match[1]} is wrong: ${lower(match[2])}`
+  if (match !== null) return `${match[1]} is invalid: ${lower(match[2])}`
   const argument = /^command-argument value '.*' is invalid for argument '([a-z]+)'\. (.*)$/s.exec(
     message,
   )
-  if (argument === null) return "an option has a wrong value"
-  return `${argument[1]?.toUpperCase()} is wrong: ${lower(argument[2])}`
+  if (argument === null) return "an option has an invalid value"
+  return `${argument[1]?.toUpperCase()} is invalid: ${lower(argument[2])}`
 }
 
 function lower(sentence = ""): string {

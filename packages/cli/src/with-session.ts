@@ -44,7 +44,7 @@ export function requireProfile(path: string): void {
   throw loginError(
     "NOT_INITIALIZED",
     `no login is named ${basename(path)}`,
-    "`quorate logins` lists yours; `quorate up` makes this one",
+    "`quorate logins` lists your logins; `quorate up` creates this one",
   )
 }
 
@@ -115,8 +115,9 @@ function warnOfCopies(output: Context["output"], path: string): void {
   const folder = sharedFolder(path)
   if (folder?.type !== "synced") return
   output.note(
-    `the profile ${path} is in ${folder.name}, which copies it to other machines. If one of them uses it, the server may revoke the login. ` +
-      "Move the folder to another place, or name another --profile and log in there",
+    `the profile ${path} is in ${folder.name}, which copies it to other machines. ` +
+      "If one of them uses it, the server may revoke the login. Move the folder " +
+      "elsewhere, or choose another --profile and log in there",
   )
 }
 

@@ -143,7 +143,7 @@ test("`doctor` says who can read a profile on Windows, and whether the keychain 
     detail: `every user of this machine can read ${path}`,
     hint: expect.stringContaining(`icacls "${path}" /inheritance:r`),
   })
-  const asks = { darwin: /^macOS asks you/, win32: /without a question$/, linux: /is locked$/ }
+  const asks = { darwin: /^macOS prompts you/, win32: /without a prompt$/, linux: /is locked$/ }
   for (const system of ["darwin", "win32", "linux"] as const) {
     pretend(system)
     expect(keychainAsks()).toMatch(asks[system])

@@ -52,6 +52,6 @@ test.runIf(isPosix)(
   "a secret's file may be readable by everybody if nobody can change it, as mounted secrets are",
   () => {
     expect(read("s3cret\n", 0o444)).toBe("s3cret")
-    expect(() => read("s3cret\n", 0o644)).toThrow("open to other users")
+    expect(() => read("s3cret\n", 0o644)).toThrow("accessible to other users")
   },
 )

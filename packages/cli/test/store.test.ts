@@ -61,11 +61,11 @@ test("without a store, `--account` names a login on this machine", () => {
 })
 
 test.each([
-  [{ QUORATE_KEY: KEY }, { account: "a" }, "token", /no store is named/],
+  [{ QUORATE_KEY: KEY }, { account: "a" }, "token", /no store is configured/],
   [{ QUORATE_STORE: "redis://db" }, {}, "token", /needs its key/],
   [{ QUORATE_STORE: "user:secret@db", QUORATE_KEY: KEY }, {}, "token", /not the URL of a store/],
   [{ QUORATE_STORE: "redis://db", QUORATE_KEY: KEY }, {}, "invite", /logins that devices share/],
-  [{ QUORATE_KEY: KEY }, { account: "a", profile: "p" }, "token", /leave out/],
+  [{ QUORATE_KEY: KEY }, { account: "a", profile: "p" }, "token", /omit --account/],
 ])(
   "the command refuses a store that it cannot use: variables %j, options %j, command %s",
   (variables, choice, command, said) => {

@@ -65,7 +65,7 @@ export function problemOfHost(
   { hosts }: KnownHosts,
 ): Problem | null {
   if (hosts === null || isKnownHost(host, hosts)) return null
-  return problem("FOREIGN_HOST", "the gateway does not have this name", "see --allow-host")
+  return problem("FOREIGN_HOST", "the gateway does not accept this host name", "see --allow-host")
 }
 
 /**
@@ -172,13 +172,13 @@ export const NO_CLIENT: Problem = problem("UNAUTHORIZED", "no client has this se
 
 const ONLY_LOOKS: Problem = problem(
   "UNAUTHORIZED",
-  "this secret is read-only: it opens /metrics, /v1/status and the dashboard",
-  "`quorate gateway secret` without --look prints one that opens everything",
+  "this secret is read-only: it gives access to /metrics, /v1/status and the dashboard",
+  "`quorate gateway secret` without --look prints one with full access",
 )
 const FOREIGN_ACCOUNT = problem(
   "FOREIGN_ACCOUNT",
-  "the client's secret does not open this account",
-  "`quorate gateway secret --opens` names the accounts",
+  "the client's secret gives no access to this account",
+  "`quorate gateway secret --opens` selects the accounts",
 )
 
 /**

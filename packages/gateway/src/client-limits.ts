@@ -26,7 +26,7 @@ export function requestCounter(): CountRequest {
   return (client, request) => {
     const open = counts.get(client) ?? 0
     if (open >= OPEN_MAX)
-      return problem("TOO_MANY_REQUESTS", `this client has ${OPEN_MAX} requests open already`)
+      return problem("TOO_MANY_REQUESTS", `this client already has ${OPEN_MAX} open requests`)
     counts.set(client, open + 1)
     request.once("close", () => {
       const left = (counts.get(client) ?? 1) - 1

@@ -159,7 +159,7 @@ function readSecret(directory: string, name: string): Uint8Array | null {
 
 /** Returns why no client can have this name, or null if one can. */
 export function problemOfName(name: string): string | null {
-  if (!NAME.test(name)) return "a client's name has 1 to 64 letters, digits, _ . -"
+  if (!NAME.test(name)) return "a client name must have 1 to 64 letters, digits, _ . -"
   const isTaken = isWindows() && /^(?:con|prn|aux|nul|com\d|lpt\d)(?:\.|$)|\.$/i.test(name)
   return isTaken ? `Windows allows no file with the name ${name}` : null
 }
@@ -181,8 +181,8 @@ function refuseOtherCase(directory: string, name: string, path: string): void {
   if (known === undefined || names.includes(name)) return
   throw usageError(
     "USAGE",
-    `there is a client ${known} already`,
-    "name it as it is, or choose a name that differs in more than capitals",
+    `a client named ${known} already exists`,
+    "use that exact name, or choose a name that differs in more than case",
   )
 }
 

@@ -55,11 +55,11 @@ export function parseListenAddress(text: string): ListenAddress | null {
  */
 export function refuseClearText(address: ListenAddress, tls: Tls | null): void {
   if (tls !== null || address.type === "unix" || isLoopback(address.host)) return
-  const message = `${address.host} is not loopback: a certificate is needed there`
+  const message = `${address.host} is not a loopback address, so it requires a certificate`
   throw usageError(
     "USAGE",
     message,
-    "name one with --tls-cert and --tls-key, or listen at 127.0.0.1",
+    "specify one with --tls-cert and --tls-key, or listen at 127.0.0.1",
   )
 }
 
@@ -166,14 +166,14 @@ function cannotListen(address: string, error: unknown): QuorateError {
   const why = WHY[code] ?? code
   return new QuorateError("CANNOT_LISTEN", "usage", `cannot listen at ${address}: ${why}`, {
     cause: error,
-    hint: "name another place with --listen",
+    hint: "choose another address with --listen",
   })
 }
 
 const WHY: Readonly<Record<string, string>> = {
-  EADDRINUSE: "another program does",
+  EADDRINUSE: "the address is in use",
   EADDRNOTAVAIL: "this machine has no such address",
-  ENOTFOUND: "there is no such name",
-  EACCES: "this user may not",
+  ENOTFOUND: "the host name cannot be resolved",
+  EACCES: "permission denied",
   ENOENT: "there is no such directory, or this user may not write there",
 }

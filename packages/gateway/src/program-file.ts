@@ -126,8 +126,8 @@ function neighbours(text: string, at: string): JsonObject {
 /** Says why the text at a place can't be a refresh token. Null if it may be one. */
 export function problemOfToken(text: string, { at, refreshToken }: FileLogin): string | null {
   if (/^[a-z][a-z0-9+.-]*:\/\//i.test(refreshToken)) return "an address"
-  if (/\s/.test(refreshToken)) return "a text with blanks"
-  if (/^["'`]|["'`]$/.test(refreshToken)) return "a text with a quotation mark"
+  if (/\s/.test(refreshToken)) return "text with spaces"
+  if (/^["'`]|["'`]$/.test(refreshToken)) return "text with a quotation mark"
   if (refreshToken.length < 4) return "too short"
   const name = at.slice(at.lastIndexOf("/") + 1)
   const others = Object.keys(neighbours(text, at)).filter((other) => other !== name)

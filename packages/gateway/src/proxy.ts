@@ -338,7 +338,7 @@ function answerFromApi(
   join?: (joined: JoinedSocket) => void,
 ): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
-    const silent = problem("UPSTREAM_TIMEOUT", `the upstream was silent for ${silenceMs} ms`)
+    const silent = problem("UPSTREAM_TIMEOUT", `the upstream sent no data for ${silenceMs} ms`)
     sent.setTimeout(silenceMs, () => sent.destroy(new RequestProblem(silent)))
     sent.once("response", resolve)
     if (join !== undefined)

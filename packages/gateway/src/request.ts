@@ -88,7 +88,7 @@ export async function refreshOrder(incoming: IncomingMessage): Promise<RefreshOr
     typeof force !== "boolean" ||
     Object.keys(rest).length > 0
   ) {
-    throw invalid("the body may have epoch and generation, whole numbers, and force, true or false")
+    throw invalid("the body may contain epoch and generation (integers) and force (a boolean)")
   }
   return { epoch, force, generation }
 }
@@ -113,7 +113,7 @@ export async function proofOrder(incoming: IncomingMessage): Promise<ProofOrder>
   const isMethod = typeof method === "string" && /^[A-Za-z]{1,32}$/.test(method)
   const isNonce = nonce === null || typeof nonce === "string"
   if (target === null || !isMethod || !isNonce || Object.keys(rest).length > 0) {
-    throw invalid("the body must have url, and may have method and nonce, all texts")
+    throw invalid("the body must contain url, and may contain method and nonce, all as strings")
   }
   return { url: target.href, method: method.toUpperCase(), nonce }
 }
@@ -125,7 +125,7 @@ function isCount(value: unknown): value is number | null {
 function parseObject(text: string): JsonObject {
   const value = parseJson(text)
   if (isJsonObject(value)) return value
-  throw invalid(value === undefined ? "the body is no JSON" : "the body must be a JSON object")
+  throw invalid(value === undefined ? "the body is not JSON" : "the body must be a JSON object")
 }
 
 /**
@@ -152,7 +152,7 @@ export async function bodyOf(
   } catch (error) {
     throw late.aborted ? invalid(`the body took longer than ${BODY_MS} ms`) : error
   }
-  if (!incoming.complete) throw invalid("the body was cut short")
+  if (!incoming.complete) throw invalid("the body is incomplete")
   return Buffer.concat(chunks).toString("utf8")
 }
 

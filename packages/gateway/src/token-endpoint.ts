@@ -79,7 +79,8 @@ export const LOGIN_HAS_MOVED: OAuthAnswer = unavailable(
 export const LOGS_IN_ELSEWHERE: OAuthAnswer = refusal(
   400,
   "unsupported_grant_type",
-  "this program uses quorate's login. Run `quorate login` to renew it, or `quorate release FILE` to let the program log in by itself again",
+  "this program uses quorate's login. Run `quorate login` to log in again, or " +
+    "`quorate release FILE` to let the program log in by itself again",
 )
 
 /**
@@ -125,7 +126,7 @@ export class TokenEndpoint {
       if (clientFiles !== null)
         await orAborted(finishCutOffMoves(clientFiles, session, placeholder), late)
       if (form["grant_type"] !== "refresh_token")
-        return refusal(400, "unsupported_grant_type", "only refresh_token is served here")
+        return refusal(400, "unsupported_grant_type", "only the refresh_token grant is supported")
       return await this.#tokenFor(form, placeholder, service, permit, signal)
     } catch (error) {
       if (!isQuorateError(error)) return unavailable("the gateway failed")
@@ -151,7 +152,7 @@ export class TokenEndpoint {
     const facts = loginFactsOf(service.session)
     const target = targetForRequest(form, facts, service.tokens.current?.scope ?? null)
     if (target === "unknown")
-      return refusal(400, "invalid_target", "the login does not name this API: see --target")
+      return refusal(400, "invalid_target", "the login does not cover this API: see --target")
     const { session, tokens } = await service.tokens.sourceFor(service.session, target)
     const key = `${permit.account} ${permit.client} ${target === null ? "" : keyOfTarget(target)}`
     const rejected = this.#tokenRefusedByApi(key, form)

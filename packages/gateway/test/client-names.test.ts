@@ -40,6 +40,6 @@ test.runIf(ignoresCase)(
     const clients = join(testDirectory(), "gateway")
     secretOf(clients, "editor")
 
-    expect(() => secretOf(clients, "Editor")).toThrow("there is a client editor already")
+    expect(() => secretOf(clients, "Editor")).toThrow("a client named editor already exists")
   },
 )

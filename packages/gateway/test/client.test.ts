@@ -108,7 +108,9 @@ test("a gateway's client refuses methods and options that only a member has", as
     await expect(openSession({ cluster: { gateway, secret } })).rejects.toThrow(/cluster\.gateway/)
   }
   const both = { profile: "p", cluster: { gateway: "http://127.0.0.1:1", secret } }
-  await expect(openSession(both)).rejects.toThrow("profile: not for a session through a gateway")
+  await expect(openSession(both)).rejects.toThrow(
+    "profile: not supported for a session through a gateway",
+  )
 })
 
 test("a client that refuses every token gets the current one after five refreshes", async () => {

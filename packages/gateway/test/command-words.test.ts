@@ -16,7 +16,7 @@ function refused(hint: string): QuorateError {
 
 test.each([
   ["call `takeOver()` or log in again", "run `quorate takeover` or log in again"],
-  ["name another `profile`", "name another --profile"],
+  ["choose another `profile`", "choose another --profile"],
   ["check `status().members`", "check `quorate devices`"],
   ["it must answer `get` and `store`", "it must answer `get` and `store`"],
 ])("on a terminal and for a gateway's client, %j becomes %j", (hint, expected) => {

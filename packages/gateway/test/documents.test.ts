@@ -67,7 +67,7 @@ test("in a YAML file with logins for two hosts, only the named login changes", (
 
 test.each([
   ["an address", "[a]\nsource = imaps+oauthbearer://ada:old@host?x\n", "/a/source"],
-  ["a text with blanks", "[a]\ntoken = Bearer old-token\n", "/a/token"],
+  ["text with spaces", "[a]\ntoken = Bearer old-token\n", "/a/token"],
   ["another value", '{"token":"access","refresh_token":"old-token"}', "/token"],
 ])("%s is not mistaken for a refresh token", (problem, text, at) => {
   const login = loginInFileAt(text, at, null)

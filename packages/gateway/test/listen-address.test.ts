@@ -131,7 +131,7 @@ test.skipIf(isPosix)(
 
     expect(await session.getToken()).toMatchObject({ generation: 1 })
     await session.close()
-    await expect(at(pipe)).rejects.toThrow(/another program does$/)
+    await expect(at(pipe)).rejects.toThrow(/the address is in use$/)
     await expect(at(directory())).rejects.toThrow(/isn't a named pipe/)
   },
 )
@@ -145,7 +145,7 @@ test.runIf(isPosix)(
     const first = await gatewayOf(one.session, { clients: one.clients, place })
 
     await expect(gatewayOf(one.session, { clients: one.clients, place })).rejects.toThrow(
-      `cannot listen at ${path}: another program does`,
+      `cannot listen at ${path}: the address is in use`,
     )
     const session = await openSession({ cluster: { gateway: first.url, secret: one.secret } })
     expect(await session.getToken()).toMatchObject({ generation: 1 })

@@ -188,7 +188,7 @@ function isBroken(error: unknown): boolean {
 
 export function answerLostError(): RemoteError {
   return new RemoteError(
-    "the connection broke before the MCP server responded; it may have processed the request",
+    "the connection was lost before the MCP server responded; it may have processed the request",
   )
 }
 

@@ -98,7 +98,7 @@ class Client {
     if (line === null) return this.#write(errorAnswer(null, TOO_LONG, INVALID_REQUEST))
     if (line === "") return
     const messages = readMessages(line)
-    if (messages === null) return this.#write(errorAnswer(null, "this line is no JSON", NO_JSON))
+    if (messages === null) return this.#write(errorAnswer(null, "this line is not JSON", NO_JSON))
     for (const message of messages) {
       while (this.#charactersInProgress > MESSAGE_MAX) await once(this.#events, "answered")
       void this.#forward(message)
@@ -194,9 +194,10 @@ export function errorText(error: unknown): string {
 }
 
 const tooLongFor = (bytes: number): string =>
-  `the response is ${Math.ceil(bytes / 1e6)} MB, and clients take at most 10 MB from a program. A client that is connected by URL gets the whole response`
+  `the response is ${Math.ceil(bytes / 1e6)} MB, but clients accept at most 10 MB ` +
+  "over stdio. A client that is connected by URL gets the whole response"
 
-const TOO_LONG = `a message may have ${MESSAGE_MAX / 1_048_576} MB at most`
+const TOO_LONG = `a message must not exceed ${MESSAGE_MAX / 1_048_576} MB`
 
 /**
  * The lines of a stream without their line ends. A line that is too long is dropped, and null is

@@ -133,7 +133,7 @@ async function askForChallenge(
 function refuseWithoutPkce(issuer: string, methods: readonly string[] | undefined): void {
   // Entra ID and Cognito support PKCE, but their metadata names no methods at all.
   if (methods === undefined || methods.includes("S256")) return
-  const message = `${quote(issuer)} says that it does not protect logins with PKCE (S256)`
+  const message = `${quote(issuer)} does not support PKCE (S256), according to its metadata`
   throw refusedError(
     "LOGIN_FAILED",
     message,

@@ -121,17 +121,17 @@ export async function refuseOther(
     throw retryableError(
       "TIMEOUT",
       "the other machine has not sent its login yet",
-      "keep it running, and repeat this with the same ticket",
+      "keep it running, and try again with the same ticket",
     )
   if (issuer === null || withoutSlash(issuer) !== withoutSlash(found.issuer)) {
     const where = issuer === null ? "an unknown server" : quote(issuer)
     throw otherLogin(
-      `the ticket's login was made at ${where}, but ${quote(url)} wants logins at ${quote(found.issuer)}`,
+      `the ticket's login is from ${where}, but ${quote(url)} requires a login from ${quote(found.issuer)}`,
     )
   }
   // Without a resource there is nothing more to compare. The user asked for that with an option.
   if (resource !== null && !(await isFirstTokenFor(session, resource)))
-    throw otherLogin(`the ticket's login was not made for ${quote(resource)}`)
+    throw otherLogin(`the ticket's login is not for ${quote(resource)}`)
 }
 
 /**

@@ -41,7 +41,7 @@ const isPassedOn = ([name]: Header): boolean => !/^(?:accept|content-type)$/i.te
  */
 const SESSIONS_MAX = 1_000
 
-const BATCH = "several messages in one request are not possible while tools are hidden"
+const BATCH = "batch requests are not supported while tools are hidden"
 
 interface ClientSession {
   readonly remote: RemoteSession

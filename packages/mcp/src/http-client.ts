@@ -135,7 +135,7 @@ export class HttpClient {
       answer.destroy()
       url = next
     }
-    throw new RemoteError("the MCP server redirects its callers in a circle")
+    throw new RemoteError("the MCP server's redirects form a loop")
   }
 
   #sendTo(
@@ -194,8 +194,9 @@ function redirectOf({ headers, statusCode: status = 0 }: IncomingMessage, from: 
     next.href = next.href.replace(/^http:\/\/[^/]+/, from.origin)
   if (next.origin === from.origin) return status === 303 ? null : next
   throw new RemoteError(
-    `${quote(from.origin)} sends its callers to a web page at ${quote(next.origin)}, which is not an MCP server: ` +
-      "if this network wants you to sign in, do that in a browser; otherwise check the server's address",
+    `${quote(from.origin)} redirects to a web page at ${quote(next.origin)}, ` +
+      "which is not an MCP server: if this network requires you to sign in, do " +
+      "that in a browser; otherwise check the server's address",
     true,
   )
 }

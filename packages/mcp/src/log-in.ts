@@ -79,7 +79,7 @@ export async function logIn(
   }
 }
 
-const NEEDLESS = "the server asks for no login"
+const NEEDLESS = "the server requires no login"
 
 /** Returns what the user has to do now, in one line. Returns null if that hasn't changed. */
 export function taskOf(step: LoginStep): string | null {

@@ -222,4 +222,5 @@ function isHeaderMismatch({ text }: ServerAnswer, message: Message): boolean {
 const OLD_TRANSPORT =
   "this MCP server has only the old SSE transport, which MCP has deprecated; ask for its newer address, which often ends in /mcp"
 const WEB_PAGE =
-  "a web page answered instead of the MCP server: if this network wants you to sign in, do that in a browser; otherwise check the server's address"
+  "the response is a web page, not from the MCP server: if this network requires you " +
+  "to sign in, do that in a browser; otherwise check the server's address"

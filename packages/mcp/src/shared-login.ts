@@ -181,7 +181,7 @@ export class SharedLogin implements TokenSource {
   }
 }
 
-const loginEnded = (): QuorateError => loginError("LOGIN_REQUIRED", "the login has ended")
+const loginEnded = (): QuorateError => loginError("LOGIN_REQUIRED", "the login is no longer valid")
 
 /** True if the process that logs in still exists and waits for the user. */
 function isInProgress(progress: LoginProgress | null): boolean {

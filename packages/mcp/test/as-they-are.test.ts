@@ -106,7 +106,7 @@ test("a redirect to another server is not followed", async () => {
 
   const { error } = await bridgeClient(url).ask("ping")
 
-  expect(error?.message).toMatch(/sends its callers to a web page at .* sign in/)
+  expect(error?.message).toMatch(/redirects to a web page at .* sign in/)
   expect(asked).toEqual([])
 })
 
@@ -187,7 +187,7 @@ test.each([200, 403, 404])(
 
     const { error } = await bridgeClient(url).ask("initialize", INITIALIZE)
 
-    expect(error?.message).toMatch(/^a web page answered instead of the MCP server/)
+    expect(error?.message).toMatch(/^the response is a web page/)
   },
 )
 

@@ -202,7 +202,7 @@ test("a call whose connection breaks is not sent again, and its client is told",
 
   const { error } = await bridgeClient(url).ask("tools/call", { name: "pay" })
 
-  expect(error?.message).toMatch(/broke before .* it may have processed the request/)
+  expect(error?.message).toMatch(/was lost before .* it may have processed the request/)
   expect(calls).toEqual(["tools/call"])
 })
 

@@ -279,7 +279,7 @@ test("an authorization server that the remote server names later gets no tokens 
   remote.refuse(remote.calls[0] ?? "")
   expect(await call(second)).toBe(200)
   refuseRefresh(remote, 400, "invalid_grant")
-  await expect(call(second)).rejects.toThrow("does not protect logins with PKCE")
+  await expect(call(second)).rejects.toThrow("does not support PKCE")
 
   expect(other.asked).toEqual([])
 })

@@ -23,8 +23,8 @@ function edgePlatform(args: Arguments): Platform {
   const { fetch, options } = parseArguments(args)
   if (options.store === undefined || options.store === "memory")
     throw new TypeError(
-      "refreshOnce: the instances of an edge runtime share neither files nor memory. Pass a " +
-        "store that all of them reach, or run this code in Node.",
+      "refreshOnce: the instances of an edge runtime share neither files nor memory. " +
+        "Pass a store that all of them can reach, or run this code in Node.",
     )
   return storePlatform(fetch, options, { cipher: webCipher, warn: warnOnce })
 }

@@ -67,7 +67,7 @@ function closeFilesToOthers(path: string | null): void {
   try {
     for (const file of files) chmodSync(file, 0o600)
   } catch {
-    process.emitWarning(`others may read the refresh tokens in ${path}: make its mode 0600`)
+    process.emitWarning(`other users can read the refresh tokens in ${path}: set its mode to 0600`)
   }
 }
 

@@ -32,6 +32,6 @@ export function restartNeeded(error: unknown): QuorateError | null {
   const isOther =
     error instanceof SyntaxError && error.message.includes("does not provide an export")
   if (!isGone && !isOther) return null
-  const message = "quorate was updated while this program ran: restart this program"
+  const message = "quorate was updated while this program was running: restart this program"
   return new QuorateError("RESTART_NEEDED", "retryable", message, { cause: error })
 }

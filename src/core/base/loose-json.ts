@@ -128,7 +128,7 @@ class Reader {
 
   #value(depth: number): unknown {
     this.#take(SPACE)
-    if (depth > DEPTH_MAX) throw new Problem("too many brackets are open")
+    if (depth > DEPTH_MAX) throw new Problem("it is nested too deeply")
     const char = this.#text[this.#at] ?? ""
     if (char === "{") return this.#object(depth)
     if (char === "[") return this.#list("]", () => this.#value(depth + 1))
@@ -205,7 +205,7 @@ class Reader {
     try {
       return JSON.parse(`"${strict}"`) as string
     } catch {
-      throw new Problem("a backslash means nothing there")
+      throw new Problem("an escape sequence is invalid")
     }
   }
 

@@ -65,7 +65,7 @@ function secretAmong(fields: readonly Field[]): Parsed<string> {
   const other = rest.find(({ value }) => value !== first.value)
   if (other === undefined) return checked(first.value, first.place)
   const problem = `has more than one client secret: ${first.place} and ${other.place}`
-  return { ok: false, problem, hint: "copy the right one into a file of its own" }
+  return { ok: false, problem, hint: "copy the correct one into a separate file" }
 }
 
 const plain = (name: string): string => plainName(name).replaceAll(/[\s.]/g, "")
@@ -84,7 +84,7 @@ function checked(value: unknown, place: string): Parsed<string> {
     problem: `cannot be used: ${place} ${what}`,
     hint: HINT,
   })
-  if (value === null) return refuse("has a quotation mark or a backslash that is not understood")
+  if (value === null) return refuse("has an unexpected quotation mark or backslash")
   if (typeof value !== "string") return refuse("is not a string")
   if (/^\$[({].*[)}]$|^<.*>$|^[|>][-+]?$/.test(value)) return refuse("is only a placeholder")
   if (value.includes("\ufffd")) return refuse("is not in UTF-8")

@@ -73,7 +73,7 @@ function withoutSpaces(given: JsonObject, depth = DEPTH_MAX): JsonObject {
   return Object.fromEntries(fields)
 }
 
-const MISSING = "refresh_token is missing, and without it nothing can be kept alive"
+const MISSING = "refresh_token is missing, so the login could not be refreshed"
 
 /**
  * Refuses tokens from another tool's own file. If both that tool and quorate used the refresh
@@ -86,7 +86,7 @@ function refuseOtherTool(names: readonly string[]): Parsed<never> {
   const at = quote(pointer, 128)
   return {
     ok: false,
-    problem: `the tokens are in ${at}: this is the login of another tool, which uses up the same refresh token`,
+    problem: `the tokens are in ${at}: this is the login of another tool, which would use the same refresh token`,
     hint: `log in here as well; or let an application read that tool's tokens: openSession({ follow: { path, read: ${at} } })`,
   }
 }
@@ -109,7 +109,9 @@ function objectIn(text: string): Parsed<JsonObject> {
   // Some programs save the JSON as a string inside of JSON, or as a list with all their logins.
   if (typeof read.value === "string") return objectIn(read.value)
   const value = Array.isArray(read.value) && read.value.length === 1 ? read.value[0] : read.value
-  return isJsonObject(value) ? { ok: true, value } : { ok: false, problem: "it is no JSON object" }
+  return isJsonObject(value)
+    ? { ok: true, value }
+    : { ok: false, problem: "it is not a JSON object" }
 }
 
 function parseLines(text: string): Parsed<JsonObject> {
@@ -179,7 +181,7 @@ function problemOfImport(
   if (accessToken !== undefined && !hasAccessToken)
     return "access_token must be a string of visible characters"
   if (!canBeKept(tokens.accessToken, tokens.refreshToken)) {
-    return `the tokens are too long to be kept: together they have more than ${PAIR_BYTES_MAX} bytes`
+    return `the tokens are too long to be stored: together they exceed ${PAIR_BYTES_MAX} bytes`
   }
   if (faults.includes("scope")) return "scope must be a string or a list of them"
   if (lifetime.fault === null) return null

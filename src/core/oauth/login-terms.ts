@@ -70,7 +70,7 @@ export function resourceProblem(text: unknown): string | null {
 
 function parameterProblem(name: string, value: unknown): string | null {
   if (!/^[\x21-\x7e]+$/.test(name)) return "a name must be printable ASCII without spaces"
-  if (name === "resource") return "resource has an option of its own"
+  if (name === "resource") return "resource has its own option"
   if (TAKEN.has(name)) return `${name} is set by the request itself`
   const isText = typeof value === "string" && /^[\x20-\x7e]*$/.test(value)
   return isText ? null : `${name} must be printable ASCII`

@@ -59,7 +59,7 @@ export function readTargets(given: readonly TokenTarget[]): Parsed<readonly Toke
     checked.set(keyOfTarget(read.value), read.value)
   }
   if (checked.size > TARGETS_MAX) {
-    return { ok: false, problem: `targets: one login has ${TARGETS_MAX} at most` }
+    return { ok: false, problem: `targets: a login can have at most ${TARGETS_MAX}` }
   }
   if ([...checked.keys()].join("").length > LENGTH_MAX) {
     return { ok: false, problem: `targets: must not have more than ${LENGTH_MAX} characters` }

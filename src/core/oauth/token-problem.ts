@@ -15,10 +15,13 @@ export function tokenProblem(name: string, value: unknown): string | null {
   const text = value.trim()
   if (text === "") return `${name} is empty`
   if (/^(?:authorization: *)?bearer\s/i.test(text)) {
-    return `${name} begins with "Bearer", which belongs to the header: give the token alone`
+    return `${name} begins with "Bearer", which belongs to the header: pass only the token`
   }
-  if (PLACEHOLDER.test(text)) return `${name} is a placeholder: put the token itself there`
-  if (SHORTENED.test(text)) return `${name} was shortened, by whatever showed it: copy all of it`
-  if (/\s/.test(text)) return `${name} has blanks or line breaks in it, which no token has`
-  return /^[\x21-\x7e]+$/.test(text) ? null : `${name} has characters that no token has`
+  if (PLACEHOLDER.test(text)) return `${name} is a placeholder: replace it with the token`
+  if (SHORTENED.test(text)) return `${name} is truncated: copy the whole token`
+  if (/\s/.test(text))
+    return `${name} contains spaces or line breaks, which are not valid in a token`
+  return /^[\x21-\x7e]+$/.test(text)
+    ? null
+    : `${name} contains characters that are not valid in a token`
 }

@@ -53,7 +53,7 @@ export class Durability {
   }
 
   complete(seq: WriteSeq): void {
-    invariant(seq <= this.issued, "a write was reported that was never asked for")
+    invariant(seq <= this.issued, "a write was reported that was never requested")
     for (
       let first = this.#pending[0];
       first !== undefined && first.seq <= seq;

@@ -125,8 +125,8 @@ export class RaftLog {
 
   append(entries: readonly Entry[]): void {
     for (const entry of entries) {
-      invariant(entry.index === this.lastIndex + 1, "the log has a hole")
-      invariant(entry.term >= this.lastTerm, "the log's terms fall")
+      invariant(entry.index === this.lastIndex + 1, "the log has a gap")
+      invariant(entry.term >= this.lastTerm, "the log's terms decrease")
       if (entry.type === "config") {
         invariant(isWellFormed(entry.config), "the log holds a malformed configuration")
         this.#configs.push({ index: entry.index, config: entry.config })

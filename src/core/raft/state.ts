@@ -273,7 +273,7 @@ export function settle(
 /** Writes the term and the vote as one record. Within a term a vote is never taken back. */
 export function saveHard(s: State, hard: HardState): void {
   const sameTerm = hard.term === s.hard.term
-  invariant(hard.term >= s.hard.term, "the term falls")
+  invariant(hard.term >= s.hard.term, "the term decreases")
   invariant(!sameTerm || s.hard.votedFor === null, "a second vote")
   s.hard = hard
   s.output.hard = hard
@@ -285,7 +285,7 @@ export function appendEntries(s: State, entries: readonly Entry[]): void {
 }
 
 export function truncateLog(s: State, from: Index): void {
-  invariant(from > s.commit, "a committed entry would be cut")
+  invariant(from > s.commit, "a committed entry would be truncated")
   invariant(s.output.append.length === 0, "a truncation follows an append within one write")
   s.log.truncate(from)
   s.durability.forgetAfter(from - 1)

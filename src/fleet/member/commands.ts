@@ -57,7 +57,7 @@ export function noDevices(): Promise<never> {
   const message = "a login in a store has no devices"
   return Promise.reject(
     new QuorateError("USAGE", "usage", message, {
-      hint: "every program with the store's address and the key takes part",
+      hint: "every process that has the store's URL and the key shares the login",
     }),
   )
 }

@@ -157,7 +157,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
       },
       reached: () => this.#reached(),
       failed: (error) => this.#failed(error),
-      putBack: () => log?.info("the store had forgotten this login, and has it again"),
+      putBack: () => log?.info("restored a login that the store had lost"),
     }
   }
 
@@ -418,7 +418,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
   }
 
   #failed(error: unknown): void {
-    if (this.#trouble === null) this.#options.log?.info("the store is out of reach", { error })
+    if (this.#trouble === null) this.#options.log?.info("the store is unreachable", { error })
     this.#trouble = error
     // Waiting can't fix this error.
     if (isQuorateError(error) && error.kind !== "retryable") this.#proposals.fail(error)

@@ -384,10 +384,12 @@ export class RecordLog {
     try {
       plain = records.open(bytes, name)
     } catch (error) {
-      const message = "the key does not open the login's record in the store"
+      const message = "the key cannot decrypt the login's record in the store"
       throw new QuorateError("KEY_UNUSABLE", "store", message, {
         cause: error,
-        hint: "give the key with which the fleet logged in; while you replace it, give the new key first, then the old one",
+        hint:
+          "use the key that the fleet logged in with; during a key " +
+          "rotation, list the new key first, then the old one",
       })
     }
     try {

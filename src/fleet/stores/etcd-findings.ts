@@ -34,8 +34,9 @@ export function etcdFindings(state: EtcdState): readonly EngineFinding[] {
 }
 
 const STATUS_WITHHELD: Verdict = [
-  "only root may read the status of etcd, so a restored backup can go unnoticed and cost a login",
-  "update etcd. Versions 3.5.28 to 3.5.31 and early 3.6 are like this",
+  "only root may read the status of etcd, so a restored backup " +
+    "can go unnoticed and cause the loss of a login",
+  "update etcd. Versions 3.5.28 to 3.5.31 and early 3.6 are affected",
 ]
 
 function access({ isOpen }: EtcdState): Verdict {
@@ -61,7 +62,7 @@ function compaction({ isWhole, status }: EtcdState): Verdict {
   const hint = "start etcd with --auto-compaction-retention=1h"
   const size = `${Math.round(bytes / 1_048_576)} MiB`
   return [
-    `etcd never removes old writes, and will be full one day: ${revision} so far, ${size}`,
+    `etcd never compacts its history, and will eventually be full: ${revision} so far, ${size}`,
     hint,
   ]
 }

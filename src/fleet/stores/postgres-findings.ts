@@ -47,13 +47,17 @@ function standbys({ standbys: count, synchronous }: Row): Verdict {
   if (synchronous !== "") return [`every write is also on the standby: ${String(synchronous)}`]
   const hint = "set synchronous_standby_names"
   return [
-    "after a failover, the standby may not know which process refreshes, which can cost a login",
+    "after a failover, the standby may not have the refresh " +
+      "lock, which can cause the loss of a login",
     hint,
   ]
 }
 
 function notices(isHeard: boolean): Verdict {
-  if (isHeard) return ["processes hear of changes at once"]
-  const hint = "set `listen` to a URL that leads past the pooler"
-  return ["the pooler doesn't deliver notices, so waiting callers check four times a second", hint]
+  if (isHeard) return ["processes are notified of changes immediately"]
+  const hint = "set `listen` to a URL that bypasses the pooler"
+  return [
+    "the pooler doesn't deliver notifications, so waiting callers poll four times a second",
+    hint,
+  ]
 }

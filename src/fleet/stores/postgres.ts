@@ -44,7 +44,7 @@ export interface PostgresEngineOptions {
 const TEMPORARY_ERRORS = /^(?:08|40|57P|53300|25006|55P03)/
 const HINTS: Readonly<Record<string, string>> = {
   "28P01": "check the user and password in the URL",
-  "28000": "check the user in the URL, and whether pg_hba.conf lets this machine in",
+  "28000": "check the user in the URL, and whether pg_hba.conf allows this machine",
   "3D000": "create the database, or put another name into the URL",
   "53100": "PostgreSQL has no disk space left: free some",
 }

@@ -64,17 +64,19 @@ function unknownReplicas({ canWait, option }: Replication): Verdict {
     const hint =
       option === 0
         ? "use a store that confirms its writes"
-        : "give the user the right +wait. If this Redis has no WAIT command, set `replicas` to 0, and tokens are refreshed anyway"
+        : "grant the user the permission +wait. If this Redis has no WAIT " +
+          "command, set `replicas` to 0, and tokens are refreshed anyway"
     return [
-      "Redis confirms no writes, so a failover may forget which process refreshes, which can cost a login",
+      "Redis confirms no writes, so a failover may lose the refresh lock, which can cause the loss of a login",
       hint,
     ]
   }
   if (option !== null && option > 0) return [`each refresh waits for ${option}`]
   const hint =
-    "give the user the right +info, or set `replicas` to the number that a refresh must wait for"
+    "grant the user the permission +info, or set `replicas` to the number that a refresh must wait for"
   return [
-    "Redis doesn't say how many there are, so a failover may forget which process refreshes, which can cost a login",
+    "Redis doesn't report how many there are, so a failover may lose " +
+      "the refresh lock, which can cause the loss of a login",
     hint,
   ]
 }
@@ -86,7 +88,9 @@ function replication(
 ): Verdict {
   if (portless > 0 && portless === connected && option === null) {
     const hint = "if this is a hosted Redis with a replica, set `replicas` to 1"
-    const detail = `${portless} may be replicas or backups, so no refresh waits for them. A failover may forget which process refreshes, which can cost a login`
+    const detail =
+      `${portless} may be replicas or backups, so no refresh waits for them. A ` +
+      "failover may lose the refresh lock, which can cause the loss of a login"
     return [detail, hint]
   }
   const there = option === null ? connected - portless : connected
@@ -102,14 +106,14 @@ function replication(
   if (option === 0) {
     const hint = "set `replicas` to 1 or more"
     return [
-      "no refresh waits for them, so a failover may forget which process refreshes, which can cost a login",
+      "no refresh waits for them, so a failover may lose the refresh lock, which can cause the loss of a login",
       hint,
     ]
   }
   // New replicas count from the next refresh on.
   const needed = Math.max(wanted, 1)
   if (needed === there) {
-    const hint = "add one more, so that refreshes go on after a failover"
+    const hint = "add one more, so that refreshes continue after a failover"
     return [`a refresh waits for all ${there}, so nothing is refreshed while one is missing`, hint]
   }
   return [`${there} are connected, and a refresh waits for ${needed}`]

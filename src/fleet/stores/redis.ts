@@ -147,7 +147,8 @@ class RedisEngine extends Store implements Engine {
       hintFor: (error) => {
         const code = replyCode(error) ?? ""
         return code === "NOPERM"
-          ? `give the user these rights: resetchannels ~{${prefix}}:* &${prefix} +@scripting +@hash +@pubsub +info +ping +wait`
+          ? `grant the user these permissions: resetchannels ~{${prefix}}:* ` +
+              `&${prefix} +@scripting +@hash +@pubsub +info +ping +wait`
           : HINTS[code]
       },
       listen: (tell) => this.#listen(tell),

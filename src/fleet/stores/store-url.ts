@@ -30,7 +30,7 @@ export function storeKindOf(url: string): keyof typeof SCHEMES | undefined {
   return (["redis", "postgres", "etcd"] as const).find((store) => scheme in SCHEMES[store])
 }
 
-const ONE_HOST = "give one host, such as an address that always leads to the primary"
+const ONE_HOST = "specify one host, such as an address that always resolves to the primary"
 /**
  * A URL whose password has an unescaped `#`, `/` or `?`. The password then ends there, and what
  * comes before it may pass for a host and its port.
@@ -64,7 +64,7 @@ export function readStoreUrl(
   const schemes = Object.keys(protocols).map((protocol) => `${protocol}//`)
   if (CUT_PASSWORD.test(text) || (url === null && /\/\/[^/?#]*[/?#].*@/.test(text)))
     throw invalidOption(
-      `the password in ${option} has a character that means something else in a URL`,
+      `the password in ${option} contains a character that is reserved in URLs`,
       "write # as %23, / as %2F and ? as %3F",
     )
   if (url === null || protocols[url.protocol] === undefined) {

@@ -53,7 +53,7 @@ export class Store {
     } catch (error) {
       if (isQuorateError(error)) throw error
       const hint = isUntrusted(error)
-        ? `add the certificate of its authority to the URL: ?${authority}=/path/of/ca.pem`
+        ? `add its CA certificate to the URL: ?${authority}=/path/of/ca.pem`
         : hintFor(error)
       throw hint === undefined && mayRetry(error)
         ? unreachableError(label, error)

@@ -59,7 +59,7 @@ export function hpkeSender(recipient: Uint8Array, info: Uint8Array): Sender | nu
   return {
     enc,
     seal: (plain) => {
-      invariant(!isUsed, "a second message under one nonce")
+      invariant(!isUsed, "a nonce was reused")
       isUsed = true
       return encrypt(key, nonce, plain)
     },

@@ -30,7 +30,7 @@ export function keyring(): Keyring {
     refresh: new Map(),
   }
   const add = (number: number, purpose: KeyPurpose, key: Uint8Array): void => {
-    invariant(Number.isSafeInteger(number) && number > 0, "a token key has a number from 1")
+    invariant(Number.isSafeInteger(number) && number > 0, "token keys are numbered from 1")
     if (key.length !== KEY_BYTES)
       throw keyUnusable(`token key ${number} has ${key.length} bytes, not 32`)
     const known = keys[purpose].get(number)
@@ -77,7 +77,7 @@ export function keyring(): Keyring {
       const plain = aeadOpen(key, encrypted.bytes, tokenPlace(algorithm, encrypted.key, context))
       if (plain === null)
         throw keyUnusable(
-          `an encrypted token was changed, or belongs elsewhere (${context.purpose})`,
+          `an encrypted token was modified, or belongs to another context (${context.purpose})`,
         )
       return plain
     },

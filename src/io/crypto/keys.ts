@@ -21,14 +21,14 @@ const PKCS8: Record<Curve, Uint8Array> = {
 
 /** @param raw the 32-byte seed (Ed25519) or scalar (X25519). */
 export function privateKey(curve: Curve, raw: Uint8Array): KeyObject {
-  invariant(raw.length === KEY_BYTES, `a private ${curve} key has 32 bytes`)
+  invariant(raw.length === KEY_BYTES, `a private ${curve} key must have 32 bytes`)
   const key = Buffer.from(concat(PKCS8[curve], raw))
   return createPrivateKey({ key, format: "der", type: "pkcs8" })
 }
 
 /** @param raw the 32 bytes of RFC 8032 or RFC 7748. */
 export function publicKey(curve: Curve, raw: Uint8Array): KeyObject {
-  invariant(raw.length === KEY_BYTES, `a public ${curve} key has 32 bytes`)
+  invariant(raw.length === KEY_BYTES, `a public ${curve} key must have 32 bytes`)
   const x = Buffer.from(raw).toString("base64url")
   return createPublicKey({ key: { kty: "OKP", crv: curve, x }, format: "jwk" })
 }
@@ -36,7 +36,7 @@ export function publicKey(curve: Curve, raw: Uint8Array): KeyObject {
 /** Returns the 32 public bytes of a private or public key. */
 export function publicBytes(key: KeyObject): Uint8Array {
   const { x } = (key.type === "private" ? createPublicKey(key) : key).export({ format: "jwk" })
-  invariant(typeof x === "string", "a key without a public half")
+  invariant(typeof x === "string", "the key has no public part")
   return new Uint8Array(Buffer.from(x, "base64url"))
 }
 

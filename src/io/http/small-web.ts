@@ -73,7 +73,8 @@ class SmallResponse {
     body: string | Uint8Array | null = null,
     { headers, status = 200 }: ResponseAbout = {},
   ) {
-    if (status < 200 || status > 599) throw new RangeError("no HTTP answer has this status")
+    if (status < 200 || status > 599)
+      throw new RangeError("this is not a valid HTTP response status")
     this.#bytes = typeof body === "string" ? Buffer.from(body) : body
     this.headers = new SmallHeaders(headers)
     this.status = status

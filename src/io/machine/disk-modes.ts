@@ -13,7 +13,8 @@ import { shellWord } from "../../core/base/typed.ts"
 export function closingAdvice(path: string, mode: "600" | "700"): string {
   return keepsModes(mode === "700" ? path : dirname(path))
     ? `Run: chmod ${mode} ${shellWord(path)}`
-    : "This disk has no permissions, so `chmod` has no effect. Use another disk (on WSL, one that isn't below /mnt)."
+    : "This file system has no permissions, so `chmod` has no effect. " +
+        "Use another disk (on WSL, one that isn't below /mnt)."
 }
 
 /** Makes a directory with mode 0700, and checks whether the disk has kept that mode. */

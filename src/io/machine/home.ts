@@ -25,6 +25,6 @@ export function neededHome(): string {
   throw usageError(
     "INVALID_OPTIONS",
     "this user has no home directory",
-    "name the directory as `profile`, or set HOME",
+    "specify the directory as `profile`, or set HOME",
   )
 }

@@ -99,7 +99,7 @@ function markAsLock(db: DatabaseSync, path: string): boolean {
   const version = db.prepare("PRAGMA user_version").get()?.["user_version"]
   if (tables !== 0 || version !== 0) {
     db.exec("ROLLBACK")
-    throw lockUnusable(path, "is another program's database, not a lock of quorate")
+    throw lockUnusable(path, "is another program's database, not a quorate lock file")
   }
   db.exec(`PRAGMA application_id = ${APPLICATION_ID}; PRAGMA user_version = 1; COMMIT`)
   return takeLock(db)
@@ -121,7 +121,7 @@ function withLockErrors<T>(path: string, work: () => T): T {
     if (isQuorateError(error) || !(error instanceof Error)) throw error
     const code = sqliteCode(error)
     if (code === null && !("syscall" in error)) throw error
-    const what = code === 26 ? "is not a lock of quorate" : `cannot be used: ${error.message}`
+    const what = code === 26 ? "is not a quorate lock file" : `cannot be used: ${error.message}`
     throw lockUnusable(path, what, error)
   }
 }
@@ -129,6 +129,6 @@ function withLockErrors<T>(path: string, work: () => T): T {
 function lockUnusable(path: string, what: string, cause?: Error): QuorateError {
   return new QuorateError("STORE_UNUSABLE", "store", `${path} ${what}`, {
     cause,
-    hint: "Check the owner and the mode of the profile directory, or name another one.",
+    hint: "Check the owner and the mode of the profile directory, or choose another one.",
   })
 }

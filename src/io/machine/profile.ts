@@ -134,10 +134,10 @@ export function openProfileDirectory(path: string): ProfileDirectory {
     stat = statSync(real)
   } catch (error) {
     const code = codeOf(error) ?? "unknown"
-    const hint = code === "EACCES" ? OF_ANOTHER_USER : "Name another directory."
+    const hint = code === "EACCES" ? OF_ANOTHER_USER : "Choose another directory."
     throw profileUnusable(path, `cannot be used (${code})`, hint, error)
   }
-  if (!stat.isDirectory()) throw profileUnusable(path, "is not a directory", "Name another one.")
+  if (!stat.isDirectory()) throw profileUnusable(path, "is not a directory", "Choose another one.")
   const uid = process.getuid?.()
   // Only an orchestrator such as Kubernetes leaves a directory like this: open to its group, and
   // with the bit that gives new files the same group.
@@ -232,12 +232,12 @@ export function refuseOthers(
   const isOurs = [keychainFile, keyFile, stateDb].some((file) => existsSync(file))
   const hint = isOurs
     ? closingAdvice(path, "700")
-    : `Name a directory that only quorate uses, such as ${join(path, "quorate")}`
-  throw profileUnusable(path, "is open to other users", hint)
+    : `Choose a directory that only quorate uses, such as ${join(path, "quorate")}`
+  throw profileUnusable(path, "is accessible to other users", hint)
 }
 
 const OF_ANOTHER_USER =
-  "Name a directory of your own. To share the other login, its user gives you a secret: `gateway.secret`"
+  "Choose a directory that you own. To share the other login, ask its owner for a secret: `gateway.secret`"
 
 /** Refuses `\\server\share` and `\\?\UNC\server\share`, but not `\\?\C:\`. */
 export function refuseWindowsShare(path: string): void {
@@ -248,7 +248,7 @@ export function refuseWindowsShare(path: string): void {
 /** Refuses a path that is too long for SQLite on Windows. Node could open it. */
 export function refuseLongPath(path: string): void {
   if (!isWindows() || path.length <= WINDOWS_PATH_MAX) return
-  const hint = `Name one of at most ${WINDOWS_PATH_MAX} characters.`
+  const hint = `Choose a path of at most ${WINDOWS_PATH_MAX} characters.`
   throw profileUnusable(path, "has too long a path for Windows", hint)
 }
 
@@ -260,7 +260,7 @@ export function sharedFolderError(path: string, { name, type }: SharedFolder): Q
     type === "network"
       ? `is on ${name}, where locks don't work`
       : `is in ${name}, which copies it to other machines`,
-    "Name a directory on a disk of this machine. To share a login with another machine, invite it.",
+    "Choose a directory on a local disk. To share a login with another machine, invite it.",
   )
 }
 

@@ -42,8 +42,8 @@ export function sharedFolder(path: string): SharedFolder | null {
 
 /** Files that these programs put into each folder that they copy. */
 const MARKS: readonly (readonly [mark: RegExp, name: string])[] = [
-  [/^\.stfolder$/, "a folder of Syncthing"],
-  [/^\._?sync_[0-9a-f]+\.db$/, "a folder of Nextcloud or ownCloud"],
+  [/^\.stfolder$/, "a Syncthing folder"],
+  [/^\._?sync_[0-9a-f]+\.db$/, "a Nextcloud or ownCloud folder"],
 ]
 
 /**

@@ -115,7 +115,7 @@ export class TcpService {
 }
 
 export function cannotListen(addresses: readonly string[], cause: unknown): QuorateError {
-  const hint = "Is the port in use, or is the address not one of this machine?"
+  const hint = "Check that the port is free and that the address belongs to this machine."
   const message = `cannot listen on ${addresses.join(", ")}`
   return new QuorateError("INVALID_OPTIONS", "usage", message, { cause, hint })
 }

@@ -49,6 +49,6 @@ export function readClientKey(given: unknown): ClientKey {
   throw usageError(
     "INVALID_OPTIONS",
     "clientKey: this is not a private key of a supported kind",
-    "Give a PEM or a JSON Web Key for ES256, RS256, PS256 or EdDSA.",
+    "Pass a PEM or a JSON Web Key for ES256, RS256, PS256 or EdDSA.",
   )
 }

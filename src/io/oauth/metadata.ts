@@ -150,16 +150,16 @@ export function checkMetadata(
 }
 
 function otherIssuer(issuer: string, own: string): QuorateError {
-  const message = `${quote(issuer)} says that its issuer is ${quote(own, 256)}`
+  const message = `${quote(issuer)} reports that its issuer is ${quote(own, 256)}`
   return new QuorateError("DISCOVERY_FAILED", "retryable", message, {
-    hint: "Give that one as `issuer` if it is the server that you mean.",
+    hint: "If this is the server that you mean, pass that URL as `issuer`.",
     statusCause: "wrong_issuer",
   })
 }
 
 function discoveryFailed(issuer: string, code: string, hint: string): QuorateError {
   const name = quote(issuer)
-  let message = `no metadata of ${name} (${code})`
+  let message = `no metadata found for ${name} (${code})`
   if (UNREACHED.test(code)) message = `${name} cannot be reached (${code})`
   if (code === "EAI_AGAIN")
     message = `${name} can't be found: there is no network, or no DNS (${code})`

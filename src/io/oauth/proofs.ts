@@ -144,7 +144,7 @@ export function checkSigningKey(key: unknown): SigningKey {
   throw usageError(
     "INVALID_OPTIONS",
     "dpopKey: this is not a private key for ES256",
-    'Give it as a JSON Web Key with kty "EC", crv "P-256", x, y and d.',
+    'Pass a JSON Web Key with kty "EC", crv "P-256", x, y and d.',
   )
 }
 

@@ -111,7 +111,7 @@ function checkDocument(document: Readonly<Record<string, unknown>>, url: URL): P
   const { authorization_servers: servers, resource, scopes_supported: scopes } = document
   const named = typeof resource === "string" ? resource : canonicalName(url)
   if (!isOwnName(named, url)) {
-    const message = `${quote(url.href)} says that it is ${quote(named)}`
+    const message = `${quote(url.href)} identifies itself as ${quote(named)}`
     throw refusedError(
       "LOGIN_FAILED",
       message,

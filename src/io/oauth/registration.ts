@@ -58,7 +58,7 @@ export async function registerClient(
     throw refusedError(
       "LOGIN_FAILED",
       message,
-      "Register a client with the provider, and give its client ID.",
+      "Register a client with the provider, and pass its client ID.",
     )
   }
   const { token_endpoint_auth_methods_supported: knownMethods = METHODS } = server

@@ -116,7 +116,7 @@ function elementOf(xml: string, name: string): string | undefined {
 export function refusesLogin(): QuorateError {
   return refusedError(
     "AWS_REFUSED",
-    "AWS STS says that every access token has expired, or rejects the token's claims",
+    "AWS STS reports that every access token has expired, or rejects the token's claims",
     "Check the role's conditions, and the token lifetime and the clock of the authorization server.",
   )
 }

@@ -172,8 +172,8 @@ function secretOrThrow(secret: string | null): string {
   if (secret !== null && secret !== "") return secret
   throw usageError(
     "INVALID_OPTIONS",
-    "the client authentication needs a secret",
-    "Give `clientSecret`, or make the client a public one.",
+    "this client authentication method requires a secret",
+    "Pass `clientSecret`, or use a public client.",
   )
 }
 
@@ -188,9 +188,14 @@ async function prepareRefresh(
   const metadata =
     settings.tokenEndpoint === null ? await context.metadata.get(settings.issuer ?? "") : null
   if (target !== null && (metadata?.known ?? serverOfSettings(settings))?.hasOneToken !== undefined)
-    throw new QuorateError("TARGET_REFUSED", "refused", "the server has one token for a login", {
-      statusCause: ONE_TOKEN,
-    })
+    throw new QuorateError(
+      "TARGET_REFUSED",
+      "refused",
+      "the server allows only one token per login",
+      {
+        statusCause: ONE_TOKEN,
+      },
+    )
   const url = metadata?.tokenEndpoint ?? settings.tokenEndpoint ?? ""
   // Use the name that the server gives itself, because it compares the audience of an assertion
   // letter by letter.

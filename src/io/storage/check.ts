@@ -35,7 +35,10 @@ export function checkPersisted(persisted: Persisted): void {
   checkNumber(hard.term, "the term")
   checkSnapshot(snapshot)
   const lastTerm = checkAppend(entries, snapshot.index, snapshot.term)
-  invariant(lastTerm <= hard.term, `the log is of term ${lastTerm}, the node of ${hard.term}`)
+  invariant(
+    lastTerm <= hard.term,
+    `the log is at term ${lastTerm}, but the node is at term ${hard.term}`,
+  )
 }
 
 /**
@@ -65,12 +68,15 @@ export function checkWrite(log: LogView, write: Write): void {
   const lastTerm = checkAppend(write.append ?? [], lastIndex, termAt(lastIndex))
   checkHard(log.hard, write.hard ?? log.hard)
   const term = (write.hard ?? log.hard).term
-  invariant(lastTerm <= term, `the log would be of term ${lastTerm}, the node of ${term}`)
+  invariant(
+    lastTerm <= term,
+    `the log would be at term ${lastTerm}, but the node is at term ${term}`,
+  )
 }
 
 function checkHard(old: HardState, next: HardState): void {
   checkNumber(next.term, "the term")
-  invariant(next.term >= old.term, `the term would fall from ${old.term} to ${next.term}`)
+  invariant(next.term >= old.term, `the term would decrease from ${old.term} to ${next.term}`)
   // Raft §5.2: a member votes only once in a term, also if it restarts in between.
   const keepsVote = next.term > old.term || old.votedFor === null || next.votedFor === old.votedFor
   invariant(keepsVote, `the vote of term ${old.term} would change`)
@@ -81,11 +87,11 @@ function checkAppend(entries: readonly Entry[], lastIndex: Index, lastTerm: Term
   let term = lastTerm
   entries.forEach((entry, offset) => {
     const expected = lastIndex + 1 + offset
-    invariant(entry.index === expected, `entry ${entry.index} stands where ${expected} belongs`)
+    invariant(entry.index === expected, `found entry ${entry.index} where ${expected} was expected`)
     checkNumber(entry.term, `the term of entry ${entry.index}`)
     invariant(
       entry.term >= term,
-      `entry ${entry.index} is of term ${entry.term}, before it ${term}`,
+      `entry ${entry.index} has term ${entry.term}, but the previous entry has term ${term}`,
     )
     const isMalformed = entry.type === "config" && !isWellFormed(entry.config)
     invariant(!isMalformed, `the configuration of entry ${entry.index} is malformed`)

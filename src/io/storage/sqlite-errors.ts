@@ -30,7 +30,7 @@ export function storeUnusable(
 
 export function storeForeign(path: string, what: string): QuorateError {
   return new QuorateError("STORE_FOREIGN", "store", `${path} ${what}`, {
-    hint: "Nothing was changed. Name another profile directory, or move the file away.",
+    hint: "Nothing was changed. Choose another profile directory, or move the file away.",
   })
 }
 
@@ -110,7 +110,7 @@ function sqliteError(path: string, code: number, cause: unknown): QuorateError {
         `${path} can't grow, because the disk is full`,
         {
           cause,
-          hint: "Free some space and try again. A running application continues by itself.",
+          hint: "Free some space and try again. A running application resumes automatically.",
         },
       )
     case 26:

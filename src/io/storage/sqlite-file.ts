@@ -298,7 +298,7 @@ function sizeOf(path: string): number | null {
 
 function refuseForeign(path: string, format: StoreFormat): void {
   if (applicationIdAt(path, format.timeoutMs) === format.applicationId) return
-  throw storeForeign(path, `isn't a ${format.noun} of quorate`)
+  throw storeForeign(path, `isn't a quorate ${format.noun}`)
 }
 
 /** Reads the file's `application_id` without locks and without making other files. */
@@ -338,7 +338,7 @@ function refuseOtherVersions(db: DatabaseSync, path: string, format: StoreFormat
   const { newest, oldest } = format.versions
   if (version < oldest) {
     throw storeUnusable(path, `was written before the first release (format ${version})`, {
-      hint: "Name a new `profile`, and log in.",
+      hint: "Choose a new `profile`, and log in.",
     })
   }
   if (version <= newest) return
@@ -346,8 +346,8 @@ function refuseOtherVersions(db: DatabaseSync, path: string, format: StoreFormat
   throw storeUnusable(path, `was written by a newer quorate (format ${version})`, {
     hint:
       needed === null
-        ? `This one knows format ${newest}: update it.`
-        : `Update this one to ${inLine(needed)} or newer.`,
+        ? `This version supports format ${newest}: update it.`
+        : `Update this program to ${inLine(needed)} or newer.`,
   })
 }
 

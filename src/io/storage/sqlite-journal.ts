@@ -113,7 +113,7 @@ function journalIn(file: StoreFile, nowMs: () => number): Journal {
       // If the row is settled, the new tokens have already reached the log through the pipe, and
       // don't have to be stored.
       const done = run(sql, key, sealed) || read(key, isSettled)
-      invariant(done, "an answer to an attempt that was not claimed")
+      invariant(done, "a response to an attempt that was not claimed")
     },
     void: (key) => insert(VOID, key),
     answered: () =>
@@ -220,6 +220,6 @@ function recordIn(row: Row | undefined): AttemptRecord {
     case "void":
       return { type: "void" }
     default:
-      throw new DamageError("an attempt is in no known phase")
+      throw new DamageError("an attempt has an unknown phase")
   }
 }

@@ -71,7 +71,7 @@ function entryIn(row: Row, index: number, term: number): Entry {
     case "app":
       return { type, index, term, id: textIn(row, "proposal"), data: bytesIn(row, "data") }
     default:
-      throw new DamageError(`entry ${index} is of no known type`)
+      throw new DamageError(`entry ${index} has an unknown type`)
   }
 }
 
@@ -98,7 +98,7 @@ export function textIn(row: Row, column: string): string {
 
 function textOrNullIn(row: Row, column: string): string | null {
   const value = row[column] ?? null
-  if (value !== null && typeof value !== "string") throw new DamageError(`${column} is no text`)
+  if (value !== null && typeof value !== "string") throw new DamageError(`${column} is not text`)
   return value
 }
 
@@ -142,7 +142,7 @@ function summed(columns: readonly (number | string | Uint8Array | null)[]): SQLI
 }
 
 function checkChecksum(row: Row, columns: readonly SQLInputValue[], what: string): void {
-  if (columns.at(-1) !== row["crc"]) throw new DamageError(`${what} contradicts its checksum`)
+  if (columns.at(-1) !== row["crc"]) throw new DamageError(`${what} does not match its checksum`)
 }
 
 // CRC-32 (ISO 3309, as zlib computes it). For small rows it is computed here, because loading

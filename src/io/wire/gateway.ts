@@ -64,7 +64,7 @@ export function eventReader(tell: (type: string, value: unknown) => void): (text
   return (text) => {
     const events = `${rest}${text}`.split("\n\n")
     rest = events.pop() ?? ""
-    if (rest.length > EVENT_LENGTH_MAX) throw new TypeError("an event without end")
+    if (rest.length > EVENT_LENGTH_MAX) throw new TypeError("an event is not terminated")
     for (const event of events) {
       const type = /^event: (.*)$/m.exec(event)?.[1]
       const data = /^data: (.*)$/m.exec(event)?.[1]

@@ -25,7 +25,7 @@ export interface MembersFile {
   readonly members: readonly FoundingMember[]
 }
 
-export const FILE_IS_WRONG = "the members file is wrong"
+export const FILE_IS_WRONG = "the members file is invalid"
 const FILE_CHARACTERS_MAX = 262_144
 
 /** Checks only the form of a key. `src/io/crypto` checks the key itself. @internal */

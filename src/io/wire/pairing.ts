@@ -92,7 +92,7 @@ const newcomer = everyFieldOf<Newcomer>()(z.strictObject({ ...newcomerFields, ca
 
 /** @throws QuorateError `INVALID_OPTIONS` that names every problem with its field. */
 export function checkNewcomer(value: Newcomer): Newcomer {
-  return checkGiven(newcomer, value, "the description of the new device is wrong")
+  return checkGiven(newcomer, value, "the description of the new device is invalid")
 }
 
 const request: z.ZodType<JoinRequest> = z.strictObject({

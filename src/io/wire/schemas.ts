@@ -69,7 +69,7 @@ const address = z
     /^\/(?:ip4|ip6|dns|dns4|dns6)\/[^/\s]{1,253}\/tcp\/\d{1,5}$/,
     "must be a multiaddr such as /ip4/192.0.2.1/tcp/4001",
   )
-  .refine((text) => Number(text.split("/").at(-1)) <= PORT_MAX, "must name a port")
+  .refine((text) => Number(text.split("/").at(-1)) <= PORT_MAX, "must include a port")
 
 /** How many addresses a hello, an admission and the log hold for one member. */
 export const ADDRESSES_MAX = 16

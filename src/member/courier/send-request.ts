@@ -134,7 +134,7 @@ class HedgedRefresh {
   async #send(index: number, atMs: number, ahead?: ConnectionAhead): Promise<void> {
     const { key, proxy } = this.#order
     const request = this.#requests[index]
-    invariant(request !== undefined, "a hedge sends only the requests of its order")
+    invariant(request !== undefined, "a hedge sends only the requests that it was given")
     const order = { key: { ...key, attempt: key.attempt + index }, request, atMs, proxy }
     const mayClaim = (): boolean => this.#mayClaim(index)
     let result: SentRequest

@@ -137,8 +137,8 @@ export class Admissions {
     const { length } = this.#options.stateMachine.state.members
     const message =
       refusal === "too-many"
-        ? `the cluster has ${length} members, and room for no more`
-        : "the cluster changed while the member was let in"
+        ? `the cluster already has the maximum of ${length} members`
+        : "the cluster changed while the member was being admitted"
     throw new QuorateError("DECLINED", "refused", message, {
       hint: refusal === "too-many" ? "remove one first" : "try again",
     })
@@ -208,7 +208,7 @@ function unusedName(name: string, others: readonly MemberInfo[]): string {
  * state than the others.
  */
 function tooOld({ name }: Newcomer): QuorateError {
-  const message = `${quote(name)} runs a quorate that is too old for this cluster`
+  const message = `${quote(name)} runs a version of quorate that is too old for this cluster`
   return new QuorateError("UPDATE_NEEDED", "retryable", message, {
     hint: `update it to ${RELEASES.at(-1)} or newer there, then use the same ticket again`,
   })

@@ -50,7 +50,7 @@ export async function harden(options: HardenOptions, isPreview: boolean): Promis
     if (!runner.status.quorum || levelOf(stateMachine.state) >= LEVEL) throw error
     throw notHeard(options)
   }
-  throw new QuorateError("DECLINED", "refused", "the cluster changed meanwhile", {
+  throw new QuorateError("DECLINED", "refused", "the cluster changed in the meantime", {
     hint: "see `status()`, then try again",
   })
 }
@@ -65,7 +65,9 @@ function updateNeeded(behind: readonly MemberId[], options: HardenOptions): Quor
   })
   const message = `every device needs quorate ${RELEASES[LEVEL - 1]}; too old: ${names.join(", ")}`
   return new QuorateError("UPDATE_NEEDED", "retryable", message, {
-    hint: "update quorate there and open each once while this one runs, or remove what is gone",
+    hint:
+      "update quorate there and open each once while this one " +
+      "runs, or remove devices that no longer exist",
   })
 }
 

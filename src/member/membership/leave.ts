@@ -199,8 +199,8 @@ export function refreshStillOpen(inDoubt: boolean): QuorateError {
 
 export function lastVoter(isOnly: boolean): QuorateError {
   const message = isOnly
-    ? "this is the only device with the login, so it can't leave it"
-    : "no other device is there to take this one's place"
+    ? "this is the only device with the login, so it can't leave the cluster"
+    : "no other device is available to take this one's place"
   return new QuorateError("LAST_VOTER", "refused", message, {
     hint: isOnly
       ? "call `logout()` to end the login, then delete the profile"

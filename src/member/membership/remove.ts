@@ -95,7 +95,8 @@ function changed(what: string): QuorateError {
 }
 
 function lastFullMember(): QuorateError {
-  const message = "no other device could refresh the login: this one cannot be a witness alone"
+  const message =
+    "this device cannot become a witness, because no other device could refresh the login"
   return new QuorateError("DECLINED", "refused", message, {
     hint: "do it on a device that has joined (`invite()`, `joinCluster()`)",
   })
@@ -104,6 +105,6 @@ function lastFullMember(): QuorateError {
 function mayRefresh(name: string): QuorateError {
   const message = `${quote(name)} may be refreshing right now: removing it can make the server revoke the login`
   return new QuorateError("HOLDS_TURN", "refused", message, {
-    hint: "bring it back, or say that it is permanently lost (`holderIsGone`) or stolen (`compromised`)",
+    hint: "bring it back online, or declare it permanently lost (`holderIsGone`) or stolen (`compromised`)",
   })
 }

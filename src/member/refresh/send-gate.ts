@@ -103,7 +103,7 @@ function refusalOf(
 ): Refusal {
   if (type !== "already-granted" && type !== "already-rejected") return { type }
   if (granted !== null) return { type: "already-granted", response: granted }
-  invariant(rejected !== null, "a verdict about a response that the journal lacks")
+  invariant(rejected !== null, "a verdict refers to a response that is not in the journal")
   return { type: "already-rejected", response: rejected }
 }
 

@@ -46,7 +46,7 @@ export function gatewayAddressProblem(url: string): string | null {
     return "must be an https: URL, except on this machine"
   return pathname === "/" && search === "" && username === ""
     ? null
-    : "must have neither path nor user"
+    : "must not contain a path or a user name"
 }
 
 /** Sends requests to one gateway, over connections that are kept for a while. */

@@ -65,7 +65,7 @@ export class ThroughGateway extends Announcer<CoordinatorEvent> implements Coord
     if (this.#client.state.trouble !== "gateway_refused") return
     await this.close()
     throw new QuorateError("GATEWAY_REFUSED", "refused", "the gateway rejected this client", {
-      hint: "give `cluster.secret` a secret that the gateway knows; its machine makes them",
+      hint: "set `cluster.secret` to a secret that was created on the gateway's machine",
     })
   }
 
@@ -92,9 +92,14 @@ export class ThroughGateway extends Announcer<CoordinatorEvent> implements Coord
 
   /** Refuses all commands that change the login or the cluster. */
   run(): Promise<never> {
-    const error = new QuorateError("USAGE", "usage", "this is not done through a gateway", {
-      hint: "do it in a session with a profile, on a device of the login",
-    })
+    const error = new QuorateError(
+      "USAGE",
+      "usage",
+      "this operation is not available through a gateway",
+      {
+        hint: "use a session with a profile, on a device that shares the login",
+      },
+    )
     return Promise.reject(error)
   }
 

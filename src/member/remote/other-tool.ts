@@ -191,6 +191,6 @@ function isOtherAccount(subject: string | null, before: string | null): boolean 
 
 function belongsToOtherTool(): QuorateError {
   return new QuorateError("USAGE", "usage", "this login belongs to another tool", {
-    hint: "do it there, or open a session with a profile and log in",
+    hint: "use that tool, or open a session with a profile and log in",
   })
 }

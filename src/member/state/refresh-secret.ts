@@ -65,7 +65,7 @@ export function openRefresh(
     ["string", "undefined"].includes(typeof idempotencySecret) &&
     Object.keys({ ...rest, ...others }).length === 0
   if (isWhole) return { refreshToken, terms: terms as LoginTerms }
-  throw keyUnusable("the login has terms that this version does not know", "update quorate")
+  throw keyUnusable("the login has parameters that this version does not support", "update quorate")
 }
 
 function isParameters(value: unknown): value is LoginTerms["parameters"] {

@@ -76,7 +76,7 @@ function publicKeyOf(cluster: Cluster, { encryptionKey, hybridKey }: MemberInfo)
 function noKeysToShare(purpose: string): QuorateError {
   const message = `this member has no ${purpose} keys that it could share`
   return new QuorateError("DECLINED", "refused", message, {
-    hint: "let the newcomer in from a member that refreshes tokens itself",
+    hint: "admit the new member from a member that can refresh tokens",
   })
 }
 

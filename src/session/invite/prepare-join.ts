@@ -153,7 +153,7 @@ function writeProfile(
 ): void {
   const { founders, member } = decodeAdmission(admission)
   if (keyOf(member) !== identity.memberKey) {
-    const message = "this admission was given to another profile"
+    const message = "this admission was issued to another profile"
     throw refusedError("NOT_A_MEMBER", message)
   }
   storage.writeBlob("admission", admission)
@@ -165,7 +165,7 @@ function writeProfile(
 function profileTaken(path: string): QuorateError {
   return usageError(
     "ALREADY_INITIALIZED",
-    `${path} belongs to a cluster already`,
-    "name another `profile`; nothing was changed",
+    `${path} already belongs to a cluster`,
+    "choose another `profile`; nothing was changed",
   )
 }

@@ -153,10 +153,10 @@ export async function ticketOfCode(text: string, signal?: AbortSignal): Promise<
     conversation.send({ type: "guess", text: guess })
     const answer = await nextText(conversation, "challenge")
     if (answer === null)
-      throw badTicket("the code was tried already, and each code allows only one guess")
+      throw badTicket("the code was already tried, and each code allows only one guess")
     const proven = proof(answer)
     if (proven === null)
-      throw badTicket("the code is wrong. It allowed only one guess, so make a new one")
+      throw badTicket("the code is wrong. Each code allows only one guess, so create a new one")
     conversation.send({ type: "proof", text: proven })
     const ticket = await nextText(conversation, "ticket")
     if (ticket === null)
@@ -180,7 +180,7 @@ async function nextText(
 
 function codesLocked(untilMs: number): QuorateError {
   const until = new Date(untilMs).toLocaleTimeString("en-GB")
-  const message = `three wrong codes were tried, so there is no new one before ${until}`
+  const message = `three wrong codes were tried, so no new code can be created before ${until}`
   return refusedError(
     "PAIRING_LOCKED",
     message,

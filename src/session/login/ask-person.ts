@@ -43,7 +43,7 @@ function usualWay(
 function noBrowser(message: string, cause?: unknown): QuorateError {
   return new QuorateError("NO_BROWSER", "usage", message, {
     cause,
-    hint: "give `progress`, and show the user the address or code that it receives",
+    hint: "pass `progress`, and show the user the URL or code that it receives",
   })
 }
 

@@ -219,7 +219,7 @@ function tokensUnusable(
     "LOGIN_FAILED",
     `the server's answer: ${problem}`,
     hasNone
-      ? "this server gives no refresh tokens, so quorate has nothing to share. Let each program log in by itself"
-      : "ask for a scope that brings a refresh token, often offline_access",
+      ? "this server issues no refresh tokens, so quorate has nothing to share. Let each program log in by itself"
+      : "request a scope that grants a refresh token, usually offline_access",
   )
 }

@@ -37,7 +37,7 @@ export function tokensIn(
     if (given.dpop === true)
       throw unusableTokens(
         "they are bound to a key, and the key is missing",
-        "give the key itself as `dpop`",
+        "pass the key itself as `dpop`",
       )
     const asks = requestedAccess(given)
     refuseTargets(settings && serverOfSettings(settings), asks)
@@ -97,11 +97,14 @@ export function requestedAccess(options: TargetOptions): RequestedAccess {
  */
 export function refuseTargets(known: KnownServer | null, { targets = [] }: RequestedAccess): void {
   if (known?.hasOneToken === undefined || targets.length === 0) return
-  const message = `targets: ${known.name} has one token for a login, and a second one for ${quote(nameOfTarget(targets[0] ?? {}))} would revoke the first`
+  const message =
+    `targets: ${known.name} allows only one token per login, and a second one for ` +
+    `${quote(nameOfTarget(targets[0] ?? {}))} would revoke the first`
   throw usageError(
     "INVALID_OPTIONS",
     message,
-    "log in without `targets`, and use the login's own token. For a program that may do less, make a login of its own",
+    "log in without `targets`, and use the login's own token. For a " +
+      "program that needs fewer permissions, create a separate login",
   )
 }
 

@@ -170,7 +170,8 @@ function withOwnScope(options: LoginOptions, { settings }: KnownProvider): TermO
 function noQuorum({ standby }: ClusterStatus): QuorateError {
   const message = "the cluster has no quorum, so it can't commit a new login"
   const hint =
-    "start more of them, then log in again. `status()` names them, and says what to do if they are lost"
+    "start more of its devices, then log in again. `status()` " +
+    "lists them, and says what to do if they are lost"
   const alone = ". To continue on this device alone, call `login({ standby: true })`"
   const isOffered = standby === "possible" || standby === "needed"
   return retryableError("NO_QUORUM", message, isOffered ? hint + alone : hint)

@@ -18,7 +18,7 @@ function sentence(step: LoginStep): string {
     case "code":
       return `Open ${step.url} on any device and enter the code ${step.userCode}`
     case "answered":
-      return "The login page has answered."
+      return "The login page has responded."
     default:
       return step satisfies never
   }

@@ -46,7 +46,7 @@ export function currentProvider(
   if (agreed?.clientAuthentication === "none") return { settings: agreed, clientSecret: null }
   throw usageError(
     "USAGE",
-    "this device has not been told the client's secret",
+    "this device does not have the client secret",
     "call `setProvider()` first, or log in on the device that was set up with the secret",
   )
 }

@@ -62,7 +62,7 @@ export function loopbackUri(uri: string): boolean {
   if (url.protocol !== "http:") return false
   if (isLoopback(url.hostname)) return true
   throw wrongRedirect(
-    "http: is for 127.0.0.1, [::1] and localhost; elsewhere use https: or a scheme of your own",
+    "http: is only for 127.0.0.1, [::1] and localhost; elsewhere use https: or a custom scheme",
   )
 }
 

@@ -248,7 +248,9 @@ export class FailoverCoordinator extends Announcer<CoordinatorEvent> implements 
         fail: (error) => (finish(), reject(error)),
       }
       const cancel = this.#clock.timer(this.#clock.nowMs() + WAIT_FOR_HOST_MS, () => {
-        const message = `no process has hosted the profile for ${WAIT_FOR_HOST_MS / 1_000} s (${this.#trouble})`
+        const message =
+          "the profile has had no primary process for " +
+          `${WAIT_FOR_HOST_MS / 1_000} s (${this.#trouble})`
         waiter.fail(new QuorateError("TIMEOUT", "retryable", message))
       })
       this.#waiters.add(waiter)

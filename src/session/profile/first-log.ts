@@ -60,11 +60,11 @@ function logOfJoined(
 ): Omit<FirstLog, "digest"> {
   const { member: self, ...known } = decodeAdmission(admission)
   if (members !== null && readMembers(members, false).clusterId !== known.founders.clusterId) {
-    const message = `${members} is of another cluster than the one that ${directory.path} belongs to`
+    const message = `${members} describes a different cluster than the one that ${directory.path} belongs to`
     throw usageError(
       "INVALID_OPTIONS",
       message,
-      "open it without `members`: the cluster tells it who belongs to it",
+      "open it without `members`: the profile gets its members from the cluster",
     )
   }
   return { self, ...known }
@@ -94,12 +94,12 @@ function foundersOf(profile: Profile, members: string | null, isNew: boolean): M
   if (me === undefined) {
     throw refusedError(
       "NOT_A_MEMBER",
-      `${path} does not name this profile`,
+      `${path} does not list this profile`,
       `add a member with the key ${profile.identity.memberKey}`,
     )
   }
   if (!Buffer.from(me.encryptionKey).equals(profile.identity.encryptionKey)) {
-    const message = `${path} gives this profile another encryption_key than its own`
+    const message = `${path} lists a different encryption_key for this profile`
     throw usageError(
       "INVALID_OPTIONS",
       message,
@@ -126,7 +126,7 @@ function readMembers(path: string, isNew: boolean): MembersFile {
   }
   if (bytes !== null) return readMembersFile(decodeText(bytes), isNew)
   const message = `the members file ${path} is longer than ${FILE_BYTES_MAX} bytes`
-  throw usageError("INVALID_OPTIONS", message, "name the file that lists the founders")
+  throw usageError("INVALID_OPTIONS", message, "specify the file that lists the founding members")
 }
 
 function onlyThisDevice({ identity, record }: Profile): MembersFile {

@@ -76,7 +76,7 @@ export function stateOf(persisted: Persisted | null, path: string): ClusterState
     if (!(error instanceof FrameError)) throw error
     throw storeError(
       "STORE_UNUSABLE",
-      `${path} holds a state of another version`,
+      `${path} contains state from another version of quorate`,
       "update this program",
     )
   }

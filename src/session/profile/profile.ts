@@ -138,8 +138,8 @@ export function hostLock(directory: ProfileDirectory): MachineLock {
   lock.close()
   throw retryableError(
     "HOST_BUSY",
-    `another process hosts ${directory.path}`,
-    "stop it, or name another profile",
+    `another process is the primary process of ${directory.path}`,
+    "stop it, or choose another profile",
   )
 }
 

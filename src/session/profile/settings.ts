@@ -93,7 +93,7 @@ function refuseOtherLocation(directory: ProfileDirectory, { key: wanted }: KeyOp
   throw usageError(
     "ALREADY_INITIALIZED",
     message,
-    "use the same place as the first time, or name another `profile`",
+    "use the same key location as the first time, or choose another `profile`",
   )
 }
 

@@ -41,7 +41,7 @@ export async function foundAnew(
 ): Promise<Profile> {
   const sealed = await openKey(directory, settings)
   if (!isUntouched(directory)) {
-    throw usageError("ALREADY_INITIALIZED", `${directory.path} is in use by now`)
+    throw usageError("ALREADY_INITIALIZED", `${directory.path} is now in use`)
   }
   const { identity, record } = readAll(directory, sealed)
   removeStore(directory)

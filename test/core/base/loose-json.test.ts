@@ -32,11 +32,11 @@ test.each([
   ['{"a": "secret\n}', "line 1: a quotation mark is missing"],
   ['{"a": 1\n\n"b": 2}', "line 3: a comma is missing, or a quotation mark"],
   ['{"a" 1}', "line 1: a colon is missing, or a quotation mark"],
-  ['{"a": "C:\\secret",}', "line 1: a backslash means nothing there"],
+  ['{"a": "C:\\secret",}', "line 1: an escape sequence is invalid"],
   ['{"a": 1}\n{"a": 2}', "line 1: another object begins"],
   ["{".repeat(100_000), "line 1: a name is missing"],
-  ['{"a":'.repeat(100_000), "line 1: too many brackets are open"],
-  ["[".repeat(100_000), "line 1: too many brackets are open"],
+  ['{"a":'.repeat(100_000), "line 1: it is nested too deeply"],
+  ["[".repeat(100_000), "line 1: it is nested too deeply"],
 ])(
   "loose JSON that has no one meaning is refused by its line, without its text: %#",
   (text, problem) => {

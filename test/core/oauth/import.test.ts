@@ -128,7 +128,7 @@ test("a token import survives any depth of brackets", () => {
 
 test.each([
   ["no JSON", "secret-RT", "not JSON"],
-  ["an array", '["secret-RT"]', "no JSON object"],
+  ["an array", '["secret-RT"]', "not a JSON object"],
   ["nothing in it", " \n", "empty"],
   ["a web page", "<!doctype html><p>secret", "a web page"],
   ["a comma too few", '{"refresh_token":"secret-RT"\n"scope":""}', "line 2: a comma is missing"],

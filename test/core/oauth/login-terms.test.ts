@@ -28,7 +28,7 @@ test.each<[string, TermOptions]>([
   ["must be an absolute URI", { resource: "api.example" }],
   ["must have no #fragment", { resource: "https://a.example#x" }],
   ["printable ASCII without spaces", { refreshParameters: { "a b": "1" } }],
-  ["resource has an option of its own", { refreshParameters: { resource: "urn:a" } }],
+  ["resource has its own option", { refreshParameters: { resource: "urn:a" } }],
   ["client_id is set by the request itself", { refreshParameters: { client_id: "x" } }],
   ["x must be printable ASCII", { refreshParameters: { x: "\n" } }],
   ["not have more than 8192 characters", { refreshParameters: { x: "a".repeat(9_000) } }],

@@ -297,10 +297,10 @@ describe("a restarted node", () => {
   })
 
   test.for([
-    ["a hole", { entries: [entry(1, 1), entry(3, 1)] }, /hole/],
-    ["a hole behind the snapshot", { snapshot: snapshotAt(2, 1), entries: [entry(4, 1)] }, /hole/],
-    ["falling terms", { entries: [entry(1, 2), entry(2, 1)] }, /terms fall/],
-    ["terms below the snapshot's", { snapshot: snapshotAt(2, 3), terms: [2], term: 3 }, /fall/],
+    ["a hole", { entries: [entry(1, 1), entry(3, 1)] }, /gap/],
+    ["a hole behind the snapshot", { snapshot: snapshotAt(2, 1), entries: [entry(4, 1)] }, /gap/],
+    ["falling terms", { entries: [entry(1, 2), entry(2, 1)] }, /terms decrease/],
+    ["terms below the snapshot's", { snapshot: snapshotAt(2, 3), terms: [2], term: 3 }, /decrease/],
     ["an entry of a term not begun", { terms: [3], term: 2 }, /ahead of the term/],
     ["a genesis with a term", { snapshot: snapshotAt(0, 1), term: 1 }, /genesis has term 0/],
     ["a snapshot without voters", { snapshot: snapshotAt(3, 1, "+a"), term: 1 }, /snapshot's conf/],
@@ -317,7 +317,7 @@ describe("a restarted node", () => {
   )
 
   test.for<readonly [Input, RegExp]>([
-    [{ type: "written", seq: 9 }, /never asked for/],
+    [{ type: "written", seq: 9 }, /never requested/],
     [{ type: "compact", index: 1, data: NO_DATA }, /beyond what was applied/],
   ])("a node stops if its driver breaks the contract with %j", ([input, problem]) => {
     const bench = new Bench({ terms: [1] })

@@ -47,10 +47,14 @@ function open(): State {
 
 describe("a Raft node stops before it breaks a rule", () => {
   test.for<readonly [string, (state: State) => void, RegExp]>([
-    ["its term falls (§5.1)", (s) => saveHard(s, { term: 1, votedFor: null }), /term falls/],
+    ["its term falls (§5.1)", (s) => saveHard(s, { term: 1, votedFor: null }), /term decreases/],
     ["it votes twice (§5.2)", (s) => saveHard(s, { term: 2, votedFor: "c" }), /second vote/],
     ["it takes its vote back (§5.2)", (s) => saveHard(s, { term: 2, votedFor: null }), /second/],
-    ["it cuts what is committed (§5.4)", (s) => truncateLog(s, 2), /committed entry would be cut/],
+    [
+      "it cuts what is committed (§5.4)",
+      (s) => truncateLog(s, 2),
+      /committed entry would be truncated/,
+    ],
     [
       "it cuts what the same write appends",
       (s) => {

@@ -22,7 +22,7 @@ test("an etcd that still has its first write after many others is reported as ne
   expect(compaction).toEqual({
     name: "compaction",
     isSound: false,
-    detail: "etcd never removes old writes, and will be full one day: 20000 so far, 1024 MiB",
+    detail: "etcd never compacts its history, and will eventually be full: 20000 so far, 1024 MiB",
     hint: "start etcd with --auto-compaction-retention=1h",
   })
 })

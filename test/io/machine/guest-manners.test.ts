@@ -128,7 +128,7 @@ test("a command that is unknown to an older host fails, and the error says which
   expect(callProblem({ type: "logout" }, { ...host, level: -1 })).toMatchObject({
     code: "HOST_BUSY",
     message: expect.stringContaining("0.1.0") as string,
-    hint: "Update the program that hosts the profile, or stop it.",
+    hint: "Update the program that runs the primary process, or stop it.",
   })
 })
 
@@ -182,7 +182,7 @@ test("a guest of another protocol version is told whether to update the host or 
     sentences.push(refusal?.failure.hint ?? "")
   }
 
-  expect(sentences[0]).toMatch(/program that hosts/)
+  expect(sentences[0]).toMatch(/program that runs the primary process/)
   expect(sentences[1]).toBe("Update this program.")
 })
 
@@ -250,7 +250,7 @@ test.runIf(isPosix)(
 
     expect(await connectToHost(path, 100)).toMatchObject({
       type: "refused",
-      error: { code: "STORE_UNUSABLE", message: `${path} is open to other users` },
+      error: { code: "STORE_UNUSABLE", message: `${path} is accessible to other users` },
     })
     expect(connections).toBe(0)
     const later = connectToHost(path, 2_000)

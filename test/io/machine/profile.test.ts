@@ -106,7 +106,7 @@ test.runIf(isPosix)("nobody is told to close a folder that isn't quorate's, such
   writeFileSync(join(path, "passwd"), "")
   chmodSync(path, 0o755)
 
-  const hint = `Name a directory that only quorate uses, such as ${path}/quorate`
+  const hint = `Choose a directory that only quorate uses, such as ${path}/quorate`
   expect(() => openProfileDirectory(path)).toThrow(expect.objectContaining({ hint }))
 })
 

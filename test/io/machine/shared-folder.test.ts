@@ -81,9 +81,9 @@ test.each([
 })
 
 test.each([
-  [".stfolder", "/people/u/Sync/apps/quorate", "a folder of Syncthing"],
-  [".sync_9f0c1d2e3a4b.db", "/people/u/Sync", "a folder of Nextcloud or ownCloud"],
-  ["._sync_9f0c1d2e3a4b.db", "/people/u/Sync/quorate", "a folder of Nextcloud or ownCloud"],
+  [".stfolder", "/people/u/Sync/apps/quorate", "a Syncthing folder"],
+  [".sync_9f0c1d2e3a4b.db", "/people/u/Sync", "a Nextcloud or ownCloud folder"],
+  ["._sync_9f0c1d2e3a4b.db", "/people/u/Sync/quorate", "a Nextcloud or ownCloud folder"],
   [".stfolder", "/people/u/quorate", null],
   ["my.stfolder", "/people/u/Sync/quorate", null],
 ])("with the mark %s in Sync the folder %s is shared by: %s", (mark, path, name) => {

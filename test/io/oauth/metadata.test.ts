@@ -122,7 +122,7 @@ test.each([
 
     expect(error).toMatchObject({ code: "DISCOVERY_FAILED", kind: "retryable" })
     expect(error.cause).toBe(undefined)
-    expect(error.message).toBe(`no metadata of "${issuer}" (${code})`)
+    expect(error.message).toBe(`no metadata found for "${issuer}" (${code})`)
     expect(error.hint).toContain("`tokenEndpoint`")
   },
 )
@@ -141,7 +141,7 @@ test("discovery refuses a document of another issuer, and the error names that o
   const error = await failure(discover(issuer))
 
   expect(error).toMatchObject({ code: "DISCOVERY_FAILED" })
-  expect(error.message).toBe(`"${issuer}" says that its issuer is "http://127.0.0.1:1"`)
+  expect(error.message).toBe(`"${issuer}" reports that its issuer is "http://127.0.0.1:1"`)
 })
 
 test("discovery finds Entra ID's document for all tenants, which names none", async () => {

@@ -131,8 +131,8 @@ test("a confidential client without its secret fails at once", () => {
     replayPolicy: { type: "strict" },
   }
 
-  expect(() => tokenEndpoint({ settings, clientSecret: null })).toThrow("needs a secret")
-  expect(() => tokenEndpoint({ settings, clientSecret: "" })).toThrow("needs a secret")
+  expect(() => tokenEndpoint({ settings, clientSecret: null })).toThrow("requires a secret")
+  expect(() => tokenEndpoint({ settings, clientSecret: "" })).toThrow("requires a secret")
 })
 
 const REFUSAL = "AADSTS90009: Application 'app' is requesting a token for itself."

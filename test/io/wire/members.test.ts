@@ -75,7 +75,7 @@ test("a members file needs a voter, and has 128 members at most", () => {
 test.each(["", "{", "[]", "null", `{"__proto__": 1}`, "1".repeat(300_000)])(
   "a text that is no members file is refused (case %$)",
   (text) => {
-    expect(refusal(text)).toContain("the members file is wrong")
+    expect(refusal(text)).toContain("the members file is invalid")
   },
 )
 

@@ -37,8 +37,8 @@ test.each([
   { refreshToken: "RT1", terms: TERMS, more: 1 },
   { refreshToken: "RT1", terms: { parameters: [["resource"]] } },
   { terms: TERMS },
-])("terms that this version cannot keep open no refresh token: %j", (later) => {
+])("parameters that this version cannot keep open no refresh token: %j", (later) => {
   const sealed = keyring.seal(Buffer.from(JSON.stringify(later)), CONTEXT, true)
 
-  expect(() => openRefresh(keyring, sealed, CONTEXT)).toThrow("terms that this version")
+  expect(() => openRefresh(keyring, sealed, CONTEXT)).toThrow("parameters that this version")
 })

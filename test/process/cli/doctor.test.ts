@@ -190,7 +190,7 @@ test("`doctor` sends a token endpoint without discovery nothing but HEAD request
   const told = await doctor(one)
 
   expect(told).toMatchObject({ code: 0, bad: ["login warn"] })
-  expect(told.of("server")?.detail).toContain("named in your settings")
+  expect(told.of("server")?.detail).toContain("set in your settings")
   expect(told.of("clock")?.result).toBe("ok")
   expect(methods).toEqual(["HEAD"])
 })

@@ -55,7 +55,7 @@ test(
 
     expect(second.code).toBe(2)
     expect(second.stderr).toBe(
-      `quorate: cannot listen at ${place}: another program does\nhint: name another place with --listen\n`,
+      `quorate: cannot listen at ${place}: the address is in use\nhint: choose another address with --listen\n`,
     )
     await third.prints(/listening at unix:/)
     expect(statSync(socket).mode & 0o777).toBe(0o600)
@@ -88,10 +88,10 @@ test("`quorate gateway` reports a wrong option before it opens anything", async 
   expect(await said("--listen", "here")).toBe(
     "quorate: --listen must be PORT, HOST:PORT or unix:PATH",
   )
-  expect(await said("--listen", "0.0.0.0:0")).toContain("0.0.0.0 is not loopback: a certificate")
+  expect(await said("--listen", "0.0.0.0:0")).toContain("0.0.0.0 is not a loopback address")
   expect(await said("--tls-cert", text, "--tls-key", text)).toContain(
     `${text} holds no certificate (PEM)`,
   )
   expect(await said("--allow-origin", "https://app.example/")).toContain("must be an origin")
-  expect(await said("secret", "../key")).toContain("a client's name has")
+  expect(await said("secret", "../key")).toContain("a client name must have")
 })

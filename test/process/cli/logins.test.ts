@@ -98,6 +98,6 @@ test("if no login has the given name, the error says how to list the logins", as
   expect(await one.run("status", "--account", "wrk")).toMatchObject({
     code: 3,
     stderr:
-      "quorate: no login is named wrk\nhint: `quorate logins` lists yours; `quorate --account wrk up` makes this one\n",
+      "quorate: no login is named wrk\nhint: `quorate logins` lists your logins; `quorate --account wrk up` creates this one\n",
   })
 })

@@ -50,7 +50,7 @@ test(
     })
     expect(refused).toMatchObject({
       code: 2,
-      stderr: expect.stringContaining(`was not made for "${stranger.url}"`),
+      stderr: expect.stringContaining(`is not for "${stranger.url}"`),
     })
     expect(forgotten.code).toBe(3)
     expect(accepted).toMatchObject({ code: 0 })

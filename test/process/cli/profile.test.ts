@@ -264,7 +264,7 @@ test("a profile whose socket belongs to another user is refused, and the socket 
   rmSync(socket)
   await new Promise<void>((resolve) => listening.listen(socket, resolve))
   chmodSync(socket, 0o666)
-  await refused(/open to other users/)
+  await refused(/accessible to other users/)
   chmodSync(socket, 0o600)
   if (process.getuid?.() === 0) {
     chownSync(socket, 12_345, 12_345)

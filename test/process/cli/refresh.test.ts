@@ -49,7 +49,7 @@ test("`quorate refresh` without a server's address is a usage error", async () =
   const { code, stderr } = await runHere(["refresh", "x.json", "--client-id", "app"], {}, "").ended
 
   expect(code).toBe(2)
-  expect(stderr).toContain("--issuer is missing")
+  expect(stderr).toContain("--issuer or --token-endpoint is required")
 })
 
 test("`quorate refresh` takes a file's own names from --field", async () => {

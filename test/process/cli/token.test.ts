@@ -220,6 +220,6 @@ test("`token --resource` prints the token for one API of the login, and refuses 
   expect(one.server.counters().posts).toBe(1)
   expect(await one.run("token", "--resource", "https://other.example")).toMatchObject({
     code: 2,
-    stderr: expect.stringContaining("run `quorate login` again, and name it in --target"),
+    stderr: expect.stringContaining("run `quorate login` again, and list it in --target"),
   })
 })

@@ -54,7 +54,7 @@ test("a pairing code returns its ticket only once", async () => {
 
   await expect(ticketOfCode(code)).rejects.toMatchObject({
     code: "BAD_TICKET",
-    message: "the code was tried already, and each code allows only one guess",
+    message: "the code was already tried, and each code allows only one guess",
   })
   expect(burnt).toBe(0)
 })
@@ -64,7 +64,7 @@ test("a wrong guess invalidates the pairing code, and the inviter is told", asyn
   const invitation = await spoken(log)
 
   await expect(ticketOfCode(wrong(invitation.code))).rejects.toMatchObject({
-    message: "the code is wrong. It allowed only one guess, so make a new one",
+    message: "the code is wrong. Each code allows only one guess, so create a new one",
   })
 
   await expect.poll(() => invitation.burnt).toBe(1)

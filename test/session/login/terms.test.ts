@@ -85,7 +85,7 @@ test.each([
   [
     "a resource among the parameters",
     { refreshParameters: { resource: API } },
-    "refreshParameters: resource has an option",
+    "refreshParameters: resource has its own option",
   ],
   [
     "a long parameter",

@@ -182,7 +182,7 @@ test("a profile cannot be set up again while a session has it open, but can be a
   const as = await server()
   const { session, profile } = await loggedIn(as)
   const files = openProfileDirectory(profile)
-  expect(() => hostLock(files)).toThrow(/hosts/)
+  expect(() => hostLock(files)).toThrow(/is the primary process/)
 
   await session.close()
 

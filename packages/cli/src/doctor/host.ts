@@ -45,7 +45,7 @@ async function hostCheck(directory: ProfileDirectory): Promise<Check> {
     case "silent":
       return check("fault", NAME, `${who} runs the login but doesn't respond`, SUSPENDED)
     case "stranger": {
-      const detail = `${who} listens for this profile's programs but doesn't prove that it is yours`
+      const detail = `${who} listens on this profile's socket but doesn't prove that it is yours`
       return check("fault", NAME, detail, STRANGER)
     }
     case "refused":

@@ -36,7 +36,7 @@ export function checkLifetimes(lifetimes: ProfileFacts["lifetimes"]): readonly C
       : accessMs < ACCESS_MS_MIN
         ? "a short-lived token needs many refreshes"
         : null
-  const refresh = refreshMs === null ? "the server does not say" : durationText(refreshMs)
+  const refresh = refreshMs === null ? "the server does not report it" : durationText(refreshMs)
   const isShort = refreshMs !== null && refreshMs < 30 * DAY_MS
   return [
     why === null
@@ -151,7 +151,7 @@ function memberText(
   newest: number,
 ): string {
   if (self) return `${name} (this one)`
-  if (turnedAway !== undefined) return `${name} turned away: ${turnedAwayText(turnedAway)}`
+  if (turnedAway !== undefined) return `${name} rejected: ${turnedAwayText(turnedAway)}`
   if (!connected) return `${name} away`
   return (generation ?? newest) < newest ? `${name} catching up` : `${name} connected`
 }

@@ -19,7 +19,7 @@ export async function checkServer(settings: ProviderSettings): Promise<readonly 
   try {
     const { clock, metadata, tokenEndpoint } = await probeServer(settings, TIMEOUT_MS)
     const policy = replayPolicy(settings, metadata?.known)
-    const found = metadata === null ? "named in your settings" : "found in its metadata"
+    const found = metadata === null ? "set in your settings" : "found in its metadata"
     const server = check("ok", "server", `reachable; token endpoint ${tokenEndpoint}, ${found}`)
     const offers = metadata === null ? [] : offered(metadata, settings)
     const repeats = metadata?.server["refresh_concurrency_supported"] === true
@@ -50,7 +50,7 @@ export function clockCheck(clock: ClockOffset | null): Check {
 const REPEATS = check(
   "warn",
   "replay_policy",
-  "the server repeats its response to a refresh, but quorate isn't set to use that",
+  "the server supports idempotent refreshes, but quorate isn't configured to use them",
   "quorate set replay-policy idempotent",
 )
 
@@ -70,7 +70,7 @@ function offered(
             "warn",
             "refresh_grant",
             "the scope has no offline_access, which the server offers",
-            "without it a login may bring no refresh token: add it with `quorate set scope`, then log in again",
+            "without it the server may issue no refresh token: add it with `quorate set scope`, then log in again",
           )
         : check("ok", "refresh_grant", "the server's metadata allows refresh tokens"),
     revocationEndpoint === null

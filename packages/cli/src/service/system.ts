@@ -183,7 +183,7 @@ function call([program, ...args]: Call): { readonly output: string; readonly why
   })
   if (error !== undefined) return { output: "", why: `${program} ${codeOf(error) ?? "failed"}` }
   const [line = ""] = stderr.trim().split(/\r?\n/)
-  const why = `${program} ended with ${code}${line === "" ? "" : ` (${line})`}`
+  const why = `${program} exited with ${code}${line === "" ? "" : ` (${line})`}`
   return { output: stdout, why: code === 0 ? null : why }
 }
 

@@ -15,7 +15,7 @@ export function durationBetween(minMs: number, maxMs: number): (text: string) =>
       count === "" ? Number.NaN : Math.round(Number(count) * UNIT_MS[(unit ?? "s") as Unit])
     if (ms >= minMs && ms <= maxMs) return ms
     throw new InvalidArgumentError(
-      `It must be a time such as 90s, 10m or 2h, ${timeText(minMs)} to ${timeText(maxMs)}.`,
+      `It must be a duration such as 90s, 10m or 2h, ${timeText(minMs)} to ${timeText(maxMs)}.`,
     )
   }
 }

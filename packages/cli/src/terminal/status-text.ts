@@ -218,7 +218,7 @@ export function unendedText({ epoch, generation, unendedSince }: ClusterStatus):
 
 /** Says which permissions the login has lost, on servers that reduce them with a refresh. */
 export function lostText(scope: string): string {
-  return `the server no longer lets this login do ${scope}: log in again for that`
+  return `the server no longer grants this login ${scope}: log in again to restore it`
 }
 
 export function tokenRowText(

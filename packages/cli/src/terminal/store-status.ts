@@ -19,7 +19,7 @@ export function storeStatusText(status: ClusterStatus): string {
     ["what to do", action],
     ["next attempt", nextAttemptAt !== null && ahead(nextAttemptAt, Date.now())],
     ["token", tokenRowText(status)],
-    ["store", quorum ? "reachable" : "out of reach"],
+    ["store", quorum ? "reachable" : "unreachable"],
   ] as const
   const printed = rows.map(([label, text]) => text && `  ${label.padEnd(13)}${text}`)
   return linesText([describeLogin(status, "en"), title, "", ...printed])

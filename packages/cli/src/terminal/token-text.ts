@@ -22,7 +22,7 @@ const BOUND =
 
 /** Why the token is not what was asked for. */
 const UNMET: Readonly<Record<Unmet, string>> = {
-  minTtlMs: "this token expires earlier than --min-ttl asks for, but no better one is available",
+  minTtlMs: "this token expires earlier than --min-ttl requires, but no better one is available",
   rejected: "this is the rejected token again, because no newer one is available",
   force: "this is the same token again, because no refresh is possible yet",
 }

@@ -16,7 +16,7 @@ const IS_BINARY = /[^\t-\u{10FFFF}]/u
 export function readProgramFile(path: string): ProgramText {
   const bytes = readWithin(path, BYTES_MAX)
   if (bytes === null)
-    throw usageError("USAGE", `${path} is longer than 1 MB`, "name the program's own file")
+    throw usageError("USAGE", `${path} is longer than 1 MB`, "specify the program's own file")
   const file = decodeFile(bytes)
   if (IS_BINARY.test(file.text) || file.text.startsWith("-----BEGIN PGP MESSAGE"))
     throw noText(path)
@@ -30,6 +30,7 @@ function noText(path: string): QuorateError {
   return usageError(
     "USAGE",
     message,
-    "save it as UTF-8. If the program can run a command for its token, name `quorate token` there instead, and leave this file alone",
+    "save it as UTF-8. If the program can run a command for its token, configure " +
+      "`quorate token` there instead, and leave this file unchanged",
   )
 }

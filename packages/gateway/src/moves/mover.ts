@@ -157,7 +157,7 @@ export class Mover {
    *   the login.
    */
   async giveLogin(target: ExportTarget, plan: (tokens: JsonObject) => FileChange): Promise<void> {
-    if (!hasPlaceholder(target)) throw tryLater(`${target.file} has another login by now`)
+    if (!hasPlaceholder(target)) throw tryLater(`${target.file} now contains a different login`)
     await this.#session.getToken({ mode: "force", timeoutMs: PROOF_MS })
     try {
       await this.#leaveCluster(target)
@@ -370,7 +370,7 @@ function hasPlaceholder({ at, file, standIn }: ExportTarget): boolean {
   throw retryableError(
     "NO_QUORUM",
     `${file} has no login at ${at} any more`,
-    "put the file back, or run `quorate login`: the login that was there is then forgotten",
+    "restore the file, or run `quorate login`, which discards the login that it contained",
   )
 }
 

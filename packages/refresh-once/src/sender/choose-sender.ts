@@ -32,7 +32,7 @@ export function chooseSender(
 export function differenceOf(fetch: unknown, init: object = {}): string | null {
   if ("Deno" in globalThis) return "the application runs on Deno"
   if (!NATIVE_FETCH.test(Function.prototype.toString.call(fetch)))
-    return "the application uses a `fetch` of its own"
+    return "the application uses a custom `fetch`"
   const option = ["agent", "dispatcher", "proxy", "tls", "unix"].find((name) =>
     Reflect.get(init, name),
   )

@@ -164,7 +164,7 @@ async function tunnel(
   })) as [IncomingMessage, net.Socket]
   if (statusCode === 200) return socket
   socket.destroy()
-  throw Object.assign(new Error(`the proxy refuses (${statusCode})`), {
+  throw Object.assign(new Error(`the proxy rejected the request (${statusCode})`), {
     code: statusCode === 407 ? "PROXY_AUTH" : "PROXY_REFUSED",
   })
 }

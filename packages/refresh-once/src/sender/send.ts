@@ -73,7 +73,7 @@ async function sendApart(
   // The sender writes `sent` before the request leaves.
   const { response, sent } = readRecord(records, attempt.token)
   if (sent !== state.sent) return `${command[0]} did not run the sender's program`
-  const error = { code: "KILLED", message: "the sender process was ended", isUnsent: false }
+  const error = { code: "KILLED", message: "the sender process was terminated", isUnsent: false }
   const { kind, place } = attempt
   return response ?? { status: 0, headers: [], body: "", error, kind, place, at: Date.now() }
 }

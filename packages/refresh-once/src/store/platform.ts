@@ -71,7 +71,8 @@ export function storePlatform(
         await run((storage) => logOut(token, storage))
       } catch (error) {
         warn(
-          "a logout could not be stored, so an old refresh token may get tokens until its window ends",
+          "a logout could not be stored, so an old refresh token may " +
+            "still get tokens until windowMs has passed",
           "REFRESH_ONCE_STORE_FAILED",
         )
         throw error

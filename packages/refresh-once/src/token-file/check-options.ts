@@ -11,12 +11,12 @@ export function checkOptions(path: unknown, options: RefreshFileOptions): void {
   const { clientId, clientSecret = "-", fields, issuer, tokenEndpoint } = options ?? {}
   const { minTtlMs = 0, rejected = "-", timeoutMs = 0 } = options ?? {}
   for (const [name, text] of Object.entries({ path, clientId, clientSecret, rejected }))
-    if (typeof text !== "string" || text === "") throw wrongOption(`${name} must be a text`)
+    if (typeof text !== "string" || text === "") throw wrongOption(`${name} must be a string`)
   for (const [name, ms] of Object.entries({ minTtlMs, timeoutMs }))
-    if (!(ms >= 0 && ms < 2 ** 31)) throw wrongOption(`${name} must be a number of ms`)
+    if (!(ms >= 0 && ms < 2 ** 31)) throw wrongOption(`${name} must be a number of milliseconds`)
   const urls = { issuer: issuer ?? tokenEndpoint, tokenEndpoint: tokenEndpoint ?? issuer }
   for (const [name, url] of Object.entries(urls))
-    if (!/^https?:\/\/./.test(url ?? "")) throw wrongOption(`${name} must be a URL with https:`)
+    if (!/^https?:\/\/./.test(url ?? "")) throw wrongOption(`${name} must be an https: URL`)
   if (fields?.at !== undefined && !fields.at.startsWith("/"))
     throw wrongOption("fields.at must be a JSON Pointer such as /profiles/default")
 }

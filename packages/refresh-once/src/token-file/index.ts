@@ -89,8 +89,8 @@ async function withinTimeout<T>(
   } catch (error) {
     signal?.throwIfAborted()
     if (!wait.signal.aborted) throw error
-    const message = `no valid token came within ${timeoutMs / 1_000} s`
-    throw retryableError("TIMEOUT", message, "try again; the refresh goes on")
+    const message = `no valid token was available within ${timeoutMs / 1_000} s`
+    throw retryableError("TIMEOUT", message, "try again; the refresh continues")
   } finally {
     wait.end()
   }

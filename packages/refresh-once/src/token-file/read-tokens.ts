@@ -41,7 +41,7 @@ export function noLogin(path: string): QuorateError {
   const message = text === undefined ? `there is no file ${name}` : `${name} has no login`
   const hint =
     hintAtLogin(text ?? "") ??
-    "log in first, and name the JSON file in which the tool keeps its tokens"
+    "log in first, and specify the JSON file in which the tool stores its tokens"
   return new QuorateError("LOGIN_REQUIRED", "login", message, {
     hint,
     statusCause: "no_credentials",

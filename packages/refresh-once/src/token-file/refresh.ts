@@ -170,7 +170,7 @@ function errorAfter(outcome: Exclude<Outcome, { type: "granted" | "rejected" }>)
   const isBusy = outcome.type === "retry-later" && !outcome.maybeSpent
   const message = isBusy
     ? `the server asks to try again later (${cause})`
-    : `the server has a problem (${cause})`
+    : `the server reported an error (${cause})`
   const when = isBusy ? `in ${Math.ceil(outcome.delayMs / 1_000)} s` : "in a moment"
   return new QuorateError("NO_VALID_TOKEN", "retryable", message, {
     hint: `try again ${when}; the login is kept`,
@@ -187,7 +187,7 @@ function answerLost(cause: string): QuorateError {
 }
 
 function loginRequired(cause: string): QuorateError {
-  const message = `the login has ended (${cause})`
+  const message = `the login is no longer valid (${cause})`
   return new QuorateError("LOGIN_REQUIRED", "login", message, {
     hint: "log in again",
     statusCause: cause,

@@ -142,7 +142,7 @@ function problemOf(
     const [first, second] = prefixedRefreshNames(object)
     if (second === undefined || names.access !== undefined) return null
     const message = `it has several refresh tokens, such as ${named(first)} and ${named(second)}`
-    return { message, hint: "name one with `fields.refreshToken` and `fields.accessToken`" }
+    return { message, hint: "select one with `fields.refreshToken` and `fields.accessToken`" }
   }
   const refresh = object[names.refresh] ?? ""
   if (typeof refresh !== "string")
@@ -168,7 +168,7 @@ export function hintAtLogin(text: string): string | null {
   if (name !== undefined)
     return `if ${quote(name, 64)} is the refresh token, name it with \`fields.refreshToken\``
   const at = find(root, "", (object) => savedNames(object).refresh !== undefined)
-  return at ? `the file has a login at another place: set \`fields.at\` ${quote(at, 128)}` : null
+  return at ? `the file has a login at another location: set \`fields.at\` ${quote(at, 128)}` : null
 }
 
 /**

@@ -33,7 +33,7 @@ export function readToolFile(path: string): ToolFile | null {
     if (codeOf(error) === "ENOENT") return null
     throw toolFileUnusable(path, "cannot be read", error)
   }
-  const hint = "name the file in which the tool keeps its tokens"
+  const hint = "specify the file in which the tool stores its tokens"
   throw unreadable(path, `it is larger than ${MEGABYTES_MAX} MB`, hint)
 }
 

@@ -32,7 +32,7 @@ function checkingCertificates(fetch: Fetch): Fetch {
   return (url, init) => {
     if (process.env["NODE_TLS_REJECT_UNAUTHORIZED"] !== "0" || !url.startsWith("https:"))
       return fetch(url, init)
-    const error = new Error("NODE_TLS_REJECT_UNAUTHORIZED turns off the check of certificates")
+    const error = new Error("NODE_TLS_REJECT_UNAUTHORIZED disables certificate verification")
     return Promise.reject(
       Object.assign(error, { code: "NODE_TLS_REJECT_UNAUTHORIZED", isUnsent: true }),
     )

@@ -199,11 +199,12 @@ export function versionProblem(host: Greeting, guest: Greeting): QuorateError | 
   if (host.protocol === guest.protocol) return null
   const hostIsOlder = host.protocol < guest.protocol
   const message =
-    `the program that hosts this profile runs quorate ${host.version} (protocol ${host.protocol}), ` +
-    `this one ${guest.version} (protocol ${guest.protocol})`
+    `the profile's primary process runs quorate ${host.version} (protocol ` +
+    `${host.protocol}), but this process runs ${guest.version} (protocol ` +
+    `${guest.protocol})`
   return new QuorateError("HOST_BUSY", "retryable", message, {
     hint: hostIsOlder
-      ? "Update the program that hosts the profile, or stop it."
+      ? "Update the program that runs the primary process, or stop it."
       : "Update this program.",
   })
 }
@@ -211,9 +212,11 @@ export function versionProblem(host: Greeting, guest: Greeting): QuorateError | 
 /** Says why the host can't do what the guest asks for, or returns null if it can. */
 export function callProblem(call: GuestCall, host: Greeting): QuorateError | null {
   if (host.level >= levelNeeded(call)) return null
-  const message = `the program that hosts this profile runs quorate ${host.version}, which cannot do this yet`
+  const message =
+    "the profile's primary process runs quorate " +
+    `${host.version}, which does not support this operation`
   return new QuorateError("HOST_BUSY", "retryable", message, {
-    hint: "Update the program that hosts the profile, or stop it.",
+    hint: "Update the program that runs the primary process, or stop it.",
   })
 }
 

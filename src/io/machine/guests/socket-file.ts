@@ -48,7 +48,7 @@ export function socketName(path: string): SocketName {
   if (isPipe && !/^\\\\[.?]\\pipe\\./i.test(path)) {
     const message = `${path} isn't a named pipe, and Windows has no socket files`
     throw new QuorateError("CANNOT_LISTEN", "usage", message, {
-      hint: String.raw`name a port, or a pipe: unix:\\.\pipe\NAME`,
+      hint: String.raw`specify a port, or a pipe: unix:\\.\pipe\NAME`,
     })
   }
   if (isPipe || Buffer.byteLength(path) <= SOCKET_BYTES_MAX) {

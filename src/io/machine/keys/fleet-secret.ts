@@ -30,7 +30,7 @@ export async function readFleetKey(key: FleetKey): Promise<Uint8Array> {
   const text = (await readKeyText(key)).trim()
   const bytes = /^[\w+/-]+={0,2}$/.test(text) ? Buffer.from(text, "base64") : Buffer.alloc(0)
   if (bytes.length === KEY_BYTES) return new Uint8Array(bytes)
-  throw fleetKeyUnusable(key, "holds no key of 32 bytes in base64")
+  throw fleetKeyUnusable(key, "does not contain a 32-byte key in base64")
 }
 
 /** Reads one or more keys in their order. @throws QuorateError `KEY_UNUSABLE` */
@@ -74,6 +74,6 @@ function fleetKeyUnusable(key: FleetKey, what: string): QuorateError {
   return storeError(
     "KEY_UNUSABLE",
     `the fleet's key ${key} ${what}`,
-    "make one with `openssl rand -base64 32`, and give all processes the same",
+    "generate one with `openssl rand -base64 32`, and give all processes the same key",
   )
 }

@@ -52,7 +52,7 @@ export async function sealHeldKey(
     )
   }
   if (Buffer.from(key).equals(await openHeldKey(holder, sealed, person))) return sealed
-  throw holderUnavailable(holder, "it returned another key than it was given")
+  throw holderUnavailable(holder, "it returned a different key than it was given")
 }
 
 const MISSING = "missing"
@@ -80,7 +80,7 @@ async function askHolder<T>(
 
 function holderLocked({ name }: KeyHolder, why: string, cause?: unknown): QuorateError {
   const message = `${name} can't be unlocked: ${quote(why)}`
-  const hint = "Unlock the place where it keeps the profile's key, and try again."
+  const hint = "Unlock the key store that holds the profile's key, and try again."
   return new QuorateError("KEYCHAIN_LOCKED", "store", message, { cause, hint })
 }
 

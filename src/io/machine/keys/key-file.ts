@@ -38,7 +38,7 @@ export function writeOnce(path: string, bytes: Uint8Array): void {
     isNew = renameUnlessExists(draft, path)
     makeNameDurable(path)
   } catch (error) {
-    throw keyFileUnusable(path, `cannot be made (${codeOf(error) ?? "unknown"})`, error)
+    throw keyFileUnusable(path, `cannot be created (${codeOf(error) ?? "unknown"})`, error)
   }
   if (!isNew) throw keyFileUnusable(path, "exists already")
 }
@@ -58,7 +58,7 @@ export function readKeyFile(path: string, bytes: number = KEY_BYTES): Uint8Array
       checkKeyFile(path, descriptor, bytes)
       const key = new Uint8Array(bytes)
       if (readSync(descriptor, key) === bytes) return key
-      throw keyFileUnusable(path, "is not readable as a whole")
+      throw keyFileUnusable(path, "cannot be read completely")
     } finally {
       closeSync(descriptor)
     }
@@ -77,7 +77,12 @@ function checkKeyFile(path: string, descriptor: number, bytes: number): void {
   if (process.getuid === undefined) return
   if (stat.uid !== process.getuid()) throw keyFileUnusable(path, "belongs to another user")
   if ((stat.mode & 0o077) !== 0)
-    throw keyFileUnusable(path, "is open to other users", undefined, closingAdvice(path, "600"))
+    throw keyFileUnusable(
+      path,
+      "is accessible to other users",
+      undefined,
+      closingAdvice(path, "600"),
+    )
 }
 
 function keyFileUnusable(path: string, what: string, cause?: unknown, hint?: string): QuorateError {

@@ -106,7 +106,7 @@ export async function writeKeychain(
   const entry = { ServerURL: `${ADDRESS}${account}`, Username: "quorate", Secret }
   await askKeychainProgram(helper, "store", JSON.stringify(entry), person)
   if (!Buffer.from(key).equals(await readKeychain(kept, person))) {
-    throw keychainUnavailable(helper, "it returned another key than it was given")
+    throw keychainUnavailable(helper, "it returned a different key than it was given")
   }
 }
 
@@ -191,9 +191,10 @@ function run(
 
 /** Says whether the system's keychain asks the user before a program gets the key. */
 export function keychainAsks(): string {
-  if (isWindows()) return "every program of this user gets it without a question"
+  if (isWindows()) return "every program of this user can read it without a prompt"
   return process.platform === "darwin"
-    ? "macOS asks you when another program than the one that made the key reads it, also after an update of Node"
+    ? "macOS prompts you when a program other than the one that " +
+        "created the key reads it, also after an update of Node"
     : "you are asked while the keychain is locked"
 }
 
@@ -242,8 +243,8 @@ function keychainLocked(helper: string | null, why: string): QuorateError {
     "KEYCHAIN_LOCKED",
     message,
     helper === null
-      ? 'Unlock it and try again. A new profile can do without it (`key: "file"`).'
-      : "Unlock the place where it keeps the profile's key, and try again.",
+      ? 'Unlock it and try again. A new profile can use a key file instead (`key: "file"`).'
+      : "Unlock the key store that holds the profile's key, and try again.",
   )
 }
 
@@ -253,7 +254,8 @@ function keychainUnavailable(helper: string | null, why: string): QuorateError {
     "KEYCHAIN_UNAVAILABLE",
     message,
     helper === null
-      ? 'Run this where the keychain is available. Elsewhere, make a new profile with `key: "file"`.'
-      : "This program keeps the profile's key. It must support `get` and `store`, as Docker's credential helpers do.",
+      ? 'Run this where the keychain is available. Elsewhere, create a new profile with `key: "file"`.'
+      : "This program stores the profile's key. It must support `get` " +
+          "and `store`, as Docker's credential helpers do.",
   )
 }

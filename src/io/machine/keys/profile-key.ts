@@ -97,11 +97,12 @@ export function askOnce(asking: () => void): void {
 
 function holderNamed(name: string, { key }: KeyOptions, { path }: ProfileDirectory): KeyHolder {
   if (typeof key === "object" && key?.name === name) return key
-  const message = `the key of ${path} is kept by the application that made it (${name})`
+  const message = `the key of ${path} is kept by the application that created it (${name})`
   throw storeError(
     "KEYCHAIN_UNAVAILABLE",
     message,
-    "Open the profile with that application, or pass the `key` with which the profile was made.",
+    "Open the profile with that application, or pass the " +
+      "`key` that the profile was created with.",
   )
 }
 

@@ -76,7 +76,7 @@ const GROUPS: Readonly<Record<string, string>> = {
 function ownSid(): string {
   const answer = runTool(systemProgram("whoami"), ["/user", "/fo", "csv", "/nh"])
   const sid = /"(S-1-[\d-]+)"\s*$/.exec(answer)?.[1]
-  if (sid === undefined) throw new Error("whoami names no SID")
+  if (sid === undefined) throw new Error("whoami printed no SID")
   return sid
 }
 

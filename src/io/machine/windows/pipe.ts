@@ -108,6 +108,6 @@ function readPipeFile(file: string): string | null {
 function pipeFileUnusable(file: string, cause: unknown): QuorateError {
   return new QuorateError("STORE_UNUSABLE", "store", `${file} cannot be used`, {
     cause,
-    hint: "Check the profile directory, or name another one.",
+    hint: "Check the profile directory, or choose another one.",
   })
 }

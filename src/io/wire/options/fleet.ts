@@ -34,7 +34,7 @@ const address = z
   .refine(
     (value) =>
       (typeof value === "string" && value !== "") || (typeof value === "object" && value !== null),
-    "must be a URL, or a client of yours",
+    "must be a URL or a client instance",
   )
 const directory = z.string().refine(isAbsolute, "must be the absolute path of a directory")
 
@@ -64,10 +64,10 @@ const options = (isMany: boolean) =>
     cluster: z
       .strictObject(isMany ? store : { ...store, account: accountName.optional() })
       .refine((given) => STORES.filter((name) => given[name] !== undefined).length === 1, {
-        error: "name one store: redis, postgres or etcd",
+        error: "specify exactly one store: redis, postgres or etcd",
       }),
     key: z.union([key, z.array(key).min(1).max(8)], {
-      error: "must be where the key is, or a list",
+      error: "must be the key's location, or a list of locations",
     }),
     provider: provider.optional(),
     // The default is neither. Another process may have the server's answer but no connection to the
@@ -81,7 +81,7 @@ const options = (isMany: boolean) =>
  *   `INVALID_OPTIONS`.
  */
 export function parseFleetOptions(given: unknown, isMany: boolean): FleetSettings {
-  const data = checkGiven(options(isMany), given, "the options are wrong")
+  const data = checkGiven(options(isMany), given, "the options are invalid")
   const { cluster, key: keys, lastResort = null, provider: choice = null } = data
   const type = STORES.find((name) => cluster[name] !== undefined) ?? "redis"
   const { listen, prefix, replicas, spool = null } = cluster

@@ -103,7 +103,7 @@ const scope = z
   .max(16_384)
   .regex(
     /^[\x21\x23-\x5b\x5d-\x7e]+(?: [\x21\x23-\x5b\x5d-\x7e]+)*$/,
-    "must be words of printable ASCII with one space between them; leave it out for the server's own",
+    "must be words of printable ASCII separated by single spaces; omit it for the server's default",
   )
 
 const replayPolicy = z.string().superRefine((text, context) => {
@@ -119,7 +119,7 @@ function contradictions(given: Readonly<Record<string, unknown>>): readonly [str
   const { issuer, tokenEndpoint, clientSecret, clientAuthentication } = given
   const found: [string, string][] = []
   if (issuer === undefined && tokenEndpoint === undefined) {
-    found.push(["issuer", "is missing; give it or provider.tokenEndpoint"])
+    found.push(["issuer", "is missing; set it or provider.tokenEndpoint"])
   }
   const [mine, its] = [schemeOf(tokenEndpoint), schemeOf(issuer)]
   if (mine !== null && its !== null && mine !== its) {
@@ -127,7 +127,7 @@ function contradictions(given: Readonly<Record<string, unknown>>): readonly [str
   }
   const method = clientAuthentication
   if (method === "none" && clientSecret !== undefined) {
-    found.push(["clientAuthentication", "is none; leave it or provider.clientSecret out"])
+    found.push(["clientAuthentication", "is none; omit either it or provider.clientSecret"])
   }
   if (String(method).startsWith("client_secret_") && clientSecret === undefined) {
     found.push(["clientSecret", "is missing, but provider.clientAuthentication needs it"])
@@ -202,7 +202,8 @@ function urlProblems(text: string, isIssuer: boolean): readonly string[] {
   // `URL` silently drops line breaks and spaces at the ends. But the server compares this text
   // letter by letter.
   if (/[^\x21-\x7e]/.test(text)) problems.push("must be printable ASCII without spaces")
-  if (parsed.username !== "" || parsed.password !== "") problems.push("must not name a user")
+  if (parsed.username !== "" || parsed.password !== "")
+    problems.push("must not contain a user name")
   if (text.includes("#")) problems.push("must not have a fragment")
   if (isIssuer && text.includes("?")) problems.push("must not have a query")
   if (isIssuer && DOCUMENT.test(parsed.pathname)) {

@@ -163,7 +163,7 @@ const path = z
   .string()
   .min(1)
   .max(4_096)
-  .refine((value) => !value.includes("\0"), "must not hold a NUL")
+  .refine((value) => !value.includes("\0"), "must not contain a NUL character")
 
 const options = z.strictObject({
   profile: path,
@@ -225,7 +225,7 @@ export function parseSessionOptions(given: SessionOptions): SessionSettings {
     name = null,
     provider: choice = null,
     ...others
-  } = checkGiven(options, given, "the options are wrong")
+  } = checkGiven(options, given, "the options are invalid")
   const relaying = { relay: relay === true, relayAsWitness: relay !== false }
   const cluster = { listen, members, mdns, ...relaying, ...listeners }
   return { ...others, provider: choice, cluster, name }

@@ -39,8 +39,8 @@ export function addressProblem(address: string): string | null {
   if (version !== 0 && isIP(host) !== version)
     return `${host} isn't an ${family.replace("ip", "IPv")} address`
   if (host === "0.0.0.0" || host === "::")
-    return `${host} is only for listening, so name an address of the device`
+    return `${host} is only for listening; specify an address of the device`
   return Number(port) === 0
-    ? "port 0 is only for listening, so name the port on which the device listens"
+    ? "port 0 is only for listening; specify the port on which the device listens"
     : null
 }

@@ -83,7 +83,7 @@ test("invalid options are refused with all their problems, and the error quotes 
   for (const problem of [
     "profile: ",
     "provider.issuer: must be an https URL; http is for loopback only",
-    "provider.issuer: must not name a user",
+    "provider.issuer: must not contain a user name",
     "provider.issuer: must not have a fragment",
     "provider.issuer: must not have a query",
     "provider.tokenEndpoint: must not have a fragment",
@@ -105,7 +105,7 @@ test("invalid options are refused with all their problems, and the error quotes 
 
 // Every other option is valid here, so the error must come from this field and name it.
 test.each([
-  ["issuer", { issuer: undefined }, "is missing; give it or provider.tokenEndpoint"],
+  ["issuer", { issuer: undefined }, "is missing; set it or provider.tokenEndpoint"],
   ["issuer", { issuer: 7 }, "expected string"],
   ["issuer", { issuer: `https://as.example/${"x".repeat(3_000)}` }, "must not be longer"],
   ["issuer", { issuer: " https://as.example" }, "without spaces"],
@@ -125,9 +125,9 @@ test.each([
   ["clientSecret", { clientAuthentication: "client_secret_post" }, "is missing"],
   ["clientAuthentication", { clientAuthentication: "none", clientSecret: "s" }, "clientSecret"],
   ["clientAuthentication", { clientAuthentication: "private_key_jwt" }, "client_secret_post"],
-  ["scope", { scope: "" }, "leave it out"],
-  ["scope", { scope: "a\tb" }, "one space"],
-  ["scope", { scope: 'a "b"' }, "one space"],
+  ["scope", { scope: "" }, "omit it"],
+  ["scope", { scope: "a\tb" }, "single spaces"],
+  ["scope", { scope: 'a "b"' }, "single spaces"],
   ["replayPolicy", { replayPolicy: "lax" }, "grace:SECONDS"],
   ["replayPolicy", { replayPolicy: "grace" }, "grace:SECONDS"],
   ["replayPolicy", { replayPolicy: "grace:99999999" }, "whole number of seconds"],
@@ -137,7 +137,9 @@ test.each([
 
   const message = refusal({ profile: "p", provider })
 
-  expect(message.replace("the options are wrong: ", "")).toMatch(new RegExp(`^provider.${field}: `))
+  expect(message.replace("the options are invalid: ", "")).toMatch(
+    new RegExp(`^provider.${field}: `),
+  )
   expect(message).toContain(why)
   expect(message).not.toContain("; provider.")
 })

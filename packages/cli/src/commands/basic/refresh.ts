@@ -38,7 +38,7 @@ export async function refresh(
 ): Promise<void> {
   const { at, clientId, force, header = false, issuer, minTtl, timeout, tokenEndpoint } = options
   if (issuer === undefined && tokenEndpoint === undefined)
-    throw usage("--issuer is missing; or give --token-endpoint")
+    throw usage("--issuer or --token-endpoint is required")
   if (options.clientSecretFile === "-" && options.rejected === "-")
     throw usage("--client-secret-file and --rejected cannot both be read from stdin")
   const fields = { ...fieldsIn(options.field), at }
@@ -65,7 +65,7 @@ export async function refresh(
   const { accessToken = "", endsAtMs: expiresAt = null, lacksZone, tokenType } = read ?? {}
   if (expiresAt === null)
     output.note(
-      "the file names no expiry, so its token is only refreshed with --rejected or --force",
+      "the file has no expiry time, so its token is only refreshed with --rejected or --force",
     )
   if (lacksZone === true && fields.time === undefined && new Date().getTimezoneOffset() !== 0)
     output.note(

@@ -129,7 +129,7 @@ async function openInvitation(
         const message =
           "a wrong code was tried, so this code no longer works, and no device has joined"
         const hint =
-          "if it was a mistake, make a new code. If it was a stranger, use a ticket instead"
+          "if it was a typo, create a new code. If it was a stranger, use a ticket instead"
         burnt.abort(refusedError("BAD_TICKET", message, hint))
       },
     })

@@ -126,7 +126,7 @@ export async function ticketOf(words: readonly string[], signal: AbortSignal): P
     return readLine("join -", signal, (text) => isWholeCode(text) || isWholeTicket(text))
   }
   if (words.length > 0) return given
-  if (!process.stdin.isTTY) throw usage("TICKET is missing", "feed it to `quorate join -`")
+  if (!process.stdin.isTTY) throw usage("TICKET is missing", "pipe it to `quorate join -`")
   return askSecret("ticket or code of `quorate invite`", signal)
 }
 

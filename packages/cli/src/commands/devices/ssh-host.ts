@@ -41,8 +41,8 @@ const COPY_PROBLEMS: Readonly<Record<number, string>> = {
 const BY_HAND =
   "install quorate there yourself, then run `quorate invite` here and `quorate up` there"
 const NEEDS_PROGRAM =
-  "this quorate needs Node, so it can't be copied. Name the executable that needs none: --program FILE"
-const OTHER_PROGRAM = "name an executable for that system: --program FILE"
+  "this quorate needs Node, so it can't be copied. Specify the standalone executable: --program FILE"
+const OTHER_PROGRAM = "specify an executable for that system: --program FILE"
 /** `ssh` ends with this code when it can't connect. It has printed why. */
 const NO_CONNECTION = 255
 /** The range in which members choose their ports, below those of outgoing connections. */
@@ -78,7 +78,7 @@ export class SshHost {
     const file = program ?? (isQuorateExecutable() ? process.execPath : null)
     if (file === null) throw usage(`${this.#host} has no quorate`, NEEDS_PROGRAM)
     const own = platformOf(file)
-    if (own === null) throw usage(`--program: ${file} is not an executable of quorate`)
+    if (own === null) throw usage(`--program: ${file} is not a quorate executable`)
     if (own !== there)
       throw usage(`${file} is for ${own}, and ${this.#host} is ${there}`, OTHER_PROGRAM)
     output.note(`copying quorate to ${this.#host}`)
@@ -156,7 +156,7 @@ export class SshHost {
       return { code, stdout }
     } catch (error) {
       signal.throwIfAborted()
-      if (codeOf(error) === "ENOENT") throw usage("there is no `ssh` here", BY_HAND)
+      if (codeOf(error) === "ENOENT") throw usage("`ssh` is not installed on this machine", BY_HAND)
       throw error
     }
   }

@@ -212,7 +212,7 @@ function serverFor(
   if (!moves) {
     const other = known && differenceOf(known, { clientId: null, hasSecret: false }, tokenUrl)
     if (other === null) return server
-    throw usage(`${name} uses another server than this login: ${other}`, ADOPT_AS_NEW_LOGIN)
+    throw usage(`${name} uses a different server than this login: ${other}`, ADOPT_AS_NEW_LOGIN)
   }
   if (members.find(({ self }) => self)?.capability !== "full")
     throw usage(
@@ -237,9 +237,10 @@ function serverFor(
 }
 
 const MAKE_OWN_CLIENT =
-  "make a client of your own at the service, write its client_id and client_secret into the file, and log in with it"
+  "register your own client with the provider, write its client_id " +
+  "and client_secret into the file, and log in with it"
 const ADOPT_AS_NEW_LOGIN =
-  "adopt it into a login of its own: `quorate init --account NAME`, then --account NAME"
+  "adopt it into a separate login: `quorate init --account NAME`, then --account NAME"
 
 function questionOf(
   { clientId, name, refreshToken }: FileLogin,

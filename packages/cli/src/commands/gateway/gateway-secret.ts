@@ -40,7 +40,7 @@ export async function secret(
   // When a program logs out, it revokes everything that its client name opens.
   if (refreshToken && client === DEFAULT_CLIENT)
     throw usage(
-      "--refresh-token is for one program, which needs a name of its own",
+      "--refresh-token is for one program, so it needs a client name",
       "for instance: quorate gateway secret rclone --refresh-token",
     )
   if (store) {
@@ -93,7 +93,7 @@ async function secretFromFleetKey(
   if (look && opens !== undefined)
     throw usage(
       "--look shows the gateway's own account, and cannot show the one that --opens names",
-      "leave out one of the two",
+      "omit one of the two",
     )
   const keys = await readFleetKeys(key)
   if (refreshToken && opens?.length !== 1)

@@ -48,15 +48,16 @@ export function plannedChange(
   const { refreshToken, token } = login
   if (ignoresTokenUrl(text, login))
     throw usage(
-      `${path}: Google's Python library ignores \`token_uri\` in a file and always asks Google, so it cannot use quorate through this file`,
-      "in your own code give the URL to `Credentials(...)`, or use the token that `quorate token` prints",
+      `${path}: Google's Python library ignores \`token_uri\` in a file and always ` +
+        "contacts Google, so it cannot use quorate through this file",
+      "in your own code, pass the URL to `Credentials(...)`, or use the token that `quorate token` prints",
     )
   const edits = editsTo(text, login, placeholder, urlWithFormer(gateway, ownTokenUrl(login)))
   const after = edited(text, edits, isPlaceholder(refreshToken) ? null : refreshToken)
   if (after === null)
     throw usage(
       `${path} can't be changed safely, because the login of ${login.name} is also somewhere else in the file, such as in a comment, or because there is no field for the token URL`,
-      "remove such comments, and say where the token URL is: --token-url-at PLACE",
+      "remove such comments, and specify the location of the token URL: --token-url-at PLACE",
     )
   return { after, before: text, edits, encoding, login, tokens: moves ? token : null }
 }
@@ -76,7 +77,7 @@ function loginIn(path: string, text: string, { at, remote, tokenUrlAt }: LoginPl
     if (problem === null) return login
     throw usage(
       `the value at ${at} in ${path} isn't a refresh token: it is ${problem}`,
-      "say where the refresh token itself is",
+      "specify the location of the refresh token itself",
     )
   }
   const name = remote === undefined ? undefined : `[${remote}]`
@@ -88,7 +89,7 @@ function loginIn(path: string, text: string, { at, remote, tokenUrlAt }: LoginPl
       `${path} has no ${name ?? "remote"} with a login`,
       isClosed
         ? "it is encrypted; remove its password with `rclone config`"
-        : "if the program is not rclone, say where its refresh token is: --at PLACE",
+        : "if the program is not rclone, specify the location of its refresh token: --at PLACE",
     )
   }
   if (others.every(({ refreshToken }) => refreshToken === login.refreshToken)) return login

@@ -50,7 +50,7 @@ export function programFile({ profile }: Context, command: string, named: string
   } catch (error) {
     if (isQuorateError(error)) throw error
     const code = codeOf(error) ?? "unknown"
-    throw usage(`${command}: ${named} cannot be read (${code})`, "name the program's own file")
+    throw usage(`${command}: ${named} cannot be read (${code})`, "specify the program's own file")
   }
 }
 

@@ -166,7 +166,7 @@ function adoptedLoginIn(
   }
   if (namesIn(clients).includes(clientForFile(file))) return null
   if (placeholders.length === 0) throw usage(`${file} does not use quorate`)
-  throw usage(`${file} uses another login of quorate`, "name it: --account")
+  throw usage(`${file} uses a different quorate login`, "select it with --account")
 }
 
 /**

@@ -136,12 +136,12 @@ export async function setUpClient(context: Context, options: InitOptions): Promi
   }
   if (before !== null && endpoints && !isDeepStrictEqual(endpoints, before.endpoints)) {
     const profile = await whileLocked(directory, settings, setUp)
-    return { profile, note: "the endpoints are changed", created: false }
+    return { profile, note: "the endpoints were changed", created: false }
   }
   // A profile that joined has no settings of its own. It needs these to log in by itself.
   const isNews = before === null || hasNewSecret
   if (isNews) await withSession(context, (session) => session.setProvider(provider))
-  const note = isNews ? SETTINGS_SHARED : "set up already, unchanged"
+  const note = isNews ? SETTINGS_SHARED : "already set up; nothing was changed"
   return { profile: earlier, note, created: false }
 }
 
@@ -218,7 +218,7 @@ function providerOf(options: InitOptions): ProviderOptions {
   ) as typeof typed
   const { clientId, issuer, tokenEndpoint } = settings
   if (issuer === undefined && tokenEndpoint === undefined) {
-    throw usage("--issuer is missing; or give --token-endpoint", exampleFor("URL"))
+    throw usage("--issuer or --token-endpoint is required", exampleFor("URL"))
   }
   if (clientId === undefined || clientId === "")
     throw usage("--client-id is missing", exampleFor(issuer ?? "URL"))
@@ -248,7 +248,7 @@ const exampleFor = (issuer: string): string =>
 function errorNamingOption(error: unknown): unknown {
   if (!isQuorateError(error)) return error
   const message = error.message
-    .replace(/^the options are wrong: /, "")
+    .replace(/^the options are invalid: /, "")
     .replaceAll(/\bprovider\.([A-Za-z]+)/g, (_, field: string) => optionFor(field))
     .replaceAll(/\bcluster\.listen(?:\.\d+)?/g, "--listen")
   return reworded(error, message, error.hint)

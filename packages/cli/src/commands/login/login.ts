@@ -110,7 +110,9 @@ export async function logInHere(context: Context, options: LoginOptions): Promis
     refreshParameters: parametersIn("--refresh-parameter", options.refreshParameter),
   }
   if (way === "import" && options.dpop === true) {
-    throw usage("--dpop makes a new key, but imported tokens are bound to their old key or to none")
+    throw usage(
+      "--dpop creates a new key, but imported tokens are bound to their old key or to none",
+    )
   }
   if (way === "import") return importLogin(context, options.import ?? "", shared)
   const { output, signal } = context

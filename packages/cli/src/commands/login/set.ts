@@ -64,7 +64,7 @@ export async function listenOn(context: Context, listen: readonly string[]): Pro
     whileLocked(openProfileDirectory(profile), settings, setUp),
   ).catch((error: unknown) => {
     if (codeOf(error) !== "HOST_BUSY") throw error
-    const message = "a program runs this login here, and would not notice the new address"
+    const message = "a running program uses this login, and would not notice the new address"
     throw new QuorateError("HOST_BUSY", "retryable", message, {
       cause: error,
       hint: "stop it (`quorate run`, `quorate gateway` or an application), repeat this, then start it again",

@@ -109,12 +109,12 @@ function ownOptions(
     const flag = login.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)
     throw usage(
       `--${flag} only matters when you log in, and --http uses the logins that exist`,
-      "name it in `quorate mcp login`",
+      "pass it to `quorate mcp login`",
     )
   }
   const hasHeaders = options.header !== undefined || options.headerFile !== undefined
   if (address === undefined && hasHeaders) {
-    throw usage("every server would get the --header", "name the one server: mcp --http URL")
+    throw usage("every server would get the --header", "specify a single server: mcp --http URL")
   }
   // Without an address, only `--ignore-tool` matters, so any address will do.
   const remote = remoteOf(address ?? "https://localhost", undefined, options)

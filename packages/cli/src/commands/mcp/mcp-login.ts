@@ -57,8 +57,8 @@ export async function login(
 }
 
 const ANSWER: Readonly<Record<Exclude<LoginResult, "busy">, string>> = {
-  done: "Logged in. Every client on this machine that names this server has the login.",
-  needless: "This server asks for no login.",
+  done: "Logged in. Every client on this machine that uses this server shares the login.",
+  needless: "This server requires no login.",
 }
 
 /** How long to wait before looking at another program's login again, in ms. */
@@ -75,7 +75,7 @@ async function finishOther(folder: LoginFolder, { output, signal }: Context): Pr
   while (!(await isFreeWithin(folder.lock, LOOK_MS, signal))) {
     const task = folder.progress()?.task ?? null
     if (task === null || task === shown) continue
-    output.note(`this login has begun already: ${task}`)
+    output.note(`this login has already started: ${task}`)
     const page = /^log in at (\S+)$/.exec(task)?.[1]
     if (page !== undefined && canShowBrowser()) void openBrowser(page).catch(() => {})
     shown = task

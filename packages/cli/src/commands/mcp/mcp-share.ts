@@ -51,7 +51,7 @@ export async function invite(
   // name.
   const joinsWith = mcpCommand("join", found.asked)
   await inviteTo(contextOf(context, found), { ...options, joinsWith, mayLeaveAgain: true })
-  context.output.note("both machines, or an always-on third, must be on for a refresh")
+  context.output.note("a refresh needs both machines to be on, or an always-on third machine")
 }
 
 export async function join(
@@ -63,7 +63,7 @@ export async function join(
   const login = remoteLoginOf(address, port, options)
   // Looked up first, so that a mistyped address doesn't use up the ticket.
   const found = await findLogin(new URL(address), login, context.signal)
-  if (found === null) throw usage(`${address} asks for no login, so there is none to share`)
+  if (found === null) throw usage(`${address} requires no login, so there is none to share`)
   const folder = loginFolderFor(login)
   folder.create()
   const lock = machineLock(folder.lock)

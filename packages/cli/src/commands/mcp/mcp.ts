@@ -37,7 +37,7 @@ export async function bridgeTo(
 
 /** Shown to users who try the command in a terminal. */
 const TYPED =
-  "this waits for an MCP client, which starts it by itself. To log in first: quorate mcp login URL"
+  "this command waits for an MCP client, which normally starts it. To log in first: quorate mcp login URL"
 
 const NO_LOGIN: TokenSource = { token: async () => null, tokenAfterRefusal: async () => null }
 

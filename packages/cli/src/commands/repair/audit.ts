@@ -79,7 +79,7 @@ export function auditText({ broken, last, lines, names }: Audit, paint: Painter)
   const verdict =
     broken === null
       ? paint("good", `Every line is signed, and none is missing ${whole}.`) + older
-      : paint("bad", `After line ${last.number} it breaks: ${broken}.`)
+      : paint("bad", `Verification fails after line ${last.number}: ${broken}.`)
   return `${table}\n\n${verdict}\nLine ${last.number} is ${last.hash}. It is the same on every device that has this line.`
 }
 
@@ -115,7 +115,7 @@ function deedText(line: AuditLine, nameOf: (id: string) => string): string {
 
 const WORDS: Readonly<Record<string, string>> = {
   "hybrid-key": "published its post-quantum key",
-  keys: "made new keys",
+  keys: "rotated the keys",
   level: "vouches for the devices and their keys",
   provider: "set the authorization server",
   vouch: "has no newer token",

@@ -23,7 +23,7 @@ function policyCheck(policy: string | null): Check {
   const name = "replay_policy"
   if (policy === null)
     return check("warn", name, "the tests don't show which policy suits the server")
-  const seconds = "; the server's settings say for how many SECONDS it takes a used token"
+  const seconds = "; the server's settings say for how many SECONDS it accepts a used token"
   const hint = `quorate set replay-policy ${policy}${policy.includes("SECONDS") ? seconds : ""}`
   return check("ok", name, `${policy} matches the server's responses`, hint)
 }

@@ -43,10 +43,10 @@ export function shutOutText({ members }: Pick<ClusterStatus, "members">): string
     devices.length === 0
       ? ""
       : ` It was used within 30 days on ${quotedNames(devices)}: update every program there that uses the login.`
-  return `From then on quorate 0.1.0 cannot use this login any more, on any device.${used} This cannot be undone.`
+  return `After that, quorate 0.1.0 can no longer use this login, on any device.${used} This cannot be undone.`
 }
 
 const GAIN =
   "The devices will vouch for each other, and a future quantum computer can't read later tokens in recorded traffic."
 const DONE = "The devices that refresh vouch for all devices and their keys from now on."
-const DONE_BEFORE = "It was done before: the devices vouch for each other."
+const DONE_BEFORE = "Already hardened: the devices vouch for each other."

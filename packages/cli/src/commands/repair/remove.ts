@@ -210,7 +210,7 @@ const LOG_IN = "Then log in again: quorate login"
  */
 function accessTokenText(expiresAtMs: number | null): string | null {
   if (expiresAtMs === null || expiresAtMs <= Date.now()) return null
-  return `The access token that it has may work until ${clockText(expiresAtMs)}: only the provider can revoke it sooner.`
+  return `Its access token may work until ${clockText(expiresAtMs)}: only the provider can revoke it sooner.`
 }
 
 /** Returns the fingerprint that `quorate devices` shows for an ID. */

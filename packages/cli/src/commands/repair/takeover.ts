@@ -201,7 +201,7 @@ function outcomeText({ spent, token }: Outcome): string {
 }
 
 function loginEnded({ cause }: ClusterStatus): QuorateError {
-  const message = `there is no login to keep alive (${cause ?? "unknown"})`
+  const message = `there is no login to refresh (${cause ?? "unknown"})`
   return loginError("LOGIN_REQUIRED", message, "run `quorate login`")
 }
 

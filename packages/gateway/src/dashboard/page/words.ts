@@ -26,7 +26,7 @@ const EN = {
   wrong: "This secret is wrong or was revoked.",
   loading: "Loading...",
   away: "The gateway is not responding. Trying again...",
-  old: "This page and the gateway are of different versions. Reload the page.",
+  old: "This page and the gateway have different versions. Reload the page.",
   failed: "That did not work: {why}",
   valid: "token expires in",
   noToken: "no token",
