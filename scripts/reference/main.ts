@@ -43,10 +43,15 @@ export function byHand(page: string): string {
   return page.replaceAll(PART, "")
 }
 
+/** The policies and the names of settings in `policyAdvice`, which is plain text. */
+const CODE = /\b(?:strict|reject|confirm|multi-use|grace(?::\w+)+|[A-Za-z]+(?:_[A-Za-z]+)+)\b/g
+
 function serverTable(): string {
   const rows = KNOWN_SERVERS.flatMap(({ name, policyAdvice, replayPolicy }) => {
     if (replayPolicy !== undefined) return [[name, `\`${replayPolicy}\``]]
-    return policyAdvice === undefined ? [] : [[name, inMarkdown(policyAdvice)]]
+    return policyAdvice === undefined
+      ? []
+      : [[name, inMarkdown(policyAdvice.replaceAll(CODE, "`$&`"))]]
   })
   return table(["Server", "Replay policy"], rows)
 }
