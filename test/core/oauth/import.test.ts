@@ -149,8 +149,8 @@ test.each([
     '{"refresh_token":"Bearer secret"}',
     'refresh_token begins with "Bearer"',
   ],
-  ["a shortened token", '{"refresh_token":"secret...RT"}', "refresh_token was shortened"],
-  ["a blank in a token", '{"refresh_token":"secret RT"}', "refresh_token has blanks"],
+  ["a shortened token", '{"refresh_token":"secret...RT"}', "refresh_token is truncated"],
+  ["a blank in a token", '{"refresh_token":"secret RT"}', "refresh_token contains spaces"],
   [
     "another tool's login",
     '{"tokens":{"refresh_token":"secret-RT"}}',

@@ -53,7 +53,7 @@ test.each<[TokenTarget[], string]>([
   [[{}], "each must have a resource, an audience or a scope"],
   [[{ resource: "notes" }], "must be an absolute URI"],
   [[{ scope: " " }], "must not be empty"],
-  [Array.from({ length: 17 }, (_, at) => ({ audience: `api ${at}` })), "16 at most"],
+  [Array.from({ length: 17 }, (_, at) => ({ audience: `api ${at}` })), "at most 16"],
 ])("the targets %j of a login are refused with their fault", (targets, problem) => {
   expect(readTargets(targets)).toMatchObject({
     ok: false,

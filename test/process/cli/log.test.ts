@@ -14,7 +14,7 @@ test("QUORATE_LOG=debug writes to stderr, and leaves stdout unchanged", async ()
 
   expect(quick).toMatchObject({ code: 0, stdout: `${token}\n` })
   expect(quick.stderr).toMatch(
-    /^\S+ quorate\[\d+\] info token at hand, .*: epoch=1 generation=1\n$/,
+    /^\S+ quorate\[\d+\] info used the cached token .*: epoch=1 generation=1\n$/,
   )
   expect(JSON.parse(whole.stdout)).toMatchObject({ stage: "ready" })
   expect(whole.stderr).toMatch(/ debug raft role: role=leader term=\d+\n/)

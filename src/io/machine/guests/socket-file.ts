@@ -143,5 +143,5 @@ function problemOfSocketFile(path: string): string | null {
   if (stat === undefined) return null
   if (!stat.isSocket()) return "is not a socket"
   if (stat.uid !== process.getuid()) return "belongs to another user"
-  return (stat.mode & 0o077) === 0 ? null : "is open to other users"
+  return (stat.mode & 0o077) === 0 ? null : "is accessible to other users"
 }
