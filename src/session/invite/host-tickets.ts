@@ -35,7 +35,7 @@ export class HostTickets {
   /** @throws QuorateError like `session.invite`; `HOST_BUSY`. */
   async make(lifetimeMs: number, admit: Admit): Promise<string> {
     if (this.#open.size >= TICKETS_MAX) {
-      const message = `${TICKETS_MAX} tickets of this profile wait for their devices`
+      const message = `${TICKETS_MAX} tickets of this profile are still unused`
       throw retryableError("HOST_BUSY", message, "use one of them")
     }
     const { openInvitation } = await loadPart(import("./invite.ts"))

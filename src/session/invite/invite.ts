@@ -43,7 +43,7 @@ export async function openInvitation(
 ): Promise<OpenInvitation> {
   const lifetimeMs = options.expiresInMs ?? TICKET_LIFETIME_MS
   if (!(lifetimeMs >= LIFETIME_MS_MIN && lifetimeMs <= LIFETIME_MS_MAX)) {
-    throw wrongOptions("expiresInMs: must be a second to a day")
+    throw wrongOptions("expiresInMs: must be between one second and one day")
   }
   const dial = dialAddress(options)
   const profile = savedProfile(directory, key)

@@ -42,8 +42,9 @@ export interface Presented {
  * may accept connections, and remembers a "Cancel" for good. macOS doesn't let every program
  * connect to the local network.
  */
-export const UNREACHABLE =
-  "Are both devices on one network, and do their systems let quorate through (firewall; on macOS Privacy & Security)?"
+export const UNREACHABLE: string =
+  "Check that both devices are on the same network, and that their " +
+  "firewalls allow quorate (on macOS, see Privacy & Security)."
 
 /** The inviting device's cluster waits up to 30 s for its quorum. */
 const DECISION_MS = 40_000
@@ -118,7 +119,7 @@ async function replyOf(conversation: Conversation, timeoutMs: number): Promise<J
     const message = "the inviter's response cannot be read"
     throw new QuorateError("TIMEOUT", "retryable", message, {
       cause: error,
-      hint: "do both devices run the same version of quorate?",
+      hint: "check that both devices run the same version of quorate",
     })
   }
 }
@@ -140,7 +141,8 @@ function notDialled(listen: string): QuorateError {
   return retryableError(
     "TIMEOUT",
     `the inviter cannot be reached, and hasn't reached this device at TCP port ${port}`,
-    "Is the invitation still open, and does this device's firewall allow that port? To choose the address: `invite({ dial })`",
+    "Check that the invitation is still open, and that this device's firewall " +
+      "allows that port. To choose the address: `invite({ dial })`",
   )
 }
 
@@ -178,11 +180,11 @@ function refusalError(reason: JoinRefusal): QuorateError {
     case "expired":
       return badTicket("the ticket has expired")
     case "declined":
-      return refusedError("DECLINED", "the inviter said no")
+      return refusedError("DECLINED", "the inviter declined the request")
     case "cluster-full":
       return refusedError(
         "DECLINED",
-        "the cluster has no room for another device",
+        "the cluster already has the maximum number of devices",
         "remove a device that is no longer used: `removeMember()`",
       )
     case "no-quorum":

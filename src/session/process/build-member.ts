@@ -101,7 +101,7 @@ function network(
         // If each run picked a new port, members that were all offline couldn't find each other.
         preferredPort: before,
         listenFailed(error) {
-          log?.info("cannot listen yet, and keeps trying", { error })
+          log?.info("cannot listen yet; retrying", { error })
           if (listenFailed !== undefined) callListener(listenFailed, error)
         },
         addressesChanged,
@@ -203,7 +203,7 @@ export function buildMember(
     log: options.log,
   })
   const { notedPort, ...checked } = checkedStore(storage, directory.stateDb, self)
-  if (checked.isRestored) options.log?.info("the profile was put back from a backup, or copied")
+  if (checked.isRestored) options.log?.info("the profile was restored from a backup, or copied")
   const coordinator = clusterCoordinator({
     self,
     founders,

@@ -311,7 +311,7 @@ export class HostElection {
 
   async #leave(): Promise<void> {
     this.#closed = true
-    this.#options.log?.info("the session closes")
+    this.#options.log?.info("the session is closing")
     this.#leaving.abort()
     this.#unwatch()
     this.#cancelStay()
@@ -346,7 +346,7 @@ function hostSilent({ hostLock, path }: ProfileDirectory, isStranger: boolean): 
     const message = `${who} uses ${path}, and doesn't prove that it is yours`
     return new QuorateError("HOST_BUSY", "retryable", message, { hint: STRANGER_HINT })
   }
-  const message = `${who} uses ${path}, and doesn't answer`
+  const message = `${who} uses ${path}, and doesn't respond`
   return new QuorateError("TIMEOUT", "retryable", message, {
     hint: "it may be suspended. Resume it or stop it, then try again",
   })

@@ -105,7 +105,7 @@ async function open(
   const election = newElection(joining)
   const { coordinator: shared } = election
   let coordinator: Coordinator = shared
-  log?.info("opens a profile", { quorate: packageVersion(), node: process.version })
+  log?.info("opening a profile", { quorate: packageVersion(), node: process.version })
   logEvents(shared, log)
   // Read the key before this process can become the host. The user may take minutes to type a
   // password, and a host that doesn't answer blocks all other processes.

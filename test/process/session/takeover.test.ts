@@ -213,7 +213,7 @@ test(
 
     await expect(openSession({ profile, provider })).rejects.toMatchObject({
       code: "TIMEOUT",
-      message: `another process uses ${profile}, and doesn't answer`,
+      message: `another process uses ${profile}, and doesn't respond`,
     })
   },
 )

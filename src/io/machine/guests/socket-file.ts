@@ -133,7 +133,7 @@ export async function refuseForeignSocket(path: string): Promise<void> {
   const problem = problemOfSocketFile(path)
   if (problem === null) return
   throw new QuorateError("STORE_UNUSABLE", "store", `${path} ${problem}`, {
-    hint: "Another program has made this file. Find out which one, then remove the file.",
+    hint: "Another program created this file. Find out which one, then remove the file.",
   })
 }
 
