@@ -25,6 +25,7 @@ import {
   moment,
   SNAPSHOT_BYTES_MAX,
 } from "./schemas.ts"
+import { ADMISSIONS_MAX } from "./signed.ts"
 
 /**
  * This number must never change, because 0.1.0 refuses every other one. New messages are only sent
@@ -73,9 +74,6 @@ export interface Greeting extends Hello, PeerProgram {
    */
   readonly admissions?: readonly AdmissionLine[] | undefined
 }
-
-/** The most admissions in a hello. */
-export const ADMISSIONS_MAX = 16
 
 /** The addresses at which a member was last reached. */
 export interface Sighting {

@@ -12,6 +12,9 @@ import { auditPosition, decodeEntry, signature } from "./entries.ts"
 import { pack, unpack } from "./pack.ts"
 import { bytes, capability, check, count, ENTRY_BYTES_MAX, id, millis } from "./schemas.ts"
 
+/** The most lines of the audit log with which a hello proves an admission. */
+export const ADMISSIONS_MAX = 16
+
 export interface SignedBytes {
   readonly mark: EntryOrigin
   readonly signature: Uint8Array
