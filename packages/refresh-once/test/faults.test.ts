@@ -170,6 +170,18 @@ test("onRefresh reports how each refresh was protected, and a lost protection wa
   expect(warnings()).toEqual([expect.stringMatching(/^REFRESH_ONCE_NOT_CRASH_SAFE/)])
 })
 
+test.runIf(isLinux)(
+  "a caller gets its response without waiting for the sender to exit",
+  async () => {
+    const { folder, refresh, start } = await machine()
+    // This sender lives until the folder is removed, after the test.
+    const script = '"$0" -; while [ -d "$1" ]; do sleep 0.1; done'
+    const program = await start({ sender: ["sh", "-c", script, process.execPath, folder] })
+
+    expect(await refresh(program)).toMatchObject({ status: 200 })
+  },
+)
+
 test("the application's fetch sends if the sender cannot connect", async () => {
   const { as, refresh, start, warnings } = await machine()
   const own: typeof fetch = (_, init) => fetch(as.tokenEndpoint, init)
