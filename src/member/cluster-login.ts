@@ -1,7 +1,7 @@
 /**
- * The login, one of a member's three units. It runs a {@link LoginRunner} on the replicated log, and
- * adds what only the member of a cluster does: it retries revocations, and hands in its last results
- * after its removal. It sees membership only through the options below.
+ * The login, one of a member's three units. It runs a {@link LoginRunner} on the replicated log,
+ * and adds what only the member of a cluster does: it retries revocations, and submits its last
+ * results after its removal. It sees membership only through the options below.
  *
  * To follow a refresh, start at `LoginRunner.decide`: the planner in core/refresh/planner decides,
  * and refresh/run-effects.ts performs.
@@ -91,7 +91,7 @@ export class ClusterLogin {
     const { planner, sender } = this.runner
     if (!planner.needsLeader) return
     this.#options.replicatedLog.parts.runner.input({ type: "demand" })
-    // Start a courier now, because that takes about as long as electing a leader.
+    // Start a refresh worker now, because that takes about as long as electing a leader.
     if (planner.needsRefresh) sender.prepareCourier()
   }
 
@@ -99,7 +99,7 @@ export class ClusterLogin {
     const { isShortLived, replicatedLog } = this.#options
     this.runner.decide({ type: "wake" })
     replicatedLog.parts.snapshots.scheduleCleanUp()
-    // A short command ends before the server has responded.
+    // A short command exits before the server has responded.
     if (isShortLived !== true) this.pendingRevocations.start()
     await this.runner.effectRunner.offerFoundPairs()
   }

@@ -19,7 +19,7 @@ import type { MemberContext } from "./types.ts"
 
 /** What commands need from the process in which the member runs. */
 export interface CommandHooks {
-  /** Serves a ticket until it expires. Absent if this process ends too soon for that. */
+  /** Serves a ticket until it expires. Absent if this process exits too soon for that. */
   readonly makeTicket?: MakeTicket | undefined
   /**
    * Called when the cluster got these settings through this process.
@@ -30,7 +30,7 @@ export interface CommandHooks {
     | ((settings: ProviderSettings, clientSecret: string | null) => void)
     | undefined
   /**
-   * Writes down a login that leaves the cluster. It is on the disk when this returns. Absent if no
+   * Persists a login that leaves the cluster. It is on the disk when this returns. Absent if no
    * login can leave the cluster.
    */
   readonly handOut?: ((login: MovingLogin) => void) | undefined
@@ -154,8 +154,8 @@ async function takeOver(options: CommandOptions, preview: boolean): Promise<Take
  * That member can't open the next pair.
  */
 function supersede({ demand, stateMachine }: CommandOptions): void {
-  // If a member may have spent the pair already, its answer may still come, and a second use can
-  // end the login. The refresh is then left to the next caller that needs a token.
+  // If a member may already have used the pair, its response may still come, and a second use can
+  // get the login revoked. The refresh is then left to the next caller that needs a token.
   const { epoch, pair, spenders } = stateMachine.state
   if (pair !== null && spenders.length === 0)
     demand({ epoch, generation: pair.generation, force: false })

@@ -53,7 +53,7 @@ export class CallersToken {
     return this.#uncommitted.token
   }
 
-  /** The server's time was corrected, so every token ends earlier or later. */
+  /** The server's time was corrected, so every token expires earlier or later. */
   timeChanged(): void {
     this.#uncommitted = null
     this.announce()

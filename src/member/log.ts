@@ -183,7 +183,7 @@ export function logPlannerEffect(log: MaybeLog, effect: PlannerEffect): void {
   }
 }
 
-/** Logs why this member ended a connection. The peer was refused, or has stopped answering. */
+/** Logs why this member closed a connection. The peer was rejected, or has stopped responding. */
 export function logRefused(log: MaybeLog, reason: string, key: string | undefined): void {
   log?.info("closed a connection", { reason, peer: key === undefined ? null : shortId(key) })
 }

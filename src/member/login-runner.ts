@@ -42,7 +42,7 @@ export interface LoginOwner {
   mayDecide(): boolean
   /** The planner has run, and its decisions were performed. */
   decided(): void
-  /** The store failed or an invariant broke. The login has to stop here for good. */
+  /** The store failed or an invariant broke. The login has to stop here permanently. */
   stop(error: unknown): void
   now(): Instant
   status(): ClusterStatus
@@ -68,7 +68,7 @@ export interface LoginRunnerOptions
   /** For wake-ups that may be late. @defaultValue `clock` */
   readonly patientClock?: Clock
   /**
-   * The order in which the devices or processes renew a token. Usually the first one does it, and
+   * The order in which the devices or processes refresh a token. Usually the first one does it, and
    * the others find the new token.
    */
   readonly rank: () => QueueRank
@@ -115,7 +115,7 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
     const resultBuilder = new ResultBuilder(parts)
     const forgetHistory = (this.forgetHistory = journalCleanup(parts))
     this.sender = new RefreshSender(parts, resultBuilder)
-    // A courier of an earlier run may still be sending for the turn in the snapshot.
+    // A refresh worker of an earlier run may still be sending for the refresh lock in the snapshot.
     this.sender.stateChanged()
     this.effectRunner = new EffectRunner({
       ...parts,
@@ -190,8 +190,8 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
   }
 
   /**
-   * Another process has changed the state. `ours` is true if it has the turn that this run asked
-   * for.
+   * Another process has changed the state. `ours` is true if it has the refresh lock that this run
+   * asked for.
    */
   followed(state: ClusterState, ours: boolean): void {
     this.decide({ type: "followed", state, ours })
@@ -250,7 +250,7 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
     this.#callersToken.announce()
   }
 
-  /** The server's time was corrected, so every token ends earlier or later. */
+  /** The server's time was corrected, so every token expires earlier or later. */
   timeChanged(): void {
     this.#callersToken.timeChanged()
   }

@@ -45,12 +45,12 @@ export class LoginCommands {
   readonly #stateMachine: StateMachine
   readonly #proposals: Proposals
   /**
-   * The newest epoch that was logged out only on this member. It ends all earlier ones too. 0 if
-   * there is none.
+   * The newest epoch that was logged out only on this member. It invalidates all earlier ones too.
+   * 0 if there is none.
    */
   #loggedOutEpoch: Epoch
   #isProposingLogout = false
-  /** True if the logout that waits for a quorum should also end the login at the server. */
+  /** True if the logout that waits for a quorum should also revoke the login at the server. */
   #hasRevoked = false
 
   constructor(options: LoginCommandsOptions, stateMachine: StateMachine, proposals: Proposals) {
@@ -162,8 +162,8 @@ export class LoginCommands {
    * Returns the current token if the given tokens belong to a login that is already here. Null if
    * they are new.
    *
-   * @throws QuorateError `LOGIN_REQUIRED` if the login has ended since, because a spent refresh
-   *   token can't bring it back.
+   * @throws QuorateError `LOGIN_REQUIRED` if the login has become invalid since then, because a
+   *   used refresh token can't bring it back.
    */
   #tokenOfKnownLogin(login: LoginTokens, lineage: Lineage): CurrentToken | null {
     const { state, token } = this.#stateMachine
@@ -176,7 +176,7 @@ export class LoginCommands {
   }
 
   /**
-   * If the server repeats its answers, adds a secret that a thief of the refresh token doesn't
+   * If the server repeats its responses, adds a secret that a thief of the refresh token doesn't
    * have. See `idempotencyKey`. A member always makes the same secret for the same tokens. If it
    * gives up a login and tries again, both entries may be committed, and a refresh after either has
    * to send the same secret.
@@ -201,13 +201,13 @@ export class LoginCommands {
   }
 
   /**
-   * With a quorum, an entry ends the login on all devices. Without one, this member forgets its
-   * token immediately, also after a restart, and tells the others when it reaches them. This member
-   * may not know yet that its newest entries were committed, so it looks on the disk for what to
+   * With a quorum, an entry logs out on all devices. Without one, this member forgets its token
+   * immediately, also after a restart, and tells the others when it reaches them. This member may
+   * not know yet that its newest entries were committed, so it looks on the disk for what to
    * forget.
    *
-   * @param revokes true if the user ends the login at the server, too. If this is false, no member
-   *   may revoke a token of this login.
+   * @param revokes true if the user revokes the login at the server, too. If this is false, no
+   *   member may revoke a token of this login.
    */
   async logout(quorum: boolean, revokes = false): Promise<void> {
     const { carryOver, storage } = this.#options

@@ -185,8 +185,8 @@ export class Member {
   }
 
   /**
-   * Nothing happens any more after this has returned. The promise resolves when network, courier
-   * and storage are closed.
+   * Nothing happens any more after this has returned. The promise resolves when network, refresh
+   * worker and storage are closed.
    */
   async close(): Promise<void> {
     this.replicatedLog.parts.snapshots.cleanUp()
@@ -219,9 +219,9 @@ export class Member {
   }
 
   /**
-   * A full disk may have room again later, and the refused write has left nothing behind. So
-   * opening the profile again continues with what is on the disk. After any other failed write it
-   * is unknown what is on the disk, so the member stays stopped.
+   * A full disk may have room again later, and the failed write has left nothing behind. So opening
+   * the profile again continues with what is on the disk. After any other failed write it is
+   * unknown what is on the disk, so the member stays stopped.
    */
   #reopenLater(): void {
     // This clock doesn't check for a sleep, because a stopped member has nothing to do after one.
@@ -251,7 +251,7 @@ export class Member {
 
   /**
    * After a sleep, nothing that this member knew before counts as current, neither the leader nor
-   * what its turn allows.
+   * what its refresh lock allows.
    */
   #sleepEnded(): void {
     const { log, self, transport } = this.#options

@@ -1,6 +1,6 @@
 /**
- * Ends a login at its authorization server (RFC 7009), and with it every copy, even a stolen one.
- * The cluster logs out first, so that no member refreshes a dead token. If the server can't be
+ * Revokes a login at its authorization server (RFC 7009), and with it every copy, even a stolen
+ * one. The cluster logs out first, so that no member refreshes a dead token. If the server can't be
  * reached, `PendingRevocations` remembers the refresh token and tries again for a week. It depends
  * on the server whether access tokens that were given out stay valid.
  */
@@ -24,8 +24,8 @@ export interface RevocationOptions extends Pick<MemberContext, "send"> {
 const TIMEOUT_MS = 20_000
 
 /**
- * @returns true if the server confirmed that the login is over. False if only the user can end it
- *   there.
+ * @returns true if the server confirmed that the login is over. False if only the user can revoke
+ *   it there.
  */
 export async function revokeLogin({ logout, ...options }: RevocationOptions): Promise<boolean> {
   const secret = currentSecret(options.stateMachine)
@@ -39,7 +39,7 @@ function currentSecret(stateMachine: RevocationOptions["stateMachine"]): Refresh
   return pair && attempt(() => stateMachine.refreshSecret(pair))
 }
 
-/** Returns null if the server can't end logins. */
+/** Returns null if the server can't revoke logins. */
 async function revoked(
   { endpoint, send }: Pick<RevocationOptions, "endpoint" | "send">,
   { refreshToken, terms }: RefreshSecret,
@@ -69,7 +69,7 @@ export interface PendingRevocationsOptions
 }
 
 interface PendingRevocation {
-  /** When the user ended the login, in ms since 1970. */
+  /** When the user logged out, in ms since 1970. */
   readonly sinceMs: number
   readonly epoch: Epoch
   readonly secret: RefreshSecret
@@ -78,13 +78,13 @@ interface PendingRevocation {
 const CONTEXT = "quorate unended login"
 /** Give up after this time, in ms. By then the user has seen in the status what is left to do. */
 const LIFE_MS = 7 * 86_400_000
-/** The pause after a failed attempt, in ms. It doubles each time. */
+/** The backoff after a failed attempt, in ms. It doubles each time. */
 const PAUSE_MS = 30_000
 const PAUSE_MS_MAX = 3_600_000
 
 export class PendingRevocations {
   readonly #options: PendingRevocationsOptions
-  /** The user may have logged in again and ended that login, too, before the server answered. */
+  /** The user may have logged in again and logged out again before the server responded. */
   #logins: readonly PendingRevocation[]
   #pauseMs = PAUSE_MS
   #attempt: Promise<boolean> | null = null
@@ -96,8 +96,8 @@ export class PendingRevocations {
   }
 
   /**
-   * When the user ended the oldest of these logins. Null if the server has ended every login that
-   * it should.
+   * When the user logged out of the oldest of these logins. Null if the server has revoked every
+   * login that it should.
    */
   get sinceMs(): number | null {
     return this.#logins.find((login) => !this.#isTooOld(login))?.sinceMs ?? null
@@ -110,7 +110,7 @@ export class PendingRevocations {
     if (this.#logins.length === 0) return
     const { proposals, replicatedLog, runner } = this.#options
     runner.input({ type: "demand" })
-    // Only the log knows whether a login was ended, and whether there is a newer one.
+    // Only the log knows whether the user logged out of a login, and whether there is a newer one.
     proposals
       .until(() => replicatedLog.isCaughtUp)
       .then(async () => {
@@ -120,7 +120,7 @@ export class PendingRevocations {
       .catch(() => this.#tryLater())
   }
 
-  /** Logs out, and ends the login at the server now or later. Also tries earlier ones again. */
+  /** Logs out, and revokes the login at the server now or later. Also tries earlier ones again. */
   async end(logout: () => Promise<void>): Promise<boolean> {
     const { clock, stateMachine } = this.#options
     const { epoch } = stateMachine.state
@@ -157,8 +157,8 @@ export class PendingRevocations {
   }
 
   /**
-   * Returns the logins that can be ended now. Many servers would also end a newer login of the same
-   * user with the same client. An imported login may even be the same one.
+   * Returns the logins that can be revoked now. Many servers would also revoke a newer login of the
+   * same user with the same client. An imported login may even be the same one.
    */
   #endable(): readonly PendingRevocation[] {
     const { commands, stateMachine } = this.#options
@@ -212,7 +212,7 @@ export class PendingRevocations {
     this.#pauseMs = PAUSE_MS
     const seal = (): Uint8Array =>
       crypto.sealTo(identity.encryptionKey, Buffer.from(JSON.stringify(logins), "utf8"), CONTEXT)
-    // If the disk is full, this is remembered until the process ends.
+    // If the disk is full, this is remembered until the process exits.
     attempt(() => storage.writeBlob("unended", logins.length === 0 ? new Uint8Array() : seal()))
   }
 }

@@ -12,7 +12,10 @@ import {
 import type { TurnNumber } from "../core/refresh/types.ts"
 import type { Clock } from "../core/ports/clock.ts"
 
-/** All inputs of a stage except the start of the turn, which is remembered here. */
+/**
+ * All inputs of a stage except the time at which the refresh lock was taken, which is remembered
+ * here.
+ */
 export interface StageInput extends Omit<StageView, "turnSinceMs"> {
   /** See `ReplicatedLog.failoverLeftMs`. @defaultValue 0 */
   readonly failoverLeftMs?: number | undefined
@@ -25,7 +28,7 @@ export interface StageSince extends StageOf {
 
 /**
  * Announce bad news only after it has lasted this long (ms). A machine that wakes from a long sleep
- * lacks its quorum, then the leader's answer, then its token, all within a moment.
+ * lacks its quorum, then the leader's response, then its token, all within a moment.
  */
 const BAD_NEWS_AFTER_MS = 250
 
@@ -48,12 +51,12 @@ export class StatusChanges {
   readonly #readInput: () => StageInput
   readonly #changed: () => void
   #lastStage: { readonly stage: Stage; readonly sinceMs: number } | null = null
-  /** `sinceMs` is on the pacing clock. */
+  /** `sinceMs` is on the monotonic clock. */
   #turn: { readonly number: TurnNumber; readonly sinceMs: number } | null = null
   #announced: StageOf | null = null
   /**
-   * Since when there is bad news that was not announced yet, on the pacing clock. Null if there is
-   * none.
+   * Since when there is bad news that was not announced yet, on the monotonic clock. Null if there
+   * is none.
    */
   #badNewsSinceMs: number | null = null
   #cancel: () => void = () => {}
@@ -69,8 +72,8 @@ export class StatusChanges {
   }
 
   /**
-   * Remembers when a turn was first seen open, on the pacing clock, because the server's time may
-   * be corrected later.
+   * Remembers when a refresh lock was first seen held, on the monotonic clock, because the server's
+   * time may be corrected later.
    */
   rememberTurn({ state }: Pick<StageInput, "state">): void {
     const number = state.turn?.number ?? null

@@ -51,7 +51,7 @@ export interface LoginView {
 /**
  * The part of a status that describes the login itself, in a cluster or in a fleet.
  *
- * @param nextMs when the next refresh is tried, on the pacing clock
+ * @param nextMs when the next refresh is tried, on the monotonic clock
  */
 export function loginStatus(
   { at, planner, server, stateMachine }: LoginView,
@@ -91,8 +91,8 @@ export function loginStatus(
 }
 
 /**
- * When the refresh token of a turn in doubt is sent again, on the pacing clock. Null if only the
- * user may decide that.
+ * When the refresh token of an in-doubt refresh is sent again, on the monotonic clock. Null if only
+ * the user may decide that.
  *
  * @param isThere says whether a member is connected.
  */
@@ -101,8 +101,8 @@ export function resendMs(
   isThere: (id: MemberId) => boolean,
   lastResort: LastResort,
 ): number | null {
-  // The planner's state has the turn's dates corrected by this member's time. Dates by another
-  // clock could say that another request is still possible when it isn't.
+  // The planner's state has the refresh lock's dates corrected by this member's time. Dates by
+  // another clock could say that another request is still possible when it isn't.
   const fromMs = nextResendMs(
     planner.stateWithOwnDates(at),
     isThere,
@@ -247,7 +247,7 @@ export class StatusReport {
   }
 
   /**
-   * When the next refresh is tried, on the pacing clock. Null if none is needed, if one is in
+   * When the next refresh is tried, on the monotonic clock. Null if none is needed, if one is in
    * progress, or if it depends on another member or the user.
    */
   #nextMs(view: LoginView): number | null {
@@ -310,8 +310,8 @@ function judgedByToken(
 }
 
 /**
- * When another device would carry on, on the pacing clock. A program that has just started counts
- * as long-lived only a few seconds later.
+ * When another device would carry on, on the monotonic clock. A program that has just started
+ * counts as long-lived only a few seconds later.
  */
 function whenOthersCarryOn(view: OutlookView, { voting }: StatusReportOptions): number | null {
   const moments = view.members

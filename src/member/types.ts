@@ -38,11 +38,11 @@ export interface MemberOptions
    * @defaultValue false
    */
   readonly isMoved?: boolean | undefined
-  /** The courier's journal. Absent if the profile is never restored. */
+  /** The refresh worker's journal. Absent if the profile is never restored. */
   readonly journal?: Pick<Journal, "claim"> | undefined
   /**
-   * True if the process ends when its command is answered. Other members should not hand their vote
-   * to this one.
+   * True if the process exits when its command has finished. Other members should not hand their
+   * vote to this one.
    *
    * @defaultValue false
    */
@@ -68,7 +68,7 @@ export interface MemberOptions
   readonly raft: Omit<RaftOptions, "self">
   /**
    * Sends requests that use up no refresh token, such as a revocation. Refreshes go through the
-   * courier.
+   * refresh worker.
    */
   readonly send: SendExchange
   /** See `core/refresh/state/refresh-limit.ts`. */

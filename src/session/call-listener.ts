@@ -5,7 +5,7 @@
 
 /**
  * Shows a listener's error to the application as a warning. If it were thrown here, it would stop
- * the member in the middle of its work, or end the application.
+ * the member in the middle of its work, or crash the application.
  */
 export function callListener<T>(listener: (news: T) => void, news: T): void {
   try {

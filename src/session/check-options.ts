@@ -1,7 +1,7 @@
 /**
  * Checks the options of `openSession`, `getToken` and `login` by hand, because the zod schemas take
- * long to load. Only the process that hosts the profile loads them and checks everything
- * (`io/wire/options/session.ts`). The other processes, its guests, need only these checks.
+ * long to load. Only the profile's primary process loads them and checks everything
+ * (`io/wire/options/session.ts`). The other processes, its IPC clients, need only these checks.
  */
 
 import { type QuorateError, usageError } from "../core/base/errors.ts"

@@ -57,7 +57,7 @@ const QUESTIONS = 6
 export interface LocalDiscovery {
   /** Asks the local network where the member listens. */
   readonly ask: (member: string) => Promise<readonly string[]>
-  /** Answers members that ask for this member. */
+  /** Responds to members that ask for this member. */
   readonly answer: (member: string, addresses: () => readonly string[]) => Answering | undefined
   /** Returns the addresses that were left on this machine for a member. */
   readonly find: (member: string) => readonly string[]
@@ -109,7 +109,7 @@ export function discovery(options: DiscoveryOptions): Discovery {
       knownAddresses: JSON.parse(blobText(storage, BLOB) ?? "{}"),
       moved: (reported) => saveAddresses(storage, reported),
       async seek(member, failures) {
-        // This member may have moved to another network itself, so it starts to answer there too.
+        // This member may have moved to another network itself, so it starts to respond there too.
         answering?.listen()
         const here = near.find(member)
         return failures < QUESTIONS ? [...here, ...(await near.ask(member))] : here

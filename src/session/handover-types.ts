@@ -1,4 +1,6 @@
-/** What a session offers beyond the public `Session`. Packages use it through plugin/handover.ts. */
+/**
+ * What a session offers beyond the public `Session`. Packages use it through plugin/handover.ts.
+ */
 
 import type { TokenResponse } from "../core/oauth/types.ts"
 import type { ExportTarget } from "../core/ports/commands.ts"
@@ -15,7 +17,7 @@ export type KeepAccessToken = (tokens: Omit<TokenResponse, "refreshToken">) => P
 export interface SessionHandover {
   loginFacts(): LoginFacts
   /**
-   * Has the host persist the login for the target, then logs out without revoking it.
+   * Has the primary process persist the login for the target, then logs out without revoking it.
    *
    * @throws QuorateError `DECLINED` if other members have the login; `HOLDS_TURN` during a refresh.
    */
@@ -25,12 +27,13 @@ export interface SessionHandover {
   /**
    * Logs out without revoking, so that the program from which the login came can have it back.
    *
-   * @throws QuorateError `DECLINED` unless it is certain that the server refused the first refresh.
+   * @throws QuorateError `DECLINED` unless it is certain that the server rejected the first
+   *   refresh.
    */
   dropRefusedLogin(): Promise<void>
   /**
-   * Asks the user to log in. If the server issues no refresh token, `keep` gets the access token, and
-   * this method still throws.
+   * Asks the user to log in. If the server issues no refresh token, `keep` gets the access token,
+   * and this method still throws.
    */
   loginOrKeepAccessToken(options: LoginOptions, keep: KeepAccessToken): Promise<Token>
 }

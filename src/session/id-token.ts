@@ -23,8 +23,8 @@ export function validIdToken(
 ): IdToken | null {
   const idToken = token?.idToken ?? null
   if (idToken === null) return null
-  // The ID token has an end by the wall clock and one by the uptime clock. As with access tokens,
-  // the earlier one counts.
+  // The ID token has one expiry time by the wall clock and one by the uptime clock. As with access
+  // tokens, the earlier one counts.
   const leftMs = Math.min(
     idToken.expiresAtMs - clock.wallMs(),
     idToken.endsAtUptimeMs - clock.uptimeMs(),
@@ -44,8 +44,8 @@ export async function idTokenFrom(
   const valid = current()
   if (valid !== null) return valid
   const token = coordinator.token()
-  // The login has been refreshed before, and the answer had no ID token. So this server only sends
-  // one at the login, and a refresh for each call would be useless.
+  // The login has been refreshed before, and the response had no ID token. So this server only
+  // sends one at the login, and a refresh for each call would be useless.
   if (token?.idToken === null && token.generation > 1) throw noIdToken()
   const options: GetTokenOptions = { ...wait, rejected: token?.accessToken }
   const startedAt = clock.uptimeMs()

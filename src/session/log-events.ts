@@ -1,7 +1,7 @@
 /**
  * Writes the events that every session gets to the support log: stages, tokens, attempts and
- * devices. A guest gets them from its host, and a session without a profile from its gateway. The
- * process that hosts the member also logs the member's other work.
+ * devices. An IPC client gets them from its primary process, and a session without a profile from
+ * its gateway. The process that runs the member also logs the member's other work.
  */
 
 import type { Coordinator, CoordinatorEvent } from "../core/ports/coordinator.ts"

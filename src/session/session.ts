@@ -74,8 +74,8 @@ export interface SessionDependencies {
   /** Set if the tokens come through a gateway, because this program isn't a member. */
   readonly via?: "gateway"
   /**
-   * Returns true if this program may still resolve a refusal with this cause by itself. If absent,
-   * it can't.
+   * Returns true if this program may still resolve a rejection with this cause by itself. If
+   * absent, it can't.
    */
   readonly mayMend?: (cause: string) => boolean
   /**
@@ -162,7 +162,7 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
   }
 
   /**
-   * Returns the current token, or null if the user has to log in. When the server has ended a
+   * Returns the current token, or null if the user has to log in. When the server has revoked a
    * login, its last access token may still be valid for a while. That doesn't count as a login.
    */
   async #tokenAtHand({ signal }: LoginOptions): Promise<Token | null> {

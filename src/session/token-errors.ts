@@ -152,8 +152,8 @@ export function attemptFailed(status: ClusterStatus, cause: string): QuorateErro
 /**
  * Returns the error that ends a caller's wait after this attempt, or null if a token may still
  * come. An attempt without a duration is only known from its record, and was made before the call.
- * If the answer was lost, the refresh token may be sent again. If the login has ended, the status
- * says so.
+ * If the response was lost, the refresh token may be sent again. If the login is no longer valid,
+ * the status says so.
  */
 export function failureOf(event: AttemptEvent, status: ClusterStatus): QuorateError | null {
   const { cause, durationMs, outcome } = event

@@ -64,8 +64,8 @@ export function heldMs(
   if (held === undefined) return 0
   const untilMs = unmet === "minTtlMs" ? held.forLifeMs : held.onDemandMs
   const leftMs = untilMs - clock.uptimeMs()
-  // Some servers give no new token before the current one ends. With all other servers, a refresh
-  // is held back for a minute at most.
+  // Some servers give no new token before the current one expires. With all other servers, a
+  // refresh is held back for a minute at most.
   const mostMs = Math.max(endsAtUptimeMs - clock.uptimeMs(), HOLD_MS)
   // If `leftMs` is more than a minute above `mostMs`, it was saved before the machine restarted,
   // and means nothing now. If it is less than that above, the server's time was corrected.

@@ -36,14 +36,14 @@ interface TokenWaitOptions extends Pick<GetTokenOptions, "failFast" | "signal"> 
   readonly target: TokenTarget | null
   /** The token that the caller has seen, or null. */
   readonly seen: TokenVersion | null
-  /** The caller forces a refresh, so an earlier refusal by the server does not end the wait. */
+  /** The caller forces a refresh, so an earlier rejection by the server does not end the wait. */
   readonly force: boolean
   readonly status: () => ClusterStatus
   /**
    * Returns the token that the caller has seen if no refresh may be made now, and null if one may.
    */
   readonly best: () => CurrentToken | null
-  /** Returns true if this program may still resolve a refusal with this cause by itself. */
+  /** Returns true if this program may still resolve a rejection with this cause by itself. */
   readonly mayMend: (cause: string) => boolean
 }
 
@@ -118,8 +118,8 @@ export class TokenWait {
 
   #attempted(event: AttemptEvent): void {
     const { failFast = false, status } = this.#options
-    // An attempt without a duration was made before this call. If the login has ended, another
-    // error says so.
+    // An attempt without a duration was made before this call. If the login is no longer valid,
+    // another error says so.
     const isOver = event.durationMs !== null && event.outcome !== "rejected"
     if (failFast && isOver && event.cause !== null)
       return this.fail(attemptFailed(status(), event.cause))

@@ -51,7 +51,7 @@ import type { GetTokenOptions, SessionEvent, TargetSession, Token } from "./type
 
 const TIMEOUT_MS = 30_000
 /**
- * If the server's answer had no access token, wait this long before asking again, unless a caller
+ * If the server's response had no access token, wait this long before asking again, unless a caller
  * forces a refresh.
  */
 const WITHOUT_ACCESS_TOKEN_MS = 60_000
@@ -216,7 +216,8 @@ export class TokenSession {
     return this.#parts.coordinator.subscribe((event) => {
       if (event.type !== "token") return callListener(listener, event)
       const token = tokenFor(event.token, target)
-      // The login may have no token for this target yet. That does not mean that it has ended.
+      // The login may have no token for this target yet. That does not mean that the login is
+      // invalid.
       if (isSameVersion(token, lastToken) || (token === null && event.token !== null)) return
       lastToken = token
       callListener(listener, {
@@ -317,11 +318,11 @@ export class TokenSession {
   /**
    * Waits for a newer token that callers can use. The next token may be unusable for two reasons,
    * and in both cases one more refresh is made:
-   * - The answer was cut off after its refresh token, so it has no access token. After two such
-   *   answers the call fails. Otherwise each call would cost a refresh.
-   * - The token has already ended. After two such tokens the call fails. A token that ended before
-   *   the call began does not count. It comes, for example, from a store that has just become
-   *   reachable.
+   * - The response was truncated after its refresh token, so it has no access token. After two such
+   *   responses the call fails. Otherwise each call would cost a refresh.
+   * - The token has already expired. After two such tokens the call fails. A token that expired
+   *   before the call began does not count. It comes, for example, from a store that has just
+   *   become reachable.
    */
   async #usable(seen: CurrentToken | null, options: Wanted, force: boolean): Promise<CurrentToken> {
     const { clock, coordinator } = this.#parts
@@ -358,7 +359,7 @@ export class TokenSession {
     const newest = this.#token(target)
     if (newest !== null && (seen === null || isOlder(seen, newest))) return newest
     const status = (): ClusterStatus => coordinator.status()
-    // A gateway may answer with the token that it was asked to replace.
+    // A gateway may respond with the token that it was asked to replace.
     const best = (): CurrentToken | null => {
       const token = this.#token(target)
       if (token === null) return null
@@ -408,7 +409,7 @@ export class TokenSession {
     // After a recovery the old refresh token isn't sent any more, but the access token still works.
     if (force && status.cause === "login_awaited") throw loginRequired(status)
     if (status.stage !== "relogin") return
-    // A stuck login may recover when a caller needs its token. After a refusal that wasn't clear,
+    // A stuck login may recover when a caller needs its token. After a rejection that wasn't clear,
     // it may recover when a caller forces a refresh.
     if (status.cause === "stuck" || force) this.#demand(this.#token(null), force, null)
     throw loginRequired(status)

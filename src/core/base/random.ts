@@ -38,8 +38,9 @@ export function between(random: Random, min: number, max: number): number {
 }
 
 /**
- * Returns the pause after this many failures in a row. Each one is twice as long as the one before,
- * up to `maxMs`. Half of it is random, so that many processes don't come back at the same moment.
+ * Returns the backoff after this many consecutive failures. Each one is twice as long as the one
+ * before, up to `maxMs`. Half of it is random, so that many processes don't come back at the same
+ * moment.
  */
 export function retryPauseMs(
   random: Random,

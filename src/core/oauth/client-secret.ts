@@ -18,7 +18,9 @@ interface Field {
 
 const DEPTH_MAX = 4
 const JSON_START = /^(?:\s|\/\/[^\n]*\n)*(?:\[\s*)?\{\s*(?:["'\u201c/}]|\w+\s*:)/
-/** A secret may contain `=` or `:`. So a single line is only an assignment if it has such a name. */
+/**
+ * A secret may contain `=` or `:`. So a single line is only an assignment if it has such a name.
+ */
 const SETTING = /(?:^|[\s_.-]|client)(?:secret|id|key|token|password)$/i
 const OTHER_PURPOSE = /session|cookie|jwt|webhook|signing/
 const HINT = "write the secret alone in the file, or as client_secret=..."

@@ -38,7 +38,9 @@ const ISO = new RegExp(
   String.raw`^(?<year>\d{4})[-/](?<month>\d\d)[-/](?<day>\d\d)(?:[T ]${TIME})?${ZONE}(?:(?<=[+-]\d{4}) (?:[A-Z]{3,5}|[+-]\d{2,4})| UTC| m=\S+|\[\S+\])*$`,
   "di",
 )
-/** The forms that .NET and PowerShell write by default: `3/14/2030 9:26:53 AM`, `14.03.2030 09:26`. */
+/**
+ * The forms that .NET and PowerShell write by default: `3/14/2030 9:26:53 AM`, `14.03.2030 09:26`.
+ */
 const REGIONAL = new RegExp(
   String.raw`^(?<first>\d\d?)(?<mark>[/.])(?<middle>\d\d?)\k<mark>(?<year>\d{4}),? ${TIME}(?:\s(?<half>[AP])M)?${ZONE}$`,
   "di",

@@ -12,9 +12,9 @@ const WINDOW_SECONDS_MAX = 31_536_000
 /**
  * Reads `strict`, `reject`, `multi-use`, `confirm`, `idempotent` or `grace:SECONDS[:same|:new]`.
  *
- * Without the last part, quorate assumes that the server answers a second use with a `new` pair.
- * That is the safe choice: if the pair is in fact the same, nothing is lost. But if quorate took a
- * new pair for the same one, it would continue with a pair that the server has replaced.
+ * Without the last part, quorate assumes that the server responds to a second use with a `new`
+ * pair. That is the safe choice: if the pair is in fact the same, nothing is lost. But if quorate
+ * took a new pair for the same one, it would continue with a pair that the server has replaced.
  */
 export function parseReplayPolicy(text: string): Parsed<ReplayPolicy> {
   switch (text) {
@@ -58,14 +58,14 @@ export function replayPolicyProblem(policy: ReplayPolicy): string | null {
     : `the grace window must be a whole number of seconds, 1 to ${WINDOW_SECONDS_MAX}`
 }
 
-// Decides with which replay policies another member may take over an open turn
+// Decides under which replay policies another member may take over the refresh lock
 // (docs/concepts/replay-policies.md).
 
 /**
- * True if another member may take over an open turn. With the other policies, a second sender can
- * end the login. Consider a server with a grace window: the second member sends the refresh token,
- * and gets and uses a new one. Only then does the first member's request arrive, and the server
- * revokes the whole login.
+ * True if another member may take over the refresh lock. With the other policies, a second sender
+ * can get the login revoked. Consider a server with a grace window: the second member sends the
+ * refresh token, and gets and uses a new one. Only then does the first member's request arrive, and
+ * the server revokes the whole login.
  *
  * @param provider null if it isn't known yet. Then every second use may be harmful.
  */

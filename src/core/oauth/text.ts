@@ -9,7 +9,7 @@ declare const TextEncoder: new () => { encode(text: string): Uint8Array }
 declare const atob: (text: string) => string
 
 /**
- * Reads the text of an answer or a file, in UTF-8 or UTF-16. In Windows PowerShell 5, `>` writes
+ * Reads the text of a response or a file, in UTF-8 or UTF-16. In Windows PowerShell 5, `>` writes
  * UTF-16. UTF-16 is recognised by its byte order mark, or by the zero next to the first letter,
  * because all texts that are read here begin with an ASCII character.
  */

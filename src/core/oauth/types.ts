@@ -13,12 +13,13 @@ import type { ServerFields } from "./answers/server-fields.ts"
 export type Pairs = readonly (readonly [name: string, value: string])[]
 
 /**
- * What an authorization server does with a second use of a refresh token (docs/concepts/replay-policies.md).
+ * What an authorization server does with a second use of a refresh token
+ * (docs/concepts/replay-policies.md).
  */
 export type ReplayPolicy =
   | { readonly type: "strict" | "reject" | "multi-use" | "confirm" | "idempotent" }
   /**
-   * The old token keeps working for `windowSeconds` after its first use. The server then answers
+   * The old token keeps working for `windowSeconds` after its first use. The server then responds
    * with the same pair or with a new one.
    */
   | { readonly type: "grace"; readonly windowSeconds: number; readonly answers: "same" | "new" }
@@ -131,7 +132,7 @@ export interface Exchange {
     /** Names in lower case, in the order in which they came. */
     readonly headers: Pairs
     readonly body: Uint8Array
-    /** False if the body was cut off or was longer than the limit. */
+    /** False if the body was truncated or was longer than the limit. */
     readonly complete: boolean
   } | null
   /**
@@ -187,11 +188,11 @@ export interface TokenResponse {
 export type CauseCode = string
 
 /**
- * Why a server refuses a refresh although nothing is wrong with the refresh token, as far as its
- * answer says.
+ * Why a server rejects a refresh although nothing is wrong with the refresh token, as far as its
+ * response says.
  *
- * - `place`: it refuses this device or its network.
- * - `early`: the current access token hasn't ended yet.
+ * - `place`: it rejects this device or its network.
+ * - `early`: the current access token hasn't expired yet.
  * - `unclear`: it doesn't say.
  */
 export type RefusalReason = "place" | "early" | "unclear"
@@ -212,25 +213,25 @@ export type Outcome =
       readonly maybeSpent: boolean
       readonly cause: CauseCode
       /**
-       * Set if the server refused the request but said nothing against the refresh token. If it is
+       * Set if the server rejected the request but said nothing against the refresh token. If it is
        * absent, the server only asks to come back later.
        */
       readonly refusal?: RefusalReason
-      /** With `refusal`: the pause that the server named in `Retry-After`, in ms. */
+      /** With `refusal`: the delay that the server requested in `Retry-After`, in ms. */
       readonly askedMs?: number
     }
   /**
-   * The refresh token was refused. Either the login has ended, or another member has used the
-   * token.
+   * The refresh token was rejected. Either the login is no longer valid, or another member has used
+   * the token.
    */
   | { readonly type: "rejected"; readonly cause: CauseCode }
   /**
-   * The refresh token may have been used, and the answer is lost. If `spent` is true, there was a
+   * The refresh token may have been used, and the response is lost. If `spent` is true, there was a
    * 200, but nothing could be saved from it.
    */
   | { readonly type: "in-doubt"; readonly spent: boolean; readonly cause: CauseCode }
   /**
-   * The server refuses the client or the request, not the refresh token. Trying again doesn't help
+   * The server rejects the client or the request, not the refresh token. Trying again doesn't help
    * until somebody changes the settings.
    */
   | { readonly type: "misconfigured"; readonly cause: CauseCode }

@@ -8,7 +8,7 @@ import type { Capability, Epoch, MemberId } from "../refresh/types.ts"
 import type { CurrentToken } from "./coordinator.ts"
 import type { Position } from "./transport.ts"
 
-/** A member that answers. */
+/** A member that responds. */
 export interface Survivor extends Position {
   readonly id: MemberId
 }
@@ -16,8 +16,8 @@ export interface Survivor extends Position {
 /** What the user is told before a cluster carries on without its quorum. */
 export interface RecoverPreview {
   /**
-   * `possible`: this member can recover the cluster here. `needless`: the members that answer are a
-   * quorum. `elsewhere`: `best` knows more than this member, or is a device that this one doesn't
+   * `possible`: this member can recover the cluster here. `needless`: the members that respond form
+   * a quorum. `elsewhere`: `best` knows more than this member, or is a device that this one doesn't
    * know and that claims to belong to the cluster. `incapable`: this member may not refresh, and no
    * member that may would be left.
    */
@@ -39,7 +39,7 @@ export interface LoginTokens {
   /** Milliseconds since 1970 by this machine's clock. */
   readonly issuedAtMs: number
   /**
-   * Add this to the machine's clock to get the server's time. Absent if the answer didn't say, or
+   * Add this to the machine's clock to get the server's time. Absent if the response didn't say, or
    * if the tokens were imported.
    */
   readonly clockOffsetMs?: number | undefined
@@ -70,8 +70,8 @@ export interface ExportTarget {
   readonly at: string
   readonly standIn: string
   /**
-   * True if the host must encrypt the login when it writes it to the disk. Hosts up to 0.3.0 ignore
-   * this field, and write clear text.
+   * True if the primary process must encrypt the login when it writes it to the disk. Primary
+   * processes up to 0.3.0 ignore this field, and write clear text.
    */
   readonly sealed?: boolean | undefined
 }
@@ -120,7 +120,7 @@ type NoArgument = object
  * The commands of a cluster, which a user gives directly or through a program. CONTRIBUTING.md
  * explains how to add one.
  *
- * A guest sends the name and the argument to its host exactly as they are here
+ * An IPC client sends the name and the argument to its primary process exactly as they are here
  * (`io/machine/guests/guest-protocol.ts`), so released names must not change.
  */
 export interface Commands {
@@ -146,10 +146,10 @@ export interface Commands {
    * once there is a quorum.
    *
    * @param argument.heir a file that gets the login. From then on no member uses the login.
-   * @param argument.refused gives the login up only if the server refused its first refresh. The
+   * @param argument.refused gives the login up only if the server rejected its first refresh. The
    *   program from which it came can then have it back.
    * @throws QuorateError `DECLINED` (refused) as with `admit`; also with `heir` if other members
-   *   have the login, and with `refused` unless it is certain that the first refresh was refused;
+   *   have the login, and with `refused` unless it is certain that the first refresh was rejected;
    *   `HOLDS_TURN` (refused) with `heir` during a refresh; `NO_QUORUM`.
    */
   logout(argument: {
@@ -165,14 +165,14 @@ export interface Commands {
    */
   "take-over"(argument: { readonly preview: boolean }): Promise<TakeOverPreview>
   /**
-   * Recovers a cluster that has lost its quorum for good. This member carries on with what it
+   * Recovers a cluster that has lost its quorum permanently. This member carries on with what it
    * knows, and the other members have to start over when they come back. Resolves when the new log
    * is on the disk. This member then starts again under another id. `preview`: only reports which
    * members are left and what a recovery would mean.
    *
-   * `newLogin`: the user logs in next, and no member refreshes until then. Without this pause, a
+   * `newLogin`: the user logs in next, and no member refreshes until then. Without this wait, a
    * lost member that comes back alone could send a refresh token that was used here in the
-   * meantime, and so end the login.
+   * meantime, and so get the login revoked.
    *
    * @returns the preview in both cases. Nothing happens unless its type is `possible`.
    * @throws QuorateError `NOT_A_MEMBER` (refused) if this member was removed; kind `store`.
@@ -183,7 +183,7 @@ export interface Commands {
   }): Promise<RecoverPreview>
   /**
    * Admits a member as a learner. Resolves when a quorum has committed the admission and this
-   * member can be reached. If a device asks twice, it gets the same answer.
+   * member can be reached. If a device asks twice, it gets the same response.
    *
    * @returns as {@link Admit}.
    * @throws QuorateError `NO_QUORUM`; `DECLINED` (refused) if there is no room, or if this member
@@ -192,7 +192,7 @@ export interface Commands {
    */
   admit(argument: { readonly newcomer: Newcomer }): Promise<Uint8Array>
   /**
-   * Passes an invitation to the process that hosts this member, if that is another process that
+   * Passes an invitation to the process that runs this member, if that is another process that
    * keeps running.
    *
    * @returns the ticket's text. Null if the caller has to serve the ticket itself.
@@ -226,19 +226,19 @@ export interface Commands {
    */
   leave(argument: NoArgument): Promise<void>
   /**
-   * Removes a member from the cluster, and ends its turn if it has one. `holderIsGone`: the user
-   * says that the member won't come back. If this is false, a member that has the turn is only
-   * removed if that can't cost the login.
+   * Removes a member from the cluster, and releases the refresh lock if the member holds it.
+   * `holderIsGone`: the user says that the member won't come back. If this is false, a member that
+   * has the lock is only removed if that can't cause the loss of the login.
    *
    * @throws QuorateError `NOT_A_MEMBER` (usage), `HOLDS_TURN` (refused), `DECLINED` (refused) as
    *   with `admit`; `NO_QUORUM`.
    */
   remove(argument: { readonly member: MemberId; readonly holderIsGone: boolean }): Promise<void>
   /**
-   * Ends the login and every copy of it: in the cluster, and at the server if it has a revocation
-   * endpoint (RFC 7009).
+   * Revokes the login and every copy of it: in the cluster, and at the server if it has a
+   * revocation endpoint (RFC 7009).
    *
-   * @returns false if the server didn't confirm it. The user then has to end the login there.
+   * @returns false if the server didn't confirm it. The user then has to revoke the login there.
    */
   revoke(argument: NoArgument): Promise<boolean>
 }

@@ -1,7 +1,7 @@
 /**
  * The coordinator gets tokens for a session, reports what happens, and runs the cluster's commands
- * ({@link Commands}). It is either the member itself, a guest of the process that hosts the member,
- * or a client of a gateway.
+ * ({@link Commands}). It is either the member itself, an IPC client of the process that runs the
+ * member, or a client of a gateway.
  */
 
 import { defined } from "../base/defined.ts"
@@ -23,7 +23,7 @@ export interface CurrentToken {
    */
   readonly expiresAtMs: number
   /**
-   * When the token ends, on the machine's uptime clock, which all its processes share. Only this
+   * When the token expires, on the machine's uptime clock, which all its processes share. Only this
    * value decides whether the token is still valid.
    */
   readonly endsAtUptimeMs: number
@@ -50,7 +50,7 @@ export interface CurrentToken {
   readonly refused?: readonly RefusedTarget[] | undefined
   /**
    * Null if the login has no ID token. Absent if that isn't known here, because an older program
-   * hosts the member or fetched the tokens.
+   * runs the member or fetched the tokens.
    */
   readonly idToken?: IdTokenAtHand | null | undefined
   /**
@@ -59,20 +59,20 @@ export interface CurrentToken {
    */
   readonly dpopKey?: SigningKey | undefined
   /**
-   * The name of the account, such as an email address. Absent if it is unknown or this process is a
-   * guest.
+   * The name of the account, such as an email address. Absent if it is unknown or this process is
+   * an IPC client.
    */
   readonly account?: string | undefined
   /**
    * Permissions that the login had at first and that the server has left out since. Absent if there
-   * are none or this process is a guest.
+   * are none or this process is an IPC client.
    */
   readonly lostScope?: string | undefined
-  /** Further fields of the server's answer that programs need. Absent if there were none. */
+  /** Further fields of the server's response that programs need. Absent if there were none. */
   readonly serverFields?: ServerFields | undefined
   /**
    * Half of the token's life, in ms. Programs that ask only once for a long piece of work get a
-   * token that is valid for at least this long. Absent if a refresh ends the previous token,
+   * token that is valid for at least this long. Absent if a refresh invalidates the previous token,
    * because another program may still be working with it.
    */
   readonly halfLifeMs?: number | undefined
@@ -87,11 +87,11 @@ export interface OtherToken extends Pick<
 > {
   readonly target: TokenTarget
   readonly since: Generation
-  /** From the request to the end of the token. */
+  /** From the request to the token's expiry. */
   readonly lifetimeMs: number
 }
 
-/** A target for which the server refuses a token. */
+/** A target for which the server rejects a token. */
 export interface RefusedTarget {
   readonly target: TokenTarget
   readonly cause: CauseCode
@@ -263,8 +263,8 @@ export interface ClusterStatus {
    */
   readonly quorum: boolean
   /**
-   * Since when this session has seen no quorum, in ms since 1970. Absent if there is one, or if this
-   * is the only device.
+   * Since when this session has seen no quorum, in ms since 1970. Absent if there is one, or if
+   * this is the only device.
    */
   readonly noQuorumSince?: number | undefined
   /**
@@ -275,8 +275,8 @@ export interface ClusterStatus {
    */
   readonly standby?: "active" | "ready" | "possible" | "needed" | undefined
   /**
-   * True if the server revoked the shared login when it issued a standby login, so it seems to allow
-   * one grant for each user and client. quorate then stops offering a standby login.
+   * True if the server revoked the shared login when it issued a standby login, so it seems to
+   * allow one grant for each user and client. quorate then stops offering a standby login.
    */
   readonly singleGrant?: boolean | undefined
   /**
@@ -381,7 +381,7 @@ export interface Coordinator {
   /** A caller has used the token, so the login should be kept fresh. */
   used(target?: TokenTarget): void
   /**
-   * Ends the pause after a failed refresh, for a caller that makes one attempt. Absent if another
+   * Ends the backoff after a failed refresh, for a caller that makes one attempt. Absent if another
    * process makes the attempts.
    */
   hurry?(): void
@@ -393,8 +393,8 @@ export interface Coordinator {
    */
   run<C extends CommandName>(command: C, argument: Argument<C>): Promise<Answer<C>>
   /**
-   * The machine is about to sleep. Starts no more refreshes, waits for the answer to one that is in
-   * progress, and hands leadership to a member that stays awake. Resolves within 5 s whatever
+   * The machine is about to sleep. Starts no more refreshes, waits for the response to one that is
+   * in progress, and hands leadership to a member that stays awake. Resolves within 5 s whatever
    * happens, and never rejects.
    */
   suspend(): Promise<void>
@@ -466,7 +466,7 @@ function buildTokenFor(token: CurrentToken, target: TokenTarget | null): Current
   return { ...first, ...own, generation }
 }
 
-/** Why the server gives no token for the target. Null if it didn't refuse one. */
+/** Why the server gives no token for the target. Null if it didn't reject one. */
 export function refusalOf(token: CurrentToken | null, target: TokenTarget | null): string | null {
   const refusal = token?.refused?.find((refused) => isSameTarget(refused.target, target))
   return refusal?.cause ?? null

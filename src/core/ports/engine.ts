@@ -86,9 +86,9 @@ export interface Engine {
    * Looks for settings with which the store loses writes or fills up. Absent if it has no such
    * settings.
    *
-   * @throws the same error as other calls if the store doesn't answer.
+   * @throws the same error as other calls if the store doesn't respond.
    */
   inspect?(): Promise<readonly EngineFinding[]>
-  /** Ends the connections that the engine opened itself. */
+  /** Closes the connections that the engine opened itself. */
   close(): Promise<void>
 }

@@ -18,8 +18,8 @@ export type WriteLog = (line: string, level: LogLevel) => void
 
 /**
  * Ids, numbers, codes and times. Never a token, key, ticket or other secret, and no text that a
- * server, a peer or a person has written. An error is logged by its code, and a QuorateError also
- * by its message.
+ * server, a peer or a user has written. An error is logged by its code, and a QuorateError also by
+ * its message.
  */
 export type LogFields = Readonly<Record<string, unknown>>
 

@@ -1,5 +1,5 @@
 /**
- * Where the answer to a login in the browser arrives: at a server on this machine's loopback
+ * Where the response to a login in the browser arrives: at a server on this machine's loopback
  * address (`io/oauth/login/loopback-redirect.ts`), or at a URL of the application's own scheme
  * (`session/login/redirect-inbox.ts`).
  */
@@ -27,8 +27,8 @@ export interface Redirect {
 }
 
 /**
- * Compares the parts of a redirect URI that are registered with the server. The answer itself is in
- * the query.
+ * Compares the parts of a redirect URI that are registered with the server. The response itself is
+ * in the query.
  */
 export function isSamePlace(url: URL, expected: URL): boolean {
   return (

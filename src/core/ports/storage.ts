@@ -4,11 +4,11 @@ import type { Persisted, Write } from "../raft/types.ts"
 
 /**
  * The names of the blobs:
- * - `view`: the newest token pair, for processes that read it while no host runs. Empty if there is
- *   none.
+ * - `view`: the newest token pair, for processes that read it while no primary process runs. Empty
+ *   if there is none.
  * - `logout`: an epoch that has ended on this member only.
  * - `clock`: the server's time.
- * - `admission`: the answer that admitted this member.
+ * - `admission`: the response that admitted this member.
  * - `port`: the port on which it last listened.
  * - `seen`: when it last heard from each member.
  * - `whereabouts`: the members' addresses.
@@ -23,7 +23,8 @@ import type { Persisted, Write } from "../raft/types.ts"
  * - `peer-wait`: how long to wait for the peers before a refresh, if their links are slow.
  * - `place`: where the store was when it was last written. It shows a move or a copy.
  * - `programs`: when an old release last used the profile.
- * - `unended`: logins that the server has not ended yet, although the user wants that. Encrypted.
+ * - `unended`: logins that the server has not revoked yet, although the user asked for it.
+ *   Encrypted.
  * - `metadata`: the server's metadata, which is fetched once a day.
  */
 export type BlobName =

@@ -13,11 +13,11 @@ export interface ExchangeOptions {
    */
   readonly claim: () => boolean
   /**
-   * Called when the request has been sent. There is time for other work until the answer comes. May
-   * never be called.
+   * Called when the request has been sent. There is time for other work until the response comes.
+   * May never be called.
    */
   readonly sent?: (() => void) | undefined
-  /** Aborted when the answer is no longer needed. */
+  /** Aborted when the response is no longer needed. */
   readonly signal?: AbortSignal | undefined
   /** The longest total time in ms. @defaultValue 120_000 */
   readonly timeoutMs?: number | undefined
@@ -67,9 +67,9 @@ export interface TokenEndpoint {
     target?: TokenTarget | null,
   ): Promise<PreparedRequest>
   /**
-   * Builds the request that ends the token and its family (RFC 7009). {@link SendExchange} sends
+   * Builds the request that revokes the token and its family (RFC 7009). {@link SendExchange} sends
    * this request too. Since it uses up nothing, it may be sent again. `isRevoked` of core/oauth
-   * judges the answer.
+   * interprets the response.
    *
    * @returns null if the server has no revocation endpoint. If this method is absent, there is none
    *   either.

@@ -18,9 +18,9 @@ import type { Index, RaftMessage, Term } from "../raft/types.ts"
 export type WireMessage =
   | { readonly type: "raft"; readonly message: RaftMessage }
   /**
-   * The sender is about to sleep or to end, so the other members need a quorum without it. `sleeps`
-   * means that its whole machine goes to sleep, with all members on it. Only members that know this
-   * field get it.
+   * The sender is about to sleep or to exit, so the other members need a quorum without it.
+   * `sleeps` means that its whole machine goes to sleep, with all members on it. Only members that
+   * know this field get it.
    */
   | { readonly type: "leaving"; readonly sleeps?: boolean | undefined }
   /**
@@ -44,13 +44,13 @@ export type WireMessage =
       readonly decided: { readonly term: Term; readonly index: Index } | null
     }
   /**
-   * The answer to a member that asked the sender for a leader. The receiver may not know that
+   * The response to a member that asked the sender for a leader. The receiver may not know that
    * leader yet.
    */
   | { readonly type: "leads"; readonly id: MemberId; readonly addresses: readonly string[] }
   /**
-   * Too few members can be reached, and the user asks which ones are left. Each member answers with
-   * the end of its log.
+   * Too few members can be reached, and the user asks which ones are left. Each member responds
+   * with the end of its log.
    */
   | { readonly type: "survey" }
   | ({ readonly type: "position" } & Position)
@@ -100,7 +100,7 @@ export interface Caller extends PeerAddress {
 export interface Introductions {
   /** What this member shows to members that may not know it. */
   admissions(): readonly AdmissionLine[]
-  /** If false, callers with an unknown key are refused before they get to say anything. */
+  /** If false, callers with an unknown key are rejected before they can send anything. */
   hearsCallers(): boolean
   /** The caller's data has been checked. */
   called(caller: Caller): void
@@ -127,7 +127,7 @@ export interface PeerProgram {
    * and in WSL. Absent if the peer doesn't say.
    */
   readonly bootMinute?: number | null | undefined
-  /** True if the peer sends again after a lost answer without asking its user. */
+  /** True if the peer sends again after a lost response without asking its user. */
   readonly resends?: boolean | undefined
 }
 
@@ -142,7 +142,7 @@ export interface TransportHandlers extends Pick<PeerProgram, "resends"> {
   /**
    * A peer says that this member was removed.
    *
-   * @returns tokens that this member has received. The peer still accepts them but doesn't answer.
+   * @returns tokens that this member has received. The peer still accepts them but doesn't respond.
    */
   dismissed?(by: MemberId): Promise<readonly ResultEntry[]>
   /**
@@ -152,14 +152,14 @@ export interface TransportHandlers extends Pick<PeerProgram, "resends"> {
    */
   surrendered?(from: MemberId, result: ResultEntry): void
   /**
-   * A peer was refused, or its connection broke in a way worth reporting. For the status and logs.
+   * A peer was rejected, or its connection broke in a way worth reporting. For the status and logs.
    *
    * @param reason a short identifier.
    * @param key the key that the caller proved. Absent if it isn't one of our peers.
    */
   refused?(reason: string, key?: string): void
   /**
-   * A peer answered at none of its known addresses.
+   * A peer responded at none of its known addresses.
    *
    * @param codes the system's error codes, such as `EHOSTUNREACH`, each once.
    */
@@ -172,8 +172,8 @@ export interface Transport {
   /** What this member tells the other members as {@link PeerProgram.bootMinute}. */
   readonly bootMinute?: number | null | undefined
   /**
-   * Starts to listen, and keeps a connection to each peer. Keeps calling a lost peer, after a
-   * random pause of 1 to 60 s.
+   * Starts to listen, and keeps a connection to each peer. Keeps redialing a lost peer, after a
+   * random backoff of 1 to 60 s.
    */
   start(handlers: TransportHandlers): Promise<void>
   /**
@@ -186,7 +186,7 @@ export interface Transport {
   approve(peers: readonly PeerAddress[], removed: readonly MemberId[]): void
   /**
    * Call this before {@link Transport.start}. If absent, callers with unknown keys are always
-   * refused.
+   * rejected.
    */
   introduce?(by: Introductions): void
   /** Says whether this member is a witness. A witness relays for the others by default. */
@@ -201,7 +201,9 @@ export interface Transport {
   send(to: MemberId, message: WireMessage): void
   /** The multiaddrs at which this member listens now, best first. */
   addresses(): readonly string[]
-  /** Tries to reach every peer again at once, and announces new addresses. Call it after a sleep. */
+  /**
+   * Tries to reach every peer again at once, and announces new addresses. Call it after a sleep.
+   */
   kick(): void
   close(): Promise<void>
 }

@@ -25,8 +25,8 @@ import type { NodeId, VoteRequest, VoteResponse } from "./types.ts"
  */
 export function preCampaign(s: State): void {
   if (!mayCampaign(s)) return
-  // The last pre-vote found no majority because a voter did not answer. A voter that refused may be
-  // able to win instead.
+  // The last pre-vote found no majority because a voter did not respond. A voter that rejected the
+  // request may be able to win instead.
   if (s.role.type === "pre-candidate") askRefuserToCampaign(s, s.role.votes)
   if (s.role.type !== "follower" || s.leader !== null) lengthenTimeout(s)
   s.attempts += 1
@@ -43,8 +43,8 @@ export function preCampaign(s: State): void {
 export function campaign(s: State, transfer: boolean): void {
   if (!mayCampaign(s)) return
   becomeFollower(s)
-  // Use the full timeout: voters write their vote to disk before they answer, and a majority of
-  // refusals ends the election early anyway.
+  // Use the full timeout: voters write their vote to disk before they respond, and a majority of
+  // rejections ends the election early anyway.
   drawElectionDelay(s, 0)
   saveHard(s, { term: s.hard.term + 1, votedFor: s.options.self })
   s.role = { type: "candidate", votes: new Map(), selfVoteSeq: s.durability.issued + 1 }
@@ -136,7 +136,7 @@ function countPreVotes(s: State): void {
   if (s.role.type !== "pre-candidate") return
   const { voters } = s.log.config
   const answers = new Map(s.role.votes)
-  // A voter that can't be reached counts as a refusal.
+  // A voter that can't be reached counts as a rejection.
   for (const id of s.down) if (!answers.has(id)) answers.set(id, false)
   const result = tally(voters, answers)
   if (result === "won") campaign(s, false)
@@ -146,8 +146,9 @@ function countPreVotes(s: State): void {
 }
 
 /**
- * Asks a voter that refused to act. It refused because its log is longer or because it hears a
- * leader, so it either campaigns itself or forwards the call to its leader.
+ * Prompts a voter that rejected the request to act. It rejected the request because its log is
+ * longer or because it hears a leader, so it either campaigns itself or forwards the call to its
+ * leader.
  */
 function askRefuserToCampaign(s: State, answers: ReadonlyMap<NodeId, boolean>): void {
   const betterVoter = s.log.config.voters.find((id) => answers.get(id) === false && !s.down.has(id))

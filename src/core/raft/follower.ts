@@ -1,4 +1,4 @@
-/** Takes a leader's entries and snapshots into the log, or refuses them (Raft §5.3, §7). */
+/** Takes a leader's entries and snapshots into the log, or rejects them (Raft §5.3, §7). */
 
 import { isPairMajority } from "./quorum.ts"
 import { followLeader } from "./role.ts"
@@ -22,7 +22,7 @@ import type {
 
 /**
  * Handles AppendEntries of the current term. Requests of an older term never get here:
- * {@link refuseOldTerm} answers them.
+ * {@link refuseOldTerm} responds to them.
  */
 export function receiveAppend(s: State, from: NodeId, request: AppendRequest): void {
   if (!isFromTheLeader(s, from)) return

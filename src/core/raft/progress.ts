@@ -1,12 +1,12 @@
 /**
  * What a leader knows about one peer: how much of the log the peer has, and which message it has
- * yet to answer. At most one message with entries is in flight for each peer. The next one leaves
- * after the answer. If no answer comes, a heartbeat asks again.
+ * yet to acknowledge. At most one message with entries is in flight for each peer. The next one
+ * leaves after the response. If no response comes, a heartbeat asks again.
  */
 
 import type { Index, Millis } from "./types.ts"
 
-/** The message that the peer has yet to answer. */
+/** The message that the peer has yet to acknowledge. */
 export type Inflight =
   | {
       readonly type: "append"
@@ -15,7 +15,7 @@ export type Inflight =
       readonly commit: Index
       /**
        * False if the message only reports the commit index to a peer that has all entries. New
-       * entries don't have to wait for the answer to it.
+       * entries don't have to wait for its acknowledgement.
        */
       readonly holds: boolean
     }
@@ -23,7 +23,7 @@ export type Inflight =
 
 export interface Progress {
   /**
-   * The highest index on the peer's disk, according to its answers since the connection was made.
+   * The highest index on the peer's disk, according to its responses since the connection was made.
    */
   match: Index
   /**
@@ -32,15 +32,15 @@ export interface Progress {
    */
   next: Index
   inflight: Inflight | null
-  /** The commit index that the peer knows, unless it missed a message that needed no answer. */
+  /** The commit index that the peer knows, unless it missed a message that needed no response. */
   commit: Index
   /** The commit index that the peer has acknowledged. */
   confirmed: Index
-  /** The commit index that the leader reported while the peer still had entries to answer. */
+  /** The commit index that the leader reported while the peer still had entries to acknowledge. */
   reportedEarly: Index
-  /** When the peer last answered in this term. */
+  /** When the peer last responded in this term. */
   heardAt: Millis
-  /** Since when the leader has waited for an answer. Null if it isn't waiting. */
+  /** Since when the leader has waited for a response. Null if it isn't waiting. */
   askedAt: Millis | null
 }
 
@@ -63,7 +63,7 @@ export function newProgress(next: Index, now: Millis): Progress {
   }
 }
 
-/** The peer has everything up to `index`. Late and repeated answers do no harm. */
+/** The peer has everything up to `index`. Late and repeated responses do no harm. */
 export function acknowledge(progress: Progress, index: Index): void {
   progress.match = Math.max(progress.match, index)
   progress.next = Math.max(progress.next, progress.match + 1)
@@ -74,14 +74,14 @@ export function acknowledge(progress: Progress, index: Index): void {
       if (index < inflight.last) return
       confirm(progress, Math.min(inflight.commit, index))
       if (progress.reportedEarly > progress.commit) {
-        // The peer has yet to answer the report of this commit index.
+        // The peer has yet to acknowledge the report of this commit index.
         const commit = progress.reportedEarly
         progress.inflight = { type: "append", last: inflight.last, commit, holds: false }
         return
       }
       break
     case "snapshot":
-      // An answer with the snapshot's index or a higher one is enough. A peer that got the entries
+      // A response with the snapshot's index or a higher one is enough. A peer that got the entries
       // another way no longer needs the snapshot (etcd raft#110).
       if (index < inflight.index) return
       confirm(progress, inflight.index)
@@ -96,12 +96,12 @@ function confirm(progress: Progress, commit: Index): void {
 }
 
 /**
- * The peer refused an append after `refused`, and the two logs agree up to `agreeable` at most.
- * Outdated refusals are ignored.
+ * The peer rejected an append after `refused`, and the two logs agree up to `agreeable` at most.
+ * Outdated rejections are ignored.
  *
- * There is one exception. Consider a peer whose disk was restored from a backup: it refuses entries
+ * There is one exception. Consider a peer whose disk was restored from a backup: it rejects entries
  * that it has acknowledged before. If the leader ignored that too, it would repeat the same message
- * until another node leads. So it sends everything again. If the refusal was outdated after all,
+ * until another node leads. So it sends everything again. If the rejection was outdated after all,
  * that costs a few messages.
  */
 export function refuse(progress: Progress, refused: Index, agreeable: Index): void {

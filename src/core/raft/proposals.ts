@@ -1,6 +1,6 @@
 /**
  * Proposals and configuration changes. A leader appends them to the log, a follower forwards its
- * own to the leader, and whoever proposed something learns how it ended. Also passes on committed
+ * own to the leader, and whoever proposed something learns the outcome. Also passes on committed
  * entries (`passOnCommitted`).
  */
 
@@ -24,7 +24,9 @@ import type { Config, Entry, ForwardRequest, ForwardResponse, NodeId, ProposalId
  * leader and get the next one's first commit.
  */
 const FORWARD_TIMEOUTS = 3
-/** How many answers are remembered in case a request is repeated. The oldest are dropped first. */
+/**
+ * How many responses are remembered in case a request is repeated. The oldest are dropped first.
+ */
 const VERDICTS_MAX = 1024
 
 export function propose(s: State, id: ProposalId, data: Uint8Array): void {
@@ -92,9 +94,10 @@ function appendApp(s: State, id: ProposalId, data: Uint8Array): number {
 }
 
 /**
- * Handles a follower's proposal, whatever its term. A refusal is final: this node will never append
- * the proposal, not even if the request arrives again. The leader remembers its refusals only in
- * memory. So a transport must drop the requests that were on their way when the receiver restarted.
+ * Handles a follower's proposal, whatever its term. A rejection is final: this node will never
+ * append the proposal, not even if the request arrives again. The leader remembers its rejections
+ * only in memory. So a transport must drop the requests that were on their way when the receiver
+ * restarted.
  */
 export function receiveForward(s: State, from: NodeId, request: ForwardRequest): void {
   let accepted = s.verdicts.get(request.id)

@@ -21,13 +21,13 @@ import { isLoneVoter, isPromotable, NO_FAILED_SEARCHES, sendCall, type State } f
 import type { Millis, NodeId } from "./types.ts"
 
 /**
- * A living leader answers at once. If the leader stays silent for this share of an election
+ * A live leader responds immediately. If the leader stays silent for this share of an election
  * timeout, the node that needs it starts looking for another one.
  */
 const ANSWER_SHARE = 0.5
 /**
  * After a search that found no leader, a new demand starts no other search for this many election
- * timeouts. The pause doubles each time, up to `PAUSE_TIMEOUTS_MAX`.
+ * timeouts. The backoff doubles each time, up to `PAUSE_TIMEOUTS_MAX`.
  */
 const PAUSE_AFTER_FAILURE_TIMEOUTS = 4
 const PAUSE_TIMEOUTS_MAX = 64
@@ -54,9 +54,9 @@ export function nextSearchAt(s: State): Millis {
  * True if this node has the whole log and all of it is committed, as far as this node knows.
  *
  * A leader that isn't a voter in this log was removed, or this node lacks the entry that made it a
- * voter. Consider a device that is far behind, and whose leader leaves the cluster for good before
- * it has sent the rest. If the device rested, it would keep its old token, and refuse the next
- * leader as a stranger because that one joined in an entry that it lacks.
+ * voter. Consider a device that is far behind, and whose leader leaves the cluster permanently
+ * before it has sent the rest. If the device became quiescent, it would keep its old token, and
+ * reject the next leader as a stranger because that one joined in an entry that it lacks.
  */
 function isFinished({ commit, leader, log }: State): boolean {
   const isLeaderKnown = leader === null || log.config.voters.includes(leader)
@@ -111,7 +111,7 @@ function askNextVoter(s: State): void {
 
 /**
  * Called when this node needs a decision by the cluster. Returns true if the known leader still has
- * time to answer, or if a search for another one begins. Returns false if the last search failed a
+ * time to respond, or if a search for another one begins. Returns false if the last search failed a
  * moment ago.
  */
 export function needLeader(s: State): boolean {

@@ -27,7 +27,7 @@ export function majorityValue(values: readonly number[]): number {
 /** The result of an election so far. */
 export type Tally = "won" | "lost" | "open"
 
-/** Counts only the answers of `voters`. */
+/** Counts only the responses of `voters`. */
 export function tally(voters: readonly NodeId[], votes: ReadonlyMap<NodeId, boolean>): Tally {
   const needed = majority(voters.length)
   const granted = voters.filter((id) => votes.get(id) === true).length

@@ -115,7 +115,7 @@ export class RaftCore {
   }
 
   /**
-   * True if this node leads and has waited for an answer from node `id` for an election timeout.
+   * True if this node leads and has waited for a response from node `id` for an election timeout.
    */
   isSilent(id: NodeId, now: Millis): boolean {
     const { role, timeoutMs } = this.#state

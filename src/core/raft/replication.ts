@@ -1,6 +1,6 @@
 /**
- * The leader's side of replication: sends entries, snapshots and heartbeats, reads the answers, and
- * commits (Raft §5.3, §5.4.2).
+ * The leader's side of replication: sends entries, snapshots and heartbeats, reads the responses,
+ * and commits (Raft §5.3, §5.4.2).
  */
 
 import { answered, lengthenTimeout } from "./election-timeout.ts"
@@ -19,13 +19,13 @@ import { isLoneVoter, type Leader, sendNow, type State } from "./state.ts"
 import type { AppendResponse, Entry, Index, Millis, NodeId } from "./types.ts"
 
 /**
- * After this many election timeouts without an answer, the leader asks a peer less and less often,
- * up to a pause of `SILENT_TIMEOUTS_MAX`.
+ * After this many election timeouts without a response, the leader asks a peer less and less often,
+ * up to an interval of `SILENT_TIMEOUTS_MAX`.
  */
 const SILENT_TIMEOUTS = 8
 const SILENT_TIMEOUTS_MAX = 64
 
-/** Handles the answer to an append or a snapshot of this term. */
+/** Handles the response to an append or a snapshot of this term. */
 export function receiveAppendResponse(s: State, from: NodeId, response: AppendResponse): void {
   if (s.role.type !== "leader") return
   const progress = s.role.progress.get(from)
@@ -82,7 +82,7 @@ export function quorumHeardAt(s: State, leader: Leader, now: Millis): Millis {
 
 /**
  * The peer has connected again. Messages that were on their way are lost, and the peer's disk may
- * hold an older state than before. Its next answer says what it has.
+ * hold an older state than before. Its next response says what it has.
  */
 export function probeAgain(leader: Leader, id: NodeId): void {
   const progress = leader.progress.get(id)
@@ -93,7 +93,7 @@ export function probeAgain(leader: Leader, id: NodeId): void {
 }
 
 /**
- * Tells the peer again that this node leads. Does nothing while this node waits for an answer of
+ * Tells the peer again that this node leads. Does nothing while this node waits for a response of
  * the peer, because it will soon ask the peer again anyway.
  */
 export function reportCommitAgain(leader: Leader, id: NodeId): void {
@@ -103,7 +103,7 @@ export function reportCommitAgain(leader: Leader, id: NodeId): void {
 
 /**
  * Sends each peer what it lacks, either entries or the commit index. Skips peers that have yet to
- * answer the last message.
+ * acknowledge the last message.
  */
 export function sendMissing(s: State, leader: Leader): void {
   for (const [to, progress] of leader.progress) {
@@ -115,9 +115,9 @@ export function sendMissing(s: State, leader: Leader): void {
 }
 
 /**
- * Reports a commit to a peer that has yet to answer some entries. Its disk may be the slowest one,
- * while its application waits for nothing but this message. A peer that never received the entries
- * refuses the message. By then the refusal is outdated and changes nothing.
+ * Reports a commit to a peer that has yet to acknowledge some entries. Its disk may be the slowest
+ * one, while its application waits for nothing but this message. A peer that never received the
+ * entries rejects the message. By then the rejection is outdated and changes nothing.
  */
 function reportCommitEarly(s: State, to: NodeId, progress: Progress): void {
   const { inflight } = progress
@@ -160,15 +160,15 @@ function sendAppend(s: State, to: NodeId, prevIndex: Index, entries: readonly En
 }
 
 /**
- * Tells the peer that the leader is alive. If the peer has yet to answer a message, the heartbeat
- * asks again, without entries.
+ * Tells the peer that the leader is alive. If the peer has yet to acknowledge a message, the
+ * heartbeat asks again, without entries.
  */
 function sendHeartbeat(s: State, to: NodeId, progress: Progress): void {
   const { inflight } = progress
   if (inflight?.type !== "snapshot") {
     sendNext(s, to, progress, inflight === null)
   } else if (progress.heardAt > inflight.sentAt) {
-    // The peer is answering, but not to the snapshot, so the snapshot was lost.
+    // The peer is responding, but not to the snapshot, so the snapshot was lost.
     sendSnapshot(s, to, progress)
   } else {
     sendAppend(s, to, 0, [])
@@ -183,7 +183,7 @@ export function broadcastHeartbeat(s: State, leader: Leader): void {
   }
 }
 
-/** Asks all peers for an answer after a sleep, because another node may lead by now. */
+/** Asks all peers for a response after a sleep, because another node may lead by now. */
 export function askAllAgain(s: State, leader: Leader): void {
   leader.graceFrom = s.now
   for (const id of leader.progress.keys()) probeAgain(leader, id)
@@ -191,8 +191,8 @@ export function askAllAgain(s: State, leader: Leader): void {
 }
 
 /**
- * A leader that no quorum answers steps down. Otherwise its followers would stay loyal to it and
- * elect no other node (openraft#2080).
+ * A leader that gets no response from a quorum steps down. Otherwise its followers would stay loyal
+ * to it and elect no other node (openraft#2080).
  */
 export function checkQuorum(s: State, leader: Leader): void {
   if (!isQuorumOpen(s, leader)) return
@@ -225,7 +225,7 @@ export function armHeartbeat(s: State, leader: Leader): void {
     pause === null ? null : Math.min(leader.heartbeatAt ?? Infinity, s.now + pause)
 }
 
-/** The pause before the next heartbeat. Null if no reachable peer lacks anything. */
+/** The interval before the next heartbeat. Null if no reachable peer lacks anything. */
 function pauseOf(s: State, leader: Leader): Millis | null {
   let pause: Millis | null = null
   for (const [id, progress] of leader.progress) {
@@ -238,7 +238,7 @@ function pauseOf(s: State, leader: Leader): Millis | null {
 }
 
 /**
- * How long the leader has waited for a peer's answer, or 0 if that is less than `SILENT_TIMEOUTS`
+ * How long the leader has waited for a peer's response, or 0 if that is less than `SILENT_TIMEOUTS`
  * election timeouts. A silent peer is asked less and less often.
  */
 function silenceOf(s: State, { askedAt }: Progress): Millis {

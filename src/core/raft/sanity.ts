@@ -1,7 +1,7 @@
 /**
  * Checks the numbers in a peer's message. The wire format has already checked its shape. Thanks to
  * this check the rest of the core never sees a negative index, a gap, or a term that can't be
- * increased. A message that no honest peer could send is dropped without an answer.
+ * increased. A message that no honest peer could send is dropped without a response.
  */
 
 import { isWellFormed } from "./quorum.ts"

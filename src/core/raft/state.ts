@@ -76,7 +76,8 @@ export interface Forward {
   /** The leader to which the proposal was last sent. Null if it wasn't sent yet. */
   readonly to: NodeId | null
   /**
-   * True if an earlier leader may have appended the proposal. It can then no longer end as refused.
+   * True if an earlier leader may have appended the proposal. Its outcome can then no longer be a
+   * rejection.
    */
   readonly mayBeAppended: boolean
 }
@@ -131,7 +132,7 @@ export interface State {
   leaderSeenAt: Millis | null
   /** How much of the log the leader of `term` has on its disk, as far as this node knows. */
   leaderDurable: { readonly term: Term; readonly index: Index }
-  /** Since when this node has waited for its leader's answer. Null if it isn't waiting. */
+  /** Since when this node has waited for its leader's response. Null if it isn't waiting. */
   waitingForLeaderSince: Millis | null
   /** True if this node's driver waits for a leader, and not only a peer that called. */
   hasOwnDemand: boolean
@@ -157,8 +158,8 @@ export interface State {
   /** Proposals that wait for a leader to commit them. */
   readonly forwards: Map<ProposalId, Forward>
   /**
-   * Whether each forwarded proposal was accepted. A repeated request gets the same answer, even if
-   * another node leads by then.
+   * Whether each forwarded proposal was accepted. A repeated request gets the same response, even
+   * if another node leads by then.
    */
   readonly verdicts: Map<ProposalId, boolean>
   /** Peers that can't be reached, according to the transport. */

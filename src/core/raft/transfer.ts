@@ -9,7 +9,7 @@ import type { NodeId } from "./types.ts"
 
 /**
  * Begins to hand leadership to the node `wanted`, or to the voter with the longest log. Until that
- * node leads or an election timeout has passed, this node refuses proposals.
+ * node leads or an election timeout has passed, this node rejects proposals.
  */
 export function startTransfer(s: State, wanted: NodeId | undefined): void {
   if (s.role.type !== "leader") return

@@ -19,7 +19,7 @@ export type Term = number
  * index 0.
  */
 export type Index = number
-/** Milliseconds of a clock that never goes back. Used only for pacing, never for safety. */
+/** Milliseconds of a clock that never goes back. Used only for timing, never for safety. */
 export type Millis = number
 /** The number of a write, starting at 1. 0 means that there is nothing to wait for. */
 export type WriteSeq = number
@@ -82,7 +82,9 @@ export interface Persisted {
   readonly hard: HardState
   readonly snapshot: Snapshot
   readonly entries: readonly Entry[]
-  /** An entry that is known to be committed. Without it, the commit index starts at the snapshot. */
+  /**
+   * An entry that is known to be committed. Without it, the commit index starts at the snapshot.
+   */
   readonly committed?: { readonly index: Index; readonly term: Term } | undefined
 }
 
@@ -149,8 +151,8 @@ export interface AppendResponse {
    */
   readonly hintTerm: Term
   /**
-   * If not `ok`, the `prevIndex` that was refused, by which the leader recognises an outdated
-   * refusal.
+   * If not `ok`, the `prevIndex` that was rejected, by which the leader recognises an outdated
+   * rejection.
    */
   readonly refused: Index
 }
@@ -189,7 +191,7 @@ export interface TimeoutNow {
   readonly term: Term
 }
 /**
- * The sender needs a leader and doesn't hear from one. A leader answers with whatever the sender
+ * The sender needs a leader and doesn't hear from one. A leader responds with whatever the sender
  * lacks. A follower looks for a leader on the sender's behalf.
  *
  * Consider a learner in an idle cluster without this message: the cluster sends nothing unasked,
@@ -235,8 +237,8 @@ export type Input =
    */
   | { readonly type: "compact"; readonly index: Index; readonly data: Uint8Array }
   /**
-   * The transport has reached or lost a peer. The node may then doubt its leader, look for another
-   * one, or check what the peer has. Safety doesn't depend on this input.
+   * The transport has reached or lost a peer. The node may then suspect that its leader has failed,
+   * look for another one, or check what the peer has. Safety doesn't depend on this input.
    */
   | { readonly type: "peer"; readonly id: NodeId; readonly up: boolean }
   /**
@@ -248,7 +250,8 @@ export type Input =
   | { readonly type: "wake" }
 
 /**
- * How a proposal ended. `unknown` means that it may still be committed later, under the same id.
+ * The outcome of a proposal. `unknown` means that it may still be committed later, under the same
+ * id.
  */
 export type ProposalEnd = "committed" | "refused" | "unknown"
 
@@ -287,7 +290,7 @@ export interface Effects {
   readonly nextWakeAt: Millis | null
 }
 
-/** The pacing of one node. Times are in ms. */
+/** The timing parameters of one node. Times are in ms. */
 export interface RaftOptions {
   readonly self: NodeId
   /**
@@ -300,7 +303,7 @@ export interface RaftOptions {
   /** The most bytes of payload in one append. */
   readonly appendBytesMax: number
   /**
-   * How many uncommitted entries a leader's log may have. The leader refuses proposals beyond that.
+   * How many uncommitted entries a leader's log may have. The leader rejects proposals beyond that.
    */
   readonly pendingMax: number
 }
@@ -319,9 +322,9 @@ export interface RaftStatus {
   readonly snapshotIndex: Index
   readonly config: Config
   /**
-   * True if a majority is connected as far as this node knows, and none of those nodes has owed an
-   * answer for an election timeout. It is a hint for users and for pacing. Never use it as a
-   * permission.
+   * True if a majority is connected as far as this node knows, and none of those nodes has left a
+   * message unanswered for an election timeout. It is a hint for users and for timing. Never use it
+   * as a permission.
    */
   readonly quorum: boolean
   /**

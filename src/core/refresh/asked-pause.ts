@@ -1,7 +1,7 @@
 /**
- * Keeps the exact pause that a server has asked for in `Retry-After`.
+ * Keeps the exact delay that a server has asked for in `Retry-After`.
  *
- * The log holds pauses of an hour at most, and released programs refuse an entry with a longer one.
+ * The log holds delays of an hour at most, and released programs reject an entry with a longer one.
  * So the entry contains one hour, and its cause contains the real length. Released programs store
  * every cause unchanged, and ask again after an hour.
  */
@@ -10,12 +10,12 @@ import { isCauseCode } from "../oauth/cause.ts"
 import type { CauseCode } from "../oauth/types.ts"
 import type { ClusterState, Report } from "./types.ts"
 
-/** The longest pause that an entry of the log can hold. */
+/** The longest delay that an entry of the log can hold. */
 export const LOGGED_PAUSE_MS_MAX = 3_600_000
 const MINUTE_MS = 60_000
 const FORM = /^later_([a-z0-9]{1,7})_(.+)$/
 
-/** Adds the pause that the server asked for to the cause. */
+/** Adds the delay that the server asked for to the cause. */
 export function withAskedPause(cause: CauseCode, askedMs: number): CauseCode {
   const start = `later_${Math.ceil(askedMs / MINUTE_MS).toString(36)}`
   const whole = `${start}_${cause}`
@@ -27,7 +27,7 @@ export function withoutAskedPause(cause: CauseCode): CauseCode {
   return FORM.exec(cause)?.[2] ?? cause
 }
 
-/** Returns the pause in the cause, in ms. Null if the cause names none. */
+/** Returns the delay in the cause, in ms. Null if the cause names none. */
 export function askedPauseMs(cause: CauseCode): number | null {
   const minutes = FORM.exec(cause)?.[1]
   return minutes === undefined ? null : Number.parseInt(minutes, 36) * MINUTE_MS
@@ -45,7 +45,7 @@ export function loggedReport(report: Report): Report {
   }
 }
 
-/** Returns how long the pause really is, in ms. It begins at `notBeforeMs - delayMs`. */
+/** Returns how long the delay really is, in ms. It begins at `notBeforeMs - delayMs`. */
 export function wholePauseMs({ cause, delayMs }: NonNullable<ClusterState["retry"]>): number {
   return Math.max(delayMs, askedPauseMs(cause) ?? 0)
 }

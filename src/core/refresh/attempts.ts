@@ -1,11 +1,13 @@
 /**
- * How one attempt to refresh is named, and what the courier's journal says about it. The courier is
- * in `src/member/courier`.
+ * How one attempt to refresh is named, and what the refresh worker's journal says about it. The
+ * worker is in `src/member/courier`.
  */
 
 import type { Epoch, Generation, Lineage, TurnNumber } from "./types.ts"
 
-/** Names one request by its refresh token, its turn and its number within the turn. */
+/**
+ * Names one request by its refresh token, its refresh lock and its attempt number under that lock.
+ */
 export interface AttemptKey {
   readonly epoch: Epoch
   readonly generation: Generation
@@ -14,7 +16,7 @@ export interface AttemptKey {
    * `parent`.
    */
   readonly parent: Lineage
-  /** {@link NO_TURN} if the request is sent without a turn. */
+  /** {@link NO_TURN} if the request is sent without the refresh lock. */
   readonly turn: TurnNumber
   /** 1, or more if the replay policy or the user allows another request. */
   readonly attempt: number
@@ -26,10 +28,10 @@ export interface AttemptKey {
  */
 export type TokenKey = Pick<AttemptKey, "epoch" | "generation" | "parent">
 
-/** Names the requests of one turn. */
+/** Names the requests that were sent under one refresh lock. */
 export type TurnKey = Omit<AttemptKey, "attempt">
 
-/** Stands for the turn if a member sends a request without a quorum. */
+/** Replaces the lock's number if a member sends a request without a quorum. */
 export const NO_TURN: TurnNumber = 0
 
 /** What the journal says about an attempt. */
@@ -38,7 +40,7 @@ export type AttemptRecord =
   | { readonly type: "none" }
   /** The connection was made, and the request may have been sent. */
   | { readonly type: "sending" }
-  /** The server has answered. `sealed` is the encrypted exchange. */
+  /** The server has responded. `sealed` is the encrypted exchange. */
   | { readonly type: "answered"; readonly sealed: Uint8Array }
   /** Nothing was sent, and nothing will be. */
   | { readonly type: "void" }

@@ -1,7 +1,7 @@
 /**
  * The causes of a stage or of a failed refresh, as types. A cause is stored, sent and shown to
- * programs as a string, and another release or a server may bring one that this release doesn't know.
- * {@link parseCause} therefore accepts every string.
+ * programs as a string, and another release or a server may bring one that this release doesn't
+ * know. {@link parseCause} therefore accepts every string.
  */
 
 import { meaningOfCause, type StatusMeaning } from "../oauth/answers/http-status.ts"
@@ -115,9 +115,9 @@ export type CertificateProblem = "untrusted" | "other_host" | "insecure"
 
 export type Cause =
   | { readonly type: "own"; readonly group: CauseGroup }
-  /** The server refused only the target of a refresh. See `targetRefusal`. */
+  /** The server rejected only the target of a refresh. See `targetRefusal`. */
   | { readonly type: "target-refused" }
-  /** A refusal that says nothing against the refresh token. See `shownCause`. */
+  /** A rejection that says nothing against the refresh token. See `shownCause`. */
   | { readonly type: "refusal"; readonly reason: RefusalReason }
   | { readonly type: "http-status"; readonly meaning: StatusMeaning }
   /** An error code of the server (RFC 6749 §5.2) that quorate knows. */

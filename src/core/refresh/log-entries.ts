@@ -17,7 +17,7 @@ import type {
   TurnNumber,
 } from "./types.ts"
 
-/** The holder of a turn reports that it got no new pair, and why. */
+/** The holder of the refresh lock reports that it got no new pair, and why. */
 export type Report =
   /** The refresh token was certainly not used. */
   | { readonly type: "unspent"; readonly cause: CauseCode }
@@ -27,7 +27,7 @@ export type Report =
       readonly cause: CauseCode
       readonly notBeforeMs: number
       /**
-       * The time from the server's answer to `notBeforeMs`. A date depends on its writer's clock,
+       * The time from the server's response to `notBeforeMs`. A date depends on its writer's clock,
        * but this length is the same for every member.
        */
       readonly delayMs: number
@@ -41,9 +41,9 @@ export type Report =
       readonly sentAtMs: number | null
       readonly sends: number
     }
-  /** The server refused the refresh token. */
+  /** The server rejected the refresh token. */
   | { readonly type: "rejected"; readonly cause: CauseCode; readonly atMs: number }
-  /** The server refused the client or the request. */
+  /** The server rejected the client or the request. */
   | { readonly type: "misconfigured"; readonly cause: CauseCode; readonly atMs: number }
 
 export type LogEntry =
@@ -60,7 +60,7 @@ export type LogEntry =
    * one takes effect.
    */
   | { readonly type: "login"; readonly pair: TokenPair }
-  /** Ends the login of this epoch. */
+  /** Logs out of the login of this epoch. */
   | { readonly type: "logout"; readonly epoch: Epoch }
   /** A member gets the right to send the refresh token of this pair. */
   | {
@@ -68,18 +68,18 @@ export type LogEntry =
       readonly epoch: Epoch
       readonly generation: Generation
       readonly holder: MemberId
-      /** The open turn that this one replaces. */
+      /** The refresh lock that this one replaces. */
       readonly replaces: TurnNumber | null
-      /** When the turn was requested. */
+      /** When the refresh lock was requested. */
       readonly atMs: number
       /**
-       * The `notBeforeMs` of the pause that the holder has waited for. Null if it knew of none. If
-       * the log has another pause, the turn is refused.
+       * The `notBeforeMs` of the delay that the holder has waited for. Null if it knew of none. If
+       * the log has another delay, the refresh lock is rejected.
        */
       readonly waitedMs: number | null
       /**
-       * The user accepts the risk of sending the refresh token once more. The turn then replaces an
-       * open one under every replay policy.
+       * The user accepts the risk of sending the refresh token once more. The new refresh lock then
+       * replaces the current one under every replay policy.
        */
       readonly consent: boolean
     }
@@ -90,7 +90,7 @@ export type LogEntry =
       readonly turn: TurnNumber | null
       readonly signature: Uint8Array
     }
-  /** A turn has ended without a new pair, or is in doubt. */
+  /** The refresh lock was released without a new pair, or its refresh is in doubt. */
   | {
       readonly type: "report"
       readonly turn: TurnNumber
@@ -116,8 +116,8 @@ export type LogEntry =
       readonly type: "remove"
       readonly member: MemberId
       /**
-       * The user says that the device is gone. If this is false, a member that holds a turn can
-       * only be removed if a second use of the refresh token is harmless.
+       * The user says that the device is gone. If this is false, a member that holds the refresh
+       * lock can only be removed if a second use of the refresh token is harmless.
        */
       readonly holderIsGone: boolean
       /**
@@ -134,7 +134,7 @@ export type LogEntry =
    */
   | { readonly type: "hybrid-key"; readonly member: MemberId; readonly hybridKey: Uint8Array }
   /**
-   * The server has refused this pair, and the member says that it wasn't the one that used it: it
+   * The server has rejected this pair, and the member says that it wasn't the one that used it: it
    * has sent no request and received no newer pair.
    */
   | {

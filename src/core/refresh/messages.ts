@@ -5,12 +5,13 @@ import type { Epoch, Generation } from "./types.ts"
 
 export type PeerMessage =
   /**
-   * To the leader, or to the holder of a turn in doubt: the sender needs a newer pair than the one
-   * that is named here.
+   * To the leader, or to the lock holder of an in-doubt refresh: the sender needs a newer pair than
+   * the one that is named here.
    */
   | { readonly type: "demand"; readonly epoch: Epoch; readonly generation: Generation }
   /**
-   * From the leader: the receiver may ask for the turn. By then another member may already have it.
+   * From the leader: the receiver may ask for the refresh lock. By then another member may already
+   * have it.
    */
   | { readonly type: "offer"; readonly epoch: Epoch; readonly generation: Generation }
   /** The newest pair that the sender has. Sent when it changes, and to each new connection. */
@@ -23,5 +24,5 @@ export type PeerMessage =
     }
   /** The sender has no leader, and asks for a newer pair than the one that is named here. */
   | { readonly type: "ask"; readonly epoch: Epoch; readonly generation: Generation }
-  /** The answer: a newer pair with its holder's signature. The log may not have it yet. */
+  /** The response: a newer pair with its holder's signature. The log may not have it yet. */
   | { readonly type: "show"; readonly result: ResultEntry }

@@ -1,6 +1,6 @@
 /**
- * Counts in the log how often a server has refused a refresh for a reason that says nothing against
- * the refresh token.
+ * Counts in the log how often a server has rejected a refresh for a reason that says nothing
+ * against the refresh token.
  *
  * The log has no field for this count. A new field isn't possible, because older releases must get
  * the same state from the same entries. So the count is a part of the cause in `retry-later`
@@ -13,15 +13,15 @@ import { isCauseCode } from "../oauth/cause.ts"
 import type { CauseCode, RefusalReason } from "../oauth/types.ts"
 import { withoutAskedPause } from "./asked-pause.ts"
 
-/** What the log knows about the refusals of the current pair. */
+/** What the log knows about the rejections of the current pair. */
 export interface Refusals {
   /**
-   * How often the server has refused. One is added if the access token had already expired at the
-   * first refusal.
+   * How often the server has rejected a refresh. One is added if the access token had already
+   * expired at the first rejection.
    */
   readonly attempts: number
   readonly reason: RefusalReason
-  /** Short names of the networks from which the refused requests came, the last one first. */
+  /** Short names of the networks from which the rejected requests came, the last one first. */
   readonly networks: readonly string[]
   /** The server's reason, as one of quorate's own words. */
   readonly code: CauseCode
@@ -39,7 +39,7 @@ const NAME_LENGTH = 5
 const NO_NETWORK = "x"
 const FORM = /^(refused|paused)_(\d)_(place|early|unclear)_([a-z0-9]{1,15})_(.+)$/
 
-/** Returns the refusals in a cause from {@link causeOf}. Returns null for any other cause. */
+/** Returns the rejections in a cause from {@link causeOf}. Returns null for any other cause. */
 export function refusalsOf(cause: CauseCode | null): Refusals | null {
   const [, word, attempts, reason, names = "", code = ""] =
     FORM.exec(withoutAskedPause(cause ?? "")) ?? []
@@ -54,7 +54,7 @@ export function refusalsOf(cause: CauseCode | null): Refusals | null {
   }
 }
 
-/** Returns the cause in which the log stores these refusals. */
+/** Returns the cause in which the log stores these rejections. */
 export function causeOf({ attempts, code, isOlder, networks, reason }: Refusals): CauseCode {
   const names = networks.slice(0, NETWORKS_MAX).join("") || NO_NETWORK
   const start = `${isOlder ? "paused" : "refused"}_${Math.min(attempts, 9)}_${reason}_${names}`
@@ -62,7 +62,7 @@ export function causeOf({ attempts, code, isOlder, networks, reason }: Refusals)
   return isCauseCode(cause) ? cause : `${start}_other`
 }
 
-/** Returns a cause for users and programs, without the count, the networks and the pause. */
+/** Returns a cause for users and programs, without the count, the networks and the delay. */
 export function shownCause(cause: CauseCode | null): CauseCode | null {
   const refusals = refusalsOf(cause)
   if (refusals !== null) return `refused_${refusals.reason}_${refusals.code}`

@@ -36,7 +36,7 @@ export function isSameVersion(a: TokenVersion, b: TokenVersion): boolean {
 
 /** A caller needs a newer token than the one of this version. */
 export interface Demand extends TokenVersion {
-  /** The user insists, even if the server has refused this client. */
+  /** The user insists, even if the server has rejected this client. */
   readonly force: boolean
   /** Absent for the login's first token. */
   readonly target?: TokenTarget | undefined
@@ -133,21 +133,21 @@ export interface TokenPair {
   readonly by: MemberId
 }
 
-/** The turn and the signature of a `result`, without its pair. */
+/** The refresh lock and the signature of a `result`, without its pair. */
 export interface Proof {
   readonly turn: TurnNumber | null
   readonly signature: Uint8Array
 }
 
 /**
- * The number of a turn. It is the log index of the entry that opened the turn, so it is never used
- * again.
+ * The number of a refresh lock (a "turn"). It is the log index of the entry that acquired the lock,
+ * so it is never used again.
  */
 export type TurnNumber = number
 
 /**
- * The right to send the refresh token, which one member holds at a time. It has no timeout: it ends
- * when its holder reports the result.
+ * The right to send the refresh token, which one member holds at a time. It has no timeout: it is
+ * released when its holder reports the result.
  */
 export interface Turn {
   readonly number: TurnNumber
@@ -155,27 +155,27 @@ export interface Turn {
   readonly generation: Generation
   readonly holder: MemberId
   /**
-   * The name of the proposal that opened the turn. The holder wrote it down before it asked, so
-   * that it knows its own turn after a restart.
+   * The name of the proposal that acquired the refresh lock. The holder persisted it before it
+   * asked, so that it knows its own lock after a restart.
    */
   readonly proposal: string
-  /** The open turn that this one has replaced. Null if there was none. */
+  /** The refresh lock that this one has replaced. Null if there was none. */
   readonly replaces: TurnNumber | null
-  /** Set once the holder has reported that it may have used the token and has no answer. */
+  /** Set once the holder has reported that it may have used the token and has no response. */
   readonly doubt: Doubt | null
 }
 
-/** The refresh token may have been used, and the answer is missing. */
+/** The refresh token may have been used, and the response is missing. */
 export interface Doubt {
   readonly cause: CauseCode
   /** There was a 200, but nothing in it could be read. So the token has been used. */
   readonly spent: boolean
-  /** When the holder gave up waiting for the first answer. */
+  /** When the holder gave up waiting for the first response. */
   readonly sinceMs: number
   /** When the first request may have left. Null if that isn't known. */
   readonly sentAtMs: number | null
   /**
-   * How often the token was sent in this turn. 2 stands for an unknown history. See
+   * How often the token was sent under this refresh lock. 2 stands for an unknown history. See
    * `planner/resend-rules.ts`.
    */
   readonly sends: number
@@ -183,7 +183,7 @@ export interface Doubt {
 
 /** The clocks at the moment of an input, in ms. */
 export interface Instant {
-  /** For pauses and timers. It never jumps. */
+  /** For backoff and timers. It never jumps. */
   readonly now: number
   /** The server's time, for lifetimes and for times in the log. */
   readonly wall: number
@@ -284,7 +284,7 @@ export interface ClusterState {
    */
   readonly proof: Proof | null
   readonly turn: Turn | null
-  /** The server has ended the login of this version, so the user has to log in again. */
+  /** The server has revoked the login of this version, so the user has to log in again. */
   readonly dead: {
     readonly epoch: Epoch
     readonly generation: Generation
@@ -292,8 +292,8 @@ export interface ClusterState {
     readonly atMs: number
   } | null
   /**
-   * Set if the server has asked for a pause. No member sends a request before `notBeforeMs`. But no
-   * member waits longer than `delayMs` after it has learned about the pause.
+   * Set if the server has asked for a delay. No member sends a request before `notBeforeMs`. But no
+   * member waits longer than `delayMs` after it has learned about the delay.
    */
   readonly retry: {
     readonly notBeforeMs: number
@@ -301,14 +301,14 @@ export interface ClusterState {
     readonly cause: CauseCode
   } | null
   /**
-   * The server refuses the client, not the login. This ends with new settings, with a login, or if
+   * The server rejects the client, not the login. This ends with new settings, with a login, or if
    * the user insists on another attempt.
    */
   readonly misconfigured: { readonly cause: CauseCode; readonly atMs: number } | null
   /**
-   * The server refused the current refresh token, but one of the `suspects` may have used it and
+   * The server rejected the current refresh token, but one of the `suspects` may have used it and
    * have a newer pair. Each suspect says whether it has, as soon as it is back. Once no suspect is
-   * left, the refusal proves that the login has ended.
+   * left, the rejection proves that the login is no longer valid.
    */
   readonly refused: {
     readonly cause: CauseCode
@@ -316,21 +316,21 @@ export interface ClusterState {
     readonly suspects: readonly MemberId[]
   } | null
   /**
-   * The members whose turn for the current pair was ended by a takeover or a removal. They may have
-   * used the refresh token.
+   * The members who lost the refresh lock for the current pair through a takeover or a removal.
+   * They may have used the refresh token.
    */
   readonly spenders: readonly MemberId[]
-  /** When the newest turn for the current pair was requested. Null if there was none. */
+  /** When the newest refresh lock for the current pair was requested. Null if there was none. */
   readonly askedAtMs: number | null
   /**
    * Roughly when the previous refresh token may have been sent a second time. That request may
    * still be on its way. Null if the token was sent once. This can be known here even if the pair's
-   * `resent` is false, because a holder may not know that its turn was replaced.
+   * `resent` is false, because a holder may not know that its refresh lock was replaced.
    */
   readonly resentAtMs: number | null
-  /** How many turns have ended without a new pair since the newest pair came. */
+  /** How often the refresh lock was released without a new pair since the newest pair came. */
   readonly failures: number
-  /** Why the last of these turns failed. Null if none did. */
+  /** Why the last of these attempts failed. Null if none did. */
   readonly lastFailure: CauseCode | null
   readonly ledger: AuditLog
 }

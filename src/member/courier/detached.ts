@@ -1,9 +1,11 @@
 /**
- * The host's side of the courier process. It starts the courier when a refresh is likely, orders it
- * to send, reads its answer, and keeps it for the next order. Where no such process can be started,
- * the host sends the request itself (`inline.ts`), but never after an order was given.
+ * The primary process's side of the refresh worker process. It starts the worker when a refresh is
+ * likely, instructs it to send, reads its response, and keeps it for the next order. Where no such
+ * process can be started, the primary sends the request itself (`inline.ts`), but never after an
+ * order was given.
  *
- * The courier takes the machine's lock itself, so that the lock stays taken when the host dies.
+ * The refresh worker takes the machine's lock itself, so that the lock stays taken when the primary
+ * process dies.
  */
 
 import { within } from "../../core/base/wait.ts"
@@ -29,27 +31,27 @@ export interface DetachedCourierOptions extends InlineCourierOptions {
   readonly files: Pick<CourierSetup, "journal" | "lock" | "hostLock">
   readonly committer: readonly string[]
   /**
-   * The arguments that start the courier. Null if it can't be started.
+   * The arguments that start the refresh worker. Null if it can't be started.
    *
    * @defaultValue how this application can start it
    */
   readonly program?: readonly string[] | null | undefined
-  /** This process writes the log, because no process reads a courier's streams. */
+  /** This process writes the log, because no process reads a refresh worker's streams. */
   readonly log?: Log | null | undefined
 }
 
-/** An unused courier stays for this long, in ms. */
+/** An unused refresh worker stays for this long, in ms. */
 const IDLE_MS = 60_000
 /**
- * Wait this long until a new courier is ready, in ms. A start takes about 50 ms. An executable that
- * isn't Node, such as a hardened Electron, never says that it is ready.
+ * Wait this long until a new refresh worker is ready, in ms. A start takes about 50 ms. An
+ * executable that isn't Node, such as a hardened Electron, never says that it is ready.
  */
 const READY_TIMEOUT_MS = 5_000
 /** After a failed start, no other start is tried for this long, in ms. */
 const RETRY_START_AFTER_MS = 600_000
 /**
- * When the courier's pipe has ended, wait this long at most for the end of its process, in ms. That
- * frees its lock.
+ * When the refresh worker's pipe has closed, wait at most this long for its process to exit, in ms.
+ * That frees its lock.
  */
 const ENDING_MS = 2_000
 
@@ -63,7 +65,8 @@ export class DetachedCourier extends InlineCourier {
   /** The process that was started last. It waits for an order or carries one out. */
   #newestProcess: CourierProcess | null = null
   /**
-   * Until when no start is tried. Null if no start has failed since a courier last did its work.
+   * Until when no start is tried. Null if no start has failed since a refresh worker last did its
+   * work.
    */
   #failedUntilMs: number | null = null
   #isSending = false
@@ -103,7 +106,8 @@ export class DetachedCourier extends InlineCourier {
       const order = { key, request, atMs: this.#options.clock.uptimeMs() }
       const courierAnswer = await courier.send(order, keep)
       if (courierAnswer !== null) this.#failedUntilMs = null
-      // A courier ends if it got no answer from the server, although its pipe may still be open.
+      // A refresh worker exits if it got no response from the server, although its pipe may still
+      // be open.
       if (courierAnswer?.type !== "answered") this.#newestProcess = null
       if (courierAnswer?.type === "unsent") return { type: "unsent", cause: courierAnswer.cause }
       if (courierAnswer === null) return await this.#lost(key, courier)
@@ -117,8 +121,8 @@ export class DetachedCourier extends InlineCourier {
   }
 
   override judge(key: AttemptKey, proposal: string): Judgement {
-    // The courier takes the lock a moment after the order. Until then, the lock alone would not
-    // show that a request is in progress.
+    // The refresh worker takes the lock a moment after the order. Until then, the lock alone would
+    // not show that a request is in progress.
     return this.#isSending ? { type: "busy" } : super.judge(key, proposal)
   }
 
@@ -153,8 +157,8 @@ export class DetachedCourier extends InlineCourier {
   }
 
   async #ready(): Promise<CourierProcess | null> {
-    // A waiting courier may have ended at this very moment, and a starting one may have been
-    // killed. So a second one may be started.
+    // A waiting refresh worker may have exited at this very moment, and a starting one may have
+    // been killed. So a second one may be started.
     for (let tries = 0; tries < 2; tries += 1) {
       const courier = this.#start()
       if (courier === null) return null
@@ -162,7 +166,7 @@ export class DetachedCourier extends InlineCourier {
       if (isReady === true && !courier.isOver) return courier
       this.#newestProcess = null
       courier.abandon()
-      // The process runs, but isn't a courier.
+      // The process runs, but isn't a refresh worker.
       if (isReady === null) break
     }
     this.#failed()
@@ -184,8 +188,8 @@ export class DetachedCourier extends InlineCourier {
   }
 
   /**
-   * The courier ended without an answer. When its process is gone, and its lock with it, the
-   * journal's row shows how far it came.
+   * The refresh worker exited without a response. When its process is gone, and its lock with it,
+   * the journal's row shows how far it came.
    */
   async #lost(key: AttemptKey, courier: CourierProcess): Promise<SendResult> {
     const { clock, journal, lock, log } = this.#options
@@ -203,14 +207,14 @@ export class DetachedCourier extends InlineCourier {
   }
 }
 
-// One courier process, seen from the host's end of the pipe. Decides nothing about what its answers
-// mean.
+// One refresh worker process, seen from the primary process's end of the pipe. It does not
+// interpret the responses.
 
-/** The courier's answer to an order. Null if the process ended without one. */
+/** The refresh worker's response to an order. Null if the process exited without one. */
 export type CourierAnswer = Exclude<FromCourier, { type: "ready" | "received" }> | null
 
 export class CourierProcess {
-  /** False if the process ended before it was ready. */
+  /** False if the process exited before it was ready. */
   readonly ready: Promise<boolean>
   readonly exited: Promise<true>
   readonly #child: ChildProcess
@@ -255,7 +259,8 @@ export class CourierProcess {
         pipe.destroy()
       }
     })
-    // Neither the process nor its pipe keeps the host alive. Callers that wait for a token do.
+    // Neither the process nor its pipe keeps the primary process alive. Callers that wait for a
+    // token do.
     pipe.unref()
     this.#send(setup)
   }
@@ -272,7 +277,7 @@ export class CourierProcess {
     this.#send({ type: "dial", url, proxy: proxyOf(url) })
   }
 
-  /** @param received is called with the answer before its record is on the disk. */
+  /** @param received is called with the response before its record is on the disk. */
   send(
     order: SendOrder,
     received: (exchange: Exchange) => void = () => {},
@@ -286,13 +291,14 @@ export class CourierProcess {
   }
 
   /**
-   * Closes the pipe. A courier without an order then ends, and one with an order carries it out.
+   * Closes the pipe. A refresh worker without an order then exits, and one with an order carries it
+   * out.
    */
   leave(): void {
     this.#pipe.end()
   }
 
-  /** Kills a process that never became a courier and has no order. */
+  /** Kills a process that never became a refresh worker and has no order. */
   abandon(): void {
     this.#pipe.destroy()
     this.#child.kill("SIGKILL")

@@ -1,14 +1,15 @@
 /**
- * The state machine of a hedged refresh: if a request gets no response in time, the next one is sent
- * while the earlier ones stay open. It decides when a request may be sent, and whose result counts.
- * It does no I/O. send-request.ts gives it events, and performs its effects in order.
+ * The state machine of a hedged refresh: if a request gets no response in time, the next one is
+ * sent while the earlier ones stay open. It decides when a request may be sent, and whose result
+ * counts. It does no I/O. send-request.ts gives it events, and performs its effects in order.
  *
  * Requests are numbered from 0. Each goes through these states:
  *
  *     connecting --claiming--> waiting --ended--> no-response | response | tokens | unsent
  *     connecting --ended--> unsent
  *
- * There is at most one timer. It starts when the newest request is claimed, and begins the next one.
+ * There is at most one timer. It starts when the newest request is claimed, and begins the next
+ * one.
  */
 
 import type { SecondSend } from "../../core/refresh/planner/resend-rules.ts"
@@ -32,7 +33,7 @@ export type HedgeEffect =
   | { readonly type: "choose"; readonly index: number }
   /** The responses that are still missing are not needed. */
   | { readonly type: "abort" }
-  /** All requests have ended, and no other one follows. Comes exactly once, and last. */
+  /** All requests have finished, and no other one follows. Comes exactly once, and last. */
   | { readonly type: "finish" }
 
 export class Hedge {
@@ -55,8 +56,8 @@ export class Hedge {
   }
 
   /**
-   * Asked when a request is connected, right before its claim. Meanwhile the machine may have slept,
-   * or the previous request may have got its response.
+   * Asked when a request is connected, right before its claim. Meanwhile the machine may have
+   * slept, or the previous request may have got its response.
    */
   mayClaim(index: number, uptimeMs: number): boolean {
     const rule = this.#repeats[index - 1]
@@ -104,8 +105,9 @@ export class Hedge {
   }
 
   /**
-   * If the connection of the first request breaks, the host decides what follows. If that of a later
-   * one breaks, the next request is sent, because only a response brings the newest pair.
+   * If the connection of the first request breaks, the primary process decides what follows. If
+   * that of a later one breaks, the next request is sent, because only a response brings the newest
+   * pair.
    */
   #needsRepeat(index: number): boolean {
     const state = this.#requests[index]

@@ -1,11 +1,11 @@
 /**
- * Sends the refresh request from the host's own process, where no courier process can be started.
- * The lock, the claim and the record are the same, but the answer is lost if the host is killed
- * before it comes. Decides nothing about tokens: it sends once, keeps the answer encrypted for the
- * member, and tells whether an attempt was made.
+ * Sends the refresh request from the primary process itself, where no refresh worker process can be
+ * started. The lock, the claim and the record are the same, but the response is lost if the primary
+ * is killed before it comes. Makes no decisions about tokens: it sends once, keeps the response
+ * encrypted for the member, and tells whether an attempt was made.
  *
  * Order of one request: take the lock; connect; write the claim, durable; send the first byte;
- * receive the answer; write the record, durable; free the lock. An attempt without a row has
+ * receive the response; write the record, durable; free the lock. An attempt without a row has
  * therefore sent no byte, and a row `answered` survives whatever happens to the process afterwards.
  */
 
@@ -94,8 +94,8 @@ export class InlineCourier implements Courier {
       // A restored backup doesn't know what this machine has sent since. Without the note of the
       // intended attempt, a missing row proves nothing, so the attempt counts as sent.
       if (key.attempt === 1 && !journal.intends(key.parent, proposal)) journal.claim(key)
-      // Void the row first. A courier that wakes up late must find the void row before any member
-      // concludes that the courier never sent.
+      // Void the row first. A refresh worker that wakes up late must find the void row before any
+      // member concludes that the worker never sent.
       const fenced = journal.void(key)
       return { type: "judged", record: fenced ? { type: "none" } : journal.read(key) }
     } finally {
@@ -114,8 +114,8 @@ export class InlineCourier implements Courier {
   }
 
   fence(key: AttemptKey): void {
-    // This doesn't need the lock, which the courier holds. The row that is written first counts,
-    // and a later attempt's row blocks the earlier ones.
+    // This doesn't need the lock, which the refresh worker holds. The row that is written first
+    // counts, and a later attempt's row blocks the earlier ones.
     this.#options.journal.void({ ...key, attempt: key.attempt + 2 })
   }
 
@@ -173,8 +173,8 @@ export class InlineCourier implements Courier {
     try {
       sent.record(this.#options.journal)
     } catch {
-      // The disk refuses the record. A pair that was received is never thrown away, because the log
-      // may still accept it.
+      // The record can't be written to the disk. A pair that was received is never thrown away,
+      // because the log may still accept it.
     }
   }
 

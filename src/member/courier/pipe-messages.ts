@@ -1,6 +1,6 @@
 /**
- * The messages between the host and the courier process that it started, over the one pipe between
- * them.
+ * The messages between the primary process and the refresh worker process that it started, over the
+ * one pipe between them.
  */
 
 import type { Exchange } from "../../core/oauth/types.ts"
@@ -8,20 +8,20 @@ import type { AttemptKey } from "../../core/refresh/types.ts"
 import type { RefreshRequest } from "../../core/ports/courier.ts"
 import { encodeFrame, FrameDecoder } from "../../io/wire/frame.ts"
 
-/** Tells the courier where it works and for whom. Nothing in it is secret. */
+/** Tells the refresh worker where it works and for whom. Nothing in it is secret. */
 export interface CourierSetup {
   readonly type: "warm"
   readonly journal: string
   readonly lock: string
-  /** The lock that the process hosting the profile holds. */
+  /** The lock that the profile's primary process holds. */
   readonly hostLock: string
-  /** The member's public key, for which answers are encrypted. */
+  /** The member's public key, for which responses are encrypted. */
   readonly encryptionKey: Uint8Array
-  /** A courier without an order ends after this time, in ms. */
+  /** A refresh worker without an order exits after this time, in ms. */
   readonly idleMs: number
   /**
-   * The arguments of a Node process that opens the profile and commits recorded answers if no
-   * process hosts it. The first one is its program. An application that is the courier
+   * The arguments of a Node process that opens the profile and commits recorded responses if it has
+   * no primary process. The first one is its program. An application that is the refresh worker
    * (`runProgram`) needs only the others. Empty if there is no such program.
    */
   readonly committer: readonly string[]
@@ -34,7 +34,7 @@ export type ToCourier =
   /**
    * Send the request. `atMs` is when the order was given, by the machine's uptime. `proxy` comes
    * with the order, because it may contain a password, which other programs could read in the
-   * courier's environment.
+   * refresh worker's environment.
    */
   | {
       readonly type: "go"
@@ -43,8 +43,8 @@ export type ToCourier =
       readonly atMs: number
       readonly proxy?: string | null | undefined
       /**
-       * Set by hosts with 0.2.0. The courier then sends the request only when the turn is
-       * `granted`.
+       * Set by primary processes that run 0.2.0. The refresh worker then sends the request only
+       * when the refresh lock is `granted`.
        */
       readonly waits?: boolean | undefined
     }
@@ -55,10 +55,11 @@ export type FromCourier =
   /** No byte was sent, and none will be in this attempt. */
   | { readonly type: "unsent"; readonly cause: string }
   /**
-   * The answer, before its record is on the disk. Not sent if the answer is longer than a frame.
+   * The response, before its record is on the disk. Not sent if the response is longer than a
+   * frame.
    */
   | { readonly type: "received"; readonly exchange: Exchange }
-  /** The record is on the disk and the lock is free. No other answer is expected. */
+  /** The record is on the disk and the lock is free. No other response is expected. */
   | { readonly type: "answered" }
 
 export function frameOfPipe(message: ToCourier | FromCourier): Uint8Array {
@@ -67,8 +68,8 @@ export function frameOfPipe(message: ToCourier | FromCourier): Uint8Array {
 
 /**
  * Splits the pipe's bytes into messages. Both ends have the same release, unless the package was
- * replaced under a running host. Then the host starts the courier of the next release. So fields of
- * these messages are added, and never changed or removed.
+ * replaced under a running primary process. Then the primary process starts the refresh worker of
+ * the next release. So fields of these messages are added, and never changed or removed.
  */
 export class PipeReader<T extends ToCourier | FromCourier> {
   readonly #decoder = new FrameDecoder()

@@ -1,9 +1,9 @@
 /**
  * Sends a refresh to the token endpoint: connects, claims the attempt in the journal, sends, and
- * encrypts the response for the record. If no response comes and the replay policy allows it, further
- * requests follow, as hedge.ts decides. The courier process and the inline courier share this file.
- * It decides when an order is too old to be claimed. The callers hold the lock, and decide how often
- * they try to write the record.
+ * encrypts the response for the record. If no response comes and the replay policy allows it,
+ * further requests follow, as hedge.ts decides. The refresh worker process and the inline worker
+ * share this file. It decides when an order is too old to be claimed. The callers hold the lock,
+ * and decide how often they try to write the record.
  */
 
 import { invariant } from "../../core/base/assert.ts"
@@ -30,7 +30,8 @@ export interface SendRequestOptions {
   readonly send: SendExchange
   readonly crypto: Pick<Crypto, "sealerTo">
   /**
-   * The member's public key. With this key, a courier can encrypt an answer, but can't decrypt one.
+   * The member's public key. With this key, a refresh worker can encrypt a response, but can't
+   * decrypt one.
    */
   readonly encryptionKey: Uint8Array
   readonly clock: Clock
@@ -57,32 +58,34 @@ export interface AnsweredRequest {
    * @throws what the journal throws. It may be called again.
    */
   readonly record: (journal: Pick<Journal, "answer">) => void
-  /** The responses to the other requests of the same order. Absent if there was only one request. */
+  /**
+   * The responses to the other requests of the same order. Absent if there was only one request.
+   */
   readonly others?: AsyncIterable<AnsweredRequest> | undefined
 }
 
 /**
  * The longest time from the order to the first byte, in ms of uptime, which includes sleep and
- * can't be set by a user. It is long enough for a few round trips on a slow network. A courier
- * process must have taken up the order long before that ({@link ORDER_TAKEN_MS}).
+ * can't be set by a user. It is long enough for a few round trips on a slow network. A refresh
+ * worker process must have taken up the order long before that ({@link ORDER_TAKEN_MS}).
  */
 const ORDER_LIFE_MS = 15_000
 
 /**
- * A courier refuses an order that is older than this when it arrives, in ms. Only a stopped process
- * or a sleeping machine delays an order for so long, and then the turn that the log gave may be
- * over.
+ * A refresh worker rejects an order that is older than this when it arrives, in ms. Only a stopped
+ * process or a sleeping machine delays an order for so long, and then the refresh lock may have
+ * been replaced.
  */
 export const ORDER_TAKEN_MS = 5_000
 
-/** Part of the encrypted record, so that it opens only as the answer to this attempt. */
+/** Part of the encrypted record, so that it opens only as the response to this attempt. */
 export function recordContext(key: AttemptKey): string {
   return `quorate exchange ${key.epoch}.${key.generation}.${key.parent}.${key.turn}.${key.attempt}`
 }
 
 /**
  * Sends the request, and further ones if no response comes. Resolves with the result that counts.
- * The caller holds the courier's lock until {@link answersOf} has ended.
+ * The caller holds the worker lock until {@link answersOf} has finished.
  *
  * @throws what the journal throws when it claims the first request.
  */
@@ -108,7 +111,7 @@ class HedgedRefresh {
   readonly #requests: readonly RefreshRequest[]
   readonly #hedge: Hedge
   readonly #aborter = new AbortController()
-  /** The result of each request that has ended, by its index, in the order in which they ended. */
+  /** The result of each request that has finished, by its index, in the order of completion. */
   readonly #results = new Map<number, SentRequest>()
   readonly #chosen = Promise.withResolvers<SentRequest>()
   #isFinished = false
@@ -119,8 +122,8 @@ class HedgedRefresh {
   constructor(parts: SendRequestOptions, order: SendOrder) {
     this.#parts = parts
     this.#order = order
-    // If the host ordered this repetition itself, no other one follows, because the host has waited
-    // for the first response.
+    // If the primary process ordered this repetition itself, no other one follows, because the
+    // primary has waited for the first response.
     const repeats = order.key.attempt > 1 ? [] : repeatsOf(order.request)
     this.#requests = [order.request, ...repeats.map(({ request }) => request)]
     this.#hedge = new Hedge(repeats)
@@ -208,8 +211,8 @@ function endOf(sent: SentRequest): RequestEnd {
 }
 
 /**
- * Returns true if the server has granted tokens. After any other answer, such as that of a proxy or
- * a captive portal, another request of the same order may still bring tokens.
+ * Returns true if the server has granted tokens. After any other response, such as that of a proxy
+ * or a captive portal, another request of the same order may still bring tokens.
  */
 export function bringsTokens({ response }: Exchange): boolean {
   return response?.status === 200 && Buffer.from(response.body).includes('"access_token"')
@@ -232,15 +235,16 @@ async function sendOnce(
     ahead,
     signal,
     proxy,
-    // This is the slower half of encrypting the answer. It is done while the answer is on its way.
+    // This is the slower half of encrypting the response. It is done while the response is on its
+    // way.
     sent: () => {
       try {
         sealer()
       } catch {
-        // The same error comes again when the answer is encrypted.
+        // The same error comes again when the response is encrypted.
       }
     },
-    // The machine may have slept while connecting, and the turn that the log gave may be over. So
+    // The machine may have slept while connecting, and the refresh lock may have been replaced. So
     // an old order isn't claimed.
     claim: () =>
       (claimed =

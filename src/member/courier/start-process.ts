@@ -1,7 +1,7 @@
 /**
  * Starts processes that outlive this one. Such a process has a session of its own, gets no stream
  * from its parent, and only those environment variables that a connection to the server needs. This
- * file also decides what runs as the courier: a file that Node runs, the application itself
+ * file also decides what runs as the refresh worker: a file that Node runs, the application itself
  * (`session/process/run-program.ts`), or text that Node reads from its stdin. The text is for
  * bundles, which have no such file beside them. It is never written to a file, so no other program
  * can change it and nothing is left behind.
@@ -22,11 +22,11 @@ import { pickVariables, backgroundEnvironment } from "../../io/machine/program-e
 import { programText } from "./program-text.ts"
 
 /**
- * The variables that an application also gets when it runs as the courier. Electron finds its own
- * settings with them before it runs the application's code.
+ * The variables that an application also gets when it runs as the refresh worker. Electron finds
+ * its own settings with them before it runs the application's code.
  */
 const PASSED_TO_APPLICATION = ["HOME", "XDG_CONFIG_HOME"] as const
-/** With this argument an application that calls `runProgram` is the courier. */
+/** With this argument an application that calls `runProgram` is the refresh worker. */
 export const AS_COURIER = "--quorate-program=courier"
 
 /** With this argument Node runs what it reads from its stdin. */
@@ -45,7 +45,7 @@ export function registerProgram(args: readonly string[]): void {
 }
 
 /**
- * Returns the arguments that start the courier. Null if this application can't start it. In
+ * Returns the arguments that start the refresh worker. Null if this application can't start it. In
  * Electron the application itself comes first, because a fuse may keep Electron from running
  * anything else.
  */
@@ -81,14 +81,14 @@ function checkoutCache(base: string | undefined): Readonly<Record<string, string
 }
 
 /**
- * Starts this executable detached from this process, as Node or as a courier. Its descriptor 3 is a
- * pipe where `pipe` is true.
+ * Starts this executable detached from this process, as Node or as a refresh worker. Its descriptor
+ * 3 is a pipe where `pipe` is true.
  */
 export function startDetached(args: readonly string[], pipe: boolean = false): ChildProcess {
   const isNode = !args.includes(AS_COURIER)
   const isText = args[0] === FROM_STDIN
-  // Loaded late, because the courier also loads this file but seldom starts a process, and callers
-  // wait for the courier's own start.
+  // Loaded late, because the refresh worker also loads this file but seldom starts a process, and
+  // callers wait for the worker's own start.
   const { spawn } = process.getBuiltinModule("node:child_process")
   const child = spawn(currentExecutable(), isNode ? asNode(args) : args, {
     detached: true,
@@ -104,7 +104,7 @@ export function startDetached(args: readonly string[], pipe: boolean = false): C
   child.unref()
   if (isText) {
     const stdin = child.stdin as Socket
-    // The courier gets no order before it has read all of it.
+    // The refresh worker gets no order before it has read all of it.
     stdin.on("error", () => {}).end(programText)
     stdin.unref()
   }
@@ -112,20 +112,20 @@ export function startDetached(args: readonly string[], pipe: boolean = false): C
   return child.on("error", () => {})
 }
 
-// Starts the courier's process before its host is ready to use it. Both take about the same time,
-// and a caller waits for both. `CourierProcess` takes the process over. If it doesn't, the process
-// ends after ten seconds, or together with this one.
+// Starts the refresh worker's process before its primary process is ready to use it. Both take
+// about the same time, and a caller waits for both. `CourierProcess` takes the process over. If it
+// doesn't, the process exits after ten seconds, or together with this one.
 
 let waiting: ChildProcess | null = null
 
-/** Call this if a refresh will follow as soon as this process hosts the profile. */
+/** Call this if a refresh will follow as soon as this process is the profile's primary. */
 export function startCourierAhead(): void {
   const program = courierArguments()
   if (program === null || waiting !== null) return
   try {
     waiting = startDetached(program, true)
   } catch {
-    // The host tries again. If no process can be started, it sends the request itself.
+    // The primary process tries again. If no process can be started, it sends the request itself.
     return
   }
   const pipe = waiting.stdio[3] as Socket | null
@@ -133,7 +133,7 @@ export function startCourierAhead(): void {
   pipe?.unref()
 }
 
-/** Returns the process that was started ahead. Null if there is none, or if it has ended. */
+/** Returns the process that was started ahead. Null if there is none, or if it has exited. */
 export function takeStarted(): ChildProcess | null {
   const started = waiting
   waiting = null

@@ -1,7 +1,8 @@
 /**
- * The courier process: waits for an order, sends the request, records the answer, waits for the
- * next order, and ends when none comes. Decides when it refuses an order, and what it does with an
- * answer when the host has ended. It cannot decrypt recorded answers and reads no token.
+ * The refresh worker process: waits for an order, sends the request, records the response, waits
+ * for the next order, and exits when none comes. Decides when it rejects an order, and what it does
+ * with a response when the primary process has exited. It cannot decrypt recorded responses and
+ * reads no token.
  *
  * Loads as little as it can: when a refresh was not foreseen, a caller waits for this process to
  * start.
@@ -45,15 +46,15 @@ import { startDetached } from "./start-process.ts"
  */
 const LOCK_MS = 250
 /**
- * Wait this long for the first message, in ms. A host sends it immediately. Another program at the
- * end of the pipe never does.
+ * Wait this long for the first message, in ms. A primary process sends it immediately. Another
+ * program at the end of the pipe never does.
  */
 const FIRST_MESSAGE_MS = 10_000
-/** An order of a host with 0.2.0 waits this long for its turn, in ms. */
+/** An order from a 0.2.0 primary process waits this long for its refresh lock, in ms. */
 const GRANT_MS = 2_000
 /**
- * A record that can't be written is tried again after this time, in ms. Each pause is twice as long
- * as the last one, up to a limit.
+ * A record that can't be written is tried again after this time, in ms. The backoff doubles each
+ * time, up to a limit.
  */
 const WRITE_RETRY_MS = 250
 const WRITE_RETRY_MS_MAX = 5_000
@@ -64,10 +65,10 @@ interface CourierFiles {
   readonly lock: MachineLock
 }
 
-/** Commits recorded answers, given the arguments of the committer (`CourierSetup`). */
+/** Commits recorded responses, given the arguments of the committer (`CourierSetup`). */
 export type Commit = (committer: readonly string[]) => Promise<void> | void
 
-/** Serves the host at the other end of the pipe, then ends the process. */
+/** Serves the primary process at the other end of the pipe, then exits. */
 export function runWorker(pipe: Socket, commit: Commit = startCommitter): void {
   new CourierWorker(pipe, commit).start()
 }
@@ -85,10 +86,10 @@ class CourierWorker {
   #ahead: ConnectionAhead | undefined
   #isSending = false
   #isAlone = false
-  /** Ends an order's wait for its turn. */
+  /** Ends an order's wait for its refresh lock. */
   #grant: (isGranted: boolean) => void = () => {}
   #isLeaving = false
-  /** The attempt that was answered last. */
+  /** The attempt that last got a response. */
   #last: AttemptKey | null = null
 
   constructor(pipe: Socket, commit: Commit) {
@@ -100,7 +101,7 @@ class CourierWorker {
     for (const signal of ["SIGINT", "SIGHUP", "SIGQUIT", "SIGPIPE"] as const) {
       process.on(signal, () => {})
     }
-    // A shutdown of the machine doesn't have to wait for a courier without an order.
+    // A shutdown of the machine doesn't have to wait for a refresh worker without an order.
     process.on("SIGTERM", () => {
       if (this.#isLeaving) process.exit(0)
       this.#leaveUnlessSending()
@@ -109,8 +110,8 @@ class CourierWorker {
       try {
         for (const order of this.#reader.push(chunk)) this.#receive(order)
       } catch {
-        // The journal can't be used, or the pipe's bytes aren't messages. The host sees the pipe
-        // close, and sends the request itself.
+        // The journal can't be used, or the pipe's bytes aren't messages. The primary process sees
+        // the pipe close, and sends the request itself.
         this.#leaveUnlessSending()
       }
     })
@@ -130,9 +131,9 @@ class CourierWorker {
   }
 
   /**
-   * Has the record committed if no process hosts the profile. Otherwise the record, and other
-   * members with it, would wait until a process opens the profile. If a short command has
-   * refreshed, committed the record and ended, there is nothing left to do.
+   * Gets the record committed if the profile has no primary process. Otherwise the record, and
+   * other members with it, would wait until a process opens the profile. If a short command has
+   * refreshed, committed the record and exited, there is nothing left to do.
    */
   async #commitRecord(): Promise<void> {
     if (this.#files === null || this.#last === null) return
@@ -180,8 +181,8 @@ class CourierWorker {
   }
 
   /**
-   * A host with 0.2.0 gives its order before it has the turn. Resolves with true if it got the
-   * turn.
+   * A primary process that runs 0.2.0 gives its order before it has the refresh lock. Resolves with
+   * true if it got the refresh lock.
    */
   #waitForTurn(): Promise<boolean> {
     return new Promise((resolve) => {
@@ -202,18 +203,19 @@ class CourierWorker {
       : await this.#send(files, order)
     if (sent.type === "unsent") {
       files.lock.release()
-      // The process ends, because the journal may have failed. Then only another process can use
+      // The process exits, because the journal may have failed. Then only another process can use
       // it.
       this.#pipe.end(frameOfPipe(sent), () => process.exit(0))
       return
     }
-    // The host proposes the log entry while the disk writes the record.
+    // The primary process proposes the log entry while the disk writes the record.
     this.#reportExchange(sent.exchange)
     for await (const answer of answersOf(sent)) {
       await recordAnswer(files, answer)
       if (answer === sent || bringsTokens(answer.exchange)) this.#last = answer.key
     }
-    // Free the lock before the host is notified, because the next refresh must not find it taken.
+    // Free the lock before the primary process is notified, because the next refresh must not find
+    // it taken.
     files.lock.release()
     this.#write({ type: "answered" })
     this.#isSending = false
@@ -243,9 +245,9 @@ class CourierWorker {
   }
 
   /**
-   * Resolves with true if the host has ended. If this process was stopped for a while, another host
-   * may have started, which doesn't know about the order and sends the request itself. The pipe
-   * reports its end one turn of the event loop after its last message.
+   * Resolves with true if the primary process has exited. If this process was stopped for a while,
+   * another primary may have started, which doesn't know about the order and sends the request
+   * itself. The pipe reports its end one iteration of the event loop after its last message.
    */
   async #isAbandoned(): Promise<boolean> {
     await nextLoopPass()
@@ -257,7 +259,7 @@ class CourierWorker {
     try {
       this.#write({ type: "received", exchange })
     } catch {
-      // The exchange is too long for a frame, so the host reads the record.
+      // The exchange is too long for a frame, so the primary process reads the record.
     }
   }
 
@@ -267,9 +269,9 @@ class CourierWorker {
 }
 
 /**
- * Writes the record, however long the disk refuses it, because the answer exists nowhere else.
- * Keeps the lock meanwhile, which shows other processes that the answer may still come. Ends the
- * process if the journal's file is gone.
+ * Writes the record, retrying for as long as the write fails, because the response exists nowhere
+ * else. Keeps the lock meanwhile, which shows other processes that the response may still come.
+ * Exits if the journal's file is gone.
  */
 async function recordAnswer(files: CourierFiles, sent: AnsweredRequest): Promise<void> {
   const path = files.setup.journal
@@ -292,7 +294,9 @@ async function recordAnswer(files: CourierFiles, sent: AnsweredRequest): Promise
   }
 }
 
-/** Opens the journal again, because the handle that recorded the answer may have failed before. */
+/**
+ * Opens the journal again, because the handle that recorded the response may have failed before.
+ */
 function isRecorded(path: string, key: AttemptKey): boolean {
   const journal = sqliteJournal(path)
   try {

@@ -82,7 +82,7 @@ export class Admissions {
    */
   async readmit(id: MemberId): Promise<Uint8Array | null> {
     // Look for the member's key and not for its id. It may not know its newest id, because the
-    // answer to an earlier request may have been lost.
+    // response to an earlier request may have been lost.
     const key = keyOf(id)
     const { clock, stateMachine } = this.#options
     const formerMember = deviceOf(stateMachine.state, id)
@@ -111,8 +111,8 @@ export class Admissions {
   }
 
   /**
-   * The answer to an earlier admission may have been lost, so a member that never voted gets the
-   * same answer again.
+   * The response to an earlier admission may have been lost, so a member that never voted gets the
+   * same response again.
    */
   #earlierAdmission({ key, encryptionKey, capability }: Newcomer): MemberId | null {
     const { runner, stateMachine } = this.#options
@@ -125,7 +125,7 @@ export class Admissions {
   async #proposeAdmission(newcomer: Newcomer): Promise<MemberId> {
     let refusal: Refusal = "not-allowed"
     for (let tries = 0; tries < TRIES; tries += 1) {
-      // Check this each time, because another member may have admitted the newcomer meanwhile.
+      // Check this each time, because another member may have admitted the new member meanwhile.
       const known = this.#earlierAdmission(newcomer)
       if (known !== null) return known
       const entry = this.#entry(newcomer)
@@ -204,8 +204,8 @@ function unusedName(name: string, others: readonly MemberInfo[]): string {
 }
 
 /**
- * The newcomer's program would skip entries that it can't read, and would continue with a different
- * state than the others.
+ * The new member's program would skip entries that it can't read, and would continue with a
+ * different state than the others.
  */
 function tooOld({ name }: Newcomer): QuorateError {
   const message = `${quote(name)} runs a version of quorate that is too old for this cluster`

@@ -1,7 +1,7 @@
 /**
  * Carries the newest token pair of this member over to a cluster that lost its quorum and was
  * recovered without it. The old state stays on the disk from the moment the old log is given up
- * until the new log has taken the pair, or refused it. Which of two histories counts is decided by
+ * until the new log has taken the pair, or rejected it. Which of two histories counts is decided by
  * core/refresh/state/apply.ts.
  */
 
@@ -42,7 +42,7 @@ export class CarryOver {
   }
 
   /**
-   * True while the old log may hold a newer pair than the new log. Until the new log has answered,
+   * True while the old log may hold a newer pair than the new log. Until the new log has decided,
    * this member refreshes nothing.
    */
   get isPending(): boolean {

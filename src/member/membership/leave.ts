@@ -1,8 +1,8 @@
 /**
- * Hands over vote and leadership before the machine sleeps, the process ends or the member leaves
- * the cluster for good. Decides the order and how long each step may take. Before a sleep all steps
- * may fail: the others then need an election, or miss their quorum until this member is back, but
- * no token is lost.
+ * Hands over vote and leadership before the machine sleeps, the process exits or the member leaves
+ * the cluster permanently. Decides the order and how long each step may take. Before a sleep all
+ * steps may fail: the others then need an election, or miss their quorum until this member is back,
+ * but no token is lost.
  */
 
 import { QuorateError } from "../../core/base/errors.ts"
@@ -13,7 +13,7 @@ import type { MemberContext } from "../types.ts"
 import type { Trust } from "./trust.ts"
 
 /**
- * How long each step may take, in ms. Some steps run at the same time, so all of them end within
+ * How long each step may take, in ms. Some steps run at the same time, so all of them finish within
  * 4.8 s. That is less than an operating system waits before it sleeps (logind: 5 s).
  */
 const TELL_MS = 100
@@ -41,8 +41,8 @@ export class GracefulLeave {
   }
 
   /**
-   * Waits for the answer to a refresh of this member before the machine sleeps. Otherwise the
-   * answer would be lost, and the token would be in doubt.
+   * Waits for the response to a refresh of this member before the machine sleeps. Otherwise the
+   * response would be lost, and the token would be in doubt.
    */
   async finishRefresh(): Promise<void> {
     const { self, stateMachine } = this.#options
@@ -55,8 +55,8 @@ export class GracefulLeave {
 
   /**
    * Makes sure that the others have the whole log, a quorum without this member, and a leader.
-   * Before a sleep or an end, this member keeps its vote if only short-lived commands are
-   * connected, because the vote would soon end with them.
+   * Before it sleeps or exits, this member keeps its vote if only short-lived commands are
+   * connected, because the vote would be lost when they exit.
    */
   async stepDown(how: "for-now" | "for-good" = "for-now"): Promise<void> {
     const { peers, runner, self, voting } = this.#options
@@ -86,8 +86,8 @@ export class GracefulLeave {
   }
 
   /**
-   * Tells the others that this member leaves, and waits for their answers. Another member that
-   * leaves says so before it answers. Without this, two of three devices could close at the same
+   * Tells the others that this member leaves, and waits for their responses. Another member that
+   * leaves says so before it responds. Without this, two of three devices could close at the same
    * moment, each counting on the other's vote, and the third one would be left without a quorum.
    */
   async #tell(connectedIds: readonly MemberId[]): Promise<void> {
@@ -151,8 +151,8 @@ export class GracefulLeave {
   }
 
   /**
-   * Leaves for good. Refused while this member may be using the refresh token, or if no other
-   * member could go on.
+   * Leaves permanently. Fails while this member may be using the refresh token, or if no other
+   * member could continue.
    */
   async leave(): Promise<void> {
     const { isRemoved, peers, proposals, runner, self, stateMachine, trust } = this.#options

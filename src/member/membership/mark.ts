@@ -5,8 +5,8 @@
  * - empty: no mark
  * - 1: the member was removed
  * - 2: the member lost its log
- * - 2, then a text such as `1.4`: the disk was restored to a time when the member was alone, and had
- *   the token of that epoch and generation
+ * - 2, then a text such as `1.4`: the disk was restored to a time when the member was alone, and
+ *   had the token of that epoch and generation
  */
 
 import type { TokenVersion } from "../../core/refresh/types.ts"

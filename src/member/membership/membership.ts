@@ -1,6 +1,7 @@
 /**
  * Membership, one of a member's three units: who belongs to the cluster, whom this member believes,
- * and whether it still belongs itself. It is built on the replicated log, and doesn't know the login.
+ * and whether it still belongs itself. It is built on the replicated log, and doesn't know the
+ * login.
  */
 
 import type { Argument, RecoverPreview } from "../../core/ports/commands.ts"

@@ -27,7 +27,7 @@ const COPY_SHOWN_MS = 86_400_000
 export class OldDisk {
   readonly #options: OldDiskOptions
   /**
-   * The token that this member had when its disk was put back to a time when it was alone. Null if
+   * The token that this member had when its disk was restored to a time when it was alone. Null if
    * that did not happen.
    */
   #token: TokenVersion | null = null
@@ -53,7 +53,7 @@ export class OldDisk {
   noteCopy(): void {
     const { server, storage } = this.#options
     this.#copiedAtMs = server.nowMs()
-    // If the disk is full, this is remembered until the process ends.
+    // If the disk is full, this is remembered until the process exits.
     attempt(() => storage.writeBlob("copied", Buffer.from(String(this.#copiedAtMs))))
   }
 
@@ -78,7 +78,9 @@ export class OldDisk {
     return members.some(({ capability, id }) => capability === "full" && id !== self)
   }
 
-  /** True if sending the disk's refresh token could end the login, should the disk be old. */
+  /**
+   * True if sending the disk's refresh token could get the login revoked, should the disk be old.
+   */
   get hasLoginToLose(): boolean {
     const { pair, provider } = this.#options.carryOver.readDisk().state
     return pair !== null && !allowsTakeover(provider)
@@ -104,7 +106,9 @@ export class OldDisk {
     return pair !== null && this.holds(pair) ? pair.issuedAtMs : null
   }
 
-  /** True if the pair was already on the disk when it was restored, so it may have been used since. */
+  /**
+   * True if the pair was already on the disk when it was restored, so it may have been used since.
+   */
   holds({ epoch, generation }: TokenVersion): boolean {
     return epoch === this.#token?.epoch && generation <= this.#token.generation
   }
@@ -142,7 +146,7 @@ export class OldDisk {
   }
 
   /**
-   * An earlier run found that the disk was put back. The mark ends with the next login: see
+   * An earlier run found that the disk was restored. The mark ends with the next login: see
    * `mayHaveForgottenOthers`.
    */
   readMark(): void {

@@ -1,5 +1,5 @@
 /**
- * Recovers a cluster that has lost its quorum for good (`quorate recover`). The member with the
+ * Recovers a cluster that has lost its quorum permanently (`quorate recover`). The member with the
  * most complete log has to do it. That member writes a new log with itself as the only voter before
  * it sends anything. core/refresh/state/recover.ts decides what the new state keeps.
  */
@@ -121,8 +121,8 @@ function withAuditLine(
 }
 
 /**
- * The new log starts after every index that an old member can have. Turns are named by their index,
- * so an index must never be used twice.
+ * The new log starts after every index that an old member can have. Refresh locks are named by
+ * their index, so an index must never be used twice.
  */
 function diskOf(before: Persisted, state: ClusterState, id: MemberId): Persisted {
   const term = before.hard.term + 1

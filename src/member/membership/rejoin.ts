@@ -52,7 +52,8 @@ type Standing = Extract<WireMessage, { type: "standing" }>
 
 /**
  * Ask another member after this time (ms), because the first one may have no quorum. This is longer
- * than a member waits for a quorum: a second admission would end the id that the first one gave.
+ * than a member waits for a quorum: a second admission would invalidate the id that the first one
+ * gave.
  */
 const ASK_AGAIN_MS = 35_000
 /**
@@ -103,7 +104,7 @@ export class Rejoin {
   /** The newest recovery of the cluster for which this member has asked to be admitted. */
   #askedIncarnation = 0
   /**
-   * The disk refused to store the mark "log lost" or the admission. This member must not ask again
+   * The disk failed to store the mark "log lost" or the admission. This member must not ask again
    * until the profile is reopened.
    */
   #cannotAsk = false
@@ -135,7 +136,7 @@ export class Rejoin {
 
   /**
    * True while another member may already have admitted this one, and therefore rejects its old id.
-   * That is not a removal: the answer with the new id may still be on its way.
+   * That is not a removal: the response with the new id may still be on its way.
    */
   get mayBeReadmitted(): boolean {
     const { clock } = this.#options
@@ -163,7 +164,7 @@ export class Rejoin {
     return this.#isLooking
   }
 
-  /** Writes down what the search has shown, and begins again with that. */
+  /** Persists what the search has shown, and begins again with that. */
   #endSearch(mayBeOld: boolean): void {
     const { clock, reopen, storage } = this.#options
     this.#cancelAsking()
@@ -173,7 +174,7 @@ export class Rejoin {
       this.#isLooking = false
       clock.timer(clock.nowMs(), reopen)
     } catch {
-      // The disk is full. Look again, because nothing may be sent before this is written down.
+      // The disk is full. Look again, because nothing may be sent before this is persisted.
       this.looksForOthers()
     }
   }
@@ -251,7 +252,7 @@ export class Rejoin {
   #checkAcknowledged(from: MemberId, message: Standing): void {
     if (!this.#hasLostEntries(message) || this.#cannotAsk) return
     // Ask once for each recovery. If two members of one recovery admitted this member, the second
-    // admission would end the id of the first.
+    // admission would invalidate the id of the first.
     const isNews = message.incarnation > Math.max(this.incarnation, this.#askedIncarnation)
     if (isNews) this.#askedIncarnation = message.incarnation
     if (!this.#hasStopped) return this.startRejoin(from)
@@ -297,10 +298,10 @@ export class Rejoin {
   /**
    * Writes the mark before asking any member. Without it, this member could be admitted under a new
    * id and then start again under the old one. The others would take it for a copy and reject it
-   * for good. If the mark cannot be written, the next run checks its log again.
+   * permanently. If the mark cannot be written, the next run checks its log again.
    */
   #markLogLost(): boolean {
-    // A member that doesn't know the others needs the mark of a disk that was put back.
+    // A member that doesn't know the others needs the mark of a disk that was restored.
     if (this.oldDisk.isMarked && !this.oldDisk.knowsOthers) return true
     try {
       writeMark(this.#options.storage, { type: "log-lost" })
@@ -388,7 +389,7 @@ export class Rejoin {
     } catch (error) {
       // If the admission cannot be read or the disk is full, this member asks again. A store that
       // failed in another way accepts nothing until it is reopened, and may have stored this
-      // admission all the same. Another admission would then end the id that this one gave.
+      // admission all the same. Another admission would then invalidate the id that this one gave.
       if (!isQuorateError(error) || error.kind !== "store" || error.code === "STORE_FULL") return
       this.#cannotAsk = true
       this.#cancelAsking()
@@ -405,7 +406,7 @@ export class Rejoin {
     storage.replace(persisted, admission)
     writeMark(storage, { type: "none" })
     this.#cancelAsking()
-    // Reopen in the next turn of the event loop, so that the caller gets its answer first.
+    // Reopen in the next iteration of the event loop, so that the caller gets its response first.
     clock.timer(clock.nowMs(), reopen)
   }
 }

@@ -48,7 +48,7 @@ export async function remove(
     const entry = removal(stateMachine.state, crypto, toRemove.id, holderIsGone)
     const verdict = await proposals.submit(entry)
     if (verdict.type === "applied") return
-    // The member took the turn while the removal was on its way.
+    // The member took the refresh lock while the removal was on its way.
     if (verdict.refusal === "holds-turn") throw mayRefresh(toRemove.name)
     if (verdict.refusal === "last-member") throw lastVoter(true)
   }

@@ -12,7 +12,7 @@ export interface SurveyOptions
     Pick<MemberContext, "clock" | "transport">,
     Pick<LogParts, "peers" | "runner" | "stateMachine"> {}
 
-/** How long to wait for answers (ms). An open connection may lead to a machine that is gone. */
+/** How long to wait for responses (ms). An open connection may lead to a machine that is gone. */
 const ANSWER_MS = 1_000
 
 export class Survey {
@@ -42,7 +42,7 @@ export class Survey {
     this.#progress()
   }
 
-  /** Returns the members that answered in time. */
+  /** Returns the members that responded in time. */
   async ask(): Promise<ReadonlyMap<MemberId, Position>> {
     const { clock, peers, transport } = this.#options
     const askedIds = peers.connected()

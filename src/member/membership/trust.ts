@@ -1,8 +1,8 @@
 /**
  * Decides which members this one believes about removals, lost logs, the time and the leader. Such
- * claims cannot be proven, and a false one could end the login. Members that may hold the refresh
- * token could end it anyway, so they are believed. Witnesses, devices that only read and unknown
- * members are not: this member waits until one that it believes says the same.
+ * claims cannot be proven, and a false one could get the login revoked. Members that may hold the
+ * refresh token could get it revoked anyway, so they are believed. Witnesses, devices that only
+ * read and unknown members are not: this member waits until one that it believes says the same.
  *
  * Raft itself believes every voter. Also decides which member may lead this one if it missed
  * changes of the voters.

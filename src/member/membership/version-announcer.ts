@@ -70,7 +70,7 @@ export class VersionAnnouncer {
     const beforeMs = server.nowMs()
     if (!server.acceptPeerTime(message.serverMs)) return false
     // An idle member can miss a sleep, and would then set its clock back by the age of the message.
-    // A peer answers `survey` with its current time, which corrects that.
+    // A peer responds to `survey` with its current time, which corrects that.
     if (message.serverMs < beforeMs) transport.send(from, { type: "survey" })
     stateMachine.timeChanged()
     return stateMachine.token !== null

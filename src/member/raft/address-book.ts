@@ -84,7 +84,7 @@ export class AddressBook {
 
   /**
    * Names the leader to a member that asked for one. After a long absence that member may not know
-   * the leader, and would refuse its connection.
+   * the leader, and would reject its connection.
    */
   nameLeader(to: MemberId, leader: MemberId | null, state: ClusterState): void {
     const leaderAddress = this.peersOf(state).find(

@@ -12,7 +12,9 @@ export interface HolderProbeOptions
 
 /** The first probe ends before the status reports a slow response, which it does after 15 s. */
 const PROBE_EVERY_MS = 10_000
-/** Enough for the longest request. A lock that is held for longer must not cause traffic forever. */
+/**
+ * Enough for the longest request. A lock that is held for longer must not cause traffic forever.
+ */
 const PROBES_MAX = 18
 
 export class HolderProbe {

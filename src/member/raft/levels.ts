@@ -4,9 +4,9 @@
  * state: it could use a refresh token that another member has used.
  *
  * Before the entry that raises the level is written, every member has said that it can read it. A
- * person may still go back to an older program at that moment. Then the member gets neither the
- * entry nor anything after it, and takes no part in votes. On every other member, the write that
- * stores the entry also closes the disk to older programs (`src/io/storage/sqlite.ts`).
+ * user may still go back to an older program at that moment. Then the member gets neither the entry
+ * nor anything after it, and takes no part in votes. On every other member, the write that stores
+ * the entry also closes the disk to older programs (`src/io/storage/sqlite.ts`).
  */
 
 import type { Entry, RaftMessage, Write } from "../../core/raft/types.ts"

@@ -7,7 +7,9 @@ import type { AppliedEntry } from "../state/state-machine.ts"
 
 /** All calls are synchronous, and none is made while the log is being constructed. */
 export interface LogListener {
-  /** The entry is on the disk, but may not be committed. `read` is null if it isn't for the state. */
+  /**
+   * The entry is on the disk, but may not be committed. `read` is null if it isn't for the state.
+   */
   written(entry: Entry, read: SignedEntry | null): void
   /** @param ours true if this run of this member proposed the entry. */
   applied(applied: AppliedEntry, ours: boolean): void

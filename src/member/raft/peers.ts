@@ -25,7 +25,7 @@ import type { PeerProgram } from "../../core/ports/transport.ts"
 
 interface PeerRecord {
   connected: boolean
-  /** Since when the member has been connected, or disconnected, on the pacing clock. */
+  /** Since when the member has been connected, or disconnected, on the monotonic clock. */
   sinceMs: number
   seenMs: number | null
   newest: { readonly epoch: Epoch; readonly generation: Generation } | null
@@ -76,8 +76,8 @@ export class Peers {
   readonly #voted: Set<MemberId>
   #hasNews = false
   /**
-   * Why this member refused a peer's connection, by the peer's key. The peer's id isn't proved yet
-   * when it is refused.
+   * Why this member rejected a peer's connection, by the peer's key. The peer's id isn't proved yet
+   * when it is rejected.
    */
   readonly #turnedAway = new Map<string, string>()
   /** The keys of the peers for which the last dial failed with `EHOSTUNREACH`. */
@@ -175,7 +175,7 @@ export class Peers {
   }
 
   /**
-   * Returns true if the member runs a later release than 0.1.0. Release 0.1.0 ends the connection
+   * Returns true if the member runs a later release than 0.1.0. Release 0.1.0 closes the connection
    * when it gets a message that it doesn't know.
    */
   isUpdated(id: MemberId): boolean {
@@ -201,7 +201,7 @@ export class Peers {
   }
 
   /**
-   * @param reason a short identifier from the transport. A broken connection isn't a refusal,
+   * @param reason a short identifier from the transport. A broken connection isn't a rejection,
    *   because the peer may be asleep.
    */
   refused(reason: string, key: string): void {

@@ -1,6 +1,6 @@
 /**
  * Proposes an entry and waits until it is applied, for callers that need the result of a login, a
- * logout, an admission or a removal. If the entry was refused, it is proposed again until the time
+ * logout, an admission or a removal. If the entry was rejected, it is proposed again until the time
  * is up. Each of these entries takes effect only once, so a second copy does no harm.
  */
 
@@ -39,7 +39,7 @@ interface Condition {
 
 /** How long a caller waits for a quorum, in ms. */
 const TIMEOUT_MS = 30_000
-/** The pause before a refused entry is proposed again, in ms. */
+/** The delay before a rejected entry is proposed again, in ms. */
 const RETRY_MS = 100
 
 export class Proposals {

@@ -1,7 +1,8 @@
 /**
  * The replicated log, the lowest of a member's three units. It runs Raft, applies committed entries
  * to the state, takes snapshots, chooses the voters, and tracks the peers that it replicates with.
- * It depends on neither the login nor membership, and reports to them through a {@link LogListener}.
+ * It depends on neither the login nor membership, and reports to them through a
+ * {@link LogListener}.
  */
 
 import { majority } from "../../core/raft/quorum.ts"

@@ -46,7 +46,7 @@ export interface RaftRunnerHandlers {
   proposalEnded(id: string, result: ProposalEnd): void
   /** Called after each batch of inputs. */
   batchDone(): void
-  /** The member has stopped for good, because its store failed or an invariant broke. */
+  /** The member has stopped permanently, because its store failed or an invariant broke. */
   stopped(error: unknown): void
 }
 
@@ -65,7 +65,7 @@ export class RaftRunner {
   readonly #log: Log | null
   readonly #handlers: RaftRunnerHandlers
   readonly #queue: Input[] = []
-  /** Answers that no caller waits for. They are sent after the messages that callers wait for. */
+  /** Responses that no caller waits for. They are sent after the messages that callers wait for. */
   readonly #lateAnswers: { readonly to: NodeId; readonly message: RaftMessage }[] = []
   #busy = false
   #closed = false
@@ -131,15 +131,16 @@ export class RaftRunner {
   }
 
   /**
-   * Returns true if the peer has owed an answer for an election timeout, connected or not. Only the
-   * leader knows.
+   * Returns true if the peer has left a message unanswered for an election timeout, connected or
+   * not. Only the leader knows.
    */
   isSilent(id: NodeId): boolean {
     return this.#core.isSilent(id, this.#clock.nowMs())
   }
 
   /**
-   * When the core acts next without an input, on the pacing clock. Null if it waits for an input.
+   * When the core acts next without an input, on the monotonic clock. Null if it waits for an
+   * input.
    */
   get wakeAt(): number | null {
     return this.#closed ? null : this.#wakeAt
@@ -193,8 +194,8 @@ export class RaftRunner {
   #perform(effects: Effects): void {
     logRaft(this.#log, effects.events)
     const writtenBefore = this.#written
-    // Callers wait for applied entries. Answers to a heartbeat or a commit index, and confirmations
-    // of a proposal, can wait.
+    // Callers wait for applied entries. Responses to a heartbeat or a commit index, and
+    // confirmations of a proposal, can wait.
     const isCourtesy = ({ type }: RaftMessage): boolean =>
       type === "forward-response" || (effects.write === null && type === "append-response")
     // Messages that don't depend on this write are sent first, so that the followers' disks work at
@@ -225,7 +226,7 @@ export class RaftRunner {
 // otherwise name the highest term there is: no election could follow, and nothing could undo it.
 // Honest terms grow by one with each election, at most about one every second. A member that was
 // away for years still rejoins at once. A member that may not lead cannot raise the term again and
-// again, which would end each leader's time early.
+// again, which would end each leader's term early.
 
 /** A term that is higher by up to this number only means that a few elections were missed. */
 const STEP_MAX = 1_000

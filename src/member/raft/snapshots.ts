@@ -1,8 +1,8 @@
 /**
  * Decides when a snapshot is taken. That is 50 ms after each refresh, because it removes the old
  * refresh token from the disk, and otherwise every 32 entries. After a refresh, the listener also
- * announces the new version to the peers and cleans up the courier's journal. All of that writes to
- * the disk, so it waits until callers have the new token.
+ * announces the new version to the peers and cleans up the refresh worker's journal. All of that
+ * writes to the disk, so it waits until callers have the new token.
  */
 
 import { levelOf } from "../../core/refresh/state/levels.ts"
@@ -64,8 +64,8 @@ export class Snapshots {
       if (!this.#currentPairChanged) return
       this.#currentPairChanged = false
       listener.pairSettled()
-      // If there is no snapshot, the journal stays as it is. The next run finds the old turn in the
-      // log, and only the journal tells how the turn ended.
+      // If there is no snapshot, the journal stays as it is. The next run finds the old refresh
+      // lock in the log, and only the journal tells its outcome.
       if (this.#takeSnapshot()) listener.compacted()
       else if (!runner.isClosed) runner.saveCommit()
     } catch (error) {
@@ -122,7 +122,7 @@ export class Snapshots {
    *   the snapshot holds less.
    * @returns false if the log couldn't be replaced. Either the member has stopped, or it isn't a
    *   full member and no full one vouches for the newest change of the members yet. A member that
-   *   was away would refuse its snapshot.
+   *   was away would reject its snapshot.
    */
   #takeSnapshot(isForced = false): boolean {
     const { crypto, runner, self, stateMachine } = this.#options

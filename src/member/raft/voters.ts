@@ -37,7 +37,7 @@ export interface VotingOptions extends Pick<
 const GOING_MS = 3_000
 /**
  * A program counts as long-lived after it has run for this long, in ms. A younger one may be a
- * command that ends with its answer.
+ * command that exits as soon as it has its result.
  */
 const STAYING_MS = 10_000
 /** How long a container counts as new after its admission, in ms. */
@@ -62,7 +62,7 @@ export class Voting {
   readonly #leaving = new Map<MemberId, Leaving>()
   /** When each member's program started. Members that run only a command have no entry. */
   readonly #startedAtMs = new Map<MemberId, number>()
-  /** Members that were told that this one leaves, and have not answered yet. */
+  /** Members that were told that this one leaves, and have not responded yet. */
   #unanswered: ReadonlySet<MemberId> = new Set()
   /**
    * Members that lost their log. They decide nothing until they are admitted again, under a new id.
@@ -71,7 +71,7 @@ export class Voting {
   /** The name of the proposed change, or null if none is in progress. */
   #pendingStep: string | null = null
   /**
-   * Index of the last applied entry when a change was refused. The next change waits for another
+   * Index of the last applied entry when a change was rejected. The next change waits for another
    * entry.
    */
   #refusedAt = -1
@@ -85,7 +85,7 @@ export class Voting {
   }
 
   /**
-   * The member is about to sleep or to end, so the others need a quorum without it.
+   * The member is about to sleep or to exit, so the others need a quorum without it.
    *
    * @param sleeps true if its machine goes to sleep. The other members on that machine leave as
    *   well, and may not know it.
@@ -98,7 +98,7 @@ export class Voting {
 
   /**
    * Tells the others that this member leaves. If another member leaves at the same moment, its own
-   * `leaving` is sent before its answer.
+   * `leaving` is sent before its response.
    */
   announceLeave(ids: readonly MemberId[], sleeps: boolean): void {
     const { peers, self, transport } = this.#options
@@ -111,7 +111,7 @@ export class Voting {
     }
   }
 
-  /** True if all members that were told have answered, or are gone. Commands don't answer. */
+  /** True if all members that were told have responded, or are gone. Commands don't respond. */
   get isLeaveAnswered(): boolean {
     return ![...this.#unanswered].some((id) => this.#options.peers.isConnected(id))
   }
@@ -136,7 +136,7 @@ export class Voting {
   received(from: MemberId, message: WireMessage): message is VoterMessage {
     if (message.type === "leaving") {
       this.memberLeaves(from, "for-now", message.sleeps)
-      // The sender counts on the members that answer. This member may have slept, and has to say
+      // The sender counts on the members that respond. This member may have slept, and has to say
       // that it is back.
       this.#announceStay(from)
     } else if (message.type === "stays") {
@@ -148,15 +148,15 @@ export class Voting {
 
   /**
    * Returns true if the member's program keeps running. Other members may hand their votes to it
-   * before they sleep or end.
+   * before they sleep or exit.
    */
   isLongLived(id: MemberId): boolean {
     return this.#options.clock.nowMs() >= this.staysFromMs(id)
   }
 
   /**
-   * Returns when the member starts to count as long-lived, on the pacing clock. Infinity if it only
-   * runs a command. A voter counts at once, because its program may just have been updated.
+   * Returns when the member starts to count as long-lived, on the monotonic clock. Infinity if it
+   * only runs a command. A voter counts at once, because its program may just have been updated.
    */
   staysFromMs(id: MemberId): number {
     const isVoter = this.#options.runner.status.config.voters.includes(id)
@@ -164,7 +164,7 @@ export class Voting {
   }
 
   /**
-   * Returns true if the member has just said that it is about to sleep or to end, and still takes
+   * Returns true if the member has just said that it is about to sleep or to exit, and still takes
    * part.
    */
   isLeaving(id: MemberId): boolean {
@@ -176,7 +176,7 @@ export class Voting {
     return [...this.#leaving].filter(([, { by }]) => by === id).map(([leavingId]) => leavingId)
   }
 
-  /** Returns when the member is gone, on the pacing clock. 0 if it stays. */
+  /** Returns when the member is gone, on the monotonic clock. 0 if it stays. */
   #leavesAt(id: MemberId): number {
     return this.#leaving.get(id)?.untilMs ?? 0
   }
@@ -212,7 +212,7 @@ export class Voting {
 
   /**
    * Returns true if no decision can count on the member, because it isn't connected, sleeps, has
-   * lost its log, or doesn't answer the leader. Silence counts too, because a member that can't
+   * lost its log, or doesn't respond to the leader. Silence counts too, because a member that can't
    * write to its disk can't say that it has lost its log.
    */
   isMissing(id: MemberId): boolean {

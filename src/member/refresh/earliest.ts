@@ -9,8 +9,8 @@ import type { StateMachine } from "../state/state-machine.ts"
 import type { MemberOptions } from "../types.ts"
 
 /**
- * Returns when the access token ends that came last, by the server's time. If it is for another
- * target, the login's first token may have ended before.
+ * Returns when the most recent access token expires, by the server's time. If it is for another
+ * target, the login's first token may have expired earlier.
  */
 export function newestTokenEndsMs(
   stateMachine: Pick<StateMachine, "accessBox">,

@@ -1,7 +1,7 @@
 /**
- * After its removal a member hands in the token pairs that it received and the others lack. Under a
- * strict server, the pair that its courier brings after the removal is the only valid one: without
- * it everybody would have to log in again.
+ * After its removal a member hands in the token pairs that it received and the others lack. With a
+ * strict server, the pair that its refresh worker brings after the removal is the only valid one:
+ * without it everybody would have to log in again.
  *
  * Decides how long a removed member stays for that, and which of its pairs the others accept. The
  * log takes such a pair by the same rule as any other. Then the leader has it refreshed, since the
@@ -30,7 +30,7 @@ export interface FinalResultsOptions
 const LOOK_MS = 500
 /**
  * How many pairs are accepted from one removed member, repetitions included. The removed member
- * sends its pairs again until its time is up, because a member that got them may end before it has
+ * sends its pairs again until its time is up, because a member that got them may exit before it has
  * proposed them.
  */
 const PAIRS_MAX = 16
@@ -50,7 +50,7 @@ export class FinalResults {
 
   /**
    * The pairs that this member hands in when it is told that it was removed. Resolves when its
-   * courier has ended.
+   * refresh worker has exited.
    */
   get pairs(): Promise<readonly ResultEntry[]> {
     return this.#pairs
@@ -73,9 +73,9 @@ export class FinalResults {
 
   /**
    * Looks for pairs that follow the current one. A removed member isn't told which of its last
-   * entries are committed. They may have the pair that its courier has used, and the key that opens
-   * it, but also the new pair itself. So they are applied one by one, until there is something to
-   * hand in. The others check it.
+   * entries are committed. They may have the pair that its refresh worker has used, and the key
+   * that opens it, but also the new pair itself. So they are applied one by one, until there is
+   * something to submit. The others check it.
    */
   async #find(untilMs: number): Promise<readonly ResultEntry[]> {
     const { runner, stateMachine, storage } = this.#options
@@ -95,7 +95,7 @@ export class FinalResults {
     }
   }
 
-  /** Waits for the courier that may be sending the current pair's refresh token. */
+  /** Waits for the refresh worker that may be sending the current pair's refresh token. */
   async #read(untilMs: number): Promise<readonly ResultEntry[]> {
     const { clock, stateMachine } = this.#options
     const { pair } = stateMachine.state
@@ -106,9 +106,9 @@ export class FinalResults {
 
   /**
    * Returns true if the pair may be proposed. It is accepted only from a removed member that may
-   * have used the current refresh token, because without its answer the login may be lost. No other
-   * removed device can disturb the cluster. Only a member that can open the pair may judge it,
-   * because a false one would end the old token early.
+   * have used the current refresh token, because without its response the login may be lost. No
+   * other removed device can disturb the cluster. Only a member that can open the pair may evaluate
+   * it, because a false one would invalidate the old token early.
    */
   accepts(from: MemberId, result: ResultEntry): boolean {
     const { stateMachine } = this.#options
@@ -116,7 +116,8 @@ export class FinalResults {
     const { by } = result.pair
     const heard = this.#accepted.get(by) ?? 0
     if (keyOf(by) !== keyOf(from) || heard >= PAIRS_MAX) return false
-    // If two machines use one disk, the one with the new ID has taken over the other one's turn.
+    // If two machines use one disk, the one with the new ID has taken over the other one's refresh
+    // lock.
     if (!state.spenders.includes(by) && keyOf(state.turn?.holder ?? "") !== keyOf(by)) return false
     this.#accepted.set(by, heard + 1)
     const isOut = wasRemoved(state, by) && stateMachine.verifies(result, [by])

@@ -11,7 +11,7 @@ import type { TokenPair } from "../../core/refresh/types.ts"
 import type { AccessBox, TokenExtras, OtherToken, TokenLife } from "../state/access-box.ts"
 
 interface NextTokens {
-  /** The pair's own tokens, in the form of an answer that brings them. */
+  /** The pair's own tokens, in the form of a response that brings them. */
   readonly tokens: TokenResponse
   readonly extras: TokenExtras
 }
@@ -69,7 +69,7 @@ export function nextTokens({
 }
 
 /**
- * These words ask for parts of the server's answer. They allow nothing at an API. Google repeats
+ * These words ask for parts of the server's response. They allow nothing at an API. Google repeats
  * the last two as URLs.
  */
 const NO_RIGHTS = new Set(["", "openid", "offline_access", "email", "profile"])

@@ -3,8 +3,8 @@
  * A peer may have refreshed without the log, by `takeover` or `fallback: "eager"`, and a sole voter
  * commits its lock without hearing from that peer.
  *
- * A peer answers `ask` only if it has a newer pair, but always answers `survey`. Messages arrive in
- * order, so the answer to `survey` shows that the answer to `ask` isn't outstanding.
+ * A peer responds to `ask` only if it has a newer pair, but always responds to `survey`. Messages
+ * arrive in order, so the response to `survey` shows that the response to `ask` isn't outstanding.
  */
 
 import { attempt } from "../../core/base/errors.ts"
@@ -67,7 +67,7 @@ export class PeerCheck {
   }
 
   /**
-   * Resolves when all peers have answered and any newer pair is in the log, or after the timeout.
+   * Resolves when all peers have responded and any newer pair is in the log, or after the timeout.
    * Until its first refresh after a start or a sleep, a sole voter also waits for peers to connect.
    */
   ask(pair: TokenVersion, limitMs: number): Promise<Inquiry> {

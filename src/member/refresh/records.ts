@@ -1,10 +1,11 @@
 /**
- * Cleans up the courier's journal (`journalCleanup`) and finds token pairs in it that the log
- * doesn't have (`JournalReader`). The journal holds the server's answer to each refresh request.
+ * Cleans up the refresh worker's journal (`journalCleanup`) and finds token pairs in it that the
+ * log doesn't have (`JournalReader`). The journal holds the server's response to each refresh
+ * request.
  *
- * An answer is deleted once the log has moved on. If the user has ended the login at the server as
- * well, the tokens of a late answer are revoked first. After any other logout they are not, because
- * a program or another tool may go on using the login.
+ * A response is deleted once the log has moved on. If the user has revoked the login at the server
+ * as well, the tokens of a late response are revoked first. After any other logout they are not,
+ * because a program or another tool may go on using the login.
  */
 
 import { isRevoked } from "../../core/oauth/answers/revocation.ts"
@@ -38,9 +39,9 @@ export interface JournalCleanupOptions extends Pick<MemberContext, "courier" | "
 const REVOCATION_TIMEOUT_MS = 30_000
 
 /**
- * Returns a function that deletes the answers that the log no longer needs. The function returns
- * true if the journal has an answer to a request with the current pair's refresh token. The log may
- * not have the pair in that answer yet.
+ * Returns a function that deletes the responses that the log no longer needs. The function returns
+ * true if the journal has a response to a request with the current pair's refresh token. The log
+ * may not have the pair in that response yet.
  */
 export function journalCleanup(options: JournalCleanupOptions): () => boolean {
   const { courier, stateMachine } = options
@@ -51,14 +52,14 @@ export function journalCleanup(options: JournalCleanupOptions): () => boolean {
     let hasAnswer = false
     for (const kept of courier.kept()) {
       const { key } = kept
-      // A server that kept its refresh token in one answer may have replaced it in a later one.
+      // A server that kept its refresh token in one response may have replaced it in a later one.
       // Then only the later one is valid.
       const isOfHead = key.parent === pair?.lineage && key.generation >= generation - 1
       const isHistory = isOlder(key, { epoch, generation }) && !isOfHead
       if (!isHistory) hasAnswer ||= isOfHead
       else if (pair !== null && isBesides(key, pair) && courier.latest(key) > 1) continue
-      // After a new login nothing is revoked, because some servers would also end the new login of
-      // the same account.
+      // After a new login nothing is revoked, because some servers would also revoke the new login
+      // of the same account.
       else if (key.epoch < epoch && pair === null && stateMachine.hasRevokedLogin)
         void revokeUnused(kept, revoking, options)
       else courier.forgetAnswer(key)
@@ -68,8 +69,8 @@ export function journalCleanup(options: JournalCleanupOptions): () => boolean {
 }
 
 /**
- * Revokes the tokens of a late answer. The answer is kept until the server has confirmed this, and
- * each clean-up tries it again.
+ * Revokes the tokens of a late response. The response is kept until the server has confirmed this,
+ * and each clean-up tries it again.
  */
 async function revokeUnused(
   { key, exchange }: RecordedAnswer,
@@ -96,19 +97,19 @@ async function revokeUnused(
 }
 
 /**
- * True if the answer is for the same refresh token as the answer that brought this pair. The newer
- * of the two pairs may still arrive.
+ * True if the response is for the same refresh token as the response that brought this pair. The
+ * newer of the two pairs may still arrive.
  */
 function isBesides({ epoch, generation, parent }: AttemptKey, pair: TokenPair): boolean {
   return parent === pair.parent && epoch === pair.epoch && generation === pair.generation - 1
 }
 
 // `JournalReader` only reads the journal. It finds pairs that an earlier run, or an attempt without
-// a turn, has received and the log may not have.
+// the refresh lock, has received and the log may not have.
 
 /**
  * What the journal has and the log may not have: token pairs, and refresh tokens that the server
- * refused.
+ * rejected.
  */
 export interface FoundInJournal {
   readonly results: readonly ResultEntry[]
@@ -125,16 +126,16 @@ export class JournalReader {
   }
 
   /**
-   * True if no courier of this profile is sending this pair's refresh token. If there is an answer,
-   * it is in the journal.
+   * True if no refresh worker of this profile is sending this pair's refresh token. If there is a
+   * response, it is in the journal.
    */
   isCourierIdle(pair: TokenPair): boolean {
     return this.#options.courier.sends(attemptKey(pair, NO_TURN, 1)) !== null
   }
 
   /**
-   * Follows the answers from the current pair on: each pair that came from the one before, and the
-   * refusals among them. The log may never have received them.
+   * Follows the responses from the current pair on: each pair that came from the one before, and
+   * the rejections among them. The log may never have received them.
    */
   async read(): Promise<FoundInJournal> {
     const { courier, stateMachine } = this.#options
@@ -145,10 +146,10 @@ export class JournalReader {
     // A new member reads pairs in the log before it reads the keys that open them.
     const isOpen = stateMachine.token !== null
     if (currentPair === null || endpoint === null || !isOpen) return { results, refused }
-    // If there are several answers for one refresh token, the newest counts.
+    // If there are several responses for one refresh token, the newest counts.
     const answers = courier.kept().toSorted(newestFirst)
-    // The journal doesn't tell whether an answer's turn had replaced another turn. If the replay
-    // policy allows that, assume that it had.
+    // The journal doesn't tell whether a response's refresh lock had replaced another one. If the
+    // replay policy allows that, assume that it had.
     const replaced = allowsTakeover(provider)
     for (let tail: TokenPair | null = currentPair; tail !== null;) {
       const from: TokenPair = tail
@@ -167,15 +168,15 @@ export class JournalReader {
           key,
           replaced,
         )
-        // The server kept the refresh token in this answer and replaced it in a later one. Only the
-        // later one has the valid token.
+        // The server kept the refresh token in this response and replaced it in a later one. Only
+        // the later one has the valid token.
         if (!isSame && result.pair.lineage === from.lineage) continue
         tail = result.pair
         results.push(result)
         break
       }
-      // Only the last answer tells which pair is the newest. Using any other pair would end the
-      // login.
+      // Only the last response tells which pair is the newest. Using any other pair would get the
+      // login revoked.
       const isComplete = tail === null && this.isCourierIdle(from)
       const newer = isComplete ? await this.#newerThan(from, answers, endpoint) : null
       if (newer === null) continue

@@ -1,6 +1,6 @@
 /**
- * Turns the server's answer to a refresh into a log entry: a `result` with the new token pair,
- * encrypted and signed, or a `report` of what went wrong. What an HTTP answer means is decided by
+ * Turns the server's response to a refresh into a log entry: a `result` with the new token pair,
+ * encrypted and signed, or a `report` of what went wrong. What an HTTP response means is decided by
  * core/oauth/answers/outcome.ts. Whether a request may be sent is checked by send-gate.ts.
  */
 
@@ -48,8 +48,8 @@ import type { StateMachine } from "../state/state-machine.ts"
 import type { CurrentEndpoint, MemberContext } from "../types.ts"
 
 /**
- * `busy` means that a courier is still at work. `unsent` means that this request didn't leave.
- * Whether an earlier one was received isn't known.
+ * `busy` means that a refresh worker is still at work. `unsent` means that this request wasn't
+ * sent. Whether an earlier one was received isn't known.
  */
 export type AttemptResult =
   | ResultEntry
@@ -78,8 +78,8 @@ export interface SenderOptions extends Pick<
 }
 
 /**
- * Names an attempt in the journal by the refresh token that it sends (`parent`), its turn and its
- * number.
+ * Names an attempt in the journal by the refresh token that it sends (`parent`), its refresh lock
+ * and its number.
  */
 export const attemptKey = (pair: TokenPair, turn: number, attempt: number): AttemptKey => ({
   epoch: pair.epoch,
@@ -90,7 +90,7 @@ export const attemptKey = (pair: TokenPair, turn: number, attempt: number): Atte
 })
 
 /**
- * An answer, and when its request began if that was in this run. For an earlier run, only the
+ * A response, and when its request began if that was in this run. For an earlier run, only the
  * wall-clock times are known.
  */
 export interface TimedExchange {
@@ -112,7 +112,10 @@ export class ResultBuilder {
     this.#options = options
   }
 
-  /** The recorded answers to this turn's requests. The first one is the one that counts. */
+  /**
+   * The recorded responses to the requests under this refresh lock. The first one is the one that
+   * counts.
+   */
   answersOf({ parent, turn }: AttemptKey): readonly Exchange[] {
     return this.#options.courier
       .kept()
@@ -121,7 +124,7 @@ export class ResultBuilder {
       .map(({ exchange }) => exchange)
   }
 
-  /** The recorded answer to exactly this attempt. */
+  /** The recorded response to exactly this attempt. */
   answerOf({ parent, turn, attempt }: AttemptKey): Exchange | null {
     const keptRecord = this.#options.courier
       .kept()
@@ -129,7 +132,7 @@ export class ResultBuilder {
     return keptRecord?.exchange ?? null
   }
 
-  /** Returns the log entry for an attempt under a turn. */
+  /** Returns the log entry for an attempt under a refresh lock. */
   async entryOf(
     turn: Turn,
     currentPair: TokenPair,
@@ -154,9 +157,9 @@ export class ResultBuilder {
   }
 
   /**
-   * Returns what a report says about the number of requests, after this attempt of the open turn.
-   * Their number is only known if the journal here has each of them, and no other member may have
-   * sent the token.
+   * Returns what a report says about the number of requests, after this attempt of the current
+   * refresh lock. Their number is only known if the journal here has each of them, and no other
+   * member may have sent the token.
    */
   sendsOf(attempt: number): number {
     const { courier, stateMachine } = this.#options
@@ -187,7 +190,7 @@ export class ResultBuilder {
     return this.result(currentPair, timed, tokens, key, turn.replaces !== null)
   }
 
-  /** Returns the report for an answer without tokens. */
+  /** Returns the report for a response without tokens. */
   reportOf(turn: Turn, outcome: Exclude<Outcome, { type: "granted" }>, sent: Sent): ReportEntry {
     const isForOther = (this.#options.targets.ofTurn(turn.number) ?? null) !== null
     const refusal = isForOther ? targetRefusal(outcome) : null
@@ -198,7 +201,7 @@ export class ResultBuilder {
   #reportFrom(outcome: Exclude<Outcome, { type: "granted" }>, sent: Sent): Report {
     const { cause } = outcome
     const atMs = this.#options.server.nowMs()
-    // The answer to a second request doesn't tell what the first one did. Only a refusal does,
+    // The response to a second request doesn't tell what the first one did. Only a rejection does,
     // because no other member can have used the refresh token.
     const isFinal = outcome.type === "rejected" || this.#isHarmlessRefusal(outcome)
     if (sent.sends > 1 && !isFinal) {
@@ -223,8 +226,8 @@ export class ResultBuilder {
   }
 
   /**
-   * The server refused for a reason that says nothing against the refresh token, so the login
-   * stays. See `core/refresh/planner/refusals.ts`.
+   * The server rejected the request for a reason that says nothing against the refresh token, so
+   * the login stays. See `core/refresh/planner/refusals.ts`.
    */
   #refused(
     {
@@ -243,8 +246,8 @@ export class ResultBuilder {
   }
 
   /**
-   * The courier sent the refresh token twice in this turn. If that is harmless, the refusal of the
-   * second request counts for both.
+   * The refresh worker sent the refresh token twice under this refresh lock. If that is harmless,
+   * the rejection of the second request counts for both.
    */
   #isHarmlessRefusal(outcome: Outcome): boolean {
     const { provider, turn } = this.#options.stateMachine.state
@@ -269,8 +272,8 @@ export class ResultBuilder {
   }
 
   /**
-   * Keeps the count of refusals if an attempt fails for another reason, so that the next refusal
-   * doesn't start from one again.
+   * Keeps the count of rejections if an attempt fails for another reason, so that the next
+   * rejection doesn't start from one again.
    */
   #withRefusals(report: Report): Report {
     const isOpen = report.type === "unspent" || report.type === "retry-later"
@@ -298,7 +301,7 @@ export class ResultBuilder {
     replaced: boolean,
   ): ResultEntry {
     const { crypto, identity, stateMachine, self, server } = this.#options
-    // Learns the time only from an answer with tokens: the new pair replaces all times that were
+    // Learns the time only from a response with tokens: the new pair replaces all times that were
     // dated by the old clock.
     server.learn(timed.exchange, timed.startedAt)
     const { clusterId } = stateMachine.state
@@ -383,15 +386,15 @@ export function causeOfPreparing(error: unknown): CauseCode {
   return (isQuorateError(error) ? error.statusCause : undefined) ?? "prepare_failed"
 }
 
-/** True if the server answered for another account than the one that logged in. */
+/** True if the server returned tokens for a different account than the one that logged in. */
 export function isOtherAccount(pair: TokenPair, { subject }: TokenResponse): boolean {
   return pair.subject !== null && subject !== null && pair.subject !== subject
 }
 
 /**
- * Sorts recorded answers so that those with the newest pair come first. The server's own date
- * decides, because an older answer may arrive last if it was on its way for longer. If two answers
- * are dated within the same second, the one that came last counts as newer.
+ * Sorts recorded responses so that those with the newest pair come first. The server's own date
+ * decides, because an older response may arrive last if it was on its way for longer. If two
+ * responses are dated within the same second, the one that came last counts as newer.
  */
 export function newestFirst(a: RecordedAnswer, b: RecordedAnswer): number {
   return (
@@ -401,7 +404,7 @@ export function newestFirst(a: RecordedAnswer, b: RecordedAnswer): number {
   )
 }
 
-/** The server's date, in whole seconds. An answer that can't hold tokens counts as the oldest. */
+/** The server's date, in whole seconds. A response that can't hold tokens counts as the oldest. */
 function grantedAtMs({ response }: Exchange): number {
   if (response?.status !== 200) return -1
   return parseHttpDate(valueOf(response.headers, "date") ?? "") ?? 0

@@ -1,7 +1,7 @@
 /**
  * Performs what the refresh planner decides (`PlannerEffect`). It proposes entries, sends messages,
- * lets the courier send refresh requests, and tells the planner the results. It decides nothing
- * itself.
+ * lets the refresh worker send refresh requests, and tells the planner the results. It decides
+ * nothing itself.
  */
 
 import { pause } from "../../core/base/wait.ts"
@@ -54,11 +54,13 @@ export interface EffectRunnerOptions extends Pick<
   readonly attempted: (event: AttemptEvent) => void
 }
 
-/** How often to check a busy courier, in ms. */
+/** How often to check a busy refresh worker, in ms. */
 const BUSY_CHECK_MS = 20
-/** If the courier is still busy after this time, in ms, tell the planner. */
+/** If the refresh worker is still busy after this time, in ms, tell the planner. */
 const REPORT_BUSY_AFTER_MS = 500
-/** A courier may wait two minutes for its server, so the checks become less frequent, in ms. */
+/**
+ * A refresh worker may wait two minutes for its server, so the checks become less frequent, in ms.
+ */
 const BUSY_CHECK_MS_MAX = 500
 /** If the machine is still awake after this time, it didn't go to sleep. In ms of uptime. */
 const PAUSE_MS = 15_000
@@ -118,8 +120,8 @@ export class EffectRunner {
   }
 
   /**
-   * Stops new refreshes, because their answers would arrive while the machine sleeps. This ends by
-   * itself if the machine stays awake.
+   * Stops new refreshes, because their responses would arrive while the machine sleeps. This ends
+   * by itself if the machine stays awake.
    */
   pauseForSleep(): void {
     const { clock } = this.#options
@@ -148,7 +150,7 @@ export class EffectRunner {
 
   /**
    * Offers the log the pairs that an earlier run received and could not commit. Until that is done,
-   * no member may send the refresh token again that they came from. If a courier of that run is
+   * no member may resend the refresh token that they came from. If a refresh worker of that run is
    * still at work, this waits for it.
    */
   async offerFoundPairs(): Promise<void> {
@@ -156,7 +158,7 @@ export class EffectRunner {
     try {
       const { pair, turn } = stateMachine.state
       if (pair !== null && !journalReader.isCourierIdle(pair)) this.#waitForCourier(BUSY_CHECK_MS)
-      // An earlier run ended in the middle of a refresh: its caller will probably ask again in a
+      // An earlier run stopped in the middle of a refresh: its caller will probably ask again in a
       // moment.
       else if (turn !== null && turn.doubt === null) sender.prepareCourier()
       const { results, refused } = await journalReader.read()
@@ -197,15 +199,15 @@ export class EffectRunner {
   }
 
   /**
-   * Proposes this member's statement that it didn't use the refused token. The journal is checked
+   * Proposes this member's statement that it didn't use the rejected token. The journal is checked
    * first, because after a restart it may hold the new pair. The statement would then be false.
    */
   async #vouch(key: string, entry: LogEntry): Promise<void> {
     const { journalReader, stateMachine } = this.#options
     try {
       const { pair } = stateMachine.state
-      // Check the lock before the records. A courier that ends in between has written its answer by
-      // then.
+      // Check the lock before the records. A refresh worker that exits in between has written its
+      // response by then.
       const quiet = pair !== null && journalReader.isCourierIdle(pair)
       const { results } = await journalReader.read()
       const follows = results.some((result) => result.pair.parent === pair?.lineage)
@@ -236,7 +238,7 @@ export class EffectRunner {
     this.#events.turnRequested(entry)
     sender.connect()
     this.#propose(key, entry, (id) => sender.recordProposal(id), targets.suffix(target))
-    // Prepares the request while the others write the turn down.
+    // Prepares the request while the others persist the refresh lock.
     if (stateMachine.state.turn === null) sender.prepareRequest(target)
   }
 
@@ -272,7 +274,7 @@ export class EffectRunner {
       const sentAgoMs = entry.type === "report" ? sender.sentAgoMs(turn) : null
       const { retryAfterMs } = sender
       this.#decide({ type: "outcome", turn: number, entry, retryAfterMs, sentAgoMs })
-      // The answer came after a logout, so its tokens may have to be revoked.
+      // The response came after a logout, so its tokens may have to be revoked.
       if (stateMachine.state.pair === null) forgetHistory()
     } catch (error) {
       this.#fail(error)
@@ -280,8 +282,8 @@ export class EffectRunner {
   }
 
   /**
-   * A courier of an earlier run usually ends in a moment, so it is checked often before the planner
-   * is told.
+   * A refresh worker of an earlier run usually exits in a moment, so it is checked often before the
+   * planner is told.
    */
   async #whenNotBusy(work: () => Promise<AttemptResult>): Promise<AttemptResult> {
     const { clock } = this.#options
@@ -311,7 +313,7 @@ function isWithdrawn(end: Exclude<AttemptResult, "busy"> | OfflineEnd): boolean 
 }
 
 // Reports how each refresh attempt of this member ended, how long it took and how long it waited
-// for its turn (`AttemptEvent`, for metrics and subscribers).
+// for its refresh lock (`AttemptEvent`, for metrics and subscribers).
 
 export type AttemptEnd = Pick<AttemptEvent, "outcome" | "cause">
 
@@ -325,14 +327,14 @@ class AttemptEvents {
     this.#tell = tell
   }
 
-  /** A turn for this version was asked for. If it is asked for again, the wait goes on. */
+  /** A refresh lock for this version was asked for. If it is asked for again, the wait goes on. */
   turnRequested({ epoch, generation }: TokenVersion): void {
     if (this.#requestedTurn !== null && isSameVersion(this.#requestedTurn, { epoch, generation }))
       return
     this.#requestedTurn = { epoch, generation, atMs: this.#clock.nowMs() }
   }
 
-  /** An attempt begins. @returns the function to call when it has ended. */
+  /** An attempt begins. @returns the function to call when it has finished. */
   attemptBegins({ epoch, generation }: TokenVersion): (end: AttemptEnd) => void {
     const beganMs = this.#clock.nowMs()
     const asked = this.#requestedTurn
@@ -367,7 +369,7 @@ export function attemptEnd(attempted: Exclude<AttemptResult, "busy">): AttemptEn
   }
 }
 
-/** Returns how an attempt without a turn ended. */
+/** Returns the outcome of an attempt without the refresh lock. */
 function endOfOffline(end: OfflineEnd | null): AttemptEnd {
   if (end === null) return { outcome: "granted", cause: null }
   return { outcome: end.type === "unsent" ? "unspent" : end.type, cause: end.cause }

@@ -48,7 +48,7 @@ export const TOO_LATE: CauseCode = "too_late"
 
 /** The earlier requests of this member with the same refresh token. */
 export interface History {
-  /** Their number. Null while a courier is at work. */
+  /** Their number. Null while a refresh worker is at work. */
   readonly sends: number | null
   readonly unknownOutcomes: number
   readonly granted: Recorded<"granted"> | null

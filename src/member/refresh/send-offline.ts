@@ -31,7 +31,9 @@ import {
   TOO_LATE,
 } from "./send-gate.ts"
 
-/** How the attempt ended. Either `result` has the new pair, or `end` says why there is none. */
+/**
+ * The outcome of the attempt. Either `result` has the new pair, or `end` says why there is none.
+ */
 export interface OfflineResult {
   readonly end: OfflineEnd | null
   readonly result: ResultEntry | null
@@ -105,7 +107,7 @@ export class OfflineSender {
     let exchange = null
     if (carried.type === "answered") exchange = carried.exchange
     else {
-      // The courier may have died after it recorded the response.
+      // The refresh worker may have died after it recorded the response.
       exchange = this.#resultBuilder.answerOf(key)
       if (exchange === null) return ended(carried)
     }

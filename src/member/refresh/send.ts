@@ -1,7 +1,7 @@
 /**
- * Sends a refresh request under this member's turn, and finds out from the courier's journal how a
- * turn of an earlier run ended. send-gate.ts checks whether the token may be sent, and result.ts
- * turns the response into a log entry.
+ * Sends a refresh request under this member's refresh lock, and finds out from the refresh worker's
+ * journal the outcome of a refresh from an earlier run. send-gate.ts checks whether the token may
+ * be sent, and result.ts turns the response into a log entry.
  */
 
 import { isSameTarget, termsFor, type TokenTarget } from "../../core/oauth/targets.ts"
@@ -58,8 +58,8 @@ export class RefreshSender {
   }
 
   /**
-   * Records that this member is about to propose a turn for the current pair. This also shows that
-   * the journal can be written.
+   * Records that this member is about to propose a refresh lock for the current pair. This also
+   * shows that the journal can be written.
    *
    * @throws QuorateError kind `store`.
    */
@@ -68,7 +68,7 @@ export class RefreshSender {
     if (pair !== null) this.#options.courier.intend(pair.lineage, proposal)
   }
 
-  /** Starts a courier ahead of time. Sends nothing. */
+  /** Starts a refresh worker ahead of time. Sends nothing. */
   prepareCourier(): void {
     const { courier, stateMachine, self } = this.#options
     const { pair, turn } = stateMachine.state
@@ -77,8 +77,8 @@ export class RefreshSender {
   }
 
   /**
-   * Connects to the server of the last request before the turn is proposed, so that the connection
-   * is made while the disk is written.
+   * Connects to the server of the last request before the refresh lock is proposed, so that the
+   * connection is made while the disk is written.
    */
   connect(): void {
     const { courier, endpoint } = this.#options
@@ -86,7 +86,10 @@ export class RefreshSender {
       courier.dial(this.#lastRequest.url)
   }
 
-  /** Prepares the request for the current pair while the log agrees on the turn. Sends nothing. */
+  /**
+   * Prepares the request for the current pair while the log commits the refresh lock. Sends
+   * nothing.
+   */
   prepareRequest(target: TokenTarget | null): void {
     const { pair } = this.#options.stateMachine.state
     if (pair === null) return
@@ -112,9 +115,9 @@ export class RefreshSender {
   }
 
   /**
-   * Called when the log has another state. If the login of the newest request has ended, the
-   * courier sends nothing more for it. A courier outlives the application that started it, so the
-   * request may be from an earlier run.
+   * Called when the log's state changes. If the login of the newest request is no longer valid, the
+   * refresh worker sends nothing more for it. A worker outlives the application that started it, so
+   * the request may be from an earlier run.
    */
   stateChanged(): void {
     const { courier, self, stateMachine } = this.#options
@@ -129,16 +132,16 @@ export class RefreshSender {
   }
 
   /**
-   * Resolves when the courier no longer waits for an answer to the last request. True if the
-   * refresh token was sent twice, so that the log may have the older of two pairs.
+   * Resolves when the refresh worker no longer waits for a response to the last request. True if
+   * the refresh token was sent twice, so that the log may have the older of two pairs.
    */
   get wasSentTwice(): Promise<boolean> {
     return this.#wasSentTwice
   }
 
   /**
-   * The delay that the server asked for, if it has not processed the last request of a turn in
-   * doubt. The report can't say so, because the doubt about earlier requests remains.
+   * The delay that the server asked for, if it has not processed the last request of an in-doubt
+   * refresh. The report can't say so, because the earlier requests remain in doubt.
    */
   get retryAfterMs(): number | null {
     return this.#retryAfterMs
@@ -153,8 +156,8 @@ export class RefreshSender {
 
   /** Resolves when the request that is being prepared is ready or has failed. */
   async prepared(): Promise<void> {
-    // The request is prepared in the same step in which the turn was asked for, so wait for the end
-    // of this step.
+    // The request is prepared in the same step in which the refresh lock was asked for, so wait for
+    // the end of this step.
     await Promise.resolve()
     await this.#prepared?.request.catch(() => {})
   }
@@ -181,15 +184,15 @@ export class RefreshSender {
     if (second === null) return request
     const last = { ...second, request: await prepare() }
     // If only the newest pair is valid, a third request follows, because an older pair doesn't save
-    // the login while the newest answer is missing.
+    // the login while the newest response is missing.
     return second.hearsBoth
       ? { ...request, second: { ...second, request: { ...(await prepare()), second: last } } }
       : { ...request, second: last }
   }
 
   /**
-   * Sends the current pair's refresh token under a turn that this member holds and has applied.
-   * Sends it again if the turn is in doubt.
+   * Sends the current pair's refresh token under a refresh lock that this member holds and has
+   * applied. Sends it again if the refresh is in doubt.
    */
   async send(turn: Turn, permission: Permission): Promise<AttemptResult> {
     const { stateMachine, targets } = this.#options
@@ -268,7 +271,7 @@ export class RefreshSender {
   ): Promise<AttemptResult> {
     const { courier, server } = this.#options
     const startedAt = server.read()
-    // The courier may have sent the token a second time.
+    // The refresh worker may have sent the token a second time.
     const attempt = (): number =>
       request.second === undefined
         ? key.attempt
@@ -276,8 +279,8 @@ export class RefreshSender {
     const entryOf = (exchange: Exchange): Promise<AttemptResult> =>
       this.#resultBuilder.entryOf(turn, currentPair, { exchange, startedAt }, attempt())
     const result = await new Promise<SendResult>((resolve, reject) => {
-      // The log gets the answer while the courier still records it. The answer is lost only if both
-      // fail.
+      // The log gets the response while the refresh worker still records it. The response is lost
+      // only if both fail.
       const received = (exchange: Exchange): void => resolve({ type: "answered", exchange })
       const ended = courier.send(key, request, received)
       ended.then(resolve, reject)
@@ -292,8 +295,8 @@ export class RefreshSender {
       case "unsent":
         return result
       case "in-doubt": {
-        // The courier may have died after it recorded the answer. Then the pair is here, and
-        // sending the token again would revoke it.
+        // The refresh worker may have died after it recorded the response. Then the pair is here,
+        // and sending the token again would revoke it.
         const [answer] = this.#resultBuilder.answersOf(key)
         if (answer !== undefined) return entryOf(answer)
         return this.#resultBuilder.doubt(turn, result.cause, {
@@ -313,8 +316,8 @@ export class RefreshSender {
   }
 
   /**
-   * Finds out from the journal how this member's turn went. If there is no record, the first
-   * attempt is blocked, so that no courier can make it later.
+   * Finds out from the journal what happened under this member's refresh lock. If there is no
+   * record, the first attempt is blocked, so that no refresh worker can make it later.
    */
   async checkJournal(turn: Turn, cause: CauseCode = FOUND_UNSENT): Promise<AttemptResult> {
     const { courier, stateMachine } = this.#options

@@ -1,7 +1,7 @@
 /**
- * The targets of a login, and which of them the next refresh is for. Each turn is for one target.
- * The name of its proposal ends in eight bytes of the target's hash, so every member can tell what
- * the turn was for, and a request that is sent again is the same as the first one.
+ * The targets of a login, and which of them the next refresh is for. Each refresh lock is for one
+ * target. The name of its proposal ends in eight bytes of the target's hash, so every member can
+ * tell what the lock was for, and a request that is sent again is the same as the first one.
  *
  * The login's first token needs no target in the request, so its target is `null` here.
  *
@@ -67,7 +67,7 @@ interface WantedToken extends TokenVersion {
 /** Eight bytes in base64url. */
 const HASH_CHARACTERS = 11
 const TARGET_IN_PROPOSAL = new RegExp(`\\.\\d+\\.([\\w-]{${HASH_CHARACTERS}})$`)
-/** How many turns are remembered. */
+/** How many refresh locks are remembered. */
 const TURNS_MAX = 64
 /**
  * If less than this share of its lifetime is left, the first token is fetched before one for
@@ -77,14 +77,17 @@ const FIRST_SHARE = 0.4
 
 export class Targets {
   readonly #options: TargetsOptions
-  /** The proposal of each turn in the log, by its number. */
+  /** The proposal of each refresh lock in the log, by its number. */
   readonly #turns = new Map<TurnNumber, string>()
   #wantedTokens: readonly WantedToken[] = []
   #refused: readonly RefusedTarget[] = []
   #missed: TokenTarget | null = null
-  /** The turn that was open when this member last looked. */
+  /** The refresh lock that was held when this member last looked. */
   #openTurn: Turn | null = null
-  /** A turn that ended before its holder told whether it had sent the refresh token. */
+  /**
+   * A refresh lock that was released before its holder reported whether it had sent the refresh
+   * token.
+   */
   #lostTurn: Turn | null = null
   #epoch = 0
 
@@ -113,7 +116,7 @@ export class Targets {
     if (this.#turns.size > TURNS_MAX) this.#turns.delete(oldest)
   }
 
-  /** Returns the end of the name of a proposal for a turn. */
+  /** Returns the end of the name of a proposal for the refresh lock. */
   suffix(target: TokenTarget | null): string {
     return target === null ? "" : `.${this.#hash(target)}`
   }
@@ -123,7 +126,7 @@ export class Targets {
   }
 
   /**
-   * Returns the target that the request of a turn named. Null if it named none, because the turn
+   * Returns the target of the request under a refresh lock. Null if it had none, because the lock
    * was for the login's first token. Undefined if that isn't known any more.
    */
   ofTurn(number: TurnNumber): TokenTarget | null | undefined {
@@ -176,7 +179,7 @@ export class Targets {
 
   /**
    * Called when an entry takes effect, before the planner is told. A report of any member can say
-   * that the server refuses a target. No member asks for that target again.
+   * that the server rejects a target. No member asks for that target again.
    */
   applied(entry: LogEntry): void {
     this.stateChanged()
@@ -190,10 +193,10 @@ export class Targets {
 
   /**
    * Called for each new state. If the state comes from a snapshot, the log has no entry for the
-   * open turn.
+   * current refresh lock.
    *
-   * If a turn ends without a report of its holder, the refresh token may have been sent. The member
-   * that sends it next repeats the same request.
+   * If a refresh lock is released without a report from its holder, the refresh token may have been
+   * sent. The member that sends it next repeats the same request.
    */
   stateChanged(): void {
     const { spenders, turn } = this.#options.stateMachine.state
@@ -205,7 +208,7 @@ export class Targets {
     this.#lostTurn = before
   }
 
-  /** Returns the lost turn of the current pair. */
+  /** Returns the lost refresh lock of the current pair. */
   #lostTurnOfPair(): Turn | null {
     const { pair } = this.#options.stateMachine.state
     const lost = this.#lostTurn
@@ -222,9 +225,10 @@ export class Targets {
   }
 
   /**
-   * Called for each new pair. If it lacks the turn's target for the second time, the target counts
-   * as refused. There are three possible reasons: the answer was cut off, the server ignores the
-   * target, or the token is too long to be shared. Only the first one goes away by itself.
+   * Called for each new pair. If it lacks the refresh's target for the second time, the target
+   * counts as rejected. There are three possible reasons: the response was truncated, the server
+   * ignores the target, or the token is too long to be shared. Only the first one goes away by
+   * itself.
    */
   #checkForTarget(pair: TokenPair, turn: TurnNumber): void {
     const target = this.ofTurn(turn)
@@ -273,8 +277,8 @@ export class Targets {
   }
 
   /**
-   * The target of the next turn. If the refresh token may have been sent, the target stays the
-   * same, whatever callers need here.
+   * The target of the next refresh lock. If the refresh token may have been sent, the target stays
+   * the same, whatever callers need here.
    */
   choose(replaces: TurnNumber | null): TokenTarget | null {
     const repeated =
@@ -305,14 +309,14 @@ export class Targets {
   }
 }
 
-// Renews the tokens of a login's targets before they end: those that a caller has used since they
-// came, after 60 to 75 % of their own life. The others are left to expire. The login's first token
-// is renewed by the planner (`core/refresh/planner/schedule.ts`).
+// Refreshes the tokens of a login's targets before they expire: those that a caller has used since
+// they came, after 60 to 75 % of their own life. The others are left to expire. The login's first
+// token is refreshed by the planner (`core/refresh/planner/schedule.ts`).
 
 export interface TargetRenewalOptions extends Pick<MemberContext, "clock" | "random"> {
   readonly stateMachine: StateMachine
   /**
-   * The order in which members renew a token. Usually the first one does it, and the others find
+   * The order in which members refresh a token. Usually the first one does it, and the others find
    * the new token.
    */
   readonly rank: () => QueueRank
@@ -327,7 +331,7 @@ interface Used {
   readonly dueMs: number
 }
 
-/** The shortest wait for a renewal, in ms: the two clocks may differ on when one is due. */
+/** The shortest wait for a refresh, in ms: the two clocks may differ on when one is due. */
 const RENEWAL_WAIT_MS_MIN = 1_000
 
 export class TargetRenewals {
@@ -380,7 +384,7 @@ export class TargetRenewals {
       if (dueMs > clock.uptimeMs()) continue
       this.#used.delete(key)
       const { epoch } = stateMachine.state
-      // Another member may have renewed it.
+      // Another member may have refreshed it.
       if (this.#tokenOf(target)?.since === since)
         demand({ epoch, generation: since, force: false, target })
     }

@@ -1,10 +1,10 @@
-/** Wakes the planner at the time that it asked for, and starts a courier shortly before. */
+/** Wakes the planner at the time that it asked for, and starts a refresh worker shortly before. */
 
 import type { Clock } from "../../core/ports/clock.ts"
 
 /**
- * How long before the wake-up a courier is started, in ms. It takes about 50 ms to start, and ends
- * by itself if there is no work.
+ * How long before the wake-up a refresh worker is started, in ms. It takes about 50 ms to start,
+ * and exits by itself if there is no work.
  */
 const PREPARE_BEFORE_MS = 2_000
 

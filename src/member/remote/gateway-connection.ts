@@ -1,6 +1,7 @@
 /**
- * Requests of a program to its gateway, and what the answers mean for a session. Answers are
- * checked without zod, as a guest checks its host's frames. Nothing here keeps a process alive.
+ * Requests of a program to its gateway, and what the responses mean for a session. Responses are
+ * checked without zod, as an IPC client checks its primary process's frames. Nothing here keeps a
+ * process alive.
  */
 
 import { Agent, type IncomingMessage, request as plainRequest } from "node:http"
@@ -79,7 +80,7 @@ export function sender({
       return { answer, status: answer.statusCode ?? 0, text }
     },
     async read({ answer }, take) {
-      // Some networks answer every request with their own login page.
+      // Some networks respond to every request with their own login page.
       if (answer.headers["content-type"]?.startsWith("text/event-stream") !== true)
         throw new TypeError("not a gateway")
       for await (const piece of answer.setEncoding("utf8")) take(String(piece))

@@ -1,6 +1,6 @@
 /**
  * The coordinator of a program without a profile, which gets its tokens from `quorate gateway`.
- * While the gateway is out of reach, the last token is used until it ends.
+ * While the gateway is unreachable, the last token is used until it expires.
  */
 
 import { Announcer } from "../../core/base/announcer.ts"
@@ -90,7 +90,7 @@ export class ThroughGateway extends Announcer<CoordinatorEvent> implements Coord
     return null
   }
 
-  /** Refuses all commands that change the login or the cluster. */
+  /** Rejects all commands that change the login or the cluster. */
   run(): Promise<never> {
     const error = new QuorateError(
       "USAGE",

@@ -1,7 +1,8 @@
 /**
- * The coordinator of a guest: a process that shares a profile with another one, its host. It passes
- * commands on to the host's member, and keeps the token and status that the host sends. It never
- * sees a refresh token, except in a login that it starts itself.
+ * The coordinator of an IPC client (a "guest"): a process that uses a profile through its primary
+ * process (the "host"). It passes commands on to the primary process's member, and keeps the token
+ * and status that the primary sends. It never sees a refresh token, except in a login that it
+ * starts itself.
  */
 
 import { Announcer } from "../../core/base/announcer.ts"
@@ -28,28 +29,29 @@ export interface GuestOptions {
   readonly link: GuestLink
   readonly clock: Clock
   /**
-   * Called once when the host has ended, before pending requests fail. Never called after `close`.
+   * Called once when the primary process has exited, before pending requests fail. Never called
+   * after `close`.
    */
   readonly lost: () => void
-  /** Tells long-running processes whether they will be the next host. */
+  /** Tells long-running processes whether they will be the next primary process. */
   readonly heir: (isHeir: boolean) => void
 }
 
-/** Longer than the host itself waits for a quorum. */
+/** Longer than the primary process itself waits for a quorum. */
 const REQUEST_MS = 35_000
 /**
- * A guest that reads the status asks the host for a newer one after this time, in ms. The host
- * sends important changes by itself. If thirty guests asked at once, they would delay the refresh
- * that they wait for.
+ * An IPC client that reads the status asks the primary process for a newer one after this time, in
+ * ms. The primary sends important changes by itself. If thirty IPC clients asked at once, they
+ * would delay the refresh that they wait for.
  */
 const ASK_STATUS_AFTER_MS = 250
-/** Tell the host after this time, in ms, that a caller uses the token. */
+/** Tell the primary process after this time, in ms, that a caller uses the token. */
 const USED_AFTER_MS = 100
 const STATUS_TIMEOUT_MS = 30_000
 const SUSPEND_MS = 5_000
 /**
- * A host answers within a millisecond. If there is no answer after this time, in ms, it is asleep
- * or stuck.
+ * A primary process responds within a millisecond. If there is no response after this time, in ms,
+ * it is asleep or stuck.
  */
 const SILENT_AFTER_MS = 2_000
 
@@ -57,7 +59,7 @@ export class Guest extends Announcer<CoordinatorEvent> implements Coordinator {
   readonly #options: GuestOptions
   #view: HostView
   #cancelAsking: (() => void) | null = null
-  /** The uses of a token that the host doesn't know yet. */
+  /** The uses of a token that the primary process doesn't know yet. */
   readonly #uses: GuestNote[] = []
   #closed = false
 
@@ -84,11 +86,15 @@ export class Guest extends Announcer<CoordinatorEvent> implements Coordinator {
   demand({ epoch, force, generation, target }: Demand): void {
     const named = target === undefined ? {} : { target }
     this.#options.link.note({ type: "demand", epoch, generation, force, ...named })
-    // A demand has no answer. This request has one, and shows whether the host is alive.
+    // A demand has no response. This request has one, and shows whether the primary process is
+    // alive.
     this.#askForStatus()
   }
 
-  /** Tells the host later, because other guests may still be waiting for the same token. */
+  /**
+   * Tells the primary process later, because other IPC clients may still be waiting for the same
+   * token.
+   */
   used(target?: TokenTarget): void {
     const { clock } = this.#options
     const note = { type: "used", ...(target === undefined ? {} : { target }) } as const
@@ -136,14 +142,14 @@ export class Guest extends Announcer<CoordinatorEvent> implements Coordinator {
     return Promise.resolve()
   }
 
-  /** Asks for changes that the host doesn't send by itself, such as another leader. */
+  /** Asks for changes that the primary process doesn't send by itself, such as another leader. */
   #askForStatus(): void {
     const { clock, link } = this.#options
     if (this.#closed || link.waitingSinceMs !== null) return
     this.#cancelAsking ??= clock.timer(clock.nowMs() + ASK_STATUS_AFTER_MS, () => {
       this.#cancelAsking = null
       link.call({ type: "look" }, STATUS_TIMEOUT_MS).catch(() => {
-        // No caller waits for this answer. `closed` reports a host that has ended.
+        // No caller waits for this response. `closed` reports a primary process that has exited.
       })
     })
   }
@@ -190,8 +196,9 @@ export function isValid(token: CurrentToken | null, clock: Clock): boolean {
 }
 
 /**
- * Corrects an older status to what is true now. An expired token isn't ready. While the host
- * doesn't answer (`trouble` says why), it is unknown whether there is a quorum or a new login.
+ * Corrects an older status to what is true now. An expired token isn't ready. While the primary
+ * process doesn't respond (`trouble` says why), it is unknown whether there is a quorum or a new
+ * login.
  */
 export function statusNow(
   { status: told, token }: { readonly status: ClusterStatus; readonly token: CurrentToken | null },
@@ -210,7 +217,8 @@ export function statusNow(
     const since = usable ? Math.max(sinceMs, expiresAtMs ?? sinceMs) : sinceMs
     return { ...known, stage: "connecting", cause: trouble, since }
   }
-  // A host with 0.1.0 reports a refresh although it waits until somebody uses the expired token.
+  // A primary process that runs 0.1.0 reports a refresh although it waits until somebody uses the
+  // expired token.
   if (stage === "refreshing" && cause === "idle") return { ...known, stage: "ready", cause: null }
   // A cause didn't matter while the token was valid. Now it is the reason why there is no token,
   // except for a witness, which needs none.

@@ -3,7 +3,7 @@
  * the tool has saved, and waits until the tool saves a newer one.
  *
  * It never refreshes. The refresh token belongs to the tool. If it were used here too, most servers
- * would end both logins (docs/concepts/replay-policies.md).
+ * would revoke both logins (docs/concepts/replay-policies.md).
  */
 
 import { Announcer } from "../../core/base/announcer.ts"

@@ -40,11 +40,11 @@ export interface LoginFacts {
   /** The hashes of the refresh tokens that callers gave to `login`. See `known-login.ts`. */
   readonly given?: readonly Lineage[] | undefined
   /**
-   * True if the server has refused a refresh because the access token hadn't ended yet. Otherwise
-   * absent.
+   * True if the server has rejected a refresh because the access token hadn't expired yet.
+   * Otherwise absent.
    */
   readonly refreshesLate?: boolean | undefined
-  /** The additional fields in the newest answer of the server that had any. */
+  /** The additional fields in the newest response of the server that had any. */
   readonly serverFields?: ServerFields | undefined
   /** What the devices tell each other about their programs. Releases up to 0.4.0 leave it out. */
   readonly programs?: Programs | undefined
@@ -74,7 +74,7 @@ export interface TokenExtras {
   readonly life?: TokenLife | undefined
   readonly others?: readonly OtherToken[] | undefined
   /**
-   * Permissions that the login once had, but that the newest answer for its own target no longer
+   * Permissions that the login once had, but that the newest response for its own target no longer
    * contained. Absent if there are none.
    */
   readonly lostScope?: string | undefined
@@ -195,7 +195,7 @@ export function nextFacts(
 }
 
 /**
- * Returns the previous pair's ID token, for a refresh that brings none. Undefined if it has ended
+ * Returns the previous pair's ID token, for a refresh that brings none. Undefined if it has expired
  * at `nowMs`, or if there is none.
  */
 export function keptIdToken(box: AccessBox | null, nowMs: number): string | undefined {
@@ -206,7 +206,7 @@ export function keptIdToken(box: AccessBox | null, nowMs: number): string | unde
 // Limits the size of a token pair in the log. If the tokens are too long, the ID token is left out
 // first, since few programs ask for it, then the tokens for other targets, then the scope, since it
 // is only shown, and then the access token, since the refresh token brings a new one. The refresh
-// token is never left out: it is the login. All members refuse an entry that is too long. A pair
+// token is never left out: it is the login. All members reject an entry that is too long. A pair
 // that does not fit would never be committed, and the login would be lost.
 
 /** The limits that readers of the log enforce. */

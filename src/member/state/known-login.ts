@@ -25,13 +25,13 @@ export function isKnownLogin(
   lineage: Lineage,
   { isOwn = false, target, targets, terms, tokens }: LoginTokens,
 ): boolean {
-  // The answer to a login that quorate itself made is always new, even if the server repeats its
+  // The response to a login that quorate itself made is always new, even if the server repeats its
   // refresh token in it.
   if (pair === null || isOwn) return false
   if (lineage !== pair.lineage)
     return lineage === pair.parent || box?.given?.includes(lineage) === true
-  // Some servers answer a new login with the same refresh token. The access token shows that it is
-  // a new login.
+  // Some servers respond to a new login with the same refresh token. The access token shows that it
+  // is a new login.
   if (tokens.accessToken !== "" && tokens.accessToken !== box?.accessToken) return false
   // The same tokens may be given again with other terms, but not while their refresh token may be
   // on its way to the server.

@@ -1,6 +1,6 @@
 /**
  * Keeps the previous token pair for a while, in case the current one turns out to be unusable: a
- * dishonest member that holds the turn could propose anything as the new pair.
+ * dishonest member that holds the refresh lock could propose anything as the new pair.
  *
  * If the new pair is provably unusable (it does not open, holds no tokens, or names another refresh
  * token), the first member that sees it proposes the previous tokens as its successor. The log
@@ -8,8 +8,8 @@
  * the refresh token, the login was lost anyway, since only it has the result.
  *
  * A pair that looks right can only be judged by the server. Where a second use does no harm, the
- * previous pair comes back when the server has refused the current one. Under other replay policies
- * that may end the login, so the user decides, with a takeover.
+ * previous pair comes back when the server has rejected the current one. Under other replay
+ * policies that may get the login revoked, so the user decides, with a takeover.
  *
  * The previous pair is kept in the snapshot of each member that can open it and did not receive the
  * new one itself. It is dropped once callers here have used the new token for {@link PROOF_MS}, or
@@ -33,7 +33,7 @@ export interface PreviousTokensOptions extends Pick<MemberContext, "self" | "cry
 
 /**
  * A new token counts as good after it was in use for this long, in ms. A caller whose token is
- * refused reports that sooner.
+ * rejected reports that sooner.
  */
 export const PROOF_MS = 60_000
 
@@ -81,8 +81,8 @@ export class PreviousTokens {
   }
 
   /**
-   * Returns the previous pair as an entry, for when the server has refused the current one. Null if
-   * there is none that wasn't tried yet.
+   * Returns the previous pair as an entry, for when the server has rejected the current one. Null
+   * if there is none that wasn't tried yet.
    */
   untriedPrevious(): ResultEntry | null {
     const { previousPair, state } = this.#options.stateMachine
@@ -148,7 +148,7 @@ export class PreviousTokens {
   }
 
   /**
-   * A caller needs another token. This one may have been refused, so the time of proof starts
+   * A caller needs another token. This one may have been rejected, so the time of proof starts
    * again.
    */
   tokenDoubted(): void {

@@ -18,7 +18,7 @@ interface OpenedState {
  * and the time at which the token was issued are only known to within a second or so.
  */
 const MARGIN_MS = 5_000
-/** The same margin for servers that want the access token to have ended. */
+/** The same margin for servers that want the access token to have expired. */
 const ENDED_MS = 1_000
 
 /**

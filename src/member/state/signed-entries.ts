@@ -23,7 +23,7 @@ export function lineStatement(clusterId: string, text: string): Uint8Array {
 /**
  * Encodes and signs an entry.
  *
- * @throws FrameError if the others would refuse it, for example because it is too long.
+ * @throws FrameError if the others would reject it, for example because it is too long.
  */
 export function signEntry(
   entry: LogEntry,

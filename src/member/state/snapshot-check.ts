@@ -1,5 +1,5 @@
 /**
- * Refuses snapshots whose state no log can have produced. Entries are signed by their authors, but
+ * Rejects snapshots whose state no log can have produced. Entries are signed by their authors, but
  * a snapshot is not, and each voter may lead and send one. A dishonest witness could name its own
  * server in it, and the next device would send the refresh token there. Whether the sender is
  * followed afterwards is decided by membership/trust.ts.

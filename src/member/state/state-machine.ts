@@ -64,7 +64,7 @@ export interface AppliedEntry {
 }
 
 /**
- * Ends the name of a logout's proposal if the user also ended the login at the server. The entry
+ * Ends the name of a logout's proposal if the user also revoked the login at the server. The entry
  * itself has no room for that, since released schemas never change.
  */
 export const REVOKES = ".revokes"
@@ -86,7 +86,7 @@ export class StateMachine {
    */
   previousPair: TokenPair | null = null
   /**
-   * True if the newest logout also ended the login at the server. It stays false after a restart
+   * True if the newest logout also revoked the login at the server. It stays false after a restart
    * that found the logout only in a snapshot, because a login that should stay must never be
    * revoked.
    */
@@ -133,8 +133,8 @@ export class StateMachine {
   }
 
   /**
-   * Called when the server's time was corrected or guessed again, so the current token ends earlier
-   * or later.
+   * Called when the server's time was corrected or guessed again, so the current token expires
+   * earlier or later.
    */
   timeChanged(): void {
     this.#token = this.open(this.#state.pair)
@@ -144,7 +144,7 @@ export class StateMachine {
   /**
    * Signs an entry and returns its bytes for the log.
    *
-   * @throws FrameError when the others would refuse it.
+   * @throws FrameError when the others would reject it.
    */
   sign(entry: LogEntry): Uint8Array {
     const { clusterId, ledger, level } = this.#state
@@ -168,7 +168,7 @@ export class StateMachine {
     return { entry: read.entry, verdict }
   }
 
-  /** Notes whether a logout that took effect also ended the login at the server. */
+  /** Notes whether a logout that took effect also revoked the login at the server. */
   noteLogout(id: string, { type }: LogEntry): void {
     if (type === "logout") this.hasRevokedLogin = id.endsWith(REVOKES)
   }
@@ -300,7 +300,7 @@ export class StateMachine {
     }
     if (keysMoved) this.#unwrapAll()
     // Open the token again when the keys change, because a new member that reads the log from its
-    // beginning gets the pair before the keys for it. Open it again after a refusal too, because
+    // beginning gets the pair before the keys for it. Open it again after a rejection too, because
     // that counts as a refresh, and the token says when the next one is possible.
     const isOther =
       state.pair !== before.pair ||
@@ -367,15 +367,15 @@ export class StateMachine {
     }
   }
 
-  /** True if the server ends a login's access token when it gives the next one. */
+  /** True if the server invalidates a login's access token when it issues the next one. */
   #hasOneToken(): boolean {
     const { provider } = this.#state
     return provider !== null && serverOfSettings(provider.settings)?.hasOneToken === true
   }
 
   /**
-   * Returns from when on a refresh may bring a new token. That is the end of the current one if the
-   * server gives none before, or has refused to.
+   * Returns the earliest time at which a refresh may bring a new token. That is the expiry of the
+   * current one if the server issues none earlier, or has refused to.
    */
   #refreshableFromMs(pair: TokenPair): number {
     const isRefused = pair === this.#state.pair && refusalsOf(this.#state.lastFailure) !== null

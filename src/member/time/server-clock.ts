@@ -2,17 +2,17 @@
  * The authorization server's time, as this member knows it. Members use it for all times that they
  * tell each other. The wall clock is only for showing times to people.
  *
- * Between two answers of the server, this clock follows the machine's uptime, which counts sleep,
- * and never the wall clock. If the user changes the wall clock by four hours, no token gets four
- * hours older, and a request that left a second ago doesn't count as lost. The waits in
+ * Between two responses from the server, this clock follows the machine's uptime, which counts
+ * sleep, and never the wall clock. If the user changes the wall clock by four hours, no token gets
+ * four hours older, and a request that left a second ago doesn't count as lost. The waits in
  * core/refresh/planner/resend-rules.ts rely on this: they go on while the machine sleeps, and don't
  * end early when a clock is set forward.
  *
  * After a restart of the machine, the uptime doesn't help. The time is then guessed from the wall
  * clock, which may be wrong: a board without a battery boots with the time at which it was shut
  * down. Until the server or another member tells the time, the guess is the latest time for which
- * there is evidence. So no token is given out after its end. Waits start again whenever the guess
- * changes, so that none of them ends early.
+ * there is evidence. So no token is returned after it has expired. Waits start again whenever the
+ * guess changes, so that none of them ends early.
  */
 
 import { type ClockOffset, clockOffsetOf, TIME_MS_MAX } from "../../core/oauth/answers/headers.ts"
@@ -60,7 +60,7 @@ interface Saved {
 
 /** If the wall clock moved against the uptime by less than this, in ms, it wasn't set. */
 export const STEADY_MS = 1_500
-/** Answers that leave the server's time more uncertain than this are ignored, in ms. */
+/** Responses that leave the server's time more uncertain than this are ignored, in ms. */
 const UNCERTAIN_MS_MAX = 10_000
 /**
  * How wrong a peer's time may be, in ms: the message took time, and the Date header has whole
@@ -68,8 +68,8 @@ const UNCERTAIN_MS_MAX = 10_000
  */
 const PEER_MS = 2_000
 /**
- * A clock drifts by seconds a day. After this time without an answer of the server, a peer's time
- * is accepted, in ms.
+ * A clock drifts by seconds a day. After this time without a response from the server, a peer's
+ * time is accepted, in ms.
  */
 const ACCEPT_PEER_AFTER_MS = 24 * 3_600_000
 /**
@@ -215,7 +215,7 @@ export class ServerClock {
    * For example, the cluster's time is four hours ahead, and so are the dates of its token. The
    * machine boots with a wrong clock and guesses the time at which the token was issued. Without
    * this correction it would keep that guess when the clock is set right, and give out a token that
-   * has ended.
+   * has expired.
    */
   #lookAtWall(): void {
     const wallBaseMs = this.#wallBaseMs()
@@ -254,12 +254,12 @@ export class ServerClock {
   }
 
   /**
-   * Learns the server's time from the Date header of an answer to this machine.
+   * Learns the server's time from the Date header of a response to this machine.
    *
    * @throws QuorateError kind `store`.
    *
    * @param startedAt when the request started in this run. Null if an earlier run recorded it. If
-   *   the wall clock was set since, the recorded times mean nothing, and the answer is ignored.
+   *   the wall clock was set since, the recorded times mean nothing, and the response is ignored.
    */
   learn(exchange: Exchange, startedAt: Reading | null): void {
     const clockOffset = clockOffsetOf(exchange)
@@ -278,7 +278,7 @@ export class ServerClock {
   }
 
   /**
-   * The server's time at which a login was issued. Learns it from the login's own answer: a clock
+   * The server's time at which a login was issued. Learns it from the login's own response: a clock
    * that is set right later would otherwise leave a token that seems to live for hours.
    *
    * @throws QuorateError kind `store`.
@@ -331,7 +331,7 @@ export class ServerClock {
 
   /**
    * Writes what changed, if it is worth a write. A new time of the server is written at once:
-   * otherwise the next run would date this run's doubts by another clock.
+   * otherwise the next run would date this run's in-doubt refreshes by another clock.
    *
    * @throws QuorateError kind `store`.
    */

@@ -8,13 +8,13 @@ import type { RaftStatus } from "../../core/raft/types.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 
 /**
- * On Linux, the pacing clock stands still during a sleep. If the uptime moved ahead of it by this,
- * in ms, the machine slept.
+ * On Linux, the monotonic clock stands still during a sleep. If the uptime moved ahead of it by
+ * this, in ms, the machine slept.
  */
 const SLEPT_MS = 1_000
 /**
- * On macOS and Windows, the pacing clock goes on during a sleep. A timer that fires this late, in
- * ms, shows that the machine slept or that the process was stopped.
+ * On macOS and Windows, the monotonic clock goes on during a sleep. A timer that fires this late,
+ * in ms, shows that the machine slept or that the process was stopped.
  */
 const LATE_MS = 5_000
 /**
@@ -46,8 +46,8 @@ export class SleepDetector {
   #aheadMs: number
   #wokeAtMs = -Infinity
   /**
-   * When the last sleep ended, on the pacing clock. Null if there was no sleep, or if this member
-   * has heard from the log since.
+   * When the last sleep ended, on the monotonic clock. Null if there was no sleep, or if this
+   * member has heard from the log since.
    */
   #sleepEndedMs: number | null = null
 

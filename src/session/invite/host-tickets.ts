@@ -1,6 +1,6 @@
 /**
  * Serves tickets for short-lived processes such as `quorate invite`. They hand their tickets to the
- * profile's host, which keeps running until the device comes.
+ * profile's primary process, which keeps running until the device comes.
  */
 
 import { retryableError } from "../../core/base/errors.ts"
@@ -22,7 +22,7 @@ export class HostTickets {
   readonly #open = new Set<OpenInvitation>()
   /**
    * Invitations that still listen. A device that was admitted may ask again until its ticket
-   * expires, because it may not have received the answer.
+   * expires, because it may not have received the response.
    */
   readonly #listening = new Set<OpenInvitation>()
 

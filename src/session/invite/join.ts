@@ -1,6 +1,6 @@
 /**
  * Implements `joinCluster`: a new profile becomes a member of the cluster that the ticket comes
- * from. A profile that already has a cluster is refused before anything is sent. Until the device
+ * from. A profile that already has a cluster is rejected before anything is sent. Until the device
  * is admitted, only its own keys are written.
  */
 
@@ -20,7 +20,7 @@ import { joinWithTicket } from "./ticket-client.ts"
 export async function joinCluster(options: JoinClusterOptions): Promise<Joined> {
   const { signal, ticket: given, waiting, ...profile } = options
   const isCode = looksLikeCode(given)
-  // Refuses a text that isn't a ticket before a directory is made for the profile.
+  // Rejects a text that isn't a ticket before a directory is made for the profile.
   const direct = isCode ? null : parseTicket(given)
   // If the inviter dials this device, its members will do the same later, at the same port.
   const listen = profile.listen ?? listenFor(direct?.listen)

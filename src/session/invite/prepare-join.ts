@@ -1,7 +1,7 @@
 /**
  * Implements `prepareJoin`, which makes a profile a member of an existing cluster in two steps.
  * First the profile gives its public keys, which the user or a program passes to a member of the
- * cluster. Then the profile takes that member's answer. Callers choose how to carry the two
+ * cluster. Then the profile takes that member's response. Callers choose how to carry the two
  * messages. `join.ts` does it with a ticket.
  */
 

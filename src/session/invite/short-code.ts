@@ -92,7 +92,7 @@ async function answerCaller(
   { codeUsedUp, guesses, ticket }: ShortCodeOptions,
 ): Promise<void> {
   if (secret === null) {
-    // Read the guess to its end before answering. If the connection were closed earlier, the other
+    // Read the guess to its end before responding. If the connection were closed earlier, the other
     // device couldn't tell its user why.
     await conversation.next(WORD_MS)
     conversation.send({ type: "burnt", text: "" })
@@ -122,7 +122,7 @@ async function knowsCode(conversation: Conversation, secret: number): Promise<bo
 /**
  * Gets the ticket for a code from the inviting device.
  *
- * @throws QuorateError `BAD_TICKET` (refused), `TIMEOUT` (retryable) if no device answered.
+ * @throws QuorateError `BAD_TICKET` (refused), `TIMEOUT` (retryable) if no device responded.
  */
 export async function ticketOfCode(text: string, signal?: AbortSignal): Promise<Ticket> {
   const { address, secret } = parseCode(text)

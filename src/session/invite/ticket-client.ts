@@ -1,6 +1,7 @@
 /**
  * The joining device's side of an invitation. Calls the inviting device, proves that it has the
- * ticket, and waits for the answer. Decides which error to report for each failure. Writes nothing.
+ * ticket, and waits for the response. Decides which error to report for each failure. Writes
+ * nothing.
  */
 
 import { QuorateError, retryableError, refusedError, storeError } from "../../core/base/errors.ts"
@@ -39,7 +40,7 @@ export interface Presented {
 
 /**
  * This text names the systems' own settings for a reason. Windows asks only once whether Node.js
- * may accept connections, and remembers a "Cancel" for good. macOS doesn't let every program
+ * may accept connections, and remembers a "Cancel" permanently. macOS doesn't let every program
  * connect to the local network.
  */
 export const UNREACHABLE: string =
@@ -89,7 +90,7 @@ async function requestAdmission(
   options: PresentOptions,
 ): Promise<Presented> {
   const { applicant, identity, ticket, waiting } = options
-  // An inviter that runs 0.1.0 doesn't answer a request with more fields.
+  // An inviter that runs 0.1.0 doesn't respond to a request with more fields.
   const isOld = conversation.protocol !== JOIN_PROTOCOLS[0]
   const sent = isOld ? applicant : await withNewerFields(applicant, identity)
   const statement = joinStatement(ticket.inviter, ticketKey(ticket.secret).publicKey, sent)
@@ -125,8 +126,8 @@ async function replyOf(conversation: Conversation, timeoutMs: number): Promise<J
 }
 
 /**
- * The device may have been admitted although the answer was lost. The same ticket then returns the
- * same answer.
+ * The device may have been admitted although the response was lost. The same ticket then returns
+ * the same response.
  */
 function noAnswerToTicket(): QuorateError {
   return retryableError(

@@ -3,8 +3,8 @@
  * dials it if the user gave its address. Asks the user if that was requested, and lets the cluster
  * admit the device. Decides which device may use the ticket.
  *
- * The first device that is admitted uses the ticket up. If it didn't receive its answer, it can ask
- * again and gets the same answer.
+ * The first device that is admitted uses the ticket up. If it didn't receive its response, it can
+ * ask again and gets the same response.
  */
 
 import { isQuorateError } from "../../core/base/errors.ts"
@@ -48,7 +48,7 @@ export interface InvitationOptions {
 
 /** How long to wait for the request, in ms. It is already on its way when the stream opens. */
 const REQUEST_MS = 5_000
-/** The pause between two attempts to dial the new device, in ms. */
+/** The delay between two attempts to dial the new device, in ms. */
 const REDIAL_MS = 1_000
 
 export class Invitation {
@@ -62,8 +62,8 @@ export class Invitation {
   readonly #expiresAtUptimeMs: number
   readonly #cancel: () => void
   /**
-   * The device that is using the ticket now, and the answer that it gets. No other device may get
-   * this answer.
+   * The device that is using the ticket now, and the response that it gets. No other device may get
+   * this response.
    */
   #newcomer: { readonly key: string; readonly reply: Promise<JoinReply> } | null = null
   #end: (end: InvitationEnd) => void = () => {}
@@ -172,8 +172,8 @@ export class Invitation {
   }
 
   /**
-   * Answers one device at a time. If that device is admitted, or the user declines it, all later
-   * ones are refused. If it fails for another reason, the next one gets a chance.
+   * Serves one device at a time. If that device is admitted, or the user declines it, all later
+   * ones are rejected. If it fails for another reason, the next one gets a chance.
    */
   async #replyTo(applicant: Applicant): Promise<JoinReply> {
     while (this.#newcomer !== null && this.#newcomer.key !== applicant.key) {

@@ -122,7 +122,7 @@ class LoginAttempt {
     })
     try {
       const response = await orAborted(answered, signal).catch((error: unknown) => {
-        // The answer may still come. No device would have its tokens, so they are revoked.
+        // The response may still come. No device would have its tokens, so they are revoked.
         if (signal.aborted) answered.then(({ text }) => this.#revoke(text)).catch(() => {})
         throw error
       })

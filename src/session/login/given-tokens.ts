@@ -1,5 +1,5 @@
 /**
- * `Session.login` takes either tokens or options. Finds out which, and reads a server's answer as
+ * `Session.login` takes either tokens or options. Finds out which, and reads a server's response as
  * it came.
  */
 
@@ -93,7 +93,7 @@ export function requestedAccess(options: TargetOptions): RequestedAccess {
 
 /**
  * @throws QuorateError `INVALID_OPTIONS` if the server has only one token for a login: a token for
- *   another target would end it.
+ *   another target would revoke it.
  */
 export function refuseTargets(known: KnownServer | null, { targets = [] }: RequestedAccess): void {
   if (known?.hasOneToken === undefined || targets.length === 0) return

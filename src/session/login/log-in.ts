@@ -44,7 +44,7 @@ export interface LogInDependencies extends AttemptDependencies {
  * not store the login.
  */
 const QUORUM_MS = 10_000
-/** How long the server may take to end an earlier login, in ms. */
+/** How long the server may take to revoke an earlier login, in ms. */
 const END_MS = 10_000
 
 /** See `Session.login`. */
@@ -146,9 +146,9 @@ async function giveToCluster(
 }
 
 /**
- * The user has ended a login that the server still accepts, perhaps because it was stolen. Now the
- * server can be reached. It has to be ended first, because many servers would end the new login,
- * too.
+ * The user has logged out of a login that the server still accepts, perhaps because it was stolen.
+ * Now the server can be reached. It has to be revoked first, because many servers would revoke the
+ * new login, too.
  */
 async function endEarlierLogin(
   coordinator: LogInDependencies["coordinator"],

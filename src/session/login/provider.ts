@@ -59,7 +59,7 @@ export function policyOf(known: KnownServer | null): ReplayPolicy | undefined {
 
 /**
  * Returns the settings that the cluster is told at its first login. A program with 0.1.0 that names
- * no policy refuses every policy but `strict`, so `strict` stays if such a program takes part.
+ * no policy rejects every policy but `strict`, so `strict` stays if such a program takes part.
  *
  * @param policy from the server's metadata. It is used if no policy was named.
  */

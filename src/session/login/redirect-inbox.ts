@@ -1,6 +1,6 @@
 /**
- * Takes the answers of logins that come as URLs with the application's own scheme. The system opens
- * the application with such a URL, and the application passes it on.
+ * Receives authorization responses that arrive as URLs with the application's own scheme. The
+ * system opens the application with such a URL, and the application passes it on.
  */
 
 import { isSamePlace, type Redirect } from "../../core/ports/redirect.ts"
@@ -11,15 +11,15 @@ import { isLoopback } from "../../core/oauth/loopback.ts"
 export class RedirectInbox {
   readonly #waiting = new Set<(url: URL) => boolean>()
 
-  /** Returns true if the text is the answer to a login that waits here. Any text may be given. */
+  /** Returns true if the text is the response to a login that waits here. Any text may be given. */
   take(text: string): boolean {
     const url = URL.parse(text)
     return url !== null && [...this.#waiting].some((takes) => takes(url))
   }
 
   /**
-   * @param uri as it is registered with the server. The answer must have the same scheme, host and
-   *   path.
+   * @param uri as it is registered with the server. The response must have the same scheme, host
+   *   and path.
    */
   redirect(uri: string): Redirect {
     const expected = new URL(uri)
@@ -50,8 +50,8 @@ export class RedirectInbox {
 // Decides which redirect URIs are allowed, and which of them lead to a server of this library.
 
 /**
- * Returns true if a server on the loopback address waits for the answer, and false if the
- * application passes the answer on with `takeRedirect`.
+ * Returns true if a server on the loopback address waits for the response, and false if the
+ * application passes the response on with `takeRedirect`.
  *
  * @throws QuorateError `INVALID_OPTIONS`.
  */
@@ -80,17 +80,17 @@ function wrongRedirect(what: string): QuorateError {
   return usageError("INVALID_OPTIONS", `redirectUri: ${what}`)
 }
 
-// Uses the answers of a session's logins one after the other. After a double click there are two
-// login pages, and if the server already knows the user, both answer at the same moment. Without
+// Uses the responses of a session's logins one after the other. After a double click there are two
+// login pages, and if the server already knows the user, both respond at the same moment. Without
 // the queue there would be two logins, and the server would keep one that no device has.
 
 export class AnswerQueue {
   #last: Promise<unknown> = Promise.resolve()
 
   /**
-   * Resolves when all logins that were answered earlier have ended.
+   * Resolves when all logins that got their response earlier have finished.
    *
-   * @param ended resolves when this login has ended.
+   * @param ended resolves when this login has finished.
    */
   async turn(ended: Promise<void>): Promise<void> {
     const before = this.#last

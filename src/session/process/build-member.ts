@@ -1,6 +1,6 @@
 /**
- * Builds a member from a profile: storage, network, courier, token endpoint and log. This is the
- * only file that knows all of them, and the only one that loads the network.
+ * Builds a member from a profile: storage, network, refresh worker, token endpoint and log. This is
+ * the only file that knows all of them, and the only one that loads the network.
  */
 
 import { createHash } from "node:crypto"
@@ -55,7 +55,7 @@ export interface BuildMemberOptions {
    * ID.
    */
   readonly reopen: () => void
-  /** True if this process ends as soon as its command has an answer. */
+  /** True if this process exits as soon as its command has a result. */
   readonly isShortLived: boolean
   readonly makeTicket?: MakeTicket | undefined
   readonly memberPort?: MemberPort | undefined
@@ -170,8 +170,8 @@ function aboutProvider(
 }
 
 /**
- * Builds the member for this profile's store, without starting it. The caller holds the host's
- * lock.
+ * Builds the member for this profile's store, without starting it. The caller holds the primary
+ * process's lock.
  */
 export function buildMember(
   profile: Profile,
@@ -233,7 +233,7 @@ export function buildMember(
     idleLimitMs: settings.idleLimitMs,
     refreshesMax: Number(process.env["QUORATE_REFRESHES_PER_MINUTE"]) || undefined,
     isShortLived: options.isShortLived,
-    // A command ends long before the machine sleeps, so it can always hand over.
+    // A command exits long before the machine sleeps, so it can always hand over.
     handsOver: options.isShortLived || isToldBeforeSleep(),
     makeTicket: options.makeTicket,
     handOut: (login) => handOut(profile, login),

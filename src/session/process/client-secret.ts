@@ -1,6 +1,6 @@
 /**
  * Decides which client secret to use if an application and the cluster have different ones. The
- * cluster's secret is used until the server refuses the client. Then the application's secret
+ * cluster's secret is used until the server rejects the client. Then the application's secret
  * replaces it. So after the secret was changed at the provider, it is enough to update one
  * application, and an application with the old secret can't put it back.
  */
@@ -13,8 +13,8 @@ import type { ProfileRecord } from "../profile/settings.ts"
  * Offers the application's secret to the cluster once per session. If both secrets are wrong, two
  * applications would otherwise replace each other's secret forever.
  *
- * @returns a function that tells whether the secret may still resolve a refusal with this cause. If
- *   so, callers keep waiting.
+ * @returns a function that tells whether the secret may still resolve a rejection with this cause.
+ *   If so, callers keep waiting.
  */
 export function offerSecret(
   coordinator: Pick<Coordinator, "provider" | "run" | "subscribe">,

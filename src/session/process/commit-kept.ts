@@ -1,7 +1,7 @@
 /**
- * Commits an answer that a courier saved while no process hosted the profile. Hosts the profile
- * until the answer is in the log, and refreshes nothing. Programs that run 0.2.0 load this file by
- * its name.
+ * Commits a response that a refresh worker saved while the profile had no primary process. Acts as
+ * the primary process until the response is in the log, and refreshes nothing. Programs that run
+ * 0.2.0 load this file by its name.
  */
 
 import { existsSync } from "node:fs"
@@ -38,8 +38,8 @@ export async function commitKept(
   const journal = sqliteJournal(courierDb)
   try {
     const until = performance.now() + LIFE_MS
-    // The journal deletes an answer once it is in the log. If the store has failed, this process
-    // stops hosting at once, so that another can take over.
+    // The journal deletes a response once it is in the log. If the store has failed, this process
+    // gives up the primary role immediately, so that another can take over.
     const mayCommit = (): boolean =>
       performance.now() < until && !CAUSES_WHEN_STOPPED.includes(session.status().cause)
     while (journal.answered().length > 0 && mayCommit()) await pause(LOOK_MS)

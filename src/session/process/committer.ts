@@ -1,6 +1,6 @@
 /**
- * The program that a courier starts if it has saved an answer and no process hosts the profile. See
- * `commit-kept.ts`.
+ * The program that a refresh worker starts if it has saved a response and the profile has no
+ * primary process. See `commit-kept.ts`.
  *
  * Arguments: the profile's directory, and the members file if the application named one.
  */

@@ -1,7 +1,8 @@
 /**
- * The coordinator that a session keeps while the processes that host the member come and go. It
- * passes everything on to the current host's coordinator. Between two hosts it returns the last
- * token, and remembers what callers wait for. `host-election.ts` finds the hosts.
+ * The coordinator that a session keeps while the processes that run the member come and go. It
+ * passes everything on to the current primary process's coordinator. Between two primary processes
+ * it returns the last token, and remembers what callers wait for. `host-election.ts` finds the
+ * primary process.
  */
 
 import { Announcer } from "../../core/base/announcer.ts"
@@ -21,7 +22,7 @@ import {
   tokenFor,
 } from "../../core/ports/coordinator.ts"
 
-/** How long a command waits for a host, in ms. */
+/** How long a command waits for a primary process, in ms. */
 const WAIT_FOR_HOST_MS = 30_000
 /** Forget requests for a token after this time. Callers wait 30 s by default and then ask again. */
 const FORGET_DEMAND_MS = 60_000
@@ -41,19 +42,19 @@ export class FailoverCoordinator extends Announcer<CoordinatorEvent> implements 
   readonly #waiters = new Set<Waiter>()
   #current: Coordinator | null = null
   /**
-   * True until the current host has caught up with what the last one reported. See
+   * True until the current primary process has caught up with what the last one reported. See
    * {@link FailoverCoordinator.#atLeastLastReported}.
    */
   #mayBeBehind = false
   #unsubscribe: () => void = () => {}
-  /** The token that was current when the last host was lost. */
+  /** The token that was current when the last primary process was lost. */
   #token: CurrentToken | null = null
   #announced: CurrentToken | null = null
   #status: ClusterStatus
   #lastReported: Pick<ClusterStatus, "stage" | "since"> | null = null
   /**
-   * The stage under the last host, and when it began. The new host only knows how long it has been
-   * in this stage itself.
+   * The stage under the last primary process, and when it began. The new primary only knows how
+   * long it has been in this stage itself.
    */
   #stageOfLastHost: Pick<ClusterStatus, "stage" | "since"> | null = null
   #provider: ProviderSettings | null = null
@@ -63,7 +64,7 @@ export class FailoverCoordinator extends Announcer<CoordinatorEvent> implements 
   #closed = false
 
   /**
-   * @param leave closes the connection to the host, or ends the search for one.
+   * @param leave closes the connection to the primary process, or ends the search for one.
    *   {@link FailoverCoordinator.close} calls it once.
    */
   constructor(clock: Clock, leave: () => Promise<void>) {
@@ -74,8 +75,8 @@ export class FailoverCoordinator extends Announcer<CoordinatorEvent> implements 
   }
 
   /**
-   * Call this when there is a host. Listeners get what has changed, and requests for a token that
-   * callers still wait for are sent again.
+   * Call this when there is a primary process. Listeners get what has changed, and requests for a
+   * token that callers still wait for are sent again.
    */
   connect(coordinator: Coordinator): void {
     if (this.#closed) return
@@ -95,7 +96,8 @@ export class FailoverCoordinator extends Announcer<CoordinatorEvent> implements 
   }
 
   /**
-   * Call this when the host is gone. Its last token and status are used until there is a new host.
+   * Call this when the primary process is gone. Its last token and status are used until there is a
+   * new primary.
    */
   disconnect(): void {
     const coordinator = this.#current
@@ -111,8 +113,8 @@ export class FailoverCoordinator extends Announcer<CoordinatorEvent> implements 
   }
 
   /**
-   * Sets the reason why there is no host yet. The status then shows it as the cause, for example
-   * `host_silent`.
+   * Sets the reason why there is no primary process yet. The status then shows it as the cause, for
+   * example `host_silent`.
    */
   explain(cause: string): void {
     if (this.#current !== null || this.#trouble === cause || this.#closed) return
@@ -120,7 +122,7 @@ export class FailoverCoordinator extends Announcer<CoordinatorEvent> implements 
     this.emit({ type: "status", status: this.status() })
   }
 
-  /** Uses the token that an earlier host saved on the disk, until there is a host. */
+  /** Uses the token that an earlier primary process saved on the disk, until there is a primary. */
   useSavedToken(token: CurrentToken | null): void {
     if (token === null || this.#current !== null) return
     const { epoch, expiresAtMs, generation } = token
@@ -192,16 +194,17 @@ export class FailoverCoordinator extends Announcer<CoordinatorEvent> implements 
     await this.#leave()
   }
 
-  /** The last host's status, with its times recalculated for now. */
+  /** The last primary process's status, with its times recalculated for now. */
   #statusWithoutHost(trouble: string): ClusterStatus {
     return statusNow({ status: this.#status, token: this.#token }, this.#clock, trouble)
   }
 
   /**
-   * A host that has just started only learns the newest commit from the other members. Consider a
-   * host that tells its guests about generation 6 and is then killed. The guest that takes over
-   * finds only generation 5 committed on its disk. Without a quorum, all callers would go back to
-   * that older token. So until the new host has caught up, callers get what the last host reported.
+   * A primary process that has just started only learns the newest commit from the other members.
+   * Consider a primary that tells its IPC clients about generation 6 and is then killed. The IPC
+   * client that takes over finds only generation 5 committed on its disk. Without a quorum, all
+   * callers would go back to that older token. So until the new primary has caught up, callers get
+   * what the last primary reported.
    */
   #atLeastLastReported(status: ClusterStatus): ClusterStatus {
     if (this.#current === null || !this.#isBehind(this.#current, status)) return status
@@ -217,7 +220,7 @@ export class FailoverCoordinator extends Announcer<CoordinatorEvent> implements 
     return this.#mayBeBehind
   }
 
-  /** If the stage continues under the next host, its start time stays. */
+  /** If the stage continues under the next primary process, its start time stays. */
   #withFirstSince(status: ClusterStatus): ClusterStatus {
     const { stage } = status
     if (this.#stageOfLastHost?.stage !== stage) this.#stageOfLastHost = null
@@ -258,8 +261,8 @@ export class FailoverCoordinator extends Announcer<CoordinatorEvent> implements 
   }
 
   /**
-   * Passes an event on. If a new host starts with a token that listeners know already, they get no
-   * event.
+   * Passes an event on. If a new primary process starts with a token that listeners know already,
+   * they get no event.
    */
   #passOn(event: CoordinatorEvent): void {
     if (event.type === "status") {
@@ -278,9 +281,9 @@ export class FailoverCoordinator extends Announcer<CoordinatorEvent> implements 
 }
 
 /**
- * What to ask the next host if the last one ended before it answered a command. The command may or
- * may not have been carried out. Commands without an entry here fail: if the user accepted a risk
- * once, the command must not run twice.
+ * What to ask the next primary process if the last one exited before it responded to a command. The
+ * command may or may not have been carried out. Commands without an entry here fail: if the user
+ * accepted a risk once, the command must not run twice.
  */
 const ASK_NEXT_HOST: {
   readonly [C in CommandName]?: (
@@ -300,7 +303,7 @@ const ASK_NEXT_HOST: {
     if (token?.accessToken === login.tokens.accessToken) return token
     throw error
   },
-  // Never repeated, because it could end a newer login by now.
+  // Never repeated, because it could log out of a newer login by now.
   logout: async (next, _, error) => {
     if (next.token() !== null) throw error
   },

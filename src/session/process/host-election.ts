@@ -1,7 +1,8 @@
 /**
- * Makes this process the host of the profile if it gets the lock, and otherwise a guest of the
- * host. When the host ends, the election starts again. This file decides the order of the attempts
- * and the pauses between them. The lock alone decides which process hosts.
+ * Makes this process the profile's primary process (the "host") if it gets the profile's lock, and
+ * otherwise an IPC client (a "guest"). When the primary exits, the election starts again. This file
+ * decides the order of the attempts and the delays between them. The lock alone decides which
+ * process is the primary.
  */
 
 import { isQuorateError, QuorateError } from "../../core/base/errors.ts"
@@ -33,13 +34,19 @@ export interface HostElectionOptions {
   readonly directory: ProfileDirectory
   readonly clock: Clock
   readonly random: Random
-  /** Makes this process the host. Takes over the lock, and releases it if it throws. */
+  /** Makes this process the primary process. Takes over the lock, and releases it if it throws. */
   readonly host: (lock: MachineLock, again: () => void) => Promise<HostedMember>
-  /** Called if this guest should be the next host, so that it can load what a host needs. */
+  /**
+   * Called if this IPC client should be the next primary process, so that it can load what a
+   * primary needs.
+   */
   readonly prepare: () => void
-  /** How long the first search for a host may take, in ms. */
+  /** How long the first search for a primary process may take, in ms. */
   readonly patienceMs: number
-  /** True if this process ends soon. An error that keeps it from hosting is then thrown at once. */
+  /**
+   * True if this process exits soon. An error that keeps it from becoming the primary process is
+   * then thrown at once.
+   */
   readonly isShortLived: boolean
   readonly log: Log | null
 }
@@ -47,42 +54,44 @@ export interface HostElectionOptions {
 const STRANGER_HINT =
   "quorate 0.1.0 can't prove it on Windows: update or stop the program that uses it"
 /**
- * How long `openSession` waits for a host before it resolves without one, in ms. A host that is
- * starting may have to load its network.
+ * How long `openSession` waits for a primary process before it resolves without one, in ms. A
+ * primary that is starting may have to load its network.
  */
 const OPEN_MS = 5_000
 /** The same for a new profile, which has no token to return meanwhile. */
 const OPEN_NEW_MS = 10_000
-/** A host that hasn't greeted a guest after this time is asleep or stuck, in ms. */
+/**
+ * A primary process that hasn't greeted an IPC client after this time is asleep or stuck, in ms.
+ */
 const GREETING_MS = 3_000
 /**
- * Guests that stay this long, in ms, aren't short commands, so the host may choose them as its
- * successors.
+ * IPC clients that stay this long, in ms, aren't short commands, so the primary process may choose
+ * them as its successors.
  */
 const STAYING_MS = 2_000
 /**
- * For this long after a host is lost, in ms, only its successors try to replace it. Then its other
- * guests try too.
+ * For this long after a primary process is lost, in ms, only its successors try to replace it. Then
+ * its other IPC clients try too.
  */
 const SUCCESSORS_FIRST_MS = 250
 /**
- * Pauses between attempts, in ms. Each is random, between a third of `max` and `max`, so that
+ * Delays between attempts, in ms. Each is random, between a third of `max` and `max`, so that
  * rivals don't collide. `max` grows.
  */
 const PAUSE_MS = { max: 12, growth: 1.5, ceiling: 250 }
 /**
- * Pauses while a successor takes over, in ms. Meanwhile the other guests only check for the new
- * socket, which doesn't slow the successor down.
+ * Delays while a successor takes over, in ms. Meanwhile the other IPC clients only check for the
+ * new socket, which doesn't slow the successor down.
  */
 const PAUSE_FOR_OTHERS_MS = [2, 6] as const
-/** Pauses after an error that may need the user, in ms. Each is longer than the last. */
+/** Delays after an error that may need the user, in ms. Each is longer than the last. */
 const TROUBLE_MS = { min: 500, max: 2_000, growth: 1.5, ceiling: 15_000 }
 
 interface CurrentRole extends HostedMember {
   readonly role: "host" | "guest"
-  /** True once the host is gone. */
+  /** True once the primary process is gone. */
   lost: boolean
-  /** Tells the host that this guest isn't a short command. */
+  /** Tells the primary process that this IPC client isn't a short command. */
   readonly stay: () => void
 }
 
@@ -94,15 +103,17 @@ export class HostElection {
   #seeking: Promise<void> = Promise.resolve()
   #closed = false
   readonly #leaving = new AbortController()
-  /** Until then this process leaves hosting to the successors. */
+  /** Until then this process leaves the primary role to the successors. */
   #othersUntilMs = -Infinity
-  /** True if the last host chose other guests as its successors, and not this one. */
+  /**
+   * True if the last primary process chose other IPC clients as its successors, and not this one.
+   */
   #othersFirst = false
   /**
    * True if the last attempt reached a process that couldn't prove that it belongs to this user.
    */
   #metStranger = false
-  /** Identifies the last host's socket, to recognise the socket of the next host. */
+  /** Identifies the last primary process's socket, to recognise the socket of the next primary. */
   #socketMark: string | null = null
   #endPause: () => void = () => {}
   #unwatch: () => void = () => {}
@@ -113,23 +124,24 @@ export class HostElection {
     this.coordinator = new FailoverCoordinator(options.clock, () => this.#leave())
   }
 
-  /** Null between two hosts. */
+  /** Null between two primary processes. */
   get role(): "host" | "guest" | null {
     return this.#currentRole?.role ?? null
   }
 
-  /** Undefined unless this process is the host. */
+  /** Undefined unless this process is the primary process. */
   get memberPort(): MemberPort | undefined {
     return this.#currentRole?.memberPort
   }
 
   /**
-   * Finds the first role. If a process holds the lock but doesn't answer, the session opens anyway
-   * and keeps searching. The lock is never taken away from a host, because it may be suspended, or
-   * on a machine that has just woken up. A full disk doesn't keep a session from opening either.
+   * Finds the first role. If a process holds the lock but doesn't respond, the session opens anyway
+   * and keeps searching. The lock is never taken away from a primary process, because it may be
+   * suspended, or on a machine that has just woken up. A full disk doesn't keep a session from
+   * opening either.
    *
-   * @throws QuorateError that the host or the profile's files cause; `TIMEOUT` (retryable) if no
-   *   host answers and no token is known that could be used meanwhile.
+   * @throws QuorateError that the primary process or the profile's files cause; `TIMEOUT`
+   *   (retryable) if no primary responds and no token is known that could be used meanwhile.
    */
   async take(): Promise<void> {
     const { directory, isShortLived } = this.#options
@@ -163,8 +175,8 @@ export class HostElection {
   }
 
   /**
-   * Makes one attempt. This process becomes a guest if a host answers, and the host if the lock is
-   * free. Returns null if neither is possible yet.
+   * Makes one attempt. This process becomes an IPC client if a primary process responds, and the
+   * primary if the lock is free. Returns null if neither is possible yet.
    */
   async #attempt(): Promise<CurrentRole | null> {
     const { hostSecret, socket } = this.#options.directory
@@ -182,8 +194,8 @@ export class HostElection {
       case "link":
         this.#socketMark = mark
         return this.#guest(contact.link)
-      // Only the lock decides which process hosts. If another user's process has taken the name of
-      // the host's pipe, the host chooses another name.
+      // Only the lock decides which process is the primary. If another user's process has taken the
+      // name of the primary process's pipe, the primary chooses another name.
       case "stranger":
       case "absent":
         return this.#mustLetSuccessorsTry ? null : this.#host()
@@ -252,8 +264,8 @@ export class HostElection {
   }
 
   /**
-   * Gives up the role of the host. This happens for example before the terminal suspends this
-   * process, because a suspended host would keep its lock.
+   * Gives up the primary role. This happens for example before the terminal suspends this process,
+   * because a suspended primary process would keep its lock.
    */
   #stopHosting(role: CurrentRole): Promise<void> {
     if (this.#currentRole !== role) return Promise.resolve()
@@ -322,14 +334,14 @@ export class HostElection {
 }
 
 interface PauseLimits {
-  /** @defaultValue a third of the longest pause that is possible now */
+  /** @defaultValue a third of the longest delay that is possible now */
   readonly min?: number
   readonly max: number
   readonly growth: number
   readonly ceiling: number
 }
 
-/** Returns a function that gives the next pause, in ms. */
+/** Returns a function that gives the next delay, in ms. */
 function growingPauses(random: Random, { ceiling, growth, max, min }: PauseLimits): () => number {
   let mostMs = max
   return () => {

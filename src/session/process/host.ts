@@ -1,8 +1,8 @@
 /**
- * Makes this process the host of a profile. Decides the order in which the profile's files are
- * opened and closed. `build-member.ts` puts the member together. This file is only loaded once the
- * lock is held, because it brings the schemas and, for a member with peers, the network. Guests
- * need neither.
+ * Makes this process the primary process of a profile. Decides the order in which the profile's
+ * files are opened and closed. `build-member.ts` puts the member together. This file is only loaded
+ * once the lock is held, because it brings the schemas and, for a member with peers, the network.
+ * IPC clients need neither.
  */
 
 import { systemClock } from "../../io/machine/clock.ts"
@@ -29,8 +29,8 @@ import { OlderPrograms } from "./old-programs.ts"
 import { learnTimeAfterBoot } from "./time-after-boot.ts"
 
 /**
- * Only watch for sleep and network changes after the host has run this long (ms). Most commands
- * finish sooner.
+ * Only watch for sleep and network changes after the primary process has run this long (ms). Most
+ * commands finish sooner.
  */
 const STAYING_MS = 2_000
 
@@ -42,15 +42,15 @@ export interface HostOptions {
   /** Called when the member has to be built again. */
   readonly reopen: () => void
   /**
-   * True if this process ends soon, so that other processes must not hand it a ticket or the vote.
+   * True if this process exits soon, so that other processes must not hand it a ticket or the vote.
    */
   readonly isShortLived: boolean
   readonly log: Log | null
 }
 
 /**
- * Opens the store, starts the member and serves the guests. The caller holds `lock`. It is released
- * at the end of `close`, or if this function throws.
+ * Opens the store, starts the member and serves the IPC clients. The caller holds `lock`. It is
+ * released at the end of `close`, or if this function throws.
  *
  * @throws QuorateError like `openSession`.
  */
@@ -100,7 +100,7 @@ async function serve(
     // A hardened member needs this key to decrypt its tokens, so load it before callers see the
     // member.
     if (coordinator.status().hardened === true) await profile.identity.hybridKey()
-    // Guests can already connect while the member writes its first vote.
+    // IPC clients can already connect while the member writes its first vote.
     const started = coordinator.start()
     const guests = await serveProfile(profile.directory, coordinator, started, () => older.seen())
     updateTokenCacheSoon(coordinator, storage, profile.atRest)
@@ -111,8 +111,8 @@ async function serve(
         stay()
         const courierLock = (): MachineLock => machineLock(profile.directory.courierLock)
         // Run every step, even if an earlier one fails. If the member went on without its lock, it
-        // would serve guests beside the next host. If the lock stayed taken, no process could host
-        // while this application runs.
+        // would serve IPC clients beside the next primary process. If the lock stayed taken, no
+        // process could become the primary while this application runs.
         await inTurn([
           () => lastAnswer({ coordinator, clock: systemClock, lock: courierLock }),
           () => updateTokenCache(coordinator, storage, profile.atRest),

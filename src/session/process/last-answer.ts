@@ -1,10 +1,10 @@
 /**
- * Delays the end of a host until the answer to a refresh is saved, if the courier would end
- * together with this process. Decides whether it would, and how long to wait.
+ * Delays the exit of a primary process until the response to a refresh is saved, if the refresh
+ * worker would exit together with this process. Decides whether it would, and how long to wait.
  *
- * When the main process of a container ends, so do all others. If no courier is left to receive the
- * answer, it is unknown whether the refresh token was used. A strict server ends the login when a
- * used token is sent again.
+ * When the main process of a container exits, so do all others. If no refresh worker is left to
+ * receive the response, it is unknown whether the refresh token was used. A strict server revokes
+ * the login when a used token is sent again.
  */
 
 import { readFileSync } from "node:fs"
@@ -18,12 +18,12 @@ export interface LastAnswerOptions {
   readonly coordinator: Pick<Coordinator, "status" | "suspend">
   readonly clock: Clock
   /**
-   * Opens the courier's lock. The courier holds it from the request until the answer is on the
-   * disk.
+   * Opens the worker lock. The refresh worker holds it from the request until the response is on
+   * the disk.
    */
   readonly lock: () => MachineLock
   /**
-   * True if all other processes end with this one.
+   * True if all other processes exit with this one.
    *
    * @defaultValue true in the main process of a container
    */
@@ -40,8 +40,8 @@ const INLINE_MS = 10_000
 const LOOK_MS = 250
 
 /**
- * Stops new requests, and resolves when this process can end without losing an answer. That is at
- * once if the courier keeps running.
+ * Stops new requests, and resolves when this process can exit without losing a response. That is at
+ * once if the refresh worker keeps running.
  */
 export async function lastAnswer(options: LastAnswerOptions): Promise<void> {
   const { clock, coordinator, endsAll = endsContainer() } = options
@@ -52,8 +52,8 @@ export async function lastAnswer(options: LastAnswerOptions): Promise<void> {
   const lock = options.lock()
   try {
     // Wait until the lock was free twice in a row, because it is still free for a moment after the
-    // courier was told to send. The turn alone isn't enough: without a quorum it stays open
-    // although the answer is saved.
+    // refresh worker was told to send. The refresh lock alone isn't enough: without a quorum it
+    // stays held although the response is saved.
     for (let free = 0; isRefreshing(coordinator.status()) && clock.nowMs() < endsMs;) {
       free = lock.tryAcquire() ? free + 1 : 0
       lock.release()
@@ -67,7 +67,7 @@ export async function lastAnswer(options: LastAnswerOptions): Promise<void> {
 
 /**
  * Small init programs that run as process 1 of a container and start the application, for example
- * with `docker run --init`. They end when the application does.
+ * with `docker run --init`. They exit when the application does.
  */
 const SMALL_INIT = /^(?:tini|docker-init|dumb-init|catatonit|podman-init)/
 

@@ -33,7 +33,7 @@ export class OlderPrograms {
     return oldestLevel(this.#programs, Date.now())
   }
 
-  /** Call this when a guest that runs 0.1.0 connects. */
+  /** Call this when an IPC client that runs 0.1.0 connects. */
   seen(): void {
     const programs = afterOldGuest(this.#programs, Date.now())
     if (programs === null) return
@@ -41,14 +41,14 @@ export class OlderPrograms {
     try {
       this.#storage.writeBlob("programs", writePrograms(programs))
     } catch {
-      // The member has already reported that its store failed. The guest can connect anyway.
+      // The member has already reported that its store failed. The IPC client can connect anyway.
     }
   }
 }
 
 /**
  * Restores the profile's own replay policy while a program with 0.1.0 takes part, unless the user
- * chose a policy. Such a program refuses every policy except the one it names, or except `strict`
+ * chose a policy. Such a program rejects every policy except the one it names, or except `strict`
  * if it names none.
  */
 export function yieldToOldPrograms(

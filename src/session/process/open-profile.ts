@@ -1,11 +1,11 @@
 /**
- * Opens a profile, either as its host or as a guest of the process that hosts it. Decides what to
- * load, and when.
+ * Opens a profile, either as its primary process or as an IPC client of that process. Decides what
+ * to load, and when.
  *
  * `host.ts` is imported late, because it brings the schemas (zod) and all parts of a member. Most
- * processes of a profile are guests, often commands that run for 200 ms, and never need it. The
- * successors of a host load it in advance. If they loaded it after the host's death, that would
- * take ten times as long as everything else in a takeover.
+ * processes of a profile are IPC clients, often commands that run for 200 ms, and never need it.
+ * The successors of a primary process load it in advance. If they loaded it after the primary's
+ * death, that would take ten times as long as everything else in a takeover.
  */
 
 import { loadPart } from "../../core/base/late.ts"
@@ -50,9 +50,9 @@ export { hostLock, setUp } from "../profile/profile.ts"
 /**
  * See `session/open.ts`.
  *
- * @param isShortLived true if this process ends before a device could use a ticket that was handed
+ * @param isShortLived true if this process exits before a device could use a ticket that was handed
  *   to it.
- * @param patienceMs the longest wait for a host that doesn't answer.
+ * @param patienceMs the longest wait for a primary process that doesn't respond.
  * @param isLogged false for a warm-up, because its login isn't real.
  * @param refreshes true if the caller has no valid token and will ask for one at once.
  *   @defaultValue whether the stored token has expired
@@ -97,7 +97,8 @@ async function open(
 ): Promise<Session> {
   const directory = openProfileDirectory(profile)
   const log = isLogged ? openLog(wantedLog(options)) : null
-  // Keep the key, because the keychain may be locked the next time that this process hosts.
+  // Keep the key, because the keychain may be locked the next time that this process becomes the
+  // primary.
   let key = known
   const keyOf = async (create: boolean): Promise<AtRest> =>
     (key ??= create ? await openOrCreateKey(directory, about) : await openKey(directory, about))
@@ -107,8 +108,8 @@ async function open(
   let coordinator: Coordinator = shared
   log?.info("opening a profile", { quorate: packageVersion(), node: process.version })
   logEvents(shared, log)
-  // Read the key before this process can become the host. The user may take minutes to type a
-  // password, and a host that doesn't answer blocks all other processes.
+  // Read the key before this process can become the primary process. The user may take minutes to
+  // type a password, and a primary that doesn't respond blocks all other processes.
   if (key === null && keyLocation(directory) !== null) await keepAliveDuring(keyOf(false))
   await keepAliveDuring(election.take())
   try {
@@ -175,7 +176,10 @@ function newElection({ patienceMs, refreshes, ...hosting }: Joining): HostElecti
   })
 }
 
-/** The standby login has its own host election, so that it also works beside an older host. */
+/**
+ * The standby login has its own primary election, so that it also works beside an older primary
+ * process.
+ */
 function withFallback(shared: Coordinator, parent: Joining, key: AtRest): FallbackCoordinator {
   const { cluster, fallback, idleLimitMs, lastResort } = parent.options
   const openStandby = async (directory: ProfileDirectory): Promise<Coordinator> => {
@@ -197,8 +201,8 @@ function withFallback(shared: Coordinator, parent: Joining, key: AtRest): Fallba
 }
 
 /**
- * Loads what a host needs. Errors are ignored, because they come again if this process does become
- * the host.
+ * Loads what a primary process needs. Errors are ignored, because they come again if this process
+ * does become the primary.
  */
 function warmUp(): void {
   void import("./warm-up.ts").then(({ prepare }) => prepare()).catch(() => {})
@@ -232,7 +236,7 @@ async function agreedProvider(
   return provider && { settings: provider }
 }
 
-/** Reads the profile's settings. The host may be running meanwhile. */
+/** Reads the profile's settings. The primary process may be running meanwhile. */
 function recordOf(directory: ProfileDirectory, key: AtRest): ProfileRecord {
   const record = readRecord(sqliteView(directory.stateDb), key)
   if (record === null) throw notInitialized(directory.path)
@@ -240,10 +244,10 @@ function recordOf(directory: ProfileDirectory, key: AtRest): ProfileRecord {
 }
 
 /**
- * Loads the host's code. If callers need a refresh first, the courier starts at the same time,
- * because both take about equally long.
+ * Loads the primary process's code. If callers need a refresh first, the refresh worker starts at
+ * the same time, because both take about equally long.
  *
- * @param refreshes if null, the courier starts only if the stored token has expired.
+ * @param refreshes if null, the refresh worker starts only if the stored token has expired.
  */
 async function loadHost(
   refreshes: boolean | null,
@@ -260,15 +264,15 @@ async function loadHost(
 }
 
 /**
- * Returns the saved token. Null if there is none, or if only a host can tell whether it is still
- * valid.
+ * Returns the saved token. Null if there is none, or if only a primary process can tell whether it
+ * is still valid.
  */
 function tokenWithoutHost(directory: ProfileDirectory, key: AtRest): KeptToken | null {
   const kept = keptToken(directory, key)
   return isOfThisBoot(kept, systemClock) ? kept : null
 }
 
-/** The token that the last host wrote down. */
+/** The token that the last primary process persisted. */
 function keptToken({ stateDb }: ProfileDirectory, key: AtRest): KeptToken | null {
   return asOfNow(openView(sqliteView(stateDb).readBlob("view"), key), systemClock)
 }

@@ -132,8 +132,9 @@ export function checkedStore(
 }
 
 /**
- * Deletes the note of a store. Only call this after the server has confirmed that the login ended.
- * Without the note a backup of the store isn't recognised, and could send an old refresh token.
+ * Deletes the note of a store. Only call this after the server has confirmed that the login is
+ * revoked. Without the note a backup of the store isn't recognised, and could send an old refresh
+ * token.
  */
 export function forgetStore(file: string, notes: Rendezvous = notesOfStores(file)): void {
   notes.removeOld(Infinity, (text) => parseNote(text)?.file === file)

@@ -1,6 +1,6 @@
 /**
- * Implements `quorate/program`, which lets an application's own executable be the courier. The
- * application then doesn't have to ship or sign another program. This also works where the
+ * Implements `quorate/program`, which lets an application's own executable be the refresh worker.
+ * The application then doesn't have to ship or sign another program. This also works where the
  * executable can't run other files: in Electron without its fuse `runAsNode`, in a single bundled
  * file, and in a single executable.
  *
@@ -52,7 +52,7 @@ export function runProgram(): Promise<never> | undefined {
 }
 
 /**
- * Returns the arguments that start this application, or null if it can't be the courier.
+ * Returns the arguments that start this application, or null if it can't be the refresh worker.
  * @param caller the file that called `runProgram`.
  */
 function ownArguments(caller: string = ""): readonly string[] | null {
@@ -98,10 +98,10 @@ async function beCourier(): Promise<never> {
 }
 
 /**
- * Commits the saved answer in this process, which has the code for it. Never uses a key from the
+ * Commits the saved response in this process, which has the code for it. Never uses a key from the
  * keychain. Every process of this user can start the application like this and then ask the
- * profile's new host for its token, although the keychain may trust the application alone. If the
- * key is in the keychain, the application's next session commits the answer.
+ * profile's new primary process for its token, although the keychain may trust the application
+ * alone. If the key is in the keychain, the application's next session commits the response.
  */
 async function commitHere([, profile, members]: readonly string[]): Promise<void> {
   const { commitKept } = await import("./commit-kept.ts")

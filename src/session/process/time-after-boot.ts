@@ -1,7 +1,7 @@
 /**
  * Asks for the server's time once after each start of the machine, before a stored token is given
  * out. A board without a battery-backed clock starts with the time at which it was shut down, so a
- * token that ended hours ago would seem to be valid. Without a network the token is given out all
+ * token that expired hours ago would seem to be valid. Without a network the token is given out all
  * the same.
  */
 
@@ -44,8 +44,8 @@ export async function learnTimeAfterBoot(options: TimeAfterBootOptions): Promise
 }
 
 /**
- * True if one of the saved tokens seems to be valid. If all have ended, no extra request is needed,
- * because the next refresh tells the time as well.
+ * True if one of the saved tokens seems to be valid. If all have expired, no extra request is
+ * needed, because the next refresh tells the time as well.
  */
 function seemsValid(kept: KeptToken): boolean {
   const { others = [] } = kept

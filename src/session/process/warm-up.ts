@@ -1,7 +1,7 @@
 /**
- * Loads the host's code and runs it once with a profile in memory, in a guest that will be the next
- * host. This makes a takeover fast. The first run of that code takes five times longer than later
- * ones, and ten guests may be waiting for it.
+ * Loads the primary process's code and runs it once with a profile in memory, in an IPC client that
+ * will be the next primary. This makes a takeover fast. The first run of that code takes five times
+ * longer than later ones, and ten IPC clients may be waiting for it.
  */
 
 import { existsSync, mkdtempSync, readdirSync } from "node:fs"
@@ -38,7 +38,7 @@ const TOKENS: TokenResponse = {
 
 let prepared: Promise<void> | null = null
 
-/** Loads what a host needs and runs it once. Further calls do nothing. */
+/** Loads what a primary process needs and runs it once. Further calls do nothing. */
 export function prepare(): Promise<void> {
   return (prepared ??= loadHostCode().then(() => (existsSync(STAGE) ? warmUp() : undefined)))
 }
@@ -70,7 +70,7 @@ export async function warmUp(): Promise<void> {
     await pause(PAUSE_FOR_APPLICATION_MS)
     await host.close()
     await pause(PAUSE_FOR_APPLICATION_MS)
-    // A second host reads what the first one wrote, and serves a guest.
+    // A second primary process reads what the first one wrote, and serves an IPC client.
     const next = await openUnlogged({ profile })
     await pause(PAUSE_FOR_APPLICATION_MS)
     const guest = await openUnlogged({ profile })

@@ -1,10 +1,10 @@
 /**
  * Implements `quorate audit`: reads from one profile's files which member did what, and checks the
- * signatures. It can run while another process hosts the profile, and changes nothing.
+ * signatures. It can run while another process is the profile's primary, and changes nothing.
  *
  * Even someone who can write these files can't change, remove, insert or reorder lines if another
  * member has signed a later line, because that takes the other member's key. But a file can't prove
- * that nothing was cut off after its last line, or that its members are real. To check both,
+ * that nothing was truncated after its last line, or that its members are real. To check both,
  * compare the hash of the last line with another member's.
  */
 

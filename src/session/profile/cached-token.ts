@@ -1,6 +1,6 @@
 /**
- * Reads a profile's token from its store, and saves it there. Needs no host, member, schemas or
- * network, because commands such as `quorate token` would end before these are loaded.
+ * Reads a profile's token from its store, and saves it there. Needs no primary process, member,
+ * schemas or network, because commands such as `quorate token` would exit before these are loaded.
  */
 
 import { statSync } from "node:fs"
@@ -30,11 +30,14 @@ import { notInitialized, openKey } from "./settings.ts"
 
 export interface CachedToken extends Token {
   /**
-   * How long the token is still valid, in ms, as far as that is known without a host. Negative if
-   * it has expired, or if only a host can tell.
+   * How long the token is still valid, in ms, as far as that is known without a primary process.
+   * Negative if it has expired, or if only a primary can tell.
    */
   readonly leftMs: number
-  /** False if only a host can tell whether the token still lives: see {@link isOfThisBoot}. */
+  /**
+   * False if only a primary process can tell whether the token is still valid: see
+   * {@link isOfThisBoot}.
+   */
   readonly isSure: boolean
   /** See `bestToken`. */
   readonly best: (requirement: TokenRequirement) => Token | null
@@ -45,16 +48,16 @@ export interface CachedToken extends Token {
   readonly idToken: (minTtlMs: number) => IdToken | null
 }
 
-/** What a process reads of a profile that it doesn't host. */
+/** What a process reads of a profile if it isn't the primary process. */
 export interface StoredLogin {
   readonly key: AtRest
-  /** The newest token that a host saved, valid or not. Null if there is no login. */
+  /** The newest token that a primary process saved, valid or not. Null if there is no login. */
   readonly token: KeptToken | null
 }
 
 /**
- * Opens the profile's key and reads its token. A host saves the token a moment after it has
- * answered its callers. Creates no file or directory.
+ * Opens the profile's key and reads its token. A primary process saves the token a moment after it
+ * has responded to its callers. Creates no file or directory.
  *
  * @throws QuorateError `NOT_INITIALIZED`; kind `store` if the profile's files can't be used.
  */
@@ -88,8 +91,9 @@ function selectedToken(profile: string, key: AtRest, shared: KeptToken | null): 
 }
 
 /**
- * A host saves a token a moment after it has served it. Right after a switch the saved token may be
- * one that the server has replaced, so it counts as expired and the caller asks the host.
+ * A primary process saves a token a moment after it has served it. Right after a switch the saved
+ * token may be one that the server has replaced, so it counts as expired and the caller asks the
+ * primary.
  */
 function renumbered(token: KeptToken, selection: Selection): KeptToken {
   const isBehind = token.generation + selection.offset < selection.first
@@ -125,20 +129,20 @@ export async function readCachedToken(
   return cachedToken(await readStoredLogin(profile), target)
 }
 
-// Saves the newest token for processes that don't host the member. Decides when, and never replaces
+// Saves the newest token for processes that don't run the member. Decides when, and never replaces
 // a newer token with an older one.
 
 /**
  * Save the token this much later, in ms, so that the disk sync doesn't delay the acknowledgements
- * to the other members. A host that closes saves it at once.
+ * to the other members. A primary process that closes saves it at once.
  */
 const CACHE_AFTER_MS = 40
 
 export type CacheStorage = Pick<Storage, "readBlob" | "writeBlob">
 
 /**
- * Saves each new token after waiting callers got it. The end of a login is saved at once. Otherwise
- * a command could print the old token for a moment, even after a theft.
+ * Saves each new token after waiting callers got it. A logout or revocation is saved at once.
+ * Otherwise a command could print the old token for a moment, even after a theft.
  */
 export function keepTokenCache(
   coordinator: Coordinator,
@@ -167,11 +171,11 @@ function tryUpdateTokenCache(...about: Parameters<typeof updateTokenCache>): voi
 }
 
 /**
- * Saves the token if it isn't saved yet, because its host was killed, or because this host is
- * closing before its timer ran.
+ * Saves the token if it isn't saved yet, because its primary process was killed, or because this
+ * primary is closing before its timer ran.
  *
- * If the last host saved a newer token, that token stays. It was committed, but a host that has
- * just started only learns that from the next leader.
+ * If the last primary process saved a newer token, that token stays. It was committed, but a
+ * primary that has just started only learns that from the next leader.
  *
  * @throws QuorateError kind `store`.
  */
@@ -207,11 +211,11 @@ function isSameStoredToken(known: CurrentToken | null, token: CurrentToken | nul
 
 const CONTEXT = "view"
 
-/** The token as it is written down. */
+/** The token as it is persisted. */
 export interface KeptToken extends CurrentToken {
   /**
-   * Identifies the machine's run in which a host wrote this. Absent if the system doesn't identify
-   * its runs. 0.3.0 doesn't write this.
+   * Identifies the machine's run in which a primary process wrote this. Absent if the system
+   * doesn't identify its runs. 0.3.0 doesn't write this.
    */
   readonly boot?: string | undefined
 }
@@ -224,11 +228,11 @@ export function sealView(token: CurrentToken | null, sealed: AtRest): Uint8Array
 }
 
 /**
- * True if a host has written the token down since the machine was started. The host has then asked
- * for the server's time (`session/process/time-after-boot.ts`).
+ * True if a primary process has persisted the token since the machine was started. The primary has
+ * then asked for the server's time (`session/process/time-after-boot.ts`).
  *
  * A board without a battery-backed clock starts with the time at which it was shut down. A token
- * that has ended meanwhile would seem to be valid. Windows and macOS don't identify the machine's
+ * that has expired meanwhile would seem to be valid. Windows and macOS don't identify the machine's
  * runs, but their machines have such a clock.
  */
 export function isOfThisBoot(kept: KeptToken | null, clock: Pick<Clock, "bootId">): boolean {
@@ -240,10 +244,10 @@ export function isOfThisBoot(kept: KeptToken | null, clock: Pick<Clock, "bootId"
  * Returns how long a saved token is still valid, in ms. Two clocks are asked, and the shorter time
  * counts.
  *
- * One clock isn't enough. When the machine restarts, its uptime starts at 0, so a token that ended
- * at an uptime of two hours would seem valid for two more hours. When the wall clock is set back by
- * four hours, a token that ended three hours ago would seem valid again. If the result is too low,
- * the process asks the host, which knows the exact time.
+ * One clock isn't enough. When the machine restarts, its uptime starts at 0, so a token that
+ * expired at an uptime of two hours would seem valid for two more hours. When the wall clock is set
+ * back by four hours, a token that expired three hours ago would seem valid again. If the result is
+ * too low, the process asks the primary process, which knows the exact time.
  */
 export function leftMs(
   token: Pick<CurrentToken, "endsAtUptimeMs" | "expiresAtMs">,
@@ -264,7 +268,8 @@ export function openView(bytes: Uint8Array | null, sealed: AtRest): KeptToken | 
 }
 
 /**
- * Returns the same token, with its end converted to the uptime clock of the machine's current run.
+ * Returns the same token, with its expiry converted to the uptime clock of the machine's current
+ * run.
  */
 export function asOfNow(token: KeptToken | null, clock: Clock): KeptToken | null {
   return token && { ...token, endsAtUptimeMs: clock.uptimeMs() + leftMs(token, clock) }

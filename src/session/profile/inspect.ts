@@ -1,6 +1,6 @@
 /**
  * Reads a profile from its disk, for example for `quorate doctor`. It can run while another process
- * hosts the profile, and changes nothing.
+ * is the profile's primary, and changes nothing.
  */
 
 import { storeError } from "../../core/base/errors.ts"

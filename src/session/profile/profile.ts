@@ -131,7 +131,11 @@ function recordWithNewSettings(
   return { ...known, provider, ...listenFields(wanted, before) }
 }
 
-/** Takes the lock that makes this process the profile's host. @throws QuorateError `HOST_BUSY`. */
+/**
+ * Takes the lock that makes this process the profile's primary process.
+ *
+ * @throws QuorateError `HOST_BUSY`.
+ */
 export function hostLock(directory: ProfileDirectory): MachineLock {
   const lock = machineLock(directory.hostLock)
   if (lock.tryAcquire()) return lock

@@ -1,6 +1,6 @@
 /**
  * Reads and writes a profile's settings (provider, name, listen addresses), which are stored
- * encrypted, and compares them with an application's options. Guests load this file too, so it
+ * encrypted, and compares them with an application's options. IPC clients load this file too, so it
  * imports little.
  */
 

@@ -71,8 +71,8 @@ function makeStore({ stateDb }: ProfileDirectory, identity: Uint8Array | null): 
 
 /**
  * Moves an unused profile's store away, so that the profile can join a cluster with a ticket. If
- * the ticket is refused, the store comes back. The profile keeps its keys, because a ticket admits
- * only one device. If the answer was lost, the same ticket works again only with the same keys.
+ * the ticket is rejected, the store comes back. The profile keeps its keys, because a ticket admits
+ * only one device. If the response was lost, the same ticket works again only with the same keys.
  *
  * @returns a function to call at the end, with true if the profile has a new store. Null if there
  *   is no store, or if it contains more than settings.

@@ -105,7 +105,7 @@ export function isErrorBody(body: JsonObject): boolean {
   return body["ok"] === false || isJsonObject(error) || (typeof error === "string" && error !== "")
 }
 
-/** How many errors to read if a server answers with a list, as Fitbit, Strava and eBay do. */
+/** How many errors to read if a server responds with a list, as Fitbit, Strava and eBay do. */
 const LISTED_MAX = 4
 
 /** Returns the objects in a body that may name an error. The innermost comes first. */

@@ -14,8 +14,8 @@ export function valueOf(headers: Headers, name: string): string | undefined {
 }
 
 /**
- * True if the answer came from a cache. Its `Date` then says when the server made the answer, not
- * when it was sent. Caches add an `Age` header (RFC 9111 §5.1), or headers of their own.
+ * True if the response came from a cache. Its `Date` then says when the server made the response,
+ * not when it was sent. Caches add an `Age` header (RFC 9111 §5.1), or headers of their own.
  */
 function isReused(headers: Headers): boolean {
   return headers.some(
@@ -98,10 +98,10 @@ const SPAN_MS_MAX = 30_000
 const HALF_SECOND_MS = 500
 
 /**
- * Returns null if the record proves nothing: there is no answer or no readable `Date`, there are
- * two different dates, the answer comes from a cache or from another machine than the server (a
- * redirect, a login portal), this machine's clock ran backwards, or the exchange took more than 30
- * s.
+ * Returns null if the record proves nothing: there is no response or no readable `Date`, there are
+ * two different dates, the response comes from a cache or from a machine other than the server (a
+ * redirect, a captive portal), this machine's clock ran backwards, or the exchange took more than
+ * 30 s.
  *
  * The server wrote its `Date` at some moment between start and end. So the offset lies in an
  * interval that is one second longer than the exchange. The result is the middle of that interval

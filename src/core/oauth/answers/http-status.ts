@@ -9,12 +9,11 @@ export type StatusMeaning =
   /** 2xx. */
   | "success"
   /**
-   * The server is handling another request for the same token, which will be answered within a
-   * second.
+   * The server is handling another request for the same token, which will complete within a second.
    */
   | "conflict"
   /**
-   * A rate limiter or a maintenance page has answered before the request reached the token
+   * A rate limiter or a maintenance page has responded before the request reached the token
    * endpoint, whatever the body says. Ask again later.
    */
   | "busy"
@@ -23,9 +22,9 @@ export type StatusMeaning =
    * the moment, or the address is wrong.
    */
   | "not-there"
-  /** The token endpoint refuses the token, the client or the request. */
+  /** The token endpoint rejects the token, the client or the request. */
   | "refused"
-  /** The server, or a firewall in front of it, refuses this device or its network. */
+  /** The server, or a firewall in front of it, rejects this device or its network. */
   | "forbidden"
   /** Any other 4xx. It can come from the token endpoint, but just as well from a firewall. */
   | "unclear-refusal"
@@ -33,7 +32,7 @@ export type StatusMeaning =
   | "server-failed"
   /** 3xx. The token endpoint is elsewhere, if there is one. Redirects are never followed. */
   | "redirected"
-  /** 1xx, which is not an answer of a token endpoint. */
+  /** 1xx, which is not a response of a token endpoint. */
   | "misunderstood"
 
 const MEANINGS: ReadonlyMap<number, StatusMeaning> = new Map([
@@ -60,7 +59,7 @@ const UNREACHED: readonly number[] = [521, 523, 525, 526]
 const UNREACHED_PAGE =
   /\bno healthy upstream\b|(?<!latest )\breset reason: (?:remote )?connection failure\b|\bno server is available to handle this request\b|<h1>503 service temporarily unavailable<\/h1>/i
 
-/** True if the answer shows that the server never got the request. */
+/** True if the response shows that the server never got the request. */
 export function isUnreached(status: number, text: string): boolean {
   return UNREACHED.includes(status) || (status >= 500 && UNREACHED_PAGE.test(text.slice(0, 1_000)))
 }

@@ -2,8 +2,8 @@
  * Reads how long an access token is valid: from any of the fields that servers use, in any unit, or
  * from the token itself if it is a JWT.
  *
- * In an answer that has just come, a number of seconds is best, because it doesn't depend on this
- * machine's clock. A file may be old, so there a date is better than a number of seconds.
+ * In a response that has just arrived, a number of seconds is best, because it doesn't depend on
+ * this machine's clock. A file may be old, so there a date is better than a number of seconds.
  */
 
 import { parseHttpDate, parseDate, type ReadTime } from "../dates.ts"
@@ -14,8 +14,8 @@ import { decodeBase64Url, decodeUtf8 } from "../text.ts"
 export const ASSUMED_LIFETIME_SECONDS = 3_600
 
 /**
- * What an answer or a file says about the lifetime of its access token. A field is null if there is
- * nothing that can be read.
+ * What a response or a file says about the lifetime of its access token. A field is null if there
+ * is nothing that can be read.
  */
 export interface Lifetime {
   readonly seconds: number | null
@@ -79,11 +79,11 @@ export function readLifetime(fields: Fields, accessToken: string): Lifetime {
 }
 
 /**
- * Returns for how many seconds a token is valid, if its answer came at `nowMs`. Returns null if the
- * answer doesn't say so.
+ * Returns for how many seconds a token is valid, if its response came at `nowMs`. Returns null if
+ * the response doesn't say so.
  *
- * If the token is a JWT, the shorter of the two lifetimes counts. The answer may promise too much,
- * because some servers write milliseconds by mistake.
+ * If the token is a JWT, the shorter of the two lifetimes counts. The response may promise too
+ * much, because some servers write milliseconds by mistake.
  */
 export function secondsLeft({ endsAtMs, jwt, seconds }: Lifetime, nowMs: number): number | null {
   const stated = seconds ?? (endsAtMs === null ? null : Math.max(0, (endsAtMs - nowMs) / 1_000))

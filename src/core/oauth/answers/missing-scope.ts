@@ -1,6 +1,6 @@
 /**
- * Recognises a server that refuses a refresh because the request names no scope. RFC 6749 §6 lets a
- * client leave out the scope, and some servers refuse a refresh that names one. But Entra ID
+ * Recognises a server that rejects a refresh because the request names no scope. RFC 6749 §6 lets a
+ * client leave out the scope, and some servers reject a refresh that names one. But Entra ID
  * requires a scope.
  */
 
@@ -16,7 +16,7 @@ const ENTRA = /^AADSTS(?:90009\b|900144\b.*\bscope\b)/s
 const SENTENCE =
   /\bscopes?\b.*\b(?:missing|required|empty)\b|\b(?:missing|required)\b.*\bscopes?\b/is
 
-/** @param exchange a refused request that didn't contain a scope. */
+/** @param exchange a rejected request that didn't contain a scope. */
 export function isScopeMissing({ response }: Exchange): boolean {
   if (response === null || response.status < 400 || response.status >= 500) return false
   const { error, error_description: gist } = parseBody(decodeUtf8(response.body)) ?? {}

@@ -1,11 +1,11 @@
 /**
- * Decides what a server's answer means for the refresh token that was sent: replaced, still valid,
- * refused, or unknown. What to do then is decided in `core/refresh`. Every input gives an outcome,
- * and every cause is one of quorate's own words, never text that a server sent.
+ * Decides what a server's response means for the refresh token that was sent: replaced, still
+ * valid, rejected, or unknown. What to do then is decided in `core/refresh`. Every input gives an
+ * outcome, and every cause is one of quorate's own words, never text that a server sent.
  *
  * Two rules matter most. A 200 means that the old token has been used, so we keep whatever can be
  * read of the new pair. And only two things prove that a token is unused: a failure before the
- * first byte was sent, and an answer which shows that the server turned the request away.
+ * first byte was sent, and a response which shows that the server did not process the request.
  */
 
 import { answerText, findFields, hasToken } from "./response-fields.ts"
@@ -24,9 +24,9 @@ const UNSENDABLE = /^(?:INVALID_URL|INSECURE_URL|ERR_INVALID_[A-Z_]+)$/
 const RETRY_DELAY_MS_DEFAULT = 30_000
 /** For a proxy whose server is being replaced, or an address that the user must correct. */
 const NOT_THERE_DELAY_MS = 300_000
-/** After a refusal that says nothing against the refresh token. */
+/** After a rejection that says nothing against the refresh token. */
 const REFUSED_DELAY_MS = 3_600_000
-/** By then the other request for the same token has its answer. */
+/** By then the other request for the same token has completed. */
 const CONFLICT_DELAY_MS = 1_000
 
 /**
@@ -85,7 +85,7 @@ function classifySuccess(answer: Answer, isCorrect: boolean): Outcome {
   const json = parseJson(text)
   const body = isJsonObject(json) ? json : null
   const { isWhole, fields } = findFields(text, response.complete)
-  // A refusal may repeat the refresh token that it refuses.
+  // An error response may echo the rejected refresh token.
   const isRefusal = [body ?? {}, fields].some(isErrorBody)
   if (isRefusal && fieldsOf(fields)("access_token").length === 0) {
     return classifyRefusal(answer)
@@ -118,7 +118,7 @@ function granted(
   // An ID token that wasn't checked doesn't prove which account it is.
   const isChecked = isCorrect && whole
   const subject = isChecked ? tokens.subject : null
-  // If a new token has already ended, the server has made a mistake, so the lifetime counts as
+  // If a new token has already expired, the server has made a mistake, so the lifetime counts as
   // unknown.
   const isEnded = tokens.accessToken !== "" && tokens.expiresInSeconds === 0
   const expiresInSeconds = isEnded ? null : tokens.expiresInSeconds
@@ -141,10 +141,10 @@ function classifyRefusal(answer: Answer): Outcome {
   const error = findError(complete ? text : JSON.stringify(salvageFields(text)), headers)
   const cause = error?.code ?? causeOfStatus(status)
   const askedMs = retryAfterMs(headers, exchange.finishedAtMs)
-  // After a 5xx we don't know how far the request got, unless the answer shows it. A 503 with
+  // After a 5xx we don't know how far the request got, unless the response shows it. A 503 with
   // Retry-After means that the server didn't handle the request (RFC 9110 §15.6.4), and some
-  // proxies say that they couldn't reach the server. Since the answer is here, no pair is on its
-  // way then.
+  // proxies say that they couldn't reach the server. Since the response has arrived, no new pair is
+  // in flight.
   const isNotReached = isUnreached(status, text)
   const later = (maybeSpent: boolean, unsaidMs: number): Outcome => {
     const isUnhandled = status < 500 || isNotReached || (status === 503 && askedMs !== null)
@@ -165,7 +165,7 @@ function classifyRefusal(answer: Answer): Outcome {
     ...(askedMs !== null && { askedMs }),
   })
   if (error === null) return classifyStatus(answer, later, unclear)
-  // Auth0 answers like this to a wrong client secret. Other servers send this code without a 401,
+  // Auth0 responds like this to a wrong client secret. Other servers send this code without a 401,
   // when the owner of the account said no.
   if (status === 401 && error.code === "access_denied") {
     return { type: "misconfigured", cause: "invalid_client" }
@@ -220,7 +220,7 @@ function classifyStatus(
   const meaning = meaningOfStatus(status)
   if (meaning === "conflict") return later(false, CONFLICT_DELAY_MS)
   // A web page didn't come from the token endpoint itself, but from a login portal, a proxy or a
-  // firewall. A refusal that was cut off proves nothing either.
+  // firewall. A rejection that was truncated proves nothing either.
   if (!isMarkup(answer) && complete) {
     if (status === 401 && headers.some(([name]) => name === "www-authenticate")) {
       return { type: "misconfigured", cause: "invalid_client" }
@@ -228,8 +228,8 @@ function classifyStatus(
     if (status === 400 && text === "" && ENDS_LOGIN_SILENTLY.test(address))
       return { type: "rejected", cause }
     if (meaning === "forbidden") return unclear("place")
-    // Some servers refuse with a status of their own choice. Their JSON shows that it is a refusal.
-    // A 407 always comes from the proxy.
+    // Some servers reject requests with a non-standard status. Their JSON shows that it is a
+    // rejection. A 407 always comes from the proxy.
     const isOdd = status >= 400 && status < 500 && status !== 407
     const isRefusal = isOdd && isJsonObject(parseJson(text))
     if (meaning === "refused" || isRefusal) return unclear("unclear")

@@ -1,5 +1,5 @@
 /**
- * Decides whether an answer refuses only the target of a refresh. The login itself is then
+ * Decides whether a response rejects only the target of a refresh. The login itself is then
  * unharmed.
  */
 
@@ -14,14 +14,14 @@ const API_REFUSED = "api_refused"
 export const ONE_TOKEN: CauseCode = `${API_REFUSED}_one_token`
 /**
  * If the refresh named a target, these errors are only about the target. Without a target they mean
- * that the login has ended or that the client is wrong.
+ * that the login is no longer valid or that the client is wrong.
  */
 const TARGET_ERRORS =
   /^(?:access_denied|consent_required|interaction_required|invalid_scope|invalid_request|aadsts(?:50076|50079|50158|65001))$/
 
 /**
- * Returns the cause that tells the log that a refresh was refused because of its target. Null if
- * the answer is about more than the target.
+ * Returns the cause that tells the log that a refresh was rejected because of its target. Null if
+ * the response is about more than the target.
  */
 export function targetRefusal(outcome: Outcome): CauseCode | null {
   const { type } = outcome

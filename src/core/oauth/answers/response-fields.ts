@@ -1,6 +1,6 @@
 /**
- * Finds the fields of a token response in the text of an answer. The text can be JSON, a form, or a
- * damaged piece of either. `tokens.ts` reads what the fields mean.
+ * Finds the fields of a token response in the text of a response. The text can be JSON, a form, or
+ * a damaged piece of either. `tokens.ts` reads what the fields mean.
  */
 
 import { fieldsOf, isAbsent, isJsonObject, type JsonObject, parseForm, parseJson } from "../json.ts"
@@ -27,7 +27,7 @@ const VALUE_LENGTH_MAX = 65_536
 const PAGE_LENGTH = 1_024
 
 /**
- * Returns the text of an answer. If it is longer than any token response, only its fields are
+ * Returns the text of a response. If it is longer than any token response, only its fields are
  * returned, because parsing the whole text would take up to a hundred times as much memory.
  */
 export function answerText(bytes: Uint8Array): string {
@@ -42,8 +42,8 @@ export function answerText(bytes: Uint8Array): string {
 }
 
 /**
- * @param isComplete true if the answer was complete. If it wasn't, the last value of a form may be
- *   only the beginning of a token. In JSON the closing quotation mark shows that a value is
+ * @param isComplete true if the response was complete. If it wasn't, the last value of a form may
+ *   be only the beginning of a token. In JSON the closing quotation mark shows that a value is
  *   complete.
  */
 export function findFields(text: string, isComplete: boolean): FoundFields {
@@ -61,7 +61,8 @@ export function hasToken(fields: JsonObject): boolean {
 }
 
 /**
- * Returns the answer with the field names of RFC 6749 §5.1, or null if it contains no access token.
+ * Returns the response with the field names of RFC 6749 §5.1, or null if it contains no access
+ * token.
  */
 export function standardForm(text: string, nowMs: number): JsonObject | null {
   const { fields } = findFields(text, true)

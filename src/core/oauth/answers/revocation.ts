@@ -10,8 +10,8 @@ import { answerText } from "./response-fields.ts"
 /**
  * True if the server says that the token no longer exists. That is a 200, which it should also send
  * for an unknown token (§2.2). Google, Linear and Notion send a 400 instead, whose error says that
- * the token has ended. After a redirect, a 204 from a proxy or a 503, the token may still exist
- * (§2.2.1).
+ * the token is no longer valid. After a redirect, a 204 from a proxy or a 503, the token may still
+ * exist (§2.2.1).
  */
 export function isRevoked({ response }: Exchange): boolean {
   if (response?.status !== 400) return response?.status === 200

@@ -1,8 +1,8 @@
 /**
- * Finds the fields of a token response in text that isn't valid JSON, because it was cut off, or
- * has a comma too many or other text in front. After a 200, the old refresh token no longer works.
- * So if the text contains a complete `"refresh_token":"..."`, it must be found, whatever is wrong
- * around it. `core/oauth/answers/outcome.ts` decides whether to use the fields.
+ * Finds the fields of a token response in text that isn't valid JSON, because it was truncated, or
+ * has an extra comma or leading text. After a 200, the old refresh token no longer works. So if the
+ * text contains a complete `"refresh_token":"..."`, it must be found, whatever is wrong around it.
+ * `core/oauth/answers/outcome.ts` decides whether to use the fields.
  */
 
 import { parseJson, type JsonObject } from "../json.ts"
@@ -28,7 +28,7 @@ const PART = new RegExp(`(${STRING})(?:\\s*:\\s*(${STRING}|${NUMBER}))?|[{}[\\]"
 const BROKEN_STRINGS_MAX = 64
 /**
  * How many fields to keep, which is far more than a response has. After that only tokens are kept,
- * so that a long answer can't fill the memory.
+ * so that a long response can't fill the memory.
  */
 const MEMBERS_MAX = 1_000
 

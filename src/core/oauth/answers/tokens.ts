@@ -1,6 +1,6 @@
 /**
  * Reads the fields of a token response (RFC 6749 §5.1). It accepts any spelling of their names, a
- * list of scopes, and numbers as text. Every answer and every file with tokens is read here. This
+ * list of scopes, and numbers as text. Every response and every file with tokens is read here. This
  * file decides which fields can be used. It doesn't decide whether the old refresh token was used
  * up.
  */
@@ -65,7 +65,7 @@ export function canBeKept(...texts: readonly (string | null)[]): boolean {
 }
 
 /**
- * @param nowMs when the answer came, epoch ms. Null if that isn't known. Then a date doesn't say
+ * @param nowMs when the response came, epoch ms. Null if that isn't known. Then a date doesn't say
  *   how long the token is still valid, and is ignored.
  */
 export function readTokens(body: JsonObject, nowMs: number | null = null): ReadTokens {

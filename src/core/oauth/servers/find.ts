@@ -50,7 +50,7 @@ export function findServer(address: string, metadata?: object): KnownServer | nu
   return known ?? (fields.length === 0 ? null : (KNOWN_SERVERS.find(isLike) ?? null))
 }
 
-/** Keeps the last answer, because a login asks for its own server at every change of its state. */
+/** Keeps the last result, because a login asks for its own server at every change of its state. */
 let last: { readonly address: string; readonly server: KnownServer | null } | null = null
 
 export function serverOfSettings({

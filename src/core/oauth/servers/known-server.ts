@@ -41,11 +41,11 @@ export interface KnownServer {
   readonly publicScopeParameter?: string
   /** Parameters for the login page. */
   readonly parameters?: Readonly<Record<string, string>>
-  /** Set if the server refuses a refresh that doesn't repeat the login's scope. */
+  /** Set if the server rejects a refresh that doesn't repeat the login's scope. */
   readonly repeatsScope?: true
   /** The kind of client that `quorate up` describes comes first. */
   readonly clientAuthentication?: readonly ClientAuthentication[]
-  /** Set if the server refuses PKCE (RFC 7636) from a client that has a secret. */
+  /** Set if the server rejects PKCE (RFC 7636) from a client that has a secret. */
   readonly refusesPkceWithSecret?: true
   /** Set if the audience of a client's assertion must be the token endpoint, not the issuer. */
   readonly hasEndpointAsAudience?: true
@@ -65,7 +65,7 @@ export interface KnownServer {
   /** Set if the server compares the whole redirect URI, including the port. */
   readonly fixedRedirect?: true
   /**
-   * Set if the redirect URI of a local program must use `localhost`, because the server refuses
+   * Set if the redirect URI of a local program must use `localhost`, because the server rejects
    * 127.0.0.1, or doesn't say that it accepts it.
    */
   readonly needsLocalhost?: true
@@ -81,7 +81,7 @@ export interface KnownServer {
 export interface Offer {
   /** @defaultValue the server's name */
   readonly name?: string
-  /** `*` stands for the answer to `asks`. */
+  /** `*` stands for the user's answer to `asks`. */
   readonly issuer: string
   /** A question about the issuer, for services where each company has its own. */
   readonly asks?: string

@@ -4,15 +4,15 @@
  * gets. `answers/dialects.ts` finds them in a response, and `answers/outcome.ts` decides what
  * follows.
  *
- * Only `dead` ends a login. After any other refusal the login is kept.
+ * Only `dead` invalidates a login. After any other rejection the login is kept.
  *
- * To add a service, add its codes or its sentence here, with the place where the answer can be
- * read. Also add the whole answer to `test/core/oauth/answers/real-answers.test.ts`.
+ * To add a service, add its codes or its sentence here, with the place where the response can be
+ * read. Also add the whole response to `test/core/oauth/answers/real-answers.test.ts`.
  *
  * Web pages load the codes to explain a cause, so each is written once and without its source.
  */
 
-/** What a server's refusal says about the refresh token. {@link REFUSALS} explains each kind. */
+/** What a server's rejection says about the refresh token. {@link REFUSALS} explains each kind. */
 export type RefusalKind =
   | "place"
   | "early"
@@ -49,7 +49,7 @@ type RefusalText =
  */
 const REFUSALS: Readonly<Record<RefusalKind, readonly [text: RefusalText, ...codes: string[]]>> = {
   /**
-   * The server refuses this device or its network, and would accept the refresh token from
+   * The server rejects this device or its network, and would accept the refresh token from
    * elsewhere.
    */
   place: [
@@ -68,7 +68,7 @@ const REFUSALS: Readonly<Record<RefusalKind, readonly [text: RefusalText, ...cod
   ],
   /** The server gives no new token yet, because the current one is still valid. */
   early: ["refused_early"],
-  /** The refresh token is refused for good. */
+  /** The refresh token is rejected permanently. */
   dead: [
     "login_ended",
     // RFC 6749 section 5.2; OpenID Connect Core section 3.1.2.6
@@ -95,7 +95,7 @@ const REFUSALS: Readonly<Record<RefusalKind, readonly [text: RefusalText, ...cod
     `aadsts50057 aadsts50078 aadsts50089 aadsts50132 aadsts50133 aadsts50173 aadsts65001
       aadsts70000 aadsts70008 aadsts70043 aadsts700081 aadsts700082 aadsts700084 aadsts7000012`,
   ],
-  /** Another request for the same token is being handled, or has already been answered. */
+  /** Another request for the same token is being handled, or has already completed. */
   conflict: ["conflict", "conflict concurrent_refresh over_concurrency_limit refresh_conflict"],
   /** Ask again later. The server counted the requests before it looked at the refresh token. */
   throttled: [
@@ -113,7 +113,7 @@ const REFUSALS: Readonly<Record<RefusalKind, readonly [text: RefusalText, ...cod
   ],
   /**
    * The server wants a proof that this client can't give (DPoP, attestation). The same request
-   * would always be refused.
+   * would always be rejected.
    */
   unsupported: ["proof_needed", "use_dpop_nonce invalid_dpop_proof use_attestation_challenge"],
   /**
@@ -121,7 +121,7 @@ const REFUSALS: Readonly<Record<RefusalKind, readonly [text: RefusalText, ...cod
    * token before it looks at the API.
    */
   target: ["target_refused", "invalid_target"],
-  /** The client is refused because its ID or its secret is wrong. */
+  /** The client is rejected because its ID or its secret is wrong. */
   client: [
     "client_refused",
     `invalid_client deleted_client disabled_client incorrect_client_credentials invalid_client_id
@@ -134,7 +134,7 @@ const REFUSALS: Readonly<Record<RefusalKind, readonly [text: RefusalText, ...cod
     `unauthorized_client unsupported_grant_type unauthorizedclientexception
       unsupportedgranttypeexception`,
   ],
-  /** The request is refused. */
+  /** The request is rejected. */
   request: [
     "request_refused",
     `invalid_request invalid_scope invalid_request_error invalidparameterexception
@@ -147,9 +147,9 @@ const REFUSALS: Readonly<Record<RefusalKind, readonly [text: RefusalText, ...cod
       fatal_error`,
   ],
   /**
-   * The server refuses, but the code doesn't say what. Exact Online sends `access_denied` if it is
-   * asked too early. An API's gateway on the way to the server sends `invalid_token` (RFC 6750
-   * section 3.1), because it takes the request for a call without an access token.
+   * The server rejects something, but the code doesn't say what. Exact Online sends `access_denied`
+   * if it is asked too early. An API's gateway on the way to the server sends `invalid_token` (RFC
+   * 6750 section 3.1), because it takes the request for a call without an access token.
    */
   unclear: ["unclear_refusal", "access_denied invalid_token"],
 }
@@ -177,8 +177,8 @@ export function textOfKind(kind: RefusalKind): RefusalText {
 }
 
 /**
- * The issuers whose 400 without a body means that the refresh token has ended. From any other
- * server such an answer proves nothing, because it may come from a box on the way. These are the
+ * The issuers whose 400 without a body means that the refresh token is no longer valid. From any
+ * other server such a response proves nothing, because it may come from a middlebox. These are the
  * usual names of Glewlwyd's plugins.
  */
 export const ENDS_LOGIN_SILENTLY: RegExp = /\/api\/(?:glwd|oidc)(?:\/|$)/

@@ -12,7 +12,7 @@ import { type Fallback, refreshesLocally } from "./may-send.ts"
 import { HOUR_MS } from "./refusals.ts"
 import { backoffMs } from "./retry-times.ts"
 
-/** How an attempt without the log ended if it brought no pair. */
+/** The outcome of a local fallback attempt if it brought no pair. */
 export type OfflineEnd =
   | {
       readonly type: "unsent" | "in-doubt" | "misconfigured" | "rejected"
@@ -36,31 +36,31 @@ export interface OfflineView {
   readonly policy: ReplayPolicy | null
   readonly fallback: Fallback
   readonly hasStandby: boolean
-  /** The user insists on a refresh, or the API refused the access token. */
+  /** The user insists on a refresh, or the API rejected the access token. */
   readonly force: boolean
 }
 
 /**
- * An election takes up to three seconds, so a member counts as cut off only after this time.
- * Members that are asked answer sooner.
+ * An election takes up to three seconds, so a member counts as partitioned only after this time.
+ * Members that are asked respond sooner.
  */
 const ALONE_AFTER_MS = 4_000
 /**
  * After this many questions, about five minutes, no caller is waiting any more and no reachable
- * member has a newer pair. From then on each pause is twice as long as the last one, until a caller
- * needs a token or a member comes back. So a cluster without a quorum comes to rest, but still
- * finds a member that came back unnoticed.
+ * member has a newer pair. From then on the interval doubles each time, until a caller needs a
+ * token or a member comes back. So a cluster without a quorum becomes almost idle, but still finds
+ * a member that came back unnoticed.
  */
 const ASKS_BEFORE_LONGER_PAUSES = 10
 /**
  * A refresh without a quorum is the last resort. Callers get the old access token until this long
- * before it ends, or until a tenth of its life is left if that is shorter.
+ * before it expires, or until a tenth of its life is left if that is shorter.
  */
 const SEND_BEFORE_END_MS = 60_000
 
 export class OfflineRefresh {
   readonly #random: Random
-  /** When the last leader was lost, on the pacing clock. Null while a leader is heard. */
+  /** When the last leader was lost, on the monotonic clock. Null while a leader is heard. */
   #sinceMs: number | null
   #questionsAsked = 0
   #nextAskMs = -Infinity
@@ -68,13 +68,13 @@ export class OfflineRefresh {
   #failures = 0
   #holdUntilMs = -Infinity
   /**
-   * The pause that the server asked for. It ends at `notBeforeMs` by the server's time, and at
-   * `latestMs` on the pacing clock at the latest.
+   * The delay that the server asked for. It ends at `notBeforeMs` by the server's time, and at
+   * `latestMs` on the monotonic clock at the latest.
    */
   #retry = { notBeforeMs: -Infinity, latestMs: -Infinity }
-  /** The server refuses the client, so only the user causes an attempt before this time. */
+  /** The server rejects the client, so only the user causes an attempt before this time. */
   #clientRefusedUntilMs = -Infinity
-  /** Refresh tokens that the server refused. This member doesn't send them again. */
+  /** Refresh tokens that the server rejected. This member doesn't send them again. */
   readonly #refused = new Map<Lineage, CauseCode>()
   /** Refresh tokens that a request of this member may have used. */
   readonly #inDoubt = new Set<Lineage>()
@@ -87,8 +87,8 @@ export class OfflineRefresh {
   }
 
   /**
-   * When this member starts to count as cut off, on the pacing clock. From then on it uses pairs
-   * that the log may lack. Infinity while a leader is heard.
+   * When this member starts to count as partitioned, on the monotonic clock. From then on it uses
+   * pairs that the log may lack. Infinity while a leader is heard.
    */
   get fromMs(): number {
     return this.#sinceMs === null ? Infinity : this.#sinceMs + ALONE_AFTER_MS
@@ -101,7 +101,7 @@ export class OfflineRefresh {
     return this.#trouble
   }
 
-  /** When the next attempt may begin, on the pacing clock. Null if it may begin now. */
+  /** When the next attempt may begin, on the monotonic clock. Null if it may begin now. */
   heldUntil(at: Instant): number | null {
     const { notBeforeMs, latestMs } = this.#retry
     const byServer = Math.min(at.now + (notBeforeMs - at.wall), latestMs)
@@ -110,7 +110,7 @@ export class OfflineRefresh {
   }
 
   /**
-   * Called when a leader is found or lost. Also called after a sleep, because answers from before
+   * Called when a leader is found or lost. Also called after a sleep, because responses from before
    * the sleep are old.
    */
   leaderChanged(leader: boolean, at: Instant): void {
@@ -126,8 +126,8 @@ export class OfflineRefresh {
   }
 
   /**
-   * Ends the long pauses between questions, because a caller needs a token now or another member
-   * may have a newer pair.
+   * Resets the backoff between polls, because a caller needs a token now or another member may have
+   * a newer pair.
    */
   askSoon(): void {
     if (this.#questionsAsked <= ASKS_BEFORE_LONGER_PAUSES) return
@@ -142,25 +142,25 @@ export class OfflineRefresh {
     this.#holdUntilMs = -Infinity
   }
 
-  /** The user insists on another attempt although the server refused the client. */
+  /** The user insists on another attempt although the server rejected the client. */
   retryRefusedClient(): void {
     this.#clientRefusedUntilMs = -Infinity
   }
 
   /**
-   * Remembers that the server refused this refresh token, in this run or, according to the journal,
-   * in an earlier one.
+   * Remembers that the server rejected this refresh token, in this run or, according to the
+   * journal, in an earlier one.
    */
   refuse(lineage: Lineage, cause: CauseCode): void {
     this.#refused.set(lineage, cause)
   }
 
-  /** Why the server refused this refresh token when this member sent it. Null if it didn't. */
+  /** Why the server rejected this refresh token when this member sent it. Null if it didn't. */
   refusalOf(lineage: Lineage): CauseCode | null {
     return this.#refused.get(lineage) ?? null
   }
 
-  /** Called when the attempt has ended. `end` is null if it brought a pair. */
+  /** Called when the attempt has finished. `end` is null if it brought a pair. */
   ended(lineage: Lineage, end: OfflineEnd | null, at: Instant): void {
     this.#isRefreshing = false
     this.#trouble = end?.cause ?? null
@@ -188,7 +188,7 @@ export class OfflineRefresh {
     if (this.#nextAskMs <= at.now) {
       this.#questionsAsked += 1
       const patience = 2 ** Math.max(this.#questionsAsked - ASKS_BEFORE_LONGER_PAUSES, 0)
-      // Wait at least half a second, because the members that were asked need a moment to answer.
+      // Wait at least half a second, because the members that were asked need a moment to respond.
       this.#nextAskMs = at.now + (500 + backoffMs(this.#questionsAsked, this.#random)) * patience
       return { type: "ask" }
     }
@@ -206,7 +206,9 @@ export class OfflineRefresh {
     return { type: "spend", pair, consent }
   }
 
-  /** When this member may refresh alone, on the pacing clock. Infinity if it never may. */
+  /**
+   * When this member may use the local fallback, on the monotonic clock. Infinity if it never may.
+   */
   #spendAtMs(view: OfflineView, at: Instant): number {
     const { force, hasStandby, pair } = view
     if (this.#refused.has(pair.lineage)) return Infinity

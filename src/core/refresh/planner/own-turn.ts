@@ -1,7 +1,7 @@
 /**
- * Plans the next step of a turn that this member holds. The member can send the refresh token, look
- * up in the courier's journal what an earlier run did with it, report how the turn ended, or send
- * the token again if the replay policy allows that.
+ * Plans the next step while this member holds the refresh lock. The member can send the refresh
+ * token, look up in the refresh worker's journal what an earlier run did with it, report the
+ * outcome, or send the token again if the replay policy allows that.
  */
 
 import type { Random } from "../../base/random.ts"
@@ -27,20 +27,20 @@ export type OwnStep =
   | null
 
 type Phase =
-  /** This run has asked for the turn, and nothing was sent yet. */
+  /** This run has asked for the refresh lock, and nothing was sent yet. */
   | { readonly type: "fresh" }
   /** Another run may have sent a request. From then on, the journal can tell. */
   | { readonly type: "found"; readonly fromMs: number }
   /** A request or a look-up in the journal is in progress, or it has brought a new pair. */
   | { readonly type: "working" }
-  /** The log knows how the last request ended. */
+  /** The log knows the outcome of the last request. */
   | { readonly type: "reported" }
   /** The first request didn't leave, and the log doesn't know that yet. */
   | { readonly type: "unsent"; readonly cause: CauseCode; readonly againMs: number }
   /** This report is proposed until the log shows it. */
   | { readonly type: "reporting"; readonly entry: ReportEntry }
 
-/** What the next step of a turn in doubt depends on. */
+/** What the next step of an in-doubt refresh depends on. */
 export interface OwnContext {
   readonly policy: ReplayPolicy | null
   readonly currentPair: TokenPair | null
@@ -50,20 +50,20 @@ export interface OwnContext {
   /** True if this run has the newest entries of the log and hears a leader. */
   readonly heard: boolean
   /**
-   * True if this member may use its turn again while no leader is heard, as long as nothing was
-   * sent.
+   * True if this member may use its refresh lock again while no leader is heard, as long as nothing
+   * was sent.
    */
   readonly mayRetry: boolean
   /**
-   * Why the server refused the refresh token when this member sent it without the log. Null if it
+   * Why the server rejected the refresh token when this member sent it without the log. Null if it
    * didn't.
    */
   readonly refused: CauseCode | null
 }
 
-/** If the courier is still busy, look again after this time. */
+/** If the refresh worker is still busy, look again after this time. */
 const BUSY_CHECK_MS = 250
-/** If a further request couldn't leave, try again after this time and the usual pause. */
+/** If a further request couldn't be sent, try again after this time and the usual backoff. */
 const RESEND_RETRY_MS = 5_000
 
 export class OwnTurn {
@@ -81,8 +81,8 @@ export class OwnTurn {
   }
 
   /**
-   * Only a turn that this run asked for may be used at once. Under any other turn, an earlier run
-   * may already have sent the refresh token.
+   * Only a refresh lock that this run asked for may be used at once. Under any other lock, an
+   * earlier run may already have sent the refresh token.
    */
   adopt(turn: Turn | null, ours: boolean): void {
     const mine = turn !== null && turn.holder === this.#self
@@ -97,7 +97,7 @@ export class OwnTurn {
 
   /**
    * The user accepts what sending the refresh token again may cost. Returns false if this member
-   * holds no open turn.
+   * doesn't hold the refresh lock.
    */
   allow(): boolean {
     if (this.#number !== null) this.#isAllowedOnce = true
@@ -109,7 +109,8 @@ export class OwnTurn {
   }
 
   /**
-   * A request didn't leave. It was the first one of the turn, or another one of a turn in doubt.
+   * A request wasn't sent. It was the first one under the refresh lock, or a resend for an in-doubt
+   * refresh.
    */
   unsent(turn: Turn, cause: CauseCode, at: Instant): void {
     if (this.#number !== turn.number) return
@@ -125,12 +126,12 @@ export class OwnTurn {
   /** The planner itself proposes a pair that was received. Any other outcome must be reported. */
   outcome(turn: TurnNumber, entry: ResultEntry | ReportEntry): void {
     if (this.#number !== turn) return
-    // The pair is here, so the doubt is over even if the log still shows it. Sending the old
-    // refresh token again would revoke the new pair.
+    // The pair is here, so the refresh is no longer in doubt, even if the log still says so.
+    // Sending the old refresh token again would revoke the new pair.
     this.#phase = entry.type === "result" ? { type: "working" } : { type: "reporting", entry }
   }
 
-  /** Returns the next step for the open turn. The caller performs it at once. */
+  /** Returns the next step for the current refresh lock. The caller performs it at once. */
   next(turn: DatedTurn | null, context: OwnContext, at: Instant): OwnStep {
     if (turn === null || turn.number !== this.#number) return null
     const phase = this.#phase
@@ -171,8 +172,8 @@ export class OwnTurn {
   }
 
   /**
-   * Reports the refusal that this member got when it sent the refresh token without the log.
-   * Sending the token again would only be refused again.
+   * Reports the rejection that this member got when it sent the refresh token without the log.
+   * Sending the token again would only be rejected again.
    */
   #refuse(turn: Turn, cause: CauseCode, at: Instant): OwnStep {
     const report = { type: "rejected", cause, atMs: at.wall } as const
@@ -200,9 +201,9 @@ export class OwnTurn {
 }
 
 /**
- * True if the log already has this doubt, or has one that this report can't end. In the second case
- * this disk knows less than the log, as a restored backup does: its journal doesn't mention the
- * first request.
+ * True if the log already has this in-doubt state, or has one that this report can't resolve. In
+ * the second case this disk knows less than the log, as a restored backup does: its journal doesn't
+ * mention the first request.
  */
 function isInLog({ report }: ReportEntry, { doubt }: Turn): boolean {
   if (doubt === null || report.type === "rejected") return false

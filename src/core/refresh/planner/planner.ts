@@ -1,10 +1,10 @@
 /**
- * Decides what a member does next about the login: ask for a turn, send the refresh token or report
- * the answer. `member/refresh/run-effects.ts` performs these steps. This file combines the other
- * files of this folder, each of which has the rules for one of the steps.
+ * Decides what a member does next about the login: ask for the refresh lock, send the refresh token
+ * or report the response. `member/refresh/run-effects.ts` performs these steps. This file combines
+ * the other files of this folder, each of which has the rules for one of the steps.
  *
  * After each input the planner compares the log with what it knows about itself, and asks for
- * whatever is missing. So a lost message, a refused proposal or a restart needs no special case:
+ * whatever is missing. So a lost message, a rejected proposal or a restart needs no special case:
  * the planner simply asks again.
  */
 
@@ -60,7 +60,7 @@ export class RefreshPlanner {
   #laterMs = Infinity
   #needsLeader = false
 
-  /** @param now the time on the pacing clock. */
+  /** @param now the time on the monotonic clock. */
   constructor(options: PlannerOptions, state: ClusterState, random: Random, now: number) {
     this.#self = options.self
     this.#options = options
@@ -87,14 +87,15 @@ export class RefreshPlanner {
   }
 
   /**
-   * When to step `wake` if nothing else happens, on the pacing clock. Null if no timer is needed.
+   * When to step `wake` if nothing else happens, on the monotonic clock. Null if no timer is
+   * needed.
    */
   get nextWakeAt(): number | null {
     return Number.isFinite(this.#wakeAtMs) ? this.#wakeAtMs : null
   }
 
   /**
-   * When to step `wake` for work that no caller waits for, such as the renewal of an unused login.
+   * When to step `wake` for work that no caller waits for, such as the refresh of an unused login.
    * It is often days away and may be late.
    */
   get laterWakeAt(): number | null {
@@ -138,7 +139,7 @@ export class RefreshPlanner {
   }
 
   /**
-   * When the next attempt may begin, on the pacing clock. Null if it may begin now.
+   * When the next attempt may begin, on the monotonic clock. Null if it may begin now.
    */
   heldUntil(at: Instant): number | null {
     const byLog = this.#retryTimes.heldUntil(this.#state, at)
@@ -147,8 +148,8 @@ export class RefreshPlanner {
   }
 
   /**
-   * The log's state, with the dates of the open turn corrected by this member's time. See
-   * `retry-times.ts`.
+   * The log's state, with the dates of the current refresh lock corrected by this member's time.
+   * See `retry-times.ts`.
    */
   stateWithOwnDates(at: Instant): ClusterState & { readonly turn: DatedTurn | null } {
     return { ...this.#state, turn: this.#retryTimes.turn(this.#state, at) }
@@ -210,7 +211,7 @@ export class RefreshPlanner {
       case "refused":
         return this.#offline.refuse(input.lineage, input.cause)
       case "outcome":
-        // The log accepts a pair because of its parent, whatever has happened to the turn
+        // The log accepts a pair because of its parent, whatever has happened to the refresh lock
         // meanwhile.
         if (input.entry.type === "result") this.#uncommitted.keep(input.entry)
         if (input.sentAgoMs != null) this.#retryTimes.sent(input.turn, input.sentAgoMs, at)
@@ -268,7 +269,8 @@ export class RefreshPlanner {
     const { turn } = this.#state
     this.#own.adopt(this.#elsewhereUntil(turn) > now ? null : turn, ours)
     if (ours) this.#needs.forcedAttemptMade()
-    // The user's consent is for one request. The turn takes it over, and the planner forgets it.
+    // The user's consent is for one request. The refresh lock takes it over, and the planner
+    // forgets it.
     if (this.#isAllowedOnce && this.#own.allow()) this.#isAllowedOnce = false
   }
 
@@ -291,15 +293,16 @@ export class RefreshPlanner {
   }
 
   /**
-   * The user allows a takeover. This member uses its own turn again, replaces the turn of another
-   * member, or refreshes without the log.
+   * The user allows a takeover. This member uses its own refresh lock again, replaces the lock of
+   * another member, or refreshes without the log.
    */
   #allow(at: Instant): void {
     const pair = this.uncommittedPair ?? this.#state.pair
     if (pair === null) return
-    // The server has refused this refresh token for good, and the user wants it sent once more. The
-    // log grants no turn for such a token, so it is sent without one. If the server answers with a
-    // new pair, the log accepts it like any other, and the verdict ends on every device.
+    // The server has rejected this refresh token permanently, and the user wants it sent once more.
+    // The log grants no refresh lock for such a token, so it is sent without one. If the server
+    // responds with a new pair, the log accepts it like any other, and the verdict is cleared on
+    // every device.
     if (this.#state.dead !== null) {
       if (isFull(this.#state, this.#self))
         this.#effects.push({ type: "spend-offline", pair, consent: true })
@@ -362,7 +365,7 @@ export class RefreshPlanner {
   }
 
   /**
-   * Finds the newest pair that this member may use, and ends the need for a refresh if this pair
+   * Finds the newest pair that this member may use, and clears the need for a refresh if this pair
    * meets it.
    */
   #choosePair(at: Instant): void {
@@ -376,7 +379,10 @@ export class RefreshPlanner {
     this.#needs.newestPairChanged(this.uncommittedPair ?? currentPair)
   }
 
-  /** Repeats a takeover that has not used the token. It replaces no turn of another member. */
+  /**
+   * Repeats a takeover that has not used the token. It never replaces another member's refresh
+   * lock.
+   */
   #planConsent(at: Instant): void {
     const { turn } = this.#state
     const ownTurn = turn?.holder === this.#self ? turn.number : null
@@ -422,7 +428,7 @@ export class RefreshPlanner {
   }
 
   /**
-   * The server refused the current refresh token, and this member is one of those that may have
+   * The server rejected the current refresh token, and this member is one of those that may have
    * used it before. If this member didn't use it, it says so in the log.
    */
   #planVouch(at: Instant): void {
@@ -467,8 +473,8 @@ export class RefreshPlanner {
     if (this.#uncommitted.successorOf(currentPair) !== null) return
     const elsewhereMs = this.#elsewhereUntil(this.#state.turn)
     if (elsewhereMs > at.now) return this.#needs.isInUse ? this.#wakeAt(elsewhereMs) : undefined
-    // The process that had the turn was silent for too long, or this process has taken over its
-    // journal.
+    // The process that had the refresh lock was silent for too long, or this process has taken over
+    // its journal.
     this.#own.adopt(this.#state.turn, false)
     const turn = this.#retryTimes.turn(this.#state, at)
     const policy = provider?.settings.replayPolicy ?? null
@@ -503,7 +509,7 @@ export class RefreshPlanner {
   }
 
   #mayPropose(key: string, at: Instant): boolean {
-    // Without a leader a proposal would be refused. The planner looks again when there is one.
+    // Without a leader a proposal would be rejected. The planner looks again when there is one.
     if (this.#leader === null) {
       this.#needsLeader = true
       return false

@@ -1,5 +1,5 @@
 /**
- * Decides when to try again after the server refused a refresh for a reason that says nothing
+ * Decides when to try again after the server rejected a refresh for a reason that says nothing
  * against the refresh token. Salesforce does so outside the company's network.
  *
  * The login stays, and callers get the current access token while it lives. The next attempt is
@@ -19,7 +19,7 @@ const MINUTE_MS = 60_000
 export const HOUR_MS = 3_600_000
 const DAY_MS = 24 * HOUR_MS
 /**
- * The backoff after each refusal once the access token has expired, counted across the cluster.
+ * The backoff after each rejection once the access token has expired, counted across the cluster.
  *
  * - `place`: only another network helps, and a change of network causes an attempt anyway.
  * - `early`: the server's clock is a little behind, so it still considers the token valid.
@@ -33,8 +33,8 @@ const BACKOFF_MS: Readonly<Record<RefusalReason, readonly number[]>> = {
 /** The number of the first attempt after the access token has expired. */
 const FIRST_ATTEMPT_AFTER_EXPIRY = 2
 /**
- * A request that is sent at the very moment the access token ends may arrive while the server still
- * counts the token as valid. So wait this much longer.
+ * A request that is sent at the very moment the access token expires may arrive while the server
+ * still counts the token as valid. So wait this much longer.
  */
 const AFTER_TOKEN_END_MS = 1_000
 
@@ -45,13 +45,13 @@ export interface RefusedAnswer {
   readonly network: string | null
   /** The server's time. */
   readonly atMs: number
-  /** The pause that the server named in `Retry-After`. */
+  /** The delay that the server named in `Retry-After`. */
   readonly askedMs?: number | undefined
   /**
-   * When the newest access token ends, by the server's time. A login with several targets has
+   * When the newest access token expires, by the server's time. A login with several targets has
    * several access tokens.
    *
-   * @defaultValue the end of the login's first token
+   * @defaultValue the expiry of the login's first token
    */
   readonly newestEndsMs?: number | undefined
 }
@@ -62,8 +62,8 @@ interface RefusalReport {
 }
 
 /**
- * Returns the cause and the pause to report for a refusal. Programs before 0.4.0 only understand
- * the pause.
+ * Returns the cause and the backoff to report for a rejection. Programs before 0.4.0 only
+ * understand the backoff.
  */
 export function refusalReport(
   state: Pick<ClusterState, "lastFailure" | "pair">,
@@ -75,14 +75,14 @@ export function refusalReport(
   return { cause: withAskedPause(cause, askedMs), delayMs: Math.max(delayMs, askedMs) }
 }
 
-/** The pause is an hour at most. */
+/** The backoff is an hour at most. */
 function ownReport(
   { lastFailure, pair }: Pick<ClusterState, "lastFailure" | "pair">,
   { atMs, code, network, newestEndsMs, reason }: RefusedAnswer,
 ): RefusalReport {
   const before = refusalsOf(lastFailure)
   const firstEndsMs = pair === null ? atMs : expiresAtMs(pair)
-  // A server that refuses an early refresh looks at the newest access token, whatever target it is
+  // A server that rejects an early refresh looks at the newest access token, whatever target it is
   // for.
   const endsMs = reason === "early" ? (newestEndsMs ?? firstEndsMs) : firstEndsMs
   const livesMs = endsMs - atMs
@@ -98,8 +98,8 @@ function ownReport(
 }
 
 /**
- * Returns the cause to report if an attempt fails for another reason after a refusal, so that the
- * count isn't lost. Null if there were no refusals.
+ * Returns the cause to report if an attempt fails for another reason after a rejection, so that the
+ * count isn't lost. Null if there were no rejections.
  */
 export function causeOfEarlierRefusals(lastFailure: CauseCode | null): CauseCode | null {
   const refusals = refusalsOf(lastFailure)
@@ -118,8 +118,8 @@ export interface RefusalView {
 }
 
 /**
- * Returns until when this device makes no attempt because of earlier refusals, by the server's
- * time, unless its network changes or the user insists. Null if there were no refusals.
+ * Returns until when this device makes no attempt because of earlier rejections, by the server's
+ * time, unless its network changes or the user insists. Null if there were no rejections.
  */
 export function refusedUntilMs(state: ClusterState, view: RefusalView): number | null {
   const refusals = refusalsOf(state.lastFailure)
@@ -142,13 +142,13 @@ export function refusedUntilMs(state: ClusterState, view: RefusalView): number |
 /** The most forced attempts in a minute. */
 const FORCED_MAX = 3
 
-/** True if the server hasn't refused a request from this network yet. */
+/** True if the server hasn't rejected a request from this network yet. */
 function isOtherNetwork({ networks }: Refusals, network: string | null): boolean {
   return network !== null && networks.length > 0 && !networks.includes(network)
 }
 
 /**
- * True if the server has refused this network only. Then a device in another network should try at
+ * True if the server has rejected this network only. Then a device in another network should try at
  * once.
  */
 export function isRefusedHereOnly({ lastFailure }: ClusterState, network: string | null): boolean {

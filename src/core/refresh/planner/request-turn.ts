@@ -1,7 +1,7 @@
 /**
- * Decides when this member proposes a turn for itself, asks the leader for one, or offers one to
- * another member. `schedule.ts` decides when a refresh is needed, and `own-turn.ts` what this
- * member does with its turn.
+ * Decides when this member proposes a refresh lock for itself, asks the leader for one, or offers
+ * one to another member. `schedule.ts` decides when a refresh is needed, and `own-turn.ts` what
+ * this member does with its lock.
  */
 
 import { refusalsOf } from "../refusal-cause.ts"
@@ -21,9 +21,9 @@ import type { RefreshNeeds } from "./schedule.ts"
 import type { RetryTimes } from "./retry-times.ts"
 import type { UncommittedPairs } from "./uncommitted.ts"
 
-/** If a demand brought no turn, ask again after this time. */
+/** If a demand did not result in a refresh lock, ask again after this time. */
 const DEMAND_RETRY_MS = 1_000
-/** Remind the holder of a turn in doubt this often, because it may have restarted. */
+/** Remind the lock holder of an in-doubt refresh this often, because it may have restarted. */
 const HOLDER_DEMAND_MS = 60_000
 /** An offer is valid for this long. */
 const OFFER_VALID_MS = 2_000
@@ -55,11 +55,14 @@ export class TurnRequests {
   readonly #parts: TurnRequestOptions
   #demandSentMs = -Infinity
   #offeredUntilMs = -Infinity
-  /** The pair for which the leader has offered this member the turn. Null if there is no offer. */
+  /**
+   * The pair for which the leader has offered this member the refresh lock. Null if there is no
+   * offer.
+   */
   #offeredFor: TokenVersion | null = null
   /**
-   * The refusal after which this member asked the devices in other networks to try. It is
-   * identified by the time of its turn.
+   * The rejection after which this member asked the devices in other networks to try. It is
+   * identified by the time of its refresh lock.
    */
   #refusalPassedOnMs: number | null = null
 
@@ -80,13 +83,13 @@ export class TurnRequests {
     this.#offeredFor = null
   }
 
-  /** Called when a member has taken the offered turn. */
+  /** Called when a member has taken the offered refresh lock. */
   turnTaken(): void {
     this.#offeredUntilMs = -Infinity
     this.#offeredFor = null
   }
 
-  /** Called when the leader offers the turn for this pair. */
+  /** Called when the leader offers the refresh lock for this pair. */
   turnOffered(currentPair: TokenVersion): void {
     this.#offeredFor = currentPair
   }
@@ -100,7 +103,7 @@ export class TurnRequests {
   }
 
   /**
-   * If the server refuses this device's network, asks the devices in other networks to refresh.
+   * If the server rejects this device's network, asks the devices in other networks to refresh.
    * They can do so at once, even if they don't need a token themselves.
    */
   #askOtherNetworks(wanted: TokenVersion, view: PlannerView): void {
@@ -116,8 +119,8 @@ export class TurnRequests {
   }
 
   /**
-   * Offers the turn to all devices except this device and the one that asked. Devices in a network
-   * that was refused ignore the offer.
+   * Offers the refresh lock to all devices except this device and the one that asked. Devices in a
+   * network that was rejected ignore the offer.
    */
   #offerToOthers(
     from: MemberId,
@@ -131,8 +134,8 @@ export class TurnRequests {
   }
 
   /**
-   * Asks for a turn if a refresh is needed and possible. `consent` means that the user accepts the
-   * risk of sending the refresh token again.
+   * Asks for the refresh lock if a refresh is needed and possible. `consent` means that the user
+   * accepts the risk of sending the refresh token again.
    */
   plan(view: PlannerView, consent: boolean): void {
     const { needs, needLeader, self, send, wakeAt } = this.#parts
@@ -141,13 +144,13 @@ export class TurnRequests {
     const heldUntilMs = this.#heldByLog(view)
     if (invited !== null && this.#mayTake(invited, view)) {
       if (heldUntilMs === null) return this.#proposeTurn(invited, view)
-      // Another device was refused a moment ago, and the pause after that isn't over.
+      // Another device was rejected a moment ago, and the backoff after that isn't over.
       wakeAt(heldUntilMs)
     }
     const { need } = needs
     if (need === null) return
     if (consent) {
-      // The user accepts the risk, so replace another member's turn.
+      // The user accepts the risk, so replace another member's refresh lock.
       if (this.#canBeRefreshed(need, state) && isFull(state, self))
         this.#proposeTurn(need, view, true)
       return
@@ -159,8 +162,8 @@ export class TurnRequests {
       return this.#askOtherNetworks(need, view)
     }
     if (leader === null) return needLeader()
-    // A member that may hold a turn proposes it without asking the leader first, which saves two
-    // messages. If two members do this at once, the second entry has no effect.
+    // A member that may hold the refresh lock proposes it without asking the leader first, which
+    // saves two messages. If two members do this at once, the second entry has no effect.
     if (isFull(state, self)) return this.#proposeTurn(need, view)
     if (leader === self) {
       this.#offer(self, need, view)
@@ -177,8 +180,8 @@ export class TurnRequests {
   }
 
   /**
-   * Only the holder of a turn in doubt may send again, and it does so only if a caller needs a
-   * token. It may have none of its own callers.
+   * Only the lock holder of an in-doubt refresh may send again, and it does so only if a caller
+   * needs a token. It may have none of its own callers.
    */
   #askHolder({ epoch, generation }: TokenVersion, { at, state: { turn } }: PlannerView): void {
     const { self, send, wakeAt } = this.#parts
@@ -193,9 +196,9 @@ export class TurnRequests {
   #offer(to: MemberId, wanted: TokenVersion, { at, state }: PlannerView): void {
     const { self, send, wakeAt } = this.#parts
     if (this.#offeredUntilMs > at.now) return wakeAt(this.#offeredUntilMs)
-    // Offer the turn to the member that asked, or take it here, because both are awake. If neither
-    // of the two may hold a turn, offer it to all members that may, because some of them may be
-    // asleep. The first one to take it gets it.
+    // Offer the refresh lock to the member that asked, or take it here, because both are awake. If
+    // neither of the two may hold the lock, offer it to all members that may, because some of them
+    // may be asleep. The first one to take it gets it.
     const nearest = [to, self].find((id) => isFull(state, id))
     const all = state.members.map(({ id }) => id).filter((id) => isFull(state, id))
     const invited = nearest === undefined ? all : [nearest]
@@ -222,7 +225,7 @@ export class TurnRequests {
     this.#parts.ensure(key, { type: "turn", ...request }, at)
   }
 
-  /** True if `wanted` is the current pair, and the server hasn't refused it. */
+  /** True if `wanted` is the current pair, and the server hasn't rejected it. */
   #canBeRefreshed(wanted: TokenVersion, { pair, dead, refused }: ClusterState): boolean {
     if (pair === null || dead !== null || refused !== null) return false
     // If this member's journal contains a newer pair, the current refresh token has already been
@@ -232,7 +235,7 @@ export class TurnRequests {
   }
 
   /**
-   * True if the pair can be refreshed, and there is no open turn or only one that may be replaced.
+   * True if the pair can be refreshed, and the refresh lock is free or may be replaced.
    */
   #isTurnFree(wanted: TokenVersion, view: PlannerView): boolean {
     const { state } = view
@@ -242,9 +245,9 @@ export class TurnRequests {
   #isReplaceable({ at, state }: PlannerView): boolean {
     const { elsewhereUntil, self, retryTimes, wakeAt } = this.#parts
     const { provider, turn } = state
-    // This member's own courier may still be sending. A new turn would only wait for it, and with
-    // the policy `reject` it would also use up the only second attempt. The courier will answer, or
-    // this member will report a doubt.
+    // This member's own refresh worker may still be sending. A new refresh lock would only wait for
+    // it, and with the policy `reject` it would also use up the only second attempt. The worker
+    // will report a response, or this member will report the refresh as in doubt.
     const isElsewhere =
       turn !== null &&
       provider?.settings.replayPolicy.type !== "reject" &&

@@ -1,7 +1,8 @@
 /**
- * Decides what is possible after the answer to a refresh was lost: when the holder of the turn may
- * send the refresh token once more, and when another member may take over the turn. There is one
- * rule for each replay policy of the authorization server (docs/concepts/replay-policies.md).
+ * Decides what is possible after the response to a refresh was lost: when the holder of the refresh
+ * lock may send the refresh token once more, and when another member may take over the lock. There
+ * is one rule for each replay policy of the authorization server
+ * (docs/concepts/replay-policies.md).
  */
 
 import type { CauseCode, ReplayPolicy } from "../../oauth/types.ts"
@@ -11,25 +12,25 @@ import { expiresAtMs } from "../status/status.ts"
 import type { ClusterState, Doubt, MemberId, TokenPair, Turn } from "../types.ts"
 
 /**
- * What the holder of a turn in doubt does with the policy `strict`, just before the login would be
- * lost anyway. `resend` sends the refresh token once more, and `ask` leaves the decision to the
- * user. A function chooses between them: it returns true to send.
+ * What the lock holder of an in-doubt refresh does with the policy `strict`, just before the login
+ * would be lost anyway. `resend` sends the refresh token once more, and `ask` leaves the decision
+ * to the user. A function chooses between them: it returns true to send.
  */
 export type LastResort = "resend" | "ask" | ((turn: Turn) => boolean)
 
 /**
- * How long a request may still take to arrive after its courier has given up, in ms. This is used
- * where there is no time or no need for a longer wait.
+ * How long a request may still take to arrive after its refresh worker has given up, in ms. This is
+ * used where there is no time or no need for a longer wait.
  */
 const SETTLE_MS = 10_000
 /**
- * After this time (ms), a request can't arrive any more. A courier waits 120 s for the answer. The
- * rest is for clocks that differ and for slow servers.
+ * After this time (ms), a request can't arrive any more. A refresh worker waits 120 s for the
+ * response. The rest is for clocks that differ and for slow servers.
  */
 export const REQUEST_LIFE_MS = 150_000
 /**
- * A request is sent within this time after its courier has started (ms), or never. It is never sent
- * if the machine slept in between.
+ * A request is sent within this time after its refresh worker has started (ms), or never. It is
+ * never sent if the machine slept in between.
  */
 const LEAVING_MS = 15_000
 /**
@@ -49,26 +50,28 @@ const WINDOW_MARGIN = 1 / 4
 const WINDOW_MARGIN_MS_MIN = 2_000
 /**
  * With the policy `strict`, the holder sends again this long before the access token expires (ms).
- * So the answer comes before a caller has to wait.
+ * So the response comes before a caller has to wait.
  */
 const LAST_RESORT_MARGIN_MS = 60_000
-/** The longest pause between two requests of a turn in doubt, unless the server asks for more. */
+/**
+ * The longest backoff between two requests of an in-doubt refresh, unless the server asks for more.
+ */
 const LONGEST_PAUSE_MS = 3_600_000
 /**
- * The cause of a doubt if the journal doesn't have all requests that the log knows of, or has some
- * that it shouldn't have. Then the disk was restored.
+ * The cause of an in-doubt refresh if the journal doesn't have all requests that the log knows of,
+ * or has some that it shouldn't have. Then the disk was restored.
  */
 export const SENT_BEFORE: CauseCode = "sent_before"
 /**
- * How long a holder that doesn't report anything keeps its turn, if another member may replace it,
- * in ms.
+ * How long a holder that doesn't report anything keeps its refresh lock, if another member may
+ * replace it, in ms.
  */
 const HOLDER_SILENT_MS = 15_000
 
 /**
- * The log counts the requests of a turn in doubt (`Doubt.sends`), but 2 stands for an unknown
- * history: the disk was restored, the cluster was recovered, or another member may have used
- * the refresh token. Then only the user may have it sent again. Releases before 0.5.0 always stop
+ * The log counts the requests of an in-doubt refresh (`Doubt.sends`), but 2 stands for an unknown
+ * history: the disk was restored, the cluster was recovered, or another member may have used the
+ * refresh token. Then only the user may have it sent again. Releases before 0.5.0 always stop
  * there. So a holder whose own journal has each of its requests counts on from 3.
  */
 export const UNKNOWN_SENDS = 2
@@ -78,26 +81,31 @@ export function loggedSends(requests: number): number {
   return requests < 2 ? requests : requests + 1
 }
 
-/** An open turn, and when its newest request was given up. @defaultValue the first one */
+/**
+ * A refresh lock that is held, and when its newest request was given up.
+ *
+ * @defaultValue the first one
+ */
 export type DatedTurn = Turn & { readonly givenUpMs?: number | undefined }
 
 /**
- * Returns when the holder of a turn in doubt may send the refresh token again, epoch ms. Returns
- * null if only the user may decide that.
+ * Returns when the lock holder of an in-doubt refresh may send the refresh token again, epoch ms.
+ * Returns null if only the user may decide that.
  *
- * Times are by the server's clock, which every member follows with the uptime of its machine.
- * Uptime includes sleep, and doesn't change when the user sets the clock. So a wait can't end too
- * early (member/time/server-clock.ts).
+ * Times are by the server's clock, which every member tracks with the uptime of its machine. Uptime
+ * includes sleep, and doesn't change when the user sets the clock. So a wait can't end too early
+ * (member/time/server-clock.ts).
  *
  * With the policy `strict`, sending again is the last resort. If the first request was lost, this
- * saves the login. If only its answer was lost, the new pair was lost with it. Then the server
- * takes the second request for a replay and ends the login, but no device had a token that still
+ * saves the login. If only its response was lost, the new pair was lost with it. Then the server
+ * treats the second request as a replay and revokes the login, but no device had a token that still
  * worked.
  *
- * The same holds for each further request, once the access token has ended: either the server never
- * got any of them, or the login is lost anyway. So the holder goes on until the server answers.
- * Otherwise a server that fails for a few minutes would end the login for good. Where the server
- * still accepts another use, the holder doesn't wait for the end of the access token.
+ * The same holds for each further request, once the access token has expired: either the server
+ * never got any of them, or the login is lost anyway. So the holder keeps resending until the
+ * server responds. Otherwise a server that fails for a few minutes would cause the permanent loss
+ * of the login. Where the server still accepts another use, the holder doesn't wait for the access
+ * token to expire.
  */
 export function resendFromMs(
   policy: ReplayPolicy,
@@ -125,13 +133,13 @@ export function resendFromMs(
     case "confirm":
       // There is no window, and callers still get the old access token, so wait until the earlier
       // requests can't arrive any more. Consider a holder that sends again after ten seconds and
-      // uses the new pair. If the first request arrives after that, the server ends the login. (The
-      // model in `test/model` finds this in 13 steps.)
+      // uses the new pair. If the first request arrives after that, the server revokes the login.
+      // (The model in `test/model` finds this in 13 steps.)
       return isFirst ? firstRequestGoneAtMs(doubt) : nextSendMs(turn, doubt)
     case "multi-use":
     case "reject":
     case "idempotent":
-      // Any member may send again, but it needs a turn of its own.
+      // Any member may send again, but it needs its own refresh lock.
       return null
   }
 }
@@ -141,7 +149,7 @@ function isHistoryUnknown({ cause, sends }: Doubt): boolean {
 }
 
 /**
- * The pause before each further request is a quarter of the time for which the server has failed.
+ * The backoff before each further request is a quarter of the time for which the server has failed.
  * So the login is back soon after the server is.
  */
 function nextSendMs({ givenUpMs }: DatedTurn, { cause, sinceMs }: Doubt): number {
@@ -168,8 +176,8 @@ function resendWindow(
 }
 
 /**
- * Says when a courier sends the refresh token a second time, while it still waits for the first
- * answer.
+ * Says when a refresh worker sends the refresh token a second time, while it still waits for the
+ * first response.
  */
 export interface SecondSend {
   /** How long after the first request to send the second one, in ms. */
@@ -180,17 +188,18 @@ export interface SecondSend {
    */
   readonly withinMs: number
   /**
-   * True if the courier must wait for both answers. The server may issue a new pair for each
-   * request, and only the newest one is valid.
+   * True if the refresh worker must wait for both responses. The server may issue a new pair for
+   * each request, and only the newest one is valid.
    */
   readonly hearsBoth: boolean
 }
 
 /**
- * Returns null if the courier may send only once, because a second use can end the login.
+ * Returns null if the refresh worker may send only once, because a second use can get the login
+ * revoked.
  *
- * The second request is sent before the first one has failed, and usually the first answer to
- * arrive is used. So callers don't wait long if an answer is lost, and the login also works with a
+ * The second request is sent before the first one has failed, and usually the first response to
+ * arrive is used. So callers don't wait long if a response is lost, and the login also works with a
  * server that is always slow.
  */
 export function secondSend({
@@ -211,8 +220,9 @@ export function secondSend({
     case "multi-use":
     case "reject":
     case "idempotent":
-      // If this member has taken over the turn, its first request already repeats the request of
-      // another member. If the server refuses that request, a third one would show nothing new.
+      // If this member has taken over the refresh lock, its first request already repeats the
+      // request of another member. If the server rejects that request, a third one would show
+      // nothing new.
       if (policy.type === "reject" && spenders.length > 0) return null
       return { afterMs: SETTLE_MS, withinMs: Infinity, hearsBoth: false }
   }
@@ -228,16 +238,17 @@ function earlySendMs(windowSeconds: number): number {
   return Math.min(SETTLE_MS, windowSeconds * 250)
 }
 
-/** Returns when the first request of a turn in doubt can't arrive any more. */
+/** Returns when the first request of an in-doubt refresh can't arrive any more. */
 function firstRequestGoneAtMs({ sinceMs, sentAtMs }: Doubt): number {
   const leftMs = sentAtMs === null ? sinceMs : Math.min(sentAtMs + LEAVING_MS, sinceMs)
   return Math.max(sinceMs + SETTLE_MS, leftMs + REQUEST_LIFE_MS)
 }
 
 /**
- * Returns when another member may replace the open turn, epoch ms. Returns null if it never may.
+ * Returns when another member may replace the current refresh lock, epoch ms. Returns null if it
+ * never may.
  *
- * @param openSinceMs when this member first saw the open turn.
+ * @param openSinceMs when this member first saw the current refresh lock.
  */
 export function replaceableAtMs(state: ClusterState, openSinceMs: number): number | null {
   const { provider, turn } = state
@@ -245,19 +256,19 @@ export function replaceableAtMs(state: ClusterState, openSinceMs: number): numbe
   const { doubt } = turn
   if (provider?.settings.replayPolicy.type !== "reject")
     return doubt?.sinceMs ?? openSinceMs + HOLDER_SILENT_MS
-  // The answer to one repetition is enough to find out whether the refresh token was used. So only
-  // if that answer is lost, too, a third request follows.
+  // The response to one resend is enough to find out whether the refresh token was used. So only if
+  // that response is lost, too, a third request follows.
   const isRepeated = state.spenders.length > 0
   if (doubt === null) return isRepeated ? null : openSinceMs + HOLDER_SILENT_MS
   return doubt.sinceMs + (isRepeated ? REQUEST_LIFE_MS : SETTLE_MS)
 }
 
 /**
- * Returns when the next request may be sent that can end the doubt about the open turn, epoch ms.
- * Either its holder sends again, or another member takes over the turn. Returns null if no member
+ * Returns when the next request may be sent that can resolve the in-doubt refresh, epoch ms. Either
+ * its holder sends again, or another member takes over the refresh lock. Returns null if no member
  * will send one.
  *
- * @param isThere says whether a member is connected. The holder of the turn has to be.
+ * @param isThere says whether a member is connected. The lock holder has to be.
  * @param holderResends true if the holder's last resort is `resend`, false if it is `ask`. If that
  *   isn't known, this member's own `lastResort` is taken for it.
  */
@@ -281,12 +292,13 @@ export function nextResendMs(
 }
 
 /**
- * Returns until when no member may take a turn for the current pair, epoch ms. If the previous
- * refresh token was sent twice, one of the two requests may still be on its way. It would arrive as
- * a replay, and the server would end the login. There is no wait if a replay is harmless.
+ * Returns until when no member may take the refresh lock for the current pair, epoch ms. If the
+ * previous refresh token was sent twice, one of the two requests may still be on its way. It would
+ * arrive as a replay, and the server would revoke the login. There is no wait if a replay is
+ * harmless.
  *
- * An `idempotent` server only tolerates the same request. If it has kept the refresh token, the next
- * refresh may use that token for another API, and the late request would no longer match.
+ * An `idempotent` server only tolerates the same request. If it has kept the refresh token, the
+ * next refresh may use that token for another API, and the late request would no longer match.
  */
 export function quietUntilMs({
   pair,

@@ -1,7 +1,7 @@
 /**
- * Decides how long this member waits before the next attempt to refresh: the pause after a failure
- * (`backoffMs`, below), the server's Retry-After, and the time in which an earlier request may
- * still arrive. All results are times on the pacing clock.
+ * Decides how long this member waits before the next attempt to refresh: the backoff after a
+ * failure (`backoffMs`, below), the server's Retry-After, and the time in which an earlier request
+ * may still arrive. All results are times on the monotonic clock.
  *
  * Times in the log come from the clock of the member that wrote them, and users change clocks. But
  * nothing can have happened later than this member heard of it, so each wait counts from that
@@ -21,14 +21,14 @@ import { type DatedTurn, quietUntilMs, replaceableAtMs } from "./resend-rules.ts
 import type { PlannerOptions } from "./types.ts"
 
 /**
- * The cause of a turn that was closed unused, because an earlier run of its holder had asked for
- * it.
+ * The cause of a refresh lock that was released unused, because an earlier run of its holder had
+ * asked for it.
  */
 export const FOUND_UNSENT: CauseCode = "found_unsent"
 
 /**
- * When this member heard of the current pair, the turn, its doubt and the last failure, on the
- * pacing clock.
+ * When this member heard of the current pair, the refresh lock, its in-doubt state and the last
+ * failure, on the monotonic clock.
  */
 interface HeardTimes {
   readonly pairMs: number
@@ -51,7 +51,7 @@ export class RetryTimes {
   readonly #options: Pick<PlannerOptions, "network" | "refreshableFromMs">
   #heard: HeardTimes
   #holdUntilMs = -Infinity
-  /** When the first request of this member's own turn left, by the machine's uptime. */
+  /** When the first request under this member's own refresh lock left, by the machine's uptime. */
   #sent: { readonly turn: TurnNumber; readonly uptimeMs: number } | null = null
 
   constructor(
@@ -86,13 +86,13 @@ export class RetryTimes {
   }
 
   /**
-   * Returns when the pause after a failure ends. The pause counts from the failure itself. That is
-   * when the turn was requested, plus the time for which this member saw the turn open. If each
-   * process counted from when it read the log, and drew a new pause, a command might never see the
-   * end of it.
+   * Returns when the backoff after a failure ends. The backoff counts from the failure itself. That
+   * is when the refresh lock was requested, plus the time for which this member saw the lock held.
+   * If each process counted from when it read the log, and drew a new backoff, a command might
+   * never see the end of it.
    */
   #pausedUntil(state: ClusterState, openMs: number, at: Instant): number {
-    // After a refusal of the client, an attempt that the user causes needs no pause.
+    // After a rejection of the client, an attempt that the user causes needs no backoff.
     if (needsNoPause(state) || state.misconfigured !== null) return -Infinity
     const askedMs = state.askedAtMs ?? at.wall
     const random = seededRandom(seedOf(`${this.#self} ${askedMs}`))
@@ -100,7 +100,7 @@ export class RetryTimes {
   }
 
   /**
-   * Ends the pause after a failure. A pause that the server asked for stays, and so does the wait
+   * Ends the backoff after a failure. A delay that the server asked for stays, and so does the wait
    * for an earlier request.
    */
   endPause(): void {
@@ -123,7 +123,7 @@ export class RetryTimes {
     return until > at.now ? until : null
   }
 
-  /** Some servers refuse a refresh while the current access token lives. */
+  /** Some servers reject a refresh while the current access token is valid. */
   #heldByTokenAge({ pair }: ClusterState, at: Instant): number {
     const fromMs = (pair && this.#options.refreshableFromMs?.(pair)) ?? -Infinity
     return at.now + (fromMs - at.wall)
@@ -133,7 +133,7 @@ export class RetryTimes {
     const { lastFailure, retry } = state
     const answeredMs = retry === null ? -Infinity : this.#answeredMs(retry, at)
     const pausedUntilMs = answeredMs + (retry === null ? 0 : wholePauseMs(retry))
-    // Ask the system for its network only if there were refusals, because that takes a while on
+    // Ask the system for its network only if there were rejections, because that takes a while on
     // machines with many networks.
     if (refusalsOf(lastFailure) === null) return at.now + (pausedUntilMs - at.wall)
     const network = this.#options.network?.() ?? null
@@ -143,14 +143,14 @@ export class RetryTimes {
     return at.now + (Math.max(refusedMs ?? pausedUntilMs, askedUntilMs) - at.wall)
   }
 
-  /** The server refuses the client. That may have been a fault of the server, so try each hour. */
+  /** The server rejects the client. That may have been a fault of the server, so try each hour. */
   #heldByRefusedClient({ misconfigured }: ClusterState, at: Instant): number {
     if (misconfigured === null) return -Infinity
     const refusedMs = correctedTime(misconfigured.atMs, this.#heard.failureMs, at)
     return at.now + (refusedMs + HOUR_MS - at.wall)
   }
 
-  /** When the server asked for the pause, by the server's time. */
+  /** When the server asked for the delay, by the server's time. */
   #answeredMs({ delayMs, notBeforeMs }: Pause, at: Instant): number {
     return correctedTime(notBeforeMs - delayMs, this.#heard.failureMs, at)
   }
@@ -170,9 +170,9 @@ export class RetryTimes {
   }
 
   /**
-   * Returns the open turn with corrected dates. Its doubt began no later than this member heard of
-   * it. The time at which its request left comes from the uptime of the machine that sent it, never
-   * from a date in the log.
+   * Returns the current refresh lock with corrected dates. Its in-doubt state began no later than
+   * this member heard of it. The time at which its request left comes from the uptime of the
+   * machine that sent it, never from a date in the log.
    *
    * Two examples of what would go wrong with the dates in the log: this device learns a server time
    * that is four hours too early. Then an old date looks new, and a grace window of 30 s seems to
@@ -193,7 +193,7 @@ export class RetryTimes {
     return { ...turn, doubt, givenUpMs: correctedTime(reportedMs, failureMs, at) }
   }
 
-  /** When the open turn may be replaced. Infinity if it never may. */
+  /** When the current refresh lock may be replaced. Infinity if it never may. */
   replaceableFrom(state: ClusterState, at: Instant): number {
     const openSinceMs = at.wall - (at.now - this.#heard.turnMs)
     const fromMs = replaceableAtMs({ ...state, turn: this.turn(state, at) }, openSinceMs)
@@ -202,8 +202,8 @@ export class RetryTimes {
 }
 
 /**
- * True if the next attempt needs no pause. Either a holder was killed before it sent anything, so
- * the server wasn't asked. Or the server refuses one target of the login, and that target isn't
+ * True if the next attempt needs no backoff. Either a holder was killed before it sent anything, so
+ * the server wasn't asked. Or the server rejects one target of the login, and that target isn't
  * asked for again.
  */
 function needsNoPause({ failures, lastFailure }: ClusterState): boolean {
@@ -215,25 +215,25 @@ function needsNoPause({ failures, lastFailure }: ClusterState): boolean {
  * Corrects a time from the log. It can't be later than when this member heard of it, or earlier
  * than the moment from which this member's clock counts.
  *
- * For example, a doubt is a second old when this member learns a server time that is three minutes
- * ahead. Without the correction, the wait of two and a half minutes would seem to be over. And if a
- * wait only counted from when the member heard of it, each new process would begin it again after a
- * restart of the machine, and commands would never see its end.
+ * For example, a refresh has been in doubt for a second when this member learns a server time that
+ * is three minutes ahead. Without the correction, the wait of two and a half minutes would seem to
+ * be over. And if a wait only counted from when the member heard of it, each new process would
+ * begin it again after a restart of the machine, and commands would never see its end.
  */
 function correctedTime(ms: number, heardMs: number, at: Instant): number {
   const sinceMs = at.guessedSinceMs ?? at.knownSinceMs ?? -Infinity
   return Math.min(Math.max(ms, sinceMs), at.wall - (at.now - heardMs))
 }
 
-// Pauses between attempts: exponential, with an upper limit and full jitter (AWS Architecture Blog
+// Backoff between attempts: exponential, with an upper limit and full jitter (AWS Architecture Blog
 // 2015, "Full Jitter").
 
-/** The first pause is at most 1 s. Each further one is up to twice as long, up to 60 s. */
+/** The first backoff is at most 1 s. Each further one is up to twice as long, up to 60 s. */
 const FIRST_MS = 1_000
 const LONGEST_MS = 60_000
 
 /**
- * Returns how long to wait after this many failures in a row, in ms. The pause is drawn from the
+ * Returns how long to wait after this many failures in a row, in ms. The backoff is drawn from the
  * whole range, while `retryPauseMs` draws from its upper half. Otherwise members that failed
  * together would ask the server together.
  */
@@ -241,7 +241,7 @@ export function backoffMs(failures: number, random: Random): number {
   return Math.round(random() * backoffCeilingMs(failures))
 }
 
-/** The longest pause that {@link backoffMs} may draw. */
+/** The longest backoff that {@link backoffMs} may draw. */
 export function backoffCeilingMs(failures: number): number {
   const doublings = Math.min(Math.max(failures - 1, 0), 6)
   return Math.min(FIRST_MS * 2 ** doublings, LONGEST_MS)

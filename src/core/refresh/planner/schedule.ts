@@ -1,7 +1,7 @@
 /**
  * Decides when a token is refreshed before it expires: after 60 to 75 % of its life if it is in
  * use. An unused login is refreshed after the same share of the refresh token's life, because it
- * would end with that token. The planner then asks for the turn.
+ * would expire with that token. The planner then asks for the refresh lock.
  */
 
 import { between, type Random } from "../../base/random.ts"
@@ -18,14 +18,14 @@ import type { PlannerOptions } from "./types.ts"
 
 const DAY_MS = 86_400_000
 /**
- * Servers rarely say when an unused refresh token ends. This is the shortest common lifetime, which
- * Okta uses.
+ * Servers rarely say when an unused refresh token expires. This is the shortest common lifetime,
+ * which Okta uses.
  */
 const REFRESH_LIFE_MS = 7 * DAY_MS
 /**
- * If a refresh token lives for less than this, its session is about to end. Keycloak shortens the
- * tokens in this way. To keep such a login alive without a user, it would have to be refreshed
- * faster and faster until the session ends.
+ * If a refresh token lives for less than this, its session is about to expire. Keycloak shortens
+ * the tokens in this way. To keep such a login alive without a user, it would have to be refreshed
+ * faster and faster until the session expires.
  */
 const RENEWED_MS_MIN = 600_000
 
@@ -47,7 +47,7 @@ export interface QueueRank {
 const ALONE: QueueRank = { rank: 0, of: 1 }
 
 /**
- * The share of its life after which a used token is renewed: 60 to 75 %, in the order of the
+ * The share of its life after which a used token is refreshed: 60 to 75 %, in the order of the
  * members' rank.
  */
 export function renewalShareOf({ of, rank }: QueueRank, random: Random): number {
@@ -110,7 +110,7 @@ export class Schedule {
   }
 
   /**
-   * When an unused pair is due, on the pacing clock. Null if it never is, or if
+   * When an unused pair is due, on the monotonic clock. Null if it never is, or if
    * {@link Schedule.next} has returned that time itself.
    */
   get renewsAt(): number | null {
@@ -118,16 +118,16 @@ export class Schedule {
   }
 
   /**
-   * How long to keep trying a refresh that is due, on the pacing clock. Infinity if the pair is in
-   * use.
+   * How long to keep trying a refresh that is due, on the monotonic clock. Infinity if the pair is
+   * in use.
    */
   get triesUntilMs(): number {
     return this.#triesUntilMs
   }
 
   /**
-   * Returns when to refresh the pair, on the pacing clock. If the pair is unused and not yet due,
-   * returns Infinity, and {@link Schedule.renewsAt} has the time.
+   * Returns when to refresh the pair, on the monotonic clock. If the pair is unused and not yet
+   * due, returns Infinity, and {@link Schedule.renewsAt} has the time.
    *
    * @param pair null if there is none, or if it is being replaced.
    */
@@ -153,7 +153,7 @@ export class Schedule {
 
   /**
    * Returns when the pair is due, by the server's time. Infinity if the login is unused and may
-   * end.
+   * expire.
    */
   #dueMs(pair: TokenPair, share: number, nowMs: number): number {
     const { issuedAtMs, lifetimeMs } = pair
@@ -174,12 +174,12 @@ function refreshLifeOf({ refreshLifetimeMs }: TokenPair): number {
 
 // Keeps the reason why the current token must be refreshed: a caller needs a newer one, the user
 // insists, or it is due (`schedule.ts`). Decides when that need begins and ends. The planner asks
-// for the turn.
+// for the refresh lock.
 
 export interface RefreshNeed extends Omit<Demand, "target"> {
   /** Only a target other than the first needs a token. The current access token is still good. */
   readonly isForOther?: true
-  /** When the planner gives the need up, on the pacing clock. */
+  /** When the planner abandons the need, on the monotonic clock. */
   readonly untilMs: number
 }
 
@@ -202,8 +202,8 @@ export class RefreshNeeds {
   }
 
   /**
-   * When an unused login is due, on the pacing clock. It is often days away and isn't urgent. Null
-   * if it never is.
+   * When an unused login is due, on the monotonic clock. It is often days away and isn't urgent.
+   * Null if it never is.
    */
   get renewsAt(): number | null {
     return this.#schedule.renewsAt
@@ -237,14 +237,16 @@ export class RefreshNeeds {
     if (this.#need?.force === true) this.#need = { ...this.#need, force: false }
   }
 
-  /** Called when the log has another current pair. Ends a need that belongs to an earlier login. */
+  /**
+   * Called when the log's current pair changes. Clears a need that belongs to an earlier login.
+   */
   currentPairChanged(currentPair: TokenPair | null): void {
     this.#schedule.renewed()
     if (currentPair?.epoch !== this.#need?.epoch) this.#need = null
   }
 
   /**
-   * Ends the need once there is a newer pair. If the pair that the need names is gone, the need
+   * Clears the need once there is a newer pair. If the pair that the need names is gone, the need
    * applies to the newest pair that is left.
    */
   newestPairChanged(newest: TokenPair | null): void {
@@ -255,10 +257,10 @@ export class RefreshNeeds {
   }
 
   /**
-   * Begins a need when the pair is due. That is early enough to clear up a lost answer before a
-   * caller has to wait.
+   * Begins a need when the pair is due. That is early enough to recover from a lost response before
+   * a caller has to wait.
    *
-   * @returns when to look again, on the pacing clock.
+   * @returns when to look again, on the monotonic clock.
    */
   plan(newest: TokenPair | null, at: Instant, queueRank: QueueRank): number {
     if (this.#need !== null && this.#need.untilMs <= at.now) this.#need = null

@@ -36,14 +36,14 @@ export type PlannerInput =
   | { readonly type: "restored"; readonly state: ClusterState }
   /**
    * Another process of this member has changed the state. `ours` is true if this run had asked for
-   * the open turn and got no answer.
+   * the current refresh lock and got no response.
    */
   | { readonly type: "followed"; readonly state: ClusterState; readonly ours: boolean }
   | { readonly type: "leader"; readonly leader: MemberId | null }
   | { readonly type: "message"; readonly from: MemberId; readonly message: PeerMessage }
   /**
    * A caller needs a newer pair than the one that is named here. `force` is true if the user
-   * insists, even if the server has refused the client. `isForOther` is true if the token is for
+   * insists, even if the server has rejected the client. `isForOther` is true if the token is for
    * another target than the login's first one.
    */
   | {
@@ -54,45 +54,45 @@ export type PlannerInput =
       readonly isForOther?: boolean
     }
   /**
-   * A caller makes only one attempt, as a command does. So it doesn't wait until the pause after a
-   * failure is over, because another command may have caused that failure.
+   * A caller makes only one attempt, as a command does. So it doesn't wait until the backoff after
+   * a failure is over, because another command may have caused that failure.
    */
   | { readonly type: "hurry" }
   /** No caller needs a token for another target any more. */
   | { readonly type: "needless" }
   /** A caller has used the token, so it is worth refreshing it before it expires. */
   | { readonly type: "used" }
-  /** The courier is still sending the request of this member's turn. */
+  /** The refresh worker is still sending the request under this member's refresh lock. */
   | { readonly type: "busy"; readonly turn: TurnNumber }
-  /** This member's attempt to refresh has ended, and `entry` should be proposed. */
+  /** This member's attempt to refresh has finished, and `entry` should be proposed. */
   | {
       readonly type: "outcome"
       readonly turn: TurnNumber
       readonly entry: ResultEntry | ReportEntry
       /**
-       * How long ago the turn's first request may have been sent. Null if that is unknown.
-       * @defaultValue null
+       * How long ago the first request under the refresh lock may have been sent. Null if that is
+       * unknown. @defaultValue null
        */
       readonly sentAgoMs?: number | null | undefined
       /**
-       * The delay that the server asked for, if it didn't process this request of a turn in doubt.
-       * @defaultValue null
+       * The delay that the server asked for, if it didn't process this request of an in-doubt
+       * refresh. @defaultValue null
        */
       readonly retryAfterMs?: number | null | undefined
     }
   /**
-   * A request of this member's turn was not sent. It was the first one, or another one of a turn in
-   * doubt.
+   * A request under this member's refresh lock was not sent. It was the first one, or a resend for
+   * an in-doubt refresh.
    */
   | { readonly type: "unsent"; readonly turn: Turn; readonly cause: CauseCode }
-  /** An attempt without the log has ended. If `end` is null, it brought the pair in `result`. */
+  /** A local fallback attempt has finished. If `end` is null, it brought the pair in `result`. */
   | {
       readonly type: "offline-ended"
       readonly lineage: Lineage
       readonly end: OfflineEnd | null
       readonly result: ResultEntry | null
     }
-  /** The journal says that the server has refused this refresh token. */
+  /** The journal says that the server has rejected this refresh token. */
   | { readonly type: "refused"; readonly lineage: Lineage; readonly cause: CauseCode }
   /** The user accepts the risk of sending the refresh token once from this member. */
   | { readonly type: "consent" }
@@ -109,23 +109,23 @@ export type PlannerInput =
   | { readonly type: "wake" }
 
 export type PlannerEffect =
-  /** Propose an entry. When that has ended, the input `proposal-ended` has the same `key`. */
+  /** Propose an entry. When that has finished, the input `proposal-ended` has the same `key`. */
   | { readonly type: "propose"; readonly key: string; readonly entry: LogEntry }
   | { readonly type: "send"; readonly to: MemberId; readonly message: PeerMessage }
   /**
-   * Send the refresh token under this turn, which this member holds. If the turn is in doubt, the
-   * token is sent again. `consent` is true if the user accepted what that may cost.
+   * Send the refresh token under this refresh lock, which this member holds. If the refresh is in
+   * doubt, the token is sent again. `consent` is true if the user accepted what that may cost.
    */
   | { readonly type: "spend"; readonly turn: Turn; readonly consent: boolean }
   /**
-   * Look this turn up in the journal, because an earlier run of this profile may have used it.
-   * `cause` says why no request left, if none did.
+   * Look this refresh lock up in the journal, because an earlier run of this profile may have used
+   * it. `cause` says why no request was sent, if none was.
    */
   | { readonly type: "judge"; readonly turn: Turn; readonly cause: CauseCode | null }
-  /** Send this pair's refresh token without a turn. */
+  /** Send this pair's refresh token without the refresh lock. */
   | { readonly type: "spend-offline"; readonly pair: TokenPair; readonly consent: boolean }
   /**
-   * Check whether this member can be sure that it didn't use the refused token. If so, propose the
+   * Check whether this member can be sure that it didn't use the rejected token. If so, propose the
    * entry.
    */
   | { readonly type: "vouch"; readonly key: string; readonly entry: EntryOf<"vouch"> }
@@ -137,8 +137,8 @@ export type PlannerEffect =
 export interface PlannerOptions {
   readonly self: MemberId
   /**
-   * What the holder of a turn in doubt does just before the access token expires, with the replay
-   * policy `strict`.
+   * What the lock holder of an in-doubt refresh does just before the access token expires, with the
+   * replay policy `strict`.
    */
   readonly lastResort: LastResort
   /** When this member may refresh without a quorum. */
@@ -148,9 +148,9 @@ export interface PlannerOptions {
   /** How long after its last use the login is kept alive, in ms. */
   readonly idleLimitMs: number
   /**
-   * Returns until when another process of this member may be using the turn, on the pacing clock.
-   * After that, the journal shows what happened to the turn, as after a restart. Absent if a member
-   * has only one process.
+   * Returns until when another process of this member may be using the refresh lock, on the
+   * monotonic clock. After that, the journal shows what happened to the lock, as after a restart.
+   * Absent if a member has only one process.
    */
   readonly elsewhereUntil?: ((turn: Turn) => number) | undefined
   /**

@@ -25,7 +25,7 @@ export class UncommittedPairs {
   }
 
   /**
-   * Called when the log has refused the pair. It stays in the journal, but isn't proposed again.
+   * Called when the log has rejected the pair. It stays in the journal, but isn't proposed again.
    */
   drop({ pair }: ResultEntry): void {
     this.#links = this.#links.filter((link) => !isSamePair(link.pair, pair))
@@ -125,8 +125,8 @@ export class PairInUse {
   }
 
   /**
-   * Returns the answer to a member that has the pair `asked` and wants to refresh it. It contains a
-   * newer pair, even one that callers don't get yet. Returns null if this member has none.
+   * Returns the response to a member that has the pair `asked` and wants to refresh it. It contains
+   * a newer pair, even one that callers don't get yet. Returns null if this member has none.
    */
   answerTo(state: ClusterState, asked: TokenVersion, chain: UncommittedPairs): PeerMessage | null {
     const { pair, proof } = state
@@ -166,7 +166,7 @@ export class PendingProposals {
    * Asks whether a proposal may be made now.
    *
    * @returns 0 if it may. It then counts as being in progress. Infinity if it is already in
-   *   progress. Otherwise the time to ask again, on the pacing clock.
+   *   progress. Otherwise the time to ask again, on the monotonic clock.
    */
   begin(key: string, now: number): number {
     const known = this.#proposals.get(key)
@@ -184,7 +184,9 @@ export class PendingProposals {
     this.#proposals.set(key, { inFlight: false, retryAtMs: now + pauseMs })
   }
 
-  /** Called when there is another current pair. Ends the pauses of proposals about the old one. */
+  /**
+   * Called when the current pair changes. Resets the backoff of proposals about the old one.
+   */
   clear(): void {
     for (const [key, { inFlight }] of this.#proposals) if (!inFlight) this.#proposals.delete(key)
   }

@@ -32,7 +32,7 @@ export class UnusedConsent {
     this.#random = random
   }
 
-  /** True if the last attempt was made without a turn. */
+  /** True if the last attempt was made without the refresh lock. */
   get wasLocal(): boolean {
     return this.#consent?.phase.type === "kept" && this.#consent.phase.turn === NO_TURN
   }
@@ -46,7 +46,7 @@ export class UnusedConsent {
     this.#consent = null
   }
 
-  /** An attempt without the consent ends it, because that attempt may use the token. */
+  /** An attempt without the consent cancels it, because that attempt may use the token. */
   attemptBegins(turn: TurnNumber, hasConsent: boolean): void {
     if (!hasConsent) this.withdraw()
     else if (this.#consent !== null) this.#consent.phase = { type: "in-use", turn }
@@ -72,8 +72,8 @@ export class UnusedConsent {
   }
 
   /**
-   * When the consent applies again, on the pacing clock. Null if none is kept. A new turn needs no
-   * delay, because the log grants it only after the backoff.
+   * When the consent applies again, on the monotonic clock. Null if none is kept. A new refresh
+   * lock needs no delay, because the log grants it only after the backoff.
    */
   retryAtMs(ownTurn: TurnNumber | null, at: Instant): number | null {
     const consent = this.#consent

@@ -13,7 +13,7 @@ export interface MemberPresence {
   readonly id: MemberId
   /**
    * How long the member has been connected, in ms. If it is leaving, how long it still takes part.
-   * Null if it isn't connected or doesn't answer.
+   * Null if it isn't connected or doesn't respond.
    */
   readonly upMs: number | null
   /** How long ago the member's last message came, in ms. */
@@ -21,11 +21,12 @@ export interface MemberPresence {
   /** True if the member has all committed entries. */
   readonly caughtUp: boolean
   /**
-   * True if the member's program keeps running. False for a command, which ends with its answer.
+   * True if the member's program keeps running. False for a command, which exits as soon as it has
+   * its result.
    */
   readonly stays: boolean
   /**
-   * Set if the member has announced that it will sleep or end (`for-now`), or leave the cluster
+   * Set if the member has announced that it will sleep or exit (`for-now`), or leave the cluster
    * (`for-good`). A `removed` one has left, and only still votes.
    */
   readonly leaving: "for-now" | "for-good" | "removed" | null

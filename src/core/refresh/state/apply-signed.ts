@@ -27,9 +27,9 @@ export interface SignedEntry {
 }
 
 /**
- * True if `by` may sign the entry. A member takes a turn, reports, vouches and logs in only for
- * itself. But any member may propose a pair that another one has received, because the receiver has
- * signed the pair.
+ * True if `by` may sign the entry. A member takes the refresh lock, reports, vouches and logs in
+ * only for itself. But any member may propose a pair that another one has received, because the
+ * receiver has signed the pair.
  */
 export function mayBeSignedBy(entry: LogEntry, by: MemberId): boolean {
   switch (entry.type) {
@@ -57,8 +57,8 @@ export function mayBeSignedBy(entry: LogEntry, by: MemberId): boolean {
 
 /**
  * True if the author has enough rights for this entry. A member that may not refresh can neither
- * share nor end the login, and can't decide who belongs to the cluster. Otherwise it could make
- * itself the keys that it must not have, or admit itself again with more rights. It may still
+ * share nor log out of the login, and can't decide who belongs to the cluster. Otherwise it could
+ * make itself the keys that it must not have, or admit itself again with more rights. It may still
  * report what it did itself, and propose what others have signed.
  */
 function mayDecide({ capability, id }: MemberInfo, entry: LogEntry): boolean {
@@ -113,7 +113,7 @@ function refusalOf(
   const { lines, start } = state.ledger
   if (!isSigned) return "bad-signature"
   if (text.length > LINE_LENGTH_MAX) return "too-many"
-  // Refuse a repeated entry. Otherwise a member could propose another member's old entry again, for
+  // Reject a repeated entry. Otherwise a member could propose another member's old entry again, for
   // instance earlier settings of the provider.
   if (lines.some((line) => line.text === text)) return "said-before"
   // A pair is always accepted, however late it comes, and even from a removed member. Only its

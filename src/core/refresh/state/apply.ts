@@ -47,7 +47,7 @@ export interface Applied {
 
 /** Facts about an entry that it doesn't contain itself. */
 export interface ApplyContext {
-  /** The entry's index in the log. For a turn, this is also its number. */
+  /** The entry's index in the log. For a refresh lock, this is also its number. */
   readonly index: number
   /** The name under which the entry was proposed. */
   readonly proposal?: string | undefined
@@ -159,7 +159,7 @@ function applyProvider(state: ClusterState, entry: EntryOf<"provider">): Cluster
 }
 
 function applyLogin(state: ClusterState, pair: TokenPair): ClusterState | Refusal {
-  // If two devices log in at once, the second login still has the old epoch and is refused. Its
+  // If two devices log in at once, the second login still has the old epoch and is rejected. Its
   // tokens stay unused.
   if (pair.epoch !== state.epoch + 1) return "wrong-epoch"
   if (pair.generation !== 1) return "wrong-generation"
@@ -184,12 +184,12 @@ function applyTurn(
   if (entry.generation !== state.pair.generation) return "wrong-generation"
   if (!isFull(state, entry.holder)) return "not-a-full-member"
   if (state.dead !== null) return "dead"
-  // Another member may have used the refused refresh token. If the server refused it again, that
-  // would only look like a proof that the login has ended.
+  // Another member may have used the rejected refresh token. If the server rejected it again, that
+  // would only look like a proof that the login is no longer valid.
   if (state.refused !== null) return "not-allowed"
-  // Refuse a turn that was requested before the server asked for a pause, because its holder would
-  // send at once. To find this out, the entry contains the pause that its holder knew about.
-  // Comparing times would not work, because clocks differ.
+  // Reject a refresh lock that was requested before the server asked for a delay, because its
+  // holder would send at once. To find this out, the entry contains the delay that its holder knew
+  // about. Comparing times would not work, because clocks differ.
   const { retry } = state
   if (retry !== null && retry.notBeforeMs !== entry.waitedMs && !entry.consent) return "too-early"
   const open = state.turn
@@ -212,7 +212,7 @@ function applyTurn(
   const { atMs: askedAtMs } = entry
   const next = { ...state, turn, spenders, askedAtMs, retry: null }
   if (state.misconfigured === null) return next
-  // The user insists on another attempt, so forget that the server has refused the client.
+  // The user insists on another attempt, so forget that the server has rejected the client.
   return { ...next, misconfigured: null, failures: 0, lastFailure: null }
 }
 
@@ -226,8 +226,8 @@ function applyResult(
   if (currentPair === null) return "no-pair"
   if (pair.epoch !== state.epoch) return "wrong-epoch"
   if (pair.generation !== currentPair.generation + 1) return "wrong-generation"
-  // Compare the parent, not the turn. A pair that a member has received must never be thrown away,
-  // however late it comes.
+  // Compare the parent, not the refresh lock. A pair that a member has received must never be
+  // thrown away, however late it comes.
   if (pair.parent !== currentPair.lineage) return "wrong-parent"
   // Removed members may hand over a pair that they have received. Devices that were never members
   // can't have one.
@@ -241,9 +241,9 @@ function applyResult(
   // subject, the holder repeats that of the current pair.
   if (currentPair.subject !== null && currentPair.subject !== pair.subject) return "wrong-identity"
   const proof = { turn: entry.turn, signature: entry.signature }
-  // The holder may not know that there was another turn for this refresh token, but the log does.
-  // Then another request may still be on its way. When it was sent isn't known, so take the later
-  // of the two times that the log has.
+  // The holder may not know that there was another refresh lock for this refresh token, but the log
+  // does. Then another request may still be on its way. When it was sent isn't known, so take the
+  // later of the two times that the log has.
   const resent = pair.resent || state.spenders.length > 0
   const resentAtMs = resent ? Math.max(pair.issuedAtMs, state.askedAtMs ?? 0) : null
   return { ...withCurrentPair(state, pair, proof, state.epoch), resentAtMs }
@@ -264,8 +264,8 @@ function applyReportToTurn(
   const { cause } = report
   const failed: ClusterState = { ...state, failures: state.failures + 1, lastFailure: cause }
   const closed: ClusterState = { ...failed, turn: null }
-  // Only an answer can change a doubt. If a second request wasn't sent, that says nothing about the
-  // first one.
+  // Only a response can change an in-doubt state. If a second request wasn't sent, that says
+  // nothing about the first one.
   const isAnswer = report.type === "in-doubt" || report.type === "rejected"
   if (turn.doubt !== null && !isAnswer) return "not-allowed"
   switch (report.type) {
@@ -279,7 +279,8 @@ function applyReportToTurn(
     case "misconfigured":
       return { ...closed, misconfigured: { cause, atMs: report.atMs } }
     case "in-doubt":
-      // The turn stays open, because only its holder's journal can end the doubt.
+      // The refresh lock stays held, because only its holder's journal can resolve the in-doubt
+      // refresh.
       return {
         ...failed,
         turn: { ...turn, doubt: doubtOf(turn, report) },
@@ -292,11 +293,11 @@ function applyReportToTurn(
 
 /**
  * Returns the other members that may have used the current refresh token, in addition to the holder
- * that was refused.
+ * that was rejected.
  *
- * With the policy `reject`, the server refuses a second use, but the pair from the first use keeps
+ * With the policy `reject`, the server rejects a second use, but the pair from the first use keeps
  * working. Any member that may refresh could have that pair, because it could have refreshed
- * without the log. With the other policies, a second use would have ended the login. So only
+ * without the log. With the other policies, a second use would have revoked the login. So only
  * earlier holders count, whose pair may still be on its way to the log.
  */
 function otherPossibleSpenders(state: ClusterState, turn: Turn): readonly MemberId[] {
@@ -308,7 +309,8 @@ function otherPossibleSpenders(state: ClusterState, turn: Turn): readonly Member
 }
 
 /**
- * A refusal proves that the login has ended, if no other member may have used the refresh token.
+ * A rejection proves that the login is no longer valid, if no other member may have used the
+ * refresh token.
  */
 function withRefusal(
   state: ClusterState,
@@ -364,8 +366,8 @@ function applyInherit(
 }
 
 /**
- * Returns the doubt after a report. A second report about the same turn updates the number of
- * requests, but keeps the times of the first one.
+ * Returns the in-doubt state after a report. A second report about the same refresh lock updates
+ * the number of requests, but keeps the times of the first one.
  */
 function doubtOf(turn: Turn, reported: Extract<Report, { type: "in-doubt" }>): Doubt {
   const { cause, spent, atMs, sentAtMs, sends } = reported

@@ -51,7 +51,7 @@ export interface EntrySummary {
 export const LINES_MAX = 64
 export const OLDER_MAX = 48
 /**
- * Most lines have about 200 characters. A line that is longer than this is refused, so that a
+ * Most lines have about 200 characters. A line that is longer than this is rejected, so that a
  * snapshot has room for all lines.
  */
 export const LINE_LENGTH_MAX = 512

@@ -1,7 +1,7 @@
 /**
- * Tells whether the server refused a login at its very first refresh. Such a login can go back to
- * the program that it came from, because its refresh token is either unused or had ended before it
- * came here.
+ * Tells whether the server rejected a login at its very first refresh. Such a login can go back to
+ * the program that it came from, because its refresh token is either unused or was already invalid
+ * before it came here.
  */
 
 import type { ClusterState } from "../types.ts"
@@ -14,8 +14,8 @@ const REPORTS: ReadonlySet<unknown> = new Set([
 ])
 
 /**
- * Returns false if there is any doubt. Suppose a first request was sent and its answer got lost.
- * The server may have accepted it, so the refresh token is used up, and the refusal of a second
+ * Returns false if there is any doubt. Suppose a first request was sent and its response got lost.
+ * The server may have accepted it, so the refresh token is used up, and the rejection of a second
  * request proves nothing.
  */
 export function isRefusedUnused(

@@ -9,7 +9,7 @@ import { allowsTakeover } from "../../oauth/policy.ts"
 import { withNextKeys, withoutWraps, withWraps } from "./token-keys.ts"
 
 /**
- * How many members and removed members a state can have. Members refuse a snapshot with more, so
+ * How many members and removed members a state can have. Members reject a snapshot with more, so
  * there must never be a state with more.
  */
 export const MEMBERS_MAX = 128
@@ -103,8 +103,9 @@ export function applyAdmit(state: ClusterState, entry: EntryOf<"admit">): Cluste
 }
 
 /**
- * Replaces a member's old ID by its new one wherever the state mentions it. If the member held a
- * turn, the turn is in doubt now, because the member has lost its disk and may have sent a request.
+ * Replaces a member's old ID by its new one wherever the state mentions it. If the member held the
+ * refresh lock, its refresh is in doubt now, because the member has lost its disk and may have sent
+ * a request.
  */
 function withNewId(
   state: ClusterState,
@@ -128,16 +129,16 @@ function withNewId(
 }
 
 /**
- * Makes a doubt about a turn whose history is unknown. It counts as two requests, so that the
- * refresh token is never sent again unless the user agrees.
+ * Creates the in-doubt state for a refresh lock whose history is unknown. It counts as two
+ * requests, so that the refresh token is never sent again unless the user agrees.
  */
 export function unknownDoubt(cause: CauseCode, atMs: number): Doubt {
   return { cause, spent: false, sinceMs: atMs, sentAtMs: null, sends: 2 }
 }
 
 /**
- * True if removing this member is risky, because it holds an open turn. After the removal it may
- * send the same refresh token as another member.
+ * True if removing this member is risky, because it holds the refresh lock. After the removal it
+ * may send the same refresh token as another member.
  */
 export function removalRisks({ turn, provider }: ClusterState, id: MemberId): boolean {
   return turn?.holder === id && !allowsTakeover(provider)
@@ -156,8 +157,8 @@ export function applyRemove(
   if (leaver === undefined) return "not-a-member"
   // Without a member that may refresh, the cluster could never admit a member again.
   if (isLastFull(state, id)) return "last-member"
-  // This also applies if the member took its turn only after the user looked. The user has to agree
-  // to the risk as it is now.
+  // This also applies if the member took its refresh lock only after the user looked. The user has
+  // to agree to the risk as it is now.
   if (removalRisks(state, id) && !holderIsGone) return "holds-turn"
   const removed = withRemoved(state.removed, id)
   if (removed.length > REMOVED_MAX) return "too-many"
@@ -174,8 +175,8 @@ export function applyRemove(
 }
 
 /**
- * Makes a member a witness. If it holds a turn, it must finish that first. There must also be
- * another member that may refresh.
+ * Makes a member a witness. If it holds the refresh lock, it must finish that first. There must
+ * also be another member that may refresh.
  */
 export function applyRenounce(
   state: ClusterState,

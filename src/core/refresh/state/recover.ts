@@ -1,6 +1,6 @@
 /**
  * Makes the state for `quorate recover`, with which a cluster continues from one member's disk
- * after it has lost its quorum for good. The other members may have made decisions without that
+ * after it has lost its quorum permanently. The other members may have made decisions without that
  * member, so this file assumes that they did.
  *
  * All members get new IDs. So a member of the old cluster that comes back can't vote in the new
@@ -28,7 +28,7 @@ export function nextRecovery(before: number, random: Random): number {
   return (Math.floor(before / RANDOM_SPAN) + 1) * RANDOM_SPAN + below(random, RANDOM_SPAN)
 }
 
-/** Begins the name of the turn that keeps the old login unused until there is a new one. */
+/** Begins the name of the refresh lock that keeps the old login unused until there is a new one. */
 const AWAITS_LOGIN_PREFIX = "recovery "
 
 /** Returns true if the user chose a new login at a recovery and hasn't logged in yet. */
@@ -69,7 +69,7 @@ export function recovered(state: ClusterState, survivor: Survivor): ClusterState
   const { epoch, members, pair, provider, refused, spenders, turn } = state
   const named = (id: MemberId): MemberId => idAfterRecovery(id, incarnation)
   // The other members may have used the refresh token. Unless a second use is harmless, they are
-  // suspects, so a refusal doesn't prove that the login has ended.
+  // suspects, so a rejection doesn't prove that the login is no longer valid.
   const isHarmless = allowsTakeover(provider)
   const others = members.filter(({ capability, id }) => capability === "full" && id !== self)
   const suspects = isHarmless ? [] : others.map(({ id }) => id)

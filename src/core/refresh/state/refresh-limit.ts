@@ -5,7 +5,7 @@
  * refresh.
  *
  * The refreshes are counted in the audit log, because it is the same on all members, and is still
- * there when a process has ended.
+ * there when a process has exited.
  */
 
 import type { AuditLog, ClusterState, TokenPair } from "../types.ts"
@@ -17,7 +17,7 @@ import type { AuditLog, ClusterState, TokenPair } from "../types.ts"
 export const HOLD_MS = 60_000
 /** How many refreshes all callers in the cluster can cause together within {@link HOLD_MS}. */
 export const REFRESHES_MAX = 5
-/** The names that the server's answers to a refresh have in the audit log. */
+/** The names that the server's responses to a refresh have in the audit log. */
 const ANSWER_TYPES: ReadonlySet<unknown> = new Set([
   "result",
   "rejected",
@@ -31,7 +31,7 @@ export interface RenewalTimes {
    * When a caller that needs a longer lifetime can cause a refresh, epoch ms by the server's clock.
    */
   readonly forLifeMs: number
-  /** When a refresh is possible if the user insists on it, or if an API has refused the token. */
+  /** When a refresh is possible if the user insists on it, or if an API has rejected the token. */
   readonly onDemandMs: number
 }
 
@@ -43,7 +43,7 @@ export function renewalTimes(
 ): RenewalTimes {
   const oldestMs = answersMs(ledger).at(-refreshesMax) ?? -Infinity
   // The audit log doesn't have the refreshes that were made without the log, so they can't be
-  // counted. Instead, each of them is followed by a fixed pause.
+  // counted. Instead, each of them is followed by a fixed delay.
   const isAhead = generation > (committed?.generation ?? 0)
   return {
     // The first token of a login may be replaced at once, because an imported token may be older
@@ -54,7 +54,8 @@ export function renewalTimes(
 }
 
 /**
- * Returns the times at which attempts to refresh have ended since the newest login, oldest first.
+ * Returns the times at which attempts to refresh have finished since the newest login, oldest
+ * first.
  */
 export function answersMs({ lines }: AuditLog): readonly number[] {
   const decoded = lines.map(({ text }) => JSON.parse(text) as readonly unknown[])

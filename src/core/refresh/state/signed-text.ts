@@ -15,7 +15,7 @@ const encrypted = (value: EncryptedToken): string =>
  * Returns the text that is signed. Strings from outside are written as JSON, so that the content of
  * one field can't look like two fields.
  *
- * If this text changes, members of different releases refuse each other's results. So whoever
+ * If this text changes, members of different releases reject each other's results. So whoever
  * changes it also has to raise the number in `quorate result 1`.
  */
 export function resultStatement(

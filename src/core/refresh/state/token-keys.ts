@@ -9,7 +9,7 @@ import type { ClusterState, EntryOf, KeySet, MemberId, MemberInfo, Refusal } fro
 import { levelOf } from "./levels.ts"
 
 /**
- * How many key sets a state can have. Members refuse a snapshot with more, so there must never be a
+ * How many key sets a state can have. Members reject a snapshot with more, so there must never be a
  * state with more.
  */
 export const KEY_SETS_MAX = 256

@@ -60,8 +60,8 @@ const REASONS: Readonly<Record<ErrorCode, Reason | null>> = {
 }
 
 /**
- * Errors that the user doesn't have to see, because the application has ended the work itself, or
- * an answer is on its way.
+ * Errors that the user doesn't have to see, because the application has cancelled the work itself,
+ * or a response is on its way.
  */
 const ERRORS_NOT_SHOWN: ReadonlySet<string> = new Set(["CLOSED", "PENDING_REFRESH", "AbortError"])
 

@@ -2,7 +2,7 @@
  * Turns a stage and its cause into words. Decides which sentence of `texts.ts` a cause gets, and
  * which devices the sentence names. `status.ts` decides the stage itself.
  *
- * This file is pure and uses no packages, so guests and user interfaces can load it.
+ * This file is pure and uses no packages, so IPC clients and user interfaces can load it.
  */
 
 import { inLine } from "../../base/errors.ts"
@@ -185,7 +185,7 @@ const WAITS_FOR_DEVICE: ReadonlySet<Reason> = new Set([
 
 /**
  * Returns the cause for use in a sentence. It is shortened, and characters that could begin a new
- * line are replaced. For a refusal, only the server's own code is shown.
+ * line are replaced. For a rejection, only the server's own code is shown.
  */
 export function causeInSentence(cause: string | null): string {
   return (cause ?? "")
@@ -196,7 +196,7 @@ export function causeInSentence(cause: string | null): string {
 
 /**
  * Returns which sentence a cause gets. In the stage `relogin`, an error code of the server always
- * means that it has ended the login.
+ * means that it has revoked the login.
  */
 export function reasonOf(stage: Stage, code: string): Reason {
   const cause = parseCause(code)

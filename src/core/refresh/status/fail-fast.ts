@@ -1,6 +1,6 @@
 /**
- * Decides whether a caller should fail at once instead of waiting, because the user or the provider has to
- * change something first, or because the next attempt begins too late for this caller.
+ * Decides whether a caller should fail at once instead of waiting, because the user or the provider
+ * has to change something first, or because the next attempt begins too late for this caller.
  */
 
 import type { CauseCode } from "../../oauth/types.ts"
@@ -9,8 +9,8 @@ import type { StageCause } from "./status.ts"
 import type { Reason } from "./texts.ts"
 
 /**
- * `refused`: the server refuses the client or the request, so there is no new attempt until the
- * user wants one. `fault`: the connection to the server, or its answer, isn't as it should be.
+ * `refused`: the server rejects the client or the request, so there is no new attempt until the
+ * user wants one. `fault`: the connection to the server, or its response, isn't as it should be.
  */
 export type PermanentFailure = "refused" | "fault"
 

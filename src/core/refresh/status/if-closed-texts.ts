@@ -140,7 +140,8 @@ export function describeOutlook(status: OutlookStatus, look: OutlookLook): Outlo
 }
 
 /**
- * Returns the sentence for a cause. A newer host may send causes that this program doesn't know.
+ * Returns the sentence for a cause. A newer primary process may send causes that this program
+ * doesn't know.
  */
 function sentenceOf(cause: string, isDated: boolean, { causes, sentences }: OutlookTexts): string {
   if (isDated) return sentences.later
@@ -150,7 +151,7 @@ function sentenceOf(cause: string, isDated: boolean, { causes, sentences }: Outl
 }
 
 /**
- * Returns a text such as `ada@example.com at login.example`. Returns null if an older program hosts
+ * Returns a text such as `ada@example.com at login.example`. Returns null if an older program runs
  * the member and doesn't send this.
  */
 export function describeLogin(

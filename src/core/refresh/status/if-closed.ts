@@ -2,8 +2,8 @@
  * Finds out which device carries on with the refreshes if this one closes, and which devices must
  * not disappear without warning.
  *
- * It simulates the change of voters that a member asks for before it sleeps or ends, with the rules
- * of `planner/voters.ts`. So the user is told exactly what will happen.
+ * It simulates the change of voters that a member asks for before it sleeps or exits, with the
+ * rules of `planner/voters.ts`. So the user is told exactly what will happen.
  */
 
 import { majority } from "../../raft/quorum.ts"
@@ -23,7 +23,7 @@ export type OutlookCause =
   | "alone" // there is no other device
   | "away" // no other device is connected
   | "refreshing" // this device is refreshing now; when it has finished, the others can carry on
-  | "in_doubt" // the newest token may only be on this device, or on one that doesn't answer
+  | "in_doubt" // the newest token may only be on this device, or on one that doesn't respond
   | "command" // the other devices only run commands, or programs that started less than ten seconds ago
   | "behind" // the others don't have the whole log yet; they can carry on in a moment
   | "reader" // none of the others may refresh
@@ -114,7 +114,7 @@ function configAfter(view: OutlookView): Config {
   return config
 }
 
-/** The holder of the open turn may have the only token that still works. */
+/** The holder of the refresh lock may have the only token that still works. */
 function turnObstacle(
   { self, state }: OutlookView,
   there: readonly MemberPresence[],

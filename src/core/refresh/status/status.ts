@@ -57,12 +57,12 @@ export interface StageView {
   readonly lacksAccessToken?: boolean | undefined
   /** Why this member's last refresh without a quorum failed. Null if none has failed. */
   readonly trouble: StageCause
-  /** Since when this member has seen the open turn, in ms since 1970. */
+  /** Since when this member has seen the current refresh lock, in ms since 1970. */
   readonly turnSinceMs: number
   /** No attempt is made before this time, in ms since 1970. Null if nothing delays the next one. */
   readonly heldUntilMs: number | null
   /**
-   * True if another request is planned that may end the doubt
+   * True if another request is planned that may resolve the in-doubt refresh
    * (`core/refresh/planner/resend-rules.ts`).
    */
   readonly mayResend: boolean
@@ -87,7 +87,7 @@ export interface StageOf {
   readonly untilMs: number | null
   /**
    * True if the token is valid, but this member cannot get a new one at present. The login then
-   * works until the token ends.
+   * works until the token expires.
    */
   readonly isEnding?: boolean | undefined
 }
@@ -96,22 +96,22 @@ export interface StageOf {
 const SILENT_ATTEMPTS = 3
 /**
  * How long one of these attempts may take (ms). After the same time, another member may replace the
- * turn of a silent holder if the replay policy allows it.
+ * refresh lock of a silent holder if the replay policy allows it.
  */
 const SILENT_MS = 15_000
 /**
- * If the token has ended and it is still unclear after this time (ms) who has the next one, ask the
- * user for help.
+ * If the token has expired and it is still unclear after this time (ms) who has the next one, ask
+ * the user for help.
  */
 const STUCK_AFTER_MS = 600_000
 
-/** When the access token ends, in ms since 1970. */
+/** When the access token expires, in ms since 1970. */
 export function expiresAtMs(pair: TokenPair): number {
   return pair.issuedAtMs + pair.lifetimeMs
 }
 
 /**
- * When the login ends according to the server, on the same clock as `expiresAtMs`. Absent if the
+ * When the login expires according to the server, on the same clock as `expiresAtMs`. Absent if the
  * server did not say, or if the login is over.
  */
 export function loginEnd(
@@ -124,7 +124,7 @@ export function loginEnd(
 
 const SOON_MS = 7 * 86_400_000
 
-/** Returns true if the user should be told about the end of the login. */
+/** Returns true if the user should be told about the expiry of the login. */
 export function endsSoon(
   { loginEndsAt = Infinity }: { readonly loginEndsAt?: number | undefined },
   wallMs: number,
@@ -194,7 +194,7 @@ function stageNow<Code extends StageCause>(
 }
 
 /**
- * Returns the stage if there is no login, or if the server has ended it. A member that stopped or
+ * Returns the stage if there is no login, or if the server has revoked it. A member that stopped or
  * has just started returns null, because it may have missed a newer login.
  */
 function endedLogin({ state, quorum, caughtUp, stopped }: StageView): StageOf | null {
@@ -224,7 +224,7 @@ function hiddenProblem(view: StageView): StageCause {
   return state.lastFailure ?? (isHeld ? "earlier_request" : null)
 }
 
-/** If the server's own answer caused the doubt, it is not shown as a lost answer. */
+/** If the server's own response put the refresh in doubt, it is not shown as a lost response. */
 function doubtCause({ cause }: Doubt): string {
   const meaning = meaningOfCause(cause)
   const isAnswer = ANSWERS.has(cause) || (meaning !== null && meaning !== "server-failed")
@@ -268,9 +268,9 @@ function stageWithoutToken(view: StageView, endsMs: number): StageOf {
 }
 
 /**
- * LemonLDAP::NG refuses the refresh token of an ended login as an invalid request. If the pair came
- * from a refresh, the server has accepted the same request before, so the refusal is about the
- * token. The pair is kept, because the user may insist on another attempt.
+ * LemonLDAP::NG rejects the refresh token of a revoked login as an invalid request. If the pair
+ * came from a refresh, the server has accepted the same request before, so the rejection is about
+ * the token. The pair is kept, because the user may insist on another attempt.
  */
 function stageAfterRefusal(cause: CauseCode, pair: TokenPair | null): StageOf {
   const isEnded = cause === "invalid_request" && pair !== null && pair.parent !== null
@@ -293,7 +293,10 @@ function stageWhileWaiting<Code extends CauseCode>(
   return stageNow("relogin", "stuck")
 }
 
-/** A turn is open. Its holder may be slow, or asleep with the only right to refresh. */
+/**
+ * A member holds the refresh lock. Its holder may be slow, or asleep with the only right to
+ * refresh.
+ */
 function stageDuringTurn(view: StageView, holder: MemberId, sinceMs: number): StageOf {
   const silentMs = sinceMs + SILENT_MS
   if (view.wallMs < silentMs) return stageDuringRetries(view, silentMs)
@@ -303,7 +306,7 @@ function stageDuringTurn(view: StageView, holder: MemberId, sinceMs: number): St
 
 /**
  * Attempts continue. The user does not see them while they are few and the server has not asked for
- * a pause.
+ * a delay.
  */
 function stageDuringRetries({ state }: StageView, untilMs: number | null): StageOf {
   const { failures, lastFailure: cause } = state
@@ -314,7 +317,7 @@ function stageDuringRetries({ state }: StageView, untilMs: number | null): Stage
 }
 
 /**
- * Returns true if the server answered, but trying again at once would hardly help.
+ * Returns true if the server responded, but trying again at once would hardly help.
  */
 function needsPause(cause: CauseCode): boolean {
   const meaning = meaningOfCause(cause)

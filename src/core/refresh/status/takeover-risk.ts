@@ -1,6 +1,6 @@
 /**
- * Describes the risk of `quorate takeover`: a second use of the refresh token may end the login.
- * The user decides whether to take this risk.
+ * Describes the risk of `quorate takeover`: a second use of the refresh token may get the login
+ * revoked. The user decides whether to take this risk.
  */
 
 import { allowsTakeover } from "../../oauth/policy.ts"
@@ -12,14 +12,16 @@ export type TakeOverPreview =
   | { readonly type: "hopeless" }
   /** No other member can be using the refresh token, or a second use is harmless. */
   | { readonly type: "safe" }
-  /** The refresh token may have been used. The server may then end the login for every member. */
+  /**
+   * The refresh token may have been used. The server may then revoke the login for every member.
+   */
   | {
       readonly type: "risky"
       readonly because: "in_doubt" | "open_turn" | "no_quorum" | "refused"
       /**
        * For `in_doubt` and `open_turn`, the member that may have used the refresh token. For
        * `no_quorum`, null, because it can be any member that can't be reached. For `refused`, the
-       * member that brought the refused token, or null if the takeover would send that token once
+       * member that brought the rejected token, or null if the takeover would send that token once
        * more.
        */
       readonly holder: MemberId | null
@@ -27,7 +29,7 @@ export type TakeOverPreview =
 
 /**
  * Returns the risk of a takeover. It depends on the replay policy, because with some policies a
- * second use of a refresh token can't end the login.
+ * second use of a refresh token can't get the login revoked.
  *
  * @param hasPrevious true if this member still has the previous pair, and its refresh token wasn't
  *   used.
@@ -42,7 +44,7 @@ export function previewTakeOver(
   if (pair === null) return { type: "hopeless" }
   if (dead !== null) {
     // Another attempt may help. A server may accept the token later, and older releases treated
-    // every refusal as the end of the login.
+    // every rejection as a revoked login.
     if (!hasPrevious && !isFull(state, self)) return { type: "hopeless" }
     return { type: "risky", because: "refused", holder: hasPrevious ? pair.by : null }
   }
