@@ -10,6 +10,7 @@ import {
   type JsonObject,
   fieldsOf,
   objectOf,
+  plainName,
   parseJson,
   pointedAt,
 } from "../../../src/core/oauth/json.ts"
@@ -141,16 +142,16 @@ export function problemOfToken(text: string, { at, refreshToken }: FileLogin): s
  */
 export function expiryEdits(text: string, refreshToken: string): readonly Edit[] {
   const scalars = scalarsIn(text)
-  const parentOf = (at: string): string => at.slice(0, at.lastIndexOf("/"))
-  const logins = new Set(
-    scalars.filter(([, value]) => value === refreshToken).map(([at]) => parentOf(at)),
-  )
   const { root } = documentOf(text)
-  const expiries = new Set(
-    [...logins].flatMap((at) =>
-      savedNames(objectOf(pointedAt(root, at))).expiry.map((name) => `${at}/${escaped(name)}`),
-    ),
-  )
+  const expiriesBeside = (place: string): readonly string[] => {
+    const at = place.slice(0, place.lastIndexOf("/"))
+    // `STRAVA_EXPIRES_AT` belongs to `STRAVA_REFRESH_TOKEN`.
+    const [, prefix] = /^(.*)refreshtoken$/.exec(plainName(place.slice(at.length + 1))) ?? []
+    const { expiry } = savedNames(objectOf(pointedAt(root, at)), {}, prefix)
+    return expiry.map((name) => `${at}/${escaped(name)}`)
+  }
+  const places = scalars.filter(([, value]) => value === refreshToken).map(([at]) => at)
+  const expiries = new Set(places.flatMap(expiriesBeside))
   return scalars.flatMap(([at, before]) => {
     if (!expiries.has(at)) return []
     const after = inThePast(before)

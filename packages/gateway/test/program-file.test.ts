@@ -4,7 +4,14 @@
 import { expect, test } from "vitest"
 
 import { textAt, textsIn, withValue } from "../src/moves/documents.ts"
-import { edited, editsTo, loginInFileAt, remotesIn, restored } from "../src/program-file.ts"
+import {
+  edited,
+  editsTo,
+  expiryEdits,
+  loginInFileAt,
+  remotesIn,
+  restored,
+} from "../src/program-file.ts"
 
 /** Moves the first login in rclone's settings to a placeholder, and back. */
 function moved(text: string): { readonly there: string | null; readonly back: string } {
@@ -74,4 +81,10 @@ test("a missing field is added to a file of lines, but not to a JSON file", () =
   expect(withValue("[a]\nb = x\n[c]\n", "/c/d", "2")).toBe("[a]\nb = x\n[c]\nd = 2\n")
   expect(withValue("[a]\nb = 1\n", "/c/d", "2")).toBeNull()
   expect(withValue('{"c":{}}', "/c/d", "2")).toBeNull()
+})
+
+test("only the expiry with the prefix of the refresh token moves to the past", () => {
+  const text = "A_REFRESH_TOKEN=r\nA_EXPIRES_AT=1900000000\nB_EXPIRES_AT=1900000000\n"
+
+  expect(expiryEdits(text, "r").map(({ at }) => at)).toEqual(["/A_EXPIRES_AT"])
 })

@@ -168,7 +168,8 @@ function problemOfImport(
   if (refreshToken === undefined) {
     const found = prefixedRefreshNames(response).slice(0, 3)
     if (found.length === 0) return MISSING
-    return `refresh_token is missing; rename the right one of ${found.map((name) => quote(name, 64)).join(", ")}`
+    const names = found.map((name) => quote(name, 64)).join(" or ")
+    return `refresh_token is missing; if ${names} belongs to this login, remove the prefix from its name`
   }
   const [accessToken] = fields("access_token", "token")
   // Skip this check for an answer that has just come from the server, because nobody can have

@@ -1,6 +1,9 @@
 /**
  * Recognizes the fields of a saved login by their names. Tools use more names in their files than
- * servers do in token responses, such as `refresh`, `expiry_time` or `STRAVA_REFRESH_TOKEN`.
+ * servers do in token responses, such as `refresh` or `expiry_time`.
+ *
+ * A name with a prefix, such as `SLACK_REFRESH_TOKEN`, is never chosen without the user. The token
+ * may belong to another service, and must not reach this login's authorization server.
  */
 
 import {
@@ -27,14 +30,12 @@ export interface SavedNames {
   readonly lifetime: readonly string[]
   /** The fields that hold the time at which it was issued. */
   readonly issued: readonly string[]
-  /** Returns a field's name in plain spelling, without the prefix that the login's fields share. */
-  readonly plain: (name: string) => string
 }
 
 const ACCESS_NAMES = ["accesstoken", "token", "oauthaccesstoken", "oauthtoken", "bearertoken"]
 const OTHER_EXPIRY =
   /^(?:access)?(?:token)?(?:expir(?:y|es?|ed|ation)|valid(?:until|to)|notafter)(?:at|on|date|time|stamp|ts|utc|iso|ms|millis|epoch|unix|seconds){0,3}$/
-/** A refresh token with such a prefix must not be sent. */
+/** A refresh token with such a prefix is not worth suggesting. */
 const UNUSABLE_PREFIX = /old|prev|last|backup|crypt|hash/
 
 const isOneOf = (plain: string, names: readonly string[]): boolean =>
@@ -49,9 +50,9 @@ export function prefixedRefreshNames(object: JsonObject): readonly string[] {
   })
 }
 
-export function savedNames(object: JsonObject, given: GivenNames = {}): SavedNames {
+/** @param prefix what the names of the login's fields begin with, in plain spelling. */
+export function savedNames(object: JsonObject, given: GivenNames = {}, prefix = ""): SavedNames {
   const keys = Object.keys(object)
-  const prefix = given.refreshToken === undefined ? prefixOf(object) : ""
   const plain = (name: string): string => {
     const whole = plainName(name)
     return whole.startsWith(prefix) ? whole.slice(prefix.length) : whole
@@ -84,21 +85,7 @@ export function savedNames(object: JsonObject, given: GivenNames = {}): SavedNam
     expiry,
     lifetime,
     issued: keys.filter((name) => isOneOf(plain(name), ISSUE_TIME_FIELDS)),
-    plain,
   }
-}
-
-/** Returns `strava` for an object whose only login has the names `STRAVA_REFRESH_TOKEN` and so on. */
-function prefixOf(object: JsonObject): string {
-  const plainNames = Object.keys(object).map(plainName)
-  const [name, other] = prefixedRefreshNames(object)
-  if (name === undefined || other !== undefined) return ""
-  if (plainNames.includes("refreshtoken") || plainNames.includes("accesstoken")) return ""
-  const prefix = plainName(name).slice(0, -"refreshtoken".length)
-  const hasAccess = (start: string): boolean =>
-    ACCESS_NAMES.some((access) => plainNames.includes(start + access))
-  // Beside a plain `token`, the prefixed refresh token belongs to another login.
-  return hasAccess("") && !hasAccess(prefix) ? "" : prefix
 }
 
 /**
@@ -123,7 +110,7 @@ export function withStandardNames(object: JsonObject, given: GivenNames = {}): J
   for (const name of ["token_type", "scope", "id_token", "client_id"])
     putUnlessKnown(
       name,
-      Object.keys(object).filter((key) => names.plain(key) === plainName(name)),
+      Object.keys(object).filter((key) => plainName(key) === plainName(name)),
       [name],
     )
   put("expires_at", given.expiresAt)

@@ -138,12 +138,7 @@ function problemOf(
 ): FieldProblem | null {
   const named = (name: string | undefined): string => quote(name ?? "", 64)
   const keys = Object.keys(object)
-  if (names.refresh === undefined) {
-    const [first, second] = prefixedRefreshNames(object)
-    if (second === undefined || names.access !== undefined) return null
-    const message = `it has several refresh tokens, such as ${named(first)} and ${named(second)}`
-    return { message, hint: "select one with `fields.refreshToken` and `fields.accessToken`" }
-  }
+  if (names.refresh === undefined) return null
   const refresh = object[names.refresh] ?? ""
   if (typeof refresh !== "string")
     return { message: `${named(names.refresh)} is not a string`, hint: "correct the file" }
@@ -164,11 +159,12 @@ function problemOf(
 /** Returns a hint for a file that seems to have a login under another name or at another place. */
 export function hintAtLogin(text: string): string | null {
   const root = rootOf(text)
-  const [name] = prefixedRefreshNames(objectOf(root))
-  if (name !== undefined)
-    return `if ${quote(name, 64)} is the refresh token, name it with \`fields.refreshToken\``
   const at = find(root, "", (object) => savedNames(object).refresh !== undefined)
-  return at ? `the file has a login at another location: set \`fields.at\` ${quote(at, 128)}` : null
+  if (at) return `the file has a login at another location: set \`fields.at\` ${quote(at, 128)}`
+  const names = prefixedRefreshNames(objectOf(root)).slice(0, 3)
+  if (names.length === 0) return null
+  const found = names.map((name) => quote(name, 64)).join(" or ")
+  return `if ${found} belongs to this login, name its fields with \`fields.refreshToken\`, \`fields.accessToken\` and \`fields.expiresAt\``
 }
 
 /**
@@ -189,10 +185,10 @@ export function withNewTokens(
   const seconds = tokens.expiresInSeconds ?? ASSUMED_LIFETIME_SECONDS
   const endsAtMs = issuedAtMs + seconds * 1_000
   const names = savedNames(object, fields)
-  const changes: Record<string, unknown> = { [names.access ?? newAccessName(names)]: accessToken }
+  const changes: Record<string, unknown> = { [names.access ?? "access_token"]: accessToken }
   if (refreshToken !== null) changes[names.refresh ?? "refresh_token"] = refreshToken
   for (const [name, value] of Object.entries(object)) {
-    const plain = names.plain(name)
+    const plain = plainName(name)
     const time = (atMs: number): unknown => timeLike(value, atMs, fields.time, modifiedAtMs)
     const duration = (length: number): unknown => (typeof value === "string" ? `${length}` : length)
     if (names.expiry.includes(name)) changes[name] = time(endsAtMs)
@@ -213,12 +209,6 @@ export function withNewTokens(
   if (names.expiry.length === 0)
     changes[fields.expiresAt ?? "expires_at"] = timeLike(undefined, endsAtMs, fields.time, endsAtMs)
   return withMembers(text, fields.at, changes)
-}
-
-/** A new field gets the prefix of the refresh token, by which the login is recognized. */
-function newAccessName({ plain, refresh = "" }: SavedNames): string {
-  const hasPrefix = plain(refresh) !== plainName(refresh)
-  return `${hasPrefix ? refresh.replace(/refresh[_-]*token[_-]*$/i, "") : ""}access_token`
 }
 
 /** Returns the file's text without its refresh token, or null if the object is gone. */

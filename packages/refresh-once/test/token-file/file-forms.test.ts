@@ -7,7 +7,7 @@ import { join } from "node:path"
 import { afterEach, beforeEach, expect, test, vi } from "vitest"
 
 import { directory } from "../../../../test/session/profiles.ts"
-import { refreshFile, type RefreshFileOptions } from "../../src/token-file/index.ts"
+import { refreshFile, type RefreshFileOptions, takeFromFile } from "../../src/token-file/index.ts"
 import { readFileTokens, withNewTokens } from "../../src/token-file/token-fields.ts"
 
 beforeEach(() => void vi.stubEnv("TZ", "Asia/Tokyo"))
@@ -45,7 +45,6 @@ test.each<[string, string, (text: string) => Buffer]>([
   ["short names", `{"access": "at-old", "refresh": "rt-old", "expires": 1000000001}`, utf8],
   ["`oauth_token`", PLAIN.replace("access_token", "oauth_token"), utf8],
   ["`expiry_time`", PLAIN.replace("expires_at", "expiry_time"), utf8],
-  ["a prefix", PLAIN.replaceAll(/"(access|refresh|expires)/g, '"STRAVA_$1'), utf8],
 ])("a file with %s is refreshed, and keeps all other bytes", async (_, text, encode) => {
   const { file, options, sent } = saved(encode(text))
 
@@ -58,13 +57,40 @@ test.each<[string, string, (text: string) => Buffer]>([
   expect(sent).toEqual(["rt-old"])
 })
 
-test("a file with only a prefixed refresh token can be refreshed again", async () => {
-  const { file, options, sent } = saved('{"STRAVA_REFRESH_TOKEN": "rt-old"}')
+const PREFIXED = PLAIN.replaceAll(/"(access|refresh|expires)/g, '"slack_$1')
 
-  await refreshFile(file, options)
-  await refreshFile(file, { ...options, force: true })
+test.each([
+  ["alone", '{"slack_refresh_token": "rt-old"}'],
+  ["beside its access token", PREFIXED],
+  ["beside another one", '{"box_refresh_token":"rt-b","slack_refresh_token":"rt-old"}'],
+])("a prefixed refresh token %s is named, but neither sent nor taken", async (_, text) => {
+  const { file, options, sent } = saved(text)
 
-  expect(sent).toEqual(["rt-old", "rt-new"])
+  await expect(refreshFile(file, options)).rejects.toMatchObject({
+    code: "LOGIN_REQUIRED",
+    hint: expect.stringContaining('"slack_refresh_token"'),
+  })
+  expect(await takeFromFile(file, options, async () => "taken")).toBe(null)
+  expect([sent, readFileSync(file, "utf8")]).toEqual([[], text])
+})
+
+test("prefixed fields are refreshed once the caller has named them", async () => {
+  const { file, options, sent } = saved(PREFIXED)
+  const fields = {
+    accessToken: "slack_access_token",
+    refreshToken: "slack_refresh_token",
+    expiresAt: "slack_expires_at",
+  }
+
+  await refreshFile(file, { ...options, fields })
+
+  expect(await refreshFile(file, { ...options, fields })).toEqual({
+    name: "Zoë",
+    slack_access_token: "at-new",
+    slack_refresh_token: "rt-new",
+    slack_expires_at: expect.any(Number),
+  })
+  expect(sent).toEqual(["rt-old"])
 })
 
 test("the prefixed refresh token of another login is not sent", async () => {
@@ -143,7 +169,6 @@ test.each([
   ["another format", "REFRESH_TOKEN=rt-old\n", "line 1: it is not JSON"],
   ["an unreadable expiry", PLAIN.replace("1000000001", '"next week"'), '"expires_at" is neither'],
   ["an unknown access token", PLAIN.replace("access_token", "api_token"), '"api_token"'],
-  ["two logins", '{"a_refresh_token":"rt-old","b_refresh_token":"rt-b"}', '"b_refresh_token"'],
   ["too many bytes", PLAIN + " ".repeat(5_000_000), "larger than 4 MB"],
 ])("a file with %s is refused with the cause, and nothing is sent", async (_, text, cause) => {
   const { file, options, sent } = saved(text)
