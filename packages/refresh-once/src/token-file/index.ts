@@ -206,7 +206,7 @@ async function removeToken(
     if (tokens?.refreshToken == null) return true
     if (tokens.refreshToken !== refreshToken) return false
     const after = withoutRefreshToken(tokens.text, fields)
-    if (after === null || writeToolFile(file, tokens.text, after)) return true
+    if (after === null || writeToolFile(file, tokens, { ...tokens, text: after })) return true
   }
 }
 

@@ -11,6 +11,7 @@ import { fsyncSync, ftruncateSync, writeSync } from "node:fs"
 import { basename, dirname, join } from "node:path"
 
 import { isJsonObject, parseJson } from "../../../../src/core/oauth/json.ts"
+import type { TextEncoding } from "../../../../src/io/files/text-encoding.ts"
 import { readLocked } from "../folder/record.ts"
 import type { NewTokens } from "./token-fields.ts"
 
@@ -23,6 +24,8 @@ export interface JournalContent {
    * The text of the tool's file before the refresh, in case the new text gets there only in part.
    */
   readonly text?: string | undefined
+  /** The encoding of that file. Releases up to 0.5.0 leave it out, and only read UTF-8. */
+  readonly encoding?: TextEncoding | undefined
   readonly answer?: NewTokens | undefined
 }
 

@@ -5,7 +5,7 @@ import { setTimeout as pause } from "node:timers/promises"
 import { QuorateError, quote } from "../../../../src/core/base/errors.ts"
 import { parseJsonFile } from "../../../../src/core/base/loose-json.ts"
 import { type FileTokens, hintAtLogin, readFileTokens } from "./token-fields.ts"
-import { readToolFile, unreadable } from "./tool-file.ts"
+import { readToolFile, type ToolFile, unreadable } from "./tool-file.ts"
 import type { TokenFields } from "./types.ts"
 
 /**
@@ -15,7 +15,7 @@ import type { TokenFields } from "./types.ts"
 export const SETTLED_MS = 1_000
 export const LOOK_MS = 50
 
-export type ReadTokens = FileTokens & { readonly text: string }
+export type ReadTokens = FileTokens & ToolFile
 
 /**
  * Returns the tokens. Returns null if there is no file, or if it is incomplete and no program
@@ -26,7 +26,7 @@ export async function readTokensOf(path: string, fields: TokenFields): Promise<R
     const file = readToolFile(path)
     if (file === null) return null
     const tokens = readFileTokens(file.text, file.modifiedAtMs, fields)
-    if (tokens !== null) return { ...tokens, text: file.text }
+    if (tokens !== null) return { ...tokens, ...file }
     await pause(LOOK_MS)
   }
   return null

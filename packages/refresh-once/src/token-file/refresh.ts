@@ -75,7 +75,7 @@ export async function refreshLocked(order: RefreshOrder): Promise<ReadTokens> {
 /** @returns null if another program has changed the file. Nothing was sent then. */
 async function send(
   { beganMs, locks, need, options, path, signal }: RefreshOrder,
-  { refreshToken, text }: ReadTokens & { readonly refreshToken: string },
+  { encoding, refreshToken, text }: ReadTokens & { readonly refreshToken: string },
   ends: number,
 ): Promise<Outcome | null> {
   const { fields = {} } = options
@@ -89,7 +89,7 @@ async function send(
   // An older version of the tool, which knows no lock, may have refreshed in the meantime.
   if ((await readTokensOf(path, fields))?.refreshToken !== refreshToken) return null
   const sent = refreshTokenHash(refreshToken)
-  writeJournal(locks[0].descriptor, { sent, text })
+  writeJournal(locks[0].descriptor, { encoding, sent, text })
   const { newest, response } = await refreshInFolder(
     { ...refresh, beganMs },
     {
@@ -106,7 +106,7 @@ async function send(
     const unrecorded = response.next === undefined ? outcome.tokens.refreshToken : null
     const toSave = unrecorded ?? newest ?? response.next ?? refreshToken
     const answer = { ...outcome.tokens, refreshToken: toSave, issuedAtMs: response.at }
-    await saveTokens(path, fields, { answer, lastText: text, sent })
+    await saveTokens(path, fields, { answer, last: { encoding, text }, sent })
   }
   if (!mayBeSpent(outcome)) writeJournal(locks[0].descriptor, {})
   return outcome

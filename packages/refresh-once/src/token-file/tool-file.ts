@@ -8,13 +8,13 @@ import { dirname } from "node:path"
 
 import { codeOf, QuorateError, quote } from "../../../../src/core/base/errors.ts"
 import { readWithin } from "../../../../src/io/files/read-within.ts"
-import { decodeFile } from "../../../../src/io/files/text-encoding.ts"
+import { type DecodedFile, decodeFile } from "../../../../src/io/files/text-encoding.ts"
 
 /** Some tools keep their history in the same file as their tokens. */
 const MEGABYTES_MAX = 4
 
-export interface ToolFile {
-  readonly text: string
+export interface ToolFile extends DecodedFile {
+  readonly bytes: Buffer
   readonly modifiedAtMs: number
 }
 
@@ -25,7 +25,7 @@ export function readToolFile(path: string): ToolFile | null {
     try {
       const modifiedAtMs = fstatSync(descriptor).mtimeMs
       const bytes = readWithin(descriptor, MEGABYTES_MAX * 1_048_576)
-      if (bytes !== null) return { text: decodeFile(bytes).text, modifiedAtMs }
+      if (bytes !== null) return { ...decodeFile(bytes), bytes, modifiedAtMs }
     } finally {
       closeSync(descriptor)
     }

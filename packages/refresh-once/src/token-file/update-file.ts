@@ -6,10 +6,11 @@
 import { setTimeout as pause } from "node:timers/promises"
 
 import { changeFile } from "../../../../src/io/files/change-file.ts"
+import { type DecodedFile, encodeFile } from "../../../../src/io/files/text-encoding.ts"
 import { readJournal, refreshTokenHash, writeJournal } from "./journal.ts"
 import { LOOK_MS, SETTLED_MS } from "./read-tokens.ts"
 import { type NewTokens, placeOf, readFileTokens, withNewTokens } from "./token-fields.ts"
-import { readToolFile, toolFileUnusable } from "./tool-file.ts"
+import { readToolFile, type ToolFile, toolFileUnusable } from "./tool-file.ts"
 import type { TokenFields } from "./types.ts"
 
 /**
@@ -17,20 +18,21 @@ import type { TokenFields } from "./types.ts"
  *
  * @param sent the hash of the old refresh token. If the file doesn't have it any more, the user has
  *   logged in or out, and the file stays as it is.
- * @param lastText what the file had before this refresh. It repairs a file that was cut off.
+ * @param last what the file had before this refresh. It repairs a file that was cut off, whose
+ *   remaining bytes may suggest another encoding.
  * @throws QuorateError of the kind `store` if the file can't be written.
  */
 export async function saveTokens(
   path: string,
   fields: TokenFields,
-  { answer, lastText, sent }: { answer?: NewTokens; lastText: string; sent: string },
+  { answer, last, sent }: { answer?: NewTokens; last: DecodedFile; sent: string },
 ): Promise<void> {
   for (let waitedMs = 0; ; waitedMs += LOOK_MS) {
     const file = readToolFile(path)
     if (file === null) return
     const isWhole = readFileTokens(file.text, 0, fields) !== null
     if (isWhole || waitedMs >= SETTLED_MS) {
-      const text = isWhole ? file.text : lastText
+      const { encoding, text } = isWhole ? file : last
       // The file may have several logins, and this one may not be the caller's.
       const at = placeOf(text, fields, (token) => refreshTokenHash(token) === sent)
       if (at === null) return
@@ -38,7 +40,8 @@ export async function saveTokens(
         answer === undefined
           ? text
           : withNewTokens(text, { ...fields, at }, answer, file.modifiedAtMs)
-      if (after === null || after === file.text || writeToolFile(path, file.text, after)) return
+      if (after === null || after === file.text) return
+      if (writeToolFile(path, file, { encoding, text: after })) return
     }
     await pause(LOOK_MS)
   }
@@ -48,9 +51,11 @@ export async function saveTokens(
  * @returns false if another program has changed the file. @throws QuorateError `STORE_UNUSABLE` or
  *   `STORE_FULL`.
  */
-export function writeToolFile(path: string, before: string, after: string): boolean {
+export function writeToolFile(path: string, before: ToolFile, after: DecodedFile): boolean {
   try {
-    return changeFile(path, before, after)
+    // In Latin-1 each character is one byte, so the two texts may differ in their encoding.
+    const bytes = encodeFile(after)
+    return changeFile(path, before.bytes.toString("latin1"), bytes.toString("latin1"), "latin1")
   } catch (error) {
     throw toolFileUnusable(path, "cannot be written", error)
   }
@@ -67,10 +72,10 @@ export async function finishLastRefresh(
   fields: TokenFields,
   journal: number,
 ): Promise<string | undefined> {
-  const { answer, sent, text: lastText } = readJournal(journal)
+  const { answer, encoding = "utf8", sent, text } = readJournal(journal)
   if (sent === undefined) return undefined
-  if (lastText !== undefined)
-    await saveTokens(path, fields, { lastText, sent, ...(answer && { answer }) })
+  if (text !== undefined)
+    await saveTokens(path, fields, { last: { encoding, text }, sent, ...(answer && { answer }) })
   const isLost = answer === undefined && readToolFile(path) !== null
   if (!isLost) writeJournal(journal, {})
   return isLost ? sent : undefined

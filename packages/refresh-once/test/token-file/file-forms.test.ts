@@ -199,3 +199,30 @@ test("a token whose whole lifetime is below the margin is not refreshed at every
   await refreshFile(file, options)
   expect(sent).toEqual(["rt-old", "rt-new"])
 })
+
+test.each<[string, (text: string) => Buffer, number]>([
+  ["UTF-8, cut inside a character", utf8, PLAIN.indexOf("ë") + 1],
+  ["Windows-1252, cut to ASCII", (text) => Buffer.from(text, "latin1"), 5],
+  ["UTF-16, emptied", (text) => Buffer.from(`\uFEFF${text}`, "utf16le"), 0],
+])("a torn file is repaired in its own encoding: %s", async (_, encode, length) => {
+  /** The file is torn while the request is under way. */
+  const torn = (respond: () => Response): ReturnType<typeof saved> => {
+    const one = saved(encode(PLAIN))
+    const fetch = async (): Promise<Response> => {
+      writeFileSync(one.file, encode(PLAIN).subarray(0, length))
+      return respond()
+    }
+    return { ...one, options: { ...one.options, fetch } }
+  }
+
+  // Without a response, the next call restores the text from the journal.
+  const lost = torn(() => Response.error())
+  await expect(refreshFile(lost.file, lost.options)).rejects.toMatchObject({ kind: "retryable" })
+  await takeFromFile(lost.file, lost.options, async () => false)
+  expect(readFileSync(lost.file)).toEqual(encode(PLAIN))
+
+  const other = torn(() => Response.json({ access_token: "at-new", refresh_token: "rt-new" }))
+  const { expires_at: expiry } = await refreshFile(other.file, other.options)
+  const expected = PLAIN.replaceAll("-old", "-new").replace("1000000001", String(expiry))
+  expect(readFileSync(other.file)).toEqual(encode(expected))
+})
