@@ -6,8 +6,8 @@ import { expect, test } from "vitest"
 import { type MemberProgram, TODAY } from "../../cluster/simulate/world/member-program.ts"
 import type { Programs, SharedPrograms } from "../../src/core/ports/shared-programs.ts"
 import { keyOf } from "../../src/core/refresh/state/members.ts"
-import { ClientFiles, placeholderFor } from "../../packages/gateway/src/clients.ts"
-import { placeholdersWith } from "../../src/io/machine/keys/placeholders.ts"
+import { ClientFiles, placeholderFor, revokeClient } from "../../packages/gateway/src/clients.ts"
+import { placeholderId, placeholdersWith } from "../../src/io/machine/keys/placeholders.ts"
 import { sharedPrograms } from "../../src/io/machine/keys/shared-programs.ts"
 import { directory } from "../session/profiles.ts"
 import { Cluster } from "../helpers/simulated-cluster.ts"
@@ -80,6 +80,28 @@ test.each(released.filter(({ version }) => version < "0.5"))(
     expect([heard.at(-1), accepts(second, placeholder)]).toEqual([list, true])
   },
 )
+
+test("a revocation on another device travels through 0.5.0, whose list loses the program", async () => {
+  const [first, second] = [directory(), directory()]
+  const placeholder = placeholderFor(first, "adopted.rclone")
+  const id = placeholderId(placeholder)
+  const program = released.find(({ version }) => version === "0.5.0") ?? TODAY
+  let heard: Programs = {}
+  const programs: SharedPrograms = { known: () => heard, learn: (news) => (heard = news.programs) }
+  const old: MemberProgram = {
+    ...program,
+    coordinator: (options) => program.coordinator({ ...options, programs }),
+  }
+  const { refresh } = await clusterOf([withClients(first), withClients(second), old])
+  expect(Object.values(heard).flat()).toEqual([id])
+
+  revokeClient(second, `program-${id}`)
+  await refresh(1, "1.2")
+  await refresh(2, "1.3")
+
+  expect(Object.values(heard).flat()).toEqual([`!${id}`])
+  expect([accepts(first, placeholder), accepts(second, placeholder)]).toEqual([false, false])
+})
 
 test("a removed device can't make a placeholder that the others accept, even if a device of 0.4.0 hands its key on", async () => {
   const clients = directory()

@@ -19,10 +19,14 @@ import {
   ADOPTED,
   ENTRIES_MAX,
   haveOthersPrograms,
+  isOthersPlaceholderId,
+  isRevokedHere,
   KEY_CHARACTERS,
   othersPlaceholders,
   programKeysIn,
   readKeyFile,
+  revokePlaceholder,
+  sharedRevocations,
   writeOnce,
 } from "../../../src/plugin/programs.ts"
 import { isWindows } from "../../../src/io/machine/windows/access.ts"
@@ -87,6 +91,10 @@ function refuseBeyondLimit(directory: string, name: string): void {
   }
 }
 
+/** True if the gateways of the other devices accept this client's placeholder, too. */
+export const isSharedClient = (name: string): boolean =>
+  isAdopted(name) || name.startsWith(OTHER_DEVICE)
+
 const isAdopted = (name: string): boolean => name.startsWith(ADOPTED)
 
 /**
@@ -124,17 +132,24 @@ export function removeClient(directory: string, name: string): boolean {
 }
 
 /**
- * Like {@link removeClient}, and also tells the client's program that its login has ended.
+ * Like {@link removeClient}, and also tells the client's program that its login has ended. The
+ * name may also be that of another device's program.
  *
  * @throws QuorateError `USAGE`.
  */
 export function revokeClient(directory: string, name: string): boolean {
   checkName(name)
-  const secret = namesIn(directory).includes(name) ? readSecret(directory, name) : null
+  const isOwn = namesIn(directory).includes(name)
+  const id = name.slice(OTHER_DEVICE.length)
+  if (!isOwn && name.startsWith(OTHER_DEVICE) && isOthersPlaceholderId(directory, id)) {
+    revokePlaceholder(directory, id, true)
+    return true
+  }
+  const secret = isOwn ? readSecret(directory, name) : null
   const keys = programKeysIn(directory)
   if (secret !== null)
     for (const one of placeholdersWith(secret, keys))
-      revokePlaceholder(directory, placeholderId(one))
+      revokePlaceholder(directory, placeholderId(one), isAdopted(name))
   return removeClient(directory, name)
 }
 
@@ -142,13 +157,6 @@ export function revokeClient(directory: string, name: string): boolean {
 const RELEASED = ".released"
 /** The files with which `adopt` and `release` record a program begin with this. */
 const OF_PROGRAMS = /^(?:adopted\.|\.program\.|\.move\.|\.released$)/
-
-/** The empty files that name revoked placeholders begin with this. */
-const REVOKED = ".revoked."
-
-function revokePlaceholder(directory: string, id: string): void {
-  writeFileSync(join(directory, `${REVOKED}${id}`), "", { mode: 0o600 })
-}
 
 /**
  * Returns null if the file may not be used. `quorate gateway secret` says what is wrong with it.
@@ -261,6 +269,7 @@ export class ClientFiles implements Clients {
   /** The digest of each valid secret and key, with what it opens. */
   #shown: readonly (readonly [Buffer, Client])[] = []
   #hasOthersPlaceholder: (placeholder: string) => boolean = () => false
+  #sharedRevocations: ReadonlySet<string> = new Set()
   #lookedAtMs = -Infinity
   #changedAtMs: number | null = null
 
@@ -300,7 +309,7 @@ export class ClientFiles implements Clients {
   revoke(client: Client): void {
     const id = this.#idOfOther(client)
     if (id === null) revokeClient(this.#directory, client.name)
-    else revokePlaceholder(this.#directory, id)
+    else revokePlaceholder(this.#directory, id, true)
   }
 
   wasRevoked(placeholder: string): boolean {
@@ -313,7 +322,8 @@ export class ClientFiles implements Clients {
   }
 
   #isRevoked(id: string): boolean {
-    return existsSync(join(this.#directory, `${REVOKED}${id}`))
+    this.#look()
+    return this.#sharedRevocations.has(id) || isRevokedHere(this.#directory, id)
   }
 
   /** Returns the placeholder's ID for another device's program. Null for any other client. */
@@ -346,5 +356,6 @@ export class ClientFiles implements Clients {
     })
     this.#digests = digests
     this.#hasOthersPlaceholder = othersPlaceholders(this.#directory)
+    this.#sharedRevocations = sharedRevocations(this.#directory)
   }
 }

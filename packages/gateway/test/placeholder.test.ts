@@ -7,7 +7,13 @@ import { join } from "node:path"
 
 import { expect, onTestFinished, test } from "vitest"
 
-import { ClientFiles, placeholderFor, revokeClient, secretOf } from "../src/clients.ts"
+import {
+  ClientFiles,
+  placeholderFor,
+  removeClient,
+  revokeClient,
+  secretOf,
+} from "../src/clients.ts"
 import { askProof } from "../src/gateway-proof.ts"
 import { UserClients } from "../src/user-clients.ts"
 import { addUserLogin, clientsOf } from "../src/user-logins.ts"
@@ -48,32 +54,81 @@ test("a placeholder works on each device that has heard of it, until its own dev
   expect([accepts(one, placeholder), accepts(other, placeholder)]).toEqual([true, false])
 })
 
-test("a program that logs out or is released can't use its placeholder on any device", () => {
-  const [one, other] = [directory(), directory()]
-  const [first, second] = ["a", "b"].map((name) => placeholderFor(one, `adopted.${name}`))
-  if (first === undefined || second === undefined) throw new Error("no placeholder")
-  tell(one, other, [one, other])
-  const there = new ClientFiles(other)
-  const client = there.clientWithSecret(first)
-  if (client !== null) there.revoke(client)
-  expect([accepts(one, first), accepts(other, first), accepts(other, second)]).toEqual([
-    true,
-    false,
-    true,
-  ])
+/** How the token endpoint treats a placeholder: with a token, `invalid_grant`, or 503. */
+function standing(clients: string, placeholder: string): "accepted" | "revoked" | "unknown" {
+  if (accepts(clients, placeholder)) return "accepted"
+  return new ClientFiles(clients).wasRevoked(placeholder) ? "revoked" : "unknown"
+}
 
-  for (const name of ["a", "b"]) revokeClient(one, `adopted.${name}`)
-  expect(hasUntoldPrograms(one)).toBe(true)
-  tell(one, other, [one, other])
-  expect(hasUntoldPrograms(one)).toBe(false)
+/** Three devices that have the key of 0.4.0. The first one has adopted two programs. */
+function threeDevices() {
+  const devices = [directory(), directory(), directory()] as const
+  const [adopter] = devices
+  const oldKeys = [programKeyOf(adopter)]
+  const [current = "", old = ""] = placeholdersWith(secretOf(adopter, "adopted.a"), oldKeys)
+  const bystander = placeholderFor(adopter, "adopted.b")
+  const refresh = (from: string, members: readonly string[] = devices): void => {
+    const programs = sharedPrograms(from, from).known()
+    for (const one of members)
+      sharedPrograms(one, one).learn({ devices: members, oldKeys, programs })
+  }
+  refresh(adopter)
+  const everywhere = (placeholder: string) => devices.map((one) => standing(one, placeholder))
+  return { bystander, devices, everywhere, placeholders: { current, old }, refresh }
+}
 
-  expect([first, second].flatMap((text) => [accepts(one, text), accepts(other, text)])).toEqual([
-    false,
-    false,
-    false,
-    false,
-  ])
-  expect(placeholderFor(one, "adopted.a")).not.toBe(first)
+test.each([
+  ["current", 0],
+  ["current", 1],
+  ["old", 0],
+  ["old", 1],
+] as const)(
+  "a program with the %s placeholder that logs out on device %i is revoked on all",
+  (kind, at) => {
+    const { bystander, devices, everywhere, placeholders, refresh } = threeDevices()
+    const placeholder = placeholders[kind]
+    expect(everywhere(placeholder)).toEqual(["accepted", "accepted", "accepted"])
+    const there = new ClientFiles(devices[at])
+    const client = there.clientWithSecret(placeholder)
+    if (client !== null) there.revoke(client)
+
+    expect(hasUntoldPrograms(devices[at])).toBe(true)
+    refresh(devices[at])
+    expect(hasUntoldPrograms(devices[at])).toBe(false)
+
+    expect(everywhere(placeholder)).toEqual(["revoked", "revoked", "revoked"])
+    expect(everywhere(bystander)).toEqual(["accepted", "accepted", "accepted"])
+    // The program can be adopted again, and its old placeholder stays revoked.
+    const again = placeholderFor(devices[0], "adopted.a")
+    refresh(devices[0])
+    expect(everywhere(again)).toEqual(["accepted", "accepted", "accepted"])
+    expect(everywhere(placeholder)).toEqual(["revoked", "revoked", "revoked"])
+  },
+)
+
+test("another device's program is revoked by its name in the log, and stays so without that device", () => {
+  const { devices, everywhere, placeholders, refresh } = threeDevices()
+  const [adopter, revoker, third] = devices
+  const name = new ClientFiles(revoker).clientWithSecret(placeholders.current)?.name ?? ""
+
+  expect(revokeClient(revoker, "program-mistyped")).toBe(false)
+  expect(revokeClient(revoker, name)).toBe(true)
+  refresh(revoker)
+  refresh(third, [adopter, third])
+
+  expect(everywhere(placeholders.current)).toEqual(["revoked", "revoked", "revoked"])
+})
+
+test("a released program is unknown on the other devices, and a local client is no news to them", () => {
+  const { devices, everywhere, placeholders, refresh } = threeDevices()
+  placeholderFor(devices[0], "editor")
+  revokeClient(devices[0], "editor")
+  expect(hasUntoldPrograms(devices[0])).toBe(false)
+
+  removeClient(devices[0], "adopted.a")
+  refresh(devices[0])
+
+  expect(everywhere(placeholders.current)).toEqual(["unknown", "unknown", "unknown"])
 })
 
 test.each([

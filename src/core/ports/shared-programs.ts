@@ -3,7 +3,10 @@
  * `io/machine/keys/shared-programs.ts`.
  */
 
-/** The digests of the placeholders of each device's programs. The names are the devices' keys. */
+/**
+ * Each device's list: the digests of its programs' placeholders, and the placeholders that it has
+ * revoked. The names are the devices' keys.
+ */
 export type Programs = Readonly<Record<string, readonly string[]>>
 
 export interface SharedPrograms {

@@ -5,9 +5,12 @@
  * The devices tell each other the digests of the placeholders, encrypted together with the access
  * token. Releases up to 0.4.0 leave them out when they refresh, so each device keeps what it has
  * learned and puts it back. A device's digests are forgotten when it is removed.
+ *
+ * Any device may revoke any program. It adds the placeholder's ID to its own list, behind a mark
+ * that no digest has. 0.5.0 passes such an entry on like a digest that never matches.
  */
 
-import { existsSync, mkdirSync, readdirSync, readFileSync } from "node:fs"
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { isDeepStrictEqual } from "node:util"
 
@@ -15,15 +18,19 @@ import { attempt } from "../../../core/base/errors.ts"
 import type { Programs, SharedPrograms } from "../../../core/ports/shared-programs.ts"
 import { writeDurably } from "../../files/change-file.ts"
 import { readKeyFile } from "./key-file.ts"
-import { isMadeWith, placeholderDigest, placeholdersWith } from "./placeholders.ts"
+import { isMadeWith, placeholderDigest, placeholderId, placeholdersWith } from "./placeholders.ts"
 import { KEY_CHARACTERS, programKeysIn } from "./program-keys.ts"
+import { announcedRevocations, revokePlaceholder } from "./revoked-placeholders.ts"
 
 /** The names of the clients that `adopt` makes begin with this. */
 export const ADOPTED = "adopted."
 /** The file in the folder of the gateway's clients. */
 const FILE = ".shared"
-/** The most devices, and programs of each, that a token pair names. */
+/** The most devices that a token pair names, and the most programs and revocations of each. */
 export const ENTRIES_MAX = 16
+const REVOKED_MARK = "!"
+/** How many revocations a device remembers after they have left the lists. */
+const REVOKED_MAX = 1_024
 
 interface Known {
   /** The key of this device. */
@@ -31,6 +38,8 @@ interface Known {
   readonly programs: Programs
   /** See `learn` in SharedPrograms. */
   readonly oldKeys: readonly string[]
+  /** The IDs of the placeholders that any device has revoked. Absent if there are none. */
+  readonly revoked?: readonly string[]
 }
 
 const NOTHING: Known = { self: "", programs: {}, oldKeys: [] }
@@ -51,11 +60,28 @@ export function othersPlaceholders(clients: string): (placeholder: string) => bo
   return (text) => digests.has(placeholderDigest(text)) || isMadeWith(oldKeys, text)
 }
 
+/** Returns the IDs of the placeholders that this device knows to be revoked on all devices. */
+export function sharedRevocations(clients: string): ReadonlySet<string> {
+  return new Set(knownIn(clients).revoked)
+}
+
+/** True if a program of another device may have a placeholder with this ID. */
+export function isOthersPlaceholderId(clients: string, id: string): boolean {
+  const { oldKeys, programs, self } = knownIn(clients)
+  const { [self]: _, ...others } = programs
+  // No list names the IDs of the placeholders that 0.4.0 made.
+  const isOld = oldKeys.length > 0 && /^[0-9a-f]{16}$/.test(id)
+  return isOld || Object.values(others).flat().includes(id)
+}
+
+const isRevocation = (entry: unknown): entry is string =>
+  typeof entry === "string" && entry.startsWith(REVOKED_MARK)
+
 /** True if other devices have adopted programs whose files may be on this device, too. */
 export function haveOthersPrograms(clients: string): boolean {
   const { oldKeys, programs, self } = knownIn(clients)
   const others = Object.entries(programs).some(
-    ([device, { length }]) => device !== self && length > 0,
+    ([device, entries]) => device !== self && !entries.every(isRevocation),
   )
   return oldKeys.length > 0 || others
 }
@@ -63,18 +89,51 @@ export function haveOthersPrograms(clients: string): boolean {
 /** True if this device has adopted, released or revoked a program since it last told the others. */
 export function hasUntoldPrograms(clients: string): boolean {
   const { programs, self } = knownIn(clients)
-  return !isDeepStrictEqual(new Set(ownDigests(clients)), new Set(programs[self]))
+  return !isDeepStrictEqual(new Set(ownEntries(clients)), new Set(programs[self]))
 }
 
-/** The digests of the placeholders that the programs of this device have. */
-function ownDigests(clients: string): readonly string[] {
+interface OwnProgram {
+  /** The file with the secret of the program's client. */
+  readonly path: string
+  /** The current one comes first. */
+  readonly placeholders: readonly string[]
+}
+
+function ownPrograms(clients: string): readonly OwnProgram[] {
   if (!existsSync(clients)) return []
   const names = attempt(() => readdirSync(clients)) ?? []
   const keys = programKeysIn(clients)
-  const placeholders = names
+  return names
     .filter((name) => name.startsWith(ADOPTED))
-    .flatMap((name) => attempt(() => readKeyFile(join(clients, name), KEY_CHARACTERS)) ?? [])
-    .map((secret) => placeholdersWith(secret, keys).map(placeholderDigest))
+    .flatMap((name) => {
+      const path = join(clients, name)
+      const secret = attempt(() => readKeyFile(path, KEY_CHARACTERS))
+      return secret === null ? [] : [{ path, placeholders: placeholdersWith(secret, keys) }]
+    })
+}
+
+/**
+ * Removes the clients of the programs that another device has revoked. Otherwise adopting such a
+ * program again would give it the revoked placeholder.
+ */
+function removeRevokedPrograms(clients: string, revoked: readonly string[]): void {
+  for (const { path, placeholders } of ownPrograms(clients)) {
+    const ids = placeholders.map(placeholderId)
+    if (!ids.some((id) => revoked.includes(id))) continue
+    // On a full disk the client must still be removed.
+    for (const id of ids) attempt(() => revokePlaceholder(clients, id, true))
+    attempt(() => rmSync(path))
+  }
+}
+
+/** This device's list: the digests of its programs' placeholders, and its newest revocations. */
+function ownEntries(clients: string): readonly string[] {
+  const revoked = announcedRevocations(clients).slice(0, ENTRIES_MAX)
+  return [...ownDigests(clients), ...revoked.map((id) => REVOKED_MARK + id)]
+}
+
+function ownDigests(clients: string): readonly string[] {
+  const placeholders = ownPrograms(clients).map((one) => one.placeholders.map(placeholderDigest))
   // Each program's current placeholder comes first, so that those of 0.4.0 can't displace it.
   const current = placeholders.flatMap((digests) => digests.slice(0, 1))
   return [...current, ...placeholders.flatMap((digests) => digests.slice(1))].slice(0, ENTRIES_MAX)
@@ -84,20 +143,32 @@ function ownDigests(clients: string): readonly string[] {
 export function sharedPrograms(clients: string, self: string): SharedPrograms {
   return {
     known() {
-      const { [self]: told, ...others } = knownIn(clients).programs
-      const own = ownDigests(clients)
+      const { programs, revoked = [] } = knownIn(clients)
+      const { [self]: told, ...others } = programs
+      const own = ownEntries(clients)
       // The others only forget the last program if the list says that there is none.
       const isNews = own.length > 0 || told !== undefined
       const all = Object.entries({ ...(isNews && { [self]: own }), ...others })
-      return Object.fromEntries(all.slice(0, ENTRIES_MAX))
+      // 0.5.0 rejects another device's program only if its digest has left that device's list.
+      const gone = new Set([...revoked, ...announcedRevocations(clients)])
+      return Object.fromEntries(
+        all
+          .slice(0, ENTRIES_MAX)
+          .map(([device, entries]) => [device, entries.filter((entry) => !gone.has(entry))]),
+      )
     },
     learn({ devices, oldKeys, programs }) {
       const before = knownIn(clients)
       const all = Object.entries({ ...before.programs, ...programs })
+      const heard = Object.values(programs).flat().filter(isRevocation)
+      const ids = heard.map((entry) => entry.slice(REVOKED_MARK.length))
+      const revoked = [...new Set([...(before.revoked ?? []), ...ids])].slice(-REVOKED_MAX)
+      if (revoked.length > 0) removeRevokedPrograms(clients, revoked)
       const next: Known = {
         self,
         programs: Object.fromEntries(all.filter(([device]) => devices.includes(device))),
         oldKeys: oldKeys === null ? [] : [...new Set([...before.oldKeys, ...oldKeys])],
+        ...(revoked.length > 0 && { revoked }),
       }
       if (isDeepStrictEqual({ ...before, self }, next)) return
       // If the disk is full, nothing is lost, because it comes again with the next token.

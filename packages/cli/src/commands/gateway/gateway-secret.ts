@@ -2,6 +2,7 @@
 
 import {
   DEFAULT_CLIENT,
+  isSharedClient,
   passWith,
   placeholderFor,
   revokeClient,
@@ -10,7 +11,7 @@ import {
 import { tellOtherDevices } from "../../../../gateway/src/adopted.ts"
 import { keyedSecret } from "../../../../gateway/src/keyed-clients.ts"
 import { readFleetKeys } from "../../../../../src/io/machine/keys/fleet-secret.ts"
-import { ADOPTED, hasUntoldPrograms } from "../../../../../src/plugin/programs.ts"
+import { hasUntoldPrograms } from "../../../../../src/plugin/programs.ts"
 import { openProfileDirectory } from "../../../../../src/io/machine/profile.ts"
 import type { Context } from "../../context.ts"
 import { usage } from "../../failure.ts"
@@ -53,7 +54,7 @@ export async function secret(
   const { gatewayClients } = openProfileDirectory(profile)
   if (revoke) {
     if (!revokeClient(gatewayClients, client)) throw usage("there is no such client")
-    if (client.startsWith(ADOPTED) && hasUntoldPrograms(gatewayClients))
+    if (isSharedClient(client) && hasUntoldPrograms(gatewayClients))
       await tellOfRevocation(context, gatewayClients)
     return output.answer({ client, revoked: true }, `The secret of ${client} no longer works.`)
   }
