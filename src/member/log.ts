@@ -150,7 +150,7 @@ export function logPlannerEffect(log: MaybeLog, effect: PlannerEffect): void {
     case "propose":
       return log.debug(`proposes ${effect.entry.type}`, aboutEntry(effect.entry))
     case "vouch":
-      return log.debug("proposes vouch", aboutEntry(effect.entry))
+      return log.debug("proposing a vouch", aboutEntry(effect.entry))
     case "make-keys":
       return log.debug("proposing new token keys")
     case "say-hybrid-key":

@@ -202,6 +202,6 @@ function profileOf(options: StoreChoice): string {
   }
   const environment = process.env["QUORATE_PROFILE"] ?? ""
   const path = options.profile ?? (environment === "" ? defaultProfileDirectory() : environment)
-  if (path === "") throw usage("--profile must name a directory")
+  if (path === "") throw usage("--profile must be the path of a directory")
   return namedDirectory(path)
 }

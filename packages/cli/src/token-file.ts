@@ -55,7 +55,7 @@ const ENDED: ReadonlySet<unknown> = new Set(["LOGIN_REQUIRED", "NOT_A_MEMBER"])
 
 /** @param format - `plain`, `header`, or a template. @throws QuorateError kind `usage`. */
 export function tokenFile(file: string, format = "plain", isInPlace = false): TokenFile {
-  if (file === "") throw usage("--write-token must name a file")
+  if (file === "") throw usage("--write-token must be the path of a file")
   const named = namedDirectory(file)
   const stat = statSync(named, { throwIfNoEntry: false })
   if (stat !== undefined && !stat.isFile()) throw usage(`--write-token: ${named} isn't a file`)

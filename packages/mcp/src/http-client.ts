@@ -124,7 +124,7 @@ export class HttpClient {
         if (sent.signal.aborted || !addSystemAuthorities(error)) throw error
         return ask()
       })
-      this.#log?.debug?.("the MCP server answered", {
+      this.#log?.debug?.("the MCP server responded", {
         method: sent.method,
         status: answer.statusCode,
         ms: Math.round(performance.now() - sentAt),

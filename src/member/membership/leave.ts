@@ -193,7 +193,7 @@ export function refreshStillOpen(inDoubt: boolean): QuorateError {
     ? "this device may hold the newest login, and the response to its refresh was lost"
     : "this device is refreshing the login right now"
   return new QuorateError("HOLDS_TURN", "refused", message, {
-    hint: inDoubt ? "call `takeOver()` or log in again, then repeat this" : "try again in a moment",
+    hint: inDoubt ? "call `takeOver()` or log in again, then try again" : "try again in a moment",
   })
 }
 

@@ -216,7 +216,10 @@ function logTaken(log: ReturnType<typeof openLog>, provider: ProfileRecord["prov
   const taken = provider && takenFacts(provider.settings, provider.isPolicyOpen === true)
   if (taken === null || log === null) return
   const facts = taken.facts.map(({ setting, value }) => [setting, value] as const)
-  log.info("knows the server", { server: taken.server, ...Object.fromEntries(facts) })
+  log.info("recognised the authorization server", {
+    server: taken.server,
+    ...Object.fromEntries(facts),
+  })
 }
 
 /**

@@ -111,7 +111,7 @@ test(
       "--enable-proxy has no effect: HTTPS_PROXY and NO_PROXY",
     )
 
-    expect(desktop.said.join("")).toMatch(/debug the MCP server answered: method=POST status=200 /)
+    expect(desktop.said.join("")).toMatch(/debug the MCP server responded: method=POST status=200 /)
 
     const ends = async (...words: string[]): Promise<unknown> =>
       (await desktop.start(...words).ended).code

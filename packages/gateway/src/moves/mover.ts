@@ -379,10 +379,10 @@ function loginRefused(file: string, cause: unknown): QuorateError {
   const message = `the server rejected the login in ${file}: ${why}`
   return new QuorateError("LOGIN_REQUIRED", "login", message, {
     cause,
-    hint: "the file is as it was; run `quorate login`, then repeat this",
+    hint: "the file is as it was; run `quorate login`, then try again",
   })
 }
 
 function tryLater(why: string): QuorateError {
-  return retryableError("NO_QUORUM", why, "repeat this in a moment")
+  return retryableError("NO_QUORUM", why, "try again in a moment")
 }

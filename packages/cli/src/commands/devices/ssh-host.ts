@@ -58,7 +58,7 @@ export class SshHost {
   readonly #directory: string
 
   constructor(context: Context, host: string) {
-    if (!/^[^\s-]\S*$/.test(host)) throw usage("--ssh must name a machine, as for `ssh`")
+    if (!/^[^\s-]\S*$/.test(host)) throw usage("--ssh must be a destination, as for `ssh`")
     this.#context = context
     this.#host = host
     this.#directory = mkdtempSync(join(tmpdir(), "quorate-ssh-"))

@@ -217,7 +217,7 @@ function serverFor(
   if (members.find(({ self }) => self)?.capability !== "full")
     throw usage(
       `this device may not refresh, so it can't take over the login of ${name}`,
-      "run `quorate login` or `quorate adopt` on a device that may, then repeat this",
+      "run `quorate login` or `quorate adopt` on a device that may, then try again",
     )
   if (clientId === "")
     throw usage(`${name} has no client_id, and quorate must know the client`, MAKE_OWN_CLIENT)

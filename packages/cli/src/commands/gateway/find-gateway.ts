@@ -48,7 +48,7 @@ export async function isServed(
       throw retryableError(
         "HOST_BUSY",
         strangerText(gateway),
-        "nothing was changed; repeat this afterwards",
+        "nothing was changed; try again afterwards",
       )
     if (performance.now() >= endsMs) return false
     await sleep(PAUSE_MS, undefined, { signal })
@@ -59,6 +59,6 @@ export function noGateway(gateway: string): QuorateError {
   return retryableError(
     "HOST_BUSY",
     `no gateway responds at ${gateway}`,
-    "start `quorate gateway` for this login, then repeat this; nothing is lost",
+    "start `quorate gateway` for this login, then try again; nothing is lost",
   )
 }

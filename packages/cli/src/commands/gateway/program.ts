@@ -145,7 +145,7 @@ export function differenceOf(
     throw retryableError(
       "DISCOVERY_FAILED",
       message,
-      "repeat this when the server can be reached; nothing was changed",
+      "try again when the server can be reached; nothing was changed",
     )
   }
   return own?.href === URL.parse(tokenEndpoint)?.href ? null : `the token URL ${tokenUrl}`

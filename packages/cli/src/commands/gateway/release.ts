@@ -210,7 +210,7 @@ async function newLogin(
       throw retryableError(
         "TIMEOUT",
         "the user hasn't logged in with the program",
-        "it keeps using quorate. Log in with it, then repeat this",
+        "it keeps using quorate. Log in with it, then try again",
       )
     await sleep(LOOK_EVERY_MS, undefined, { signal })
   }

@@ -94,7 +94,7 @@ function changed(
   if (after !== null) return { after, before, edits, encoding, tokens: null }
   throw usage(
     `${file} does not say what its token URL was before`,
-    "write the service's own token URL there, then repeat this",
+    "write the provider's own token URL there, then try again",
   )
 }
 

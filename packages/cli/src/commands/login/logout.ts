@@ -27,7 +27,7 @@ export async function logout(context: Context, options: LogoutOptions): Promise<
     await finishEarlierMoves(context).catch((error: unknown) => {
       // A login whose file is gone must not keep this one.
       if (!isQuorateError(error)) throw error
-      output.note(`${error.message}: ${error.hint ?? "repeat this later"}`)
+      output.note(`${error.message}: ${error.hint ?? "try again later"}`)
     })
   const done = await withSession(context, async (session) => {
     await waitForClusterState(session, signal, FIND_DEVICES_MS)

@@ -67,7 +67,7 @@ export async function listenOn(context: Context, listen: readonly string[]): Pro
     const message = "a running program uses this login, and would not notice the new address"
     throw new QuorateError("HOST_BUSY", "retryable", message, {
       cause: error,
-      hint: "stop it (`quorate run`, `quorate gateway` or an application), repeat this, then start it again",
+      hint: "stop it (`quorate run`, `quorate gateway` or an application), try again, then start it again",
     })
   })
 }

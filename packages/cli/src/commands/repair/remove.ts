@@ -142,7 +142,7 @@ function tooFewToRemove(
   const isOnlyOne = !connected && away.length === 1
   const hint = isOnlyOne
     ? `if it is permanently lost: quorate recover. If it was stolen: quorate remove --compromised ${shellWord(name)}`
-    : "start one of them, then repeat this. If they are permanently lost: quorate recover"
+    : "start one of them, then try again. If they are permanently lost: quorate recover"
   return retryableError("NO_QUORUM", message, hint)
 }
 

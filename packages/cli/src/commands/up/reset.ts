@@ -111,7 +111,7 @@ async function leaveOrLogOut(context: Context, force: boolean, agree: Agree): Pr
       throw retryableError(
         "NO_QUORUM",
         "it isn't clear yet which devices share the login; nothing was changed",
-        "open another device of this login, and repeat this",
+        "open another device of this login, and try again",
       )
     const status = session.status()
     agree(consequencesText(status) + programsLosingLogin(context.profile))
@@ -136,7 +136,8 @@ async function leaveOrLogOut(context: Context, force: boolean, agree: Agree): Pr
         throw reworded(
           error,
           `${error.message}; nothing was changed`,
-          "start quorate on another device and repeat this. --force resets without the others, which may then need `quorate recover`",
+          "start quorate on another device and try again. --force resets " +
+            "without the others, which may then need `quorate recover`",
         )
       context.output.note(
         `the other devices still list this one. Run \`quorate remove\` there (${error.message})`,
@@ -185,13 +186,13 @@ export async function resetProfile(
   const host = hostLock(directory)
   try {
     if (!(await isFreeWithin(directory.courierLock, REFRESHING_MS, signal))) {
-      throw retryableError("HOST_BUSY", "a refresh is in progress", "repeat this in a minute")
+      throw retryableError("HOST_BUSY", "a refresh is in progress", "try again in a minute")
     }
     if (epoch !== null && onDisk(directory).epoch > epoch)
       throw retryableError(
         "HOST_BUSY",
         "there is a new login here",
-        "the new login is kept; repeat this if you don't want it",
+        "the new login is kept; run this command again if you don't want it",
       )
     removeTokenFiles(directory.path)
     // In reverse order, so that the log of a database goes before the database. If only the log

@@ -41,7 +41,7 @@ export async function install({ output, profile }: Context): Promise<void> {
 }
 
 const NPX =
-  "the service starts npx's copy of quorate, which npm may delete. Install quorate, then repeat this"
+  "the service starts npx's copy of quorate, which npm may delete. Install quorate, then try again"
 
 export async function uninstall({ output, profile }: Context): Promise<void> {
   const removed = uninstallService(profile)

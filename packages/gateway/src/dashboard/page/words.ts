@@ -60,7 +60,7 @@ const EN = {
   "story.refreshed": "{who} fetched a new token{took}.",
   "story.removed": "{who} was removed.",
   "story.renounced": "{who} only votes from now on.",
-  "story.revoked": "The login has ended. Please log in again.",
+  "story.revoked": "The login is no longer valid. Please log in again.",
   "story.stage": "There is no valid token at the moment. You do not have to log in yet.",
 } satisfies Words &
   Record<`state.${Stage | "up" | "away" | "behind" | "standby"}` | `story.${Event}`, string>
