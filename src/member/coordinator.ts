@@ -1,6 +1,6 @@
 /**
- * What callers may ask of this process's member: the `Coordinator` behind a session. What each
- * command does is in commands.ts.
+ * The interface of this process's member to its callers: the `Coordinator` behind a session. What
+ * each command does is in commands.ts.
  */
 
 import type { Coordinator } from "../core/ports/coordinator.ts"

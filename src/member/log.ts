@@ -1,7 +1,7 @@
 /**
- * Writes the log for support: Raft's events, applied entries, and why and when the planner acts.
+ * Writes the diagnostic log: Raft's events, applied entries, and why and when the planner acts.
  * Decides which of them are logged, and at which level. Nothing depends on it, and each function
- * returns at once when no log is wanted.
+ * returns immediately if logging is off.
  */
 
 import type { Config, RaftEvent } from "../core/raft/types.ts"

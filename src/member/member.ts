@@ -6,8 +6,8 @@
  * - membership (membership/membership.ts), which uses the log;
  * - the login (cluster-login.ts), which uses the log, and membership only through interfaces.
  *
- * A unit gets the finished units below it, and reports upwards through a listener. Commands and
- * status for callers are in coordinator.ts.
+ * A unit receives the fully constructed units below it, and reports upwards through a listener.
+ * Commands and status for callers are in coordinator.ts.
  *
  * Everything but requests to the token endpoint is synchronous. Nothing here reads a real clock,
  * because the simulator runs this file too.

@@ -1,8 +1,8 @@
 /**
  * Revokes a login at its authorization server (RFC 7009), and with it every copy, even a stolen
  * one. The cluster logs out first, so that no member refreshes a dead token. If the server can't be
- * reached, `PendingRevocations` remembers the refresh token and tries again for a week. It depends
- * on the server whether access tokens that were given out stay valid.
+ * reached, `PendingRevocations` remembers the refresh token and tries again for a week. Whether
+ * access tokens that were already issued stay valid depends on the server.
  */
 
 import { attempt } from "../core/base/errors.ts"

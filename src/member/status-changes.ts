@@ -1,6 +1,6 @@
 /**
- * Tells subscribers when the stage of the login changes, and remembers since when the stage holds.
- * The stages themselves are derived by core/refresh/status/status.ts.
+ * Tells subscribers when the stage of the login changes, and remembers when the stage began. The
+ * stages themselves are derived by core/refresh/status/status.ts.
  */
 
 import {

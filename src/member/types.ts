@@ -1,4 +1,4 @@
-/** What a member is built from. */
+/** The dependencies and options of a member. */
 
 import type { Random } from "../core/base/random.ts"
 import type { ProviderSettings } from "../core/oauth/types.ts"

@@ -1,4 +1,4 @@
-/** Time, as the rest of the program sees it: three clocks and a timer. */
+/** The interface to time: three clocks and a timer. */
 
 export interface Clock {
   /**

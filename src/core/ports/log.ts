@@ -1,6 +1,6 @@
 /**
- * The log for support, in which the parts of a process report their work. This file only defines
- * its shape. `io/machine/log.ts` turns the reports into lines.
+ * The diagnostic log, to which all components of a process write. This file only defines its
+ * interface. `io/machine/log.ts` formats the records as lines.
  *
  * Without a log the object is null, and a level that isn't written is absent. In both cases
  * `log?.debug?.("...", { ... })` doesn't evaluate its arguments, so a log that is off costs

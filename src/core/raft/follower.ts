@@ -1,4 +1,7 @@
-/** Takes a leader's entries and snapshots into the log, or rejects them (Raft §5.3, §7). */
+/**
+ * The follower's side of replication: appends a leader's entries and installs its snapshots, or
+ * rejects them (Raft §5.3, §7).
+ */
 
 import { isPairMajority } from "./quorum.ts"
 import { followLeader } from "./role.ts"

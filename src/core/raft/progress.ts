@@ -1,7 +1,7 @@
 /**
  * What a leader knows about one peer: how much of the log the peer has, and which message it has
- * yet to acknowledge. At most one message with entries is in flight for each peer. The next one
- * leaves after the response. If no response comes, a heartbeat asks again.
+ * yet to acknowledge. At most one message with entries is in flight for each peer. The next one is
+ * sent after the response. If no response comes, a heartbeat asks again.
  */
 
 import type { Index, Millis } from "./types.ts"

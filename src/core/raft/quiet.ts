@@ -6,11 +6,11 @@
  * matters only while something is unfinished. A leader that dies while the cluster is idle is
  * noticed by the first node that needs it.
  *
- * The nodes don't have to agree that the cluster is idle. A follower rests when its log is
- * committed and none of its own proposals is waiting. A leader falls silent when all nodes that it
- * can reach have acknowledged the commit index, because from then on they rest. Five things wake a
- * node: a demand or a proposal, a message, a peer that connects, a peer that disconnects while
- * something is unfinished, and the end of a sleep.
+ * The nodes don't have to agree that the cluster is idle. A follower becomes quiescent when its log
+ * is committed and none of its own proposals is waiting. A leader stops sending heartbeats when all
+ * nodes that it can reach have acknowledged the commit index, because from then on they are
+ * quiescent. Five things wake a node: a demand or a proposal, a message, a peer that connects, a
+ * peer that disconnects while something is unfinished, and the end of a sleep.
  */
 
 import { preCampaign } from "./election.ts"

@@ -1,6 +1,6 @@
 /**
- * Counts majorities: of votes, and of how far the voters' logs reach. Knows nothing about terms,
- * logs or messages.
+ * Computes quorums: a majority of votes, and the highest index that a majority of the voters has.
+ * Knows nothing about terms, logs or messages.
  */
 
 import type { Config, NodeId } from "./types.ts"

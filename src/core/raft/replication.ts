@@ -93,7 +93,7 @@ export function probeAgain(leader: Leader, id: NodeId): void {
 }
 
 /**
- * Tells the peer again that this node leads. Does nothing while this node waits for a response of
+ * Tells the peer again that this node leads. Does nothing while this node waits for a response from
  * the peer, because it will soon ask the peer again anyway.
  */
 export function reportCommitAgain(leader: Leader, id: NodeId): void {

@@ -4,8 +4,8 @@
  * is killed before it comes. Makes no decisions about tokens: it sends once, keeps the response
  * encrypted for the member, and tells whether an attempt was made.
  *
- * Order of one request: take the lock; connect; write the claim, durable; send the first byte;
- * receive the response; write the record, durable; free the lock. An attempt without a row has
+ * A request has these steps: take the lock, connect, persist the claim, send the first byte,
+ * receive the response, persist the record, release the lock. An attempt without a row has
  * therefore sent no byte, and a row `answered` survives whatever happens to the process afterwards.
  */
 

@@ -1,8 +1,8 @@
 /**
  * The refresh worker process: waits for an order, sends the request, records the response, waits
- * for the next order, and exits when none comes. Decides when it rejects an order, and what it does
- * with a response when the primary process has exited. It cannot decrypt recorded responses and
- * reads no token.
+ * for the next order, and exits when none comes. This file decides when the worker rejects an
+ * order, and what it does with a response when the primary process has exited. It cannot decrypt
+ * recorded responses and reads no token.
  *
  * Loads as little as it can: when a refresh was not foreseen, a caller waits for this process to
  * start.

@@ -1,8 +1,8 @@
 /**
- * Hands over vote and leadership before the machine sleeps, the process exits or the member leaves
- * the cluster permanently. Decides the order and how long each step may take. Before a sleep all
- * steps may fail: the others then need an election, or miss their quorum until this member is back,
- * but no token is lost.
+ * Transfers this member's vote and leadership before the machine sleeps, the process exits or the
+ * member leaves the cluster permanently. Decides the order and how long each step may take. Before
+ * a sleep all steps may fail: the others then need an election, or have no quorum until this member
+ * is back, but no token is lost.
  */
 
 import { QuorateError } from "../../core/base/errors.ts"

@@ -1,6 +1,6 @@
 /**
- * Membership, one of a member's three units: who belongs to the cluster, whom this member believes,
- * and whether it still belongs itself. It is built on the replicated log, and doesn't know the
+ * Membership, one of a member's three units: who belongs to the cluster, whom this member trusts,
+ * and whether it is still a member itself. It is built on the replicated log, and doesn't know the
  * login.
  */
 

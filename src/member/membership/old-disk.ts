@@ -1,8 +1,8 @@
 /**
  * What a member knows about a disk that may be old, because it was restored, copied or moved. If
- * the disk says that this member decides alone, it could lead at once and send a refresh token that
- * was used long ago. So the token then counts as sent, until the user or another member says more.
- * `rejoin.ts` asks the other members.
+ * the disk says that this member is the only voter, it could lead at once and send a refresh token
+ * that was used long ago. So the token then counts as sent, until the user or another member says
+ * more. `rejoin.ts` asks the other members.
  */
 
 import { attempt } from "../../core/base/errors.ts"

@@ -1,11 +1,11 @@
 /**
- * Decides which members this one believes about removals, lost logs, the time and the leader. Such
+ * Decides which members this one trusts about removals, lost logs, the time and the leader. Such
  * claims cannot be proven, and a false one could get the login revoked. Members that may hold the
- * refresh token could get it revoked anyway, so they are believed. Witnesses, devices that only
- * read and unknown members are not: this member waits until one that it believes says the same.
+ * refresh token could get it revoked anyway, so they are trusted. Witnesses, read-only members and
+ * unknown members are not: this member waits until a trusted member confirms the claim.
  *
- * Raft itself believes every voter. Also decides which member may lead this one if it missed
- * changes of the voters.
+ * Raft itself trusts every voter. This file also decides which member may lead this one if it
+ * missed changes of the voters.
  */
 
 import type { RaftMessage, Snapshot } from "../../core/raft/types.ts"

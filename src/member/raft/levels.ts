@@ -1,7 +1,7 @@
 /**
- * Keeps the log from members whose program cannot read it, and decides when its level may be raised
- * (test/released/README.md). Such a member would skip what it cannot read and go on with another
- * state: it could use a refresh token that another member has used.
+ * Withholds the log from members whose version cannot read it, and decides when its level may be
+ * raised (test/released/README.md). Such a member would skip what it cannot read and continue with
+ * a different state: it could use a refresh token that another member has used.
  *
  * Before the entry that raises the level is written, every member has said that it can read it. A
  * user may still go back to an older program at that moment. Then the member gets neither the entry

@@ -1,7 +1,7 @@
 /**
  * Does the I/O for the Raft core in core/raft: writes entries and votes to the disk, sends the
- * messages that waited for the write, has committed entries applied, and sets the core's timer.
- * Decides nothing about votes or the log.
+ * messages that waited for the write, passes committed entries on to be applied, and sets the
+ * core's timer. It makes no decisions about votes or the log.
  */
 
 import { RaftCore } from "../../core/raft/raft.ts"

@@ -1,6 +1,7 @@
 /**
- * Decides when the leader changes who votes: after members joined, left, went to sleep or were away
- * for long. Which change it makes is decided by core/refresh/planner/voters.ts.
+ * Decides when the leader changes the voters: after members have joined, left, gone to sleep or
+ * been unreachable for a long time. Which change it makes is decided by
+ * core/refresh/planner/voters.ts.
  */
 
 import type { ProposalEnd } from "../../core/raft/types.ts"

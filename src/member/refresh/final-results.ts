@@ -1,11 +1,11 @@
 /**
- * After its removal a member hands in the token pairs that it received and the others lack. With a
- * strict server, the pair that its refresh worker brings after the removal is the only valid one:
+ * After its removal, a member submits the token pairs that it received and the others lack. With a
+ * strict server, the pair that its refresh worker receives after the removal is the only valid one:
  * without it everybody would have to log in again.
  *
  * Decides how long a removed member stays for that, and which of its pairs the others accept. The
- * log takes such a pair by the same rule as any other. Then the leader has it refreshed, since the
- * removed device knows it.
+ * log accepts such a pair by the same rule as any other. Then the leader has it refreshed, since
+ * the removed device knows it.
  */
 
 import { attempt } from "../../core/base/errors.ts"

@@ -1,7 +1,7 @@
 /**
  * Decides which access tokens the next pair has. A refresh brings one, for the target that its
- * request named. The others are taken over from the previous pair while they are valid. The newest
- * refresh token is used in any case.
+ * request named. The others are carried over from the previous pair while they are valid. The
+ * newest refresh token is used in any case.
  */
 
 import { ASSUMED_LIFETIME_SECONDS, claimsOf } from "../../core/oauth/answers/lifetime.ts"

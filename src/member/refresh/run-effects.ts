@@ -1,5 +1,5 @@
 /**
- * Performs what the refresh planner decides (`PlannerEffect`). It proposes entries, sends messages,
+ * Executes the refresh planner's decisions (`PlannerEffect`). It proposes entries, sends messages,
  * lets the refresh worker send refresh requests, and tells the planner the results. It decides
  * nothing itself.
  */

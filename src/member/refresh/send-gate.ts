@@ -1,6 +1,7 @@
 /**
- * The only way from a planned attempt to a request. Collects the state that `maySend` decides on
- * (core/refresh/planner/may-send.ts), and asks again after everything that takes time.
+ * Every planned attempt passes this gate before it becomes a request. Collects the state that
+ * `maySend` decides on (core/refresh/planner/may-send.ts), and checks again after every step that
+ * takes time.
  */
 
 import { invariant } from "../../core/base/assert.ts"

@@ -1,7 +1,7 @@
 /**
- * Requests of a program to its gateway, and what the responses mean for a session. Responses are
- * checked without zod, as an IPC client checks its primary process's frames. Nothing here keeps a
- * process alive.
+ * Sends a program's requests to its gateway, and interprets the responses for a session. Responses
+ * are checked without zod, as an IPC client checks its primary process's frames. Nothing here keeps
+ * a process alive.
  */
 
 import { Agent, type IncomingMessage, request as plainRequest } from "node:http"

@@ -1,8 +1,8 @@
 /**
  * Recognises tokens that were given to `login` before. For example, a tool keeps its old login
  * file, and each of its processes gives the tokens in it to `login`. The first process has
- * refreshed them, so their refresh token is spent, and a server that gets it once more signs the
- * user out.
+ * refreshed them, so their refresh token has been used, and a server that receives it again revokes
+ * the grant.
  */
 
 import type { ClusterState, Lineage } from "../../core/refresh/types.ts"

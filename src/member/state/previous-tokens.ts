@@ -2,18 +2,18 @@
  * Keeps the previous token pair for a while, in case the current one turns out to be unusable: a
  * dishonest member that holds the refresh lock could propose anything as the new pair.
  *
- * If the new pair is provably unusable (it does not open, holds no tokens, or names another refresh
- * token), the first member that sees it proposes the previous tokens as its successor. The log
- * takes them by the same rule as any other pair. This does no harm: if the dishonest member did use
- * the refresh token, the login was lost anyway, since only it has the result.
+ * If the new pair is provably unusable (it can't be decrypted, holds no tokens, or names another
+ * refresh token), the first member that sees it proposes the previous tokens as its successor. The
+ * log accepts them by the same rule as any other pair. This does no harm: if the dishonest member
+ * did use the refresh token, the login was lost anyway, since only it has the result.
  *
- * A pair that looks right can only be judged by the server. Where a second use does no harm, the
- * previous pair comes back when the server has rejected the current one. Under other replay
- * policies that may get the login revoked, so the user decides, with a takeover.
+ * Only the server can tell whether a well-formed pair is valid. Where a second use does no harm,
+ * the previous pair comes back when the server has rejected the current one. Under other replay
+ * policies, restoring it may get the login revoked, so the user decides, with a takeover.
  *
- * The previous pair is kept in the snapshot of each member that can open it and did not receive the
- * new one itself. It is dropped once callers here have used the new token for {@link PROOF_MS}, or
- * when another member's pair follows. So a disk holds at most one old refresh token.
+ * The previous pair is kept in the snapshot of each member that can decrypt it and did not receive
+ * the new one itself. It is dropped once callers here have used the new token for {@link PROOF_MS},
+ * or when another member's pair follows. So a disk holds at most one old refresh token.
  *
  * Also replaces a pair that was encrypted under keys which a removed member has.
  */

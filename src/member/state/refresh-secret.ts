@@ -1,8 +1,8 @@
 /**
- * What a refresh needs, as it is encrypted in the log: the refresh token alone, or with the terms
- * of its login. The form stays the same until the next login, because a member with 0.1.0 takes a
- * pair that it can't open for a false one, and brings the previous pair back. If it could open the
- * previous one, a spent refresh token would return.
+ * What a refresh needs, as it is encrypted in the log: the refresh token alone, or with the
+ * parameters of its login. The form stays the same until the next login, because a member that runs
+ * 0.1.0 treats a pair that it can't decrypt as forged, and restores the previous pair. If it could
+ * decrypt the previous one, a used refresh token would return.
  */
 
 import { objectOf, parseJson } from "../../core/oauth/json.ts"

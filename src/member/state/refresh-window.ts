@@ -1,5 +1,5 @@
 /**
- * Tells when the server issues the next access token. Most servers do so at any time, a few only
+ * Computes when the server issues the next access token. Most servers do so at any time, a few only
  * when the current one is about to expire.
  */
 

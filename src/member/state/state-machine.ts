@@ -1,7 +1,7 @@
 /**
  * Applies committed entries to the cluster's state, and decrypts the current access token with this
  * member's keys. What an entry does is decided by core/refresh/state/apply.ts. An entry that cannot
- * be read changes nothing, on all members alike.
+ * be read has no effect on any member.
  */
 
 import { defined } from "../../core/base/defined.ts"

@@ -1,6 +1,6 @@
 /**
  * The authorization server's time, as this member knows it. Members use it for all times that they
- * tell each other. The wall clock is only for showing times to people.
+ * tell each other. The wall clock is only for showing times to users.
  *
  * Between two responses from the server, this clock follows the machine's uptime, which counts
  * sleep, and never the wall clock. If the user changes the wall clock by four hours, no token gets

@@ -1,7 +1,8 @@
 /**
- * Schedules the refreshes of a member that hears no leader. It asks every member that it can reach
- * for a newer token pair, and plans a local refresh if `may-send.ts` could allow one. `planner.ts`
- * decides whether a recorded pair is used meanwhile, and which pairs are offered to the log later.
+ * Schedules the refreshes of a member that has no contact with a leader. It asks every member that
+ * it can reach for a newer token pair, and plans a local refresh if `may-send.ts` could allow one.
+ * `planner.ts` decides whether a recorded pair is used meanwhile, and which pairs are offered to
+ * the log later.
  */
 
 import type { Random } from "../../base/random.ts"

@@ -2,7 +2,7 @@
  * Decides when to try again after the server rejected a refresh for a reason that says nothing
  * against the refresh token. Salesforce does so outside the company's network.
  *
- * The login stays, and callers get the current access token while it lives. The next attempt is
+ * The login stays, and callers get the current access token while it is valid. The next attempt is
  * made when that token expires. Later ones follow {@link BACKOFF_MS}, and after those there is one
  * attempt a day, unless the network changes or the user forces a refresh.
  * `core/refresh/refusal-cause.ts` tells how the log keeps the count.

@@ -1,7 +1,7 @@
 /**
- * Decides which members vote: the best one, three or five. Members without a vote are learners.
- * Raft changes one voter at a time, so this file returns the next configuration on the way there.
- * "Voter selection" in docs/internals/protocol.md gives the reasons.
+ * Selects the voters: the one, three or five most suitable members. Members without a vote are
+ * learners. Raft changes one voter at a time, so this file returns the next configuration towards
+ * that selection. "Voter selection" in docs/internals/protocol.md gives the reasons.
  */
 
 import { majority } from "../../raft/quorum.ts"

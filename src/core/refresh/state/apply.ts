@@ -3,9 +3,9 @@
  * it has no effect.
  *
  * Every member applies the same entries in the same order, and must get the same state. So nothing
- * here may depend on a clock, a peer or chance. An entry may be committed late or twice, when its
- * reason no longer exists. So each entry has conditions, and has no effect if they aren't met. This
- * protects the state from old holders, old logins and duplicates.
+ * here may depend on a clock, a peer or randomness. An entry may be committed late or twice, when
+ * its reason no longer exists. So each entry has conditions, and has no effect if they aren't met.
+ * This protects the state from old holders, old logins and duplicates.
  */
 
 import {

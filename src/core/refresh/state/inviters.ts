@@ -1,7 +1,6 @@
 /**
- * Finds out which member invited which other one, directly or through others. The audit log
- * contains this. A device that comes back isn't invited again: if it has lost its log, any member
- * that is there gives it a new ID.
+ * Derives from the audit log who invited each member, directly or indirectly. A returning device
+ * isn't invited again: if it has lost its log, any reachable member gives it a new ID.
  */
 
 import type { AuditLog, MemberId } from "../types.ts"

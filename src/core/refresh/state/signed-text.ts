@@ -1,5 +1,5 @@
 /**
- * The text that a member signs when it hands in a token pair: every field of the result, in a fixed
+ * The text that a member signs when it submits a token pair: every field of the result, in a fixed
  * form. The signature is made in `src/io/crypto`.
  */
 

@@ -1,5 +1,5 @@
 /**
- * The sentences about whose login it is, which device carries on when this one closes, and what a
+ * The sentences about whose login it is, which device takes over when this one closes, and what a
  * power failure would do. `if-closed.ts` decides what will happen, and this file which sentence
  * describes it.
  */

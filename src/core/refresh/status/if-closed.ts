@@ -1,6 +1,6 @@
 /**
- * Finds out which device carries on with the refreshes if this one closes, and which devices must
- * not disappear without warning.
+ * Finds out which device takes over the refreshes if this one closes, and which devices must not
+ * disappear without warning.
  *
  * It simulates the change of voters that a member asks for before it sleeps or exits, with the
  * rules of `planner/voters.ts`. So the user is told exactly what will happen.

@@ -1,6 +1,5 @@
 /**
- * Decides on which devices the user can log in, log out, invite, remove and harden: on those that
- * may refresh.
+ * Restricts login, logout, invite, remove and harden to the devices that may refresh.
  */
 
 import { loginError, type QuorateError, refusedError } from "../../base/errors.ts"

@@ -117,7 +117,7 @@ const ZH: typeof EN = {
   "story.refreshed": "{who} 获取了新令牌{took}。",
   "story.removed": "{who} 已被移除。",
   "story.renounced": "{who} 从现在起只投票。",
-  "story.revoked": "登录已结束，需要有人重新登录。",
+  "story.revoked": "登录已失效，请重新登录。",
   "story.stage": "目前没有有效令牌。暂时无需登录，正在继续尝试。",
 }
 
