@@ -16,7 +16,7 @@ import { canBeKept, PAIR_BYTES_MAX, type ReadTokens, readTokens } from "./answer
 import type { TokenResponse } from "./types.ts"
 
 type ImportedExpiry =
-  /** The time when the token expires, from the answer or from the token itself. */
+  /** The time when the token expires, from the response or from the token itself. */
   | { readonly type: "at"; readonly unixSeconds: number }
   /** The lifetime from the moment of the import: `expires_in`, or the assumed one. */
   | { readonly type: "in"; readonly seconds: number; readonly assumed: boolean }
@@ -76,8 +76,8 @@ function withoutSpaces(given: JsonObject, depth = DEPTH_MAX): JsonObject {
 const MISSING = "refresh_token is missing, so the login could not be refreshed"
 
 /**
- * Refuses tokens from another tool's own file. If both that tool and quorate used the refresh
- * token, the second one to refresh would end the login.
+ * Rejects tokens from another tool's own file. If both that tool and quorate used the refresh
+ * token, the second one to refresh would get the login revoked.
  */
 function refuseOtherTool(names: readonly string[]): Parsed<never> {
   const pointer = names
@@ -172,7 +172,7 @@ function problemOfImport(
     return `refresh_token is missing; if ${names} belongs to this login, remove the prefix from its name`
   }
   const [accessToken] = fields("access_token", "token")
-  // Skip this check for an answer that has just come from the server, because nobody can have
+  // Skip this check for a response that has just arrived from the server, because nobody can have
   // copied a placeholder into it.
   const wrong = isFresh
     ? null
@@ -218,7 +218,7 @@ function notesAbout(
 /**
  * Returns the tokens with a lifetime, and the time when that lifetime began. If the token has
  * already expired, it gets a lifetime of 0 from now on, because the cluster's clock may not reach
- * back to its real end.
+ * back to its real expiry.
  */
 export function withLifetime(
   tokens: TokenResponse,

@@ -1,6 +1,6 @@
 /**
  * Decides about callers whose keys this member does not know. A device may have been off while all
- * members that it knew were replaced. It would refuse the new members forever. So a caller shows
+ * members that it knew were replaced. It would reject the new members forever. So a caller shows
  * the signed lines of the audit log that say who admitted it. This member accepts the caller if it
  * trusts the author of those lines.
  */
@@ -22,7 +22,7 @@ export interface UnknownPeersOptions
   readonly oldDisk: Pick<OldDisk, "mayHaveForgottenOthers">
 }
 
-/** How long a caller is remembered (ms). A caller that was refused calls again within a minute. */
+/** How long a caller is remembered (ms). A caller that was rejected calls again within a minute. */
 const REMEMBER_CALL_MS = 180_000
 const CALLERS_MAX = 8
 
@@ -49,7 +49,7 @@ export class UnknownPeers implements Introductions {
 
   /**
    * Returns true if calls of unknown devices matter. With a quorum they don't, because the log
-   * names all members, unless this member's disk was put back to a time before some of them joined.
+   * names all members, unless this member's disk was restored to a time before some of them joined.
    */
   hearsCallers(): boolean {
     const { oldDisk, runner } = this.#options
