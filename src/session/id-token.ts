@@ -6,6 +6,7 @@
 import { type QuorateError, retryableError, loginError } from "../core/base/errors.ts"
 import type { Clock } from "../core/ports/clock.ts"
 import type { Coordinator, CurrentToken } from "../core/ports/coordinator.ts"
+import { isOlder } from "../core/refresh/types.ts"
 import { wasIssuedBefore } from "./token-match.ts"
 import type { GetTokenOptions, IdToken, IdTokenOptions, Session } from "./types.ts"
 
@@ -34,11 +35,11 @@ export function validIdToken(
     : null
 }
 
-/** See `Session.idToken`. */
+/** See `Session.idToken`. @param startedAt when the caller asked, on the uptime clock. */
 export async function idTokenFrom(
   { clock, coordinator, getToken }: IdTokenSource,
   { minTtlMs, ...wait }: IdTokenOptions,
-  isFirstRound = true,
+  startedAt: number = clock.uptimeMs(),
 ): Promise<IdToken> {
   const current = (): IdToken | null => validIdToken(coordinator.token(), clock, minTtlMs)
   const valid = current()
@@ -48,13 +49,12 @@ export async function idTokenFrom(
   // sends one at the login, and a refresh for each call would be useless.
   if (token?.idToken === null && token.generation > 1) throw noIdToken()
   const options: GetTokenOptions = { ...wait, rejected: token?.accessToken }
-  const startedAt = clock.uptimeMs()
   const { refreshableAt = clock.wallMs(), unmet } = await getToken(options)
   const arrived = coordinator.token()
-  // A lagging process has only caught up. The refresh that brings a new ID token is still to come.
-  if (arrived !== null && unmet === undefined && isFirstRound)
-    if (token === null || wasIssuedBefore(arrived, startedAt) === true)
-      return idTokenFrom({ clock, coordinator, getToken }, { minTtlMs, ...wait }, false)
+  // A lagging process has only received a token that it had missed, and more may follow.
+  if (arrived !== null && unmet === undefined)
+    if (token === null || (isOlder(token, arrived) && wasIssuedBefore(arrived, startedAt) === true))
+      return idTokenFrom({ clock, coordinator, getToken }, { minTtlMs, ...wait }, startedAt)
   const next = current() ?? validIdToken(coordinator.token(), clock)
   if (next !== null) return next
   if (unmet === undefined) throw noIdToken()

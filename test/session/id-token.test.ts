@@ -3,7 +3,7 @@
 
 import { expect, test } from "vitest"
 
-import type { Session } from "../../src/index.ts"
+import { joinCluster, type Session, type SessionOptions } from "../../src/index.ts"
 import { type MockedServer, mockedServer, TOKENS } from "../helpers/mocked-server.ts"
 import { directory, open } from "./profiles.ts"
 
@@ -32,6 +32,7 @@ function idToken(issuer: string, endsInSeconds: number): string {
 async function loggedIn(
   endsInSeconds: number,
   next?: number,
+  options: Partial<SessionOptions> = {},
 ): Promise<{
   readonly profile: string
   readonly server: MockedServer
@@ -46,7 +47,7 @@ async function loggedIn(
   })
   ;({ issuer } = server)
   const profile = directory()
-  const session = await open({ profile, provider: { issuer, clientId: "app" } })
+  const session = await open({ ...options, profile, provider: { issuer, clientId: "app" } })
   await session.login({ tokens: { ...TOKENS, id_token: idToken(issuer, endsInSeconds) } })
   return { profile, server, session }
 }
@@ -71,6 +72,24 @@ test("an expired ID token is replaced by a refresh", async () => {
 
   expect(server.tokenRequests()).toHaveLength(1)
 })
+
+test.each([
+  ["valid", 2_000, 2_000, 0],
+  ["expired", -60, 3_000, 1],
+])(
+  "a device that has just joined gets a valid ID token if the login's is %s",
+  async (_, first, expected, refreshes) => {
+    const cluster = { listen: ["127.0.0.1:0"] }
+    const { server, session } = await loggedIn(first, 3_000, { cluster })
+    const profile = directory()
+    await joinCluster({ profile, ticket: (await session.invite()).ticket, key: "file" })
+
+    const found = await (await open({ profile, cluster })).idToken()
+
+    expect(found.idToken).toBe(idToken(server.issuer, expected))
+    expect(server.tokenRequests()).toHaveLength(refreshes)
+  },
+)
 
 test("an expired ID token is never returned, and the server is asked only once for another", async () => {
   const { server, session } = await loggedIn(-60)

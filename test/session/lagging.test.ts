@@ -16,6 +16,7 @@ import type { Demand } from "../../src/core/refresh/types.ts"
 import { type GetTokenOptions, joinCluster, type Session } from "../../src/index.ts"
 import { systemClock } from "../../src/io/machine/clock.ts"
 import { STATUS_ZERO } from "../../src/io/wire/status-fields.ts"
+import { idTokenFrom } from "../../src/session/id-token.ts"
 import { TokenSession } from "../../src/session/tokens.ts"
 import { directory, loggedIn, open, server } from "./profiles.ts"
 
@@ -72,6 +73,11 @@ class LaggingMember extends Announcer<CoordinatorEvent> {
       tokenType: "Bearer",
       expiresAtMs: Date.now() + leftMs,
       endsAtUptimeMs: nowMs + leftMs,
+      idToken: {
+        text: `id-${generation}`,
+        expiresAtMs: Date.now() + leftMs,
+        endsAtUptimeMs: nowMs + leftMs,
+      },
       epoch: 1,
       generation,
       scope: null,
@@ -107,6 +113,31 @@ test("however far a member lags, the token satisfies the request after at most o
         const isShort = token.expiresAt - Date.now() < minTtlMs
         expect(token.unmet).toBe(isShort ? "minTtlMs" : undefined)
         expect(member.refreshes).toBeGreaterThanOrEqual(isShort ? 1 : 0)
+      },
+    ),
+    { numRuns: 150 },
+  )
+})
+
+test("however far a member lags, the ID token satisfies the request after at most one refresh", async () => {
+  const lifetime = fc.constantFrom(-MINUTE_MS, 2 * MINUTE_MS, 50 * MINUTE_MS)
+  await fc.assert(
+    fc.asyncProperty(
+      fc.array(lifetime, { minLength: 1, maxLength: 4 }),
+      fc.nat(4),
+      fc.constantFrom(0, 10 * MINUTE_MS),
+      async (lifetimesMs, known, minTtlMs) => {
+        const member = new LaggingMember(lifetimesMs, known, 60 * MINUTE_MS)
+        const parts = { clock: systemClock, coordinator: member as unknown as Coordinator }
+        const session = new TokenSession(parts)
+
+        const { expiresAt } = await idTokenFrom(
+          { ...parts, getToken: (options) => session.getToken(options) },
+          { minTtlMs },
+        )
+
+        expect(expiresAt - Date.now()).toBeGreaterThan(minTtlMs)
+        expect(member.refreshes).toBeLessThanOrEqual(1)
       },
     ),
     { numRuns: 150 },
