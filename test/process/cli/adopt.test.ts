@@ -334,3 +334,25 @@ test("`quorate reset` says how programs get their own login before theirs ends",
 
   expect(done).toMatchObject({ code: 0, stderr: expect.stringContaining(`release ${file}`) })
 })
+
+test.runIf(process.platform !== "win32")(
+  "a shell passes each file of a printed `release` command as one argument",
+  async () => {
+    const one = await lab()
+    await one.loggedIn()
+    const clients = join(one.profile, "gateway")
+    const names = ["my box.conf", `it's "mine"`, "$HOME`echo x`", "two\nlines", "--yes"]
+    const files = names.map((name) => one.file(name, ""))
+    for (const file of files) {
+      placeholderFor(clients, clientForFile(file))
+      writeNote(clients, clientForFile(file), { file })
+    }
+
+    const { stderr } = await one.run("reset", "--yes")
+
+    const commands = stderr.match(/^quorate .*release (?:'[^']*'|"[^"]*"|\\.|[^\s'"\\])+$/gm) ?? []
+    const script = [`quorate() { shift $(($# - 1)); printf '%s\\0' "$1"; }`, ...commands].join("\n")
+    const { stdout } = spawnSync("sh", ["-c", script], { encoding: "utf8" })
+    expect(stdout.split("\0").slice(0, -1).toSorted()).toEqual(files.toSorted())
+  },
+)

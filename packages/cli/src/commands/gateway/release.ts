@@ -8,7 +8,6 @@ import { existsSync } from "node:fs"
 import { setTimeout as sleep } from "node:timers/promises"
 
 import { quote, retryableError } from "../../../../../src/core/base/errors.ts"
-import { shellWord } from "../../../../../src/core/base/typed.ts"
 import {
   adoptedPrograms,
   clientForFile,
@@ -42,6 +41,7 @@ import {
   serverOfProfile,
   whileNoOtherMoves,
 } from "./program.ts"
+import { reconnectCommand } from "./reconnect-command.ts"
 import { hasGatewayUrl, withFormerUrls, withLogin } from "./released-file.ts"
 
 interface ReleaseOptions {
@@ -136,7 +136,7 @@ async function giveBack(
   writeGivenBack(clients, { file, epoch: session.status().epoch })
   for (const remote of without)
     context.output.note(
-      `[${remote}] had the same login; it needs one of its own: rclone config reconnect ${shellWord(`${remote}:`)}`,
+      `[${remote}] had the same login; it needs one of its own: ${reconnectCommand(remote)}`,
     )
   return "given"
 }
@@ -202,7 +202,7 @@ async function newLogin(
   const how =
     type === undefined
       ? `, at its own token URL ${tokenUrl ?? ""}`
-      : `: rclone config reconnect ${shellWord(`${name.slice(1, -1)},token_url='${formerUrl(gateway) ?? ""}':`)}`
+      : `: ${reconnectCommand(name.slice(1, -1), formerUrl(gateway) ?? "")}`
   output.note(`now log in with the program${how}\n(Ctrl-C: it keeps using quorate)`)
   const untilMs = process.stdin.isTTY === true ? Infinity : performance.now() + LOGIN_MS
   while ((textAt(readProgramFile(file).text, at) ?? placeholder) === placeholder) {
