@@ -74,3 +74,7 @@ test.each([
 ])("%s rotates tokens as its documentation says", (issuer, facts) => {
   expect(findServer(issuer)).toMatchObject(facts)
 })
+
+test("`up` has Spotify's conditions to show: Premium, and a login of six months", () => {
+  expect(serviceNamed("spotify")?.caveat).toMatch(/Premium.*six months/)
+})
