@@ -54,7 +54,7 @@ test("`init` understands arguments whose dashes and quotation marks were changed
   expect(first).toMatchObject({ code: 0, value: { listen: ["/ip4/127.0.0.1/tcp/4001"] } })
   expect(await one.run("init", ...same)).toMatchObject({
     code: 0,
-    stdout: expect.stringContaining("unchanged"),
+    stdout: expect.stringContaining("nothing was changed"),
   })
 })
 
@@ -181,7 +181,7 @@ test(
       code: 0,
       stdout: expect.stringMatching(/^All your devices use these settings now/),
     })
-    expect(again).toMatchObject({ code: 0, stdout: expect.stringContaining("unchanged") })
+    expect(again).toMatchObject({ code: 0, stdout: expect.stringContaining("nothing was changed") })
     expect(await one.json("token", "--force")).toMatchObject({ code: 0, value: { generation: 2 } })
     expect(one.allOutput()).not.toContain("0LD-S3CRET")
   },
