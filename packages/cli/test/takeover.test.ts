@@ -95,3 +95,14 @@ test("the wait for a moved device outlasts the restart that follows its search",
 
   expect(session.status()).toBe(moved)
 })
+
+test.each(["no_quorum", "in_doubt"] as const)(
+  "a takeover of a copied profile names the copy as the risk, not %s",
+  (because) => {
+    const status = { ...SETTLED, restoredFrom: Date.UTC(2030, 5, 15, 12) }
+
+    const text = costText({ type: "risky", because, holder: null }, status)
+
+    expect(text).toMatch(/^This profile was restored or copied\. .* after 2030-06-1/)
+  },
+)

@@ -28,7 +28,7 @@ export const EN = {
     login_awaited: "a lost device still has the old login, so it isn't used any more",
     removed: "another device removed it, or another machine uses a copy of its files",
     copied: "this disk is in use on another machine, too",
-    restored: "its files may be older than what your other devices know",
+    restored: "this device's files were restored or copied, and may be out of date",
     false_state: "a device has sent false information about the others, and is now being ignored",
     no_quorum: "too few devices can be reached to agree on the next token",
     outdated_member: "a required device is running an outdated version of quorate",

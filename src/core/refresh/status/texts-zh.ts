@@ -25,7 +25,7 @@ export const ZH_HANS: typeof EN = {
     login_awaited: "丢失的设备仍持有旧登录，因此不再使用它",
     removed: "它已被另一台设备移除，或者另一台计算机正在使用它的文件副本",
     copied: "另一台计算机也在使用此磁盘的副本",
-    restored: "它的文件可能比其他设备所知的内容更旧",
+    restored: "此设备的文件是恢复或复制而来的，可能已过时",
     false_state: "一台设备对其他设备的描述不可能属实，已不再听从它",
     no_quorum: "可连接的设备太少，无法就下一个令牌达成一致",
     outdated_member: "达成一致所需的一台设备上的 quorate 版本过旧",

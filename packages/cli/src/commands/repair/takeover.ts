@@ -23,7 +23,7 @@ import { confirmed } from "../../terminal/confirm.ts"
 import type { Context } from "../../context.ts"
 import { orAborted } from "../../../../../src/session/keep-alive.ts"
 import { type JsonObject, unixSeconds } from "../../../../../src/session/json.ts"
-import { clockText } from "../../terminal/text.ts"
+import { clockText, momentText } from "../../terminal/text.ts"
 import { keepSession, FIND_DEVICES_MS, waitForClusterState } from "../../with-session.ts"
 
 export interface TakeoverOptions {
@@ -150,7 +150,7 @@ const REFUSED = `The server has rejected the refresh token of this login. It can
 const TOLERATED = `The login is not at risk. The other devices may get no new token until they have connected to this one again.`
 
 type CostStatus = Pick<ClusterStatus, "members"> &
-  Partial<Pick<ClusterStatus, "quorum" | "standby">>
+  Partial<Pick<ClusterStatus, "quorum" | "restoredFrom" | "standby">>
 
 /** Tells the user what a refresh here could cost. */
 export function costText(cost: PossibleTakeOver, status: CostStatus): string {
@@ -158,6 +158,7 @@ export function costText(cost: PossibleTakeOver, status: CostStatus): string {
     return status.quorum === false
       ? TOLERATED
       : "No other device can be using the refresh token, so there is no risk."
+  if (status.restoredFrom !== undefined) return restoredText(status.restoredFrom)
   if (cost.because === "no_quorum") return noQuorumText(status)
   const id = cost.holder
   if (cost.because === "refused" && id === null) return REFUSED
@@ -168,6 +169,10 @@ export function costText(cost: PossibleTakeOver, status: CostStatus): string {
     refused: `The server rejects the token that came from ${name}; the previous one is still here, and may have been used.`,
   }[cost.because]
   return `${cause} If so, a second use of the refresh token can make the server revoke the login for every device, and you have to log in again.`
+}
+
+function restoredText(restoredFromMs: number): string {
+  return `This profile was restored or copied. If the original or another device has refreshed after ${momentText(restoredFromMs)}, or does so later, the same refresh token is sent twice. That can make the server revoke the login for every device, and you have to log in again.`
 }
 
 /** The larger risk lies ahead: an unreachable device still has the token that is used up here. */
