@@ -36,7 +36,7 @@ const HOST_LENGTH_MAX = 64
 /** If no caller has named the account, the log shows this many characters of the record's name. */
 const NAME_SHOWN = 12
 /**
- * Pauses between two checks whether an answer has been handed in, in ms. They grow, because the
+ * Pauses between two checks whether a response has been handed in, in ms. They grow, because the
  * store may be away for hours.
  */
 const HAND_IN_CHECK_MS = { min: 50, max: 10_000 } as const
@@ -129,7 +129,7 @@ export class Fleet {
   }
 
   /**
-   * Hands in the answers that killed processes of this machine have left in the spool. Other
+   * Hands in the responses that killed processes of this machine have left in the spool. Other
    * processes may be waiting for these answers, even if no caller here asks for the accounts.
    */
   handInLeft(): void {
@@ -146,13 +146,13 @@ export class Fleet {
     if (opened === undefined) this.#openToHandIn.add(name)
     try {
       await (opened === undefined ? login.start() : login.handIn())
-      // Keep waiting while the store is away, because no other process can hand in the answer.
+      // Keep waiting while the store is away, because no other process can hand in the response.
       let waitMs: number = HAND_IN_CHECK_MS.min
       while (this.#logins.get(name) === login && (login.isBusy || !login.status().quorum)) {
         await pause(waitMs, undefined, { ref: false })
         waitMs = Math.min(2 * waitMs, HAND_IN_CHECK_MS.max)
       }
-      // The answer had no tokens. The login stays open, because only this process can send again.
+      // The response had no tokens. The login stays open, because only this process can send again.
       if (this.settings.lastResort === null && login.hasEachRequest) return login.used()
     } catch (error) {
       this.log?.info("a response left in the spool could not be committed", { error })
@@ -168,7 +168,8 @@ export class Fleet {
   }
 
   /**
-   * @param account null if the login is open only to hand in an answer, and no caller has named it.
+   * @param account null if the login is open only to hand in a response, and no caller has named
+   *   it.
    */
   #open(name: string, account: string | null = null): FleetLogin {
     invariant(!this.#logins.has(name), "the account is already open")

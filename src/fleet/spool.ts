@@ -46,21 +46,21 @@ const BUSY_CHECK_MS = 250
 
 export interface SpoolSlots extends WorkerSlots {
   /**
-   * Takes over the slots of ended processes, one after the other, and hands in the answers in
+   * Takes over the slots of ended processes, one after the other, and hands in the responses in
    * them.
    */
   takeOverLeft(): Promise<void>
-  /** Releases everything. A courier that waits for its answer goes on. */
+  /** Releases everything. A courier that waits for its response goes on. */
   close(): void
 }
 
 interface SpoolOptions {
-  /** Null if nothing is written to the disk. Then an answer is lost with its process. */
+  /** Null if nothing is written to the disk. Then a response is lost with its process. */
   readonly path: string | null
   readonly identity: Identity
   readonly log: Log | null
   /**
-   * Called with the name of a login whose answer a killed process has left. Resolves when the
+   * Called with the name of a login whose response a killed process has left. Resolves when the
    * answer was handed in.
    */
   readonly handIn: (login: string) => Promise<void>
@@ -117,7 +117,7 @@ class Spool {
   }
 
   /**
-   * Opens a free slot. A slot that holds an answer is left to the login that the answer belongs
+   * Opens a free slot. A slot that holds a response is left to the login that the response belongs
    * to.
    *
    * @returns null if this machine already runs enough couriers.
@@ -186,15 +186,15 @@ class Spool {
   }
 
   /**
-   * Hands in the answers in a slot that was taken over. Then gives the slot up, so that other
+   * Hands in the responses in a slot that was taken over. Then gives the slot up, so that other
    * processes can read its journal.
    *
    * An example of what would go wrong if this process kept the slot: this process takes it over
-   * because of one login. Another process waits for the answer to a second login, which is in the
+   * because of one login. Another process waits for the response to a second login, which is in the
    * same slot. This process has no reason to look for that answer.
    */
   async #empty(slot: WorkerSlot): Promise<void> {
-    // The courier of this slot may still be waiting for the answer.
+    // The courier of this slot may still be waiting for the response.
     while (slot.courier.sends(NO_ATTEMPT) === null) {
       await pause(BUSY_CHECK_MS, undefined, { ref: false })
       if (this.#isClosed) return

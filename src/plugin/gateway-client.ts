@@ -1,4 +1,6 @@
-/** For packages: a client of the gateway that runs in browsers, and its rules for a caller's token. */
+/**
+ * For packages: a client of the gateway that runs in browsers, and its rules for a caller's token.
+ */
 
 export { CATCH_UP_MS, stillUnmetBy, unmetBy } from "../core/refresh/token-request.ts"
 export type { Candidate } from "../core/refresh/token-request.ts"

@@ -1,4 +1,6 @@
-/** For packages: token versions and requirements. Needs no module of Node, so browsers can load it. */
+/**
+ * For packages: token versions and requirements. Needs no module of Node, so browsers can load it.
+ */
 
 export type { TokenRequirement } from "../core/refresh/token-request.ts"
 export { isOlder } from "../core/refresh/types.ts"

@@ -1,7 +1,7 @@
 /**
  * The access token for clients of AWS SDK 3 whose services take bearer tokens (Bedrock,
  * CodeCatalyst). The client has to ask for it before every request. Otherwise it would keep a token
- * until five minutes before the token ends, even after the service has refused it.
+ * until five minutes before the token expires, even after the service has refused it.
  */
 
 import { RejectedTokens } from "../../../src/io/http/rejected-tokens.ts"
@@ -9,7 +9,7 @@ import type { Session } from "../../../src/session/types.ts"
 import { plainToken } from "./plain-token.ts"
 
 /**
- * A client asks again if a token ends within five minutes. With this short life it asks before
+ * A client asks again if a token expires within five minutes. With this short life it asks before
  * every request.
  */
 const ASK_AGAIN_MS = 60_000

@@ -273,7 +273,7 @@ export class TabSession {
     this.#tellStatus()
     for (const look of this.#waiting) look()
     if (trouble === null || !isValid(token)) return
-    // While the gateway can't be reached, the status changes when the token ends.
+    // While the gateway can't be reached, the status changes when the token expires.
     const end = AbortSignal.timeout(Math.min(token.expiresAt - Date.now() + 1, TIMER_MS_MAX))
     end.addEventListener("abort", () => this.#tellStatus(), { signal: this.#closed.signal })
   }

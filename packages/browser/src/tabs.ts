@@ -160,7 +160,7 @@ export class Tabs {
     if (demand !== null && (token === null || !isOlder(demand, token))) this.demand(demand)
   }
 
-  /** Asks the leading tab for an answer, and takes the lock if no answer comes. */
+  /** Asks the leading tab for a response, and takes the lock if no response comes. */
   #checkLeader(): void {
     if (this.#link !== null || this.#silence !== undefined) return
     this.#say({ type: "hello" })

@@ -1,7 +1,7 @@
 /**
  * Takes the place of `fast-path.ts` in the package's small `start.cjs`. It runs the large script
- * `daily.cjs`, which the build creates from `fast-path.ts`, and uses the code that V8 has compiled for
- * it earlier.
+ * `daily.cjs`, which the build creates from `fast-path.ts`, and uses the code that V8 has compiled
+ * for it earlier.
  */
 
 import { existsSync } from "node:fs"

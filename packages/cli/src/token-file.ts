@@ -42,8 +42,8 @@ interface TokenFile {
 }
 
 /**
- * How long to wait after a token could not be fetched or written, in ms. A new token ends the wait
- * at once.
+ * How long to wait after a token could not be fetched or written, in ms. A new token ends the
+ * wait at once.
  */
 const WRITE_RETRY_MS = 10_000
 /** Replace a token this long before it expires, in ms, if the member has not renewed it earlier. */

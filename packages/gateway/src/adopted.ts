@@ -129,7 +129,8 @@ export function finishMoves(clients: string, session: Session): () => void {
 
 /**
  * Tells the other devices which placeholders of this device's programs they have to accept, and
- * which ones it has revoked. The list travels with the next token, so this forces a refresh if it has changed.
+ * which ones it has revoked. The list travels with the next token, so this forces a refresh if it
+ * has changed.
  *
  * @returns false if the others only learn of the change at this device's next refresh.
  */

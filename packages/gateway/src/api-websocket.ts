@@ -22,7 +22,7 @@ export interface Opening {
 }
 
 /**
- * @throws RequestProblem, QuorateError if the API didn't answer. The client has no answer yet in
+ * @throws RequestProblem, QuorateError if the API didn't answer. The client has no response yet in
  *   that case.
  */
 export async function joinApi(
@@ -46,7 +46,7 @@ export async function joinApi(
   const lines = passing
     .filter(([name]) => !isPage || !OF_THE_HOST.has(name.toLowerCase()))
     .map(([name, value]) => `${name}: ${value}`)
-  // A browser that offered protocols expects one of them in the answer. If it offered only the
+  // A browser that offered protocols expects one of them in the response. If it offered only the
   // gateway's own, the API has seen none, and the gateway chooses.
   const isOwn = protocols.length === 0 && request.headers["sec-websocket-protocol"] !== undefined
   if (joined !== null && isOwn) lines.push(`sec-websocket-protocol: ${SUBPROTOCOL}`)

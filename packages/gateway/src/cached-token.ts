@@ -51,7 +51,9 @@ function cachedTokenFor(
   return { token: service.session.peekToken(), tokens: service.tokens }
 }
 
-/** Writes to Node's response directly, because a `Response` would need a web stream for its body. */
+/**
+ * Writes to Node's response directly, because a `Response` would need a web stream for its body.
+ */
 export function writeToken(outgoing: ServerResponse, token: Token, tokens: Tokens): void {
   const body = JSON.stringify(tokens.json(token))
   const own = { etag: etagOf(token), "content-length": Buffer.byteLength(body) }

@@ -57,8 +57,8 @@ const LOOK_EVERY_MS = 500
 /**
  * Returns the secret of the client `name`. Makes one if there is none.
  *
- * @throws QuorateError `USAGE` if no client can have this name, or there are too many. `KEY_UNUSABLE`, which names the
- *   file, if the file can't be used.
+ * @throws QuorateError `USAGE` if no client can have this name, or there are too many.
+ *   `KEY_UNUSABLE`, which names the file, if the file can't be used.
  */
 export function secretOf(directory: string, name: string): string {
   checkName(name)

@@ -48,11 +48,11 @@ interface KeyClaim {
  */
 export class Successors {
   readonly #waiting = new Set<ServerResponse>()
-  /** Is called before the process gets its answer. */
+  /** Is called before the process gets its response. */
   onAdded: ((waiting: ServerResponse) => void) | undefined
 
   /**
-   * Sends the answer and keeps the request open. Returns false if the process doesn't know a key.
+   * Sends the response and keeps the request open. Returns false if the process doesn't know a key.
    */
   add({ claim, keys, number }: KeyClaim, answer: JsonObject, to: ServerResponse): boolean {
     if (!keys.some((key) => isSameText(proofForPort(key, number, SUCCESSOR), claim))) return false

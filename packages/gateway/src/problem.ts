@@ -1,6 +1,6 @@
 /**
- * Turns errors into HTTP answers (RFC 9457). Decides the status of each error. No answer repeats a
- * value that a client sent.
+ * Turns errors into HTTP answers (RFC 9457). Decides the status of each error. No response repeats
+ * a value that a client sent.
  */
 
 import { type ErrorCode, type ErrorKind, isQuorateError } from "../../../src/core/base/errors.ts"
@@ -67,7 +67,7 @@ export const NOT_FOUND: Problem = problem(
   "there is no such path, or not with this method",
 )
 
-/** Thrown for a request that has such an answer. */
+/** Thrown for a request that has such a response. */
 export class RequestProblem extends Error {
   override readonly name: string = "RequestProblem"
   readonly problem: Problem
@@ -79,7 +79,7 @@ export class RequestProblem extends Error {
 }
 
 /**
- * Returns the answer for a failed request. An unexpected error is reported without its text,
+ * Returns the response for a failed request. An unexpected error is reported without its text,
  * because the text may contain a secret.
  */
 export function problemOf(error: unknown): Problem {

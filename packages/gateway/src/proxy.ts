@@ -82,13 +82,13 @@ export function parseUpstream(text: string): URL {
 /** The API's side of a WebSocket. */
 interface JoinedSocket {
   readonly socket: Duplex
-  /** The bytes that came after the answer. */
+  /** The bytes that came after the response. */
   readonly head: Buffer
 }
 
 interface Signed {
   readonly token: Token
-  /** The API's answer to the same request, if it asked for another proof. */
+  /** The API's response to the same request, if it asked for another proof. */
   readonly refused?: { readonly headers: readonly Header[] }
 }
 
@@ -110,7 +110,7 @@ export class Upstream {
   }
 
   /**
-   * Answers `incoming` with the API's answer.
+   * Answers `incoming` with the API's response.
    *
    * @param asked the path and the query of the client's request.
    * @throws RequestProblem, QuorateError if the API didn't answer. Nothing was written to
@@ -145,8 +145,8 @@ export class Upstream {
       outgoing.setTimeout(silenceMs)
       await pipeline(answer, outgoing)
     } catch (error) {
-      // If the answer breaks off, the connection is cut. Otherwise the client would think that the
-      // answer is complete.
+      // If the response breaks off, the connection is cut. Otherwise the client would think that
+      // the answer is complete.
       if (!outgoing.headersSent && !outgoing.destroyed) throw error
       outgoing.destroy()
     } finally {
@@ -159,7 +159,7 @@ export class Upstream {
    * Asks the API for a WebSocket.
    *
    * @param protocols the protocols that the client offers to the API.
-   * @returns the API's answer. Without `joined`, the API opened no WebSocket.
+   * @returns the API's response. Without `joined`, the API opened no WebSocket.
    * @throws as {@link pass}.
    */
   async upgrade(
@@ -323,7 +323,7 @@ function wantsBody(sent: ClientRequest): Promise<boolean> {
   })
 }
 
-/** The API gave no answer. */
+/** The API gave no response. */
 interface NoAnswer extends Error {
   /** True if the request may be repeated, because its connection broke after it had been idle. */
   readonly wasIdle?: boolean

@@ -1,6 +1,6 @@
 /**
  * Reads the queries and the bodies that clients send to the gateway's own paths, and limits every
- * value. An answer never repeats a value. `proxy.ts` handles the requests that are passed on to an
+ * value. A response never repeats a value. `proxy.ts` handles the requests that are passed on to an
  * API.
  */
 
@@ -12,7 +12,7 @@ import { readTarget, type TokenTarget } from "../../../src/core/oauth/targets.ts
 import { problem, RequestProblem } from "./problem.ts"
 
 /**
- * The longest wait for an answer, in seconds. Proxies and clients usually give up after a minute.
+ * The longest wait for a response, in seconds. Proxies and clients usually give up after a minute.
  */
 const WAIT_SECONDS_MAX = 60
 const MIN_TTL_SECONDS_MAX = 366 * 86_400
@@ -21,7 +21,7 @@ const BODY_BYTES_MAX = 1_024
 /** Enough for a nonce and the longest URL that servers accept. */
 export const URL_BYTES_MAX = 16_384
 const BODY_MS = 5_000
-/** How long a client may continue to send after the answer, in ms. The rest isn't read. */
+/** How long a client may continue to send after the response, in ms. The rest isn't read. */
 const FINISH_MS = 2_000
 
 function invalid(message: string): RequestProblem {
@@ -97,7 +97,7 @@ export async function refreshOrder(incoming: IncomingMessage): Promise<RefreshOr
 interface ProofOrder {
   readonly url: string
   readonly method: string
-  /** The nonce in the API's last answer. */
+  /** The nonce in the API's last response. */
   readonly nonce: string | null
 }
 
@@ -130,7 +130,7 @@ function parseObject(text: string): JsonObject {
 
 /**
  * Reads the body with events. A stream's own iterator would close the connection if it ends early,
- * and the answer could not be sent.
+ * and the response could not be sent.
  */
 export async function bodyOf(
   incoming: IncomingMessage,
@@ -170,7 +170,7 @@ export function isFromHere({ headers, socket }: IncomingMessage): boolean {
 
 /**
  * Lets a client finish sending although it was answered early, and drops the rest. If the
- * connection ended now, the client wouldn't see the answer.
+ * connection ended now, the client wouldn't see the response.
  */
 export function letFinish(incoming: IncomingMessage): void {
   const late = setTimeout(() => incoming.destroy(), FINISH_MS).unref()

@@ -7,7 +7,7 @@ import type { TokenTarget } from "../../../src/core/oauth/targets.ts"
 import type { LoginFacts } from "../../../src/plugin/handover.ts"
 import type { OAuthForm } from "./oauth-form.ts"
 
-/** Scopes that say what the server's answer contains, not what an API allows. */
+/** Scopes that say what the server's response contains, not what an API allows. */
 const NO_RIGHTS: ReadonlySet<string> = new Set(["openid", "offline_access", "email", "profile"])
 
 /**

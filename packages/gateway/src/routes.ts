@@ -311,7 +311,7 @@ function withNextAttempt(what: Problem, seen: AccountView | undefined): Problem 
   return { ...what, retryAfter: Math.max(what.retryAfter, seconds) }
 }
 
-/** Lets a page read the answer. Requests from forbidden origins were refused earlier. */
+/** Lets a page read the response. Requests from forbidden origins were refused earlier. */
 function allowOrigin({ headers: { origin } }: IncomingMessage, outgoing: ServerResponse): void {
   if (origin === undefined) return
   outgoing.setHeader("access-control-allow-origin", origin)
@@ -384,8 +384,8 @@ const AHEAD_MS = [10_000, 0]
 
 /**
  * Waits for the token after the one that the client names. While that token is valid, a client that
- * only listens causes no refresh. But once the token has ended, the client must not hear that it is
- * still the current one.
+ * only listens causes no refresh. But once the token has expired, the client must not hear that it
+ * is still the current one.
  */
 async function nextToken(
   { session, tokens }: Source,

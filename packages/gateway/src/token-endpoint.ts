@@ -26,7 +26,7 @@ export const TOKEN_PATH = "/oauth/token"
 export const REVOCATION_PATH = "/oauth/revoke"
 
 /**
- * Programs ask up to five minutes before a token ends. If the new token ended sooner than that,
+ * Programs ask up to five minutes before a token expires. If the new token ended sooner than that,
  * they would ask again at once.
  */
 const MIN_TTL_MS = 330_000
@@ -35,7 +35,7 @@ const MIN_TTL_MS = 330_000
  * request, and repeat it by themselves.
  */
 const WAIT_MS = 5_000
-/** A program that asks again within this time, in ms, hasn't received the last answer. */
+/** A program that asks again within this time, in ms, hasn't received the last response. */
 const SEEN_MS = 60_000
 /**
  * The lifetime of a placeholder, for programs that expect one. Some save it, and `release` removes
@@ -170,7 +170,7 @@ export class TokenEndpoint {
       expires_in: Math.max(1, Number(tokens.json(token)["expires_in"])),
       refresh_token: placeholder,
       ...PLACEHOLDER_LIFE,
-      // Some libraries fail if the answer names more scopes than they asked for.
+      // Some libraries fail if the response names more scopes than they asked for.
       ...(token.scope !== null && !asksForLess(form, token.scope) && { scope: token.scope }),
     }
     return { status: 200, body }

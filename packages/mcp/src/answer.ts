@@ -1,5 +1,5 @@
 /**
- * Reads the answers of an MCP server over HTTP, which are either one JSON text or a stream of
+ * Reads the responses of an MCP server over HTTP, which are either one JSON text or a stream of
  * events. Limits the length of each message.
  */
 
@@ -33,8 +33,8 @@ export function isEventStream({ headers }: IncomingMessage): boolean {
 }
 
 /**
- * @throws RemoteError if the answer is too long or the connection broke; the signal's reason if the
- *   request was aborted.
+ * @throws RemoteError if the response is too long or the connection broke; the signal's reason if
+ *   the request was aborted.
  */
 export async function readText(answer: IncomingMessage): Promise<string> {
   const parts: string[] = []
@@ -75,12 +75,12 @@ export interface PassedStream {
   readonly id: MessageId
   /** Where the client resumes the stream. Null if it begins here. */
   readonly lastEventId: string | null
-  /** Called if the stream ends without the answer, but can be resumed after this event. */
+  /** Called if the stream ends without the response, but can be resumed after this event. */
   readonly interrupted: (lastEventId: string) => void
 }
 
 /**
- * Yields a stream as it comes. If it ends without the answer, and the client can't resume it, an
+ * Yields a stream as it comes. If it ends without the response, and the client can't resume it, an
  * error follows. Without that, the client would wait until its own time limit.
  */
 export async function* passEvents(
@@ -95,7 +95,7 @@ export async function* passEvents(
   try {
     for await (const part of answer.setEncoding("utf8") as AsyncIterable<string>) {
       yield part
-      // A message that is too long for quorate may be the answer. The client can still read it.
+      // A message that is too long for quorate may be the response. The client can still read it.
       isAnswered ||= attempt(() => hasAnswer(part)) ?? true
     }
   } catch (error) {
@@ -106,7 +106,7 @@ export async function* passEvents(
   else interrupted(position.lastEventId)
 }
 
-/** Tells a client in an event stream that the answer to its request is lost. */
+/** Tells a client in an event stream that the response to its request is lost. */
 export function lostEvent(id: MessageId): string {
   // The empty line ends an event that broke off.
   return `\n\ndata: ${errorAnswer(id, answerLostError().message)}\n\n`
@@ -163,7 +163,7 @@ export async function isOldStream(answer: IncomingMessage): Promise<boolean> {
 }
 
 /**
- * Returns the messages of a whole answer, whatever its type, because some servers don't name one.
+ * Returns the messages of a whole response, whatever its type, because some servers don't name one.
  */
 export function messagesIn(text: string): readonly Message[] {
   return readMessages(text) ?? eventReader(new StreamPosition())(`${text}\n\n`)

@@ -1,6 +1,6 @@
 /**
  * Connects a client that starts its MCP servers as programs with a remote server. The messages are
- * lines on stdin and stdout. Every request of the client gets an answer, if necessary an error.
+ * lines on stdin and stdout. Every request of the client gets a response, if necessary an error.
  */
 
 import { EventEmitter, once } from "node:events"

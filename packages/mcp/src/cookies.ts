@@ -16,7 +16,7 @@ export class Cookies {
     return pairs.length === 0 ? undefined : pairs.join("; ")
   }
 
-  /** @param lines the headers `Set-Cookie` of an answer. */
+  /** @param lines the headers `Set-Cookie` of a response. */
   remember(lines: readonly string[] = []): void {
     for (const line of lines) {
       const [, name = "", value = "", rest = ""] = /^\s*([^=;\s]+)=([^;]*)(.*)$/.exec(line) ?? []

@@ -21,7 +21,7 @@ export interface EarlyStream {
   /** Resolves when the server has answered, or after a moment if the server is slow. */
   readonly opened: Promise<unknown>
   /**
-   * Returns the server's answer to the first client that asks. Returns null if there is none, and
+   * Returns the server's response to the first client that asks. Returns null if there is none, and
    * the client's own request has to be sent.
    */
   take(): Promise<ServerAnswer | null>

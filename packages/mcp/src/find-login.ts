@@ -22,7 +22,7 @@ import { RemoteServer } from "./remote-server.ts"
 
 /** What a caller already knows about the server. */
 export interface ServerHints {
-  /** The header `WWW-Authenticate` of an answer that asked for a login. */
+  /** The header `WWW-Authenticate` of a response that asked for a login. */
   readonly challenge?: string | undefined
   /** The user's own headers, which go with every request. */
   readonly headers?: HttpRequest["headers"] | undefined

@@ -1,6 +1,6 @@
 /**
- * Hides tools from a client. Hidden tools are left out of the answer to `tools/list`, and calls to
- * them are refused.
+ * Hides tools from a client. Hidden tools are left out of the response to `tools/list`, and calls
+ * to them are refused.
  */
 
 import { isJsonObject } from "../../../src/core/oauth/json.ts"
@@ -17,7 +17,7 @@ export function refuseHidden({ method, params }: Message, isIgnored?: IsIgnored)
   throw new RemoteError(`the tool ${tool} is hidden from this client`)
 }
 
-/** Returns the text of an answer to `tools/list` without the hidden tools. */
+/** Returns the text of a response to `tools/list` without the hidden tools. */
 export function withoutTools(
   { id, result, text }: Message,
   isHidden: (tool: unknown) => boolean,
@@ -31,7 +31,9 @@ export function withoutTools(
 export const nameOfTool = (tool: unknown): string =>
   isJsonObject(tool) ? String(tool["name"]) : ""
 
-/** Reads the whole answer to a `tools/list` over HTTP. @returns its text without ignored tools. */
+/**
+ * Reads the whole response to a `tools/list` over HTTP. @returns its text without ignored tools.
+ */
 export async function readVisibleTools(
   served: ServerAnswer,
   request: Message,

@@ -55,8 +55,8 @@ export class HttpBridge {
   /** The sessions by the names that the clients use. */
   readonly #sessions = new Map<string, ClientSession>()
   /**
-   * Requests whose stream ended without the answer, by the place where their client can resume the
-   * stream.
+   * Requests whose stream ended without the response, by the place where their client can resume
+   * the stream.
    */
   readonly #interrupted = new Map<string, MessageId>()
 

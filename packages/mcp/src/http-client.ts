@@ -37,7 +37,7 @@ export interface TokenSource {
    * Called after a 401, or after a 403 that asks for more rights.
    *
    * @param challenge the header `WWW-Authenticate`.
-   * @returns the token for a second attempt, or null if the server's answer stands.
+   * @returns the token for a second attempt, or null if the server's response stands.
    */
   tokenAfterRefusal(refused: Token | null, challenge: string, asking: Asking): Promise<Token | null>
   /**

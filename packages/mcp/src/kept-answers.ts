@@ -25,7 +25,7 @@ const LENGTH_MAX = 8_388_608
  */
 const USE_CACHE_AFTER_MS = 4_000
 
-/** A request whose answer is cached. */
+/** A request whose response is cached. */
 interface CachedRequest {
   readonly key: string
   readonly message: Message
@@ -65,7 +65,7 @@ export class ServerWithCache {
     const work = this.#server
       .send(message, signal)
       .then(() => void (this.#wasGreetedFromCache = false))
-    // Don't wait for a message that needs no answer, because the messages after it must not wait
+    // Don't wait for a message that needs no response, because the messages after it must not wait
     // for the login.
     if (isEarly && !isRequest(message)) return void work.catch(() => {})
     if (asked === null || !isJsonObject(kept))

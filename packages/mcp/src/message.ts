@@ -24,12 +24,12 @@ export type MessageId = string | number
 export interface Message {
   /** One line of JSON. */
   readonly text: string
-  /** Null in an answer. */
+  /** Null in a response. */
   readonly method: string | null
-  /** Null in a notification, which gets no answer. */
+  /** Null in a notification, which gets no response. */
   readonly id: MessageId | null
   readonly params: JsonObject
-  /** The result in an answer. Null in errors and in messages that are not answers. */
+  /** The result in a response. Null in errors and in messages that are not answers. */
   readonly result: JsonObject | null
   /**
    * Why the other side did not do what it was asked to do. Null unless the message is such an

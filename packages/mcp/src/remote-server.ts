@@ -1,6 +1,6 @@
 /**
- * The remote MCP server as the bridge sees it. Delivers the server's answers and its own messages,
- * and resumes a stream that breaks.
+ * The remote MCP server as the bridge sees it. Delivers the server's responses and its own
+ * messages, and resumes a stream that breaks.
  */
 
 import type { IncomingMessage } from "node:http"

@@ -26,7 +26,7 @@ export interface ServerAnswer {
   readonly text: string | null
 }
 
-/** Returns the answer to `request`, and reads no further. Undefined if there is none. */
+/** Returns the response to `request`, and reads no further. Undefined if there is none. */
 export async function findAnswer(
   { head, text }: ServerAnswer,
   request: Message,
@@ -103,7 +103,7 @@ export class RemoteSession {
     return answer
   }
 
-  /** Remembers the protocol's version in the server's answer to the greeting. */
+  /** Remembers the protocol's version in the server's response to the greeting. */
   agreedOn(answer: Message | undefined): void {
     const version = answer?.result?.["protocolVersion"]
     this.version = typeof version === "string" ? version : null

@@ -28,7 +28,7 @@ export class RequestHeaders {
   /** By the tool's name. */
   readonly #tools = new Map<string, readonly MirroredArgument[]>()
 
-  /** Learns from the answer to `tools/list`. */
+  /** Learns from the response to `tools/list`. */
   learn(tools: readonly unknown[]): void {
     for (const tool of tools) {
       if (!isJsonObject(tool) || typeof tool["name"] !== "string") continue

@@ -34,7 +34,7 @@ export interface LoginRequirements {
   readonly rejected?: string | undefined
   /** True if the server refuses the client's registration, so that another one is needed. */
   readonly isClientRefused?: boolean | undefined
-  /** The header `WWW-Authenticate` of the answer that asked for a login. */
+  /** The header `WWW-Authenticate` of the response that asked for a login. */
   readonly challenge?: string | undefined
 }
 

@@ -1,6 +1,6 @@
 /**
  * A login for which the server gave no refresh token. A cluster can't keep such a login. It works
- * until its token ends, and then the user logs in again. The token is stored beside the profile,
+ * until its token expires, and then the user logs in again. The token is stored beside the profile,
  * encrypted with the profile's key.
  */
 

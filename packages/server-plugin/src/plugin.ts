@@ -2,7 +2,7 @@
  * A plugin for `oidc-provider` that lets clients repeat a refresh. The same request gets the same
  * answer until the new refresh token is used. The plugin decides how to answer each second use of a
  * refresh token, and refresh-concurrency.md beside it explains why. The server itself checks the
- * client each time, even if the answer already exists.
+ * client each time, even if the response already exists.
  */
 
 import type { IncomingMessage } from "node:http"
@@ -56,7 +56,7 @@ export interface RefreshConcurrency {
 
 const MODEL = "RefreshAnswer"
 const CONFLICT_SECONDS = 60
-/** How long an answer is kept if the server names no lifetime for the new refresh token. */
+/** How long a response is kept if the server names no lifetime for the new refresh token. */
 const ANSWER_SECONDS = 30 * 86_400
 /**
  * The header `Idempotency-Key` should contain a structured string
@@ -155,7 +155,8 @@ function answerWrite(request: RefreshRequest, context: Context, writes: readonly
     type: "upsert",
     model: MODEL,
     id: answerName(request.refreshToken),
-    // The `grantId` makes sure that the answer is removed together with the login's other records.
+    // The `grantId` makes sure that the response is removed together with the login's other
+    // records.
     payload: { ...storedAnswer(request, body, Date.now()), grantId: payload.grantId },
     expiresIn,
   }

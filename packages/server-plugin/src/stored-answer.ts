@@ -1,5 +1,5 @@
 /**
- * The answer to a refresh, as it is stored. It is encrypted with the refresh token and the key of
+ * The response to a refresh, as it is stored. It is encrypted with the refresh token and the key of
  * its request, so that the record reveals no access token and no ID token. The new refresh token is
  * named beside it, in the same way as `oidc-provider` names it in that token's own record.
  */
@@ -26,7 +26,7 @@ export interface StoredAnswer {
   readonly sealed: string
 }
 
-/** The name of the record with the answer for this refresh token. */
+/** The name of the record with the response for this refresh token. */
 export function answerName(refreshToken: string): string {
   return base64Hash(`answer\n${refreshToken}`)
 }
@@ -48,7 +48,7 @@ export function storedAnswer(
   }
 }
 
-/** Returns null if the record holds no answer to this request. */
+/** Returns null if the record holds no response to this request. */
 export function openAnswer(
   { sealed }: StoredAnswer,
   request: RefreshRequest,

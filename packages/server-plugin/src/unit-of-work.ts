@@ -1,7 +1,7 @@
 /**
  * Collects what a server writes while it answers one refresh. The end of the old token, the new
- * tokens and the stored answer become durable together, or not at all. If the server is killed in
- * between, it has either done nothing or can repeat its answer.
+ * tokens and the stored response become durable together, or not at all. If the server is killed in
+ * between, it has either done nothing or can repeat its response.
  */
 
 import { AsyncLocalStorage } from "node:async_hooks"
@@ -50,7 +50,7 @@ export interface TokenRecords {
 
 interface RequestWrites {
   readonly writes: Write[]
-  /** A used token that this request may use once more, because its answer already exists. */
+  /** A used token that this request may use once more, because its response already exists. */
   readonly reopened: string | undefined
 }
 

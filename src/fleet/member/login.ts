@@ -43,8 +43,8 @@ const READS_WHILE_FAILING = 6
 /** How long the start waits for the store, in ms. After that, each caller waits by itself. */
 const START_MS = 5_000
 /**
- * How long a closing process waits for the answer to its refresh, in ms. Without the answer, the
- * other processes would take the login for lost.
+ * How long a closing process waits for the response to its refresh, in ms. Without the response,
+ * the other processes would take the login for lost.
  */
 const LAST_ANSWER_MS = 120_000
 /** How long a closing process checks whether the store still has the login, in ms. */
@@ -190,7 +190,9 @@ export class FleetLogin implements Coordinator, LoginOwner {
     await this.#login.effectRunner.offerFoundPairs()
   }
 
-  /** Hands in the answer that a killed process left in a slot that this process has taken over. */
+  /**
+   * Hands in the response that a killed process left in a slot that this process has taken over.
+   */
   async handIn(): Promise<void> {
     await this.#read()
     this.#login.decide({ type: "wake" })
@@ -253,8 +255,8 @@ export class FleetLogin implements Coordinator, LoginOwner {
   }
 
   /**
-   * Waits for the answer to a refresh that this process has started, because no other process could
-   * hand it in.
+   * Waits for the response to a refresh that this process has started, because no other process
+   * could hand it in.
    */
   close(): Promise<void> {
     return (this.#closing ??= this.#close())
@@ -270,8 +272,8 @@ export class FleetLogin implements Coordinator, LoginOwner {
   }
 
   /**
-   * True while a refresh is in progress, or while its answer is missing in the record. The refresh
-   * belongs to this process, or to an ended one whose journal this process has.
+   * True while a refresh is in progress, or while its response is missing in the record. The
+   * refresh belongs to this process, or to an ended one whose journal this process has.
    */
   get isBusy(): boolean {
     const { claim } = this.#log
@@ -283,7 +285,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
 
   /**
    * True if the journals of this process have each request of the open turn. Then no other process
-   * can have an answer, so this one may send again by itself.
+   * can have a response, so this one may send again by itself.
    */
   get hasEachRequest(): boolean {
     const { turn } = this.#stateMachine.state

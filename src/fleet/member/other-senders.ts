@@ -17,7 +17,7 @@ interface OtherSendersOptions extends Pick<FleetParts, "claimant" | "slots" | "c
 
 export class OtherSenders {
   readonly #options: OtherSendersOptions
-  /** The newest attempt of another process, and when it started, on the pacing clock. */
+  /** The newest attempt of another process, and when it started, on the monotonic clock. */
   #attempt: { readonly name: string; readonly sinceMs: number } | null = null
 
   constructor(options: OtherSendersOptions) {
@@ -34,8 +34,9 @@ export class OtherSenders {
   }
 
   /**
-   * Returns until when another process may be using that turn, on the pacing clock, or -Infinity if
-   * no other process is. Only the process that has sent the token several times may go on with it.
+   * Returns until when another process may be using that turn, on the monotonic clock, or -Infinity
+   * if no other process is. Only the process that has sent the token several times may go on with
+   * it.
    */
   until(turn: Turn): number {
     const { clock, log, server, stateMachine } = this.#options

@@ -14,7 +14,7 @@ const PAUSE_MS = { away: 100, waiting: 1_000, doubtful: 60_000, max: 3_000 }
 
 /**
  * `away`: the store didn't answer. `waiting`: another process may have written. `doubtful`: the
- * same, but its answer was lost, which may take hours.
+ * same, but its response was lost, which may take hours.
  */
 type ReadReason = "now" | "away" | "waiting" | "doubtful"
 

@@ -1,6 +1,6 @@
 /**
  * The log of a fleet's login: one record in a store, which every entry changes by compare-and-set.
- * This file decides what happens when another process was faster, when an answer is lost, and when
+ * This file decides what happens when another process was faster, when a response is lost, and when
  * the store has forgotten something that this process knows.
  *
  * A lock with a time-out would not be safe: if its holder is stopped for longer than that, the

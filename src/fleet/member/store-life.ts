@@ -24,7 +24,7 @@ export const LOST_PREFIX = "lost"
 type StoreLifeOptions = Pick<FleetParts, "engine" | "clock" | "lives">
 
 /**
- * Returns the store's life, and from when on a turn may be taken in it, on the pacing clock.
+ * Returns the store's life, and from when on a turn may be taken in it, on the monotonic clock.
  *
  * @param recordedLife the life noted in the login's record.
  */

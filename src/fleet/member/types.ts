@@ -31,7 +31,7 @@ export interface FleetParts extends Pick<
   readonly turnOrder: TurnOrder
   readonly endpoint: MemberOptions["endpoint"]
   /**
-   * When this process first saw each life of the store, on the pacing clock. The entry with
+   * When this process first saw each life of the store, on the monotonic clock. The entry with
    * `-Infinity` has the noted signs instead of a life (`store-life.ts`). Shared by all logins.
    */
   readonly lives: Map<string, number>

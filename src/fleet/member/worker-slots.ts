@@ -1,7 +1,7 @@
 /**
  * The slots from which a process of a fleet sends, one request at a time from each. They limit how
  * many requests reach the authorization server at once. After an outage thousands of logins may be
- * due together. Then the login whose access token ends first goes first.
+ * due together. Then the login whose access token expires first goes first.
  */
 
 import { expiresAtMs } from "../../core/refresh/status/status.ts"
@@ -43,7 +43,7 @@ interface SlotsOptions {
   /** How many requests this process sends at once, at most. */
   readonly most: number
   /**
-   * Opens a new slot, or one that no process uses and that holds no answer. Returns null if this
+   * Opens a new slot, or one that no process uses and that holds no response. Returns null if this
    * machine sends enough already.
    */
   readonly open: () => WorkerSlot | null
@@ -76,7 +76,7 @@ export function createSlots(options: SlotsOptions): WorkerSlots {
   const opened: WorkerSlot[] = []
   const taken = new Set<WorkerSlot>()
   const waiting: WaitingLogin[] = []
-  /** The courier of an earlier process may still be waiting for its answer. */
+  /** The courier of an earlier process may still be waiting for its response. */
   const isFree = (slot: WorkerSlot): boolean =>
     !taken.has(slot) && slot.courier.sends(NO_ATTEMPT) !== null
   const free = (): WorkerSlot | null => {

@@ -72,7 +72,7 @@ export class EtcdGateway {
   }
 
   /**
-   * Resolves when the first answer has arrived. `onResult` receives each answer.
+   * Resolves when the first response has arrived. `onResult` receives each response.
    *
    * @returns a function that ends the stream, and a promise that resolves when it has ended.
    */

@@ -64,7 +64,7 @@ export async function listen(
     await withDeadline(CONNECT_MS, closed, client.query({ text: `LISTEN "${channel}"` }))
     await runQuery(pool, { text: NOTIFY, values: [channel, probe] }, CONNECT_MS, closed)
     await withDeadline(NOTICE_MS, closed, noticed).catch(() =>
-      // The connection may just have been slow. Then the notice arrives before this answer.
+      // The connection may just have been slow. Then the notice arrives before this response.
       withDeadline(CONNECT_MS, closed, check()),
     )
   } catch (error) {

@@ -131,8 +131,8 @@ class PostgresEngine extends Store implements Engine {
 
   async secure(name: string, revision: string): Promise<boolean> {
     const { isNewest, secure } = this.#table
-    // If the revision isn't known to be safe, write the record again. The answer to its commit may
-    // have been lost, or an operator may have ended its wait for the standby.
+    // If the revision isn't known to be safe, write the record again. The response to its commit
+    // may have been lost, or an operator may have ended its wait for the standby.
     const text = this.#safeRevisions.has(revision) ? isNewest : secure
     const { isWarned, rows } = await this.#ask(text, [name, revision])
     return rows.length > 0 && !isWarned

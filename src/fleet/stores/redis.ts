@@ -204,7 +204,7 @@ class RedisEngine extends Store implements Engine {
       if (most < 0) return false
       const wanted = this.#replicas ?? majorityOf(most)
       if (wanted === 0) return true
-      // The answer is null if Redis has no WAIT. Then nothing confirms the write, and no process
+      // The response is null if Redis has no WAIT. Then nothing confirms the write, and no process
       // refreshes until the option `replicas` is set to 0.
       return (
         Number(await nullIfRefused(link.call("WAIT", String(wanted), String(REPLICA_MS)))) >= wanted

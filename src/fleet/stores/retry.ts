@@ -17,7 +17,7 @@ const PAUSE_MAX_MS = 1_000
 /** Into how many parts a time limit is divided. */
 const PARTS = 4
 
-/** Thrown if an attempt had no answer in time. */
+/** Thrown if an attempt had no response in time. */
 export class NoAnswerError extends Error {
   override readonly name: string = "Silence"
 
@@ -81,8 +81,9 @@ export async function withDeadline<T>(
  * Waits in parts, each with its own timer.
  *
  * Why one timer is not enough: a busy machine doesn't run this process for two seconds. Then
- * the timer is due before the process can read the answer, which has arrived long ago. The process
- * gives up a good connection and all calls on it, and makes the machine busier by repeating them.
+ * the timer is due before the process can read the response, which has arrived long ago. The
+ * process gives up a good connection and all calls on it, and makes the machine busier by repeating
+ * them.
  */
 function afterParts(ms: number, done: () => void): () => void {
   let left = PARTS

@@ -1,4 +1,4 @@
-/** Reads the answer to a request that this program sends. The body's length is limited. */
+/** Reads the response to a request that this program sends. The body's length is limited. */
 
 import type { ClientRequest, IncomingMessage } from "node:http"
 

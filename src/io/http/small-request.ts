@@ -1,6 +1,6 @@
 /**
  * Sends one small HTTP request. Everything except the refresh itself uses this: metadata, logins,
- * requests to AWS. The length of the answer is limited, and the server needs a valid certificate
+ * requests to AWS. The length of the response is limited, and the server needs a valid certificate
  * even if the environment turns that check off.
  *
  * This is not `fetch`, because the first use of `fetch` loads and compiles a lot of code, and the
@@ -38,7 +38,7 @@ export interface RequestContent {
 }
 
 /**
- * Sends the request and returns the answer. Doesn't follow redirects.
+ * Sends the request and returns the response. Doesn't follow redirects.
  *
  * @throws the connection's error, which has a `code`, or the signal's reason if the signal is
  *   aborted.

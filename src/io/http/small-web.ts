@@ -68,7 +68,7 @@ class SmallResponse {
   readonly #bytes: Uint8Array | null
   #isRead = false
 
-  /** @throws RangeError if no answer can have this status. */
+  /** @throws RangeError if no response can have this status. */
   constructor(
     body: string | Uint8Array | null = null,
     { headers, status = 200 }: ResponseAbout = {},

@@ -84,7 +84,7 @@ function codeOfRefusal(status: number): string {
  */
 function errorBeforeOpen(error: Error): Error {
   const code = codeOf(error) ?? ""
-  // The proxy has ended the connection, or its answer isn't HTTP.
+  // The proxy has ended the connection, or its response isn't HTTP.
   if (code === "ECONNRESET" || code.startsWith("HPE_")) return errorWithCode("PROXY_FAILED")
   return /^E[A-Z]+$/.test(code) ? errorWithCode("PROXY_UNREACHABLE") : error
 }

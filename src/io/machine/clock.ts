@@ -42,8 +42,8 @@ const fineClockCountsSleep = (): boolean => process.platform === "darwin"
  *
  * A sandbox may forbid `os.uptime()`. On macOS the fine clock replaces it, because it counts from
  * the boot and through sleep there. Elsewhere the wall clock does, which also counts sleep and is
- * the same for all processes. Setting it forward then counts as time that has passed, and setting it
- * back is ignored, so this process may take a token for expired too early, but not too late.
+ * the same for all processes. Setting it forward then counts as time that has passed, and setting
+ * it back is ignored, so this process may take a token for expired too early, but not too late.
  */
 export function refinedUptime(): () => number {
   const start = { systemMs: systemUptimeMs(), fineMs: fineClockMs(), wallMs: Date.now() }
@@ -78,8 +78,8 @@ export function refinedUptime(): () => number {
 
 /**
  * Linux gives an ID to each boot. Other systems don't. Where the wall clock replaces the uptime, it
- * may have been set between two processes. So each process counts as a boot of its own, and trusts no
- * uptime that another one has stored.
+ * may have been set between two processes. So each process counts as a boot of its own, and trusts
+ * no uptime that another one has stored.
  */
 export function readBootId(): string | null {
   if (systemUptimeMs() === null && !fineClockCountsSleep())

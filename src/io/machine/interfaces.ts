@@ -1,7 +1,7 @@
 /**
  * Lists this machine's IP addresses, ordered by how likely another device is to reach them. The
- * order matters because a code has room for one address, a ticket for eight and a hello for sixteen,
- * and a developer's laptop often has more.
+ * order matters because a code has room for one address, a ticket for eight and a hello for
+ * sixteen, and a developer's laptop often has more.
  */
 
 import { networkInterfaces, type NetworkInterfaceInfo } from "node:os"

@@ -14,7 +14,7 @@ const KEPT_VARIABLES = [
   "NODE_EXTRA_CA_CERTS",
   "NODE_USE_SYSTEM_CA",
   "NODE_COMPILE_CACHE",
-  // The process that saves a server's answer in the log (`committer.ts`) hosts the profile for a
+  // The process that saves a server's response in the log (`committer.ts`) hosts the profile for a
   // moment, and must apply the same limit as any other host.
   "QUORATE_REFRESHES_PER_MINUTE",
   "DBUS_SESSION_BUS_ADDRESS",

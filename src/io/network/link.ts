@@ -41,17 +41,17 @@ const FIRST_PROGRAM: PeerProgram = { release: "0.1.0", level: 0 }
 
 /** How long it may take until both sides have accepted the other's hello, in ms. */
 const HELLO_TIMEOUT_MS = 5_000
-/** If a peer stays silent for this long (ms) after a message to it, ask it for an answer. */
+/** If a peer stays silent for this long (ms) after a message to it, ask it for a response. */
 const PROBE_AFTER_MS = 10_000
 /** If that answer takes longer than this (ms), the peer counts as gone. */
 const PROBE_TIMEOUT_MS = 10_000
 /**
- * How long an answer may take after this machine has slept, in ms. Usually it takes a few
+ * How long a response may take after this machine has slept, in ms. Usually it takes a few
  * milliseconds.
  */
 const ANSWER_AFTER_SLEEP_MS = 3_000
 /**
- * If an answer takes longer than this (ms), also try a new connection, because one of the two
+ * If a response takes longer than this (ms), also try a new connection, because one of the two
  * machines may have a new address.
  */
 const TRY_NEW_CONNECTION_MS = 500
@@ -74,7 +74,7 @@ export interface LinkHandlers {
   /** Called when both hellos were accepted. */
   ready(): void
   message(message: WireMessage): void
-  /** Called when an answer is late. The peer may be gone. */
+  /** Called when a response is late. The peer may be gone. */
   doubted(): void
   /** Called when {@link Link.yielded} has become true. */
   yielded(): void
@@ -149,9 +149,9 @@ export class Link {
   #ended = false
   /** How many more frames to read from a removed peer. Null if the peer was not removed. */
   #framesLeft: number | null = null
-  /** Cancels the current deadline, which is for the hello at first, and later for an answer. */
+  /** Cancels the current deadline, which is for the hello at first, and later for a response. */
   #cancel: (() => void) | null = null
-  /** When an answer from the peer is due. Infinity if it wasn't asked for one. */
+  /** When a response from the peer is due. Infinity if it wasn't asked for one. */
   #answerByMs = Infinity
   /** When the oldest unanswered ping was sent. */
   #pingedAtMs: number | null = null
@@ -194,12 +194,12 @@ export class Link {
     return sent
   }
 
-  /** Asks the peer for an answer, and ends the link if none comes soon. */
+  /** Asks the peer for a response, and ends the link if none comes soon. */
   probe(): void {
     if (this.ready) this.#requestAnswer(ANSWER_AFTER_SLEEP_MS)
   }
 
-  /** True if the peer was asked for an answer, and hasn't sent anything since. */
+  /** True if the peer was asked for a response, and hasn't sent anything since. */
   get isAwaitingAnswer(): boolean {
     return this.#answerByMs !== Infinity
   }

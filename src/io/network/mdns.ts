@@ -35,7 +35,7 @@ const QUESTION_BYTES: number = 1 + NAME_LENGTH + LOCAL.length + KIND.length
  * 10 s.
  */
 const ANSWER = Buffer.from([0xc0, HEADER_BYTES, ...KIND, 0, 0, 0, 10])
-/** The longest text in an answer. A TXT record holds it in pieces of 255 bytes. */
+/** The longest text in a response. A TXT record holds it in pieces of 255 bytes. */
 const TEXT_BYTES_MAX = 1_000
 const PIECE_BYTES = 255
 /** How many questions to answer each second. No member asks that often. */
@@ -49,7 +49,7 @@ export interface Answering {
 
 /**
  * Asks once for each name, and returns all answers that come within `forMs`. Any machine can send
- * an answer, so check them.
+ * a response, so check them.
  */
 export async function askNetwork(
   names: readonly string[],
@@ -147,7 +147,7 @@ function answerPacket(questionPacket: Buffer, text: Uint8Array): Buffer {
   return Buffer.concat([reply, ANSWER, Buffer.of(data.length >> 8, data.length & 0xff), data])
 }
 
-/** Returns null if the packet isn't an answer from a member. */
+/** Returns null if the packet isn't a response from a member. */
 function answerText(packet: Buffer): Uint8Array | null {
   const start = HEADER_BYTES + QUESTION_BYTES
   const data = packet.subarray(start + ANSWER.length + 2)

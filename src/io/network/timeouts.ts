@@ -4,7 +4,8 @@
  * Nothing is known about a path before its handshake, so the limits up to that point are generous.
  * That costs nothing, because a slow dial doesn't delay the others (`dialer.ts`). The handshake
  * takes at least two round trips on either side, and every later timeout is extended by the time
- * that it took. So a LAN keeps short timeouts, and a satellite link or a busy machine gets long ones.
+ * that it took. So a LAN keeps short timeouts, and a satellite link or a busy machine gets long
+ * ones.
  */
 
 import type { Connection } from "@libp2p/interface"

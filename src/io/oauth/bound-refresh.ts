@@ -33,7 +33,7 @@ export class BoundRefresh {
    * after its proof was refused because of the nonce.
    */
   #isProofFirst = false
-  /** When the answer with the signer's newest nonce came, epoch ms. */
+  /** When the response with the signer's newest nonce came, epoch ms. */
   #newestAnswerAtMs = -Infinity
 
   /**

@@ -21,7 +21,7 @@ interface Trial {
 
 interface Conformance {
   readonly trials: readonly Trial[]
-  /** The replay policy that suits the server's answers. Null if they didn't show it. */
+  /** The replay policy that suits the server's responses. Null if they didn't show it. */
   readonly policy: string | null
 }
 
@@ -32,7 +32,7 @@ interface TrialAnswer {
   readonly refreshToken: string
 }
 
-/** The answers to a refresh that was sent more than once, and the token that was sent. */
+/** The responses to a refresh that was sent more than once, and the token that was sent. */
 interface Repeated {
   readonly spent: string
   readonly answers: readonly TrialAnswer[]
@@ -155,8 +155,8 @@ class TriedLogin {
 }
 
 /**
- * Returns the policy that docs/concepts/replay-policies.md recommends for a server that answers a repeated
- * refresh like this.
+ * Returns the policy that docs/concepts/replay-policies.md recommends for a server that answers a
+ * repeated refresh like this.
  *
  * @param isUsedTaken true if the server accepted a token although its successor had been used.
  * @param livesOn true if the login still worked after the token was used twice.

@@ -17,14 +17,14 @@ import { proxyOf } from "../http/proxy.ts"
 import { dial, parseTarget, type Target } from "../http/target.ts"
 
 /**
- * How long to wait for the answer, in ms. `REQUEST_LIFE_MS` in
+ * How long to wait for the response, in ms. `REQUEST_LIFE_MS` in
  * `core/refresh/planner/resend-rules.ts` must be longer, because it decides when the refresh token
  * may be sent again.
  */
 const TIMEOUT_MS = 120_000
 /**
- * The longest body, in bytes. This is far more than servers send, because an answer that is cut off
- * here may have held the only refresh token that still works. `BODY_BYTES_MAX` and
+ * The longest body, in bytes. This is far more than servers send, because a response that is cut
+ * off here may have held the only refresh token that still works. `BODY_BYTES_MAX` and
  * `HEADER_BYTES_MAX` together fit into the courier's record (`EXCHANGE_BYTES_MAX`), even after
  * encoding.
  */
@@ -32,13 +32,13 @@ const BODY_BYTES_MAX = 3_145_728
 const HEADER_BYTES_MAX = 524_288
 /**
  * How long to continue reading after the time-out, in ms. Timers run before sockets are read. If
- * the process was stopped for longer than the time-out, the answer may be waiting in its socket,
+ * the process was stopped for longer than the time-out, the response may be waiting in its socket,
  * and closing the socket at once would throw a token pair away.
  */
 const GRACE_MS = 250
 /**
  * How long to continue reading after the time-out if the machine has slept, in ms. It is longer,
- * because the server may have to send the lost packets of its answer again.
+ * because the server may have to send the lost packets of its response again.
  */
 const GRACE_AFTER_SLEEP_MS = 20_000
 /** If the timer fires this much too late (ms), the machine has slept. */
@@ -168,9 +168,9 @@ class Attempt {
       setHost: false,
       // Node's own limit of 16 KiB is too small for some gateways, which add cookies and policies.
       maxHeaderSize: HEADER_BYTES_MAX,
-      // If a proxy has folded a header, a strict parser drops the whole answer, and the new refresh
-      // token with it. Strict parsing guards against a second answer on the same connection, and
-      // here there is none.
+      // If a proxy has folded a header, a strict parser drops the whole response, and the new
+      // refresh token with it. Strict parsing guards against a second answer on the same
+      // connection, and here there is none.
       insecureHTTPParser: true,
       headers: {
         ...Object.fromEntries(headers),
@@ -207,7 +207,7 @@ class Attempt {
   }
 
   #outOfTime(): void {
-    // No byte was sent, so no answer can be lost and we needn't wait longer.
+    // No byte was sent, so no response can be lost and we needn't wait longer.
     if (this.#phase !== "send" && this.#phase !== "response") return this.#end("TIMEOUT")
     const late = Date.now() - this.#startedAtMs - (this.#options.timeoutMs ?? TIMEOUT_MS)
     const graceMs = late > CLOCK_JUMP_MS ? GRACE_AFTER_SLEEP_MS : GRACE_MS

@@ -51,7 +51,7 @@ export interface ServerMetadata {
 
 /**
  * @throws QuorateError `DISCOVERY_FAILED`, retryable. The message names the issuer and a code. It
- *   quotes nothing from the answer.
+ *   quotes nothing from the response.
  */
 export async function discover(
   issuer: string,
@@ -104,7 +104,7 @@ const HINT =
 
 /**
  * True if the server answered but has no metadata. An error of oauth4webapi (`OAUTH_...`) means
- * that the answer was another kind of document.
+ * that the response was another kind of document.
  */
 function meansNoMetadata(code: string): boolean {
   return MISSING.test(code) || /^OAUTH_|REDIRECT/.test(code)

@@ -14,7 +14,7 @@ interface ServerReport {
   /** Null if the server has no metadata, and the token endpoint was configured instead. */
   readonly metadata: ServerMetadata | null
   readonly tokenEndpoint: string
-  /** Null if no answer contained the time. */
+  /** Null if no response contained the time. */
   readonly clock: ClockOffset | null
 }
 
@@ -51,7 +51,7 @@ export async function probeServer(
 }
 
 /**
- * Returns the difference between the server's clock and this machine's clock, based on the answer
+ * Returns the difference between the server's clock and this machine's clock, based on the response
  * to a request that was sent at `startedAtMs`.
  */
 export function offsetBy(response: Response, startedAtMs: number): ClockOffset | null {

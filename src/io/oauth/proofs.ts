@@ -28,7 +28,7 @@ interface ProvenRequest {
 /** The newest nonce and time from one origin. */
 interface LastAnswer {
   readonly nonce: string | null
-  /** When the answer came, by the monotonic clock. */
+  /** When the response came, by the monotonic clock. */
   readonly atMs: number
   /** The difference between the server's time and this machine's wall clock. */
   readonly offsetMs: number
@@ -87,7 +87,7 @@ export class ProofSigner {
     return `${text}.${base64Url(sign("sha256", Buffer.from(text), key))}`
   }
 
-  /** Remembers the nonce and the time from a server's answer. */
+  /** Remembers the nonce and the time from a server's response. */
   rememberNonce(url: string, headers: Pairs): void {
     const { origin } = withoutQuery(url)
     const header = headers.find(([name]) => name.toLowerCase() === "dpop-nonce")?.[1] ?? ""

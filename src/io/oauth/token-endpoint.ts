@@ -1,7 +1,7 @@
 /**
- * Builds the requests for refresh and revocation, and judges recorded answers. It sends nothing:
+ * Builds the requests for refresh and revocation, and judges recorded responses. It sends nothing:
  * `exchange.ts` does that. oauth4webapi knows how a client authenticates and what a correct
- * response is. `core/oauth/answers/outcome.ts` decides what an answer means for the refresh token.
+ * response is. `core/oauth/answers/outcome.ts` decides what a response means for the refresh token.
  */
 
 import { createHash, createHmac } from "node:crypto"
@@ -51,8 +51,8 @@ import { unpacked } from "../http/unpack.ts"
 const BODY_BYTES_MAX = 16_777_216
 /**
  * The algorithms that an ID token may name: all that sign with a private key. The signature itself
- * isn't checked, because TLS already proves from which server the answer comes (OIDC Core §3.1.3.7
- * point 6). The server's own list of algorithms isn't known for a recorded answer.
+ * isn't checked, because TLS already proves from which server the response comes (OIDC Core
+ * §3.1.3.7 point 6). The server's own list of algorithms isn't known for a recorded response.
  */
 const SIGNING_ALGORITHMS = ["RS", "PS", "ES"]
   .flatMap((family) => ["256", "384", "512"].map((bits) => `${family}${bits}`))
@@ -297,7 +297,7 @@ async function requestBuiltBy(
     // sent.
     [allowInsecureRequests]: true,
     async [customFetch](url, { body, headers }) {
-      // Without compression, tokens can still be found in the raw bytes of an answer that was cut
+      // Without compression, tokens can still be found in the raw bytes of a response that was cut
       // off.
       const all = { ...headers, "accept-encoding": "identity" }
       prepared = { url, headers: Object.entries(all), body: body.toString() }

@@ -57,7 +57,7 @@ export function sqliteJournal(path: string, nowMs: () => number = Date.now): Jou
 
 /**
  * Returns the same journal in memory, for a process that doesn't keep files. If the process ends, a
- * server's answer that isn't in the log yet is lost.
+ * server's response that isn't in the log yet is lost.
  */
 export function memoryJournal(): Journal {
   const file = memoryStore(FORMAT)
@@ -107,7 +107,7 @@ function journalIn(file: StoreFile, nowMs: () => number): Journal {
     claim: (key, at) => insert(CLAIM, key, at),
     claimedAt: (key) => read(key, momentIn),
     answer: (key, sealed) => {
-      // This also replaces an answer that is already there. The earlier write may have reached the
+      // This also replaces a response that is already there. The earlier write may have reached the
       // file although its sync has failed.
       const sql = `UPDATE attempt SET phase = 'answered', sealed = ? ${WHERE} AND phase IN ('sending', 'answered')`
       // If the row is settled, the new tokens have already reached the log through the pipe, and
@@ -127,7 +127,7 @@ function journalIn(file: StoreFile, nowMs: () => number): Journal {
       ),
     settle: (key) => {
       const sql = `UPDATE attempt SET phase = 'settled', sealed = NULL, at_ms = ? ${WHERE} AND phase <> 'void'`
-      // This write needs no sync of its own. Emptying the WAL syncs it, and an answer that comes
+      // This write needs no sync of its own. Emptying the WAL syncs it, and a response that comes
       // back after a power failure is settled again.
       const isChanged = file.note((db) => {
         return Number(db.prepare(sql).run(nowMs(), ...columnsOf(key)).changes) > 0
@@ -212,8 +212,8 @@ function recordIn(row: Row | undefined): AttemptRecord {
   switch (phase) {
     case "answered":
       return { type: "answered", sealed: bytesIn(row, "sealed") }
-    // The answer of a settled attempt was deleted. A process that still asks has to assume that the
-    // request was sent.
+    // The response of a settled attempt was deleted. A process that still asks has to assume that
+    // the request was sent.
     case "settled":
     case "sending":
       return { type: "sending" }

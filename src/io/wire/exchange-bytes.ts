@@ -9,13 +9,13 @@ import { pack } from "./pack.ts"
 
 /**
  * The limit is much higher than for a frame. Even a very long answer of a server must fit, because
- * the new tokens are lost with the answer.
+ * the new tokens are lost with the response.
  */
 export const EXCHANGE_BYTES_MAX = 4_194_304
 
 /**
  * Packs an exchange. Unlike an entry, it isn't checked first, because new tokens must be kept
- * whatever else the answer contains.
+ * whatever else the response contains.
  *
  * @throws FrameError `too-long` if it is longer than 4 MiB.
  */

@@ -34,8 +34,8 @@ export interface ClientState {
 export interface GatewayClientOptions<S extends ClientState, A extends GatewayAnswer> {
   readonly state: S
   /**
-   * Sends a request. Rejects if there is no answer. `signal` ends the request, and also the reading
-   * of its answer.
+   * Sends a request. Rejects if there is no response. `signal` ends the request, and also the
+   * reading of its response.
    */
   readonly send: (request: GatewayRequest, signal: AbortSignal) => Promise<A>
   /** Reads a stream of events until it ends. Calls `take` with each piece of text. */
@@ -64,7 +64,7 @@ const POLL_SECONDS = 20
 /** After asking this many times, try the stream again. */
 const POLLS = 15
 /**
- * How long to wait for an answer, in ms. The gateway itself may wait for a token almost as long.
+ * How long to wait for a response, in ms. The gateway itself may wait for a token almost as long.
  */
 const ANSWER_MS = 40_000
 /**
@@ -151,7 +151,7 @@ export class GatewayClient<S extends ClientState, A extends GatewayAnswer = Gate
   /**
    * Connects to the gateway and follows its events until the connection ends.
    *
-   * @returns the HTTP status of the gateway's last answer.
+   * @returns the HTTP status of the gateway's last response.
    * @throws if the gateway doesn't answer.
    */
   async #connect(): Promise<number> {
@@ -196,16 +196,16 @@ export class GatewayClient<S extends ClientState, A extends GatewayAnswer = Gate
     if (this.#isAsking) return
     this.#isAsking = true
     for (let need = this.#need; need !== null && this.#mayMeet(need); need = this.#need) {
-      // If there is no answer, the gateway is gone, even if the stream doesn't show that yet. This
-      // need is handled when the gateway is back.
+      // If there is no response, the gateway is gone, even if the stream doesn't show that yet.
+      // This need is handled when the gateway is back.
       const status = await this.#request(refreshRequest(need), "token").catch(() => {
         this.#setTrouble("gateway_lost")
         this.#stream.abort()
       })
       // The gateway has no token yet, but may have one soon.
       if (status === 503) await new Promise<void>((resolve) => later(AGAIN_MS, resolve))
-      // Any other answer is final, so stop asking. If there is no token, the gateway's status says
-      // why.
+      // Any other response is final, so stop asking. If there is no token, the gateway's status
+      // says why.
       else if (status !== undefined && this.#need === need) this.#need = null
     }
     this.#isAsking = false

@@ -1,6 +1,6 @@
 /**
  * The fields of a status, with one table for each object in it. The guest's check, the status
- * before the first answer, the order in JSON and the list of times follow from these tables. Web
+ * before the first response, the order in JSON and the list of times follow from these tables. Web
  * pages load this file, so it must not import packages.
  */
 

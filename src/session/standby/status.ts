@@ -42,8 +42,8 @@ const WAITS_FOR_MEMBER: ReadonlySet<Reason> = new Set([
 ])
 
 /**
- * True if the shared login can't be refreshed until other devices return: there is no quorum, or the
- * cluster waits for an unreachable member that may have used the refresh token.
+ * True if the shared login can't be refreshed until other devices return: there is no quorum, or
+ * the cluster waits for an unreachable member that may have used the refresh token.
  */
 export function isCutOff({ cause, members, quorum, stage, suspects }: ClusterStatus): boolean {
   if (!quorum) return true
@@ -51,7 +51,9 @@ export function isCutOff({ cause, members, quorum, stage, suspects }: ClusterSta
   return members.some(({ connected, id, self }) => !self && !connected && suspects.includes(id))
 }
 
-/** False once the server has rejected the standby login, or only the user could resend its token. */
+/**
+ * False once the server has rejected the standby login, or only the user could resend its token.
+ */
 export function canRefresh(standby: ClusterStatus | null): standby is ClusterStatus {
   return standby !== null && standby.stage !== "relogin"
 }

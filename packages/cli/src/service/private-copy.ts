@@ -1,7 +1,7 @@
 /**
- * Gives the service its own copy of a Node that belongs to a version manager. Those delete a version
- * together with the packages that were installed into it. No other Node is a safe substitute: a
- * manager's default version may be too old, and so may whatever is first in `PATH`.
+ * Gives the service its own copy of a Node that belongs to a version manager. Those delete a
+ * version together with the packages that were installed into it. No other Node is a safe
+ * substitute: a manager's default version may be too old, and so may whatever is first in `PATH`.
  */
 
 import { spawnSync } from "node:child_process"
@@ -32,8 +32,8 @@ const TRIAL_MS = 20_000
  * Copies Node into `folder`, and quorate too if it was installed into that version of Node.
  *
  * @param command Node, its flags and the script.
- * @returns the command that runs the copy. Null if no version manager owns this Node, or if the copy
- *   doesn't work, for example on a full disk.
+ * @returns the command that runs the copy. Null if no version manager owns this Node, or if the
+ *   copy doesn't work, for example on a full disk.
  */
 export function privateCopy(command: readonly string[], folder: string): readonly string[] | null {
   const [executable = "", ...flags] = command

@@ -60,7 +60,7 @@ import { type Move, MoveRecords, recordName } from "./records.ts"
 /** 0.3.0 uses the same lock file. */
 const LOCK = `${MOVING_LOGIN}.lock`
 /**
- * How long to wait for the server's answer to the first refresh of a login that came from a file,
+ * How long to wait for the server's response to the first refresh of a login that came from a file,
  * in ms. After that, the next refresh shows whether the server accepts the login.
  */
 const PROOF_MS = 20_000

@@ -10,8 +10,8 @@ import { readRecord, writeRecord } from "./database.ts"
 /** How long a response is handed out. After that, it only leads to the newest refresh token. */
 const WINDOW_MS = 60_000
 /**
- * The key of a value that changes with each logout. A logout may name only an old access token, which
- * can't be traced to its grant. So no response from before any logout is handed out.
+ * The key of a value that changes with each logout. A logout may name only an old access token,
+ * which can't be traced to its grant. So no response from before any logout is handed out.
  */
 const LOGOUT = "logout"
 

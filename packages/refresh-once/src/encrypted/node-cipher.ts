@@ -1,6 +1,6 @@
 /**
- * The format of `cipher.ts` with `node:crypto`. In Node, each WebCrypto call is a job for the thread
- * pool, which costs more than the encryption of a small record.
+ * The format of `cipher.ts` with `node:crypto`. In Node, each WebCrypto call is a job for the
+ * thread pool, which costs more than the encryption of a small record.
  */
 
 import {

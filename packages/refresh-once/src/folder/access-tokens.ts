@@ -70,8 +70,8 @@ interface FetchMessage {
 }
 
 /**
- * Notices each response that Node's `fetch` or `http` receives. Often only the OAuth library gets the
- * `fetch` of `refreshOnce`, and the calls of the API go another way.
+ * Notices each response that Node's `fetch` or `http` receives. Often only the OAuth library gets
+ * the `fetch` of `refreshOnce`, and the calls of the API go another way.
  */
 export function watchRejections(): void {
   if (isWatching) return

@@ -46,7 +46,9 @@ export interface StorageOrder extends LockOrder {
 
 export function folderStorage(order: StorageOrder): Storage<FolderRecord> {
   const { folders } = order
-  /** The last record that was read under its lock. Windows can't read one that another has locked. */
+  /**
+   * The last record that was read under its lock. Windows can't read one that another has locked.
+   */
   let known: { readonly token: string; readonly record: FolderRecord } | undefined
 
   async function read(token: string): Promise<FolderRecord> {

@@ -14,7 +14,9 @@ const CONNECT_MS = 25_000
 /** Node's default for each address, 250 ms, is too short for a satellite or a mobile link. */
 const ATTEMPT_MS = 1_000
 
-/** Follows one redirect that keeps the method and the origin, such as from `/token/` to `/token`. */
+/**
+ * Follows one redirect that keeps the method and the origin, such as from `/token/` to `/token`.
+ */
 export function withinOrigin(fetch: Fetch): Fetch {
   return async (url, init) => {
     const manual = { ...init, redirect: "manual" } as const

@@ -78,7 +78,10 @@ async function sendApart(
   return response ?? { status: 0, headers: [], body: "", error, kind, place, at: Date.now() }
 }
 
-/** @param signal the caller's. The request outlasts it, but not for long: it keeps the process alive. */
+/**
+ * @param signal the caller's. The request outlasts it, but not for long: it keeps the process
+ * alive.
+ */
 export async function sendHere(
   attempt: Refresh,
   { fetch, init }: Transport,

@@ -4,7 +4,9 @@ import type { RefreshStore } from "../types.ts"
 import { sweeper } from "./sweeper.ts"
 
 const UNDEFINED_TABLE = "42P01"
-/** Concurrent `CREATE TABLE IF NOT EXISTS` statements can fail, so the advisory lock orders them. */
+/**
+ * Concurrent `CREATE TABLE IF NOT EXISTS` statements can fail, so the advisory lock orders them.
+ */
 const CREATE = `SELECT pg_advisory_xact_lock(hashtext('refresh_once'));
   CREATE TABLE IF NOT EXISTS refresh_once (
     key text PRIMARY KEY, value text NOT NULL, expires_at timestamptz NOT NULL)`

@@ -66,7 +66,7 @@ export async function refreshFile<T extends object = TokenObject>(
       const work = withLocks(file, limit, (locks) =>
         refreshLocked({ path: file, options, need, beganMs, locks, signal: limit }),
       )
-      // The refresh goes on after the caller's time, and the next call has its answer.
+      // The refresh goes on after the caller's time, and the next call has its response.
       return untilAborted(work, limit)
     })
     return object as T

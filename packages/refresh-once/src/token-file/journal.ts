@@ -2,7 +2,7 @@
  * The journal is a file beside the tool's file, such as `.credentials.json.refresh` for
  * `credentials.json`. It is locked during a refresh, also by 0.4.0, so both versions can run side
  * by side. It has what is needed to finish a refresh that was cut off: the text of the tool's file
- * from before, a hash of the refresh token that was sent, and the server's answer. Between
+ * from before, a hash of the refresh token that was sent, and the server's response. Between
  * refreshes it is empty.
  */
 
@@ -17,7 +17,7 @@ import type { NewTokens } from "./token-fields.ts"
 
 export interface JournalContent {
   /**
-   * The hash of the refresh token that was sent, as long as its answer isn't in the tool's file.
+   * The hash of the refresh token that was sent, as long as its response isn't in the tool's file.
    */
   readonly sent?: string | undefined
   /**

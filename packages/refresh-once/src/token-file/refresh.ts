@@ -1,9 +1,9 @@
 /**
  * Refreshes the tokens in a token file. The process must have the file's lock.
  *
- * `refreshInFolder` sends the refresh token once, and keeps the answer until all processes have it.
- * So a new refresh token is never only in this process, and here the file just has to follow: if a
- * process is killed, the next one asks with the old token and gets the same answer.
+ * `refreshInFolder` sends the refresh token once, and keeps the response until all processes have
+ * it. So a new refresh token is never only in this process, and here the file just has to follow:
+ * if a process is killed, the next one asks with the old token and gets the same response.
  */
 
 import { setTimeout as pause } from "node:timers/promises"
@@ -112,7 +112,7 @@ async function send(
   return outcome
 }
 
-/** True if the server may have replaced the refresh token although its answer was lost. */
+/** True if the server may have replaced the refresh token although its response was lost. */
 function mayBeSpent(outcome: Outcome): boolean {
   return outcome.type === "in-doubt" || (outcome.type === "retry-later" && outcome.maybeSpent)
 }

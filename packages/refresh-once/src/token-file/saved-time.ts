@@ -6,7 +6,9 @@ import type { TokenFields } from "./types.ts"
 
 type TimeForm = TokenFields["time"]
 
-/** A regional date is in local time. An ISO date without a zone is in UTC, unless `form` says no. */
+/**
+ * A regional date is in local time. An ISO date without a zone is in UTC, unless `form` says no.
+ */
 function isLocal({ isRegional, offsetMs }: DateText, form: TimeForm): boolean {
   return offsetMs === null && (isRegional || form === "local")
 }

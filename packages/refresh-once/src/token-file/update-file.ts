@@ -62,10 +62,10 @@ export function writeToolFile(path: string, before: ToolFile, after: DecodedFile
 }
 
 /**
- * Finishes a refresh that was cut off, or whose answer couldn't be written: by this version, or by
- * 0.4.0.
+ * Finishes a refresh that was cut off, or whose response couldn't be written: by this version, or
+ * by 0.4.0.
  *
- * @returns the hash of a refresh token whose answer was lost, if there is one.
+ * @returns the hash of a refresh token whose response was lost, if there is one.
  */
 export async function finishLastRefresh(
   path: string,

@@ -101,7 +101,7 @@ type CommandCall<C extends CommandName> = C extends CommandName
   : never
 
 export type GuestCall =
-  /** `look` only asks for an answer, which brings the newest view. */
+  /** `look` only asks for a response, which brings the newest view. */
   { readonly type: "look" | "suspend" } | CommandCall<CommandName>
 
 /** The result of a call. Each call has its own field, and the other fields are null. */
@@ -274,7 +274,7 @@ function call(value: unknown, where: string): GuestCall {
   return { type, ...COMMANDS[type].argument(from, type) } as GuestCall
 }
 
-/** The field of an answer that contains a command's result, or null if the command has none. */
+/** The field of a response that contains a command's result, or null if the command has none. */
 type AnswerField<C extends CommandName> =
   Answer<C> extends void
     ? null

@@ -59,12 +59,12 @@ export interface GuestLink {
   /** Starts to deliver events. Those that arrived earlier are delivered at once. */
   attach(handlers: GuestHandlers): void
   /**
-   * Sends a note without waiting for an answer. If a stopped host has many unread notes, this one
+   * Sends a note without waiting for a response. If a stopped host has many unread notes, this one
    * is dropped, because the unread ones say the same.
    */
   note(note: GuestNote): void
   /**
-   * Returns the call's result. The handler `view` gets the answer's view first.
+   * Returns the call's result. The handler `view` gets the response's view first.
    *
    * @throws QuorateError from the host; `TIMEOUT` (retryable) after `timeoutMs`, or if the host
    *   ends first. In that case it is unknown whether the call was done.

@@ -36,7 +36,7 @@ import { listenAt, type SocketName, socketName } from "./socket-file.ts"
 
 /** How many guests may be connected. Any further one is refused with `HOST_BUSY`. */
 export const GUESTS_MAX = 128
-/** How many requests of one guest may wait for an answer. */
+/** How many requests of one guest may wait for a response. */
 export const REQUESTS_MAX = 16
 /** A connection without a greeting is closed after this time, in ms. */
 const HELLO_MS = 5_000

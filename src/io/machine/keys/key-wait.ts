@@ -21,7 +21,7 @@ export function soundsLocked(why: string): boolean {
 }
 
 /**
- * How long to wait for an answer, in ms. Returns `aloneMs` if this process has no display, because
+ * How long to wait for a response, in ms. Returns `aloneMs` if this process has no display, because
  * then it can't ask the user.
  */
 export function waitLimitMs(aloneMs: number): number {
@@ -29,7 +29,7 @@ export function waitLimitMs(aloneMs: number): number {
 }
 
 /**
- * Returns the answer, or null if there is none within the limit.
+ * Returns the response, or null if there is none within the limit.
  *
  * @throws what `answer` throws, or the signal's reason.
  */

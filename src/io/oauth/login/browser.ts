@@ -39,14 +39,14 @@ interface BrowserLoginOptions extends LoginExtras {
   readonly redirect: Redirect
   /** Shows the login page. Rejects if the user can't see it. */
   readonly show: (url: string) => Promise<void>
-  /** Called when the browser has delivered an answer. The login continues when this resolves. */
+  /** Called when the browser has delivered a response. The login continues when this resolves. */
   readonly answered?: (() => Promise<void>) | undefined
   /** How long to repeat a request if its connection fails, in ms. */
   readonly repeatMs?: number | undefined
 }
 
 /**
- * The parameters that the login sets itself, or that would change where and how the answer comes.
+ * The parameters that the login sets itself, or that would change where and how the response comes.
  */
 const RESERVED = new Set(
   `response_type client_id redirect_uri scope state nonce code_challenge code_challenge_method
@@ -111,7 +111,7 @@ export async function browserLogin(
         { ...request, additionalParameters: formOf(exchangeParameters(terms)), signal: ended },
       )
       const own = await serverOf(server, answer)
-      // If there is no ID token that repeats the nonce, PKCE alone proves that the answer belongs
+      // If there is no ID token that repeats the nonce, PKCE alone proves that the response belongs
       // to this login. Without PKCE, `state` does.
       const expectedNonce = nonce !== null && (await hasNonce(answer)) ? nonce : expectNoNonce
       const tokens = await processAuthorizationCodeResponse(own, client, answer, { expectedNonce })

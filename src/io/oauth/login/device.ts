@@ -86,8 +86,8 @@ export async function deviceLogin(
 }
 
 /**
- * Brings the answer into the standard form. Some servers write numbers as text, send a form instead
- * of JSON, or don't say how long the code is valid.
+ * Brings the response into the standard form. Some servers write numbers as text, send a form
+ * instead of JSON, or don't say how long the code is valid.
  */
 async function inStandardForm(answer: Response): Promise<Response> {
   const text = await answer.text()
@@ -151,7 +151,7 @@ async function askForTokens(
   const { authentication, client, request, server } = at
   let answer: Response
   try {
-    // Wait for the answer even if the login is cancelled. If it contains tokens, they have to be
+    // Wait for the response even if the login is cancelled. If it contains tokens, they have to be
     // read so that they can be revoked.
     const signal = AbortSignal.timeout(EXCHANGE_MS)
     const whole = {

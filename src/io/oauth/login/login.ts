@@ -69,7 +69,7 @@ export interface LoginResponse {
   readonly text: string
   readonly issuedAtMs: number
   /**
-   * The difference between the server's clock and this machine's. Absent if the answer didn't
+   * The difference between the server's clock and this machine's. Absent if the response didn't
    * contain the time.
    */
   readonly clockOffsetMs?: number | undefined
@@ -77,7 +77,7 @@ export interface LoginResponse {
 
 /**
  * How long to wait for the tokens after a code was sent, in ms. This applies even if the login is
- * cancelled, because the answer may contain tokens.
+ * cancelled, because the response may contain tokens.
  */
 export const EXCHANGE_MS = 30_000
 
@@ -171,7 +171,7 @@ export function withKeys(at: LoginServer, terms: LoginTerms | undefined): LoginS
 }
 
 /**
- * Returns the server with the issuer as the answer's ID token spells it, if that means the same
+ * Returns the server with the issuer as the response's ID token spells it, if that means the same
  * server. This is needed because oauth4webapi compares issuers letter by letter.
  */
 export async function serverOf(
@@ -185,7 +185,7 @@ export async function serverOf(
   return { ...server, issuer: issuer ?? server.issuer }
 }
 
-/** True if the answer has an ID token that contains a nonce. */
+/** True if the response has an ID token that contains a nonce. */
 export async function hasNonce(answer: Response): Promise<boolean> {
   return claimsOf((await bodyOf(answer))["id_token"])["nonce"] !== undefined
 }

@@ -1,6 +1,6 @@
 /**
  * Receives the browser's answer to one login on the loopback address (RFC 8252 §7.3). This file
- * decides which request is the answer. It answers the browser only when the login has ended, so
+ * decides which request is the response. It answers the browser only when the login has ended, so
  * that the page can say whether it worked.
  */
 
@@ -69,7 +69,7 @@ export async function loopbackRedirect(options: LoopbackOptions): Promise<Redire
 }
 
 /**
- * Returns the URL if the request is the answer to this login, otherwise null. The check of `Host`
+ * Returns the URL if the request is the response to this login, otherwise null. The check of `Host`
  * refuses requests from other websites (DNS rebinding).
  */
 function answerIn(

@@ -16,7 +16,9 @@ import type { AddressInfo } from "node:net"
 
 import { codeOf, QuorateError } from "../../../core/base/errors.ts"
 
-/** Returns true if the request was the answer to this login. The login then answers the browser. */
+/**
+ * Returns true if the request was the response to this login. The login then answers the browser.
+ */
 export type AnswerHandler = (request: IncomingMessage, response: ServerResponse) => boolean
 
 interface LoopbackServer {

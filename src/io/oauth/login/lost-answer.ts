@@ -1,5 +1,5 @@
 /**
- * Repeats a login's token request if the answer was lost. The server may already have issued
+ * Repeats a login's token request if the response was lost. The server may already have issued
  * tokens. Then it either answers the repeated request with new ones, or refuses the code because it
  * was used, and revokes the tokens (RFC 6749 §4.1.2).
  */
@@ -23,7 +23,7 @@ const USED_CODE_ERRORS: ReadonlySet<string> = new Set([
   "incorrect_device_code",
 ])
 
-/** @param exchange sends the request once. The signal ends the request if there is no answer. */
+/** @param exchange sends the request once. The signal ends the request if there is no response. */
 export async function untilAnswered<T>(
   exchange: (signal: AbortSignal) => Promise<T>,
   repeatMs: number,
@@ -31,8 +31,8 @@ export async function untilAnswered<T>(
   const endsAtMs = performance.now() + repeatMs
   for (let isRepeated = false; ; isRepeated = true) {
     try {
-      // Wait for the answer even if the login is cancelled. If it contains tokens, they have to be
-      // read so that they can be revoked.
+      // Wait for the response even if the login is cancelled. If it contains tokens, they have to
+      // be read so that they can be revoked.
       return await exchange(AbortSignal.timeout(EXCHANGE_MS))
     } catch (error) {
       if (isRepeated && isUsedCode(error)) throw lostAnswerError()

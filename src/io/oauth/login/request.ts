@@ -1,6 +1,6 @@
 /**
- * Sends the requests of a login, and converts the answers to the standard form (RFC 6749 §5, RFC
- * 8628 §3.2), because some servers have their own dialect. If the answer comes from a proxy or a
+ * Sends the requests of a login, and converts the responses to the standard form (RFC 6749 §5, RFC
+ * 8628 §3.2), because some servers have their own dialect. If the response comes from a proxy or a
  * rate limiter, the result is an error after which the login can be repeated. `login.ts` decides
  * what the other answers mean.
  */
@@ -16,7 +16,7 @@ import { ProofSigner } from "../proofs.ts"
 import { readDocument } from "../../http/small-request.ts"
 
 /**
- * The longest answer, in bytes. This is much more than servers send, because the answer contains
+ * The longest answer, in bytes. This is much more than servers send, because the response contains
  * the refresh token and must not be cut off.
  */
 const BYTES_MAX = 3_145_728
@@ -72,20 +72,20 @@ export function boundSender(key: SigningKey): typeof send {
     }
     const answer = await attempt()
     const { error } = await bodyOf(answer)
-    // Try again, because the answer contained the nonce and the time that the server wants. The
+    // Try again, because the response contained the nonce and the time that the server wants. The
     // login's code is still unused (RFC 9449 §8).
     return error === "use_dpop_nonce" || error === "invalid_dpop_proof" ? attempt() : answer
   }
 }
 
-/** Returns the fields of an answer in JSON. The answer can still be read by others. */
+/** Returns the fields of a response in JSON. The response can still be read by others. */
 export async function bodyOf(answer: Response): Promise<JsonObject> {
   return objectOf(parseJson(await answer.clone().text()))
 }
 
 /**
- * Returns the answer's error code. If a 401 names a way to authenticate, it means `invalid_client`,
- * even if the body doesn't say so (RFC 6749 §5.2).
+ * Returns the response's error code. If a 401 names a way to authenticate, it means
+ * `invalid_client`, even if the body doesn't say so (RFC 6749 §5.2).
  *
  * @throws QuorateError `LOGIN_FAILED` (retryable) for any other 401 without an error code. It can
  *   come from a firewall or a proxy, and doesn't mean that the server refuses the client.

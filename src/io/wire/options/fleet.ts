@@ -70,8 +70,8 @@ const options = (isMany: boolean) =>
       error: "must be the key's location, or a list of locations",
     }),
     provider: provider.optional(),
-    // The default is neither. Another process may have the server's answer but no connection to the
-    // store. So a process sends again by itself only if its own journals have all requests.
+    // The default is neither. Another process may have the server's response but no connection to
+    // the store. So a process sends again by itself only if its own journals have all requests.
     lastResort: z.literal(["ask", "resend"]).optional(),
     log: z.custom((value) => typeof value === "function", "must be a function").optional(),
   })

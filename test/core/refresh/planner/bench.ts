@@ -18,8 +18,8 @@ import type {
 import { keySet, LOGIN, member, MEMBERS, pair, provider, result, state } from "../fixtures.ts"
 
 /**
- * The wall clock's time when the pacing clock shows 0. The token pairs of the fixtures were issued
- * then.
+ * The wall clock's time when the monotonic clock shows 0. The token pairs of the fixtures were
+ * issued then.
  */
 export const WALL = 1_000_000
 

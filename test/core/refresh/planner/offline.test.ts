@@ -4,7 +4,7 @@ import { OfflineRefresh, type OfflineView } from "../../../../src/core/refresh/p
 import type { Instant } from "../../../../src/core/refresh/types.ts"
 import { pair } from "../fixtures.ts"
 
-/** A token pair that ends when the pacing clock shows 20 minutes. */
+/** A token pair that ends when the monotonic clock shows 20 minutes. */
 const PAIR = pair(1, { lifetimeMs: 1_200_000 })
 const ENDS = 1_200_000
 const at = (now: number): Instant => ({ now, wall: PAIR.issuedAtMs + now })

@@ -21,7 +21,7 @@ import {
 } from "../fixtures.ts"
 
 const HOUR = 3_600_000
-/** The server's time at the moment when the pacing clock shows 0. */
+/** The server's time at the moment when the monotonic clock shows 0. */
 const WALL = 1_000_000
 const at = (now: number): Instant => ({ now, wall: WALL + now })
 
@@ -245,7 +245,7 @@ describe("the time of a doubt", () => {
 
     const hourAhead = { now: 8_500, wall: WALL + HOUR, knownSinceMs: Infinity }
     expect(waits.turn(past, hourAhead)?.doubt?.sentAtMs).toBe(WALL + HOUR - 18_000)
-    // The pacing clock stops while the machine sleeps, but the uptime includes sleep.
+    // The monotonic clock stops while the machine sleeps, but the uptime includes sleep.
     const slept = { ...hourAhead, uptime: 60_500 }
     expect(waits.turn(past, slept)?.doubt?.sentAtMs).toBe(WALL + HOUR - 70_000)
   })
