@@ -7,6 +7,7 @@
 
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { basename, dirname, join } from "node:path"
+import { setTimeout as pause } from "node:timers/promises"
 
 import { below, type Random } from "../../src/core/base/random.ts"
 import type { Persisted } from "../../src/core/raft/types.ts"
@@ -15,12 +16,15 @@ import { sqliteStorage } from "../../src/io/storage/sqlite.ts"
 import { decodeState } from "../../src/io/wire/entries.ts"
 import { unsignedEntry } from "../../src/io/wire/signed.ts"
 import { attempts } from "../demo/journals.ts"
+import { servantsOf } from "../processes.ts"
 import type { Lab } from "./lab.ts"
 import { type Call, runTraced } from "./strace.ts"
 
 const SECTOR = 512
 /** How many possible disks are tried for each moment. */
 const DISKS = 3
+/** Longer than a committer lives, in ms. */
+const UNUSED_WAIT_MS = 90_000
 
 interface Change {
   readonly at: number
@@ -53,13 +57,25 @@ export interface RecordedRefresh {
 export async function recordRefresh(lab: Lab, root: string): Promise<RecordedRefresh> {
   const { path: directory } = lab.directory
   const before = join(root, "before")
-  // No process uses the profile, because the last command and its courier have ended.
+  await waitUntilUnused(lab.directory.courierDb)
   cpSync(directory, before, { recursive: true, filter: (name) => !name.endsWith("/socket") })
   const spent = lab.generation
   const { calls, code, stdout } = await runTraced(lab.args("token", "--force"), { all: true })
   if (code !== 0) throw new Error(`the command ended with ${code} without any fault`)
   lab.heard(code, stdout)
   return { directory, before, spent, calls }
+}
+
+/**
+ * A courier or a committer may outlive the last command. If it writes during the copy or after it,
+ * the copy is not the state that the recorded calls change.
+ */
+async function waitUntilUnused(courierDb: string): Promise<void> {
+  const untilMs = performance.now() + UNUSED_WAIT_MS
+  while (servantsOf(courierDb).length > 0) {
+    if (performance.now() > untilMs) throw new Error("a process still uses the profile")
+    await pause(50)
+  }
 }
 
 /**
