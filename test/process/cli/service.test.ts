@@ -53,7 +53,7 @@ test.runIf(process.platform === "linux")(
 
     expect(await one.run("service", "install")).toMatchObject({
       code: 2,
-      stderr: expect.stringContaining("systemctl ended with 1"),
+      stderr: expect.stringContaining("systemctl exited with 1"),
     })
     expect(await one.json("service", "status")).toMatchObject({ value: { installed: false } })
   },

@@ -22,7 +22,7 @@ const ANSWER_MS = 20_000
  * launchd needs about 5 s to forget an agent that has ended. Until then it refuses a new one of the
  * same name ("5: Input/output error").
  */
-const LAUNCHD_BUSY = { ms: 20_000, pauseMs: 250, refusal: /^launchctl ended with (?:5|37)\b/ }
+const LAUNCHD_BUSY = { ms: 20_000, pauseMs: 250, exitCodes: [5, 37] }
 
 export type Installed =
   | {
@@ -155,11 +155,12 @@ export function brokenServiceText(profile: string): string | null {
 
 export const REPAIR_SERVICE = "to repair it: quorate service install"
 
-function runPatiently(call: Call): string | null {
+function runPatiently(words: Call): string | null {
   const endsAtMs = performance.now() + LAUNCHD_BUSY.ms
   for (;;) {
-    const why = run(call)
-    if (!LAUNCHD_BUSY.refusal.test(why ?? "") || performance.now() > endsAtMs) return why
+    const { code, why } = call(words)
+    const isBusy = words[0] === "launchctl" && LAUNCHD_BUSY.exitCodes.includes(code ?? 0)
+    if (!isBusy || performance.now() > endsAtMs) return why
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, LAUNCHD_BUSY.pauseMs)
   }
 }
@@ -169,7 +170,15 @@ function run(words: Call): string | null {
   return call(words).why
 }
 
-function call([program, ...args]: Call): { readonly output: string; readonly why: string | null } {
+interface CallResult {
+  /** Null if the program didn't start, or was killed. */
+  readonly code: number | null
+  readonly output: string
+  /** The reason for the failure. Null if there was none. */
+  readonly why: string | null
+}
+
+function call([program, ...args]: Call): CallResult {
   const {
     error,
     status: code,
@@ -181,10 +190,11 @@ function call([program, ...args]: Call): { readonly output: string; readonly why
     windowsHide: true,
     env: { ...process.env, ...runtimeDirectory() },
   })
-  if (error !== undefined) return { output: "", why: `${program} ${codeOf(error) ?? "failed"}` }
+  if (error !== undefined)
+    return { code, output: "", why: `${program} ${codeOf(error) ?? "failed"}` }
   const [line = ""] = stderr.trim().split(/\r?\n/)
   const why = `${program} exited with ${code}${line === "" ? "" : ` (${line})`}`
-  return { output: stdout, why: code === 0 ? null : why }
+  return { code, output: stdout, why: code === 0 ? null : why }
 }
 
 /**

@@ -40,7 +40,7 @@ test.runIf(process.platform === "linux")(
 
     expect(installService(join(at, "p"))).toEqual({
       type: "refused",
-      why: "systemctl ended with 1 (ERROR: Access is denied.)",
+      why: "systemctl exited with 1 (ERROR: Access is denied.)",
     })
     expect(existsSync(ownService(join(at, "p")).path)).toBe(false)
     expect(existsSync(join(at, ".config/systemd"))).toBe(false)
