@@ -57,6 +57,27 @@ test.each([1, 2])(
   },
 )
 
+test("a sleeping leader hands its vote to a member whose first messages it has missed", async () => {
+  const cluster = await joined("desk", "laptop", "desk")
+  const { network } = cluster.world
+  await cluster.runFor(15 * MINUTE_MS)
+  cluster.member(1).crash()
+  await cluster.runFor(MINUTE_MS)
+  network.setFaults({ loss: 1 })
+  cluster.member(1).start()
+  await cluster.runFor(5_000)
+  network.setFaults({ loss: 0 })
+  await cluster.runFor(MINUTE_MS)
+
+  // The system warns only the desk's other member.
+  await cluster.finish(cluster.at(2).suspend())
+  for (const at of [0, 2]) cluster.member(at).sleep()
+  cluster.demand(1, true)
+  await cluster.runFor(MINUTE_MS)
+
+  expect(cluster.status(1)).toMatchObject({ stage: "ready", quorum: true, generation: 2 })
+})
+
 test("a laptop can still refresh after two containers that had just joined are killed together", async () => {
   const cluster = await joined("laptop", "container", "another")
   expect(cluster.status(0).members.map(({ role }) => role)).toEqual(["voter", "learner", "learner"])

@@ -140,6 +140,10 @@ export class Voting {
       // The sender counts on the members that respond. This member may have slept, and has to say
       // that it is back.
       this.#announceStay(from)
+      // The leader moves the votes, and may have missed the `stays` that followed the connection.
+      const { leader } = this.#options.runner.status
+      if (leader !== null && leader !== from && leader !== this.#options.self)
+        this.#announceStay(leader)
     } else if (message.type === "stays") {
       this.#startedAtMs.set(from, this.#options.clock.nowMs() - message.upMs)
       this.#unanswered = new Set([...this.#unanswered].filter((id) => id !== from))
