@@ -35,6 +35,36 @@ test("a device that is restored from a time when it was alone can join again onc
   expect(cluster.world.server.counts).toMatchObject({ refreshes: 2, sentTwice: 0, revoked: 0 })
 })
 
+test.each(["owner-only", "witness"] as const)(
+  "the only full member can recover after a restore, although two %s members have a quorum",
+  async (capability) => {
+    const cluster = await Cluster.loggedIn({ members: 1, lifetimeSeconds: 3_600 })
+    for (let count = 0; count < 2; count += 1) await cluster.admit(0, capability)
+    await cluster.runFor(60_000)
+    const backup = cluster.member(0).disk.image()
+    cluster.demand(0, true)
+    await cluster.runFor(5_000)
+    cluster.member(0).restore(backup)
+    cluster.member(0).start()
+    await cluster.until("it knows of the restore", () => cluster.status(0).cause === "restored")
+    await cluster.runFor(60_000)
+
+    const recovery = cluster.at(0).recover(false)
+    await cluster.finish(recovery)
+    expect(await recovery).toMatchObject({ type: "possible" })
+    cluster.demand(0, true)
+    await cluster.runFor(120_000)
+    await cluster.login(0)
+    await cluster.runFor(5_000)
+    cluster.demand(0, true)
+    await cluster.runFor(60_000)
+
+    for (const at of [0, 1, 2])
+      expect(cluster.status(at)).toMatchObject({ quorum: true, epoch: 2, generation: 2 })
+    expect(cluster.world.server.counts).toMatchObject({ sentTwice: 0, revoked: 0 })
+  },
+)
+
 test("a device that was given up as lost and comes back alone ends no login, if the user had logged in again during the recovery", async () => {
   const cluster = await Cluster.loggedIn({ members: 1, learners: 1 })
   const [desk, laptop] = [0, 1]

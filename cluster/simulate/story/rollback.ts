@@ -55,7 +55,7 @@ export function rollBack(story: StoryContext, when: "settled" | "in-turn"): bool
   story.note(`an image of ${nameOf(member)} is taken`)
   const attempt = (looks: number): void => {
     const settled = when === "in-turn" || isSettled(story.world, member)
-    if (!settled || !isFair(story.world, member) || isNoted(image, member)) {
+    if (!settled || !isFair(story, member) || isNoted(image, member)) {
       if (looks < LOOKS_MAX) story.later(LOOK_MS, () => attempt(looks + 1))
       return
     }
@@ -85,7 +85,8 @@ function isSettled(world: World, member: SimulatedMember): boolean {
   return !member.carrying && !holders.includes(member.id)
 }
 
-function isFair(world: World, member: SimulatedMember): boolean {
+function isFair({ people, world }: StoryContext, member: SimulatedMember): boolean {
+  const { circle } = people
   const own = persistedOf(member)
   const last = lastIndexOf(own)
   const { term } = own.hard
@@ -95,7 +96,9 @@ function isFair(world: World, member: SimulatedMember): boolean {
   )
   const leaders = new Set(others.map(({ coordinator }) => coordinator?.status().leader))
   if (leaders.size !== 1 || leaders.has(null) || leaders.has(undefined)) return false
-  // If this member is the only voter, no other member can readmit it. Then the user has to act.
+  // If this member is the only voter or the only full member, no other member can readmit it. Then
+  // the user has to act.
+  if (!others.some((one) => circle.counts(one) && circle.isFull(one))) return false
   const [someone] = others
   if (someone === undefined || !quorumPasses(world.members, someone, (one) => one !== member))
     return false

@@ -61,8 +61,10 @@ async function previewOf(options: QuorumRecoveryOptions): Promise<RecoverPreview
   // A device that joined while this one was away has the login, and would lose it.
   const [caller] = trust.unknownPeers.callers
   const isElsewhere = isFurther(best, own) || (waitsToRejoin && best !== own)
+  // Only a full member can readmit this one, so a quorum of the others would not help.
+  const isStranded = waitsToRejoin && !members.some(({ id }) => id !== self && isFull(id))
   const type =
-    deciding.length >= majority(voters.length)
+    deciding.length >= majority(voters.length) && !isStranded
       ? "needless"
       : isElsewhere || caller !== undefined
         ? "elsewhere"

@@ -139,6 +139,8 @@ function afterBackup({ members, restoredFrom }: ClusterStatus): readonly string[
     return [start, wasMoved, isAlone]
   }
   if (others.length === 0) return [start, isAlone]
+  if (others.every(({ capability }) => capability !== "full"))
+    return ["a witness or read-only device can't readmit this one: quorate recover"]
   const there = others.filter(({ capability, connected }) => connected && capability === "full")
   if (there.some(({ isRestored }) => isRestored === true)) return [ALL_RESTORED]
   return there.length === 0

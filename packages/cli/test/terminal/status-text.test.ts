@@ -264,3 +264,11 @@ test("a device on its standby login says so, and reports no problem", () => {
   expect(statusText(status, look)).not.toMatch(/^ {2}(?:because|what to do)/m)
   expect(statusLine(status)).toBe("Ready (no quorum, using the standby login)")
 })
+
+test("a restored device whose only peer is a witness is told to recover, not to start it", () => {
+  const members = [LAPTOP!, { ...DESK!, capability: "witness" as const, connected: true }]
+
+  const text = statusText({ ...WELL, stage: "connecting", cause: "restored", members }, look)
+
+  expect(text).toMatch(/what to do +a witness or read-only device can't readmit this one/)
+})
