@@ -361,6 +361,8 @@ export class StoryRecord implements WorldWatch {
     const { scheduler } = this.#world
     const check = (): void => {
       if (member.coordinator !== coordinator || member.broken) return
+      // A removed member gives its callers no token at all, so none can be older.
+      if (coordinator.status().cause === "removed" && coordinator.token() === null) return
       const wrong = neverBack(member, kept, versionOf(coordinator))
       this.#complain(wrong === null ? null : `after a restart ${wrong}`)
     }
