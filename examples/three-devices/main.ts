@@ -64,8 +64,8 @@ async function loseOneDevice({ claim }: Lab, devices: readonly Device[]): Promis
 }
 
 async function loseQuorum({ claim, server }: Lab, devices: readonly Device[]): Promise<void> {
-  // The device that has just refreshed must survive. Its refresh worker would outlive it, commit the
-  // response, and hand its vote to the last device, which would then never lose the quorum.
+  // The device that has just refreshed must survive. Its refresh worker would outlive it, commit
+  // the response, and hand its vote to the last device, which would then never lose the quorum.
   const survivor = await nextRefresh(devices)
   const others = devices.filter((device) => device !== survivor)
   const { posts } = server.counters()

@@ -1,6 +1,6 @@
 /**
  * Proposals and configuration changes. A leader appends them to the log, a follower forwards its
- * own to the leader, and whoever proposed something learns the outcome. Also passes on committed
+ * own to the leader, and the proposer learns the outcome. Also passes on committed
  * entries (`passOnCommitted`).
  */
 

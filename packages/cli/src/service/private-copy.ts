@@ -70,8 +70,8 @@ function copyNode(node: string, folder: string): string {
   if (runs(copy)) return copy
   mkdirSync(folder, { recursive: true })
   rmSync(copy, { force: true })
-  // A hard link takes no space. But whoever may write to the original could change it, and on
-  // Windows (where there is no user ID) it would lock the original while the service runs.
+  // A hard link takes no space. But any user who may write to the original could change it, and
+  // on Windows (where there is no user ID) it would lock the original while the service runs.
   const { mode, uid } = statSync(node)
   const mayLink = uid === process.getuid?.() && (mode & 0o022) === 0
   if (!mayLink || attempt(() => linkSync(node, copy)) === null)

@@ -15,8 +15,8 @@ const encrypted = (value: EncryptedToken): string =>
  * Returns the text that is signed. Strings from outside are written as JSON, so that the content of
  * one field can't look like two fields.
  *
- * If this text changes, members of different releases reject each other's results. So whoever
- * changes it also has to raise the number in `quorate result 1`.
+ * If this text changes, members of different releases reject each other's results. So a change
+ * also has to raise the number in `quorate result 1`.
  */
 export function resultStatement(
   clusterId: string,
