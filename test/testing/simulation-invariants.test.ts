@@ -42,6 +42,7 @@ function sentRequest(change: Partial<Sent> & { attempt?: number; turn?: number }
     refreshToken: "canary-rt-1",
     key: { epoch: 1, generation: 2, parent: "p", turn, attempt },
     atMs: 0,
+    aheadMs: 0,
     fate: "unknown",
     over: true,
     isForgotten: false,

@@ -11,6 +11,7 @@ import type { Fallback } from "../../../src/core/refresh/planner/may-send.ts"
 import type { LastResort } from "../../../src/core/refresh/planner/resend-rules.ts"
 import { NO_TURN, isOlder, type TokenVersion } from "../../../src/core/refresh/types.ts"
 import type { ClusterStatus, CurrentToken } from "../../../src/core/ports/coordinator.ts"
+import { STEADY_MS } from "../../../src/member/time/server-clock.ts"
 import { nextSteps } from "../../../packages/cli/src/terminal/next-steps.ts"
 import { type LogReader, quorumHolds } from "./log-reader.ts"
 import { LATE_MS } from "../world/request.ts"
@@ -36,6 +37,8 @@ export type SendReason =
 /** One request that was sent, and what its sender learnt about it. */
 export interface Sent extends Sending {
   readonly atMs: number
+  /** How far ahead the sender's idea of the server's time was, in ms. */
+  readonly aheadMs: number
   fate: "unknown" | "unspent" | "refused" | "granted"
   /** True if its courier has ended, with or without an answer. */
   over: boolean
@@ -137,6 +140,17 @@ export function goesOn(now: Sent, before: readonly Sent[], { lastResort, policy 
   const mayGoOn =
     policy.type === "confirm" || isInWindow || (policy.type === "grace" && lastResort === "resend")
   return mayGoOn && open.every(({ isForgotten }) => !isForgotten) && areOwnAndGone(now, open)
+}
+
+/**
+ * Releases before 0.3.0 reopen a grace window when they find that their clock was ahead. The
+ * compatibility page states that this can cost the login.
+ */
+export function reopensWindow(now: Sent, before: readonly Sent[], { policy }: Rules): boolean {
+  const isAffected = ["0.1.0", "0.2.0"].includes(now.member.program?.version ?? "")
+  const wasAhead = ({ aheadMs, member }: Sent): boolean =>
+    member === now.member && aheadMs - now.aheadMs >= STEADY_MS
+  return isAffected && policy.type === "grace" && before.some(wasAhead)
 }
 
 /** Rule 2: a token is sent once, unless the row of its policy or the last resort allows more. */

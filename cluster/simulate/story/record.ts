@@ -38,6 +38,7 @@ import {
   reasonOf,
   recordedIsKept,
   refusedOnce,
+  reopensWindow,
   repeatsRequest,
   type Rules,
   type Sent,
@@ -242,7 +243,17 @@ export class StoryRecord implements WorldWatch {
     const name = printVersion(sending.key)
     const before = this.#sent.get(name) ?? []
     const atMs = this.#world.scheduler.nowMs
-    const now: Sent = { ...sending, atMs, fate: "unknown", isForgotten: false, over: false }
+    const status = sending.member.coordinator?.status()
+    const aheadMs = sending.member.clockErrorMs + (status?.clockOffsetMs ?? 0)
+    const now: Sent = {
+      ...sending,
+      atMs,
+      aheadMs,
+      fate: "unknown",
+      isForgotten: false,
+      over: false,
+    }
+    if (reopensWindow(now, before, this.#rules)) this.consent(sending.key.epoch)
     const consented = this.#consented(sending.key.epoch)
     const reason = goesOn(now, before, this.#rules)
       ? "last-resort"
@@ -252,10 +263,9 @@ export class StoryRecord implements WorldWatch {
     this.#note(
       `${nameOf(sending.member)} sends ${name}, ${sending.refreshToken}${forApi(sending)} (${reason})`,
     )
-    const known = sending.member.coordinator?.status().epoch ?? 0
     // Releases before 0.3.0 don't check before a repetition that the login hasn't ended.
     if (sending.key.attempt > 1 && sending.member.program === TODAY)
-      this.#complain(currentEpoch(sending, known))
+      this.#complain(currentEpoch(sending, status?.epoch ?? 0))
     this.#complain(sentByItsRow(now, before, reason))
     this.#complain(oneCourier(now, before))
     if (!consented) this.#complain(repeatsRequest(now, before, this.#rules))

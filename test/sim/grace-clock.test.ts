@@ -1,0 +1,78 @@
+// A grace window starts with the first request. If a member later corrects its idea of the server's
+// time, the window must not open again.
+
+import { expect, test } from "vitest"
+
+import { loginAnswer } from "../../cluster/simulate/story/login.ts"
+import { StoryRecord } from "../../cluster/simulate/story/record.ts"
+import { type MemberProgram, TODAY } from "../../cluster/simulate/world/member-program.ts"
+import { Cluster } from "../helpers/simulated-cluster.ts"
+import { releasedMembers } from "../released/member-program.ts"
+
+const policy = { type: "grace", windowSeconds: 30, answers: "same" } as const
+const fastClock = { skewMs: 120_000, drift: 0, countsSleep: true }
+
+/**
+ * The lock holder's clock is two minutes fast, and its response is unreadable. A minute later it restarts
+ * with this program, and learns the right time from a peer.
+ */
+async function correctedAfterTheWindow(program: MemberProgram) {
+  const programs = [TODAY]
+  const record = new StoryRecord({ policy, lastResort: "ask", fallback: "proof" }, () => {})
+  const cluster = new Cluster({
+    members: 1,
+    learners: 1,
+    policy,
+    programs,
+    watch: record,
+    clocks: [fastClock, fastClock],
+  })
+  const { world } = cluster
+  const [holder, peer] = [cluster.member(0), cluster.member(1)]
+  record.world = world
+  for (const member of cluster.members) member.start()
+  await cluster.runFor(1_000)
+  const newTokens = () => loginAnswer(world.server.mint(cluster.nowMs), 600)
+  await cluster.finish(cluster.at(0).configure(cluster.settings(), null))
+  await cluster.finish(cluster.at(0).login({ tokens: newTokens(), issuedAtMs: holder.wallMs() }))
+  await cluster.runFor(1_000)
+
+  world.server.setFaults({ garbage: "page" })
+  cluster.demand(0, true)
+  await cluster.runFor(1_000)
+  holder.crash()
+
+  // The peer's login shows it the server's time, but can't be committed without the holder.
+  const login = { tokens: newTokens(), issuedAtMs: peer.wallMs(), clockOffsetMs: -fastClock.skewMs }
+  const rejected = expect(cluster.at(1).login(login)).rejects.toThrow(/quorum/)
+  await cluster.runFor(60_000)
+  await rejected
+  peer.crash()
+  programs[0] = program
+  holder.start()
+  await cluster.runFor(5_000)
+  peer.start()
+  await cluster.runFor(1_000)
+  cluster.demand(0, true)
+  await cluster.runFor(30_000)
+
+  expect(cluster.status(0).clockOffsetMs).toBeCloseTo(-fastClock.skewMs, -4)
+  return { revoked: world.server.counts.revoked, violations: record.violations }
+}
+
+const programs = [TODAY, ...(await releasedMembers())]
+const hasLimit = ({ version }: MemberProgram): boolean => ["0.1.0", "0.2.0"].includes(version)
+
+test.each(programs.filter((program) => !hasLimit(program)))(
+  "$version doesn't send again after the window when its clock is corrected",
+  async (program) => {
+    expect(await correctedAfterTheWindow(program)).toEqual({ revoked: 0, violations: [] })
+  },
+)
+
+test.each(programs.filter(hasLimit))(
+  "$version sends again, which the compatibility page states and the simulator accepts",
+  async (program) => {
+    expect(await correctedAfterTheWindow(program)).toEqual({ revoked: 1, violations: [] })
+  },
+)
