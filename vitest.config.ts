@@ -1,3 +1,4 @@
+import { globSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 
 import { defineConfig, type ViteUserConfig } from "vitest/config"
@@ -17,8 +18,19 @@ if (tooOldNode() !== null) {
  * nothing that matters.
  */
 const SEARCHES = ["test/sim/**", "test/model/**", "test/core/raft/fuzz.test.ts"]
-/** Replaces a module, which works only in a process of its own. */
-const ALONE = "packages/gateway/test/mover.test.ts"
+const UNIT = ["test/**/*.test.ts", "packages/*/test/**/*.test.ts"]
+const NOT_UNIT = ["test/core/**", "test/process/**", "test/desktop/**", ...SEARCHES]
+/**
+ * Files that replace a module or the timers get a process of their own. In a shared one, fake timers
+ * would also capture the timers of work that an earlier file has left running.
+ */
+const ALONE = globSync(UNIT, { cwd: import.meta.dirname, exclude: NOT_UNIT })
+  .map((path) => path.replaceAll("\\", "/"))
+  .filter((path) =>
+    /vi\.(?:mock\(|useFakeTimers\((?:\)|[^)]*"setTimeout"))/.test(
+      readFileSync(join(import.meta.dirname, path), "utf8"),
+    ),
+  )
 
 /** Windows has no signals, with which most of them stop and end processes. */
 const PROCESSES =
@@ -75,8 +87,8 @@ const config: ViteUserConfig = defineConfig({
           // Each file would load and compile anew what the one before it had. What a test changes
           // it puts back.
           isolate: false,
-          include: ["test/**/*.test.ts", "packages/*/test/**/*.test.ts"],
-          exclude: ["test/core/**", "test/process/**", "test/desktop/**", ...SEARCHES, ALONE],
+          include: UNIT,
+          exclude: [...NOT_UNIT, ...ALONE],
         },
       },
       {
@@ -89,7 +101,7 @@ const config: ViteUserConfig = defineConfig({
           include: SEARCHES.map((path) => path.replace("**", "**/*.test.ts")),
         },
       },
-      { extends: true, test: { name: "alone", include: [ALONE] } },
+      { extends: true, test: { name: "alone", include: ALONE } },
       {
         extends: true,
         test: {

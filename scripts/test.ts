@@ -91,7 +91,7 @@ const SMOKE = [
 ]
 
 function quick(): readonly Part[] {
-  const projects = ["core", "unit", "process"].flatMap(project)
+  const projects = ["core", "unit", "alone", "process"].flatMap(project)
   const missing = [...LIBRARY, ...SMOKE].filter((path) => !existsSync(join(ROOT, path)))
   if (missing.length > 0) throw new Error(`These tests no longer exist: ${missing.join(", ")}`)
   return [
@@ -128,7 +128,7 @@ function long(): readonly Part[] {
   if (!isReached) notRun.push("test/process/others needs the npm registry")
   const excluded = unable.flatMap(({ tests: files }) => ["--exclude", files])
   const tagged = ["--tags-filter", "long"]
-  const projects = ["unit", "process", ...(isReached ? ["others"] : [])].flatMap(project)
+  const projects = ["unit", "alone", "process", ...(isReached ? ["others"] : [])].flatMap(project)
   return [
     tests("The long searches", false, "--project", "search", ...tagged),
     tests(

@@ -31,7 +31,7 @@ jobs:
       - run: npm ci
       - run: npm run check
       - run: npx vitest run test/process/every-system.test.ts
-      - run: npx vitest run --project core --project unit --project process --tags-filter "!long"
+      - run: npx vitest run --project core --project unit --project alone --project process --tags-filter "!long"
       # What people install.
       - run: npm pack && npm install --global (Get-Item quorate-*.tgz).FullName && quorate --version
         shell: pwsh

@@ -49,7 +49,10 @@ function started({ as, spool, store }: World): {
     },
   }
   const fleet = new Fleet(parseFleetOptions(options, true), store.open(), [new Uint8Array(32)], log)
-  return { accounts: new OpenAccounts(fleet), kill: () => fleet.close(), events, accountsInLog }
+  const accounts = new OpenAccounts(fleet)
+  // The sessions of a killed fleet would otherwise keep retrying during later tests.
+  onTestFinished(() => accounts.close())
+  return { accounts, kill: () => fleet.close(), events, accountsInLog }
 }
 
 /**
@@ -76,7 +79,6 @@ test("an account can be opened while the process is still saving the answer that
   const world = await killed()
   world.isStopped = true
   const { accounts } = started(world)
-  onTestFinished(() => accounts.close())
   await vi.waitFor(() => expect(world.asked).not.toEqual([]))
 
   const opening = accounts.open("acme")
@@ -93,7 +95,6 @@ test("the answer that a killed process left behind is saved once the store can b
   const { writes } = world.store
   world.store.reach(false)
   const { accounts, events } = started(world)
-  onTestFinished(() => accounts.close())
   await vi.waitFor(() => expect(events).toContain("the store is unreachable"))
 
   world.store.reach(true)
@@ -115,7 +116,6 @@ test.runIf(isPosix)(
     writeFileSync(join(world.spool, "1/name"), "not a name", { mode: 0o600 })
 
     const { accounts, events } = started(world)
-    onTestFinished(() => accounts.close())
 
     await vi.waitFor(async () => expect((await accounts.getToken("acme")).generation).toBe(2))
     await vi.waitFor(() => expect(events).toContain("skipped a directory of the spool"))
@@ -138,9 +138,6 @@ test("workers that share a spool use the answer of a killed one, even if all of 
   for (const name of names) await login(as, await first.accounts.open(name))
   expect([...first.accountsInLog]).toEqual(names)
   const others = [started(world), started(world), started(world)]
-  onTestFinished(async () => {
-    for (const { accounts } of others) await accounts.close()
-  })
   for (const { accounts } of others) for (const name of names) await accounts.getToken(name)
   as.knobs.delayAfterCommitMs = 1_000
   const force = (accounts: Accounts, name: string): void => {
@@ -172,7 +169,6 @@ test("a process that starts before its store never returns a token that has expi
   as.knobs.accessTokenTtlSeconds = 300
   store.reach(false)
   const morning = started(world)
-  onTestFinished(() => morning.accounts.close())
 
   const asked = morning.accounts.getToken("acme", { timeoutMs: 60_000 })
   await vi.waitFor(() => expect(morning.events).toContain("the store is unreachable"))
