@@ -40,6 +40,7 @@ function withChecker() {
   const checker = new RaftChecker(members)
   let seq = 0
   return {
+    members,
     write: (at: number, write: Omit<Write, "seq">): string | null => {
       seq += 1
       storages[at]?.commit({ seq, ...write })
@@ -89,6 +90,18 @@ describe("the simulator's Raft checker", () => {
     write(0, { hard: hard(1), append: [entry(1, 1)] })
 
     expect(leads(0, 1, 1)).toContain("only 1 of 3 voters")
+  })
+
+  test("the simulator's Raft checker accepts a removed leader that is becoming the only voter", () => {
+    const { write, leads, members } = withChecker()
+    const config = { voters: ["a", "b"], learners: ["c"] }
+    const append = [{ type: "config", index: 1, term: 1, config } as const]
+    for (const at of [0, 1]) write(at, { hard: hard(1), append })
+    write(0, { append: [entry(2, 1)] })
+    const others = ["b", "c"].map((id) => ({ id, role: "learner" }))
+    Object.assign(members[0]!, { coordinator: { status: () => ({ members: others }) } })
+
+    expect(leads(0, 1, 2)).toBe(null)
   })
 
   test("the simulator's Raft checker reports a leader that lacks a committed entry, and a member that deletes one", () => {

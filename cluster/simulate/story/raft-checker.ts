@@ -167,8 +167,7 @@ export class RaftChecker {
 /** A configuration applies as soon as a member has it, before it is on the disk. */
 function votersToBe({ coordinator }: SimulatedMember): readonly string[] {
   const members = coordinator?.status().members ?? []
-  const voters = members.filter(({ role }) => role === "voter").map(({ id }) => id)
-  return voters.length > 0 ? voters : ["nobody"]
+  return members.filter(({ role }) => role === "voter").map(({ id }) => id)
 }
 
 /**
