@@ -3,8 +3,9 @@
 
 import { describe, expect, test } from "vitest"
 
+import type { Device } from "../../cluster/simulate/availability/device.ts"
 import { HABITS } from "../../cluster/simulate/availability/habits.ts"
-import { HOUR_MS } from "../../cluster/simulate/availability/household.ts"
+import { HOUR_MS, Household } from "../../cluster/simulate/availability/household.ts"
 import { percentAnswered, TARGET } from "../../cluster/simulate/availability/report.ts"
 import { runWeek } from "../../cluster/simulate/availability/week.ts"
 import { describeStage } from "../../src/core/refresh/status/describe.ts"
@@ -340,6 +341,38 @@ describe("the last stage", () => {
 
     const grant = await home.logInStandby(laptop)
     expect([await grantInUse(), laptop.store.profiles.size]).toEqual([grant, 1])
+  })
+
+  test("is offered to a device that is cut off after the shared login has ended", async () => {
+    const { home, laptop, server, leave, grantInUse } = await twoDevices()
+    server.revoke(SHARED)
+    await home.getToken(laptop, { mode: "force" }).catch(() => {})
+    await home.runFor(2 * HOUR_MS)
+    expect([laptop.status().stage, laptop.status().standby]).toEqual(["relogin", undefined])
+
+    await leave()
+    await home.getToken(laptop, { timeoutMs: 130_000 }).catch(() => {})
+    expect(laptop.status().standby).toBe("needed")
+
+    const grant = await home.logInStandby(laptop)
+    await home.runFor(2 * HOUR_MS)
+    expect(await grantInUse()).toBe(grant)
+    // The standby login came later, so it didn't displace the shared one.
+    expect(laptop.status().singleGrant).toBeUndefined()
+  })
+
+  test("is still offered after a lost response has ended the shared login", async () => {
+    const home = await Household.loggedIn({ invited: ["full"] })
+    const [desk, laptop] = home.devices as [Device, Device]
+    home.world.setRoute({ replyLost: 1 })
+    await home.getToken(desk, { mode: "force", timeoutMs: 130_000 }).catch(() => {})
+    home.world.setRoute({ replyLost: 0 })
+    await home.logInStandby(laptop)
+
+    await home.runFor(2 * HOUR_MS)
+
+    expect(laptop.status()).toMatchObject({ stage: "relogin", cause: "invalid_grant" })
+    expect(laptop.status().singleGrant).toBeUndefined()
   })
 
   test("is no longer offered after a standby login has displaced the shared one", async () => {

@@ -308,7 +308,7 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
     this.#noteQuorum(shared)
     const { active, selection } = this.#selector
     const token = this.token()
-    const singleGrant = this.#standby.binding?.isSingleGrant
+    const singleGrant = this.#standby.binding?.isSingleGrant || undefined
     const status = mergedStatus({
       shared,
       standby: this.#standby.usable(shared)?.coordinator.status() ?? null,

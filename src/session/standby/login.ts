@@ -219,6 +219,7 @@ export class StandbyLogin {
         epoch,
         access: accessOf(shared),
         createdAtMs: clock.wallMs(),
+        isSingleGrant: shared.isRejected || shared.isInDoubt ? false : undefined,
       })
       await this.#stop()
       if (earlier !== null)

@@ -49,7 +49,7 @@ export async function readSavedLogin(disk: MemberDisk): Promise<SavedLogin | nul
     await identity.hybridKey()
     machine = replay()
   }
-  const { dead, epoch, pair, provider } = machine.state
+  const { dead, epoch, pair, provider, turn } = machine.state
   if (pair === null || provider === null || !isFull(machine.state, self)) return null
   if (isCutOff(storage, epoch)) return null
   const { target, targets } = machine.token ?? {}
@@ -64,6 +64,7 @@ export async function readSavedLogin(disk: MemberDisk): Promise<SavedLogin | nul
     provider: { settings: provider.settings, clientSecret: machine.clientSecret() },
     issuedAtMs: pair.issuedAtMs - (server.offsetMs ?? 0),
     isRejected: dead !== null,
+    isInDoubt: turn?.doubt != null,
   }
 }
 

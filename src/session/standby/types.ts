@@ -21,7 +21,10 @@ export interface Binding {
   readonly access: string | null
   /** When the standby login was created, in ms since 1970. */
   readonly createdAtMs: number
-  /** True if the server revoked the shared login when it issued this one. */
+  /**
+   * True if the server revoked the shared login when it issued this one. False if the shared login
+   * was already rejected or in doubt then, so that its end says nothing about the server.
+   */
   readonly isSingleGrant?: boolean | undefined
 }
 
@@ -55,6 +58,8 @@ export interface SavedLogin extends Pick<LoginTokens, "target" | "targets"> {
   readonly issuedAtMs: number
   /** True if the server has rejected the refresh token permanently. */
   readonly isRejected: boolean
+  /** True if the response to a refresh was lost, so the refresh token may be spent. */
+  readonly isInDoubt: boolean
 }
 
 /** What the switching logic needs from the machine. The simulator has its own implementation. */
