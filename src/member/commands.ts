@@ -43,17 +43,18 @@ export interface CommandOptions
     Pick<LogParts, "peers" | "proposals" | "runner" | "snapshots" | "stateMachine"> {
   readonly login: ClusterLogin
   readonly membership: Membership
+  /** See `ReplicatedLog.hasQuorum`. */
+  readonly hasQuorum: () => boolean
   /** Asks for a newer token than the one that the demand names. */
   readonly demand: (demand: Demand) => void
 }
 
 export function memberCommands(options: CommandOptions): CommandTable {
-  const { configured, makeTicket, membership, peers, proposals, runner, server, stateMachine } =
-    options
+  const { configured, makeTicket, membership, peers, proposals, server, stateMachine } = options
   const { admissions, gracefulLeave, versionAnnouncer } = membership
   const { runner: login, pendingRevocations } = options.login
   const endLogin = async (revokes: boolean): Promise<void> => {
-    const done = login.commands.logout(runner.status.quorum, revokes)
+    const done = login.commands.logout(options.hasQuorum(), revokes)
     login.tokenChanged()
     return done
   }
@@ -130,11 +131,11 @@ function handOut(options: CommandOptions, target: ExportTarget): void {
 }
 
 async function takeOver(options: CommandOptions, preview: boolean): Promise<TakeOverPreview> {
-  const { proposals, runner, snapshots, stateMachine } = options
+  const { proposals, snapshots, stateMachine } = options
   const { rejoin } = options.membership
   const login = options.login.runner
   const previous = snapshots.previousTokens.untriedPrevious()
-  const knowsAll = runner.status.quorum && !rejoin.waitsForOthers
+  const knowsAll = options.hasQuorum() && !rejoin.waitsForOthers
   const risk = login.commands.previewTakeOver(knowsAll, previous !== null)
   if (preview || risk.type === "hopeless") return risk
   if (rejoin.waitsToRejoin) {

@@ -18,13 +18,13 @@ export function clusterCoordinator(options: ClusterCoordinatorOptions): Coordina
   const member = new Member(options)
   const { context, membership, replicatedLog } = member
   const { clock } = context
-  const { runner, snapshots } = replicatedLog.parts
+  const { snapshots } = replicatedLog.parts
   const { gracefulLeave } = membership
   const login = member.login.runner
   let closing: Promise<void> | null = null
   let kickAtMs = -Infinity
   const demand: Coordinator["demand"] = (wanted) => {
-    if (!runner.status.quorum && clock.nowMs() >= kickAtMs) {
+    if (!replicatedLog.hasQuorum && clock.nowMs() >= kickAtMs) {
       kickAtMs = clock.nowMs() + KICK_MS
       options.transport.kick()
     }
@@ -33,6 +33,7 @@ export function clusterCoordinator(options: ClusterCoordinatorOptions): Coordina
     login.targets.demand(wanted)
   }
   const commands = memberCommands({
+    hasQuorum: () => replicatedLog.hasQuorum,
     ...options,
     ...replicatedLog.parts,
     demand,

@@ -34,7 +34,10 @@ export interface StatusReportOptions
     Pick<LogParts, "addressBook" | "peers" | "runner" | "stateMachine" | "voting"> {
   readonly login: ClusterLogin
   readonly membership: Membership
-  readonly replicatedLog: Pick<ReplicatedLog, "appliedTerm" | "failoverLeftMs" | "leader">
+  readonly replicatedLog: Pick<
+    ReplicatedLog,
+    "appliedTerm" | "failoverLeftMs" | "hasQuorum" | "leader"
+  >
   readonly run: RunState
 }
 
@@ -156,7 +159,7 @@ export class StatusReport {
     const isHardened = levelOf(state) >= 2
     return {
       ...loginStatus(view, since, token, login.runner.commands.provider(), this.#nextMs(view)),
-      quorum: raft.quorum && !run.hasStopped,
+      quorum: replicatedLog.hasQuorum && !run.hasStopped,
       leader: replicatedLog.leader,
       leaderSeenAt: leaderSeenMs === null ? null : Math.round(wallMs - (at.now - leaderSeenMs)),
       suspects: suspectsOf(state),
@@ -187,12 +190,12 @@ export class StatusReport {
     const { fallback, lastResort, membership, replicatedLog, run, self } = this.#options
     const { peers, runner, stateMachine } = this.#options
     const { rejoin, trust } = membership
-    const { term, quorum } = runner.status
+    const { term } = runner.status
     const policy = stateMachine.state.provider?.settings.replayPolicy.type ?? null
     return {
       ...loginStage(this.#view(), this.#isThere, lastResort),
       state: this.#stateInUse(),
-      quorum,
+      quorum: replicatedLog.hasQuorum,
       failoverLeftMs: replicatedLog.failoverLeftMs,
       caughtUp: term > 0 && replicatedLog.appliedTerm === term,
       stopped: run.hasStopped,

@@ -214,3 +214,28 @@ test("an election that doesn't end is reported after three seconds", async () =>
 
   expect(causes.at(-1)).toBe("no_quorum")
 })
+
+test.each(["leader", "follower"])(
+  "an idle %s that loses its last peer has no quorum, also if the third voter was off before it started",
+  async (role) => {
+    const cluster = await Cluster.loggedIn()
+    for (const member of cluster.members) member.crash()
+    for (const at of [0, 1]) cluster.member(at).start()
+    await cluster.runFor(10_000)
+    const last = cluster.status(0).role === role ? 0 : 1
+    expect(cluster.status(last)).toMatchObject({ quorum: true, role })
+    const announced: boolean[] = []
+    cluster.at(last).subscribe((event) => {
+      if (event.type === "status") announced.push(event.status.quorum)
+    })
+
+    cluster.member(1 - last).crash()
+    await cluster.runFor(5_000)
+
+    expect(cluster.status(last)).toMatchObject({ quorum: false, cause: "no_quorum" })
+    expect(announced.at(-1)).toBe(false)
+    // Without a quorum a logout takes effect here at once, and doesn't wait for the log.
+    await cluster.finish(cluster.at(last).run("logout", {}))
+    expect(cluster.at(last).token()).toBeNull()
+  },
+)

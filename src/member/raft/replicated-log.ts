@@ -89,13 +89,25 @@ export class ReplicatedLog {
    * the leader was lost a moment ago, and a majority of the voters is connected. Otherwise 0.
    */
   get failoverLeftMs(): number {
-    const { clock, self } = this.#context
+    const leftMs = this.#leaderLostAtMs + FAILOVER_MS - this.#context.clock.nowMs()
+    return this.#leader === null && leftMs > 0 && this.#reachesMajority() ? leftMs : 0
+  }
+
+  /**
+   * Whether there is a quorum, as users are told. Raft's own answer isn't enough: an idle node
+   * assumes that voters from which it has never heard are reachable.
+   */
+  get hasQuorum(): boolean {
     const { peers, runner } = this.parts
-    const leftMs = this.#leaderLostAtMs + FAILOVER_MS - clock.nowMs()
-    if (this.#leader !== null || leftMs <= 0) return 0
+    const { leader, quorum } = runner.status
+    return quorum && leader !== null && (peers.isConnected(leader) || this.#reachesMajority())
+  }
+
+  #reachesMajority(): boolean {
+    const { peers, runner } = this.parts
     const { voters } = runner.status.config
-    const connected = voters.filter((id) => id === self || peers.isConnected(id))
-    return connected.length >= majority(voters.length) ? leftMs : 0
+    const reached = voters.filter((id) => id === this.#context.self || peers.isConnected(id))
+    return reached.length >= majority(voters.length)
   }
 
   /** Term of the newest applied entry. */
