@@ -364,10 +364,10 @@ describe("the last stage", () => {
   test("is still offered after a lost response has ended the shared login", async () => {
     const home = await Household.loggedIn({ invited: ["full"] })
     const [desk, laptop] = home.devices as [Device, Device]
+    await home.logInStandby(laptop)
     home.world.setRoute({ replyLost: 1 })
     await home.getToken(desk, { mode: "force", timeoutMs: 130_000 }).catch(() => {})
     home.world.setRoute({ replyLost: 0 })
-    await home.logInStandby(laptop)
 
     await home.runFor(2 * HOUR_MS)
 

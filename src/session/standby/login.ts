@@ -152,8 +152,10 @@ export class StandbyLogin {
     const { shared, store } = this.#options
     // The disk may have a login that is never committed, so wait until the member has applied it.
     const epoch = shared.status().epoch >= login.epoch ? login.epoch : binding.epoch
-    // The shared login was rejected at its first refresh after the standby login was created.
-    const wasDisplaced = login.isRejected && login.issuedAtMs < binding.createdAtMs
+    // The shared login was rejected at its first refresh after the standby login was created, and
+    // no lost response explains that.
+    const wasDisplaced =
+      login.isRejected && !login.wasInDoubt && login.issuedAtMs < binding.createdAtMs
     const isSingleGrant = binding.isSingleGrant ?? (wasDisplaced || undefined)
     if (epoch !== binding.epoch || isSingleGrant !== binding.isSingleGrant)
       store.writeBinding({ ...binding, epoch, isSingleGrant })
@@ -219,7 +221,7 @@ export class StandbyLogin {
         epoch,
         access: accessOf(shared),
         createdAtMs: clock.wallMs(),
-        isSingleGrant: shared.isRejected || shared.isInDoubt ? false : undefined,
+        isSingleGrant: shared.isRejected ? false : undefined,
       })
       await this.#stop()
       if (earlier !== null)

@@ -3,6 +3,7 @@
  * process or of an older release, and without a quorum it doesn't apply the newest log entries.
  */
 
+import { wasInDoubt } from "../../core/refresh/state/audit-log.ts"
 import { isFull } from "../../core/refresh/state/members.ts"
 import type { MemberId } from "../../core/refresh/types.ts"
 import type { Clock } from "../../core/ports/clock.ts"
@@ -49,7 +50,7 @@ export async function readSavedLogin(disk: MemberDisk): Promise<SavedLogin | nul
     await identity.hybridKey()
     machine = replay()
   }
-  const { dead, epoch, pair, provider, turn } = machine.state
+  const { dead, epoch, ledger, pair, provider } = machine.state
   if (pair === null || provider === null || !isFull(machine.state, self)) return null
   if (isCutOff(storage, epoch)) return null
   const { target, targets } = machine.token ?? {}
@@ -64,7 +65,7 @@ export async function readSavedLogin(disk: MemberDisk): Promise<SavedLogin | nul
     provider: { settings: provider.settings, clientSecret: machine.clientSecret() },
     issuedAtMs: pair.issuedAtMs - (server.offsetMs ?? 0),
     isRejected: dead !== null,
-    isInDoubt: turn?.doubt != null,
+    wasInDoubt: wasInDoubt(ledger),
   }
 }
 

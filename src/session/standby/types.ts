@@ -23,7 +23,7 @@ export interface Binding {
   readonly createdAtMs: number
   /**
    * True if the server revoked the shared login when it issued this one. False if the shared login
-   * was already rejected or in doubt then, so that its end says nothing about the server.
+   * had been rejected before, which says nothing about the server.
    */
   readonly isSingleGrant?: boolean | undefined
 }
@@ -59,7 +59,7 @@ export interface SavedLogin extends Pick<LoginTokens, "target" | "targets"> {
   /** True if the server has rejected the refresh token permanently. */
   readonly isRejected: boolean
   /** True if the response to a refresh was lost, so the refresh token may be spent. */
-  readonly isInDoubt: boolean
+  readonly wasInDoubt: boolean
 }
 
 /** What the switching logic needs from the machine. The simulator has its own implementation. */
