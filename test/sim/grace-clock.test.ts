@@ -44,9 +44,10 @@ async function correctedAfterTheWindow(program: MemberProgram) {
 
   // The peer's login shows it the server's time, but can't be committed without the holder.
   const login = { tokens: newTokens(), issuedAtMs: peer.wallMs(), clockOffsetMs: -fastClock.skewMs }
-  const rejected = expect(cluster.at(1).login(login)).rejects.toThrow(/quorum/)
-  await cluster.runFor(60_000)
-  await rejected
+  await Promise.all([
+    expect(cluster.at(1).login(login)).rejects.toThrow(/quorum/),
+    cluster.runFor(60_000),
+  ])
   peer.crash()
   programs[0] = program
   holder.start()

@@ -57,7 +57,12 @@ export class Household {
       watch: {
         ...IGNORE_ALL,
         leaves: (sending) => this.invariants.requestLeft(sending),
-        started: (member) => this.devices.find((one) => one.member === member)?.memberRestarted(),
+        started: (member) => {
+          const device = this.devices.find((one) => one.member === member)
+          if (device === undefined) return
+          this.invariants.restarted(device)
+          device.memberRestarted()
+        },
       },
     })
   }

@@ -37,10 +37,13 @@ export class StandbyInvariants {
   requestLeft({ member, refreshToken }: Sending): void {
     const owner = this.#ownerOf(refreshToken)
     const isRight =
-      owner === undefined
-        ? this.#world().members.includes(member)
-        : [...owner.store.profiles.values()].includes(member)
+      owner === undefined ? this.#world().members.includes(member) : owner.store.created.has(member)
     if (!isRight) this.violations.push(`${member.id} sent a refresh token of another login`)
+  }
+
+  /** A shared token that a peer showed without a quorum isn't on the disk (see the guarantees). */
+  restarted(device: Device): void {
+    if (this.#seen.get(device)?.isStandby === false) this.#seen.delete(device)
   }
 
   happened(device: Device, event: CoordinatorEvent): void {
@@ -57,7 +60,6 @@ export class StandbyInvariants {
     const before = this.#seen.get(device)
     this.#seen.set(device, { ...token, isStandby: owner !== undefined })
     expect((owner ?? device) === device, "serves another device's standby login")
-    // A member that restarts without a quorum may lag behind, as it does without a standby login.
     if (before !== undefined && (before.isStandby || owner !== undefined))
       expect(isOlder(before, token), "the token's version didn't rise")
     if (owner === undefined) return

@@ -13,6 +13,8 @@ import type { World } from "../world/world.ts"
 export class SimulatedStandbyStore implements StandbyStore {
   /** The profiles that exist, by their ID. */
   readonly profiles: Map<string, SimulatedMember> = new Map()
+  /** Includes the deleted profiles, whose refresh worker may still be running. */
+  readonly created: Set<SimulatedMember> = new Set()
   readonly #world: World
   readonly #parent: SimulatedMember
   #binding: Binding | null = null
@@ -51,6 +53,7 @@ export class SimulatedStandbyStore implements StandbyStore {
   async create(): Promise<string> {
     const profile = this.#world.foundAlone()
     this.profiles.set(profile.id, profile)
+    this.created.add(profile)
     return profile.id
   }
 

@@ -7,6 +7,7 @@ import { createHash } from "node:crypto"
 import { between, type Random, seededRandom } from "../../../src/core/base/random.ts"
 import { formatReplayPolicy } from "../../../src/core/oauth/policy.ts"
 import { isOlder } from "../../../src/core/refresh/types.ts"
+import { liveStandbyFaults } from "../availability/standby-faults.ts"
 import type { MemberProgram } from "../world/member-program.ts"
 import { pick } from "../world/pick.ts"
 import { loadHybridKeys } from "../world/crypto.ts"
@@ -226,7 +227,7 @@ class Story implements StoryContext {
     const isRisky = fallback === "eager" || policy.type === "idempotent"
     if (!this.#failed() && !isRisky) await this.#putBack(backup)
     if (this.#failed() || isMixed) return
-    for (const live of [liveBadDay, liveOutage, liveReturningVoter]) {
+    for (const live of [liveBadDay, liveOutage, liveReturningVoter, liveStandbyFaults]) {
       const wrong = await live(this.#seed)
       if (wrong !== null) this.#record.complain(wrong)
     }

@@ -1,0 +1,186 @@
+/**
+ * Random partitions, sleep, power failures, logins and logouts, on devices that may have a standby
+ * login. A device must get a token, or show a button after which it gets one.
+ */
+
+import { type Random, seededRandom } from "../../../src/core/base/random.ts"
+import type { ClusterStatus } from "../../../src/core/ports/coordinator.ts"
+import { describeStage } from "../../../src/core/refresh/status/describe.ts"
+import type { Capability } from "../../../src/core/refresh/types.ts"
+import { pick } from "../world/pick.ts"
+import type { Device } from "./device.ts"
+import { HOUR_MS, Household } from "./household.ts"
+
+const STEPS = 20
+const INVITED: readonly (readonly Capability[])[] = [
+  ["full"],
+  ["full", "full"],
+  ["full", "witness"],
+]
+/** A standby login that can be refreshed gives a token within this time. */
+const FALLBACK_MS = 10_000
+/** Longer than the wait for a lost lock holder, after which the user is asked to log in. */
+const ASKED_MS = 15 * 60_000
+const LOOK_MS = 130_000
+
+/** @returns what went wrong, with the steps that led to it, or null if nothing did. */
+export async function liveStandbyFaults(seed: number): Promise<string | null> {
+  const random = seededRandom(seed)
+  const invited = pick(random, INVITED)
+  const story = new StandbyStory(await Household.loggedIn({ invited, seed }), random)
+  try {
+    await story.run()
+    return null
+  } catch (error) {
+    const what = error instanceof Error ? error.message : String(error)
+    return `standby logins with ${invited.join(", ")}: ${what}, after ${story.steps.join("; ")}`
+  }
+}
+
+class StandbyStory {
+  readonly steps: string[] = []
+  readonly #home: Household
+  readonly #random: Random
+  /** True if power may fail during a request. That may cost the login whose response is lost. */
+  readonly #losesResponses: boolean
+  #lostResponses = 0
+
+  readonly #acts: Readonly<Record<string, (device: Device) => unknown>> = {
+    "needs a token": (device) => this.#needToken(device, false),
+    "has its token rejected": (device) => this.#needToken(device, true),
+    "comes home": (device) => (device.place = "home"),
+    moves: (device) => (device.place = pick(this.#random, ["home", "away"])),
+    sleeps: (device) => device.sleep(),
+    "loses power": (device) => this.#losePower(device),
+    "shuts down": (device) => this.#home.finish(device.shutDown()),
+    "may get a new login": (device) => this.#logInAgain(device),
+  }
+
+  constructor(home: Household, random: Random) {
+    this.#home = home
+    this.#random = random
+    this.#losesResponses = random() < 0.3
+  }
+
+  /** @throws Error if a rule is broken. */
+  async run(): Promise<void> {
+    const [home, random] = [this.#home, this.#random]
+    for (const device of home.devices)
+      if (isFull(device) && random() < 0.6) await home.logInStandby(device)
+    for (let step = 0; step < STEPS; step += 1) {
+      const device = pick(random, home.devices)
+      const [name, act] = pick(random, Object.entries(this.#acts))
+      await this.#switchOn(device)
+      await home.runFor(pick(random, [0, 500, 10_000]))
+      while (isSending(device)) await home.runFor(100)
+      this.steps.push(`${Math.round(home.nowMs / 1_000)} s: m${device.member.at} ${name}`)
+      await act(device)
+      home.connect()
+      await home.runFor(pick(random, [20_000, 60_000, HOUR_MS / 2, HOUR_MS]))
+      this.#checkRules()
+    }
+    await this.#reunite()
+  }
+
+  async #switchOn(device: Device): Promise<void> {
+    if (device.member.asleep) device.wake()
+    else if (!device.isOn) await this.#home.finish(device.start())
+    this.#home.connect()
+  }
+
+  async #losePower(device: Device): Promise<void> {
+    if (this.#losesResponses && isFull(device)) {
+      const { coordinator } = device.application
+      const { epoch, generation } = coordinator.status()
+      coordinator.demand({ epoch, generation, force: true })
+      for (let ms = 0; ms < 5_000 && !isSending(device); ms += 20) await this.#home.runFor(20)
+      if (isSending(device)) this.#lostResponses += 1
+    }
+    device.losePower()
+  }
+
+  async #logInAgain(device: Device): Promise<void> {
+    if (!isFull(device)) return
+    const home = this.#home
+    const kind = pick(this.#random, ["standby", "shared", "after a logout"] as const)
+    // Only a demand wakes an idle cluster, so that the status shows whether there is a quorum.
+    await this.#needToken(device, true)
+    if (kind === "standby") return void (await home.logInStandby(device))
+    if (!device.status().quorum) return
+    this.steps.push(`a new login, ${kind}`)
+    if (kind === "after a logout")
+      await home.finish(device.application.coordinator.run("logout", {}))
+    await home.logIn(device)
+  }
+
+  async #needToken(device: Device, isRejected: boolean): Promise<void> {
+    if (!isFull(device)) return
+    const home = this.#home
+    const rejected = isRejected ? device.application.coordinator.token()?.accessToken : undefined
+    const getsToken = (timeoutMs: number): Promise<boolean> =>
+      home.getToken(device, { rejected, timeoutMs }).then(
+        () => true,
+        () => false,
+      )
+    const fail = (what: string): never => {
+      const { cause, stage, standby } = device.status()
+      throw new Error(`m${device.member.at} ${what} (${stage}, ${cause}, standby ${standby})`)
+    }
+    if (await getsToken(FALLBACK_MS)) return
+    const hasStandby = ["ready", "active"].includes(device.status().standby ?? "")
+    if (hasStandby && this.#lostResponses === 0) fail("gets no token from its standby login")
+    for (const endMs = home.nowMs + HOUR_MS + ASKED_MS; home.nowMs < endMs;) {
+      if (await getsToken(LOOK_MS)) return
+      const button = buttonOf(device.status())
+      if (button === undefined) {
+        await home.runFor(1_000)
+        continue
+      }
+      this.steps.push(`the user presses ${button}`)
+      await (button === "standby-login" ? home.logInStandby(device) : home.logIn(device))
+      if (await getsToken(FALLBACK_MS)) return
+      fail(`gets no token after ${button}`)
+    }
+    fail("gets neither a token nor a button")
+  }
+
+  /** When all devices are together again, they all use the shared login. */
+  async #reunite(): Promise<void> {
+    const home = this.#home
+    this.steps.push("all come home")
+    for (const device of home.devices) device.place = "home"
+    for (const device of home.devices) await this.#switchOn(device)
+    await home.runFor(120_000)
+    for (const device of home.devices) {
+      await this.#needToken(device, true)
+      await home.runFor(30_000)
+    }
+    this.#checkRules()
+    const lagging = home.devices.find((device) => device.status().standby === "active")
+    if (lagging !== undefined && this.#lostResponses === 0)
+      throw new Error(`m${lagging.member.at} doesn't return to the shared login`)
+  }
+
+  #checkRules(): void {
+    const { invariants, world } = this.#home
+    const [violation] = invariants.violations
+    if (violation !== undefined) throw new Error(violation)
+    const { revoked, sentTwice } = world.server.counts
+    if (Math.max(revoked, sentTwice) > this.#lostResponses)
+      throw new Error(`${sentTwice} tokens were sent twice, and ${revoked} grants revoked`)
+  }
+}
+
+/** Without a quorum, a login for all devices fails, and its error offers the standby login. */
+function buttonOf(status: ClusterStatus): "login" | "standby-login" | undefined {
+  if (status.stage !== "relogin") return describeStage(status).button
+  return status.standby === "possible" || status.standby === "needed" ? "standby-login" : "login"
+}
+
+function isFull(device: Device): boolean {
+  return device.status().members.some(({ capability, self }) => self && capability === "full")
+}
+
+function isSending({ member, store }: Device): boolean {
+  return [member, ...store.profiles.values()].some(({ carrying }) => carrying)
+}
