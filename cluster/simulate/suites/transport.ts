@@ -50,7 +50,10 @@ interface Life {
 
 interface World extends TransportSubject {
   start(name: TransportName, options?: TransportSubjectOptions): Promise<Life>
-  /** Starts a and b, and waits until they are connected. */
+  /**
+   * Starts a and then b, and waits until they are connected. If both dialled at once, messages could
+   * overtake each other until one of the two connections is closed.
+   */
   pair(): Promise<readonly [Life, Life]>
 }
 
@@ -132,8 +135,11 @@ function worldOf(subject: TransportSubject): World {
     destroy: () => subject.destroy(),
     start,
     async pair() {
-      const [a, b] = await Promise.all([start("a"), start("b")])
+      const a = await start("a")
+      await subject.settle()
+      const b = await start("b")
       await subject.until(() => a.seen.includes("b+") && b.seen.includes("a+"))
+      await subject.settle()
       return [a, b]
     },
   }
@@ -141,7 +147,8 @@ function worldOf(subject: TransportSubject): World {
 
 function connectionRules({ expect }: TestRunner, rule: Rule): void {
   rule("members that start at the same moment each report one connection", async (world) => {
-    const [a, b] = await world.pair()
+    const [a, b] = await Promise.all([world.start("a"), world.start("b")])
+    await world.until(() => a.seen.includes("b+") && b.seen.includes("a+"))
     await world.settle()
 
     expect([a.seen, b.seen]).toEqual([["b+"], ["a+"]])
