@@ -14,9 +14,11 @@ mount -t proc proc /proc
 cp /bin/sleep /usr/bin/quorate
 /usr/bin/quorate 1000 & ours=$!
 /bin/sleep 1000 & other=$!
+runs() { [ "$(readlink /proc/$ours/exe)" = /usr/bin/quorate ]; }
+until runs; do sleep 0.01; done
 for reason in upgrade remove remove; do
   sh -c "$0" prerm $reason
-  kill -0 $ours 2>/dev/null && echo "$reason: runs" || echo "$reason: ended"
+  runs && echo "$reason: runs" || echo "$reason: ended"
 done
 kill $other && echo "others run"`
 
@@ -26,7 +28,8 @@ const mayMount =
 
 test.runIf(mayMount)("`apt remove` ends what runs, and an update does not", () => {
   const own = ["--mount", "--pid", "--fork", "--kill-child", "sh", "-c"]
-  const { stdout } = spawnSync("unshare", [...own, SCRIPT, BEFORE_REMOVAL], { encoding: "utf8" })
+  const options = { encoding: "utf8", timeout: 120_000, killSignal: "SIGKILL" } as const
+  const { stdout } = spawnSync("unshare", [...own, SCRIPT, BEFORE_REMOVAL], options)
 
   expect(stdout).toBe("upgrade: runs\nremove: ended\nremove: ended\nothers run\n")
 })
