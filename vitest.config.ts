@@ -1,4 +1,5 @@
-import { globSync, readFileSync } from "node:fs"
+// Node 20 has no `globSync`, and a named import would fail before the message below.
+import fs from "node:fs"
 import { join } from "node:path"
 
 import { defineConfig, type ViteUserConfig } from "vitest/config"
@@ -24,11 +25,12 @@ const NOT_UNIT = ["test/core/**", "test/process/**", "test/desktop/**", ...SEARC
  * Files that replace a module or the timers get a process of their own. In a shared one, fake timers
  * would also capture the timers of work that an earlier file has left running.
  */
-const ALONE = globSync(UNIT, { cwd: import.meta.dirname, exclude: NOT_UNIT })
+const ALONE = fs
+  .globSync(UNIT, { cwd: import.meta.dirname, exclude: NOT_UNIT })
   .map((path) => path.replaceAll("\\", "/"))
   .filter((path) =>
     /vi\.(?:mock\(|useFakeTimers\((?:\)|[^)]*"setTimeout"))/.test(
-      readFileSync(join(import.meta.dirname, path), "utf8"),
+      fs.readFileSync(join(import.meta.dirname, path), "utf8"),
     ),
   )
 
