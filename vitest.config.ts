@@ -22,8 +22,8 @@ const SEARCHES = ["test/sim/**", "test/model/**", "test/core/raft/fuzz.test.ts"]
 const UNIT = ["test/**/*.test.ts", "packages/*/test/**/*.test.ts"]
 const NOT_UNIT = ["test/core/**", "test/process/**", "test/desktop/**", ...SEARCHES]
 /**
- * Files that replace a module or the timers get a process of their own. In a shared one, fake timers
- * would also capture the timers of work that an earlier file has left running.
+ * Files that replace a module or the timers get a process of their own. In a shared one, fake
+ * timers would also capture the timers of work that an earlier file has left running.
  */
 const ALONE = fs
   .globSync(UNIT, { cwd: import.meta.dirname, exclude: NOT_UNIT })

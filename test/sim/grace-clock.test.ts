@@ -13,8 +13,8 @@ const policy = { type: "grace", windowSeconds: 30, answers: "same" } as const
 const fastClock = { skewMs: 120_000, drift: 0, countsSleep: true }
 
 /**
- * The lock holder's clock is two minutes fast, and its response is unreadable. A minute later it restarts
- * with this program, and learns the right time from a peer.
+ * The lock holder's clock is two minutes fast, and its response is unreadable. A minute later it
+ * restarts with this program, and learns the right time from a peer.
  */
 async function correctedAfterTheWindow(program: MemberProgram) {
   const programs = [TODAY]

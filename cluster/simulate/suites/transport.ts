@@ -51,8 +51,8 @@ interface Life {
 interface World extends TransportSubject {
   start(name: TransportName, options?: TransportSubjectOptions): Promise<Life>
   /**
-   * Starts a and then b, and waits until they are connected. If both dialled at once, messages could
-   * overtake each other until one of the two connections is closed.
+   * Starts a and then b, and waits until they are connected. If both dialled at once, messages
+   * could overtake each other until one of the two connections is closed.
    */
   pair(): Promise<readonly [Life, Life]>
 }
