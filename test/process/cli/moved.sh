@@ -18,8 +18,11 @@ for name in $names; do
   mkdir -p "$directory/$name/tmp"
   unshare --net --mount sleep 600 &
   eval "$name=$!"
+  # Until `unshare` has replaced itself with `sleep`, `nsenter` may enter this script's namespaces.
+  until [ "$(cat "/proc/$!/comm")" = sleep ]; do sleep 0.05; done
+  nsenter -t $! -n ip link set lo up
   # Programs of one machine find each other through files in /run. These are two machines.
-  until nsenter -t $! -n ip link set lo up && nsenter -t $! -m mount -t tmpfs tmpfs /run; do :; done
+  nsenter -t $! -m mount -t tmpfs tmpfs /run
   ip link add "$name" type veth peer name eth0 netns $!
   ip link set "$name" master bridge up
   nsenter -t $! -n ip link set eth0 up
