@@ -6,6 +6,7 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
 import { createServer, get, type IncomingMessage } from "node:http"
 import type { AddressInfo } from "node:net"
 import { delimiter, join } from "node:path"
+import { setTimeout as pause } from "node:timers/promises"
 
 import { expect, onTestFinished, test, vi } from "vitest"
 
@@ -303,8 +304,8 @@ test.runIf(isLinux)("the socket lock excludes, also in a folder with a long path
 test.runIf(isLinux)(
   "without `flock`, the sender of a killed program still holds the lock",
   async () => {
-    const { as, first, folder, refresh, start, warnings } = await machine({
-      delayAfterCommitMs: 1_000,
+    const { as, first, folder, refresh, rotated, start, warnings } = await machine({
+      delayAfterCommitMs: Infinity,
     })
     vi.stubEnv("PATH", folder)
     const form = { grant_type: "refresh_token", client_id: as.clientId, refresh_token: first }
@@ -312,11 +313,16 @@ test.runIf(isLinux)(
     refreshOnce(${JSON.stringify({ folder })})("${as.tokenEndpoint}", { method: "POST", body: new URLSearchParams(${JSON.stringify(form)}) }))`
     const waiter = await start()
     const child = spawn(process.execPath, ["-e", program], { stdio: "inherit" })
-    await vi.waitFor(() => expect(as.counters().refreshes).toBe(1), { timeout: 60_000 })
+    await rotated(1)
     child.kill("SIGKILL")
     await once(child, "exit")
 
-    expect(await refresh(waiter)).toMatchObject({ status: 200 })
+    const waiting = refresh(waiter)
+    // Nothing shows that a program is waiting, so give it time to send by mistake.
+    await Promise.race([waiting, pause(200)])
+    as.knobs.delayAfterCommitMs = 0
+
+    expect(await waiting).toMatchObject({ status: 200 })
     expect(as.counters()).toMatchObject({ posts: 1, tokensSentTwice: 0 })
     expect(warnings()).toEqual([])
   },

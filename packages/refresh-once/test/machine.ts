@@ -7,18 +7,15 @@ import { join } from "node:path"
 
 import { type Mock, onTestFinished, vi } from "vitest"
 
-import {
-  type AuthorizationServerOptions,
-  startAuthorizationServer,
-} from "../../../cluster/authorization-server/start.ts"
+import type { AuthorizationServerOptions } from "../../../cluster/authorization-server/start.ts"
 import type { RefreshOnceOptions } from "../src/types.ts"
+import { type WatchedServer, watchedServer } from "./watched-server.ts"
 
 const DAY_SECONDS = 86_400
 
 export type Answer = Readonly<Record<string, string | number>>
 
-export interface Machine {
-  readonly as: Awaited<ReturnType<typeof startAuthorizationServer>>
+export interface Machine extends WatchedServer {
   readonly access_token: string
   /** The refresh token that all programs have at first. */
   readonly first: string
@@ -40,7 +37,7 @@ export interface Machine {
 
 /** Starts a server, and gives programs of one machine the same login. */
 export async function machine(knobs: AuthorizationServerOptions = {}): Promise<Machine> {
-  const as = await startAuthorizationServer(knobs)
+  const { as, rotated } = await watchedServer(knobs)
   const folder = mkdtempSync(join(tmpdir(), "refresh-once-"))
   const warn = vi.spyOn(process, "emitWarning").mockReturnValue()
   onTestFinished(async () => {
@@ -69,6 +66,7 @@ export async function machine(knobs: AuthorizationServerOptions = {}): Promise<M
   }
   return {
     as,
+    rotated,
     access_token,
     first,
     folder,

@@ -16,6 +16,12 @@ import { machine } from "./machine.ts"
 
 const LIBRARY = join(import.meta.dirname, "../src/index.ts")
 
+/** The clean-up skips a record if it doesn't get the lock in 500 ms. `flock` may start later. */
+function letCleanUpWait(): void {
+  const timeout = vi.spyOn(AbortSignal, "timeout").mockReturnValue(new AbortController().signal)
+  onTestFinished(() => timeout.mockRestore())
+}
+
 test("of programs that refresh at once, one sends the token, and all get its answer", async () => {
   const { as, refresh, start } = await machine({ delayAfterCommitMs: 50 })
   const programs = [await start({ sender: undefined }), await start(), await start()]
@@ -39,14 +45,17 @@ test("a program with an old refresh token gets the newest answer, and saves the 
 })
 
 test("a program that is killed while the answer is on its way leaves it to the next one", async () => {
-  const { as, first, folder, refresh, start } = await machine({ delayAfterCommitMs: 500 })
+  const { as, first, folder, refresh, rotated, start } = await machine({
+    delayAfterCommitMs: Infinity,
+  })
   const program = `import(${JSON.stringify(LIBRARY)}).then(({ refreshOnce }) => refreshOnce(undefined, {
     folder: ${JSON.stringify(folder)} })("${as.tokenEndpoint}", { method: "POST", body: new URLSearchParams({
     grant_type: "refresh_token", client_id: "${as.clientId}", refresh_token: "${first}" }) }))`
   const child = spawn(process.execPath, ["-e", program], { stdio: "inherit" })
-  await vi.waitFor(() => expect(as.counters().refreshes).toBe(1), { timeout: 60_000 })
+  await rotated(1)
   child.kill("SIGKILL")
   await event(child, "exit")
+  as.knobs.delayAfterCommitMs = 0
 
   expect(await refresh(await start())).toMatchObject({ status: 200 })
   expect(as.counters()).toMatchObject({ posts: 1, tokensSentTwice: 0 })
@@ -180,6 +189,7 @@ test("an unused answer goes after 14 days, and then its old token is refused wit
   expect(as.counters()).toMatchObject({ posts: 2, tokensSentTwice: 0 })
   expect(Buffer.byteLength(texts())).toBeLessThan(3_000)
 
+  letCleanUpWait()
   age(91)
   await refresh(await start(), (await as.mint()).refresh_token)
   await vi.waitFor(() => expect(records()).toHaveLength(2))
@@ -284,6 +294,7 @@ test("the clean-up leaves the application's own files alone", async () => {
   for (const [name, text] of Object.entries(own)) writeFileSync(join(folder, name), text)
   await refresh(await start())
 
+  letCleanUpWait()
   age(100)
   await refresh(await start(), (await as.mint()).refresh_token)
 

@@ -15,13 +15,16 @@ const patient = { timeout: 60_000 }
 test.each(["SIGKILL", "SIGINT"] as const)(
   "a tool that ends by %s while the answer is on its way loses nothing",
   async (signal) => {
-    const { as, file, logIn, options, run, tokens } = await tool({ delayAfterCommitMs: 1_000 })
+    const { as, file, logIn, options, rotated, run, tokens } = await tool({
+      delayAfterCommitMs: Infinity,
+    })
     const old = await logIn()
     const { child, output } = run()
-    await vi.waitFor(() => expect(as.counters().refreshes).toBe(1), patient)
+    await rotated(1)
     // A terminal sends Ctrl-C to the whole group.
     process.kill(-(child.pid ?? 0), signal)
     await output
+    as.knobs.delayAfterCommitMs = 0
 
     const next = await refreshFile(file, options)
 
@@ -68,18 +71,21 @@ test("a token whose answer was lost is not sent again while the access token liv
 })
 
 test("a login that is made during a refresh wins, and one whose file is gone needs a new login", async () => {
-  const { as, file, logIn, run, tokens } = await tool({ delayAfterCommitMs: 1_000 })
+  const { as, file, logIn, rotated, run, tokens } = await tool({ delayAfterCommitMs: Infinity })
   await logIn()
   const first = run()
-  await vi.waitFor(() => expect(as.counters().refreshes).toBe(1), patient)
+  await rotated(1)
   const newer = await logIn({ expires_at: 4_000_000_000 })
+  as.knobs.delayAfterCommitMs = 0
   await first.output
   expect(tokens()).toMatchObject({ refresh_token: newer })
 
   await logIn()
+  as.knobs.delayAfterCommitMs = Infinity
   const second = run()
-  await vi.waitFor(() => expect(as.counters().refreshes).toBe(2), patient)
+  await rotated(2)
   unlinkSync(file)
+  as.knobs.delayAfterCommitMs = 0
 
   expect(await second.output).toBe("LOGIN_REQUIRED no_credentials")
   expect(lockHolders(file)).toEqual([])

@@ -92,11 +92,12 @@ test("an old text of the file that is written back leads to the newest tokens", 
 })
 
 test("a file that is put aside during a refresh still has its login when it comes back", async () => {
-  const { as, file, logIn, options } = await tool({ delayAfterCommitMs: 100 })
+  const { as, file, logIn, options, rotated } = await tool({ delayAfterCommitMs: Infinity })
   await logIn()
   const refreshing = refreshFile(file, options).catch((error: unknown) => error)
-  await expect.poll(() => as.counters().refreshes).toBe(1)
+  await rotated(1)
   renameSync(file, `${file}.private`)
+  as.knobs.delayAfterCommitMs = 0
 
   expect(await refreshing).toMatchObject({ code: "LOGIN_REQUIRED" })
   expect(existsSync(file)).toBe(false)

@@ -15,11 +15,8 @@ import { join } from "node:path"
 
 import { onTestFinished } from "vitest"
 
-import {
-  type AuthorizationServer,
-  type AuthorizationServerOptions,
-  startAuthorizationServer,
-} from "../../../../cluster/authorization-server/start.ts"
+import type { AuthorizationServerOptions } from "../../../../cluster/authorization-server/start.ts"
+import { type WatchedServer, watchedServer } from "../watched-server.ts"
 
 const LIBRARY = join(import.meta.dirname, "../../src/token-file/index.ts")
 const PROGRAM = `
@@ -33,8 +30,7 @@ interface RunningCommand {
   readonly output: Promise<string>
 }
 
-export interface Tool {
-  readonly as: AuthorizationServer
+export interface Tool extends WatchedServer {
   readonly file: string
   readonly options: { readonly issuer: string; readonly clientId: string }
   /** Saves a new login whose access token has ended. */
@@ -47,7 +43,7 @@ export interface Tool {
 }
 
 export async function tool(serverOptions: AuthorizationServerOptions = {}): Promise<Tool> {
-  const as = await startAuthorizationServer(serverOptions)
+  const { as, rotated } = await watchedServer(serverOptions)
   const directory = mkdtempSync(join(tmpdir(), "quorate-tool-"))
   onTestFinished(async () => {
     await as.close()
@@ -57,6 +53,7 @@ export async function tool(serverOptions: AuthorizationServerOptions = {}): Prom
   const options = { issuer: as.issuer, clientId: as.clientId }
   return {
     as,
+    rotated,
     file,
     options,
     async logIn(more = {}) {
