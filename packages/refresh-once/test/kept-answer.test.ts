@@ -212,12 +212,15 @@ test("a request that fails counts for everybody who waited for it, whatever they
     await new Promise((resolve) => setTimeout(resolve, 50))
     throw new TypeError("fetch failed", { cause: { code: "ECONNRESET" } })
   })
-  const asking = ["one", "other"].map(async (scope) =>
-    refresh(await start({}, own), undefined, { scope }),
-  )
+  const [one, other] = [await start({}, own), await start({}, own)]
 
-  for (const one of asking)
-    await expect(one).rejects.toMatchObject({ cause: { code: "ECONNRESET" } })
+  const results = await Promise.allSettled([
+    refresh(one, undefined, { scope: "one" }),
+    refresh(other, undefined, { scope: "other" }),
+  ])
+
+  const failed = { status: "rejected", reason: { cause: { code: "ECONNRESET" } } }
+  expect(results).toMatchObject([failed, failed])
   expect(own).toHaveBeenCalledTimes(1)
 })
 

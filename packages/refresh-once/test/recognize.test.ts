@@ -69,6 +69,9 @@ const REFRESHES: Record<string, (more: object) => Call> = {
 }
 
 test.each(Object.entries(REFRESHES))("a refresh as %s is sent once", async (_, call) => {
+  // A body that isn't read within a second is passed on, even if this process was the slow one.
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] })
+  onTestFinished(() => void vi.useRealTimers())
   const { once, sent, warn } = client()
 
   await once(...call({}))

@@ -244,7 +244,7 @@ test("in an edge runtime, a cancelled request blocks neither a later one nor `re
   const body = new URLSearchParams({ grant_type: "refresh_token", refresh_token: "r" })
   server.mockReturnValueOnce(never)
   void send("https://auth.example/token", { method: "POST", body })
-  await vi.waitUntil(() => server.mock.calls.length === 1)
+  await vi.waitFor(() => expect(server).toHaveBeenCalledOnce())
   // The runtime also drops the timers of the cancelled request.
   vi.clearAllTimers()
 

@@ -1,13 +1,14 @@
 // Token files as people and tools save them. A refresh changes the tokens and their times, in the
 // form that the file has, and no other byte.
 
-import { readFileSync, utimesSync, writeFileSync } from "node:fs"
+import { readFileSync, statSync, utimesSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 
 import { afterEach, beforeEach, expect, test, vi } from "vitest"
 
 import { directory } from "../../../../test/session/profiles.ts"
 import { refreshFile, type RefreshFileOptions, takeFromFile } from "../../src/token-file/index.ts"
+import { journalPath } from "../../src/token-file/journal.ts"
 import { readFileTokens, withNewTokens } from "../../src/token-file/token-fields.ts"
 
 beforeEach(() => void vi.stubEnv("TZ", "Asia/Tokyo"))
@@ -191,7 +192,15 @@ test("the hint for a list names the place of its login", async () => {
 test("a token whose whole lifetime is below the margin is not refreshed at every call", async () => {
   const { file, options, sent } = saved(PLAIN, 60)
 
-  for (let call = 0; call < 3; call += 1) await refreshFile(file, options)
+  await refreshFile(file, options)
+  // The file counts as just refreshed if its journal was cleared within 2 s after it was written.
+  // Syncing the file may take longer.
+  const journal = journalPath(file)
+  expect(statSync(journal).mtimeMs).toBeGreaterThanOrEqual(statSync(file).mtimeMs)
+  const now = new Date()
+  for (const path of [file, journal]) utimesSync(path, now, now)
+
+  for (let call = 0; call < 2; call += 1) await refreshFile(file, options)
   expect(sent).toEqual(["rt-old"])
 
   const aMinuteAgo = new Date(Date.now() - 60_000)
