@@ -146,11 +146,12 @@ test("a program can ask as soon as it is adopted, and hears at once that it was 
 test("a program that waits for a token during its `release` doesn't hear that its login has ended", async () => {
   const one = await program()
   expect((await one.refresh()).status).toBe(200)
-  one.as.knobs.delayBeforeCommitMs = 1_000
+  one.as.knobs.delayBeforeCommitMs = Infinity
 
   const asking = one.refresh({ refresh_reason: "unauthorized_recovery" })
-  await new Promise((resolve) => setTimeout(resolve, 300))
+  await expect.poll(() => one.as.counters().inFlight).toBe(1)
   removeClient(one.clients, "rclone")
+  one.as.knobs.delayBeforeCommitMs = 0
 
   expect((await asking).status).toBe(503)
 })
