@@ -2,7 +2,6 @@
 
 import { writeFileSync } from "node:fs"
 import { createServer } from "node:http"
-import type { AddressInfo } from "node:net"
 import { join } from "node:path"
 
 import { expect, onTestFinished, test } from "vitest"
@@ -17,6 +16,7 @@ import {
 import { askProof } from "../src/gateway-proof.ts"
 import { UserClients } from "../src/user-clients.ts"
 import { addUserLogin, clientsOf } from "../src/user-logins.ts"
+import { freePort } from "../../../cluster/free-port.ts"
 import { placeholdersWith } from "../../../src/io/machine/keys/placeholders.ts"
 import { programKeyOf, programKeysIn } from "../../../src/io/machine/keys/program-keys.ts"
 import { hasUntoldPrograms, sharedPrograms } from "../../../src/io/machine/keys/shared-programs.ts"
@@ -177,8 +177,8 @@ test("a gateway proves that it knows the user's key, and another program can't g
       answer.end(await response.text()),
     )
   })
-  await new Promise<void>((resolve) => relay.listen(0, "127.0.0.1", resolve))
-  const { port } = relay.address() as AddressInfo
+  const port = await freePort()
+  await new Promise<void>((resolve) => relay.listen(port, "127.0.0.1", resolve))
 
   expect(await askProof(gateway.url, key)).toBe("own")
   expect(await askProof(gateway.url, programKeyOf(clients))).toBe("stranger")

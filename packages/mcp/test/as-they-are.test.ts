@@ -3,11 +3,12 @@
 
 import { createServer, type ServerResponse } from "node:http"
 import { createServer as tlsServer } from "node:https"
-import { type AddressInfo, connect, createServer as listen, type Server } from "node:net"
+import { type AddressInfo, connect, type Server } from "node:net"
 import { getCACertificates, setDefaultCACertificates } from "node:tls"
 
 import { expect, onTestFinished, test, vi } from "vitest"
 
+import { freePort } from "../../../cluster/free-port.ts"
 import { HttpClient } from "../src/http-client.ts"
 import { BEHIND_PROXY, selfSigned } from "../../gateway/test/certificate.ts"
 import { serve } from "../../adapters/test/api.ts"
@@ -152,9 +153,7 @@ test("a client's `initialize` waits for a server that is just starting", async (
 })
 
 test("a client's first call waits for a server that does not listen yet", async () => {
-  const spare = listen()
-  const port = await listening(spare)
-  await new Promise((resolve) => spare.close(resolve))
+  const port = await freePort()
   const asked = bridgeClient(`http://127.0.0.1:${port}`).ask("tools/call")
   const server = createServer((request, response) => {
     request.setEncoding("utf8").once("data", (body) => answer(body, response))
