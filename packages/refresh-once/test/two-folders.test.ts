@@ -1,13 +1,14 @@
 // Programs that can't use the usual folder use a second one. A token must not be sent from both.
 
-import { existsSync, mkdirSync, rmSync, symlinkSync } from "node:fs"
+import { existsSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { setTimeout as pause } from "node:timers/promises"
 
 import { expect, test, vi } from "vitest"
 
 import { lockFile } from "../src/folder/file-lock.ts"
-import { recordFolders } from "../src/folder/folders.ts"
+import { type Folder, recordFolders } from "../src/folder/folders.ts"
+import { lockRecords } from "../src/folder/lock-records.ts"
 import { recordName } from "../src/folder/record.ts"
 import { machine, ownFetch } from "./machine.ts"
 
@@ -93,6 +94,32 @@ test("a program creates its own record before it looks at the record in another 
   lock.release()
   expect(await waiting).toMatchObject({ status: 200 })
 })
+
+test.each([
+  ["later", "exists", 0],
+  ["later", "is new", 0],
+  ["earlier", "exists", 1],
+  ["earlier", "is new", 1],
+])(
+  "a program that waits for its lock finds a record made meanwhile in the %s folder, which %s",
+  async (_, state, at) => {
+    const { first, folder } = await machine()
+    const folders = ["a", "b"].map((name): Folder => ({ path: join(folder, name), role: "named" }))
+    const [own, other] = [folders[at]!, folders[1 - at]!]
+    if (state === "exists") mkdirSync(other.path, { mode: 0o700 })
+    const held = await lockRecords(first, [own], { folders, waitMs: 60_000 })
+
+    const waiting = lockRecords(first, [own], { folders, waitMs: 60_000 })
+    // The process that got the lock first stores its response in the other folder.
+    mkdirSync(other.path, { recursive: true, mode: 0o700 })
+    writeFileSync(join(other.path, recordName(first)), "", { mode: 0o600 })
+    held.release()
+    const locked = await waiting
+    locked.release()
+
+    expect(locked.all.map((record) => record.folder)).toEqual(folders)
+  },
+)
 
 test.runIf(process.platform === "linux")(
   "programs with different XDG_STATE_HOME share a refresh",

@@ -53,27 +53,42 @@ export async function lockRecords(
     written = folders
     failures = createRecords(name, written)
   }
+  const isWritten = (folder: Folder): boolean => written.includes(folder) && !failures.has(folder)
+  const foldersToLock = (): readonly Folder[] =>
+    withoutAliases(folders.filter(isTrusted)).filter(
+      (folder) => isWritten(folder) || existsSync(join(folder.path, name)),
+    )
   const all: LockedRecord[] = []
   const files: RecordFile[] = []
-  const isWritten = (folder: Folder): boolean => written.includes(folder) && !failures.has(folder)
   const release = (): void => all.forEach((lock) => lock.release())
   const limit = limitWait(waitMs, signal)
+
+  async function lockIn(folder: Folder): Promise<void> {
+    const path = join(folder.path, name)
+    try {
+      const lock = isWritten(folder)
+        ? await lockFile(path, folder.path, limit.signal)
+        : await lockReadOnly(path, limit.signal)
+      all.push({ ...lock, path, folder })
+      files.push({ path, descriptor: lock.descriptor })
+    } catch (error) {
+      // A broken folder must not keep this process from using a good one.
+      if (limit.signal.aborted || isTransient(error)) throw error
+      if (isWritten(folder)) failures.set(folder, error)
+      files.push({ path })
+    }
+  }
+
   try {
-    for (const folder of withoutAliases(folders.filter(isTrusted))) {
-      const path = join(folder.path, name)
-      if (!existsSync(path) && !isWritten(folder)) continue
-      try {
-        const lock = isWritten(folder)
-          ? await lockFile(path, folder.path, limit.signal)
-          : await lockReadOnly(path, limit.signal)
-        all.push({ ...lock, path, folder })
-        files.push({ path, descriptor: lock.descriptor })
-      } catch (error) {
-        // A broken folder must not keep this process from using a good one.
-        if (limit.signal.aborted || isTransient(error)) throw error
-        if (isWritten(folder)) failures.set(folder, error)
-        files.push({ path })
-      }
+    for (;;) {
+      const found = foldersToLock()
+      for (const folder of found) await lockIn(folder)
+      // A process that started later may have got the locks first, and stored its response in a
+      // record that didn't exist before. Start again, so that the order of the locks is kept.
+      if (foldersToLock().every((folder) => found.includes(folder))) break
+      release()
+      all.length = 0
+      files.length = 0
     }
   } catch (error) {
     release()
