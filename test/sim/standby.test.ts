@@ -251,7 +251,7 @@ describe("switching", () => {
 })
 
 describe("a lock holder that loses power while the others keep a quorum", () => {
-  async function holderLost() {
+  async function holderLost(agoMs = HOUR_MS) {
     const { home, desk, laptop, server, grantOf } = await twoDevices({ invited: ["full", "full"] })
     await home.logInStandby(laptop)
     const forced = desk.application.session.getToken({ mode: "force" })
@@ -260,7 +260,7 @@ describe("a lock holder that loses power while the others keep a quorum", () => 
     expect(desk.member.carrying).toBe(true)
     desk.losePower()
     home.connect()
-    await home.runFor(HOUR_MS)
+    await home.runFor(agoMs)
     return { home, desk, laptop, server, grantOf }
   }
 
@@ -278,6 +278,16 @@ describe("a lock holder that loses power while the others keep a quorum", () => 
       cause: "holder_away",
       standby: "active",
     })
+  })
+
+  test("doesn't stop a device whose token is rejected before it expires", async () => {
+    const { home, laptop, grantOf } = await holderLost(60_000)
+    const { accessToken: rejected } = await home.getToken(laptop)
+
+    const token = await home.getToken(laptop, { rejected, timeoutMs: 5_000 })
+
+    expect(grantOf(token)).not.toBe(SHARED)
+    expect(laptop.status()).toMatchObject({ cause: "holder_away", standby: "active" })
   })
 
   test("is replaced by a new shared login", async () => {

@@ -47,7 +47,10 @@ const WAITS_FOR_MEMBER: ReadonlySet<Reason> = new Set([
  */
 export function isCutOff({ cause, members, quorum, stage, suspects }: ClusterStatus): boolean {
   if (!quorum) return true
-  if (cause === null || !WAITS_FOR_MEMBER.has(reasonOf(stage, cause))) return false
+  // The stage stays `refreshing` until the access token expires, although an API may reject it.
+  const waitsForMember =
+    stage === "refreshing" || (cause !== null && WAITS_FOR_MEMBER.has(reasonOf(stage, cause)))
+  if (!waitsForMember) return false
   return members.some(({ connected, id, self }) => !self && !connected && suspects.includes(id))
 }
 
@@ -105,7 +108,8 @@ function stageFields(view: StatusView): Partial<ClusterStatus> {
         }
       : {}
   }
-  if (!isActive && !isCutOff(shared)) return {}
+  // A refresh may still succeed: its lock holder may be connected only to the leader.
+  if (!isActive && (!isCutOff(shared) || shared.stage === "refreshing")) return {}
   if (!isActive && hasValidToken) return { stopsAt: undefined }
   const { cause, inDoubtSince, nextAttemptAt, since, stage, stopsAt } = standby
   const self = shared.members.find((member) => member.self)?.id ?? null
