@@ -8,14 +8,19 @@ import type { AuthorizationServer } from "../authorization-server/start.ts"
 import type { Member } from "./child.ts"
 import { leaderOf, requestCount, type Scene, SOON_MS, tokenOf } from "./scenes.ts"
 
-/** Access tokens expire this soon during the scene, so that nobody has to wait, in seconds. */
-const SHORT_LIFE_SECONDS = 5
+/**
+ * The lifetime of the last shared token, in seconds. It is refreshed after 60 % of that, so even a
+ * busy machine must have killed the other members by then.
+ */
+const SHORT_LIFE_SECONDS = 12
+/** The lifetime of the first standby token, in seconds. The scene waits for its refresh. */
+const STANDBY_LIFE_SECONDS = 5
 /** How often the application asks for its token, in ms. */
 const USE_EVERY_MS = 300
 /** How long the application waits for a token that it can't get, in ms. */
 const TIMEOUT_MS = 500
 /** The limit for a step that includes an expiry or an election, in ms. */
-const STEP_MS = SHORT_LIFE_SECONDS * 1_000 + 3 * SOON_MS
+const STEP_MS = SHORT_LIFE_SECONDS * 1_000 + SOON_MS
 
 export async function quorumLost(scene: Scene): Promise<void> {
   const { world, story } = scene
@@ -86,6 +91,7 @@ async function fallBack(
   story.tell(`After two minutes the user would see "${title}". The demo doesn't wait for that.`)
   story.tell(`The user creates a standby login: a second grant that only ${survivor.name} holds.`)
   const before = world.counts().posts
+  server.knobs.accessTokenTtlSeconds = STANDBY_LIFE_SECONDS
   await story.doing("the standby login", survivor.ask({ type: "standby-login" }))
   server.knobs.accessTokenTtlSeconds = usualLife
   const refreshes = (): number => survivor.seen?.fallbackRefreshes ?? 0

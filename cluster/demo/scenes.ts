@@ -13,7 +13,7 @@ export interface Scene {
 }
 
 /** How long a change may take to reach all members, in ms. It takes far less. */
-export const SOON_MS = 5_000
+export const SOON_MS = 30_000
 /** How long to wait for a request that must not come. */
 const SILENCE_MS = 300
 
