@@ -62,15 +62,16 @@ test.for(["Django OAuth Toolkit", "Doorkeeper"] as const)(
       .poll(async () => (await one.json("token", "--cached-only", ...laptop)).value)
       .toMatchObject({ generation: 5 })
 
-    for (const profile of [[], laptop]) one.start("run", ...profile)
+    for (const profile of [[], laptop]) await one.start("run", ...profile).prints(/started/)
     await expect
       .poll(async () => (await one.json("status", ...laptop)).value)
       .toMatchObject({ quorum: true, standby: "ready" })
     const { value } = await one.json("token", ...laptop)
     expect(await server.allowed(value)).toBe("read write")
-    expect(await one.json("token")).toMatchObject({
-      value: { access_token: value["access_token"] },
-    })
+    // The other device saves the new token a moment later.
+    await expect
+      .poll(() => one.json("token"))
+      .toMatchObject({ value: { access_token: value["access_token"] } })
     expect(await server.logins()).toBe(2)
 
     expect(await one.json("logout", ...laptop)).toMatchObject({ value: { revoked: true } })

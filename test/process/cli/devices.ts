@@ -74,9 +74,13 @@ export async function runningDevices(
  */
 export async function invitedLaptop(one: Lab): Promise<readonly ["--profile", string]> {
   const laptop = ["--profile", join(one.directory, "laptop")] as const
-  const inviting = one.start("invite")
-  const [, ticket = ""] = await inviting.prints(/^(QUORATE1[A-Z2-7]+)\n$/)
+  // `invite` alone stays only for a few seconds, even if the laptop has no token by then.
+  const host = one.start("run")
+  await host.prints(/started/)
+  const ticket = String((await one.json("invite")).value["ticket"])
   expect(await one.run("join", ticket, "--name", "laptop", ...laptop)).toMatchObject({ code: 0 })
-  await inviting.ended
+  await expect.poll(async () => (await one.run("token", ...laptop)).code).toBe(0)
+  host.process.kill("SIGTERM")
+  await host.ended
   return laptop
 }
