@@ -43,6 +43,7 @@ async function invite(
 }
 
 interface Status {
+  readonly generation: number
   readonly members: readonly { name: string; connected: boolean; self: boolean }[]
   readonly irreplaceable?: readonly string[]
 }
@@ -63,9 +64,19 @@ async function refresh(machine: Machine): Promise<number> {
   return (JSON.parse(stdout) as { readonly generation: number }).generation
 }
 
-/** A member begins to watch its addresses shortly after its start. */
+/** Refreshes once the machine has this generation. Before that, it would share that refresh. */
+async function refreshAfter(generation: number, machine: Machine): Promise<number> {
+  await expect.poll(async () => (await statusOf(machine)).generation, POLL).toBe(generation)
+  return refresh(machine)
+}
+
+/**
+ * A member begins to watch its addresses shortly after its start. `ip monitor` misses all changes
+ * until its routing socket (protocol 0) has joined a multicast group.
+ */
 async function watchesNetwork(machine: Machine): Promise<void> {
-  await machine.start("sh", ["-c", "until pidof ip >/dev/null; do sleep 0.1; done"]).ended
+  const isSubscribed = "grep -Eq '^[^ ]+ +0 +[0-9]+ +0*[1-9a-f]' /proc/net/netlink"
+  await machine.start("sh", ["-c", `until ${isSubscribed}; do sleep 0.1; done`]).ended
 }
 
 test("two laptops join by code, find each other in a new Wi-Fi, and later through a VPN that came up meanwhile", async () => {
@@ -93,7 +104,7 @@ test("two laptops join by code, find each other in a new Wi-Fi, and later throug
   network.moveTo(travel, home)
 
   const generation = await refresh(travel)
-  expect(await refresh(desk)).toBe(generation + 1)
+  expect(await refreshAfter(generation, desk)).toBe(generation + 1)
   expect(network.server.counters()).toMatchObject({ tokensSentTwice: 0 })
 }, 900_000)
 
@@ -118,8 +129,9 @@ test("laptops behind different NATs invite a cloud witness, refresh through its 
   // New devices vote only after some minutes.
   network.internet.laterMs = 11 * 60_000
   const generation = await refresh(travel)
-  expect(await refresh(desk)).toBe(generation + 1)
+  expect(await refreshAfter(generation, desk)).toBe(generation + 1)
   await expect.poll(async () => (await statusOf(desk)).irreplaceable, POLL).toEqual([])
+  await expect.poll(async () => (await statusOf(travel)).generation, POLL).toBe(generation + 1)
 
   await onDesk.kill("SIGKILL")
   expect(await refresh(travel)).toBeGreaterThan(generation + 1)

@@ -54,6 +54,10 @@ for (const [victim, name] of ["first", "second", "third"].entries()) {
 
     const others = devices.filter((device) => device !== killed)
     for (const [index, { at }] of others.entries()) {
+      // A device that doesn't have the last token yet would share that refresh.
+      await expect
+        .poll(async () => (await one.json("status", ...at)).value["generation"])
+        .toBe(1 + index)
       const { code, value } = await one.json("token", "--force", ...at)
       expect({ code, value }).toMatchObject({ code: 0, value: { generation: 2 + index } })
     }
