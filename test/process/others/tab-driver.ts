@@ -9,13 +9,13 @@ import { EventEmitter, once } from "node:events"
 import { mkdtempSync, writeFileSync } from "node:fs"
 import { rm } from "node:fs/promises"
 import { createServer, type RequestListener } from "node:http"
-import type { AddressInfo } from "node:net"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 
 import { type WebSocket, WebSocketServer } from "ws"
 
 import { CHROMIUM_FLAGS } from "../../../cluster/browser.ts"
+import { freePort } from "../../../cluster/free-port.ts"
 
 export type BrowserName = "chromium" | "firefox-esr"
 
@@ -75,9 +75,11 @@ export async function startSite(serve: RequestListener): Promise<Site> {
     tabs.push(new Tab(socket.on("error", () => {})))
     arrivals.emit(url.slice(1), tabs.at(-1))
   })
-  await once(server.listen(0, "127.0.0.1"), "listening")
+  // The system may give out a port again, and the browser still has the storage of that origin.
+  const port = await freePort()
+  await once(server.listen(port, "127.0.0.1"), "listening")
   return {
-    port: (server.address() as AddressInfo).port,
+    port,
     async tab(load) {
       const query = `?${randomUUID()}`
       const arrived = once(arrivals, query)

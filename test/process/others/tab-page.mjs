@@ -17,6 +17,8 @@ const libraries = {
       client_id: clientId,
       redirect_uri: location.origin,
       automaticSilentRenew: false,
+      // Tests hold responses back, and the default of 10 seconds would abort the refresh.
+      silentRequestTimeoutInSeconds: 300,
       userStore: new WebStorageStateStore({ store: globalThis[storage] }),
       ...(dpop && { dpop: { store: new IndexedDbDPoPStore() } }),
     })

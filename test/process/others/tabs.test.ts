@@ -8,7 +8,7 @@ import { json } from "node:stream/consumers"
 import { fileURLToPath } from "node:url"
 
 import { build } from "esbuild"
-import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest"
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest"
 
 import type { AuthorizationServerOptions } from "../../../cluster/authorization-server/start.ts"
 import {
@@ -194,7 +194,7 @@ describe.for<BrowserName>(["chromium", "firefox-esr"])("%s", (name) => {
         await app.rotated(1)
 
         const loggedOut = other.run("app.logOut()")
-        await vi.waitUntil(() => other.run(HAS_NOTED_LOGOUT))
+        await expect.poll(() => other.run(HAS_NOTED_LOGOUT)).toBe(true)
         app.server.knobs.delayAfterCommitMs = 0
         await loggedOut
 
