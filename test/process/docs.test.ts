@@ -232,10 +232,24 @@ test("the first program of the manual logs a user in at its server, and prints t
 
 test("the quickstart forms a cluster of three, which refreshes after one member is killed", async () => {
   const home = directory()
-  const script = blocks("bash", ["docs/getting-started/quickstart.md"])
+  const page = blocks("bash", ["docs/getting-started/quickstart.md"])
     .map(({ text }) => text)
     .join("")
     .replaceAll("8765", String(await freePort()))
+  // A reader looks at the output before going on. The script waits for the same states instead.
+  const until = (name: string, command: string, json: string): string =>
+    `until quorate --profile "$demo/${name}" ${command} --json | grep -F '${json}' >/dev/null
+    do sleep 1; done\n`
+  const voting = ["b", "c"].map((name) => until(name, "status", '"irreplaceable":[]')).join("")
+  const waits = [
+    ['kill -9 "$first"', voting],
+    ['quorate --profile "$demo/c" token', until("c", "token --cached-only", '"generation":2')],
+  ] as const
+  for (const [command] of waits) expect(page).toContain(command)
+  const script = waits.reduce(
+    (text, [command, wait]) => text.replace(command, wait + command),
+    page,
+  )
   const browser = join(home, "browser")
   const person = join(import.meta.dirname, "cli/browser.ts")
   writeFileSync(browser, `#!/bin/sh\nexec '${process.execPath}' '${person}' "$1"\n`, {
