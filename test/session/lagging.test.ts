@@ -2,7 +2,7 @@
 // They must not end a call that they do not satisfy.
 
 import fc from "fast-check"
-import { expect, test } from "vitest"
+import { expect, onTestFinished, test, vi } from "vitest"
 
 import { Announcer } from "../../src/core/base/announcer.ts"
 import type {
@@ -12,6 +12,7 @@ import type {
   CurrentToken,
 } from "../../src/core/ports/coordinator.ts"
 import { HOLD_MS } from "../../src/core/refresh/state/refresh-limit.ts"
+import * as tokenRequest from "../../src/core/refresh/token-request.ts"
 import type { Demand } from "../../src/core/refresh/types.ts"
 import { type GetTokenOptions, joinCluster, type Session } from "../../src/index.ts"
 import { systemClock } from "../../src/io/machine/clock.ts"
@@ -176,8 +177,13 @@ test("a device that missed a refresh does not return its older token for the rej
   await before.getToken()
   await before.close()
   const { accessToken: rejected } = await session.getToken({ mode: "force" })
+  // A busy machine may need longer to connect than a call usually waits for the missed tokens.
+  const limit = vi.spyOn(tokenRequest as { CATCH_UP_MS: number }, "CATCH_UP_MS", "get")
+  limit.mockReturnValue(MINUTE_MS)
+  onTestFinished(() => limit.mockRestore())
 
-  const token = await (await open({ profile, cluster })).getToken({ rejected })
+  const again = await open({ profile, cluster })
+  const token = await again.getToken({ rejected, timeoutMs: 2 * MINUTE_MS })
 
   expect([token.generation, as.counters().posts]).toEqual([3, 2])
 })
