@@ -2,6 +2,7 @@ import os from "node:os"
 
 import { expect, test } from "vitest"
 
+import { readBootId, systemClock } from "../../../src/io/machine/clock.ts"
 import { userName } from "../../../src/io/machine/system-names.ts"
 import { joinCluster } from "../../../src/session/invite/join.ts"
 import { directory, loggedIn, open, server } from "../../session/profiles.ts"
@@ -15,6 +16,9 @@ test("two members share a login in a sandbox that hides everything about the mac
   const authorizationServer = await server()
   const calls = ["hostname", "networkInterfaces", "release", "uptime", "userInfo"]
   replaceIn(os, Object.fromEntries(calls.map((name) => [name, forbidden])))
+  // The clock keeps the first ID that it reads, and later tests must not get the sandbox's.
+  const bootId = readBootId()
+  replaceIn(systemClock, { bootId: () => bootId })
 
   const { session } = await loggedIn(authorizationServer)
   const [profile, { ticket }] = [directory(), await session.invite()]
