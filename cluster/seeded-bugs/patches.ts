@@ -5,7 +5,7 @@ import { cpSync, readdirSync, symlinkSync } from "node:fs"
 import { join, resolve } from "node:path"
 
 export const ROOT: string = resolve(import.meta.dirname, "../..")
-export const KINDS = ["raft", "refresh", "levels", "fleet"] as const
+export const KINDS = ["raft", "refresh", "standby", "levels", "fleet"] as const
 export type Kind = (typeof KINDS)[number]
 
 /** What the search for each kind of bug imports. */
@@ -18,6 +18,7 @@ const NEEDED: Readonly<Record<Kind, readonly string[]>> = {
     "test/helpers/raft",
   ],
   refresh: ["src", "cluster/simulate", "test/released"],
+  standby: ["src", "cluster/simulate", "test/released"],
   levels: ["src", "cluster/simulate", "test/released"],
   fleet: ["src", "cluster/simulate"],
 }

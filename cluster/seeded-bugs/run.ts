@@ -1,10 +1,11 @@
 /**
  * Adds known bugs, one at a time, to a copy of the production code, and checks that they are found.
  * The fuzzer looks for bugs in the Raft core. The simulator looks for those in the refresh
- * protocol, in the log's levels and in fleets. A search that can't find known bugs proves nothing
- * about unknown ones. Exits with 1 if a bug isn't found or its patch is out of date.
+ * protocol, in the standby login, in the log's levels and in fleets. A search that can't find known
+ * bugs proves nothing about unknown ones. Exits with 1 if a bug isn't found or its patch is out of
+ * date.
  *
- * Usage: node cluster/seeded-bugs/run.ts [raft|refresh|levels|fleet] [NAME]...
+ * Usage: node cluster/seeded-bugs/run.ts [raft|refresh|standby|levels|fleet] [NAME]...
  */
 
 import { execFileSync } from "node:child_process"
@@ -19,6 +20,7 @@ import { bugsOf, type Kind, KINDS, seedBug } from "./patches.ts"
 const SEEDS: Readonly<Record<Kind, number>> = {
   raft: 200,
   refresh: 2_000,
+  standby: 200,
   levels: 2_000,
   fleet: 2_000,
 }

@@ -43,7 +43,10 @@ class StandbyStory {
   readonly #random: Random
   /** True if power may fail during a request. That may cost the login whose response is lost. */
   readonly #losesResponses: boolean
-  #lostResponses = 0
+  /** The devices that lost power during a request, once for each time. */
+  readonly #interrupted: Device[] = []
+  /** The standby logins that existed at a logout. */
+  readonly #loggedOut = new Set<string>()
 
   readonly #acts: Readonly<Record<string, (device: Device) => unknown>> = {
     "needs a token": (device) => this.#needToken(device, false),
@@ -94,7 +97,7 @@ class StandbyStory {
       const { epoch, generation } = coordinator.status()
       coordinator.demand({ epoch, generation, force: true })
       for (let ms = 0; ms < 5_000 && !isSending(device); ms += 20) await this.#home.runFor(20)
-      if (isSending(device)) this.#lostResponses += 1
+      if (isSending(device)) this.#interrupted.push(device)
     }
     device.losePower()
   }
@@ -108,9 +111,22 @@ class StandbyStory {
     if (kind === "standby") return void (await home.logInStandby(device))
     if (!device.status().quorum) return
     this.steps.push(`a new login, ${kind}`)
-    if (kind === "after a logout")
-      await home.finish(device.application.coordinator.run("logout", {}))
+    if (kind === "after a logout") await this.#logOut(device)
     await home.logIn(device)
+  }
+
+  async #logOut(device: Device): Promise<void> {
+    for (const id of this.#home.devices.map(standbyIdOf)) if (id !== null) this.#loggedOut.add(id)
+    await this.#home.finish(device.application.coordinator.run("logout", {}))
+  }
+
+  /** A lost response excuses a device only if it was its own, or no absent member is awaited. */
+  #mustFallBack(device: Device): boolean {
+    if (!["ready", "active"].includes(device.status().standby ?? "")) return false
+    if (this.#interrupted.length === 0) return true
+    if (this.#interrupted.includes(device)) return false
+    const { suspects } = device.application.shared.status()
+    return this.#interrupted.some(({ isOn, member }) => !isOn && suspects.includes(member.id))
   }
 
   async #needToken(device: Device, isRejected: boolean): Promise<void> {
@@ -127,8 +143,7 @@ class StandbyStory {
       throw new Error(`m${device.member.at} ${what} (${stage}, ${cause}, standby ${standby})`)
     }
     if (await getsToken(FALLBACK_MS)) return
-    const hasStandby = ["ready", "active"].includes(device.status().standby ?? "")
-    if (hasStandby && this.#lostResponses === 0) fail("gets no token from its standby login")
+    if (this.#mustFallBack(device)) fail("gets no token from its standby login")
     for (const endMs = home.nowMs + HOUR_MS + ASKED_MS; home.nowMs < endMs;) {
       if (await getsToken(LOOK_MS)) return
       const button = buttonOf(device.status())
@@ -157,17 +172,22 @@ class StandbyStory {
     }
     this.#checkRules()
     const lagging = home.devices.find((device) => device.status().standby === "active")
-    if (lagging !== undefined && this.#lostResponses === 0)
+    if (lagging !== undefined && this.#interrupted.length === 0)
       throw new Error(`m${lagging.member.at} doesn't return to the shared login`)
+    const keeper = home.devices.find((device) => this.#loggedOut.has(standbyIdOf(device) ?? ""))
+    if (keeper !== undefined)
+      throw new Error(`m${keeper.member.at} keeps its standby login after a logout`)
   }
 
   #checkRules(): void {
-    const { invariants, world } = this.#home
+    const { devices, invariants, world } = this.#home
     const [violation] = invariants.violations
     if (violation !== undefined) throw new Error(violation)
     const { revoked, sentTwice } = world.server.counts
-    if (Math.max(revoked, sentTwice) > this.#lostResponses)
+    if (Math.max(revoked, sentTwice) > this.#interrupted.length)
       throw new Error(`${sentTwice} tokens were sent twice, and ${revoked} grants revoked`)
+    if (devices.some(({ store }) => store.readBinding()?.isSingleGrant === true))
+      throw new Error("a device believes that the server allows only one grant")
   }
 }
 
@@ -175,6 +195,10 @@ class StandbyStory {
 function buttonOf(status: ClusterStatus): "login" | "standby-login" | undefined {
   if (status.stage !== "relogin") return describeStage(status).button
   return status.standby === "possible" || status.standby === "needed" ? "standby-login" : "login"
+}
+
+function standbyIdOf({ store }: Device): string | null {
+  return store.readBinding()?.id ?? null
 }
 
 function isFull(device: Device): boolean {
