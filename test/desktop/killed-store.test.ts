@@ -26,11 +26,8 @@ interface Killable extends Daemon {
   readonly remove: () => Promise<void>
 }
 
-/** The server delays its answer by this time, in ms, so that the store can be killed in between. */
-const ANSWER_MS = 1_000
-
 async function fleet(cluster: FleetSessionOptions["cluster"]) {
-  const authority = await server({ delayAfterCommitMs: ANSWER_MS })
+  const authority = await server()
   vi.stubEnv("QUORATE_KEY", Buffer.alloc(32, 7).toString("base64"))
   onTestFinished(() => void vi.unstubAllEnvs())
   const provider = { issuer: authority.issuer, clientId: authority.clientId }
@@ -62,9 +59,11 @@ test.each(Object.keys(STORES))(
     onTestFinished(() => store.remove())
     const { authority, one, other } = await fleet({ [kind]: store.url })
 
+    authority.knobs.delayAfterCommitMs = Infinity
     const refreshing = one.getToken({ mode: "force", timeoutMs: 60_000 })
-    await vi.waitFor(() => expect(authority.counters().refreshes).toBe(1))
+    await vi.waitFor(() => expect(authority.counters().posts).toBe(1))
     await store.stop("SIGKILL")
+    authority.knobs.delayAfterCommitMs = 0
     // Without the store, processes still use the tokens that they have.
     expect((await other.getToken()).accessToken).not.toBe("")
     await store.start()
@@ -90,12 +89,14 @@ test("if Redis fails over during a refresh, a process that starts afterwards sen
   const { authority, one, open } = await fleet({ redis: `redis://127.0.0.1:${way.port}` })
 
   const first = await one.getToken()
+  authority.knobs.delayAfterCommitMs = Infinity
   const refreshing = one.getToken({ mode: "force", timeoutMs: 60_000 })
-  await vi.waitFor(() => expect(authority.counters().refreshes).toBe(1))
+  await vi.waitFor(() => expect(authority.counters().posts).toBe(1))
   await primary.stop("SIGKILL")
   await replica.admin("REPLICAOF", "NO", "ONE")
   way.lead(replica.port)
   const late = await open()
+  authority.knobs.delayAfterCommitMs = 0
 
   // This process may ask only after the answer has come. If it forced a refresh, it would get yet
   // another token.

@@ -76,7 +76,7 @@ test("two gateways with the same store serve the tokens of each account, and ref
 })
 
 test("a gateway that is stopped during a refresh waits for the answer and saves it", async () => {
-  const { logIn, one } = await labWithStore({ delayAfterCommitMs: 2_000 })
+  const { logIn, one } = await labWithStore({ delayAfterCommitMs: Infinity })
   await logIn("default")
   const port = await freePort()
   const secret = (await one.run("gateway", "secret")).stdout.trim()
@@ -86,8 +86,9 @@ test("a gateway that is stopped during a refresh waits for the answer and saves 
   const headers = { authorization: `Bearer ${secret}` }
   const forced = { method: "POST", body: '{"force": true}', headers }
   const refreshing = fetch(`http://127.0.0.1:${port}/v1/refresh`, forced).catch(() => null)
-  await vi.waitFor(() => expect(one.server.counters().refreshes).toBe(1))
+  await vi.waitFor(() => expect(one.server.counters().posts).toBe(1))
   running.process.kill("SIGTERM")
+  one.server.knobs.delayAfterCommitMs = 1_000
 
   expect((await running.ended).code).toBe(143)
   await refreshing

@@ -68,10 +68,11 @@ test("six commands, half of them with 0.5.0, never send a token twice", async ()
 test.each(ORDERS)(
   "a killed refresh of %s is waited for and followed by %s",
   async (first, next) => {
-    const { as, run } = await tool({ delayAfterCommitMs: 1_500 })
-    const { child } = run(first)
-    await vi.waitFor(() => expect(as.counters().refreshes).toBe(1), { timeout: 60_000 })
+    const { as, run } = await tool({ delayAfterCommitMs: Infinity })
+    const { child, output } = run(first)
+    await vi.waitFor(() => expect(as.counters().posts).toBe(1))
     child.kill("SIGKILL")
+    await output
     as.knobs.delayAfterCommitMs = 0
 
     expect(as.isAlive(await run(next).output)).toBe(true)

@@ -65,11 +65,12 @@ test.each([
   ["today", "0.4.0"],
   ["0.4.0", "today"],
 ])("a refresh of %s that is killed is finished by refreshFile of %s", async (first, next) => {
-  const { as, run, saved } = await tool({ delayAfterCommitMs: 1_000 })
+  const { as, run, saved } = await tool({ delayAfterCommitMs: Infinity })
   const { child, output } = run(first)
-  await vi.waitFor(() => expect(as.counters().refreshes).toBe(1), { timeout: 60_000 })
+  await vi.waitFor(() => expect(as.counters().posts).toBe(1))
   child.kill("SIGKILL")
   await output
+  as.knobs.delayAfterCommitMs = 0
 
   expect(await run(next).output).toBe(saved())
   expect(as.counters()).toMatchObject({ refreshes: 1, tokensSentTwice: 0 })

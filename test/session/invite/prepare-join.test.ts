@@ -190,13 +190,14 @@ test(
     const first = await loggedIn(as)
     const second = await joined(first.session, "second")
     await second.session.getToken()
-    as.knobs.delayAfterCommitMs = 3_000
+    as.knobs.delayAfterCommitMs = Infinity
     // This call fails, because the device is removed meanwhile.
     const asked = second.session.getToken({ mode: "force" }).catch(() => {})
-    await vi.waitFor(() => expect(as.counters().refreshes).toBe(1))
+    await vi.waitFor(() => expect(as.counters().posts).toBe(1))
 
     const { id } = second.session.status().members.find(({ self }) => self) ?? { id: "" }
     await first.session.removeMember(id, { holderIsGone: true })
+    as.knobs.delayAfterCommitMs = 0
     await asked
 
     await vi.waitFor(() => expect(generationOf(first.session)).toBeGreaterThan(1))
