@@ -94,7 +94,7 @@ test("each fault of a member causes only its own Prometheus alert, and every Gra
   }))
   const scrape_configs = [{ job_name: "quorate", static_configs: targets }]
   const prometheus = await startPrometheus({ global: every, scrape_configs }, rules)
-  const soon = { timeout: 20_000, interval: 200 }
+  const soon = { interval: 200 }
   await vi.waitFor(
     async () => expect(await prometheus.query("quorate_generation")).toHaveLength(6),
     soon,

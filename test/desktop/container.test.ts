@@ -9,7 +9,7 @@ import { expect, test, vi } from "vitest"
 import { type Lab, lab, type Running } from "../process/cli/quorate.ts"
 import { letAnswer, HOLD_ANSWERS } from "../process/session/programs.ts"
 
-const SOON = { timeout: 20_000, interval: 50 }
+const SOON = { interval: 50 }
 
 /**
  * Does what `docker run --init` puts before the program: it passes signals on, and ends with the

@@ -46,7 +46,7 @@ export async function startPrometheus(config: object, rules: string): Promise<Pr
       const { ok } = await fetch(`http://${address}/-/ready`)
       if (!ok) throw new Error("not ready")
     },
-    { timeout: 20_000, interval: 50 },
+    { interval: 50 },
   )
   return {
     async query(expression) {

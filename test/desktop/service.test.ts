@@ -26,7 +26,7 @@ async function boot(one: Lab): Promise<readonly [program: string, ...args: strin
         stdio: "pipe",
       })
     // The service exists until its last process has ended.
-    await vi.waitFor(gone, { timeout: 20_000 })
+    await vi.waitFor(gone)
   })
   const pid = (): string => {
     const [found = ""] = readFileSync(

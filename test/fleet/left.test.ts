@@ -152,7 +152,7 @@ test("workers that share a spool use the answer of a killed one, even if all of 
   for (const { accounts } of others) {
     for (const name of names) {
       const session = await accounts.open(name)
-      await vi.waitFor(() => expect(session.status().generation).toBe(2), 20_000)
+      await vi.waitFor(() => expect(session.status().generation).toBe(2))
     }
   }
   expect(as.counters()).toMatchObject({ posts: names.length, tokensSentTwice: 0 })

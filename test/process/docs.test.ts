@@ -69,6 +69,9 @@ const examplesOf = (path: string): readonly Block[] =>
   blocks("sh", [path]).filter(({ text }) => !ELSEWHERE.test(text))
 const PAGES_WITH_COMMANDS = PAGES.filter((path) => examplesOf(path).length > 0)
 
+/** Ends an example that hangs. One that installs the package can take minutes on a busy machine. */
+const EXAMPLE_MS = 240_000
+
 let packages = ""
 let registry: LoopbackRegistry
 
@@ -136,7 +139,7 @@ test.for(PAGES_WITH_COMMANDS)("the commands in %s work as described", async (pat
     const ran = await promisify(execFile)(command as string, args as string[], {
       cwd: one.directory,
       env,
-      timeout: 60_000,
+      timeout: EXAMPLE_MS,
     }).catch((error: unknown) => error as { stdout: string; stderr: string; code: number })
 
     const failed = "code" in ran ? `ended with ${ran.code}: ${ran.stdout}${ran.stderr}` : ""
@@ -220,8 +223,8 @@ test("the first program of the manual logs a user in at its server, and prints t
   expect(String(line)).toContain(`http://127.0.0.1:${port}\n`)
 
   const run = promisify(execFile)
-  const first = await run(process.execPath, ["app.mjs"], { cwd: place, env, timeout: 60_000 })
-  const second = await run(process.execPath, ["app.mjs"], { cwd: place, env, timeout: 60_000 })
+  const first = await run(process.execPath, ["app.mjs"], { cwd: place, env, timeout: EXAMPLE_MS })
+  const second = await run(process.execPath, ["app.mjs"], { cwd: place, env, timeout: EXAMPLE_MS })
 
   const answers = /The API says 200 \{"sub":"ada"\}\n$/
   expect(first.stdout).toMatch(/http:\/\/127\.0\.0\.1:\d+\//)

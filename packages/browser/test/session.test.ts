@@ -15,9 +15,6 @@ import { type Caller, callerTests } from "../../../test/session/calls.ts"
 import { directory, loggedIn } from "../../../test/session/profiles.ts"
 import { between } from "./proxy.ts"
 
-/** Longer than anything takes on a busy machine. */
-const SOON = { timeout: 15_000 }
-
 function tab({ secret }: Pick<Served, "secret">, gateway: string): TabSession {
   const session = openSession({ gateway, secret })
   onTestFinished(() => session.close())
@@ -42,7 +39,7 @@ describe("getToken in a tab", () => {
     const clients = directory()
     const secret = secretOf(clients, "default")
     const made = tab({ secret }, (await gatewayOf(session, { clients })).url)
-    await vi.waitFor(() => expect(made.status().cause).toBeNull(), SOON)
+    await vi.waitFor(() => expect(made.status().cause).toBeNull())
     return { refreshToken, session: made }
   }
   // The gateway reports lifetimes in whole seconds.
@@ -79,10 +76,7 @@ test("tabs share one event stream and one refresh, and continue when the leading
   tabs[0]?.close()
   await expect(tabs[0]?.getToken()).rejects.toMatchObject({ code: "CLOSED" })
   await one.session.getToken({ mode: "force" })
-  await vi.waitFor(
-    async () => expect(await tabs[2]?.getToken()).toMatchObject({ generation: 3 }),
-    SOON,
-  )
+  await vi.waitFor(async () => expect(await tabs[2]?.getToken()).toMatchObject({ generation: 3 }))
   expect(way.streams).toBe(2)
   expect(one.as.counters().posts).toBe(2)
 })
@@ -118,14 +112,11 @@ test(
     const session = tab(one, way.url)
 
     expect(await session.getToken()).toMatchObject({ generation: 1 })
-    await vi.waitFor(() => expect(session.status().stage).toBe("ready"), SOON)
-    await vi.waitFor(() => expect(session.status().cause).toBeNull(), SOON)
+    await vi.waitFor(() => expect(session.status().stage).toBe("ready"))
+    await vi.waitFor(() => expect(session.status().cause).toBeNull())
     await one.session.getToken({ mode: "force" })
 
-    await vi.waitFor(
-      async () => expect(await session.getToken()).toMatchObject({ generation: 2 }),
-      SOON,
-    )
+    await vi.waitFor(async () => expect(await session.getToken()).toMatchObject({ generation: 2 }))
   },
 )
 
@@ -139,13 +130,13 @@ test("a tab that has lost its gateway says so, keeps returning the token, and co
   await one.gateway.close()
   await vi.waitFor(() => {
     expect(session.status()).toMatchObject({ stage: "ready", cause: "gateway_lost" })
-  }, SOON)
+  })
   expect(await session.getToken()).toMatchObject({ accessToken })
   const waiting = session.getToken({ mode: "force" })
   await gatewayOf(one.session, { clients: one.clients, place })
 
   expect(await waiting).toMatchObject({ generation: 2 })
-  await vi.waitFor(() => expect(session.status().cause).toBeNull(), SOON)
+  await vi.waitFor(() => expect(session.status().cause).toBeNull())
 })
 
 test(
@@ -160,7 +151,7 @@ test(
 
     await one.gateway.close()
 
-    await vi.waitFor(() => expect(stages.at(-1)).toBe("connecting"), SOON)
+    await vi.waitFor(() => expect(stages.at(-1)).toBe("connecting"))
     expect(stages).toContain("ready")
     expect(session.status().cause).toBe("gateway_lost")
   },
@@ -194,7 +185,7 @@ test("a logout or a wrong secret ends the wait of a tab, and no secret is sent u
   await expect(stranger.getToken()).rejects.toMatchObject({ code: "GATEWAY_REFUSED" })
   expect(() => tab(one, "http://gateway.example")).toThrow("https:")
   await one.session.logout()
-  await vi.waitFor(() => expect(session.status().cause).toBe("logged_out"), SOON)
+  await vi.waitFor(() => expect(session.status().cause).toBe("logged_out"))
   await expect(session.getToken()).rejects.toMatchObject({ code: "LOGIN_REQUIRED" })
 })
 
@@ -209,7 +200,7 @@ test("a page that is older than another tab's reports it, and continues by itsel
 
   newer.postMessage({ version: 2, type: "anything" })
 
-  await vi.waitFor(() => expect(session.isOutdated).toBe(true), SOON)
+  await vi.waitFor(() => expect(session.isOutdated).toBe(true))
   expect(events).toContainEqual({ type: "outdated" })
   expect(await session.getToken({ mode: "force" })).toMatchObject({ generation: 2 })
 })

@@ -180,14 +180,11 @@ test("a program gets a new token if an API refused the old one, but not just bec
 
   expect(await next()).toBe(first)
   // On a busy machine the first answer may be that the program has to ask again.
-  const second = await vi.waitFor(
-    async () => {
-      const token = await next({ refresh_reason: "unauthorized_recovery" })
-      expect(token).toBeTypeOf("string")
-      return token
-    },
-    { timeout: 30_000 },
-  )
+  const second = await vi.waitFor(async () => {
+    const token = await next({ refresh_reason: "unauthorized_recovery" })
+    expect(token).toBeTypeOf("string")
+    return token
+  })
   expect(second).not.toBe(first)
   const now = vi.spyOn(performance, "now")
   const later = (ms: number): unknown => now.mockImplementation(() => Date.now() + ms)

@@ -90,7 +90,7 @@ test("a program creates its own record before it looks at the record in another 
   const waiting = refresh(await start())
 
   // Otherwise two programs could both look first, and neither would find the other.
-  await expect.poll(() => existsSync(second), { timeout: 20_000 }).toBe(true)
+  await expect.poll(() => existsSync(second)).toBe(true)
   lock.release()
   expect(await waiting).toMatchObject({ status: 200 })
 })

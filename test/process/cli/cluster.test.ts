@@ -217,7 +217,7 @@ test(
     const { desk, phone } = await deskAndPhone(one)
     const first = async (): Promise<string> => (await one.run("status", ...desk.at)).stdout
 
-    await expect.poll(first, { timeout: 30_000 }).toMatch(/closes now, phone takes over\./)
+    await expect.poll(first).toMatch(/closes now, phone takes over\./)
     desk.host.process.kill("SIGTERM")
     await desk.host.ended
 

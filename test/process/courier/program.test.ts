@@ -265,7 +265,7 @@ async function oldHost(
     committer: [],
   } as const
   pipe.write(frameOfPipe(warm))
-  await vi.waitFor(() => expect(heard).toEqual(["ready"]), 5_000)
+  await vi.waitFor(() => expect(heard).toEqual(["ready"]))
   pipe.write(frameOfPipe({ type: "go", ...orderTo(server), waits: true }))
   await sleep(50)
   expect(server.posts).toBe(0)
@@ -278,7 +278,7 @@ test("a courier that got its order before the turn sends when its host gets the 
 
   pipe.write(frameOfPipe({ type: "granted" }))
 
-  await vi.waitFor(() => expect(heard).toEqual(["ready", "received", "answered"]), 5_000)
+  await vi.waitFor(() => expect(heard).toEqual(["ready", "received", "answered"]))
   expect(server.posts).toBe(1)
 })
 

@@ -31,7 +31,7 @@ test(
     for (let generation = 2; generation < 2 + KILLS; generation += 1) {
       one.server.knobs.delayAfterCommitMs = Infinity
       const killed = one.start("token", "--force")
-      await vi.waitFor(() => expect(one.server.counters().inFlight).toBe(1), { timeout: 20_000 })
+      await vi.waitFor(() => expect(one.server.counters().inFlight).toBe(1))
       await sleep((generation * 7) % 40)
       const pid = killed.process.pid ?? 0
       for (const courier of couriersOf(pid)) process.kill(courier.pid, "SIGKILL")

@@ -42,7 +42,7 @@ async function login({ as }: Place, session: Session): Promise<void> {
 }
 
 const generation = async (session: Session): Promise<number> =>
-  (await session.getToken({ mode: "force", timeoutMs: 5_000 })).generation
+  (await session.getToken({ mode: "force" })).generation
 
 test("a new client secret replaces the old one, and a later login does not bring the old one back", async () => {
   const at = await place()
@@ -81,7 +81,7 @@ test("a client secret can be changed on a joined device, which can then log in b
   const profile = directory()
   await joinCluster({ profile, ticket, key: "file" })
   const joined = await open({ profile })
-  await expect.poll(() => joined.status().generation, { timeout: 10_000 }).toBe(1)
+  await expect.poll(() => joined.status().generation).toBe(1)
 
   await joined.setProvider(at.client(at.good))
 

@@ -139,7 +139,7 @@ test("tokens that an older version of the tool saves during a refusal are taken"
   const { as, file, logIn, options } = await tool()
   as.revokeFamily(await logIn())
   const call = refreshFile(file, options)
-  await vi.waitFor(() => expect(as.counters().posts).toBe(1), { timeout: 20_000 })
+  await vi.waitFor(() => expect(as.counters().posts).toBe(1))
   await logIn({ expires_at: 4_000_000_000 })
 
   expect(await call).toMatchObject({ expires_at: 4_000_000_000 })
