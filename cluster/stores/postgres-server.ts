@@ -5,6 +5,7 @@
 
 import { execFile } from "node:child_process"
 import { join } from "node:path"
+import { setTimeout as pause } from "node:timers/promises"
 import { promisify } from "node:util"
 
 import pg from "pg"
@@ -96,6 +97,7 @@ export async function postgresServer(options: PostgresServerOptions = {}): Promi
   await server.start()
   return {
     ...server,
+    start: () => restart(server),
     port,
     url,
     data,
@@ -104,5 +106,19 @@ export async function postgresServer(options: PostgresServerOptions = {}): Promi
       await server.stop("SIGQUIT")
       remove()
     },
+  }
+}
+
+/** PostgreSQL refuses to start until all processes of a killed server have noticed, and ended. */
+async function restart(server: Daemon): Promise<void> {
+  const endMs = performance.now() + PATIENCE.query_timeout
+  for (;;) {
+    try {
+      return await server.start()
+    } catch (error) {
+      const isEarly = String(error).includes("pre-existing shared memory block")
+      if (!isEarly || performance.now() > endMs) throw error
+    }
+    await pause(100)
   }
 }
