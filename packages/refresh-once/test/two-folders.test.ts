@@ -1,7 +1,17 @@
 // Programs that can't use the usual folder use a second one. A token must not be sent from both.
 
-import { existsSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
+import { spawn, spawnSync } from "node:child_process"
+import {
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs"
 import { join } from "node:path"
+import { text } from "node:stream/consumers"
 import { setTimeout as pause } from "node:timers/promises"
 
 import { expect, test, vi } from "vitest"
@@ -17,6 +27,10 @@ const CHANGES = [
   ["usable", false, true],
   ["unusable", true, false],
 ] as const
+
+const LIBRARY = join(import.meta.dirname, "../src/index.ts")
+const SANDBOX = ["--user", "--map-root-user", "--mount"]
+const hasSandbox = spawnSync("unshare", [...SANDBOX, "true"]).status === 0
 
 /** A folder that Syncthing copies to other machines isn't used. */
 function setUsable(folder: string, isUsable: boolean): void {
@@ -65,6 +79,30 @@ test.each(CHANGES)(
     expect(as.counters()).toMatchObject({ posts: 2 })
   },
 )
+
+test.runIf(hasSandbox)("a program that sees the folder read-only waits for a refresh", async () => {
+  const { as, first, folder, refresh, rotated, start } = await machine({
+    delayAfterCommitMs: Infinity,
+  })
+  const outside = refresh(await start())
+  await rotated(1)
+  const form = { grant_type: "refresh_token", client_id: as.clientId, refresh_token: first }
+  const program = `import(${JSON.stringify(LIBRARY)}).then(async ({ refreshOnce }) => {
+    const body = new URLSearchParams(${JSON.stringify(form)})
+    const response = refreshOnce({ folder: process.argv[1] })("${as.tokenEndpoint}", { method: "POST", body })
+    console.log((await (await response).json()).access_token)
+  })`
+  const script = 'mount --bind -o ro "$1" "$1" && exec "$2" -e "$3" "$1"'
+  const words = [...SANDBOX, "sh", "-c", script, "sh", folder, process.execPath, program]
+  const child = spawn("unshare", words, { stdio: ["ignore", "pipe", "inherit"] })
+  const inside = text(child.stdout)
+  // Give it time to start, and to send by mistake.
+  await Promise.race([inside, pause(3_000)])
+  as.knobs.delayAfterCommitMs = 0
+
+  expect((await inside).trim()).toBe((await outside).access_token)
+  expect(as.counters()).toMatchObject({ posts: 1 })
+})
 
 test("two programs that begin at the same moment in different folders send the token once", async () => {
   const { as, folder, refresh, start } = await machine({ delayAfterCommitMs: 50 })

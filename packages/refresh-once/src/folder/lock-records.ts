@@ -74,8 +74,10 @@ export async function lockRecords(
     } catch (error) {
       // A broken folder must not keep this process from using a good one.
       if (limit.signal.aborted || isTransient(error)) throw error
-      if (isWritten(folder)) failures.set(folder, error)
-      files.push({ path })
+      if (!isWritten(folder)) return void files.push({ path })
+      // The record may exist in a folder that is read-only here, and another process may hold it.
+      failures.set(folder, error)
+      await lockIn(folder)
     }
   }
 
