@@ -91,6 +91,21 @@ test("a guest that has just got a new status does not ask for it", async () => {
   expect(timer).not.toHaveBeenCalled()
 })
 
+// Its fallback to the standby login depends on it, because the stage may stay the same.
+test("a guest that hears of a lost member already has the status without that member", async () => {
+  const { coordinator, member } = await guest()
+  const quorums: boolean[] = []
+  coordinator.subscribe(
+    ({ type }) => type === "member" && quorums.push(coordinator.status().quorum),
+  )
+
+  member.told = { quorum: false }
+  member.tell({ type: "member", id: "m.2", connected: false })
+
+  await until(() => quorums.length > 0)
+  expect(quorums).toEqual([false])
+})
+
 test("a guest that closes tells the host that its token was used", async () => {
   const { coordinator, member } = await guest()
 

@@ -214,7 +214,12 @@ class HostServer {
     const news = this.#news
     this.#news = []
     if (this.guests === 0) return
-    const frames = [...news, { type: "view", view: this.#view() } as const].map(encodeFrame)
+    // A guest that hears of a member looks at its status, so that must be up to date by then.
+    const frames = [
+      ...news.filter(({ type }) => type !== "member"),
+      { type: "view", view: this.#view() } as const,
+      ...news.filter(({ type }) => type === "member"),
+    ].map(encodeFrame)
     const bytes = Buffer.concat(frames)
     for (const connection of this.#connections) if (connection.welcomed) connection.write(bytes)
   }

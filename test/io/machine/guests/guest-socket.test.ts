@@ -185,7 +185,7 @@ test("changes of the state are collected for a moment before they are sent to gu
   member.current = TOKEN
   member.tell({ type: "token", token: TOKEN })
   await look()
-  expect(heard.splice(0)).toEqual(["member", "a token", "a token"])
+  expect(heard.splice(0)).toEqual(["a token", "member", "a token"])
 
   vi.advanceTimersByTime(100)
   await look()
