@@ -92,7 +92,7 @@ test.runIf(hasSandbox)("a program that sees the folder read-only waits for a ref
   await Promise.race([inside, pause(3_000)])
   as.knobs.delayAfterCommitMs = 0
 
-  expect((await inside).trim()).toBe((await outside).access_token)
+  expect((await inside).trim()).toBe((await outside)["access_token"])
   expect(as.counters()).toMatchObject({ posts: 1 })
 })
 
