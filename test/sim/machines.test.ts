@@ -78,6 +78,19 @@ test("a sleeping leader hands its vote to a member whose first messages it has m
   expect(cluster.status(1)).toMatchObject({ stage: "ready", quorum: true, generation: 2 })
 })
 
+// Otherwise the next machine that sleeps may find no leader in time to hand over its votes.
+test("a leader hands over its leadership if another member reports their machine's sleep", async () => {
+  const cluster = await joined("laptop", "desk", "desk", "laptop", "phone", "server")
+  await cluster.runFor(15 * MINUTE_MS)
+  expect(cluster.status(0).role).toBe("leader")
+
+  await cluster.finish(cluster.at(3).suspend())
+  for (const at of [0, 3]) cluster.member(at).sleep()
+  await cluster.runFor(100)
+
+  expect([1, 2, 4, 5].map((at) => cluster.status(at).role)).toContain("leader")
+})
+
 test("a laptop can still refresh after two containers that had just joined are killed together", async () => {
   const cluster = await joined("laptop", "container", "another")
   expect(cluster.status(0).members.map(({ role }) => role)).toEqual(["voter", "learner", "learner"])

@@ -71,12 +71,21 @@ export class GracefulLeave {
     const isFollower = (): boolean => runner.status.role !== "leader"
     // A leader that gave up its vote leads until the others know it.
     const voters = runner.status.config.voters.filter((id) => id !== self && peers.isConnected(id))
-    if (isFollower() || voters.length === 0) return
+    if (voters.length === 0) return
+    if (isFollower()) return this.#until(() => !this.#awaitsTransfer(), GIVE_UP_LEADERSHIP_MS)
     const staying = voters.filter((id) => !voting.isLeaving(id))
     // Without a target, Raft takes the voter with the longest log.
     const to = staying.length < voters.length ? staying[0] : undefined
     runner.input({ type: "transfer", to })
     await this.#until(isFollower, GIVE_UP_LEADERSHIP_MS)
+  }
+
+  /** Returns true if the leader sleeps with this member, and another voter can take its place. */
+  #awaitsTransfer(): boolean {
+    const { runner, self, voting } = this.#options
+    const { config, leader } = runner.status
+    if (leader === null || !voting.leavingWith(self).includes(leader)) return false
+    return config.voters.some((id) => voting.staysAwake(id))
   }
 
   #connected(): readonly MemberId[] {
@@ -143,10 +152,8 @@ export class GracefulLeave {
   #isNeeded(): boolean {
     const { runner, self, voting } = this.#options
     const { config } = runner.status
-    return areNeededForQuorum(
-      config,
-      [self, ...voting.leavingWith(self)],
-      (id) => !voting.isMissing(id) && !voting.isLeaving(id),
+    return areNeededForQuorum(config, [self, ...voting.leavingWith(self)], (id) =>
+      voting.staysAwake(id),
     )
   }
 

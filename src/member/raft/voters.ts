@@ -77,6 +77,8 @@ export class Voting {
    */
   #refusedAt = -1
   #ledFromMs: number | null = null
+  /** The sleep before which this member last tried to hand over its leadership. */
+  #transferredFor: Leaving | null = null
   /** Cancels the check that is planned for a time when nothing else may happen. */
   #cancelCheck: () => void = () => {}
 
@@ -245,9 +247,33 @@ export class Voting {
     if (this.#pendingStep !== null || this.#refusedAt === applied) return
     const members = this.presences()
     const nextVoters = nextConfig({ self, config, members })
-    if (nextVoters === null) return this.#checkLater(members)
+    if (nextVoters === null) {
+      this.#checkLater(members)
+      return this.#transferBeforeSleep(members)
+    }
     const id = (this.#pendingStep = proposer.name())
     runner.input({ type: "change-config", id, config: nextVoters })
+  }
+
+  /**
+   * Hands over the leadership if another member has reported the sleep of this machine. The others
+   * would need seconds to elect a new leader, and can't move their own votes until then.
+   */
+  #transferBeforeSleep(members: readonly MemberPresence[]): void {
+    const { runner, self } = this.#options
+    const leaving = this.isLeaving(self) ? this.#leaving.get(self) : undefined
+    if (leaving === undefined || leaving.by === self || leaving === this.#transferredFor) return
+    const successor = members.find(
+      (one) => runner.status.config.voters.includes(one.id) && one.stays && this.staysAwake(one.id),
+    )
+    if (successor === undefined) return
+    this.#transferredFor = leaving
+    runner.input({ type: "transfer", to: successor.id })
+  }
+
+  /** Returns true if the member is reachable, and isn't about to sleep or to exit. */
+  staysAwake(id: MemberId): boolean {
+    return !this.isMissing(id) && !this.isLeaving(id)
   }
 
   /**
