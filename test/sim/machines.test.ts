@@ -91,6 +91,19 @@ test("a leader hands over its leadership if another member reports their machine
   expect([1, 2, 4, 5].map((at) => cluster.status(at).role)).toContain("leader")
 })
 
+test("a leader whose machine sleeps keeps the leadership until its refresh is committed", async () => {
+  const cluster = await joined("laptop", "desk", "desk", "laptop", "phone", "server")
+  await cluster.runFor(15 * MINUTE_MS)
+  cluster.demand(0, true)
+  while (!cluster.member(0).carrying) await cluster.world.step()
+
+  await cluster.finish(cluster.at(3).suspend())
+  for (const at of [0, 3]) cluster.member(at).sleep()
+  await cluster.runFor(MINUTE_MS)
+
+  expect(cluster.status(5).generation).toBe(2)
+})
+
 test("a laptop can still refresh after two containers that had just joined are killed together", async () => {
   const cluster = await joined("laptop", "container", "another")
   expect(cluster.status(0).members.map(({ role }) => role)).toEqual(["voter", "learner", "learner"])

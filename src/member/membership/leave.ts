@@ -85,7 +85,7 @@ export class GracefulLeave {
     const { runner, self, voting } = this.#options
     const { config, leader } = runner.status
     if (leader === null || !voting.leavingWith(self).includes(leader)) return false
-    return config.voters.some((id) => voting.staysAwake(id))
+    return config.voters.some((id) => voting.staysAwake(id) && voting.isLongLived(id))
   }
 
   #connected(): readonly MemberId[] {

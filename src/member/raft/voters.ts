@@ -63,6 +63,8 @@ export class Voting {
   readonly #leaving = new Map<MemberId, Leaving>()
   /** When each member's program started. Members that run only a command have no entry. */
   readonly #startedAtMs = new Map<MemberId, number>()
+  /** When each member last said that its program keeps running. */
+  readonly #staysHeardAtMs = new Map<MemberId, number>()
   /** Members that were told that this one leaves, and have not responded yet. */
   #unanswered: ReadonlySet<MemberId> = new Set()
   /**
@@ -148,6 +150,7 @@ export class Voting {
         this.#announceStay(leader)
     } else if (message.type === "stays") {
       this.#startedAtMs.set(from, this.#options.clock.nowMs() - message.upMs)
+      this.#staysHeardAtMs.set(from, this.#options.clock.nowMs())
       this.#unanswered = new Set([...this.#unanswered].filter((id) => id !== from))
     } else return false
     return true
@@ -249,7 +252,7 @@ export class Voting {
     const nextVoters = nextConfig({ self, config, members })
     if (nextVoters === null) {
       this.#checkLater(members)
-      return this.#transferBeforeSleep(members)
+      return this.#transferBeforeSleep()
     }
     const id = (this.#pendingStep = proposer.name())
     runner.input({ type: "change-config", id, config: nextVoters })
@@ -259,16 +262,22 @@ export class Voting {
    * Hands over the leadership if another member has reported the sleep of this machine. The others
    * would need seconds to elect a new leader, and can't move their own votes until then.
    */
-  #transferBeforeSleep(members: readonly MemberPresence[]): void {
-    const { runner, self } = this.#options
+  #transferBeforeSleep(): void {
+    const { clock, runner, self, stateMachine } = this.#options
     const leaving = this.isLeaving(self) ? this.#leaving.get(self) : undefined
     if (leaving === undefined || leaving.by === self || leaving === this.#transferredFor) return
-    const successor = members.find(
-      (one) => runner.status.config.voters.includes(one.id) && one.stays && this.staysAwake(one.id),
+    // A transfer refuses proposals, so the result of a refresh might stay on this machine.
+    const { turn } = stateMachine.state
+    if (turn !== null && turn.doubt === null && this.isLeaving(turn.holder)) return
+    // Every member that is awake responds to the report with `stays`, also to the leader.
+    const hasResponded = (id: MemberId): boolean =>
+      clock.nowMs() - (this.#staysHeardAtMs.get(id) ?? -Infinity) < GOING_MS
+    const successor = runner.status.config.voters.find(
+      (id) => hasResponded(id) && this.staysAwake(id) && runner.isCaughtUp(id),
     )
     if (successor === undefined) return
     this.#transferredFor = leaving
-    runner.input({ type: "transfer", to: successor.id })
+    runner.input({ type: "transfer", to: successor })
   }
 
   /** Returns true if the member is reachable, and isn't about to sleep or to exit. */
