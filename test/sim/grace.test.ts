@@ -104,6 +104,20 @@ test.each([grace(30), grace(60), grace(600)])(
   },
 )
 
+test("a refresh is in doubt if its worker dies between the second and the third request", async () => {
+  const cluster = await expired({ policy: grace(60) })
+  const { world } = cluster
+  world.setRoute({ replyLost: 1 })
+  await ask(cluster)
+  await cluster.until("the second request has arrived", () => world.server.counts.posts === 2)
+  world.setRoute({ replyLost: 0 })
+
+  cluster.member(0).crashCourier()
+
+  await cluster.until("the refresh is in doubt", () => cluster.status(0).inDoubtSince !== null)
+  expect(world.server.counts.posts).toBe(2)
+})
+
 test("if the first request arrives late and gets the newest pair, that pair replaces the second request's", async () => {
   const heads = new Set<string | undefined>()
   for (let seed = 1; seed <= 8; seed += 1) {

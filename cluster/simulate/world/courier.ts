@@ -53,7 +53,7 @@ export class SimulatedCourier<M extends Carried = SimulatedMember> {
   readonly #underWay = new Set<SimulatedRequest<M>>()
   /** The requests of the newest order, by the number of their attempt. */
   readonly #trips = new Map<number, SimulatedRequest<M>>()
-  /** Stands for the courier's process. Its timers end with it. */
+  /** Stands for the courier's process. The orders that it has taken end with it. */
   #run = {}
   #nextPost: { readonly die: () => void; readonly afterMs: number } | null = null
 
@@ -94,9 +94,10 @@ export class SimulatedCourier<M extends Carried = SimulatedMember> {
   of(clock: Clock, life: object): Courier {
     const { courierSurvives, crypto, identity, lives, member, place } = this.#options
     let next: Sending<M> | null = null
+    let run = this.#run
     const takeNext = (): Sending<M> | null => {
       const sending = next
-      if (sending === null) return null
+      if (sending === null || run !== this.#run) return null
       const { key } = sending
       next = { ...sending, key: { ...key, attempt: key.attempt + 1 } }
       this.#world.watch.carries(sending)
@@ -128,6 +129,7 @@ export class SimulatedCourier<M extends Carried = SimulatedMember> {
         received = hear
         const [refreshToken = "", api = null] = request.body.split(" ")
         next = { member, key, refreshToken, api, place: place?.() ?? "" }
+        run = this.#run
         lost = false
         this.#trips.clear()
         const result = await stirred(() => inner.send(key, request, hear))
@@ -188,12 +190,14 @@ export class SimulatedCourier<M extends Carried = SimulatedMember> {
     }
   }
 
-  /** These timers continue without the application. */
+  /**
+   * These timers continue without the application. They also fire after the courier has died. It
+   * sends nothing then, but its order must end, as it does when a real courier's pipe closes.
+   */
   #timer(ms: number, fire: () => void): () => void {
     const { scheduler } = this.#world
-    const run = this.#run
     const ring = (): void => {
-      if (run === this.#run) fire()
+      fire()
       this.#world.stir()
     }
     return scheduler.schedule(scheduler.nowMs + ms, () => this.#options.whenAwake(ring))
