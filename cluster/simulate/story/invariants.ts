@@ -39,6 +39,7 @@ export interface Sent extends Sending {
   readonly atMs: number
   /** How far ahead the sender's idea of the server's time was, in ms. */
   readonly aheadMs: number
+  /** `granted` means that the sender has recorded a new refresh token. */
   fate: "unknown" | "unspent" | "refused" | "granted"
   /** True if its courier has ended, with or without an answer. */
   over: boolean
@@ -99,7 +100,7 @@ function byPolicy(now: Sent, before: readonly Sent[], rules: Rules): SendReason 
     case "reject":
       // The holder itself may send it once more, and so may one other member. If there was no
       // answer then, it is sent again and again, but not after a refusal.
-      return open.length <= 2 || open.every(({ fate }) => fate === "unknown")
+      return open.length <= 2 || open.every((one) => isUnknownTo(now.member, one))
         ? "takeover"
         : "not-allowed"
     case "multi-use":
@@ -108,6 +109,11 @@ function byPolicy(now: Sent, before: readonly Sent[], rules: Rules): SendReason 
     default:
       return policy satisfies never
   }
+}
+
+/** A new pair is known only to the member that has recorded it, until the log has it. */
+function isUnknownTo(sender: SimulatedMember, { fate, isForgotten, member }: Sent): boolean {
+  return fate === "unknown" || (fate === "granted" && (member !== sender || isForgotten))
 }
 
 /**

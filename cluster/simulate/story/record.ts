@@ -279,9 +279,7 @@ export class StoryRecord implements WorldWatch {
 
   ends(sending: Sending, end: SendingEnd): void {
     this.#pace.ends(sending, end, this.#world.scheduler.nowMs)
-    const sent = this.#sent
-      .get(printVersion(sending.key))
-      ?.findLast(({ key }) => key === sending.key)
+    const sent = this.#sentWith(sending.key)
     if (sent !== undefined) sent.over = true
     if (end.type !== "answered") {
       this.#note(`${nameOf(sending.member)} has ${end.type} for ${printVersion(sending.key)}`)
@@ -292,7 +290,6 @@ export class StoryRecord implements WorldWatch {
     const isUnhandled = status === 429 || (status === 503 && retryAfterSeconds !== null)
     if (isUnhandled || isKept) sent.fate = "unspent"
     else if (status === 400) sent.fate = "refused"
-    else if (status === 200) sent.fate = "granted"
   }
 
   recorded({ member, key }: Sending, end: SendingEnd): void {
@@ -308,6 +305,12 @@ export class StoryRecord implements WorldWatch {
     if (end.refreshToken === null) return
     const { refreshToken } = end
     this.#recorded.push({ by: member, epoch, generation: key.generation + 1, refreshToken })
+    const sent = this.#sentWith(key)
+    if (sent !== undefined) sent.fate = "granted"
+  }
+
+  #sentWith(key: Sending["key"]): Sent | undefined {
+    return this.#sent.get(printVersion(key))?.findLast((one) => one.key === key)
   }
 
   /**
