@@ -5,6 +5,11 @@ import { expect, test } from "vitest"
 
 import { below, seededRandom } from "../../src/core/base/random.ts"
 import { pick } from "../../cluster/simulate/world/pick.ts"
+import {
+  IGNORE_ALL,
+  type SimulatedMember,
+  type WorldWatch,
+} from "../../cluster/simulate/world/watch.ts"
 import { Cluster } from "../helpers/simulated-cluster.ts"
 
 const MINUTE_MS = 60_000
@@ -21,6 +26,7 @@ function joined(...machines: readonly string[]): Promise<Cluster> {
 async function joinedAt(
   machines: readonly string[],
   starts: readonly (number | null)[],
+  watch: WorldWatch = IGNORE_ALL,
 ): Promise<Cluster> {
   const cluster = await Cluster.loggedIn({
     members: 1,
@@ -28,6 +34,7 @@ async function joinedAt(
     starts,
     lifetimeSeconds: 3_600,
     real: false,
+    watch,
   })
   for (let at = 1; at < machines.length; at += 1) {
     await cluster.admit(0)
@@ -78,11 +85,26 @@ test("a sleeping leader hands its vote to a member whose first messages it has m
   expect(cluster.status(1)).toMatchObject({ stage: "ready", quorum: true, generation: 2 })
 })
 
-// Otherwise the next machine that sleeps may find no leader in time to hand over its votes.
-test("a leader hands over its leadership if another member reports their machine's sleep", async () => {
-  const cluster = await joined("laptop", "desk", "desk", "laptop", "phone", "server")
+/**
+ * Members 0 and 3 share a laptop, and 0 leads. `successors` collects the members that a leader has
+ * told to campaign.
+ */
+async function leaderOnLaptop() {
+  const machines = ["laptop", "desk", "desk", "laptop", "phone", "server"]
+  const successors: SimulatedMember[] = []
+  const message: WorldWatch["message"] = (_, to, sent) => {
+    if (sent.type === "raft" && sent.message.type === "timeout-now") successors.push(to)
+  }
+  const starts = machines.map(() => null)
+  const cluster = await joinedAt(machines, starts, { ...IGNORE_ALL, message })
   await cluster.runFor(15 * MINUTE_MS)
   expect(cluster.status(0).role).toBe("leader")
+  return { cluster, successors }
+}
+
+// Otherwise the next machine that sleeps may find no leader in time to hand over its votes.
+test("a leader hands over its leadership if another member reports their machine's sleep", async () => {
+  const { cluster } = await leaderOnLaptop()
 
   await cluster.finish(cluster.at(3).suspend())
   for (const at of [0, 3]) cluster.member(at).sleep()
@@ -92,8 +114,7 @@ test("a leader hands over its leadership if another member reports their machine
 })
 
 test("a leader whose machine sleeps keeps the leadership until its refresh is committed", async () => {
-  const cluster = await joined("laptop", "desk", "desk", "laptop", "phone", "server")
-  await cluster.runFor(15 * MINUTE_MS)
+  const { cluster } = await leaderOnLaptop()
   cluster.demand(0, true)
   while (!cluster.member(0).carrying) await cluster.world.step()
 
@@ -102,6 +123,45 @@ test("a leader whose machine sleeps keeps the leadership until its refresh is co
   await cluster.runFor(MINUTE_MS)
 
   expect(cluster.status(5).generation).toBe(2)
+})
+
+test.each([2, 4, 6])(
+  "a leader also finishes a refresh that it begins %i ms after its machine's sleep was reported",
+  async (afterMs) => {
+    const { cluster } = await leaderOnLaptop()
+    const suspended = cluster.at(3).suspend()
+    await cluster.runFor(afterMs)
+
+    cluster.demand(0, true)
+    await cluster.finish(suspended)
+    for (const at of [0, 3]) cluster.member(at).sleep()
+    await cluster.runFor(MINUTE_MS)
+
+    expect(cluster.status(5)).toMatchObject({ generation: 2, holder: null })
+  },
+)
+
+test("a leader names one successor if it and another member both report their machine's sleep", async () => {
+  const { cluster, successors } = await leaderOnLaptop()
+  cluster.world.network.setFaults({ delayMs: [40, 60] })
+
+  await cluster.finish(Promise.all([cluster.at(0).suspend(), cluster.at(3).suspend()]))
+
+  expect(successors.length).toBe(1)
+})
+
+test("a leader goes on to select the voters after its successor was lost during the transfer", async () => {
+  const { cluster, successors } = await leaderOnLaptop()
+  const suspended = cluster.at(3).suspend()
+  await cluster.until("there is a successor", () => successors.length > 0)
+
+  successors[0]?.crashMachine()
+  await cluster.finish(suspended)
+  // The machine stays awake after all.
+  cluster.at(3).resume()
+  await cluster.runFor(MINUTE_MS)
+
+  expect(cluster.status(0).members.filter(({ role }) => role === "voter")).toHaveLength(5)
 })
 
 test("a laptop can still refresh after two containers that had just joined are killed together", async () => {

@@ -146,6 +146,7 @@ export class RaftCore {
       config: s.log.config,
       quorum: hasQuorum(s, now),
       leaderSeenAt: seenAt,
+      isTransferring: s.role.type === "leader" && s.role.transfer !== null,
     }
   }
 }

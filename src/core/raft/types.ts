@@ -332,4 +332,6 @@ export interface RaftStatus {
    * this run.
    */
   readonly leaderSeenAt: Millis | null
+  /** True while this node leads and hands its leadership over. It rejects proposals meanwhile. */
+  readonly isTransferring: boolean
 }

@@ -76,7 +76,8 @@ export class GracefulLeave {
     const staying = voters.filter((id) => !voting.isLeaving(id))
     // Without a target, Raft takes the voter with the longest log.
     const to = staying.length < voters.length ? staying[0] : undefined
-    runner.input({ type: "transfer", to })
+    // Two successors would campaign in the same term, and could split the vote.
+    if (!runner.status.isTransferring) runner.input({ type: "transfer", to })
     await this.#until(isFollower, GIVE_UP_LEADERSHIP_MS)
   }
 

@@ -239,7 +239,7 @@ export class Voting {
    */
   update(appliedTerm: number): void {
     const { clock, peers, runner, proposer, self } = this.#options
-    const { applied, config, role, term } = runner.status
+    const { applied, config, isTransferring, role, term } = runner.status
     peers.rememberVoters(config.voters)
     // A leader knows what is committed only after an entry of its own term was committed.
     if (role !== "leader" || appliedTerm !== term) {
@@ -247,7 +247,7 @@ export class Voting {
       return
     }
     this.#ledFromMs ??= clock.nowMs()
-    if (this.#pendingStep !== null || this.#refusedAt === applied) return
+    if (isTransferring || this.#pendingStep !== null || this.#refusedAt === applied) return
     const members = this.presences()
     const nextVoters = nextConfig({ self, config, members })
     if (nextVoters === null) {
@@ -266,13 +266,17 @@ export class Voting {
     const { clock, runner, self, stateMachine } = this.#options
     const leaving = this.isLeaving(self) ? this.#leaving.get(self) : undefined
     if (leaving === undefined || leaving.by === self || leaving === this.#transferredFor) return
-    // A transfer refuses proposals, so the result of a refresh might stay on this machine.
+    // A transfer refuses proposals, so the result of a refresh might stay on this machine. An entry
+    // that isn't applied yet may be a refresh lock.
+    const { applied, config, lastIndex } = runner.status
     const { turn } = stateMachine.state
+    if (applied < lastIndex) return
     if (turn !== null && turn.doubt === null && this.isLeaving(turn.holder)) return
-    // Every member that is awake responds to the report with `stays`, also to the leader.
+    // A member that is awake responds to the report with `stays`, and from 0.6.0 on also tells the
+    // leader.
     const hasResponded = (id: MemberId): boolean =>
       clock.nowMs() - (this.#staysHeardAtMs.get(id) ?? -Infinity) < GOING_MS
-    const successor = runner.status.config.voters.find(
+    const successor = config.voters.find(
       (id) => hasResponded(id) && this.staysAwake(id) && runner.isCaughtUp(id),
     )
     if (successor === undefined) return

@@ -45,6 +45,7 @@ export function nodeView(
     config,
     quorum: false,
     leaderSeenAt: null,
+    isTransferring: false,
     ...more,
   }
   return { status, run: 1, memory }

@@ -122,6 +122,7 @@ test("after a sleep the log counts as current when the leader has answered and i
     config: { voters: ["a", "b", "c"], learners: [] },
     quorum: true,
     leaderSeenAt: own.nowMs(),
+    isTransferring: false,
     ...change,
   })
   expect(watch.hasCaughtUp(status({}))).toBe(false)
