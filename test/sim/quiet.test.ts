@@ -51,6 +51,27 @@ test("an idle cluster of five sends nothing, has no timer and reports that it is
   expect(cluster.running.map((one) => one.status().quorum)).toEqual([true, true, true, true, true])
 })
 
+test("a restored member that waits for the others is idle once its token has expired", async () => {
+  const cluster = await Cluster.loggedIn({ members: 1 })
+  await cluster.runFor(1_000)
+  const backup = cluster.member(0).disk.image()
+  await cluster.admit(0)
+  await cluster.runFor(5_000)
+  cluster.member(1).crash()
+  cluster.member(0).restore(backup, true)
+  cluster.member(0).start()
+  await cluster.until(
+    "it has its token",
+    () => cluster.stages().join() === "ready restored",
+    90_000,
+  )
+
+  await cluster.runFor(HOUR)
+
+  expect(cluster.stages()).toEqual(["connecting restored"])
+  expect(cluster.world.scheduler.nextAtMs()).toBeNull()
+})
+
 test("a refresh in a cluster of five takes at most 150 messages, and then the cluster is silent again", async () => {
   const { cluster, raft } = await counted(5)
   const before = raft()

@@ -74,7 +74,7 @@ test.each([0, 0.0001, -0.01, 1 / 3])(
   "a simulated clock with a drift of %d never fires a timer too early",
   (drift) => {
     const scheduler = virtualScheduler()
-    const clock = memberClock(scheduler, { drift, monotoneOffsetMs: 0.7 })
+    const clock = memberClock(scheduler, { drift, monotoneOffsetMs: 0.7, allowsBusyLoop: true })
     for (let at = 1; at < 500; at += 1) {
       const atMs = at * 1.1
       clock.timer(atMs, () => {
@@ -166,3 +166,12 @@ test.each([true, false])(
     expect(clock.bootId()).not.toBe(memberClock(scheduler).bootId())
   },
 )
+
+test("a simulated member that keeps setting a timer for the next millisecond ends the simulation", () => {
+  const scheduler = virtualScheduler()
+  const clock = memberClock(scheduler)
+  const again = (): void => void clock.timer(clock.nowMs() + 1, again)
+  again()
+
+  expect(() => scheduler.runFor(1_000)).toThrow("busy loop")
+})

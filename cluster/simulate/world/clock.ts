@@ -163,7 +163,19 @@ export interface MemberClockOptions {
    * @defaultValue 0
    */
   readonly bootedAtMs?: number | undefined
+  /**
+   * True if a busy loop is no error. It is for released programs, which can't be corrected.
+   *
+   * @defaultValue false
+   */
+  readonly allowsBusyLoop?: boolean | undefined
 }
+
+/**
+ * A member that wakes up more often within one second has a busy loop. Timers that fire in the same
+ * millisecond count once, because real timers have no finer resolution.
+ */
+const WAKE_UPS_PER_SECOND_MAX = 200
 
 export interface MemberClock extends Clock {
   /** Steps only the wall clock, as NTP or a user would. Timers are unaffected. */
@@ -196,7 +208,15 @@ export function memberClock(scheduler: Scheduler, options: MemberClockOptions = 
   const bootedAtMs = options.bootedAtMs ?? 0
   let asleepSinceMs: number | null = null
   let stopped = false
+  let wakeUps = { lastMs: 0, count: 0 }
 
+  const countWakeUp = (): void => {
+    const ms = Math.floor(scheduler.nowMs)
+    if (ms === wakeUps.lastMs || options.allowsBusyLoop === true) return
+    const isSameSecond = Math.floor(ms / 1_000) === Math.floor(wakeUps.lastMs / 1_000)
+    wakeUps = { lastMs: ms, count: isSameSecond ? wakeUps.count + 1 : 1 }
+    invariant(wakeUps.count <= WAKE_UPS_PER_SECOND_MAX, `a busy loop of timers at ${ms} ms`)
+  }
   const localMs = (worldMs: number): number => worldMs * rate + monotoneOffsetMs
   const nowMs = (): number =>
     localMs(options.countsSleep === true ? scheduler.nowMs : (asleepSinceMs ?? scheduler.nowMs))
@@ -207,6 +227,7 @@ export function memberClock(scheduler: Scheduler, options: MemberClockOptions = 
     while (localMs(worldMs) < timer.atMs) worldMs += 1e-6
     timer.cancel = scheduler.schedule(worldMs, () => {
       timers.delete(timer)
+      countWakeUp()
       timer.fire()
     })
   }

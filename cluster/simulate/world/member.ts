@@ -25,7 +25,7 @@ import type { SavedLogin } from "../../../src/session/standby/types.ts"
 import { type MemberClock, memberClock } from "./clock.ts"
 import { type DiskImage } from "./disk.ts"
 import type { SimulatedNetwork } from "./network.ts"
-import type { MemberProgram } from "./member-program.ts"
+import { type MemberProgram, TODAY } from "./member-program.ts"
 import { pick } from "./pick.ts"
 import type { SimulatedCoordinator } from "./coordinator.ts"
 import { SimulatedCourier } from "./courier.ts"
@@ -230,7 +230,14 @@ export class Profile implements SimulatedMember {
     const { drift, countsSleep } = this.#options.clock
     const wallOffsetMs = WORLD_EPOCH_MS + this.#skewMs
     const bootedAtMs = this.#bootedAtMs
-    const clock = memberClock(scheduler, { wallOffsetMs, drift, countsSleep, bootedAtMs })
+    const allowsBusyLoop = program !== TODAY
+    const clock = memberClock(scheduler, {
+      wallOffsetMs,
+      drift,
+      countsSleep,
+      bootedAtMs,
+      allowsBusyLoop,
+    })
     const life = {}
     this.#sendsLeft = Infinity
     this.#broken = false

@@ -153,8 +153,8 @@ export function deriveStage(given: StageView): StageOf {
     return stageNow("connecting", view.stopped ? stopCause(view) : startCause(view))
   const endsMs = expiresAtMs(pair)
   if (view.restored === true) {
-    const stage = wallMs < endsMs ? "ready" : "connecting"
-    return { ...stageNow(stage, "restored", endsMs), isEnding: stage === "ready" }
+    if (wallMs >= endsMs) return stageNow("connecting", "restored")
+    return { ...stageNow("ready", "restored", endsMs), isEnding: true }
   }
   if (view.isWitness === true && !view.stopped) return stageNow("ready", hiddenProblem(view))
   if (wallMs >= endsMs) return stageWithoutToken(view, endsMs)
