@@ -65,6 +65,8 @@ test("a restored member that waits for the others is idle once its token has exp
     () => cluster.stages().join() === "ready restored",
     90_000,
   )
+  // Only a subscriber makes a member wait for the next change of its stage.
+  cluster.at(0).subscribe(() => {})
 
   await cluster.runFor(HOUR)
 
