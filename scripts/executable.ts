@@ -1,11 +1,13 @@
 /**
  * `npm run executable`: builds `quorate` as one file that needs no Node, and packs it for other
  * people: an archive, a Debian package on Linux, and their checksums. Everything is in
- * `dist/executable`. The build runs on the system that the file is for.
+ * `dist/executable`, or in the directory that `--out` names. `--only-file` leaves out the packages.
+ * The build runs on the system that the file is for.
  */
 
 import { mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs"
-import { basename, join } from "node:path"
+import { basename, join, resolve } from "node:path"
+import { parseArgs } from "node:util"
 
 import { archive, checksums } from "./executable/archive.ts"
 import { debianPackage } from "./executable/debian.ts"
@@ -16,7 +18,10 @@ import { warmUp } from "./executable/warm-up.ts"
 import { licenceOf, licencesOf } from "./licences.ts"
 import { ROOT } from "../cluster/programs.ts"
 
-const OUT = join(ROOT, "dist/executable")
+const { values: flags } = parseArgs({
+  options: { "only-file": { type: "boolean" }, out: { type: "string" } },
+})
+const OUT = resolve(flags.out ?? join(ROOT, "dist/executable"))
 /** Everything is made here and moved when it is complete, so no half-written file is ever taken. */
 const PARTS = join(OUT, "parts")
 const KEYRING = join(ROOT, "node_modules/@napi-rs")
@@ -55,7 +60,7 @@ const texts = [licencesOf([metafile]), ...packages, nodeLicence(PARTS, OUT)]
 writeFileSync(licences, texts.join("\n"))
 const made = [executable, licences]
 
-if (!process.argv.includes("--only-file")) {
+if (flags["only-file"] !== true) {
   const files = {
     executable,
     licences,

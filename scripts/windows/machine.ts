@@ -111,7 +111,9 @@ export class Windows {
     for (const name of readdirSync(copy))
       if (name !== "node_modules") rmSync(join(copy, name), { recursive: true })
     execFileSync(process.execPath, [join(ROOT, "scripts/build.ts")])
-    cpSync(join(ROOT, "dist"), join(copy, "dist"), { recursive: true, dereference: true })
+    // The executable is for this system, and its directory may change meanwhile.
+    const filter = (path: string): boolean => path !== join(ROOT, "dist/executable")
+    cpSync(join(ROOT, "dist"), join(copy, "dist"), { recursive: true, dereference: true, filter })
     // Node doesn't run TypeScript files inside a `node_modules` directory, and Wine's files may be
     // in one. So the package is built here.
     const draft = mkdtempSync(join(tmpdir(), "quorate-packed-"))

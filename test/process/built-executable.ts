@@ -4,6 +4,8 @@
  */
 
 import { execFileSync } from "node:child_process"
+import { mkdtempSync } from "node:fs"
+import { tmpdir } from "node:os"
 import { join, resolve } from "node:path"
 
 const ROOT = join(import.meta.dirname, "../..")
@@ -12,7 +14,9 @@ const ROOT = join(import.meta.dirname, "../..")
 export function builtExecutable(): string {
   const named = process.env["QUORATE_EXECUTABLE"]
   if (named !== undefined) return resolve(named)
-  const build = ["scripts/executable.ts", "--only-file"]
+  // Test files run at the same time, so each one builds in a directory of its own.
+  const out = mkdtempSync(join(tmpdir(), "executable-"))
+  const build = ["scripts/executable.ts", "--only-file", "--out", out]
   execFileSync(process.execPath, build, { cwd: ROOT, stdio: "pipe" })
-  return join(ROOT, "dist/executable/quorate")
+  return join(out, "quorate")
 }

@@ -4,10 +4,10 @@
 // test/process/cli` runs all tests of the command with it, as the release workflow does.
 
 import { spawnSync } from "node:child_process"
-import { readFileSync } from "node:fs"
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 
-import { beforeAll, expect, test } from "vitest"
+import { beforeAll, expect, onTestFinished, test } from "vitest"
 
 import { builtExecutable } from "./built-executable.ts"
 import { lab } from "./cli/quorate.ts"
@@ -69,6 +69,10 @@ test("the executable comes with the licences of Node and of every package in it"
 })
 
 test("`npm pack` leaves a built executable out", () => {
+  const built = join(ROOT, "dist/executable/left-out")
+  mkdirSync(join(built, ".."), { recursive: true })
+  writeFileSync(built, "")
+  onTestFinished(() => rmSync(built))
   const pack = ["pack", "--dry-run", "--ignore-scripts", "--json"]
   const { stdout } = spawnSync("npm", pack, { cwd: ROOT, encoding: "utf8", maxBuffer: 10_000_000 })
 
