@@ -46,5 +46,5 @@ async function cacheStrippedCode(): Promise<void> {
   const { enableCompileCache } = await import("node:module")
   // The cache is inside the checkout, which only its owner can write to. Any user could put code
   // into a shared cache.
-  enableCompileCache(`${import.meta.dirname}/../../node_modules/.cache/quorate`)
+  enableCompileCache(`${import.meta.dirname}/../../../node_modules/.cache/quorate`)
 }
