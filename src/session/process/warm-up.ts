@@ -4,7 +4,7 @@
  * longer than later ones, and ten IPC clients may be waiting for it.
  */
 
-import { existsSync, mkdtempSync, readdirSync } from "node:fs"
+import { existsSync, lstatSync, mkdtempSync, readdirSync } from "node:fs"
 import { rm } from "node:fs/promises"
 import { setTimeout as pause } from "node:timers/promises"
 
@@ -25,6 +25,9 @@ const PROVIDER = { tokenEndpoint: "http://127.0.0.1:9/", clientId: "rehearsal" }
 
 /** The pause between two steps, in ms, in which the application can continue. */
 const PAUSE_FOR_APPLICATION_MS = 20
+
+/** A warm-up whose directory hasn't changed for this long (ms) is over. */
+const LEFT_BEHIND_MS = 600_000
 
 const TOKENS: TokenResponse = {
   accessToken: "rehearsal",
@@ -81,12 +84,14 @@ export async function warmUp(): Promise<void> {
   }
 }
 
-/** True for the directory of a process that was killed during its warm-up. */
+/**
+ * True for the directory of a process that was killed during its warm-up. Its process ID can't tell,
+ * because containers may share the file system without seeing each other's processes.
+ */
 function isLeftBehind(name: string): boolean {
-  const pid = name.startsWith(WARM_UP_PREFIX)
-    ? name.slice(WARM_UP_PREFIX.length).split("-")[0]
-    : undefined
-  return pid !== undefined && !existsSync(`/proc/${pid}`)
+  if (!name.startsWith(WARM_UP_PREFIX)) return false
+  const stats = lstatSync(`${STAGE}/${name}`, { throwIfNoEntry: false })
+  return stats !== undefined && Date.now() - stats.mtimeMs > LEFT_BEHIND_MS
 }
 
 /** Leaves directories of other users alone. */

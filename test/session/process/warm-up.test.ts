@@ -1,17 +1,19 @@
 // A guest that may be the next host prepares for that: it loads what a host needs and runs it once.
 
-import { existsSync, mkdirSync, readdirSync } from "node:fs"
+import { existsSync, mkdtempSync, readdirSync, rmSync, utimesSync } from "node:fs"
 
 import { expect, onTestFinished, test, vi } from "vitest"
 
 import { warmUp } from "../../../src/session/process/warm-up.ts"
 
 test.runIf(process.platform === "linux")(
-  "a warm-up leaves no files behind, and removes those of a warm-up that was killed",
+  "a warm-up leaves no files behind, and removes only those of a warm-up that was killed",
   async () => {
-    // No process has this number.
-    const killed = "/dev/shm/quorate-rehearsal-99999999-killed"
-    mkdirSync(killed, { recursive: true })
+    // No process here has this number.
+    const killed = mkdtempSync("/dev/shm/quorate-rehearsal-99999999-")
+    const inContainer = mkdtempSync("/dev/shm/quorate-rehearsal-99999999-")
+    onTestFinished(() => rmSync(inContainer, { recursive: true, force: true }))
+    utimesSync(killed, 0, 0)
     const stages = (): readonly string[] =>
       readdirSync("/dev/shm").filter((name) => name.startsWith(`quorate-rehearsal-${process.pid}-`))
 
@@ -21,6 +23,7 @@ test.runIf(process.platform === "linux")(
     await rehearsal
     expect(stages()).toEqual([])
     expect(existsSync(killed)).toBe(false)
+    expect(existsSync(inContainer)).toBe(true)
   },
 )
 
