@@ -9,11 +9,11 @@ import { onTestFinished } from "vitest"
 
 import { readTokens } from "../../src/core/oauth/answers/tokens.ts"
 import { openSession, type Session, type SessionOptions } from "../../src/index.ts"
-import {
-  type AuthorizationServer,
-  type AuthorizationServerOptions,
-  startAuthorizationServer,
+import type {
+  AuthorizationServer,
+  AuthorizationServerOptions,
 } from "../../cluster/authorization-server/start.ts"
+import { startAtOwnPort } from "../helpers/authorization-server.ts"
 
 /** A new directory that is removed after the test. */
 export function directory(): string {
@@ -26,7 +26,7 @@ export function directory(): string {
 export async function server(
   options: AuthorizationServerOptions = {},
 ): Promise<AuthorizationServer> {
-  const started = await startAuthorizationServer(options)
+  const started = await startAtOwnPort(options)
   onTestFinished(() => started.close())
   return started
 }

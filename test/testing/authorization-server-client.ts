@@ -1,11 +1,11 @@
 /** For tests: a client of the authorization server that does not use this library. */
 
 import { expect } from "vitest"
-import {
-  startAuthorizationServer,
-  type AuthorizationServer,
-  type AuthorizationServerOptions,
+import type {
+  AuthorizationServer,
+  AuthorizationServerOptions,
 } from "../../cluster/authorization-server/start.ts"
+import { startAtOwnPort } from "../helpers/authorization-server.ts"
 
 const servers: AuthorizationServer[] = []
 
@@ -13,7 +13,7 @@ const servers: AuthorizationServer[] = []
 export async function start(
   options: AuthorizationServerOptions = {},
 ): Promise<AuthorizationServer> {
-  const server = await startAuthorizationServer(options)
+  const server = await startAtOwnPort(options)
   servers.push(server)
   return server
 }

@@ -2,11 +2,11 @@
 
 import { expect } from "vitest"
 
-import {
-  type AuthorizationServer,
-  type AuthorizationServerOptions,
-  startAuthorizationServer,
+import type {
+  AuthorizationServer,
+  AuthorizationServerOptions,
 } from "../../../cluster/authorization-server/start.ts"
+import { startAtOwnPort } from "../../../test/helpers/authorization-server.ts"
 
 export interface WatchedServer {
   readonly as: AuthorizationServer
@@ -19,6 +19,6 @@ export interface WatchedServer {
 
 export async function watchedServer(options: AuthorizationServerOptions): Promise<WatchedServer> {
   let commits = 0
-  const as = await startAuthorizationServer({ ...options, onCommit: () => (commits += 1) })
+  const as = await startAtOwnPort({ ...options, onCommit: () => (commits += 1) })
   return { as, rotated: (count) => expect.poll(() => commits).toBe(count) }
 }

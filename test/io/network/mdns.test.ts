@@ -1,19 +1,14 @@
 import { createSocket, Socket } from "node:dgram"
-import { once } from "node:events"
 
 import { expect, onTestFinished, test, vi } from "vitest"
 
+import { freePort } from "../../../cluster/free-port.ts"
 import { answerQuestions, askNetwork, type MdnsOptions } from "../../../src/io/network/mdns.ts"
 
 const NAME = "a1".repeat(16)
 
 async function local(): Promise<MdnsOptions> {
-  const socket = createSocket("udp4")
-  socket.bind(0)
-  await once(socket, "listening")
-  const { port } = socket.address()
-  socket.close()
-  return { port, interfaces: ["127.0.0.1"] }
+  return { port: await freePort(), interfaces: ["127.0.0.1"] }
 }
 
 test("an mDNS query with the right name gets the whole answer, and any other gets none", async () => {

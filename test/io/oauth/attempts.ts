@@ -7,11 +7,11 @@ import type { Exchange, Outcome, ProviderSettings } from "../../../src/core/oaut
 import { tokenEndpoint } from "../../../src/io/oauth/token-endpoint.ts"
 import { sendExchange } from "../../../src/io/oauth/exchange.ts"
 import type { TokenEndpoint } from "../../../src/core/ports/token-endpoint.ts"
-import {
-  startAuthorizationServer,
-  type AuthorizationServer,
-  type AuthorizationServerOptions,
+import type {
+  AuthorizationServer,
+  AuthorizationServerOptions,
 } from "../../../cluster/authorization-server/start.ts"
+import { startAtOwnPort } from "../../helpers/authorization-server.ts"
 import { rawServer, reply } from "./misbehaving.ts"
 
 const servers: AuthorizationServer[] = []
@@ -20,7 +20,7 @@ const servers: AuthorizationServer[] = []
 export async function startServer(
   options: AuthorizationServerOptions = {},
 ): Promise<AuthorizationServer> {
-  const server = await startAuthorizationServer(options)
+  const server = await startAtOwnPort(options)
   servers.push(server)
   return server
 }

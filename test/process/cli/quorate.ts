@@ -22,12 +22,12 @@ import { programOf } from "../../../cluster/programs.ts"
 import { readTokens } from "../../../src/core/oauth/answers/tokens.ts"
 import { openProfileDirectory } from "../../../src/io/machine/profile.ts"
 import { hostLock, openSession, setUp } from "../../../src/session/process/open-profile.ts"
-import {
-  type AuthorizationServer,
-  type AuthorizationServerOptions,
-  type MintedTokens,
-  startAuthorizationServer,
+import type {
+  AuthorizationServer,
+  AuthorizationServerOptions,
+  MintedTokens,
 } from "../../../cluster/authorization-server/start.ts"
+import { startAtOwnPort } from "../../helpers/authorization-server.ts"
 import { parseSessionOptions } from "../../../src/io/wire/options/session.ts"
 import { type CommandResult, type Input, runHere } from "./run-here.ts"
 
@@ -265,7 +265,7 @@ export function objectOf(line = ""): JsonObject {
 
 /** A lab that is removed after the test. */
 export async function lab(options: AuthorizationServerOptions = {}): Promise<Lab> {
-  const server = await startAuthorizationServer(options)
+  const server = await startAtOwnPort(options)
   const made = new Lab(server)
   onTestFinished(async () => {
     await server.close()

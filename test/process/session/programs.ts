@@ -19,11 +19,11 @@ import { programOf } from "../../../cluster/programs.ts"
 import type { FleetSessionOptions } from "../../../src/fleet/types.ts"
 import type { ProviderOptions } from "../../../src/io/wire/options/session.ts"
 import type { ClusterStatus, GetTokenOptions, Token } from "../../../src/session/types.ts"
-import {
-  type AuthorizationServer,
-  type AuthorizationServerOptions,
-  startAuthorizationServer,
+import type {
+  AuthorizationServer,
+  AuthorizationServerOptions,
 } from "../../../cluster/authorization-server/start.ts"
+import { startAtOwnPort } from "../../helpers/authorization-server.ts"
 import type { Order } from "../../programs/embedder.ts"
 
 interface Failure {
@@ -157,7 +157,7 @@ export interface ServerAndProfile {
 export async function startServer(
   options: AuthorizationServerOptions = {},
 ): Promise<ServerAndProfile> {
-  const server = await startAuthorizationServer(options)
+  const server = await startAtOwnPort(options)
   const directory = mkdtempSync(join(tmpdir(), "quorate-machine-"))
   onTestFinished(async () => {
     await server.close()
