@@ -133,9 +133,7 @@ export async function keepTokenFile(
       }
       written = next
       report(null)
-      const leftMs = token.expiresAt - Date.now()
-      // A token with a very short lifetime is replaced only when it expires.
-      waitMs = Math.max(leftMs > BEFORE_END_MS ? leftMs - BEFORE_END_MS : leftMs, 0) + 10
+      waitMs = nextCheckMs(token.expiresAt - Date.now())
     } catch (error) {
       if (!signal.aborted) report(error)
       // The login may have ended, or the device may have been removed, while no process was keeping
@@ -147,6 +145,14 @@ export async function keepTokenFile(
     unsubscribe()
     if (hasEnded) remove()
   }
+}
+
+/** Returns how long to wait before the next `getToken`, for a token that expires in `leftMs`. */
+export function nextCheckMs(leftMs: number): number {
+  // If the wall clock was set ahead, the token is still valid, and its real expiry is unknown.
+  if (leftMs < 0) return Math.min(-leftMs, BEFORE_END_MS / 2) + 10
+  // A token with a very short lifetime is replaced only when it expires.
+  return (leftMs > BEFORE_END_MS ? leftMs - BEFORE_END_MS : leftMs) + 10
 }
 
 interface WrittenFile {

@@ -11,7 +11,7 @@ import { join } from "node:path"
 
 import { describe, expect, test } from "vitest"
 
-import { keepTokenFile, tokenFile } from "../src/token-file.ts"
+import { keepTokenFile, nextCheckMs, tokenFile } from "../src/token-file.ts"
 import { type ErrorCode, QuorateError } from "../../../src/core/base/errors.ts"
 import type { Session } from "../../../src/session/types.ts"
 import { directory } from "../../../test/session/profiles.ts"
@@ -99,4 +99,13 @@ test("a token file that is written in place is current for a container that has 
     ended.abort(),
   )
   expect([path, mounted].map((one) => readFileSync(one, "utf8"))).toEqual(["", ""])
+})
+
+test.each([
+  ["ten seconds before it expires", 60_000, 50_010],
+  ["at its expiry if its lifetime is very short", 3_000, 3_010],
+  ["soon if it has only just expired", -5, 15],
+  ["every five seconds if the clock was set far beyond its expiry", -3_600_000, 5_010],
+])("the token of a token file is checked %s", (_, leftMs, waitMs) => {
+  expect(nextCheckMs(leftMs)).toBe(waitMs)
 })

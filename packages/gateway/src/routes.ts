@@ -381,6 +381,8 @@ async function answerTokenRequest(asked: RouteContext, service: AccountService):
  * renewed at its end.
  */
 const AHEAD_MS = [10_000, 0]
+/** How often a waiting request checks a token whose real expiry is unknown, in ms. */
+const RECHECK_MS = 5_000
 
 /**
  * Waits for the token after the one that the client names. While that token is valid, a client that
@@ -410,7 +412,10 @@ async function nextToken(
       throw error
     }
   }
-  return null
+  // The token is still valid, although it has expired by a wall clock that was set ahead.
+  const next = await listen(Math.min(restMs(), RECHECK_MS))
+  if (next !== null || signal.aborted || restMs() === 0) return next
+  return nextToken({ session, tokens }, known, restMs(), signal)
 }
 
 /**

@@ -1,9 +1,10 @@
 import { createHash } from "node:crypto"
 
-import { describe, expect, test } from "vitest"
+import { describe, expect, onTestFinished, test, vi } from "vitest"
 
 import { statusJson } from "../../../src/session/json.ts"
-import { type Frame, listen, served, soon } from "./gateways.ts"
+import { loggedIn, server } from "../../../test/session/profiles.ts"
+import { type Frame, inFrontOf, listen, served, soon } from "./gateways.ts"
 
 async function json(response: Promise<Response>): Promise<Frame> {
   return (await (await response).json()) as Frame
@@ -175,4 +176,18 @@ describe("events", () => {
     await gateway.close()
     await ended
   })
+})
+
+test("a long poll keeps waiting if the clock was set beyond the expiry of a valid token", async () => {
+  const { session } = await loggedIn(await server())
+  vi.useFakeTimers({ toFake: ["Date"], now: Date.now() + 3_600_000, shouldAdvanceTime: true })
+  onTestFinished(() => void vi.useRealTimers())
+  const { ask } = await inFrontOf(session)
+  const getToken = vi.spyOn(session, "getToken")
+
+  const polled = ask("/v1/token?wait=60", { headers: { "if-none-match": '"1.1"' } })
+  await soon(() => expect(getToken.mock.settledResults[1]?.type).toBe("fulfilled"))
+  await session.getToken({ mode: "force" })
+
+  expect((await polled).status).toBe(200)
 })
