@@ -29,7 +29,7 @@ const ALONE = fs
   .globSync(UNIT, { cwd: import.meta.dirname, exclude: NOT_UNIT })
   .map((path) => path.replaceAll("\\", "/"))
   .filter((path) =>
-    /vi\.(?:mock\(|useFakeTimers\((?:\)|[^)]*"setTimeout"))/.test(
+    /vi\.(?:mock\(|spyOn\(globalThis, "setTimeout"|useFakeTimers\((?:\)|[^)]*"setTimeout"))/.test(
       fs.readFileSync(join(import.meta.dirname, path), "utf8"),
     ),
   )
