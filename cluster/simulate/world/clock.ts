@@ -177,6 +177,19 @@ export interface MemberClockOptions {
  */
 const WAKE_UPS_PER_SECOND_MAX = 200
 
+/** Returns a function to be called at each wake-up of a member. It throws in a busy loop. */
+function busyLoopCheck(scheduler: Scheduler): () => void {
+  let lastMs = 0
+  let count = 0
+  return () => {
+    const ms = Math.floor(scheduler.nowMs)
+    if (ms === lastMs) return
+    count = Math.floor(ms / 1_000) === Math.floor(lastMs / 1_000) ? count + 1 : 1
+    lastMs = ms
+    invariant(count <= WAKE_UPS_PER_SECOND_MAX, `a busy loop of timers at ${ms} ms`)
+  }
+}
+
 export interface MemberClock extends Clock {
   /** Steps only the wall clock, as NTP or a user would. Timers are unaffected. */
   jumpWall(ms: number): void
@@ -208,15 +221,8 @@ export function memberClock(scheduler: Scheduler, options: MemberClockOptions = 
   const bootedAtMs = options.bootedAtMs ?? 0
   let asleepSinceMs: number | null = null
   let stopped = false
-  let wakeUps = { lastMs: 0, count: 0 }
+  const countWakeUp = options.allowsBusyLoop === true ? null : busyLoopCheck(scheduler)
 
-  const countWakeUp = (): void => {
-    const ms = Math.floor(scheduler.nowMs)
-    if (ms === wakeUps.lastMs || options.allowsBusyLoop === true) return
-    const isSameSecond = Math.floor(ms / 1_000) === Math.floor(wakeUps.lastMs / 1_000)
-    wakeUps = { lastMs: ms, count: isSameSecond ? wakeUps.count + 1 : 1 }
-    invariant(wakeUps.count <= WAKE_UPS_PER_SECOND_MAX, `a busy loop of timers at ${ms} ms`)
-  }
   const localMs = (worldMs: number): number => worldMs * rate + monotoneOffsetMs
   const nowMs = (): number =>
     localMs(options.countsSleep === true ? scheduler.nowMs : (asleepSinceMs ?? scheduler.nowMs))
@@ -227,7 +233,7 @@ export function memberClock(scheduler: Scheduler, options: MemberClockOptions = 
     while (localMs(worldMs) < timer.atMs) worldMs += 1e-6
     timer.cancel = scheduler.schedule(worldMs, () => {
       timers.delete(timer)
-      countWakeUp()
+      countWakeUp?.()
       timer.fire()
     })
   }

@@ -222,27 +222,17 @@ export class Profile implements SimulatedMember {
     // an updated program.
     if (Math.max(program.level, 1) < this.disk.content.level) return
     this.#program = program
-    const { scheduler, random, watch } = this.#world
+    const { random, watch } = this.#world
     const { crypto, identity, pacing, lastResort, fallback, idleLimitMs } = this.#options
     const admission = this.disk.content.blobs.get("admission")
     this.#enrolment = admission === undefined ? this.#firstEnrolment : decodeAdmission(admission)
     const { founders, contacts, incarnation, level } = this.#enrolment
-    const { drift, countsSleep } = this.#options.clock
-    const wallOffsetMs = WORLD_EPOCH_MS + this.#skewMs
-    const bootedAtMs = this.#bootedAtMs
-    const allowsBusyLoop = program !== TODAY
-    const clock = memberClock(scheduler, {
-      wallOffsetMs,
-      drift,
-      countsSleep,
-      bootedAtMs,
-      allowsBusyLoop,
-    })
+    const clock = this.#clockFor(program)
     const life = {}
     this.#sendsLeft = Infinity
     this.#broken = false
     this.#life = life
-    const { storage, ...checked } = this.#checkedStore(bootedAtMs)
+    const { storage, ...checked } = this.#checkedStore(this.#bootedAtMs)
     const journal = this.disk.openJournal()
     const open = (): SimulatedCoordinator =>
       program.coordinator({
@@ -287,6 +277,17 @@ export class Profile implements SimulatedMember {
     watch.started(this)
     // The simulator itself can make the member crash while it starts.
     coordinator.start().catch(() => {})
+  }
+
+  #clockFor(program: MemberProgram): MemberClock {
+    const { drift, countsSleep } = this.#options.clock
+    return memberClock(this.#world.scheduler, {
+      wallOffsetMs: WORLD_EPOCH_MS + this.#skewMs,
+      drift,
+      countsSleep,
+      bootedAtMs: this.#bootedAtMs,
+      allowsBusyLoop: program !== TODAY,
+    })
   }
 
   /**
