@@ -6,14 +6,23 @@
 import type { Sighting } from "../wire/messages.ts"
 import type { Link } from "./link.ts"
 import type { Peer } from "./peer.ts"
-import type { PeerAddresses } from "./peer-addresses.ts"
+import { LOOPBACK, type PeerAddresses } from "./peer-addresses.ts"
 
 export class AddressExchange {
   readonly #peers: ReadonlyMap<string, Peer>
   readonly #peerAddresses: PeerAddresses
+  readonly #machine: string | undefined
 
-  /** @param peers the members by their keys. */
-  constructor(peers: ReadonlyMap<string, Peer>, peerAddresses: PeerAddresses) {
+  /**
+   * @param peers the members by their keys.
+   * @param machine this member's `machineHash`.
+   */
+  constructor(
+    peers: ReadonlyMap<string, Peer>,
+    peerAddresses: PeerAddresses,
+    machine: string | undefined,
+  ) {
+    this.#machine = machine
     this.#peers = peers
     this.#peerAddresses = peerAddresses
   }
@@ -21,7 +30,7 @@ export class AddressExchange {
   /** Call this when a link to a member is ready, unless that member was removed. */
   linked(peer: Peer, link: Link): void {
     const others = this.#connectedExcept(peer).map(({ key }) => key)
-    link.reportAddresses(this.#peerAddresses.reportedAddresses(others))
+    this.#report(link, others)
     this.#learnAddresses(peer, link, link.addresses)
   }
 
@@ -29,7 +38,14 @@ export class AddressExchange {
     const from = link.connection.remoteAddr.toString()
     if (!this.#peerAddresses.learnFromMember(peer.key, addresses, from)) return
     for (const other of this.#connectedExcept(peer))
-      other.link?.reportAddresses(this.#peerAddresses.reportedAddresses([peer.key]))
+      if (other.link !== null) this.#report(other.link, [peer.key])
+  }
+
+  #report(link: Link, keys: readonly string[]): void {
+    // A connection through a relay or a tunnel also comes from a loopback address.
+    const isLocal =
+      LOOPBACK.test(link.connection.remoteAddr.toString()) && link.program.machine === this.#machine
+    link.reportAddresses(this.#peerAddresses.reportedAddresses(keys, isLocal))
   }
 
   /** Call this when a member reports its own addresses, or those of another member. */

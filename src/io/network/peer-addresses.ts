@@ -27,7 +27,11 @@ export interface PeerAddressesOptions {
 }
 
 /** Loopback addresses. On another machine they would lead to that machine's own programs. */
-const LOOPBACK = /^\/(?:ip4\/127\.|ip6\/::1\/)/
+export const LOOPBACK: RegExp = /^\/(?:ip4\/127\.|ip6\/::1\/)/
+
+function usable(addresses: readonly string[], isLocal: boolean): readonly string[] {
+  return isLocal ? addresses : addresses.filter((one) => !LOOPBACK.test(one))
+}
 
 export class PeerAddresses {
   readonly #options: PeerAddressesOptions
@@ -62,9 +66,7 @@ export class PeerAddresses {
    * @returns true if these addresses are new.
    */
   learnFromMember(key: string, addresses: readonly string[], from: string): boolean {
-    const reported = LOOPBACK.test(from)
-      ? addresses
-      : addresses.filter((one) => !LOOPBACK.test(one))
+    const reported = usable(addresses, LOOPBACK.test(from))
     // A member that only connects to others doesn't report any. Keep its old addresses, where it
     // may listen again later.
     if (reported.length === 0 || isDeepStrictEqual(this.#fromMember.get(key), reported))
@@ -86,12 +88,13 @@ export class PeerAddresses {
   }
 
   /**
-   * Returns the addresses that these members have reported, without those that are useless on other
-   * machines.
+   * Returns the addresses that these members have reported, to be passed on to another member.
+   *
+   * @param isLocal true if that member is on this machine, so that it can use loopback addresses.
    */
-  reportedAddresses(keys: readonly string[]): readonly Sighting[] {
+  reportedAddresses(keys: readonly string[], isLocal = false): readonly Sighting[] {
     return keys.flatMap((key) => {
-      const addresses = this.#fromMember.get(key)?.filter((one) => !LOOPBACK.test(one)) ?? []
+      const addresses = usable(this.#fromMember.get(key) ?? [], isLocal)
       return addresses.length === 0 ? [] : [{ key, addresses }]
     })
   }

@@ -89,7 +89,7 @@ class P2pTransport implements Transport {
       level: LEVEL_MAX,
     }
     this.#unknownCallers = new UnknownCallers(this.#hello, options.publicKeyOf)
-    this.#exchange = new AddressExchange(this.#peers, this.#peerAddresses)
+    this.#exchange = new AddressExchange(this.#peers, this.#peerAddresses, this.machine)
     this.#links = new Links({
       ownKey: options.identity.memberKey,
       peers: this.#peers,

@@ -66,16 +66,29 @@ test("a member is looked for although another one now has its address", async ()
   expect(await until(() => caller.seen.includes("up b.0"))).toBe(true)
 })
 
-test("a loopback address is used on the same machine only, and never passed on", () => {
+test("a loopback address is used and passed on only on the same machine", () => {
   const { book } = whereabouts()
   const local = "/ip4/127.0.0.1/tcp/4001"
 
   expect(book.learnFromMember("b", [local], "/ip4/192.0.2.1/tcp/50000")).toBe(false)
   expect(book.learnFromMember("b", [local], "/ip4/127.0.0.1/tcp/50000")).toBe(true)
   expect(book.reportedAddresses(["b"])).toEqual([])
+  expect(book.reportedAddresses(["b"], true)).toEqual([{ key: "b", addresses: [local] }])
   expect(book.learnFromMember("b", [LAN, local], "/ip4/192.0.2.1/tcp/50000")).toBe(true)
   expect(book.learnFromMember("b", [LAN], "/ip4/192.0.2.1/tcp/50001")).toBe(false)
   expect(book.reportedAddresses(["b", "c"])).toEqual([{ key: "b", addresses: [LAN] }])
+})
+
+// Each start of a member that listens on `127.0.0.1:0` has a new port, which the log doesn't have.
+test("two members that listen only on loopback find each other through a third one", async () => {
+  const all = await Promise.all([testMember("a"), testMember("b"), testMember("c")])
+  const [a, b, c] = all
+  const peers = all.map((one) => ({ id: one.id, addresses: one === a ? [a.address] : [] }))
+  await using _a = await startMember({ ...optionsOf(a, all), peers })
+  await using _b = await startMember({ ...optionsOf(b, all), peers })
+  await using third = await startMember({ ...optionsOf(c, all), peers })
+
+  expect(await until(() => third.seen.includes("up b.0"))).toBe(true)
 })
 
 test("a member that moved is called at its last announced address, also after a restart", async () => {

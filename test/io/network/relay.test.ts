@@ -1,19 +1,23 @@
+import os from "node:os"
+
 import { expect, test } from "vitest"
 
 import { RELAY } from "../../../src/io/network/relay.ts"
 import type { P2pOptions } from "../../../src/io/network/options.ts"
 import { freePort } from "../../../cluster/free-port.ts"
+import { replaceIn } from "../machine/imitated.ts"
 import { optionsOf, startMember, type TestMember, testMember, until } from "./members.ts"
 import { frame, HELLO, stranger } from "./stranger.ts"
 
 /**
- * Returns the options of a member that knows the relay's address and no other one. No member knows
- * its address either.
+ * Returns the options of a member that knows the relay's address and no other one. It gets a machine
+ * name of its own if it is started next, so the relay doesn't pass on its loopback address either.
  */
 async function onlyKnowingRelay(
   self: TestMember,
   members: readonly TestMember[],
 ): Promise<P2pOptions> {
+  replaceIn(os, { hostname: () => `machine-${self.key}` })
   const [relay = self] = members
   const peers = members.map(({ address, id }) => ({
     id,
