@@ -45,11 +45,14 @@ const WAITS_FOR_MEMBER: ReadonlySet<Reason> = new Set([
  * True if the shared login can't be refreshed until other devices return: there is no quorum, or
  * the cluster waits for an unreachable member that may have used the refresh token.
  */
-export function isCutOff({ cause, members, quorum, stage, suspects }: ClusterStatus): boolean {
+export function isCutOff(status: ClusterStatus): boolean {
+  const { cause, holder, members, quorum, stage, suspects } = status
   if (!quorum) return true
-  // The stage stays `refreshing` until the access token expires, although an API may reject it.
+  // The cause names a lost lock holder only 15 s after the access token has expired, and an API may
+  // reject that token much earlier.
   const waitsForMember =
-    stage === "refreshing" || (cause !== null && WAITS_FOR_MEMBER.has(reasonOf(stage, cause)))
+    (holder !== null && stage !== "relogin") ||
+    (cause !== null && WAITS_FOR_MEMBER.has(reasonOf(stage, cause)))
   if (!waitsForMember) return false
   return members.some(({ connected, id, self }) => !self && !connected && suspects.includes(id))
 }
@@ -109,7 +112,8 @@ function stageFields(view: StatusView): Partial<ClusterStatus> {
       : {}
   }
   // A refresh may still succeed: its lock holder may be connected only to the leader.
-  if (!isActive && (!isCutOff(shared) || shared.stage === "refreshing")) return {}
+  const isUnderWay = shared.stage === "refreshing" || shared.stage === "retrying"
+  if (!isActive && (!isCutOff(shared) || isUnderWay)) return {}
   if (!isActive && hasValidToken) return { stopsAt: undefined }
   const { cause, inDoubtSince, nextAttemptAt, since, stage, stopsAt } = standby
   const self = shared.members.find((member) => member.self)?.id ?? null
