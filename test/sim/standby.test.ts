@@ -290,22 +290,28 @@ describe("a lock holder that loses power while the others keep a quorum", () => 
     expect(laptop.status()).toMatchObject({ cause: "holder_away", standby: "active" })
   })
 
-  test("doesn't stop a device if the holder was lost during a retry", async () => {
+  test.each([
+    ["retrying", 200],
+    ["connecting", 30_000],
+  ])("doesn't stop a device if the holder was lost in the stage %s", async (stage, failingMs) => {
     const { home, desk, laptop, grantOf } = await twoDevices({ invited: ["full", "full"] })
     await home.logInStandby(laptop)
     home.world.setRoute({ refused: 1 })
     await home.runFor(2 * HOUR_MS)
     desk.application.session.getToken().catch(() => {})
-    await home.runFor(200)
+    await home.runFor(failingMs)
     home.world.setRoute({ refused: 0, replyLost: 1 })
     for (let ms = 0; ms < 600_000 && !desk.member.carrying; ms += 10) await home.runFor(10)
     desk.losePower()
     home.connect()
     home.world.setRoute({ replyLost: 0 })
 
-    const token = await home.getToken(laptop, { timeoutMs: 5_000 })
+    const token = laptop.application.session.getToken({ timeoutMs: 5_000 })
+    await home.runFor(3_500)
 
-    expect(grantOf(token)).not.toBe(SHARED)
+    // The holder may still be connected to the leader, so the server's failure is shown for now.
+    expect(laptop.status()).toMatchObject({ stage, cause: "ECONNREFUSED", quorum: true })
+    expect(grantOf(await home.finish(token))).not.toBe(SHARED)
   })
 
   test("is replaced by a new shared login", async () => {

@@ -41,18 +41,20 @@ const WAITS_FOR_MEMBER: ReadonlySet<Reason> = new Set([
   "stuck",
 ])
 
+function blamesMember({ cause, stage }: ClusterStatus): boolean {
+  return cause !== null && WAITS_FOR_MEMBER.has(reasonOf(stage, cause))
+}
+
 /**
  * True if the shared login can't be refreshed until other devices return: there is no quorum, or
  * the cluster waits for an unreachable member that may have used the refresh token.
  */
 export function isCutOff(status: ClusterStatus): boolean {
-  const { cause, holder, members, quorum, stage, suspects } = status
+  const { holder, members, quorum, stage, suspects } = status
   if (!quorum) return true
   // The cause names a lost lock holder only 15 s after the access token has expired, and an API may
   // reject that token much earlier.
-  const waitsForMember =
-    (holder !== null && stage !== "relogin") ||
-    (cause !== null && WAITS_FOR_MEMBER.has(reasonOf(stage, cause)))
+  const waitsForMember = (holder !== null && stage !== "relogin") || blamesMember(status)
   if (!waitsForMember) return false
   return members.some(({ connected, id, self }) => !self && !connected && suspects.includes(id))
 }
@@ -112,7 +114,7 @@ function stageFields(view: StatusView): Partial<ClusterStatus> {
       : {}
   }
   // A refresh may still succeed: its lock holder may be connected only to the leader.
-  const isUnderWay = shared.stage === "refreshing" || shared.stage === "retrying"
+  const isUnderWay = shared.stage === "refreshing" || (shared.quorum && !blamesMember(shared))
   if (!isActive && (!isCutOff(shared) || isUnderWay)) return {}
   if (!isActive && hasValidToken) return { stopsAt: undefined }
   const { cause, inDoubtSince, nextAttemptAt, since, stage, stopsAt } = standby
