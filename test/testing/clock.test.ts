@@ -74,7 +74,7 @@ test.each([0, 0.0001, -0.01, 1 / 3])(
   "a simulated clock with a drift of %d never fires a timer too early",
   (drift) => {
     const scheduler = virtualScheduler()
-    const clock = memberClock(scheduler, { drift, monotoneOffsetMs: 0.7, allowsBusyLoop: true })
+    const clock = memberClock(scheduler, { drift, monotoneOffsetMs: 0.7 })
     for (let at = 1; at < 500; at += 1) {
       const atMs = at * 1.1
       clock.timer(atMs, () => {
@@ -169,7 +169,7 @@ test.each([true, false])(
 
 test("a simulated member that keeps setting a timer for the next millisecond ends the simulation", () => {
   const scheduler = virtualScheduler()
-  const clock = memberClock(scheduler)
+  const clock = memberClock(scheduler, { detectsBusyLoop: true })
   const again = (): void => void clock.timer(clock.nowMs() + 1, again)
   again()
 

@@ -59,7 +59,10 @@ export class Device {
 
   async start(): Promise<void> {
     const { happened, isEnabled, world } = this.#options
-    const clock = memberClock(world.scheduler, { bootedAtMs: this.#bootedAtMs })
+    const clock = memberClock(world.scheduler, {
+      bootedAtMs: this.#bootedAtMs,
+      detectsBusyLoop: true,
+    })
     const shared = new FailoverCoordinator(clock, async () => this.member.coordinator?.close())
     this.member.start()
     if (this.member.coordinator !== null) shared.connect(this.member.coordinator)

@@ -164,11 +164,11 @@ export interface MemberClockOptions {
    */
   readonly bootedAtMs?: number | undefined
   /**
-   * True if a busy loop is no error. It is for released programs, which can't be corrected.
+   * True if the scheduler should throw when this clock's timers fire in a busy loop.
    *
    * @defaultValue false
    */
-  readonly allowsBusyLoop?: boolean | undefined
+  readonly detectsBusyLoop?: boolean | undefined
 }
 
 /**
@@ -221,7 +221,7 @@ export function memberClock(scheduler: Scheduler, options: MemberClockOptions = 
   const bootedAtMs = options.bootedAtMs ?? 0
   let asleepSinceMs: number | null = null
   let stopped = false
-  const countWakeUp = options.allowsBusyLoop === true ? null : busyLoopCheck(scheduler)
+  const countWakeUp = options.detectsBusyLoop === true ? busyLoopCheck(scheduler) : null
 
   const localMs = (worldMs: number): number => worldMs * rate + monotoneOffsetMs
   const nowMs = (): number =>

@@ -286,7 +286,8 @@ export class Profile implements SimulatedMember {
       drift,
       countsSleep,
       bootedAtMs: this.#bootedAtMs,
-      allowsBusyLoop: program !== TODAY,
+      // Released programs have one, which can't be corrected.
+      detectsBusyLoop: program === TODAY,
     })
   }
 
