@@ -12,6 +12,7 @@ import type { Random } from "../../base/random.ts"
 import type { CauseCode } from "../../oauth/types.ts"
 import { hasHybridKeys, mustPublishHybridKey, usesHybridWraps } from "../state/token-keys.ts"
 import { isFull } from "../state/members.ts"
+import { suspectsOf } from "../status/status.ts"
 import { allowsTakeover } from "../../oauth/policy.ts"
 import {
   type ClusterState,
@@ -354,6 +355,7 @@ export class RefreshPlanner {
     this.#planKeys(at)
     this.#planHybridKey(at)
     this.#planConsent(at)
+    this.#planCatchUp()
     this.#planOwnTurn(at)
     this.#planFoundPairs(at)
     this.#planVouch(at)
@@ -391,6 +393,15 @@ export class RefreshPlanner {
     if (retryAtMs > at.now) this.#wakeAt(retryAtMs)
     else if (!this.#own.allow() && this.#consent.wasLocal && this.#leader === null)
       this.#offline.allow()
+  }
+
+  /**
+   * The others may be waiting for this member to resend or to vouch, which it does only when it has
+   * caught up. An idle leader sends nothing unasked, and the one call after a sleep may be lost.
+   */
+  #planCatchUp(): void {
+    if (this.#isCaughtUp || this.#leader === null) return
+    if (suspectsOf(this.#state).includes(this.#self)) this.#needsLeader = true
   }
 
   #planOffline(at: Instant): void {
