@@ -136,29 +136,32 @@ test("a member whose removal is not complete restarts with the newest token", as
   expect(cluster.status(removed).generation).toBe(before + 1)
 })
 
-test("a learner with an in-doubt refresh asks for the leader again if its call after a sleep is lost", async () => {
-  const cluster = await Cluster.loggedIn({ members: 1, learners: 1, policy: { type: "confirm" } })
-  const [learner, { network }] = [cluster.member(1), cluster.world]
-  cluster.world.setRoute({ requestLost: 1 })
-  cluster.demand(1, true)
-  await cluster.until(
-    "the refresh is in doubt",
-    () => cluster.status(1).inDoubtSince !== null,
-    5 * MINUTE_MS,
-  )
-  cluster.world.setRoute({ requestLost: 0 })
-  await cluster.runFor(5_000)
+test.each([100, 20_000])(
+  "a learner resolves its in-doubt refresh although all messages are lost for %i ms after a sleep",
+  async (lossMs) => {
+    const cluster = await Cluster.loggedIn({ members: 1, learners: 1, policy: { type: "confirm" } })
+    const [learner, { network }] = [cluster.member(1), cluster.world]
+    cluster.world.setRoute({ requestLost: 1 })
+    cluster.demand(1, true)
+    await cluster.until(
+      "the refresh is in doubt",
+      () => cluster.status(1).inDoubtSince !== null,
+      5 * MINUTE_MS,
+    )
+    cluster.world.setRoute({ requestLost: 0 })
+    await cluster.runFor(5_000)
 
-  learner.sleep()
-  await cluster.runFor(10_000)
-  learner.wake()
-  network.setFaults({ loss: 1 })
-  cluster.at(1).resume()
-  await cluster.runFor(100)
-  network.setFaults({ loss: 0 })
-  await cluster.runFor(MINUTE_MS)
-  cluster.demand(1)
+    learner.sleep()
+    await cluster.runFor(10_000)
+    learner.wake()
+    network.setFaults({ loss: 1 })
+    cluster.at(1).resume()
+    await cluster.runFor(lossMs)
+    network.setFaults({ loss: 0 })
+    await cluster.runFor(MINUTE_MS)
+    cluster.demand(1)
 
-  await cluster.until("the learner has resent", () => cluster.all("1.2"), 5 * MINUTE_MS)
-  expect(cluster.world.server.counts).toMatchObject({ refreshes: 1, revoked: 0 })
-})
+    await cluster.until("the learner has resent", () => cluster.all("1.2"), 5 * MINUTE_MS)
+    expect(cluster.world.server.counts).toMatchObject({ refreshes: 1, revoked: 0 })
+  },
+)

@@ -161,6 +161,7 @@ export class RefreshPlanner {
     this.#needsLeader = false
     this.#handle(input, at)
     this.#plan(at)
+    this.#planCatchUp(input)
     return this.#effects
   }
 
@@ -355,7 +356,6 @@ export class RefreshPlanner {
     this.#planKeys(at)
     this.#planHybridKey(at)
     this.#planConsent(at)
-    this.#planCatchUp()
     this.#planOwnTurn(at)
     this.#planFoundPairs(at)
     this.#planVouch(at)
@@ -398,9 +398,11 @@ export class RefreshPlanner {
   /**
    * The others may be waiting for this member to resend or to vouch, which it does only when it has
    * caught up. An idle leader sends nothing unasked, and the one call after a sleep may be lost.
+   * Only a sleep or a demand starts a search, so that one search never causes the next.
    */
-  #planCatchUp(): void {
-    if (this.#isCaughtUp || this.#leader === null) return
+  #planCatchUp(input: PlannerInput): void {
+    const { type } = input.type === "message" ? input.message : input
+    if (this.#isCaughtUp || (type !== "resumed" && type !== "demand")) return
     if (suspectsOf(this.#state).includes(this.#self)) this.#needsLeader = true
   }
 
