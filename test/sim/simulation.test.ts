@@ -123,6 +123,7 @@ const ONCE_FAILED: readonly (readonly [number, string])[] = [
   [636, "a rule that took the pair of a removed device for the cluster's"],
   [269, "a rule that relied on a removed device to tell a restored one what it had forgotten"],
   [211, "a rule that expected a token of a login that the provider had ended"],
+  [211_055, "a rule that expected a token of an ended login while its last user was asleep"],
 ]
 
 test.for(ONCE_FAILED)(

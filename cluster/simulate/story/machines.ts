@@ -176,9 +176,11 @@ export class Machines {
     const now = member.coordinator?.status()
     for (const one of world.members) one.wake()
     // The provider may have ended the login earlier. The previous pair may have been used again
-    // meanwhile, and is only refused now.
+    // meanwhile, and is only refused now. If a sleeping member has used that pair, the status waits
+    // for it before it asks for a login (invariant 7).
     const family = people.family()
-    if (now?.stage === "relogin" && family !== null && world.server.isRevoked(family)) return null
+    const isRefused = now?.stage === "relogin" || now?.cause === "spent_elsewhere"
+    if (isRefused && family !== null && world.server.isRevoked(family)) return null
     return now !== undefined && isOlder(before, now)
       ? null
       : `${nameOf(member)} on the ${last} gets no token while the other machines sleep (${now?.cause})`
