@@ -85,8 +85,8 @@ export async function warmUp(): Promise<void> {
 }
 
 /**
- * True for the directory of a process that was killed during its warm-up. Its process ID can't tell,
- * because containers may share the file system without seeing each other's processes.
+ * True for the directory of a process that was killed during its warm-up. Its process ID can't
+ * tell, because containers may share the file system without seeing each other's processes.
  */
 function isLeftBehind(name: string): boolean {
   if (!name.startsWith(WARM_UP_PREFIX)) return false

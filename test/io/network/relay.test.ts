@@ -10,8 +10,8 @@ import { optionsOf, startMember, type TestMember, testMember, until } from "./me
 import { frame, HELLO, stranger } from "./stranger.ts"
 
 /**
- * Returns the options of a member that knows the relay's address and no other one. It gets a machine
- * name of its own if it is started next, so the relay doesn't pass on its loopback address either.
+ * Returns the options of a member that knows the relay's address and no other one. If it is started
+ * next, it gets its own host name, so the relay doesn't pass on its loopback address either.
  */
 async function onlyKnowingRelay(
   self: TestMember,
