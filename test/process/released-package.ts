@@ -4,7 +4,7 @@
  */
 
 import { execFileSync, spawnSync } from "node:child_process"
-import { mkdtempSync, rmSync, symlinkSync } from "node:fs"
+import { existsSync, mkdtempSync, rmSync, symlinkSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 
@@ -17,7 +17,11 @@ export const RELEASES = {
   "0.3.0": "ae339dc82d11d37ae2d5bae33858d8e8caa3199c",
   "0.4.0": "1e0b832beda217f56851bbe2bdf0ca2acee5ccf4",
   "0.5.0": "b004b50d8c5b0ed6f5f7417c69b668aa4fa4229a",
+  "0.6.0": "0d442329cd792d1ff84dac74a1be5999cc603173",
 } as const
+
+/** The script that builds the package. Releases before 0.6.0 have the second. */
+const BUILD_SCRIPTS = ["scripts/package.ts", "cluster/package.ts"]
 
 export const VERSIONS = Object.keys(RELEASES) as readonly (keyof typeof RELEASES)[]
 
@@ -38,14 +42,15 @@ export function releasedPackage(version: keyof typeof RELEASES): ReleasedPackage
   const found = spawnSync("git", ["cat-file", "-e", `${commit}^{commit}`], { cwd: ROOT })
   if (found.status !== 0) return null
   const directory = mkdtempSync(join(tmpdir(), "quorate-released-"))
-  const parts = ["package.json", "tsconfig.json", "src", "cluster"]
-  const archive = execFileSync("git", ["archive", commit, ...parts], {
+  const archive = execFileSync("git", ["archive", commit], {
     cwd: ROOT,
     maxBuffer: 2 ** 28,
   })
   execFileSync("tar", ["x"], { cwd: directory, input: archive })
   symlinkSync(join(ROOT, "node_modules"), join(directory, "node_modules"))
-  execFileSync(process.execPath, ["cluster/package.ts"], { cwd: directory })
+  const build = BUILD_SCRIPTS.find((path) => existsSync(join(directory, path)))
+  if (build === undefined) throw new Error(`release ${version} has no known build script`)
+  execFileSync(process.execPath, [build], { cwd: directory })
   return {
     directory,
     command: [process.execPath, join(directory, "dist/lib/entry.cjs")],
