@@ -106,7 +106,7 @@ export class GracefulLeave {
     this.#sleeps = false
     // The quorum of the others never counted on a command.
     if (isShortLived === true) return
-    voting.announceLeave(connectedIds, sleeps)
+    voting.announceLeave(connectedIds, sleeps, clock.nowMs() + ANSWER_MS)
     await Promise.all([
       new Promise<void>((resolve) => clock.timer(clock.nowMs() + TELL_MS, resolve)),
       this.#until(() => voting.isLeaveAnswered, ANSWER_MS),

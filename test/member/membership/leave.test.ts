@@ -147,3 +147,23 @@ test("a machine that has stayed awake after all refreshes again when it is notif
   expect(lateMs).toBeGreaterThan(10_000)
   expect(cluster.world.server.counts).toMatchObject({ posts: 2, sentTwice: 0 })
 })
+
+test.for<[string, (voter: SimulatedCoordinator) => Promise<void>]>([
+  ["falls asleep", (voter) => voter.suspend()],
+  ["closes", (voter) => voter.close()],
+])(
+  "a voter that %s keeps its vote if its peer is connected but doesn't respond",
+  async ([, go]) => {
+    const cluster = await Cluster.loggedIn({ members: 1, learners: 1 })
+    await cluster.runFor(60_000)
+    cluster.member(1).sleep()
+    expect(cluster.status(0).members[1]?.connected).toBe(true)
+
+    await cluster.finish(go(cluster.at(0)))
+    cluster.member(0).crash()
+    cluster.member(0).start()
+    cluster.demand(0, true)
+
+    await cluster.until("it refreshes alone", () => cluster.heads()[0] === "1.2")
+  },
+)
