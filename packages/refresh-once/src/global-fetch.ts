@@ -3,7 +3,8 @@
  *
  * A test may replace the global `fetch` later, and requests must then go to its mock. But after
  * `globalThis.fetch = refreshOnce()`, a later replacement is a wrapper around that one, such as a
- * tracer. Calling the wrapper would never end.
+ * tracer. Calling the wrapper would never end, so `afterLoop` notices the first request that comes
+ * back. The global itself is left alone, because `mock.method` of `node:test` rejects an accessor.
  */
 
 import { AsyncLocalStorage } from "node:async_hooks"
@@ -14,7 +15,6 @@ type Fetch = typeof globalThis.fetch
 const installed = new WeakSet<Fetch>()
 /** The function that has called a replaced global `fetch`, in the current chain of calls. */
 const caller = new AsyncLocalStorage<Fetch>()
-let isWatching = false
 
 export interface GlobalFetch {
   /** Returns the function to send with. */
@@ -28,7 +28,6 @@ export interface GlobalFetch {
 /** @param own returns the function that `refreshOnce` gives to the application. */
 export function globalFetch(own: () => Fetch): GlobalFetch {
   const original = globalThis.fetch
-  watchAssignment()
   const current = (): Fetch => {
     if (globalThis.fetch === own()) installed.add(own())
     return installed.has(own()) ? original : globalThis.fetch
@@ -45,28 +44,4 @@ export function globalFetch(own: () => Fetch): GlobalFetch {
       return original
     },
   }
-}
-
-/**
- * Notices `globalThis.fetch = refreshOnce()`. The property is restored at its next assignment, or
- * when the current task ends. A later assignment is noticed by `afterLoop`, at the first request.
- */
-function watchAssignment(): void {
-  const property = Object.getOwnPropertyDescriptor(globalThis, "fetch")
-  if (isWatching || !property?.configurable) return
-  const { fetch } = globalThis
-  const get = (): Fetch => fetch
-  const restore = (): void => {
-    isWatching = false
-    if (Object.getOwnPropertyDescriptor(globalThis, "fetch")?.get === get)
-      Object.defineProperty(globalThis, "fetch", property)
-  }
-  const set = (value: Fetch): void => {
-    restore()
-    if (typeof value === "function") installed.add(value)
-    globalThis.fetch = value
-  }
-  isWatching = true
-  Object.defineProperty(globalThis, "fetch", { configurable: true, enumerable: true, get, set })
-  void Promise.resolve().then(restore)
 }

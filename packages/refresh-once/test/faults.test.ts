@@ -259,7 +259,7 @@ test.each(["at once", "later"])(
     expect(await (await fetch("https://api.example")).text()).toBe("served")
     await fetch("https://api.example")
 
-    expect(tracer).toHaveBeenCalledTimes(when === "later" ? 3 : 2)
+    expect(tracer).toHaveBeenCalledTimes(3)
   },
 )
 
@@ -267,6 +267,8 @@ test("a mock that replaces the global fetch later gets the requests", async () =
   const usual = globalThis.fetch
   onTestFinished(() => void (globalThis.fetch = usual))
   const own = refreshOnce()
+  // `mock.method` of `node:test` needs a data property.
+  expect(Object.getOwnPropertyDescriptor(globalThis, "fetch")).toHaveProperty("value", usual)
   globalThis.fetch = async () => new Response("mocked")
 
   expect(await (await own("http://127.0.0.1:1")).text()).toBe("mocked")

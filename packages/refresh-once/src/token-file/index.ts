@@ -11,6 +11,7 @@ import {
   codeOf,
   isQuorateError,
   type QuorateError,
+  quote,
   retryableError,
 } from "../../../../src/core/base/errors.ts"
 import { onHandover } from "../../../../src/io/files/handover.ts"
@@ -24,8 +25,8 @@ import { journalPath } from "./journal.ts"
 import { noLogin, readTokensOf } from "./read-tokens.ts"
 import { refreshLocked } from "./refresh.ts"
 import { type FileTokens, withoutRefreshToken } from "./token-fields.ts"
-import { isGoodEnough, isJustRefreshed, isValid, type TokenNeed } from "./token-need.ts"
-import { checkWritable, toolFileUnusable, unreadable } from "./tool-file.ts"
+import { isGoodEnough, isRefreshFutile, isValid, type TokenNeed } from "./token-need.ts"
+import { checkWritable, toolFileUnusable } from "./tool-file.ts"
 import type { RefreshFileOptions, TakenTokens, TokenFields, TokenObject } from "./types.ts"
 import { finishLastRefresh, writeToolFile } from "./update-file.ts"
 
@@ -56,8 +57,9 @@ export async function refreshFile<T extends object = TokenObject>(
   const before = await readTokensOf(file, fields)
   const need: TokenNeed = { minTtlMs, force, rejected, known: before?.accessToken ?? null }
   if (before !== null) {
-    if (before.problem !== null) throw unreadable(file, before.problem.message, before.problem.hint)
-    const margin = isJustRefreshed(file, before) ? 0 : minTtlMs
+    if (before.problem !== null)
+      warnOnce(`${quote(file, 256)}: ${before.problem}`, "REFRESH_FILE_UNCLEAR_FIELD")
+    const margin = isRefreshFutile(file, before, options.minTtlMs) ? 0 : minTtlMs
     if (isGoodEnough(before, { ...need, minTtlMs: margin, known: null })) return before.object as T
     if (before.refreshToken === null) return validTokensOrThrow<T>(before, need, noLogin(file))
   } else if (!attempt(() => statSync(journalPath(file)).size)) throw noLogin(file)

@@ -42,13 +42,8 @@ export interface FileTokens {
   readonly endsAtMs: number | null
   /** True if the expiry has no time zone and was read as UTC. */
   readonly lacksZone: boolean
-  /** Why the file can't be refreshed although it may have a login. */
-  readonly problem: FieldProblem | null
-}
-
-export interface FieldProblem {
-  readonly message: string
-  readonly hint: string
+  /** A field that can't be interpreted, and how to correct that. The field is ignored. */
+  readonly problem: string | null
 }
 
 /** New tokens from the server. */
@@ -109,8 +104,15 @@ export function readFileTokens(
   const seconds = secondsLeft(lifetime, modifiedAtMs)
   const endsAtMs =
     expiryOfSavedToken(lifetime) ?? (seconds === null ? null : modifiedAtMs + seconds * 1_000)
-  // An expiry that can't be read, or has an unknown name, must not count as "never expires".
-  const mayHaveExpired = lifetime.fault !== null || Object.keys(object).some(mayNameExpiry)
+  const hasBadExpiry = lifetime.fault !== null && endsAtMs === null
+  const badExpiry =
+    hasBadExpiry && fields.time === undefined
+      ? names.expiry.find((name) => object[name] !== "" && object[name] !== null)
+      : undefined
+  // An empty expiry, or one with an unknown name, must not count as "never expires". A value such
+  // as -1 or "never" may mean just that, so its token is used until an API rejects it.
+  const mayHaveExpired =
+    badExpiry === undefined && (hasBadExpiry || Object.keys(object).some(mayNameExpiry))
   return {
     object,
     accessToken: tokens.accessToken,
@@ -118,7 +120,7 @@ export function readFileTokens(
     refreshToken: (typeof refresh === "string" && refresh.trim()) || null,
     endsAtMs: endsAtMs ?? (mayHaveExpired && refresh && !isUnset(object, names) ? 0 : null),
     lacksZone: lifetime.lacksZone,
-    problem: problemOf(object, names, fields, lifetime.fault !== null && endsAtMs === null),
+    problem: problemOf(object, names, badExpiry),
   }
 }
 
@@ -130,30 +132,18 @@ function isUnset(object: JsonObject, { expiry, lifetime }: SavedNames): boolean 
   return known.length > 0 && known.every((name) => object[name] === null)
 }
 
-function problemOf(
-  object: JsonObject,
-  names: SavedNames,
-  fields: TokenFields,
-  hasBadExpiry: boolean,
-): FieldProblem | null {
-  const named = (name: string | undefined): string => quote(name ?? "", 64)
-  const keys = Object.keys(object)
+function problemOf(object: JsonObject, names: SavedNames, badExpiry?: string): string | null {
   if (names.refresh === undefined) return null
-  const refresh = object[names.refresh] ?? ""
-  if (typeof refresh !== "string")
-    return { message: `${named(names.refresh)} is not a string`, hint: "correct the file" }
-  const badExpiry = names.expiry.find((name) => object[name] !== "" && object[name] !== null)
-  if (hasBadExpiry && badExpiry !== undefined && fields.time === undefined) {
-    const message = `${named(badExpiry)} is neither Unix time nor a date such as 2030-01-31T12:00:00Z`
-    return { message, hint: "correct it, or let a refresh replace it by setting `fields.time`" }
-  }
-  // A refresh would renew the expiry, and leave the expired token under its unknown name.
-  const unknown = keys.find(
+  if (typeof (object[names.refresh] ?? "") !== "string")
+    return `${quote(names.refresh, 64)} is not a string, so the login can't be refreshed`
+  if (badExpiry !== undefined)
+    return `${quote(badExpiry, 64)} is neither Unix time nor a date such as 2030-01-31T12:00:00Z, so the token is used until it is rejected. To let a refresh replace the field, set \`fields.time\``
+  // A refresh renews the expiry, and leaves the expired token under its unknown name.
+  const unknown = Object.keys(object).find(
     (name) => /token$/i.test(name) && !/refresh|id.?token/i.test(name) && object[name] !== "",
   )
   if (names.access !== undefined || names.expiry.length === 0 || unknown === undefined) return null
-  const message = `it has no access_token, but ${named(unknown)}`
-  return { message, hint: "name the access token's field with `fields.accessToken`" }
+  return `there is no access_token, so a refresh adds one. If ${quote(unknown, 64)} is the access token, name it with \`fields.accessToken\``
 }
 
 /** Returns a hint for a file that seems to have a login under another name or at another place. */

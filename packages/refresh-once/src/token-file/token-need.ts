@@ -35,14 +35,21 @@ const HOLD_MS = 60_000
 const JOURNAL_LAG_MS = 2_000
 
 /**
- * True if a refresh has just written this token, and less than half of its lifetime has passed.
- * Another refresh would not bring a token that lives much longer.
+ * True if a refresh has just written this token, less than half of its lifetime has passed, and
+ * another refresh would not help.
+ *
+ * @param minTtlMs the caller's own margin. A new token helps if its whole lifetime covers it.
  */
-export function isJustRefreshed(file: string, { endsAtMs }: FileTokens): boolean {
+export function isRefreshFutile(
+  file: string,
+  { endsAtMs }: FileTokens,
+  minTtlMs: number = Infinity,
+): boolean {
   const [written, journal] = [file, journalPath(file)].map((path) =>
     statSync(path, { throwIfNoEntry: false }),
   )
   if (written === undefined || journal?.size !== 0 || endsAtMs === null) return false
+  if (endsAtMs - written.mtimeMs > minTtlMs) return false
   const lagMs = journal.mtimeMs - written.mtimeMs
   const ageMs = Math.abs(Date.now() - written.mtimeMs)
   return lagMs >= 0 && lagMs < JOURNAL_LAG_MS && ageMs < Math.min(HOLD_MS, endsAtMs - Date.now())

@@ -11,7 +11,7 @@ import { readWithin } from "../../../../src/io/files/read-within.ts"
 import { type DecodedFile, decodeFile } from "../../../../src/io/files/text-encoding.ts"
 
 /** Some tools keep their history in the same file as their tokens. */
-const MEGABYTES_MAX = 4
+const MEGABYTES_MAX = 64
 
 export interface ToolFile extends DecodedFile {
   readonly bytes: Buffer

@@ -56,7 +56,7 @@ export interface TokenServer {
 export interface RefreshFileOptions extends TokenServer {
   /**
    * The minimum remaining lifetime of the token, in ms. A token with less is refreshed, unless it
-   * has just been refreshed.
+   * has just been refreshed and a new one would not last that long either.
    *
    * @defaultValue 60_000
    */

@@ -1,10 +1,10 @@
 // Token files as people and tools save them. A refresh changes the tokens and their times, in the
 // form that the file has, and no other byte.
 
-import { readFileSync, statSync, utimesSync, writeFileSync } from "node:fs"
+import { readFileSync, statSync, truncateSync, utimesSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 
-import { afterEach, beforeEach, expect, test, vi } from "vitest"
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest"
 
 import { directory } from "../../../../test/session/profiles.ts"
 import { refreshFile, type RefreshFileOptions, takeFromFile } from "../../src/token-file/index.ts"
@@ -168,9 +168,6 @@ test("an expiry under an unknown name causes one refresh, after which the expiry
 test.each([
   ["a syntax error", PLAIN.replace(', "refresh', '\n"refresh'), "line 2: a comma is missing"],
   ["another format", "REFRESH_TOKEN=rt-old\n", "line 1: it is not JSON"],
-  ["an unreadable expiry", PLAIN.replace("1000000001", '"next week"'), '"expires_at" is neither'],
-  ["an unknown access token", PLAIN.replace("access_token", "api_token"), '"api_token"'],
-  ["too many bytes", PLAIN + " ".repeat(5_000_000), "larger than 4 MB"],
 ])("a file with %s is refused with the cause, and nothing is sent", async (_, text, cause) => {
   const { file, options, sent } = saved(text)
 
@@ -179,6 +176,54 @@ test.each([
   expect(error).toMatchObject({ code: "STORE_UNUSABLE", message: expect.stringContaining(cause) })
   expect(String(error)).not.toContain("rt-old")
   expect([sent, readFileSync(file, "utf8") === text]).toEqual([[], true])
+})
+
+test("a file of 5 MB is refreshed, and one above the size limit is refused", async () => {
+  const { file, options } = saved(PLAIN.replace("Zoë", "x".repeat(5_000_000)))
+  expect(await refreshFile(file, options)).toHaveProperty("access_token", "at-new")
+
+  truncateSync(file, 64 * 1_048_576 + 1)
+  await expect(refreshFile(file, options)).rejects.toThrow("larger than 64 MB")
+})
+
+test.each(["-1", '"never"', "false", '{"seconds": 1900000000, "nanos": 0}'])(
+  "with the expiry %s, the token is used until it is rejected, after one warning",
+  async (expiry) => {
+    const { file, options, sent } = saved(PLAIN.replace("1000000001", expiry))
+    const warn = vi.spyOn(process, "emitWarning").mockReturnValue()
+    onTestFinished(() => warn.mockRestore())
+
+    expect(await refreshFile(file, options)).toHaveProperty("access_token", "at-old")
+    await refreshFile(file, { ...options, rejected: "at-old" })
+
+    expect(sent).toEqual(["rt-old"])
+    expect(warn.mock.calls.map(([text]) => text)).toEqual([
+      expect.stringContaining('"expires_at" is neither'),
+    ])
+  },
+)
+
+test("a file with another token but no access token gets one, after a warning", async () => {
+  const { file, options } = saved(PLAIN.replace("access_token", "csrf_token"))
+  const warn = vi.spyOn(process, "emitWarning").mockReturnValue()
+  onTestFinished(() => warn.mockRestore())
+
+  const tokens = await refreshFile(file, options)
+
+  expect(tokens).toMatchObject({ access_token: "at-new", csrf_token: "at-old" })
+  expect(warn.mock.calls[0]?.[0]).toContain('"csrf_token"')
+})
+
+test("`minTtlMs` replaces a token that was just refreshed if a new one lasts long enough", async () => {
+  const { file, options, sent } = saved(PLAIN.replace("1000000001", `${Date.now() + 70_000}`))
+  writeFileSync(journalPath(file), "", { mode: 0o600 })
+  const refreshedAt = new Date(Date.now() - 20_000)
+  for (const path of [file, journalPath(file)]) utimesSync(path, refreshedAt, refreshedAt)
+
+  await refreshFile(file, { ...options, minTtlMs: 100_000 })
+  expect(sent).toEqual([])
+  await refreshFile(file, { ...options, minTtlMs: 80_000 })
+  expect(sent).toEqual(["rt-old"])
 })
 
 test("the hint for a list names the place of its login", async () => {
