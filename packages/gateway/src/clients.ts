@@ -11,6 +11,7 @@ import { attempt, usageError } from "../../../src/core/base/errors.ts"
 import {
   derivedFrom,
   digestOf,
+  isPlaceholder,
   placeholderId,
   placeholdersWith,
   placeholderWith,
@@ -155,8 +156,10 @@ export function revokeClient(directory: string, name: string): boolean {
 
 /** An empty file which says that an adopted program was once released. */
 const RELEASED = ".released"
-/** The files with which `adopt` and `release` record a program begin with this. */
-const OF_PROGRAMS = /^(?:adopted\.|\.program\.|\.move\.|\.released$)/
+/** The files that record an adopted program. */
+const OF_PROGRAMS = /^(?:adopted\.|\.program\.)/
+/** The files that record a release, or a move that is under way. */
+const OF_MOVES = /^(?:\.move\.|\.program\.given-back$|\.released$)/
 
 /**
  * Returns null if the file may not be used. `quorate gateway secret` says what is wrong with it.
@@ -316,9 +319,15 @@ export class ClientFiles implements Clients {
     return this.#isRevoked(placeholderId(placeholder))
   }
 
-  mayHaveMovedLogins(): boolean {
+  mayHaveMovedLogins(shown: string): boolean {
     const files = attempt(() => readdirSync(this.#directory)) ?? []
-    return files.some((name) => OF_PROGRAMS.test(name)) || haveOthersPrograms(this.#directory)
+    if (files.some((name) => OF_MOVES.test(name)) || haveOthersPrograms(this.#directory)) return true
+    if (!files.some((name) => OF_PROGRAMS.test(name))) return false
+    // An adopted program may still have its former refresh token in memory.
+    if (!isPlaceholder(shown)) return true
+    // The folder's modification time may be too coarse to show a program that was just adopted.
+    this.#lookedAtMs = -Infinity
+    return this.clientWithSecret(shown) !== null
   }
 
   #isRevoked(id: string): boolean {

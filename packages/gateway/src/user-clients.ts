@@ -60,7 +60,7 @@ export class UserClients implements Clients {
     const logins = this.#all()
     // Another login may have devices that have not reported their programs yet.
     if (logins.length > 1 && isPlaceholder(shown)) return true
-    return logins.some((login) => this.#filesOf(login).mayHaveMovedLogins())
+    return logins.some((login) => this.#filesOf(login).mayHaveMovedLogins(shown))
   }
 
   #all(): readonly string[] {

@@ -1,6 +1,7 @@
 // Programs that know OAuth but not quorate use the gateway's token endpoint. Two of them are
 // libraries by other authors, and the others send plain requests.
 
+import { rmSync } from "node:fs"
 import { join } from "node:path"
 
 import { OAuth2Client } from "google-auth-library"
@@ -129,6 +130,18 @@ test("a program that was running during `release` has to be started again, and i
       error_description: expect.stringMatching(/start the program again.*gateway secret NAME/),
     },
   ])
+})
+
+test("an unknown placeholder gets `invalid_grant` on an only device that has an adopted program", async () => {
+  const one = await program()
+  const forgotten = placeholderFor(one.clients, "old")
+  placeholderFor(one.clients, "adopted.rclone")
+  // 0.4.0 revoked a client by deleting its file.
+  rmSync(join(one.clients, "old"))
+
+  const answer = await one.refresh({ refresh_token: forgotten })
+
+  expect([answer.status, await answer.json()]).toMatchObject([400, { error: "invalid_grant" }])
 })
 
 test("a program can ask as soon as it is adopted, and hears at once that it was released", async () => {
