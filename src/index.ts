@@ -23,7 +23,13 @@ export { describeError } from "./core/refresh/status/describe-error.ts"
 export { describeStage } from "./core/refresh/status/describe.ts"
 export type { StageDescription, StageStatus } from "./core/refresh/status/describe.ts"
 export { stageTexts } from "./core/refresh/status/texts.ts"
-export type { Language, OwnTexts, Reason, StageTexts } from "./core/refresh/status/texts.ts"
+export type {
+  AllStageTexts,
+  Language,
+  OwnTexts,
+  Reason,
+  StageTexts,
+} from "./core/refresh/status/texts.ts"
 export type { KeyHolder } from "./core/ports/key-holder.ts"
 export { joinCluster, openAccounts, openSession, prepareJoin } from "./session/open.ts"
 export type {

@@ -321,7 +321,8 @@ export class ClientFiles implements Clients {
 
   mayHaveMovedLogins(shown: string): boolean {
     const files = attempt(() => readdirSync(this.#directory)) ?? []
-    if (files.some((name) => OF_MOVES.test(name)) || haveOthersPrograms(this.#directory)) return true
+    if (files.some((name) => OF_MOVES.test(name)) || haveOthersPrograms(this.#directory))
+      return true
     if (!files.some((name) => OF_PROGRAMS.test(name))) return false
     // An adopted program may still have its former refresh token in memory.
     if (!isPlaceholder(shown)) return true

@@ -13,7 +13,7 @@ import { parseCause } from "../causes.ts"
 import type { Capability, MemberId } from "../types.ts"
 import { othersToLogIn } from "./permissions.ts"
 import type { Stage } from "./status.ts"
-import { type OwnTexts, type Reason, stageTexts, type StageTexts } from "./texts.ts"
+import { type AllStageTexts, type OwnTexts, type Reason, stageTexts } from "./texts.ts"
 
 /** The parts of a status that describe its stage. Any `ClusterStatus` fits. */
 export interface StageStatus {
@@ -101,7 +101,7 @@ export function describeStage(status: StageStatus, own: OwnTexts = {}): StageDes
 /** Callers have waited for a quorum in vain. A standby login or another device would help. */
 function describeLastStage(
   { members }: StageStatus,
-  texts: StageTexts,
+  texts: AllStageTexts,
   reason: Reason | null,
 ): StageDescription {
   const names = inLine(devicesForQuorum(members, texts))
@@ -116,7 +116,7 @@ function describeLastStage(
 }
 
 /** Names the voters that would restore the quorum: any one of them, or as many as are missing. */
-function devicesForQuorum(members: StageStatus["members"], texts: StageTexts): string {
+function devicesForQuorum(members: StageStatus["members"], texts: AllStageTexts): string {
   const voters = members.filter(({ role = "voter" }) => role === "voter")
   const unreachable = voters.filter(({ connected, self }) => !connected && !self)
   const missing = Math.floor(voters.length / 2) + 1 - (voters.length - unreachable.length)
@@ -147,7 +147,7 @@ function titleOfStage(
   stage: Stage,
   reason: Reason | null,
   isNamed: boolean,
-): keyof StageTexts["titles"] {
+): keyof AllStageTexts["titles"] {
   if (stage !== "relogin") return stage
   if (reason === "removed") return reason
   if (reason === "never_logged_in") return "login"

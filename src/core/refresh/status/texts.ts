@@ -12,11 +12,13 @@ export type Reason = keyof (typeof EN)["details"]
 
 /**
  * The texts of one language. `{device}` stands for the names of devices, and `{code}` for the cause
- * itself.
+ * itself. Later versions add causes, so give a translation the type {@link OwnTexts}.
  */
 export interface StageTexts {
   readonly titles: Readonly<
-    Record<Stage | "ending" | "login" | "removed" | "stuck" | "standby" | "failed", string>
+    Record<Stage | "ending" | "login" | "removed" | "stuck" | "failed", string> & {
+      standby?: string
+    }
   >
   readonly details: Readonly<Record<Reason, string>>
   /** What the user can do. Null if the user only has to wait. */
@@ -26,18 +28,25 @@ export interface StageTexts {
   /** Replaces the action if the user can only log in on another device. */
   readonly elsewhere: string
   /** Replaces the action if the user should create a standby login. */
-  readonly standby: string
+  readonly standby?: string
   /** The risk of a standby login. Shown before the user creates one. */
-  readonly standbyWarning: string
+  readonly standbyWarning?: string
   /** The word between the names of two devices. */
   readonly or: string
   /** Stands between the names of devices that are all needed. */
-  readonly and: string
+  readonly and?: string
+}
+
+/** The texts of one language, including those that a translation may omit. */
+export type AllStageTexts = Required<StageTexts> & {
+  readonly titles: Required<StageTexts["titles"]>
 }
 
 /** An application's replacements for the built-in texts. */
 export type OwnTexts = {
-  readonly [K in keyof StageTexts]?: StageTexts[K] extends string ? string : Partial<StageTexts[K]>
+  readonly [K in keyof StageTexts]?: AllStageTexts[K] extends string
+    ? string
+    : Partial<StageTexts[K]>
 }
 
 /** The language, as a BCP 47 tag. */
@@ -46,7 +55,7 @@ export type Language = "en" | "zh-Hans"
 const TEXTS: Readonly<Record<Language, typeof EN>> = { en: EN, "zh-Hans": ZH_HANS }
 
 /** Returns the texts of a language, with the application's replacements applied. */
-export function stageTexts(language: Language = "en", own: OwnTexts = {}): StageTexts {
+export function stageTexts(language: Language = "en", own: OwnTexts = {}): AllStageTexts {
   const texts = TEXTS[language]
   const noActions = Object.keys(texts.details).map((reason) => [reason, null])
   return {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest"
 
-import { stageTexts } from "../../../../src/core/refresh/status/texts.ts"
+import { stageTexts, type StageTexts } from "../../../../src/core/refresh/status/texts.ts"
 
 const ENGLISH = stageTexts("en")
 const CHINESE = stageTexts("zh-Hans")
@@ -58,5 +58,19 @@ describe("the texts of the status", () => {
     const own = stageTexts("en", { titles: { ready: "Fine" }, or: "/" })
 
     expect(own).toEqual({ ...ENGLISH, titles: { ...ENGLISH.titles, ready: "Fine" }, or: "/" })
+  })
+})
+
+test("a translation of 0.5.0, which lacks the texts of the standby login, gets them in English", () => {
+  const { and, standby, standbyWarning, titles, ...rest } = stageTexts()
+  const { standby: title, ...olderTitles } = titles
+  const older: StageTexts = { ...rest, titles: olderTitles, or: " oder " }
+
+  expect(stageTexts("en", older)).toMatchObject({
+    and,
+    or: " oder ",
+    standby,
+    standbyWarning,
+    titles: { standby: title },
   })
 })
