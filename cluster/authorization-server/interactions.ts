@@ -7,6 +7,8 @@
 import type { Configuration, KoaContextWithOIDC, Provider } from "oidc-provider"
 import { peekBody } from "../../packages/server-plugin/src/peek-body.ts"
 import { plainPage } from "../../src/io/oauth/login/last-page.ts"
+import { grantForLogin } from "./grants.ts"
+import type { TokenStore } from "./store.ts"
 
 const ACCOUNT = "ada"
 const PATH = "/interaction/"
@@ -35,7 +37,7 @@ export const deviceFlow: NonNullable<NonNullable<Configuration["features"]>["dev
 }
 
 /** Serves the page, and handles its answer: `allow` or `deny`. */
-export function serveInteractions(provider: Provider, scope: string, apiScope: string): void {
+export function serveInteractions(provider: Provider, store: TokenStore, scope: string, apiScope: string): void {
   provider.use(async (context, next) => {
     const ctx = context as KoaContextWithOIDC
     if (!ctx.path.startsWith(PATH)) return next()
@@ -43,7 +45,7 @@ export function serveInteractions(provider: Provider, scope: string, apiScope: s
       return ask(ctx, "Sign in as Ada?", "A server for tests wants no password.", FORM)
     const answer = new URLSearchParams((await peekBody(ctx.req)) ?? "").getAll("answer").at(-1)
     ctx.respond = false
-    await finish(provider, ctx, [scope, apiScope], answer === "allow")
+    await finish(provider, store, ctx, [scope, apiScope], answer === "allow")
     return undefined
   })
 }
@@ -60,6 +62,7 @@ const STYLE = `<style>
 
 async function finish(
   provider: Provider,
+  store: TokenStore,
   { req, res }: KoaContextWithOIDC,
   [scope, apiScope]: readonly [scope: string, apiScope: string],
   allowed: boolean,
@@ -68,7 +71,8 @@ async function finish(
     return provider.interactionFinished(req, res, { error: "access_denied" })
   }
   const { params } = await provider.interactionDetails(req, res)
-  const grant = new provider.Grant({ accountId: ACCOUNT, clientId: String(params["client_id"]) })
+  const owner = { accountId: ACCOUNT, clientId: String(params["client_id"]) }
+  const grant = await grantForLogin(provider, store, owner)
   grant.addOIDCScope(`${scope} ${apiScope}`.trim())
   const { resource = [] } = params
   const apis = Array.isArray(resource) ? resource : [resource]

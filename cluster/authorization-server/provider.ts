@@ -99,7 +99,7 @@ export function createProvider(
     },
   }
   const provider = new Provider(issuer, configuration)
-  serveInteractions(provider, SCOPE, apiScopes.join(" "))
+  serveInteractions(provider, store, SCOPE, apiScopes.join(" "))
   return provider
 }
 

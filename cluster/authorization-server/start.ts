@@ -10,6 +10,7 @@ import { once } from "node:events"
 import { createServer, type Server } from "node:http"
 import type { AddressInfo } from "node:net"
 import type { Provider } from "oidc-provider"
+import { grantForLogin } from "./grants.ts"
 import { createLedger, type Ledger } from "./ledger.ts"
 import { CLIENTS, createProvider, refusal, SCOPE } from "./provider.ts"
 import { TokenStore } from "./store.ts"
@@ -63,7 +64,7 @@ export async function startAuthorizationServer(
     clientId: CLIENTS.public.clientId,
     clients: CLIENTS,
     knobs,
-    mint: (mintOptions = {}) => mint(provider, ledger, mintOptions, options.apiScopes),
+    mint: (mintOptions = {}) => mint(provider, store, ledger, mintOptions, options.apiScopes),
     counters: () => ledger.counters(),
     numberOf: (refreshToken) => ledger.knows(refreshToken),
     isAlive: (refreshToken) => store.isCurrent(refreshToken),
@@ -83,6 +84,7 @@ export async function startAuthorizationServer(
 function initialKnobs(options: AuthorizationServerOptions): AuthorizationServerKnobs {
   return {
     replayPolicy: options.replayPolicy ?? { type: "strict" },
+    secondLogin: options.secondLogin ?? "own-grant",
     rotate: options.rotate ?? true,
     accessTokenTtlSeconds: options.accessTokenTtlSeconds ?? 300,
     refreshTokenTtlSeconds: options.refreshTokenTtlSeconds ?? 14 * 86_400,
@@ -110,6 +112,7 @@ async function shut(server: Server): Promise<void> {
 
 async function mint(
   provider: Provider,
+  store: TokenStore,
   ledger: Ledger,
   options: MintOptions,
   apiScopes: readonly string[] = [],
@@ -119,7 +122,7 @@ async function mint(
   const scope = resources.length === 0 ? SCOPE : `${SCOPE} ${apiScope}`
   const client = await provider.Client.find(clientId)
   if (client === undefined) throw new TypeError(`no such client: ${JSON.stringify(clientId)}`)
-  const grant = new provider.Grant({ accountId, clientId })
+  const grant = await grantForLogin(provider, store, { accountId, clientId })
   grant.addOIDCScope(scope)
   for (const resource of resources) grant.addResourceScope(resource, apiScope)
   const grantId = await grant.save()

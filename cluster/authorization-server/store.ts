@@ -36,6 +36,11 @@ type Standing = "live" | "spent" | "unknown"
 
 const key = (model: string, id: string): string => `${model}:${id}`
 
+export interface GrantOwner {
+  readonly accountId: string
+  readonly clientId: string
+}
+
 export interface StoreHooks {
   /**
    * Called when two requests used a token at the same time under a strict policy, which has ended
@@ -124,6 +129,24 @@ export class TokenStore {
   revokeFamily(refreshToken: string): void {
     const grantId = this.#grantOf(refreshToken)
     if (grantId !== undefined) this.#revokeGrant(grantId)
+  }
+
+  /**
+   * Applies the knob `secondLogin` to a new login.
+   *
+   * @returns the ID of the grant that the login joins, or null if it needs a new one.
+   */
+  beginLogin({ accountId, clientId }: GrantOwner): string | null {
+    const { secondLogin } = this.#knobs
+    if (secondLogin === "own-grant") return null
+    const earlier = [...this.#rows.values()]
+      .map(({ payload }) => payload)
+      .filter((one) => one.kind === "Grant")
+      .filter((one) => one.accountId === accountId && one.clientId === clientId)
+      .flatMap(({ jti }) => jti ?? [])
+    if (secondLogin === "shared-grant") return earlier.at(-1) ?? null
+    for (const grantId of earlier) this.#revokeGrant(grantId)
+    return null
   }
 
   #grantOf(refreshToken: string): string | undefined {

@@ -25,6 +25,14 @@ export interface TurnAway {
 export interface AuthorizationServerKnobs {
   /** What happens when a refresh token is used a second time. */
   replayPolicy: ReplayPolicy
+  /**
+   * What another login of the same user and client does, in the browser, with a code or by `mint`.
+   *
+   * - `own-grant`: it gets a grant of its own.
+   * - `shared-grant`: it joins the user's grant, so reuse or revocation of either ends both.
+   * - `single-grant`: it revokes the user's earlier grants.
+   */
+  secondLogin: "own-grant" | "shared-grant" | "single-grant"
   /** If false, the refresh token stays valid, and the response returns it again. */
   rotate: boolean
   /** In whole seconds, at least 1. */

@@ -16,6 +16,7 @@ function storeWith(replayPolicy: ReplayPolicy): {
 } {
   const knobs: AuthorizationServerKnobs = {
     replayPolicy,
+    secondLogin: "own-grant",
     rotate: true,
     accessTokenTtlSeconds: 60,
     refreshTokenTtlSeconds: 60,

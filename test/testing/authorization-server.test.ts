@@ -230,3 +230,22 @@ test("the test server without rotation returns the same refresh token, which sta
   expect(next(first)).toBe(minted.refresh_token)
   expect(server.isAlive(minted.refresh_token)).toBe(true)
 })
+
+test.each([
+  ["own-grant", { afterLogin: true, afterReuse: true }],
+  ["shared-grant", { afterLogin: true, afterReuse: false }],
+  ["single-grant", { afterLogin: false, afterReuse: false }],
+] as const)("%s: what a second login and its reuse do to the first", async (secondLogin, alive) => {
+  const server = await start({ secondLogin })
+  const otherUser = await server.mint({ accountId: "other" })
+  const first = await server.mint()
+
+  const second = await server.mint()
+  const afterLogin = server.isAlive(first.refresh_token)
+  expect((await refresh(server, second.refresh_token)).status).toBe(200)
+  await refresh(server, second.refresh_token)
+
+  expect({ afterLogin, afterReuse: server.isAlive(first.refresh_token) }).toEqual(alive)
+  expect(server.isAlive(otherUser.refresh_token)).toBe(true)
+  expect((await refresh(server, (await server.mint()).refresh_token)).status).toBe(200)
+})
