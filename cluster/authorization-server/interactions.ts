@@ -37,7 +37,12 @@ export const deviceFlow: NonNullable<NonNullable<Configuration["features"]>["dev
 }
 
 /** Serves the page, and handles its answer: `allow` or `deny`. */
-export function serveInteractions(provider: Provider, store: TokenStore, scope: string, apiScope: string): void {
+export function serveInteractions(
+  provider: Provider,
+  store: TokenStore,
+  scope: string,
+  apiScope: string,
+): void {
   provider.use(async (context, next) => {
     const ctx = context as KoaContextWithOIDC
     if (!ctx.path.startsWith(PATH)) return next()

@@ -178,7 +178,8 @@ class Simulation implements World, ProfileWorld {
       clock: clocks?.[at] ?? { skewMs: 0, drift: 0, countsSleep: false },
       pacing,
       courierSurvives,
-      lastResort,
+      // As in `open-profile.ts`, a standby login never risks a replay.
+      lastResort: at < 0 ? "ask" : lastResort,
       fallback,
       idleLimitMs,
       hasStandby: () => this.#options.hasStandby?.(profile) ?? false,

@@ -181,9 +181,10 @@ function newElection({ patienceMs, refreshes, ...hosting }: Joining): HostElecti
  * process.
  */
 function withFallback(shared: Coordinator, parent: Joining, key: AtRest): FallbackCoordinator {
-  const { cluster, fallback, idleLimitMs, lastResort } = parent.options
+  const { cluster, fallback, idleLimitMs } = parent.options
   const openStandby = async (directory: ProfileDirectory): Promise<Coordinator> => {
-    const options = { profile: directory.path, idleLimitMs, lastResort }
+    // Many servers put both logins on one grant, so a replay here could revoke the shared login.
+    const options = { profile: directory.path, idleLimitMs, lastResort: "ask" } as const
     const election = newElection({ ...parent, directory, options, refreshes: false, log: null })
     await election.take()
     return election.coordinator

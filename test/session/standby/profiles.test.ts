@@ -122,6 +122,19 @@ test("a standby login for another account is refused", async () => {
   expect(standbyIds(profile)).toEqual([])
 })
 
+test("a standby token that may have arrived isn't resent", { tags: ["long"] }, async () => {
+  const { as, desk, laptop } = await twoDevices({ secondLogin: "shared-grant" })
+  await inBrowser(laptop.session, { standby: true })
+  const session = await cutOff(desk, laptop, { lastResort: "resend" })
+  await session.getToken({ mode: "force" })
+  as.knobs.dropReplyAfterCommit = 1
+
+  void session.getToken({ mode: "force" }).catch(() => {})
+  await expect.poll(() => session.status().inDoubtSince, { timeout: 20_000 }).not.toBeNull()
+
+  expect(session.status().nextAttemptAt).toBeNull()
+})
+
 test("a new shared login in the meantime isn't reported as a standby login", async () => {
   const as = await server()
   const { profile, session } = await oneDevice(as)

@@ -71,7 +71,7 @@ export interface SessionOptions extends PersonOptions {
   /**
    * What to do when the response to a refresh was lost, the access token is about to expire, and
    * resending could get the grant revoked. `resend` sends the refresh token once more. `ask` leaves
-   * the decision to the user.
+   * the decision to the user. A standby login is never resent at that risk.
    *
    * @defaultValue "resend"
    */
