@@ -76,6 +76,7 @@ function folderOf(path: string): string {
 
 /** What each folder of the core may import. Raft, for example, knows nothing about refreshes. */
 const CORE_MAY: Readonly<Record<string, readonly string[]>> = {
+  standby: ["ports", "refresh"],
   base: ["base"],
   raft: ["base", "raft"],
   oauth: ["base", "oauth"],

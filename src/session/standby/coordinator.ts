@@ -3,6 +3,7 @@
  * coordinator, so that callers notice a switch only as a `token` event. If there is no standby
  * login, it passes everything through, and reports in the status when the user should create one.
  *
+ * `core/standby/switch.ts` makes the decisions. This class gathers its facts and carries them out.
  * Nothing here touches a file or a real clock, because the simulator runs this code too.
  */
 
@@ -21,18 +22,14 @@ import {
   type CurrentToken,
   tokenFor,
 } from "../../core/ports/coordinator.ts"
+import { canRefresh, clusterFacts } from "../../core/standby/cluster-state.ts"
+import { decide, type Decision, FALL_BACK_AFTER_MS } from "../../core/standby/switch.ts"
 import { isValid, sameToken } from "../../member/remote/guest.ts"
-import {
-  ASK_USER_AFTER_MS,
-  CONNECT_FIRST_MS,
-  FALL_BACK_AFTER_MS,
-  isOpen,
-  OpenDemands,
-} from "./demands.ts"
+import { isOpen, OpenDemands } from "./demands.ts"
 import { type RunningStandby, StandbyLogin, type StandbyOptions } from "./login.ts"
 import { Selector } from "./selector.ts"
-import { canRefresh, isCutOff, mergedStatus } from "./status.ts"
-import type { SavedLogin } from "./types.ts"
+import { mergedStatus } from "./status.ts"
+import type { SavedLogin, Selection } from "./types.ts"
 import { publicGeneration } from "./versions.ts"
 
 interface Update {
@@ -226,38 +223,47 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
     const status = this.#options.shared.status()
     if (this.#standby.isOpening(status)) return
     this.#demands.settle(this.token())
+    const epoch = Math.max(binding.epoch, status.epoch)
+    const current = this.#selector.latest(epoch)
+    const { serves: login } = this.#decide(status, current, switchesNow)
     const standby = this.#standby.usable(status)
-    const fallsBack = switchesNow || (isCutOff(status) && this.#hasWaitedForCluster(status))
-    this.#selector.update(
-      { status, standby, epoch: binding.epoch, fallsBack },
-      this.#announcedToken,
-    )
+    this.#selector.serve({ login, standby, epoch, current }, this.#announcedToken)
   }
 
-  #hasWaitedForCluster({ members }: ClusterStatus): boolean {
-    if (this.#demands.isEmpty) return false
-    if (this.#demands.waitedMs() >= FALL_BACK_AFTER_MS) return true
-    // An idle cluster has no leader until one is needed, but then most voters are connected.
-    const voters = members.filter(({ role }) => role === "voter")
-    const reachable = voters.filter(({ connected, self }) => connected || self)
-    const lostMs = this.#options.clock.nowMs() - (this.#noQuorumSince?.nowMs ?? Infinity)
-    const limitMs = this.#selector.active === null ? FALL_BACK_AFTER_MS : CONNECT_FIRST_MS
-    return lostMs >= limitMs && reachable.length <= voters.length / 2
+  /** @param selection the last switch, if it was made in another process than this one. */
+  #decide(
+    status: ClusterStatus,
+    selection: Selection | null = this.#selector.selection,
+    isUrgent = false,
+  ): Decision {
+    const { clock, isEnabled } = this.#options
+    const standby = this.#standby.usable(status)?.coordinator
+    const token = this.token()
+    const waitedMs = this.#demands.waitedMs()
+    return decide(selection?.standby == null ? "shared" : "standby", {
+      cluster: clusterFacts(status),
+      noQuorumMs: this.#noQuorumSince && clock.nowMs() - this.#noQuorumSince.nowMs,
+      hasFreshSharedToken: this.#selector.hasFreshSharedToken(selection),
+      standby: standby
+        ? {
+            canRefresh: canRefresh(standby.status()),
+            hasValidToken: isValid(standby.token(), clock),
+          }
+        : null,
+      wait: this.#demands.isEmpty ? null : { waitedMs, lacksToken: !isValid(token, clock) },
+      isUrgent,
+      mayOffer: isEnabled && this.#standby.binding?.isSingleGrant !== true && token !== null,
+    })
   }
 
   #forwardDemands(): void {
     const standby = this.#usableStandby()
     if (standby === null) return
     const { shared } = this.#options
-    const status = shared.status()
+    const { refreshesShared, refreshesStandby } = this.#decide(shared.status())
     const isActive = this.#selector.active !== null
-    const token = shared.token()
-    // The shared token may be valid but rejected, in which case no schedule refreshes it.
-    if (isActive && status.quorum && token !== null && !this.#selector.hasFreshSharedToken())
-      demandNext(shared, { force: false })
-    // The cluster gets the first chance, so that the shared login takes over again.
-    const isDue = (isActive || isCutOff(status)) && this.#hasWaitedForCluster(status)
-    if (!isDue || !canRefresh(standby.coordinator.status())) return
+    if (refreshesShared) demandNext(shared, { force: false })
+    if (!refreshesStandby) return
     for (const demand of this.#demands.all.filter((one) => !this.#forwarded.has(one))) {
       this.#forwarded.add(demand)
       demandNext(standby.coordinator, isActive ? demand : { force: demand.force })
@@ -304,7 +310,7 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
   }
 
   #merged(shared: ClusterStatus): ClusterStatus {
-    const { clock, isEnabled } = this.#options
+    const { clock } = this.#options
     this.#noteQuorum(shared)
     const { active, selection } = this.#selector
     const token = this.token()
@@ -316,8 +322,7 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
       renumbered: token?.epoch === selection?.epoch ? token : null,
       hasValidToken: isValid(token, clock),
       isWaiting: !this.#demands.isEmpty,
-      isOverdue: this.#demands.waitedMs() >= ASK_USER_AFTER_MS,
-      mayOffer: isEnabled && singleGrant !== true && token !== null,
+      decision: this.#decide(shared),
     })
     const noQuorumSince = this.#noQuorumSince?.wallMs
     const fallbackRefreshes = this.#fallbackRefreshes || undefined

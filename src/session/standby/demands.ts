@@ -9,16 +9,12 @@ import {
   refusalOf,
   tokenFor,
 } from "../../core/ports/coordinator.ts"
+import {
+  ASK_USER_AFTER_MS,
+  CONNECT_FIRST_MS,
+  FALL_BACK_AFTER_MS,
+} from "../../core/standby/switch.ts"
 
-/**
- * While the standby login is in use, a new process gives the cluster this long to connect, in ms.
- * Otherwise short commands would end first, and the device would never hear of a logout or removal.
- */
-export const CONNECT_FIRST_MS = 2_000
-/** An election takes up to three seconds. After this time the standby login is used, in ms. */
-export const FALL_BACK_AFTER_MS = 4_000
-/** After this time without a token the user is asked for a standby login, in ms. */
-export const ASK_USER_AFTER_MS = 120_000
 /** If a clock jumps or a timer is late by more than this, the machine has slept, in ms. */
 const SLEEP_MS = 10_000
 
@@ -30,7 +26,7 @@ export class OpenDemands {
   #since: { readonly nowMs: number; readonly uptimeMs: number } | null = null
   #cancelTimer: () => void = () => {}
 
-  /** @param due called when the wait reaches one of the three limits above. */
+  /** @param due called when the wait reaches one of the switch's three limits. */
   constructor(clock: Clock, due: () => void) {
     this.#clock = clock
     this.#due = due

@@ -1,20 +1,23 @@
-/** Selects the login whose tokens callers get, and keeps all processes of a profile on that one. */
+/**
+ * Serves the tokens of the login that the switch has chosen, and keeps all processes of a profile
+ * on that one.
+ */
 
 import { attempt } from "../../core/base/errors.ts"
-import type { ClusterStatus, Coordinator, CurrentToken } from "../../core/ports/coordinator.ts"
+import type { Coordinator, CurrentToken } from "../../core/ports/coordinator.ts"
+import type { Epoch } from "../../core/refresh/types.ts"
+import type { Login } from "../../core/standby/switch.ts"
 import { isValid } from "../../member/remote/guest.ts"
 import type { RunningStandby, StandbyOptions } from "./login.ts"
-import { canRefresh, isCutOff } from "./status.ts"
 import type { Selection } from "./types.ts"
 import { continueAfter, publicGeneration, withPublicVersion } from "./versions.ts"
 
-export interface SelectorView {
-  readonly status: ClusterStatus
+export interface Choice {
+  readonly login: Login
   readonly standby: RunningStandby | null
-  /** The shared epoch to which the standby login is or was bound. */
-  readonly epoch: number
-  /** True if callers should no longer wait for the cluster. */
-  readonly fallsBack: boolean
+  readonly epoch: Epoch
+  /** What {@link Selector.latest} returned for this epoch. */
+  readonly current: Selection | null
 }
 
 export class Selector {
@@ -64,13 +67,17 @@ export class Selector {
     return isValid(token, clock) && token.generation > selection.sharedGeneration
   }
 
+  /** Returns the last switch that any process of the profile has made in this epoch. */
+  latest(epoch: Epoch): Selection | null {
+    const known = [this.#selection, this.#options.store.readSelection()]
+    const ofEpoch = known.filter((one) => one?.epoch === epoch)
+    return ofEpoch.toSorted((a, b) => (b?.first ?? 0) - (a?.first ?? 0))[0] ?? null
+  }
+
   /** @param last the newest token that this process has announced. */
-  update(view: SelectorView, last: CurrentToken | null): void {
+  serve({ current, epoch, login, standby }: Choice, last: CurrentToken | null): void {
     const { shared, store } = this.#options
-    const epoch = Math.max(view.epoch, view.status.epoch)
-    const known = [this.#selection, store.readSelection()].filter((one) => one?.epoch === epoch)
-    const current = known.toSorted((a, b) => (b?.first ?? 0) - (a?.first ?? 0))[0] ?? null
-    const active = this.#prefersStandby(view, current) ? view.standby : null
+    const active = login === "standby" ? standby : null
     const id = active?.id ?? null
     const lastGeneration = last?.epoch === epoch ? last.generation : 0
     const isFollowed =
@@ -79,7 +86,7 @@ export class Selector {
     const isUsable = isFollowed || current === null || current.first > lastGeneration
     if ((current?.standby ?? null) === id && isUsable) return this.#select(current, active)
     const own = (active?.coordinator ?? shared).token()?.generation ?? 0
-    const highest = Math.max(lastGeneration, this.#highestOf(current, view))
+    const highest = Math.max(lastGeneration, this.#highestOf(current, standby))
     const sharedGeneration = shared.token()?.generation ?? 0
     const selection = { epoch, standby: id, sharedGeneration, ...continueAfter(own, highest) }
     this.#options.log?.info(`switches to the ${id === null ? "shared" : "standby"} login`)
@@ -89,26 +96,12 @@ export class Selector {
   }
 
   /** The highest generation that any process can have announced under this selection. */
-  #highestOf(current: Selection | null, { standby }: SelectorView): number {
+  #highestOf(current: Selection | null, standby: RunningStandby | null): number {
     const { shared } = this.#options
     if (current === null) return shared.token()?.generation ?? 0
     if (current.standby === null) return publicGeneration(shared.token()?.generation ?? 0, current)
     const left = [standby, this.#active].find((one) => one?.id === current.standby)
     return publicGeneration(left?.coordinator.token()?.generation ?? 0, current)
-  }
-
-  /** Switches as rarely as possible, and to the standby login only if its token is valid. */
-  #prefersStandby(
-    { fallsBack, standby, status }: SelectorView,
-    current: Selection | null,
-  ): boolean {
-    if (standby === null) return false
-    const hasValidToken = isValid(standby.coordinator.token(), this.#options.clock)
-    // The standby login never hides that the shared login needs the user.
-    if (status.stage === "relogin" && !isCutOff(status)) return false
-    if (current?.standby == null) return fallsBack && hasValidToken
-    if (!this.hasFreshSharedToken(current)) return true
-    return !status.quorum && (hasValidToken || canRefresh(standby.coordinator.status()))
   }
 
   #select(selection: Selection | null, active: RunningStandby | null): void {

@@ -1,0 +1,71 @@
+/**
+ * Turns the report of a member into the facts that `switch.ts` needs. The member may run in another
+ * process or release, so this reads only fields and codes that every release sends. It depends on
+ * no text or grouping that is meant for users.
+ */
+
+import type { ClusterStatus } from "../ports/coordinator.ts"
+import type { OwnCause } from "../refresh/causes.ts"
+
+/**
+ * - `available`: the cluster can refresh the shared login, or is trying to.
+ * - `no-quorum`: too few voters can be reached, or no leader is elected yet.
+ * - `awaits-member`: a member that may have used the refresh token can't be reached.
+ * - `ended`: the login has expired or was rejected, so only a new login helps.
+ */
+export type SharedState = "available" | "no-quorum" | "awaits-member" | "ended"
+
+export interface ClusterFacts {
+  readonly state: SharedState
+  /** True if most voters are unreachable. An idle cluster may only lack a leader. */
+  readonly isInMinority: boolean
+  /** True if this is a full member that has peers. Only such a device needs a standby login. */
+  readonly isFullPeer: boolean
+  /** True if the server or this device is at fault, which a second login wouldn't overcome. */
+  readonly hasOtherFault: boolean
+}
+
+export type MemberReport = Pick<
+  ClusterStatus,
+  "cause" | "members" | "quorum" | "stage" | "suspects"
+>
+
+const CLUSTER_CAUSES: ReadonlySet<string> = new Set<OwnCause>([
+  "no_quorum",
+  "outdated_member",
+  "false_state",
+  "in_doubt",
+  "holder_away",
+  "spent_elsewhere",
+  "stuck",
+])
+
+export function clusterFacts(report: MemberReport): ClusterFacts {
+  const { cause, members } = report
+  const voters = members.filter(({ role }) => role === "voter")
+  const reachable = voters.filter(({ connected, self }) => connected || self)
+  return {
+    state: sharedStateOf(report),
+    isInMinority: reachable.length <= voters.length / 2,
+    isFullPeer:
+      members.length > 1 && members.some(({ capability, self }) => self && capability === "full"),
+    hasOtherFault: cause !== null && !CLUSTER_CAUSES.has(cause),
+  }
+}
+
+function sharedStateOf({ members, quorum, stage, suspects }: MemberReport): SharedState {
+  if (!quorum) return "no-quorum"
+  if (members.some(({ connected, id, self }) => !self && !connected && suspects.includes(id)))
+    return "awaits-member"
+  return stage === "relogin" ? "ended" : "available"
+}
+
+/** True if the shared login can't be refreshed until other devices return. */
+export function isCutOff({ state }: Pick<ClusterFacts, "state">): boolean {
+  return state === "no-quorum" || state === "awaits-member"
+}
+
+/** False once the server has rejected a standby login, or only the user could resend its token. */
+export function canRefresh({ stage }: Pick<ClusterStatus, "stage">): boolean {
+  return stage !== "relogin"
+}

@@ -1,0 +1,144 @@
+/**
+ * The switch between the shared login and this device's standby login, as a pure state machine. It
+ * decides whose tokens callers get, which login is asked to refresh, and when the user is offered a
+ * standby login. `session/standby` gathers the facts and carries the decision out.
+ *
+ * The switch only asks for refreshes. Whether a refresh token is sent is decided by `maySend`.
+ */
+
+import { type ClusterFacts, isCutOff } from "./cluster-state.ts"
+
+/**
+ * While the standby login is in use, a new process gives the cluster this long to connect, in ms.
+ * Otherwise short commands would end first, and the device would never hear of a logout or removal.
+ */
+export const CONNECT_FIRST_MS = 2_000
+/** An election takes up to three seconds. After this time the standby login is used, in ms. */
+export const FALL_BACK_AFTER_MS = 4_000
+/** After this time without a token the user is asked for a standby login, in ms. */
+export const ASK_USER_AFTER_MS = 120_000
+
+export type Login = "shared" | "standby"
+
+/**
+ * Callers get the shared login's tokens in these states:
+ *
+ * - `shared`: they need nothing else, or the cluster still has its chance.
+ * - `leaving`: they have waited long enough, and the standby login is refreshed for them.
+ * - `stranded`: they have waited long enough, and there is no standby login that works.
+ *
+ * They get the standby login's tokens in these:
+ *
+ * - `standby`: the shared login can't be refreshed.
+ * - `returning`: the cluster is back, and is asked for a new shared token.
+ * - `exhausted`: the standby login can't be refreshed either, so this token is its last.
+ */
+export type SwitchState = "shared" | "leaving" | "stranded" | "standby" | "returning" | "exhausted"
+
+export interface StandbyFacts {
+  readonly canRefresh: boolean
+  readonly hasValidToken: boolean
+}
+
+/** Callers that need a newer token than the one that they get now. */
+export interface WaitFacts {
+  /** The time since the first open demand, or since the machine woke up, in ms. */
+  readonly waitedMs: number
+  /** True if the current token has expired. */
+  readonly lacksToken: boolean
+}
+
+export interface SwitchFacts {
+  readonly cluster: ClusterFacts
+  /** For how long this process has seen no quorum, in ms. Null if there is one, or no peer. */
+  readonly noQuorumMs: number | null
+  /** True if the shared token is valid, and newer than the one given up at the last switch. */
+  readonly hasFreshSharedToken: boolean
+  /** Null if there is no standby login, or if it must not be used any more. */
+  readonly standby: StandbyFacts | null
+  /** Null if no caller waits. */
+  readonly wait: WaitFacts | null
+  /** True if the user has just created the standby login, and callers have no valid token. */
+  readonly isUrgent: boolean
+  /** False if the options or the server rule out a standby login. */
+  readonly mayOffer: boolean
+}
+
+export interface Decision {
+  readonly state: SwitchState
+  readonly serves: Login
+  /** True if the cluster is asked for a new token, although no caller may wait for one. */
+  readonly refreshesShared: boolean
+  /** True if the open demands go to the standby login. */
+  readonly refreshesStandby: boolean
+  /** The value of `ClusterStatus.standby`. */
+  readonly report: "active" | "ready" | "possible" | "needed" | null
+}
+
+const SERVES: Readonly<Record<SwitchState, Login>> = {
+  shared: "shared",
+  leaving: "shared",
+  stranded: "shared",
+  standby: "standby",
+  returning: "standby",
+  exhausted: "standby",
+}
+
+/**
+ * @param served the login that callers got so far. It is all that the switch remembers, and all
+ *   processes of a profile share it.
+ */
+export function decide(served: Login, facts: SwitchFacts): Decision {
+  const state = served === "standby" && !mustReturn(facts) ? onStandby(facts) : onShared(facts)
+  const serves = SERVES[state]
+  const isBack = serves === "standby" && facts.cluster.state !== "no-quorum"
+  const isNeeded = state === "standby" || state === "returning"
+  return {
+    state,
+    serves,
+    // The shared token may be valid but rejected, in which case no schedule refreshes it.
+    refreshesShared: isBack && !facts.hasFreshSharedToken,
+    // The cluster gets the first chance, so that the shared login takes over again.
+    refreshesStandby: state === "leaving" || (isNeeded && hasWaited(facts, CONNECT_FIRST_MS)),
+    report: reportOf(state, facts),
+  }
+}
+
+/** Switches as rarely as possible: without a quorum, a shared token is soon the last one again. */
+function mustReturn({ cluster, hasFreshSharedToken, standby }: SwitchFacts): boolean {
+  if (standby === null) return true
+  // The standby login never hides that the shared login needs the user.
+  if (cluster.state === "ended") return true
+  if (!hasFreshSharedToken) return false
+  return cluster.state !== "no-quorum" || !(standby.hasValidToken || standby.canRefresh)
+}
+
+function onStandby({ cluster, standby }: SwitchFacts): SwitchState {
+  if (standby?.canRefresh !== true) return "exhausted"
+  return cluster.state === "available" ? "returning" : "standby"
+}
+
+/** Switches to the standby login only when its token is valid. */
+function onShared(facts: SwitchFacts): SwitchState {
+  const { cluster, isUrgent, standby } = facts
+  const isDue = isCutOff(cluster) && hasWaited(facts, FALL_BACK_AFTER_MS)
+  if ((isDue || isUrgent) && cluster.state !== "ended" && standby?.hasValidToken === true)
+    return onStandby(facts)
+  if (!isDue) return "shared"
+  return standby?.canRefresh === true ? "leaving" : "stranded"
+}
+
+/** @param minorityMs callers needn't wait if the device has been in a minority for this long. */
+function hasWaited({ cluster, noQuorumMs, wait }: SwitchFacts, minorityMs: number): boolean {
+  if (wait === null) return false
+  if (wait.waitedMs >= FALL_BACK_AFTER_MS) return true
+  return cluster.isInMinority && noQuorumMs !== null && noQuorumMs >= minorityMs
+}
+
+function reportOf(state: SwitchState, facts: SwitchFacts): Decision["report"] {
+  const { cluster, mayOffer, standby, wait } = facts
+  if (standby?.canRefresh === true) return SERVES[state] === "standby" ? "active" : "ready"
+  const wouldHelp = cluster.state === "no-quorum" && cluster.isFullPeer && !cluster.hasOtherFault
+  if (!mayOffer || !wouldHelp) return null
+  return wait?.lacksToken === true && wait.waitedMs >= ASK_USER_AFTER_MS ? "needed" : "possible"
+}
