@@ -4,6 +4,7 @@
  */
 
 import { defined } from "../core/base/defined.ts"
+import { expiryDateMs } from "../core/base/expiry.ts"
 import { type LastResort, nextResendMs } from "../core/refresh/planner/resend-rules.ts"
 import { hasHybridTokens, withoutHybridKey } from "../core/refresh/state/token-keys.ts"
 import { levelOf } from "../core/refresh/state/levels.ts"
@@ -18,7 +19,7 @@ import {
 } from "../core/ports/coordinator.ts"
 import type { ProviderSettings } from "../core/oauth/types.ts"
 import type { RefreshPlanner } from "../core/refresh/planner/planner.ts"
-import { type ServerClock, STEADY_MS } from "./time/server-clock.ts"
+import type { ServerClock } from "./time/server-clock.ts"
 import type { MemberPresence } from "../core/refresh/planner/voters.ts"
 import { irreplaceable, outlookOf, type OutlookView } from "../core/refresh/status/if-closed.ts"
 import type { ClusterLogin } from "./cluster-login.ts"
@@ -68,10 +69,8 @@ export function loginStatus(
 > {
   const { state } = stateMachine
   const { uptimeMs, wallMs } = server.read()
-  // If the wall clock was set since the token came, its date means another moment now.
-  const endsAtMs = wallMs + (token?.endsAtUptimeMs ?? 0) - uptimeMs
-  const isStale = token !== null && Math.abs(endsAtMs - token.expiresAtMs) > STEADY_MS
-  const dated = isStale ? { ...token, expiresAtMs: Math.round(endsAtMs) } : token
+  const clocks = { wallMs: () => wallMs, uptimeMs: () => uptimeMs }
+  const dated = token && { expiresAtMs: expiryDateMs(token, clocks) }
   const doubt = planner.stateWithOwnDates(at).turn?.doubt ?? null
   const address = settings?.issuer ?? settings?.tokenEndpoint ?? undefined
   const isOver = stage === "relogin" || nextMs === null

@@ -4,6 +4,7 @@
  */
 
 import { type QuorateError, retryableError, loginError } from "../core/base/errors.ts"
+import { expiryDateMs } from "../core/base/expiry.ts"
 import type { Clock } from "../core/ports/clock.ts"
 import type { Coordinator, CurrentToken } from "../core/ports/coordinator.ts"
 import { isOlder } from "../core/refresh/types.ts"
@@ -30,9 +31,9 @@ export function validIdToken(
     idToken.expiresAtMs - clock.wallMs(),
     idToken.endsAtUptimeMs - clock.uptimeMs(),
   )
-  return leftMs > 0 && leftMs >= minTtlMs
-    ? { idToken: idToken.text, expiresAt: idToken.expiresAtMs }
-    : null
+  if (leftMs <= 0 || leftMs < minTtlMs) return null
+  const expiresAt = Math.min(idToken.expiresAtMs, expiryDateMs(idToken, clock))
+  return { idToken: idToken.text, expiresAt }
 }
 
 /** See `Session.idToken`. @param startedAt when the caller asked, on the uptime clock. */

@@ -140,7 +140,7 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
       login === null ? this.#logIn(options) : this.#store(login),
     )
     reportHandover(refreshToken, true)
-    return publicToken(newToken, "refresh")
+    return publicToken(newToken, "refresh", this.#parts.clock)
   }
 
   takeRedirect(url: string): boolean {
@@ -196,7 +196,11 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
       return this.getToken({ signal: options.signal })
     const { logInStandby } = await loadPart(import("./login/log-in.ts"))
     const dependencies = { coordinator, fallback, inbox: this.#inbox, queue: this.#answers }
-    return publicToken(await logInStandby(this.#untilClosed(options), dependencies), "refresh")
+    return publicToken(
+      await logInStandby(this.#untilClosed(options), dependencies),
+      "refresh",
+      this.#parts.clock,
+    )
   }
 
   #untilClosed(options: LoginOptions): LoginOptions {
@@ -373,7 +377,11 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
   async loginOrKeepAccessToken(options: LoginOptions, keep: KeepAccessToken): Promise<Token> {
     this.alive(options)
     checkLoginOptions(options)
-    return publicToken(await keepAliveDuring(this.#logIn(options, keep)), "refresh")
+    return publicToken(
+      await keepAliveDuring(this.#logIn(options, keep)),
+      "refresh",
+      this.#parts.clock,
+    )
   }
 
   #run<C extends CommandName>(command: C, argument: Argument<C>): Promise<Answer<C>> {

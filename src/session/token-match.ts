@@ -97,9 +97,9 @@ export function answerOf(
   clock: Clock,
 ): Token {
   const unmet = unmetBy(candidateOf(token.accessToken, leftMs, requirement), requirement)
-  if (unmet === null) return publicToken(token, source)
+  if (unmet === null) return publicToken(token, source, clock)
   const refreshableAt = Math.round(clock.wallMs() + heldMs(token, unmet, clock))
-  return { ...publicToken(token, source), unmet, refreshableAt }
+  return { ...publicToken(token, source, clock), unmet, refreshableAt }
 }
 
 export function isRejected(accessToken: string, rejected: string | undefined): boolean {

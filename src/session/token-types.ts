@@ -1,6 +1,8 @@
 /** The types of `getToken` and `idToken`: their options, and the tokens that they return. */
 
+import { expiryDateMs } from "../core/base/expiry.ts"
 import type { TokenTarget } from "../core/oauth/targets.ts"
+import type { Clock } from "../core/ports/clock.ts"
 import type { CurrentToken } from "../core/ports/coordinator.ts"
 import type { Unmet } from "../core/refresh/token-request.ts"
 import { bound } from "../io/http/fetch.ts"
@@ -13,7 +15,7 @@ import { proverFor } from "../io/oauth/proofs.ts"
 export interface Token {
   readonly accessToken: string
   readonly tokenType: string
-  /** Milliseconds since 1970. */
+  /** Milliseconds since 1970, by this machine's clock at the time of the call. */
   readonly expiresAt: number
   readonly generation: number
   readonly epoch: number
@@ -93,8 +95,9 @@ export interface IdToken {
 export type IdTokenOptions = Pick<GetTokenOptions, "minTtlMs" | "signal" | "timeoutMs">
 
 /** Turns the coordinator's token into the form that applications get. */
-export function publicToken(token: CurrentToken, source: Token["source"]): Token {
-  const { accessToken, dpopKey, tokenType, expiresAtMs, generation, epoch, scope } = token
-  const plain = { accessToken, tokenType, expiresAt: expiresAtMs, generation, epoch, scope, source }
+export function publicToken(token: CurrentToken, source: Token["source"], clock: Clock): Token {
+  const { accessToken, dpopKey, tokenType, generation, epoch, scope } = token
+  const expiresAt = expiryDateMs(token, clock)
+  const plain = { accessToken, tokenType, expiresAt, generation, epoch, scope, source }
   return dpopKey === undefined ? plain : bound(plain, proverFor(dpopKey))
 }

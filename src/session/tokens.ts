@@ -131,7 +131,7 @@ export class TokenSession {
         return this.#getAfterCatchUp(options)
       // A caller that only accepts a saved token is no reason to keep the login fresh.
       if (mode !== "cached-only") this.#use(token, target, at)
-      return publicToken(token, "cache")
+      return publicToken(token, "cache", clock)
     }
     checkGetTokenOptions(options)
     this.#refuseTarget(target)
@@ -191,7 +191,7 @@ export class TokenSession {
     const at = this.#parts.clock.uptimeMs()
     if (token !== null && tokenFits(token.accessToken, token.endsAtUptimeMs - at, {})) {
       this.#use(token, target, at)
-      return publicToken(token, "cache")
+      return publicToken(token, "cache", this.#parts.clock)
     }
     this.#refuseTarget(target)
     this.#throwIfRefreshCannotHelp()
@@ -222,7 +222,7 @@ export class TokenSession {
       lastToken = token
       callListener(listener, {
         type: "token",
-        token: token && publicToken(token, this.#sourceOf(token)),
+        token: token && publicToken(token, this.#sourceOf(token), this.#parts.clock),
       })
     })
   }
@@ -241,7 +241,10 @@ export class TokenSession {
     if (first !== null) this.#remember(first.accessToken)
     return isKnown
       ? null
-      : { type: "token", token: first && publicToken(first, this.#sourceOf(first)) }
+      : {
+          type: "token",
+          token: first && publicToken(first, this.#sourceOf(first), this.#parts.clock),
+        }
   }
 
   #token(target: TokenTarget | null): CurrentToken | null {

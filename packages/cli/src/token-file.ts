@@ -149,10 +149,8 @@ export async function keepTokenFile(
 
 /** Returns how long to wait before the next `getToken`, for a token that expires in `leftMs`. */
 export function nextCheckMs(leftMs: number): number {
-  // If the wall clock was set ahead, the token is still valid, and its real expiry is unknown.
-  if (leftMs < 0) return Math.min(-leftMs, BEFORE_END_MS / 2) + 10
   // A token with a very short lifetime is replaced only when it expires.
-  return (leftMs > BEFORE_END_MS ? leftMs - BEFORE_END_MS : leftMs) + 10
+  return (leftMs > BEFORE_END_MS ? leftMs - BEFORE_END_MS : Math.abs(leftMs)) + 10
 }
 
 interface WrittenFile {

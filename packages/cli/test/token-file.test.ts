@@ -105,7 +105,6 @@ test.each([
   ["ten seconds before it expires", 60_000, 50_010],
   ["at its expiry if its lifetime is very short", 3_000, 3_010],
   ["soon if it has only just expired", -5, 15],
-  ["every five seconds if the clock was set far beyond its expiry", -3_600_000, 5_010],
 ])("the token of a token file is checked %s", (_, leftMs, waitMs) => {
   expect(nextCheckMs(leftMs)).toBe(waitMs)
 })

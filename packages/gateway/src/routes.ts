@@ -381,8 +381,6 @@ async function answerTokenRequest(asked: RouteContext, service: AccountService):
  * renewed at its end.
  */
 const AHEAD_MS = [10_000, 0]
-/** How often a waiting request checks a token whose real expiry is unknown, in ms. */
-const RECHECK_MS = 5_000
 
 /**
  * Waits for the token after the one that the client names. While that token is valid, a client that
@@ -404,6 +402,7 @@ async function nextToken(
     try {
       const renewed = await session.getToken({ minTtlMs, timeoutMs: restMs(), signal })
       if (!isKnown(known, renewed)) return renewed
+      tokens.correctExpiry(renewed)
     } catch (error) {
       // Send the error only when the wait is over. Otherwise a client that asks again at once would
       // ask without a pause.
@@ -412,10 +411,7 @@ async function nextToken(
       throw error
     }
   }
-  // The token is still valid, although it has expired by a wall clock that was set ahead.
-  const next = await listen(Math.min(restMs(), RECHECK_MS))
-  if (next !== null || signal.aborted || restMs() === 0) return next
-  return nextToken({ session, tokens }, known, restMs(), signal)
+  return null
 }
 
 /**

@@ -5,6 +5,7 @@
  */
 
 import { isQuorateError } from "../../../src/core/base/errors.ts"
+import { expiryDateMs } from "../../../src/core/base/expiry.ts"
 import { within } from "../../../src/core/base/wait.ts"
 import { keyOfTarget, type TokenTarget } from "../../../src/core/oauth/targets.ts"
 import type { Clock } from "../../../src/core/ports/clock.ts"
@@ -68,11 +69,18 @@ export class Tokens {
 
   json(token: Token): JsonObject {
     this.#see(token)
-    const { source: _, ...rest } = tokenJson(token)
     const isNewest = this.#newest !== null && etagOf(this.#newest) === etagOf(token)
-    const leftMs = isNewest ? this.#leftMs() : token.expiresAt - this.#clock.wallMs()
-    const expiresIn = Math.max(0, Math.floor(leftMs / 1_000))
+    const endsAtUptimeMs = isNewest ? this.#endsAtUptimeMs : this.#endOf(token)
+    const expiresAt = expiryDateMs({ expiresAtMs: token.expiresAt, endsAtUptimeMs }, this.#clock)
+    const { source: _, ...rest } = tokenJson({ ...token, expiresAt })
+    const expiresIn = Math.max(0, Math.floor((endsAtUptimeMs - this.#clock.uptimeMs()) / 1_000))
     return { ...rest, expires_in: expiresIn, source: "gateway" }
+  }
+
+  /** Takes the expiry from a token that the session has just returned again. */
+  correctExpiry(token: Token): void {
+    if (this.#newest !== null && !isOlder(token, this.#newest))
+      this.#endsAtUptimeMs = this.#endOf(token)
   }
 
   /**
@@ -137,7 +145,11 @@ export class Tokens {
     // A newer token may have arrived while this one was on its way to its caller.
     if (this.#newest !== null && !isOlder(this.#newest, token)) return
     this.#newest = token
-    this.#endsAtUptimeMs = this.#clock.uptimeMs() + token.expiresAt - this.#clock.wallMs()
+    this.#endsAtUptimeMs = this.#endOf(token)
+  }
+
+  #endOf({ expiresAt }: Token): number {
+    return this.#clock.uptimeMs() + expiresAt - this.#clock.wallMs()
   }
 
   #leftMs(): number {

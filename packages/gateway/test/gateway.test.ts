@@ -178,16 +178,27 @@ describe("events", () => {
   })
 })
 
-test("a long poll keeps waiting if the clock was set beyond the expiry of a valid token", async () => {
+test.each([
+  ["ahead", 7_200_000],
+  ["back", -7_200_000],
+])("after the clock was set %s, a token keeps its remaining lifetime", async (_, shiftMs) => {
   const { session } = await loggedIn(await server())
-  vi.useFakeTimers({ toFake: ["Date"], now: Date.now() + 3_600_000, shouldAdvanceTime: true })
+  const early = await inFrontOf(session)
+  const leftMs = (await session.getToken()).expiresAt - Date.now()
+  vi.useFakeTimers({ toFake: ["Date"], now: Date.now() + shiftMs, shouldAdvanceTime: true })
   onTestFinished(() => void vi.useRealTimers())
-  const { ask } = await inFrontOf(session)
-  const getToken = vi.spyOn(session, "getToken")
+  const late = await inFrontOf(session)
 
-  const polled = ask("/v1/token?wait=60", { headers: { "if-none-match": '"1.1"' } })
-  await soon(() => expect(getToken.mock.settledResults[1]?.type).toBe("fulfilled"))
-  await session.getToken({ mode: "force" })
+  const bodies = await Promise.all([early, late].map(({ ask }) => json(ask("/v1/token"))))
+  const dates = [
+    (await session.getToken()).expiresAt,
+    Number(session.status().expiresAt),
+    ...bodies.map((one) => Number(one["expires_at"]) * 1_000),
+    ...bodies.map((one) => Date.now() + Number(one["expires_in"]) * 1_000),
+  ]
 
-  expect((await polled).status).toBe(200)
+  for (const date of dates) {
+    expect(date - Date.now()).toBeGreaterThan(0)
+    expect(date - Date.now()).toBeLessThan(leftMs + 2_000)
+  }
 })

@@ -5,6 +5,7 @@
  * starts itself.
  */
 
+import { expiryDateMs } from "../../core/base/expiry.ts"
 import { Announcer } from "../../core/base/announcer.ts"
 import type { TokenTarget } from "../../core/oauth/targets.ts"
 import type { ProviderSettings } from "../../core/oauth/types.ts"
@@ -201,16 +202,17 @@ export function isValid(token: CurrentToken | null, clock: Clock): boolean {
  * login.
  */
 export function statusNow(
-  { status: told, token }: { readonly status: ClusterStatus; readonly token: CurrentToken | null },
+  { status, token }: { readonly status: ClusterStatus; readonly token: CurrentToken | null },
   clock: Clock,
   trouble: string | null,
 ): ClusterStatus {
+  const valid = isValid(token, clock)
+  const told = valid && token !== null ? withExpiryOf(token, status, clock) : status
   const { stage, cause, expiresAt: expiresAtMs, since: sinceMs } = told
   const known =
     trouble === null
       ? told
       : { ...told, quorum: false, leader: null, nextAttemptAt: null, ifClosed: undefined }
-  const valid = isValid(token, clock)
   if (trouble !== null) {
     if (valid) return { ...known, stage: stage === "refreshing" ? stage : "ready", cause: trouble }
     const usable = stage === "ready" || stage === "refreshing"
@@ -225,4 +227,12 @@ export function statusNow(
   const isAtRest = valid || stage !== "ready" || cause === null
   if (isAtRest || told.members.some((one) => one.self && one.capability === "witness")) return known
   return { ...known, stage: "connecting", since: expiresAtMs ?? clock.wallMs() }
+}
+
+/** The wall clock may have been set since the status was sent. */
+function withExpiryOf(token: CurrentToken, status: ClusterStatus, clock: Clock): ClusterStatus {
+  if (status.expiresAt === null) return status
+  const { endsAtUptimeMs } = token
+  const expiresAt = expiryDateMs({ expiresAtMs: status.expiresAt, endsAtUptimeMs }, clock)
+  return expiresAt === status.expiresAt ? status : { ...status, expiresAt }
 }

@@ -114,11 +114,15 @@ export function cachedToken(
   if (token === null) return null
   const isSure = isOfThisBoot(kept, systemClock)
   const left = isSure ? leftMs(token, systemClock) : -1
+  // The saved uptime may be from before a restart, so the date follows from the time that is left.
+  const dated = isSure ? { ...token, endsAtUptimeMs: systemClock.uptimeMs() + left } : token
   const best = (requirement: TokenRequirement): Token | null =>
-    bestToken(token, left, requirement, systemClock)
+    bestToken(dated, left, requirement, systemClock)
   const idToken = (minTtlMs: number): IdToken | null =>
     isSure ? validIdToken(token, systemClock, minTtlMs) : null
-  return { ...publicToken(token, "cache"), leftMs: left, isSure, best, idToken }
+  const cached = publicToken(dated, "cache", systemClock)
+  const expiresAt = isSure ? cached.expiresAt : token.expiresAtMs
+  return { ...cached, expiresAt, leftMs: left, isSure, best, idToken }
 }
 
 /** Reads the profile, and returns its saved token in the form that callers get. */

@@ -331,7 +331,8 @@ test.each([
 
     scheduler.runFor(999)
     clock.jumpWall(4 * 3_600_000)
-    expect(statusNow({ status, token }, clock, null)).toEqual(status)
+    const expiresAt = clock.wallMs() + 1
+    expect(statusNow({ status, token }, clock, null)).toEqual({ ...status, expiresAt })
     scheduler.runFor(1)
     clock.jumpWall(-8 * 3_600_000)
     const after = statusNow({ status, token }, clock, null)
