@@ -328,18 +328,19 @@ export class StateMachine {
     if (pair === null || box === null) return null
     // The pair's life has begun by now, even if the member that received the pair had a clock that
     // was ahead.
-    this.#options.server.notBefore(pair.issuedAtMs)
+    const { server } = this.#options
+    const aheadMs = pair.issuedAtMs - server.issuedBy(pair.issuedAtMs)
     const { accessToken, account, dpopKey, idToken, isOwn, lostScope, tokenType } = box
     const { life, others = [], serverFields, target, targets } = box
     // A server without DPoP binds nothing, whatever it was asked for.
     const isBound = tokenType.toLowerCase() === "dpop"
-    const fromMs = this.#refreshableFromMs(pair)
+    const fromMs = this.#refreshableFromMs(pair) - aheadMs
     const held = (of: Pick<TokenLife, "since" | "issuedAtMs">): HeldToken =>
-      this.#heldUntil({ ...pair, issuedAtMs: of.issuedAtMs }, of.since, others.length, fromMs)
+      this.#heldUntil({ ...pair, issuedAtMs: of.issuedAtMs - aheadMs }, of.since, others.length, fromMs)
     return {
       accessToken,
       tokenType,
-      ...this.#endAt(expiresAtMs(pair)),
+      ...this.#endAt(expiresAtMs(pair) - aheadMs),
       generation: pair.generation,
       epoch: pair.epoch,
       scope: pair.scope,
@@ -359,7 +360,7 @@ export class StateMachine {
       ...(others.length > 0 && {
         others: others.map(({ issuedAtMs, ...other }) => ({
           ...other,
-          ...this.#endAt(issuedAtMs + other.lifetimeMs),
+          ...this.#endAt(issuedAtMs + other.lifetimeMs - aheadMs),
           held: held({ since: other.since, issuedAtMs }),
         })),
       }),

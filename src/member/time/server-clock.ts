@@ -15,12 +15,14 @@
  * guess changes, so that none of them ends early.
  */
 
+import { attempt } from "../../core/base/errors.ts"
 import { type ClockOffset, clockOffsetOf, TIME_MS_MAX } from "../../core/oauth/answers/headers.ts"
 import type { Exchange } from "../../core/oauth/types.ts"
 import type { Instant } from "../../core/refresh/types.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import type { LoginTokens } from "../../core/ports/commands.ts"
 import type { Storage } from "../../core/ports/storage.ts"
+import { afterBoot, corrected, type FutureDate, readDates, withDate } from "./future-dates.ts"
 
 /** Both clocks at one moment. */
 export interface Reading {
@@ -56,6 +58,8 @@ interface Saved {
    * 0.3.0 doesn't write this.
    */
   readonly aheadMs?: number
+  /** 0.6.0 doesn't write this. */
+  readonly futureDates?: readonly FutureDate[] | undefined
 }
 
 /** If the wall clock moved against the uptime by less than this, in ms, it wasn't set. */
@@ -94,6 +98,7 @@ export class ServerClock {
   #wallSinceMs: number
   /** See {@link Saved.aheadMs}. */
   #aheadMs = 0
+  #futureDates: readonly FutureDate[] = []
 
   constructor(clock: Clock, storage: Pick<Storage, "readBlob" | "writeBlob">) {
     this.#clock = clock
@@ -117,6 +122,7 @@ export class ServerClock {
       this.#guessedAtMs = saved.guessedAtMs
       this.#guessedFromMs = saved.wallBaseMs
       this.#aheadMs = saved.aheadMs ?? 0
+      this.#futureDates = saved.futureDates ?? []
       if (isNear(saved.wallBaseMs, wallBaseMs)) this.#wallSinceMs = saved.wallSinceMs
     } else {
       // If the machine's clock is an hour fast, keep the correction. Otherwise each restart would
@@ -126,6 +132,8 @@ export class ServerClock {
       const aheadMs = saved.source === "wall" ? 0 : saved.baseMs - saved.wallBaseMs
       this.#baseMs = wallBaseMs + aheadMs
       if (aheadMs > 0 && aheadMs < AHEAD_MS_MAX) this.#aheadMs = aheadMs
+      const lostMs = saved.baseMs - saved.wallBaseMs - aheadMs
+      this.#futureDates = afterBoot(saved.futureDates ?? [], -lostMs)
     }
     if (!this.#sure) this.#guessedAtMs ??= this.nowMs()
   }
@@ -236,6 +244,29 @@ export class ServerClock {
     this.#guessedAtMs = this.nowMs()
   }
 
+  /**
+   * Returns when a token with this date was issued at the latest, by the server's time as this
+   * member knows it. That is earlier than the date if the member that dated it had a clock that was
+   * ahead.
+   */
+  issuedBy(issuedAtMs: number): number {
+    const nowMs = this.nowMs()
+    const seen = this.#futureDates.find((one) => one.issuedAtMs === issuedAtMs)
+    // If no member or server has told the time, a restart of the machine goes back to the wall clock.
+    const keptMs = this.#source === "wall" ? Math.min(nowMs, this.#clock.wallMs()) : nowMs
+    if (seen === undefined && issuedAtMs - keptMs > UNCERTAIN_MS_MAX) {
+      const date = { issuedAtMs, seenAtMs: nowMs, isOfThisBoot: true }
+      this.#futureDates = withDate(this.#futureDates, date)
+      this.notBefore(issuedAtMs)
+      // If the disk is full, this is remembered until the process exits.
+      attempt(() => this.save())
+      return Math.min(issuedAtMs, this.nowMs())
+    }
+    const latestMs = Math.min(issuedAtMs, Math.round(seen?.seenAtMs ?? Infinity))
+    this.notBefore(latestMs)
+    return latestMs
+  }
+
   /** The server's time for a time of the wall clock as it is set now. */
   atWallTime(wallMs: number): number {
     return Math.round(this.at(wallMs - this.#wallBaseMs()))
@@ -325,6 +356,7 @@ export class ServerClock {
 
   #move(baseMs: number): void {
     const isAnother = Math.abs(baseMs - this.#baseMs) >= STEADY_MS
+    this.#futureDates = corrected(this.#futureDates, baseMs - this.#baseMs)
     this.#baseMs = baseMs
     if (isAnother) this.#movedAtMs = this.nowMs()
   }
@@ -350,6 +382,7 @@ export class ServerClock {
       movedAtMs: this.#movedAtMs,
       guessedAtMs: this.#sure ? null : this.#guessedAtMs,
       ...(!this.#sure && this.#aheadMs > 0 && { aheadMs: this.#aheadMs }),
+      futureDates: this.#futureDates.length > 0 ? this.#futureDates : undefined,
     }
     if (this.#saved !== null && isAlike(this.#saved, now)) return
     this.#storage.writeBlob("clock", Buffer.from(JSON.stringify(now), "utf8"))
@@ -392,6 +425,7 @@ function isAlike(a: Saved, b: Saved): boolean {
     Math.abs(left - right) < WRITE_CHANGE_MS_MIN
   const same = a.source === b.source && a.boot === b.boot && a.sure === b.sure
   if (a.movedAtMs !== b.movedAtMs || a.guessedAtMs !== b.guessedAtMs) return false
+  if (a.futureDates?.at(-1)?.issuedAtMs !== b.futureDates?.at(-1)?.issuedAtMs) return false
   return same && near(a.baseMs, b.baseMs) && near(a.wallBaseMs, b.wallBaseMs)
 }
 
@@ -415,6 +449,7 @@ function readSaved(bytes: Uint8Array | null): Saved | null {
       movedAtMs: numberOrNull(saved["movedAtMs"]),
       guessedAtMs: numberOrNull(saved["guessedAtMs"]),
       aheadMs: numberOrNull(saved["aheadMs"]) ?? 0,
+      futureDates: readDates(saved["futureDates"]),
     }
   } catch {
     return null
