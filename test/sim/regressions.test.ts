@@ -2,10 +2,12 @@
 
 import { expect, test } from "vitest"
 
+import { loginAnswer } from "../../cluster/simulate/story/login.ts"
 import { IGNORE_ALL } from "../../cluster/simulate/world/watch.ts"
 import { Cluster } from "../helpers/simulated-cluster.ts"
 
 const MINUTE_MS = 60_000
+const HOUR_MS = 60 * MINUTE_MS
 
 test("a restored sole voter does not send a token that its backup had only in the journal", async () => {
   const cluster = await Cluster.loggedIn({ members: 1 })
@@ -165,3 +167,91 @@ test.each([100, 20_000])(
     expect(cluster.world.server.counts).toMatchObject({ refreshes: 1, revoked: 0 })
   },
 )
+
+test.each([
+  ["owner-only", "detected"],
+  ["owner-only", "moved"],
+  ["witness", "detected"],
+  ["witness", "moved"],
+] as const)(
+  "a restored sole full member does not lead from its old log beside a member that is %s (%s)",
+  async (capability, sign) => {
+    const cluster = await Cluster.loggedIn({ members: 1, lifetimeSeconds: 3_600, real: false })
+    const other = await cluster.admit(0, capability)
+    await cluster.runFor(MINUTE_MS)
+    const backup = cluster.member(0).disk.image()
+    for (let count = 0; count < 3; count += 1) {
+      cluster.demand(0, true)
+      await cluster.runFor(MINUTE_MS)
+    }
+
+    cluster.member(0).restore(backup, sign === "detected", sign === "moved")
+    cluster.member(0).start()
+    await cluster.runFor(MINUTE_MS)
+
+    expect(cluster.status(0)).toMatchObject({ cause: "restored", leader: null })
+    const recovery = cluster.at(0).run("recover", { preview: false, newLogin: true })
+    await cluster.finish(recovery)
+    expect(await recovery).toMatchObject({ type: "possible" })
+    await cluster.runFor(MINUTE_MS)
+    cluster.demand(0, true)
+    await cluster.runFor(20 * MINUTE_MS)
+    await cluster.login(0)
+    await cluster.runFor(5_000)
+    cluster.demand(0, true)
+    await cluster.runFor(MINUTE_MS)
+
+    expect(cluster.status(other)).toMatchObject({ quorum: true, epoch: 2, generation: 2 })
+    expect(cluster.world.server.counts).toMatchObject({ sentTwice: 0, revoked: 0 })
+  },
+)
+
+/** Member 0 logs in while it only guesses the time, seven hours ahead. So it tells no peer its time. */
+async function loginDatedAhead(): Promise<Cluster> {
+  const cluster = await Cluster.loggedIn({ real: false })
+  cluster.member(0).crashMachine()
+  cluster.member(0).jumpClock(7 * HOUR_MS)
+  cluster.member(0).start()
+  await cluster.runFor(MINUTE_MS)
+  const tokens = loginAnswer(cluster.world.server.mint(cluster.nowMs), 600)
+  await cluster.finish(cluster.at(0).login({ tokens, issuedAtMs: cluster.member(0).wallMs() }))
+  await cluster.until("all have the login", () => cluster.all("2.1"))
+  return cluster
+}
+
+function leftMs(cluster: Cluster, at: number): number {
+  return (cluster.at(at).token()?.expiresAtMs ?? Infinity) - cluster.member(at).wallMs()
+}
+
+test("a token that a member with a wrong clock has dated in the future expires in time on the others", async () => {
+  const cluster = await loginDatedAhead()
+  cluster.member(0).crashMachine()
+
+  await cluster.runFor(11 * MINUTE_MS)
+  cluster.member(2).crash()
+  cluster.member(2).start()
+  await cluster.runFor(MINUTE_MS)
+
+  expect(leftMs(cluster, 1)).toBeLessThan(0)
+  expect(leftMs(cluster, 2)).toBeLessThan(0)
+  cluster.demand(2)
+  await cluster.until("it is refreshed", () => cluster.all("2.2"))
+  expect(leftMs(cluster, 2)).toBeGreaterThan(9 * MINUTE_MS)
+})
+
+test("a token that is dated in the future does not become valid again when a machine boots alone", async () => {
+  const cluster = await loginDatedAhead()
+  await cluster.runFor(5_000)
+  for (const member of cluster.members) member.crashMachine()
+  await cluster.runFor(4 * HOUR_MS)
+
+  cluster.member(2).jumpClock(-6 * HOUR_MS)
+  cluster.member(2).start()
+  await cluster.runFor(5_000)
+  cluster.member(2).crash()
+  cluster.member(2).rightClock()
+  cluster.member(2).start()
+  await cluster.runFor(5_000)
+
+  expect(leftMs(cluster, 2)).toBeLessThan(0)
+})

@@ -63,19 +63,22 @@ export class OldDisk {
 
   /**
    * True if the profile was opened from a restored or copied disk, or if an earlier run found that
-   * the log was lost and was not admitted again yet. False if there is no other full member,
-   * because then none could admit this one, and it carries on.
+   * the log was lost and was not admitted again yet. False if the disk names no other member,
+   * because then there is no other log that this one could contradict, and it carries on.
    */
   get hasLostLog(): boolean {
     const { isRestored = false, storage } = this.#options
     return (isRestored || readMark(storage).type === "log-lost") && this.knowsOthers
   }
 
-  /** True if the disk names another member that could admit this one. */
+  /**
+   * True if the disk names another member. A witness or read-only member can't admit this one, but
+   * it has the log too, so the user has to recover the cluster.
+   */
   get knowsOthers(): boolean {
     const { carryOver, self } = this.#options
     const { members } = carryOver.readDisk().state
-    return members.some(({ capability, id }) => capability === "full" && id !== self)
+    return members.some(({ id }) => id !== self)
   }
 
   /**

@@ -238,12 +238,14 @@ export class Rejoin {
 
   /**
    * A voter of the same recovery relied on this member's acknowledgements, and may be the only one
-   * that remembers them. Otherwise only full members are believed.
+   * that remembers them. If there are signs that the disk is old, every member is believed that
+   * confirms them. Otherwise only full members are.
    */
   #isBelieved(from: MemberId, { incarnation }: Standing): boolean {
-    const { runner, trust } = this.#options
+    const { isMoved = false, runner, trust } = this.#options
     const votes = runner.status.config.voters.includes(from)
-    return trust.believes(from) || (votes && incarnation === this.incarnation)
+    const isPlausible = votes || isMoved || this.oldDisk.isMarked
+    return trust.believes(from) || (isPlausible && incarnation === this.incarnation)
   }
 
   /**
@@ -266,9 +268,11 @@ export class Rejoin {
   #checkDisk(from: MemberId, { index, term }: Position): void {
     const { runner, trust } = this.#options
     const { lastIndex, lastTerm } = runner.status
-    if (!this.#isLooking || !trust.believes(from)) return
-    if (term === lastTerm && index === lastIndex) this.#endSearch(false)
-    else if (term > lastTerm || (term === lastTerm && index > lastIndex)) this.startRejoin(from)
+    if (!this.#isLooking) return
+    if (term > lastTerm || (term === lastTerm && index > lastIndex)) this.startRejoin(from)
+    // Only a trusted member may say that the refresh token is unused.
+    else if (term === lastTerm && index === lastIndex && trust.believes(from))
+      this.#endSearch(false)
   }
 
   /**

@@ -336,7 +336,12 @@ export class StateMachine {
     const isBound = tokenType.toLowerCase() === "dpop"
     const fromMs = this.#refreshableFromMs(pair) - aheadMs
     const held = (of: Pick<TokenLife, "since" | "issuedAtMs">): HeldToken =>
-      this.#heldUntil({ ...pair, issuedAtMs: of.issuedAtMs - aheadMs }, of.since, others.length, fromMs)
+      this.#heldUntil(
+        { ...pair, issuedAtMs: of.issuedAtMs - aheadMs },
+        of.since,
+        others.length,
+        fromMs,
+      )
     return {
       accessToken,
       tokenType,

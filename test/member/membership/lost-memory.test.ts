@@ -65,7 +65,7 @@ test.each(["sleeps", "leaves"])(
   },
 )
 
-test("the only member that holds the login continues although its store was moved", async () => {
+test("the only member that holds the login continues after a recovery, if its store was restored", async () => {
   const cluster = await Cluster.loggedIn({ members: 1 })
   await cluster.admit(0, "witness")
   await cluster.runFor(11_000)
@@ -74,7 +74,10 @@ test("the only member that holds the login continues although its store was move
   // This is what a process writes if it finds that its store was restored or copied.
   cluster.member(0).disk.openStorage().writeBlob("removed", Uint8Array.of(2))
   cluster.member(0).start()
-  await cluster.until("it has its token", () => cluster.at(0).token()?.generation === 1)
+  await cluster.runFor(5_000)
+  expect(cluster.status(0)).toMatchObject({ cause: "restored", leader: null })
+  await cluster.finish(cluster.at(0).recover(false))
+  await cluster.runFor(5_000)
   cluster.demand(0, true)
 
   await cluster.until("it has refreshed", () => cluster.at(0).token()?.generation === 2)

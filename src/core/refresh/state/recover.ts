@@ -74,7 +74,8 @@ export function recovered(state: ClusterState, survivor: Survivor): ClusterState
   const others = members.filter(({ capability, id }) => capability === "full" && id !== self)
   const suspects = isHarmless ? [] : others.map(({ id }) => id)
   const isKnown = turn?.holder === self && !isRestored
-  const [lostMember] = others
+  // A restored member may have used the refresh token itself.
+  const lostMember = others[0]?.id ?? (isRestored ? self : undefined)
   const isHeld = survivor.awaitsLogin === true && turn === null && !isHarmless
   const doubt = { ...unknownDoubt("left_behind", atMs), ...turn?.doubt, sends: 2 }
   return {
@@ -94,7 +95,7 @@ export function recovered(state: ClusterState, survivor: Survivor): ClusterState
             number: incarnation,
             epoch,
             generation: pair.generation,
-            holder: named(lostMember.id),
+            holder: named(lostMember),
             proposal: `${AWAITS_LOGIN_PREFIX}${incarnation}`,
             replaces: null,
             doubt,
