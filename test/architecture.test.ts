@@ -76,12 +76,12 @@ function folderOf(path: string): string {
 
 /** What each folder of the core may import. Raft, for example, knows nothing about refreshes. */
 const CORE_MAY: Readonly<Record<string, readonly string[]>> = {
-  standby: ["ports", "refresh"],
   base: ["base"],
   raft: ["base", "raft"],
   oauth: ["base", "oauth"],
   refresh: ["base", "raft", "oauth", "refresh"],
   ports: ["base", "raft", "oauth", "refresh", "ports"],
+  standby: ["refresh", "ports", "standby"],
 }
 
 /** Everything that is wrong in a file. */
