@@ -9,6 +9,7 @@ import { type LastResort, nextResendMs } from "../core/refresh/planner/resend-ru
 import { hasHybridTokens, withoutHybridKey } from "../core/refresh/state/token-keys.ts"
 import { levelOf } from "../core/refresh/state/levels.ts"
 import { keyOf, memberOf } from "../core/refresh/state/members.ts"
+import { refreshesWithoutQuorum } from "../core/refresh/status/fail-fast.ts"
 import { loginEnd, suspectsOf } from "../core/refresh/status/status.ts"
 import type { ClusterState, Instant, MemberId } from "../core/refresh/types.ts"
 import {
@@ -190,7 +191,7 @@ export class StatusReport {
     const { peers, runner, stateMachine } = this.#options
     const { rejoin, trust } = membership
     const { term } = runner.status
-    const policy = stateMachine.state.provider?.settings.replayPolicy.type ?? null
+    const policy = stateMachine.state.provider?.settings.replayPolicy
     return {
       ...loginStage(this.#view(), this.#isThere, lastResort),
       state: this.#stateInUse(),
@@ -202,7 +203,7 @@ export class StatusReport {
       isWitness: memberOf(stateMachine.state, self)?.capability === "witness",
       removed: membership.isRemoved,
       restored: rejoin.waitsForOthers,
-      refreshesAlone: fallback === "eager" || (fallback !== "never" && policy === "multi-use"),
+      refreshesAlone: refreshesWithoutQuorum(fallback, policy),
       gotImpossibleState: trust.distrusted.length > 0,
       hasOutdated: peers.incompatible(stateMachine.state).length > 0,
       reachable: this.#isThere,

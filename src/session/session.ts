@@ -78,6 +78,8 @@ export interface SessionDependencies {
    * absent, it can't.
    */
   readonly mayMend?: (cause: string) => boolean
+  /** Returns true if this device refreshes the shared login even without a quorum. */
+  readonly refreshesWithoutQuorum?: () => boolean
   /**
    * Makes an invitation. Absent if this program isn't a member and so has no profile to invite to.
    */

@@ -118,6 +118,14 @@ export function timedOut(status: ClusterStatus): QuorateError {
   })
 }
 
+/** The error for a caller that makes only one attempt, if there is no quorum to start it. */
+export function quorumNotFound(status: ClusterStatus): QuorateError {
+  const { hint } = timedOut(status)
+  const statusCause = status.cause ?? "no_quorum"
+  const message = `the token can't be refreshed now (${statusCause})`
+  return new QuorateError("NO_VALID_TOKEN", "retryable", message, { hint, statusCause })
+}
+
 /**
  * The error if waiting longer would bring no token (see `fail-fast.ts`).
  *

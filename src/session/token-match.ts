@@ -12,6 +12,7 @@ import {
   type Unmet,
   unmetBy,
 } from "../core/refresh/token-request.ts"
+import type { TokenVersion } from "../core/refresh/types.ts"
 import type { Clock } from "../core/ports/clock.ts"
 import type { ClusterStatus, CurrentToken } from "../core/ports/coordinator.ts"
 import { publicToken } from "./token-types.ts"
@@ -107,4 +108,9 @@ export function isRejected(accessToken: string, rejected: string | undefined): b
   if (!rejected.startsWith("sha256:")) return rejected === accessToken
   const digest = createHash("sha256").update(accessToken).digest("hex")
   return rejected.slice("sha256:".length).toLowerCase() === digest
+}
+
+/** True if both have the same version, or if both are null. */
+export function isSameToken(a: TokenVersion | null, b: TokenVersion | null): boolean {
+  return a?.epoch === b?.epoch && a?.generation === b?.generation
 }

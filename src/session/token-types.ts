@@ -74,8 +74,8 @@ export interface GetTokenOptions extends TokenTarget {
   /** The maximum wait, in ms. @defaultValue 30_000 */
   readonly timeoutMs?: number | undefined
   /**
-   * Makes a single attempt and fails with its cause, which suits short-lived commands. Otherwise
-   * quorate retries until `timeoutMs` has elapsed.
+   * Makes a single attempt and fails with its cause, which suits short-lived commands. A search
+   * for a quorum fails after 5 s. Otherwise quorate retries until `timeoutMs` has elapsed.
    *
    * @defaultValue false
    */

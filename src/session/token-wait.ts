@@ -10,13 +10,19 @@ import {
   refusalOf,
   tokenFor,
 } from "../core/ports/coordinator.ts"
-import { shouldFailFast, isUnreadable } from "../core/refresh/status/fail-fast.ts"
+import {
+  isUnreadable,
+  lacksVoters,
+  QUORUM_SEARCH_MS,
+  shouldFailFast,
+} from "../core/refresh/status/fail-fast.ts"
 import { isOlder, type TokenVersion } from "../core/refresh/types.ts"
 import {
   attemptFailed,
   failureOf,
   loginRequired,
   noTokenComes,
+  quorumNotFound,
   targetRefused,
   targetUnknown,
   timedOut,
@@ -45,6 +51,8 @@ interface TokenWaitOptions extends Pick<GetTokenOptions, "failFast" | "signal"> 
   readonly best: () => CurrentToken | null
   /** Returns true if this program may still resolve a rejection with this cause by itself. */
   readonly mayMend: (cause: string) => boolean
+  /** Returns true if this device refreshes the shared login even without a quorum. */
+  readonly refreshesWithoutQuorum: () => boolean
 }
 
 export class TokenWait {
@@ -59,6 +67,7 @@ export class TokenWait {
   #pauseMs = OLD_PROBLEM_MS
   #isOver = false
   #cancelLook: () => void = () => {}
+  #cancelSearch: () => void = () => {}
 
   constructor(options: TokenWaitOptions) {
     this.#options = options
@@ -74,6 +83,7 @@ export class TokenWait {
     )
     signal?.addEventListener("abort", this.#onAbort, { once: true })
     this.#lookAfter(OLD_PROBLEM_MS)
+    if (options.failFast === true) this.#limitQuorumSearch()
   }
 
   happened(event: CoordinatorEvent): void {
@@ -131,10 +141,23 @@ export class TokenWait {
     this.#lookAfter(OLD_PROBLEM_MS)
   }
 
+  /** Without a quorum no attempt starts, so the search for one counts as the single attempt. */
+  #limitQuorumSearch(): void {
+    const { clock, refreshesWithoutQuorum, status } = this.#options
+    this.#cancelSearch = clock.timer(clock.nowMs() + QUORUM_SEARCH_MS, () => {
+      const now = status()
+      const hasFallback =
+        now.standby === "ready" || now.standby === "active" || refreshesWithoutQuorum()
+      if (hasFallback || !lacksVoters(now)) this.#limitQuorumSearch()
+      else this.fail(quorumNotFound(now))
+    })
+  }
+
   #end(): void {
     this.#isOver = true
     this.#cancelTimeout()
     this.#cancelLook()
+    this.#cancelSearch()
     this.#options.signal?.removeEventListener("abort", this.#onAbort)
   }
 

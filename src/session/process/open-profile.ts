@@ -11,6 +11,7 @@
 import { loadPart } from "../../core/base/late.ts"
 import { takenFacts } from "../../core/oauth/servers/taken-facts.ts"
 import type { ProviderSettings } from "../../core/oauth/types.ts"
+import { refreshesWithoutQuorum } from "../../core/refresh/status/fail-fast.ts"
 import { systemClock } from "../../io/machine/clock.ts"
 import { openLog } from "../../io/machine/log.ts"
 import { keyLocation } from "../../io/machine/keys/profile-key.ts"
@@ -133,6 +134,8 @@ async function open(
       fallback,
       clock: systemClock,
       provider: record.provider,
+      refreshesWithoutQuorum: () =>
+        refreshesWithoutQuorum(options.fallback, shared.provider()?.replayPolicy),
       ...(wanted !== null && { mayMend: offerSecret(shared, wanted) }),
       invite: async (given) => {
         const { openInvitation } = await loadPart(import("../invite/invite.ts"))

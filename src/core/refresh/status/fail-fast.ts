@@ -3,7 +3,7 @@
  * has to change something first, or because the next attempt begins too late for this caller.
  */
 
-import type { CauseCode } from "../../oauth/types.ts"
+import type { CauseCode, ReplayPolicy } from "../../oauth/types.ts"
 import { reasonOf } from "./describe.ts"
 import type { StageCause } from "./status.ts"
 import type { Reason } from "./texts.ts"
@@ -72,4 +72,35 @@ export function shouldFailFast(status: WaitStatus, untilMs: number): boolean {
   const isLate = nextAttemptAt !== null && nextAttemptAt > untilMs
   if (reasonOf("connecting", cause) === "busy") return isLate
   return permanentFailureOf(cause) !== null && (isLate || nextAttemptAt === null)
+}
+
+/**
+ * How long a caller that makes a single attempt searches for a quorum, in ms. That covers dialling
+ * the other members, and the switch to a standby login.
+ */
+export const QUORUM_SEARCH_MS = 5_000
+
+/** What a caller sees of the voters. Any `ClusterStatus` fits. */
+interface QuorumStatus {
+  readonly quorum: boolean
+  readonly members: readonly {
+    readonly role: "voter" | "learner"
+    readonly connected: boolean
+    readonly self: boolean
+  }[]
+}
+
+/** True if too few voters are reachable. If enough are, a slow election may still succeed. */
+export function lacksVoters({ members, quorum }: QuorumStatus): boolean {
+  const voters = members.filter(({ role }) => role === "voter")
+  const reachable = voters.filter(({ connected, self }) => connected || self)
+  return !quorum && reachable.length <= voters.length / 2
+}
+
+/** True if the `fallback` option lets a member refresh the shared login without a quorum. */
+export function refreshesWithoutQuorum(
+  fallback: "proof" | "eager" | "never" | undefined,
+  policy: ReplayPolicy | undefined,
+): boolean {
+  return fallback === "eager" || (fallback !== "never" && policy?.type === "multi-use")
 }

@@ -1,0 +1,155 @@
+/**
+ * The coordinator's tokens as one session sees them: the current one, and a wait for the next.
+ * `token-renewal.ts` decides how many of these waits a call needs.
+ */
+
+import type { QuorateError } from "../core/base/errors.ts"
+import type { TokenTarget } from "../core/oauth/targets.ts"
+import { CATCH_UP_MS } from "../core/refresh/token-request.ts"
+import { isOlder, type TokenVersion } from "../core/refresh/types.ts"
+import {
+  type ClusterStatus,
+  type CoordinatorEvent,
+  type CurrentToken,
+  isTargetOfLogin,
+  refusalOf,
+  tokenFor,
+} from "../core/ports/coordinator.ts"
+import { orAborted } from "./keep-alive.ts"
+import type { SessionDependencies } from "./session.ts"
+import { targetRefused, targetUnknown } from "./token-errors.ts"
+import { bestToken, isRejected, isSameToken, mayLag } from "./token-match.ts"
+import { TokenWait } from "./token-wait.ts"
+import type { GetTokenOptions } from "./types.ts"
+
+/** How many access tokens a session remembers, to recognize an outdated one in `rejected`. */
+const SEEN_TOKENS_MAX = 16
+/** No event reports that a process has caught up, so a waiting call checks at this interval. */
+const CATCH_UP_POLL_MS = 25
+
+export type FeedParts = Pick<
+  SessionDependencies,
+  "clock" | "coordinator" | "mayMend" | "refreshesWithoutQuorum"
+>
+
+/** A caller's options, with the checked target and the time that remains. */
+export interface TokenCall extends GetTokenOptions {
+  readonly target: TokenTarget | null
+  readonly timeoutMs: number
+}
+
+export class TokenFeed {
+  readonly #parts: FeedParts
+  readonly #waits = new Set<TokenWait>()
+  readonly #seenTokens = new Set<string>()
+  #closed: QuorateError | null = null
+
+  constructor(parts: FeedParts) {
+    this.#parts = parts
+  }
+
+  /** Passes an event of the coordinator on to all waiting callers. */
+  notify(event: CoordinatorEvent): void {
+    for (const wait of this.#waits) wait.happened(event)
+    if (event.type === "token") this.#remember(tokenFor(event.token, null))
+  }
+
+  /** Ends all waits with this error. */
+  close(closed: QuorateError): void {
+    this.#closed = closed
+    for (const wait of this.#waits) wait.fail(closed)
+  }
+
+  /** The newest token for the target, valid or not. */
+  current(target: TokenTarget | null): CurrentToken | null {
+    const token = tokenFor(this.#parts.coordinator.token(), target)
+    this.#remember(token)
+    return token
+  }
+
+  /** @throws QuorateError `TARGET_UNKNOWN`, `TARGET_REFUSED`. */
+  checkTarget(target: TokenTarget | null): void {
+    const token = this.#parts.coordinator.token()
+    if (token === null || target === null) return
+    if (!isTargetOfLogin(token, target)) throw targetUnknown(target)
+    const refusal = refusalOf(token, target)
+    if (refusal !== null) throw targetRefused(target, refusal)
+  }
+
+  /** True if `rejected` may name a token that is newer than the current one. */
+  mayRejectNewer(rejected: string | undefined): boolean {
+    if (rejected === undefined) return false
+    const { coordinator } = this.#parts
+    if (coordinator.confirm === undefined && !mayLag(coordinator.status())) return false
+    return ![...this.#seenTokens].some((seen) => isRejected(seen, rejected))
+  }
+
+  /** Gives a lagging process a moment to learn the login's current token. */
+  async catchUp({ signal, timeoutMs }: Pick<TokenCall, "signal" | "timeoutMs">): Promise<void> {
+    const { clock, coordinator } = this.#parts
+    const untilMs = clock.nowMs() + Math.min(CATCH_UP_MS, timeoutMs / 2)
+    let isReading = coordinator.confirm !== undefined
+    void coordinator.confirm?.().then(() => (isReading = false))
+    const isPending = (): boolean =>
+      this.#closed === null && (isReading || mayLag(coordinator.status()))
+    while (clock.nowMs() < untilMs && isPending()) {
+      const pause = new Promise<void>((wake) => clock.timer(clock.nowMs() + CATCH_UP_POLL_MS, wake))
+      await (signal === undefined ? pause : orAborted(pause, signal))
+    }
+    if (this.#closed !== null) throw this.#closed
+  }
+
+  /** Asks the coordinator for a token that is newer than `seen`, without waiting for it. */
+  demand(seen: TokenVersion | null, force: boolean, target: TokenTarget | null): void {
+    const { coordinator } = this.#parts
+    const epoch = seen?.epoch ?? coordinator.token()?.epoch
+    if (epoch === undefined) return
+    const generation = seen?.generation ?? 0
+    coordinator.demand({ epoch, generation, force, target: target ?? undefined })
+  }
+
+  /** Demands a token that is newer than `seen`, and waits for it. */
+  async next(seen: CurrentToken | null, call: TokenCall, force: boolean): Promise<CurrentToken> {
+    const { failFast, signal, target, timeoutMs } = call
+    const { clock, coordinator, mayMend = () => false } = this.#parts
+    const { refreshesWithoutQuorum = () => false } = this.#parts
+    // Two tokens may come at the same moment. The first one ended the wait, so the second is
+    // already here.
+    const newest = this.current(target)
+    if (newest !== null && (seen === null || isOlder(seen, newest))) return newest
+    const status = (): ClusterStatus => coordinator.status()
+    const best = (): CurrentToken | null => this.#bestInsteadOfNext(seen, call, force)
+    const own = { best, clock, force, mayMend, refreshesWithoutQuorum, seen, status, target }
+    const wait = new TokenWait({ ...own, failFast, signal, timeoutMs })
+    this.#waits.add(wait)
+    try {
+      if (failFast === true) coordinator.hurry?.()
+      this.demand(seen, force, target)
+      return await wait.token
+    } finally {
+      this.#waits.delete(wait)
+    }
+  }
+
+  /** A gateway may respond with the token that it was asked to replace. */
+  #bestInsteadOfNext(
+    seen: CurrentToken | null,
+    call: TokenCall,
+    force: boolean,
+  ): CurrentToken | null {
+    const { clock } = this.#parts
+    const token = this.current(call.target)
+    if (token === null) return null
+    // A gateway reports an expired token only in its status, without a `token` event.
+    if (seen === null) return token.expiresAtMs <= clock.wallMs() ? token : null
+    if (!isSameToken(token, seen)) return null
+    const leftMs = token.endsAtUptimeMs - clock.uptimeMs()
+    return bestToken(token, leftMs, { ...call, force }, clock) && token
+  }
+
+  #remember(token: CurrentToken | null): void {
+    if (token === null || this.#seenTokens.add(token.accessToken).size <= SEEN_TOKENS_MAX) return
+    const [oldest = ""] = this.#seenTokens
+    this.#seenTokens.delete(oldest)
+  }
+}

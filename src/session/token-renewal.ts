@@ -1,0 +1,108 @@
+/**
+ * One call of `getToken` that the cached token doesn't satisfy. It takes one new token after
+ * another, until one satisfies the caller or the refresh rate limit allows no better one.
+ */
+
+import { stillUnmetBy } from "../core/refresh/token-request.ts"
+import { type CurrentToken, lacksAccessToken } from "../core/ports/coordinator.ts"
+import type { FeedParts, TokenCall, TokenFeed } from "./token-feed.ts"
+import { candidateOf, heldMs, isSameToken, mayLag, wasIssuedBefore } from "./token-match.ts"
+import { UnusableTokens } from "./token-unusable.ts"
+
+export interface Renewed {
+  readonly token: CurrentToken
+  /** True if the rate limit left the caller with the token that it wanted replaced. */
+  readonly isUnchanged: boolean
+}
+
+export class TokenRenewal {
+  readonly #feed: TokenFeed
+  readonly #parts: FeedParts
+  readonly #call: TokenCall
+  readonly #force: boolean
+  readonly #startedAtUptimeMs: number
+  readonly #deadlineMs: number
+  /** The newest token that didn't satisfy the caller. */
+  #replaced: CurrentToken | null = null
+  /** True while new tokens may be ones that other members had before the call. */
+  #isCatchingUp: boolean
+  /** True if the newest token isn't the result of a refresh for this call. */
+  #predatesCall = false
+
+  constructor(feed: TokenFeed, parts: FeedParts, call: TokenCall) {
+    const status = parts.coordinator.status()
+    this.#feed = feed
+    this.#parts = parts
+    this.#call = call
+    this.#force = call.mode === "force"
+    this.#startedAtUptimeMs = parts.clock.uptimeMs()
+    this.#deadlineMs = parts.clock.nowMs() + call.timeoutMs
+    this.#isCatchingUp = mayLag(status) && status.holder === null
+  }
+
+  async run(): Promise<Renewed> {
+    const { rejected, target } = this.#call
+    let token: CurrentToken | null = null
+    if (this.#parts.coordinator.token() === null) token = await this.#firstToken()
+    else this.#replaced = this.#feed.current(target)
+    for (;;) {
+      // More tokens may be on their way, and the rejected one may be among them.
+      if (token?.refreshedHere === false && this.#feed.mayRejectNewer(rejected)) {
+        await this.#feed.catchUp(this.#inTime())
+        token = this.#feed.current(target)
+      }
+      if (token !== null && this.#endsWith(token)) break
+      token = await this.#nextUsableToken()
+      if (isSameToken(token, this.#replaced)) break
+      this.#noteOrigin(token)
+    }
+    return { token, isUnchanged: isSameToken(token, this.#replaced) }
+  }
+
+  /** Nothing can be demanded without a version, so a new process first learns the current token. */
+  async #firstToken(): Promise<CurrentToken | null> {
+    await this.#feed.next(null, { ...this.#call, target: null }, false)
+    this.#feed.checkTarget(this.#call.target)
+    this.#predatesCall = true
+    return this.#feed.current(this.#call.target)
+  }
+
+  /** True if the token satisfies the caller, or if no refresh may be made for what it lacks. */
+  #endsWith(token: CurrentToken): boolean {
+    const { clock } = this.#parts
+    const leftMs = lacksAccessToken(token) ? 0 : token.endsAtUptimeMs - clock.uptimeMs()
+    const arrival = {
+      ...candidateOf(token.accessToken, leftMs, this.#call),
+      isReissued: token.accessToken === this.#replaced?.accessToken,
+      predatesCall: this.#predatesCall,
+    }
+    const unmet = stillUnmetBy(arrival, { ...this.#call, force: this.#force })
+    if (leftMs > 0 && unmet === null) return true
+    this.#replaced = token
+    return leftMs > 0 && unmet !== null && heldMs(token, unmet, clock) > 0
+  }
+
+  async #nextUsableToken(): Promise<CurrentToken> {
+    const { clock, coordinator } = this.#parts
+    const seen = this.#replaced
+    const force = this.#force && (seen === null || heldMs(seen, "force", clock) === 0)
+    const unusable = new UnusableTokens(seen, clock)
+    if (!force) unusable.throwIfRetryIsTooEarly(coordinator)
+    let token = await this.#feed.next(seen, this.#inTime(), force)
+    while (unusable.includes(token)) token = await this.#feed.next(token, this.#inTime(), false)
+    return token
+  }
+
+  #noteOrigin(token: CurrentToken): void {
+    const isOlderThanCall = wasIssuedBefore(token, this.#startedAtUptimeMs)
+    // A process that was up to date may share a refresh that was already in progress.
+    this.#predatesCall = this.#force
+      ? this.#isCatchingUp && isOlderThanCall === true
+      : (isOlderThanCall ?? this.#isCatchingUp)
+    this.#isCatchingUp &&= isOlderThanCall === true
+  }
+
+  #inTime(): TokenCall {
+    return { ...this.#call, timeoutMs: Math.max(this.#deadlineMs - this.#parts.clock.nowMs(), 0) }
+  }
+}
