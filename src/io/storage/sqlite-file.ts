@@ -21,7 +21,7 @@ import {
   storeForeign,
   storeUnusable,
 } from "./sqlite-errors.ts"
-import { rollback, emptyWalIfNeeded } from "./sqlite-wal.ts"
+import { walCheckpoints } from "./sqlite-wal.ts"
 
 /** Describes one of quorate's kinds of SQLite file. */
 export interface StoreFormat {
@@ -196,7 +196,7 @@ function storeFile(db: DatabaseSync, path: string, format: StoreFormat): StoreFi
   }
   const transaction = <T>(work: (db: Statements) => T): T =>
     inTransaction(db, () => work(statements))
-  const { empty, limit, stop } = emptyWalIfNeeded(db, path, format.timeoutMs, wal, guarded)
+  const { empty, limit } = walCheckpoints(db, format.timeoutMs, wal)
   const file: StoreFile = {
     transaction: (work) =>
       guarded(() => {
@@ -211,7 +211,6 @@ function storeFile(db: DatabaseSync, path: string, format: StoreFormat): StoreFi
     read: (work) => guarded(() => work(statements)),
     truncateWal: () => guarded(empty),
     close: () => {
-      stop()
       if (!db.isOpen) return
       closeSync(wal)
       db.close()
@@ -396,6 +395,14 @@ function addSteps(db: DatabaseSync, { steps }: StoreFormat): void {
   } catch (error) {
     if (db.isTransaction) rollback(db)
     throw error
+  }
+}
+
+function rollback(db: DatabaseSync): void {
+  try {
+    db.exec("ROLLBACK")
+  } catch {
+    // The first error is reported. SQLite rolls back by itself when the file is opened again.
   }
 }
 

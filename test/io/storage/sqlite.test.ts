@@ -201,25 +201,6 @@ test("attempts that never leave do not fill the disk while a server is away", ()
   journal.close()
 })
 
-test("an emptied WAL keeps its length, so that the next commits need not extend it", () => {
-  holdTimers()
-  const path = join(testDirectory(), "state.db")
-  const storage = sqliteStorage(path)
-  storage.bootstrap(GENESIS)
-  const walBytes = () => statSync(`${path}-wal`).size
-
-  storage.writeBlob("view", MARK)
-  vi.advanceTimersByTime(1_000)
-  const started = walBytes()
-  for (let term = 1; term <= 5; term += 1)
-    storage.commit({ seq: term, hard: { term, votedFor: "a" } })
-
-  expect(started).toBeGreaterThan(5 * 4_096)
-  expect(walBytes()).toBe(started)
-  expect(sqliteView(path).load()?.hard.term).toBe(5)
-  storage.close()
-})
-
 test("a reader gets the newest blob while the host has the store open", () => {
   const path = join(testDirectory(), "state.db")
   const view = sqliteView(path)
