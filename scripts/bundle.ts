@@ -4,7 +4,8 @@
  * `package.ts` for the package.
  *
  * Tests of the source can't see what the build changes, so this is the complete list. Only the
- * first item changes which code runs. `test/process/runtimes.test.ts` tests the result.
+ * first item changes which code runs. `test/process/build-changes.test.ts` and `runtimes.test.ts`
+ * test the packed package.
  *
  * - `smallWeb` gives token requests small `Headers` and `Response`, so that `fetch` isn't loaded.
  * - `UNUSED_WASM` replaces two WebAssembly modules that Noise imports and never calls.
@@ -266,11 +267,16 @@ async function fastPath(bundle: Bundle, library: Metafile) {
         if (kind !== "dynamic-import" || IN_FAST_PATH.includes(source)) return null
         const file = files.get(source)
         if (file === undefined) throw new Error(`${source} has no file of its own`)
-        return { path: `./${file}`, external: true }
+        return { path: file, namespace: "late-file" }
       })
+      // A script that is compiled by itself has no `import()`, so it is given `quorateLoad`. The
+      // promise of `import()` follows a module that exports `then`, and so resolves to that file.
+      make.onLoad({ filter: /./, namespace: "late-file" }, ({ path }) => ({
+        contents: `export const then = (...ends) => quorateLoad("./${path}").then(...ends)`,
+      }))
     },
   }
-  const made = await build({
+  return build({
     ...shared(bundle),
     // The built file keeps the name that it was released with.
     entryPoints: { daily: FAST_PATH },
@@ -288,11 +294,6 @@ async function fastPath(bundle: Bundle, library: Metafile) {
     // The courier sends the requests of most refreshes, so the host itself needs no HTTP.
     plugins: [lateModules([...LATE, "https?", "tls"]), ...shared(bundle).plugins, lateFiles],
   })
-  // A script that is compiled by itself has no `import()`, so it gets a function for that.
-  const outputFiles = made.outputFiles.map(({ path, text }) => {
-    return { path, text: text.replaceAll(/\bimport\((?="\.\/)/g, "quorateLoad(") }
-  })
-  return { ...made, outputFiles }
 }
 
 /** Lets the parts of the command load each other as separate files, when they are needed. */

@@ -1,8 +1,8 @@
 /**
  * Small versions of `Headers` and `Response`, with only what this package and oauth4webapi need to
- * talk to an authorization server. Node's own versions load all of `fetch`, which takes a tenth of
- * the time of a command that refreshes, and 4 MB. The build puts the small ones in their place
- * (`scripts/bundle.ts`).
+ * talk to an authorization server. The build puts them in the place of Node's own
+ * (`scripts/bundle.ts`), which load all of `fetch`. With those, "`quorate token` when it refreshes"
+ * takes 31 % more processor time (`npm run bench -- start`).
  */
 
 type Pairs = Iterable<readonly [string, string]> | Readonly<Record<string, string>>

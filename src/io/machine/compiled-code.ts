@@ -1,8 +1,8 @@
 /**
- * Runs a large script of this package with the code that V8 compiled in an earlier run. Compiling
- * takes a quarter of the time of a command that refreshes. Node has a compile cache of its own, but
- * that one only saves what was compiled while the script loaded, and not the functions that ran
- * later.
+ * Runs a large script of this package with the code that V8 compiled in an earlier run. Without
+ * this, "`quorate token` when it refreshes" takes 56 % more processor time (`npm run bench --
+ * start`). With Node's own compile cache it takes 42 % more, because that cache only has what was
+ * compiled while the script loaded, and not the functions that ran later.
  */
 
 import { createHash, hash } from "node:crypto"
