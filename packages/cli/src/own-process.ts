@@ -79,6 +79,17 @@ export const FOR_WAITING: readonly string[] = [
   "--no-maglev",
 ]
 
+/**
+ * Has nearly the effect of {@link FOR_WAITING} in a process that was started without those flags.
+ * The limit for new objects can't be changed any more, so their space is kept from growing.
+ */
+export function saveMemory(): void {
+  // Other runtimes than Node lack these flags.
+  if (process.versions["bun"] !== undefined || process.versions["deno"] !== undefined) return
+  const v8 = process.getBuiltinModule("node:v8")
+  v8.setFlagsFromString("--semi-space-growth-factor=1 --no-opt --no-maglev")
+}
+
 function errorWithHint(code: ErrorCode, message: string, hint?: string): QuorateError {
   return new QuorateError(code, code === "INTERNAL" ? "internal" : "retryable", message, { hint })
 }

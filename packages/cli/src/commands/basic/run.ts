@@ -21,6 +21,7 @@ import { abortOf, type Context } from "../../context.ts"
 import { Interrupted } from "../../exit.ts"
 import { printedFailure, usage } from "../../failure.ts"
 import { type JsonObject, statusJson, unixSeconds } from "../../../../../src/session/json.ts"
+import { saveMemory } from "../../own-process.ts"
 import { reloadAtHangup } from "../../run-command.ts"
 import type { Output } from "../../terminal/output.ts"
 import { keepProgramsWorking } from "../../programs-after-login.ts"
@@ -55,6 +56,7 @@ const WITNESS_RETRY_MS = 1_000
 const SERVING_MS = 5_000
 
 export async function run(base: Context, options: RunOptions): Promise<void> {
+  saveMemory()
   const { background, task, untilStdinEnds, ...others } = options
   const { tokenFormat, tokenInPlace, witness, writeToken, ...cluster } = others
   if ((tokenFormat ?? tokenInPlace) !== undefined && writeToken === undefined) {
