@@ -51,6 +51,7 @@ export interface Page {
   /** Returns a PNG of the page. */
   picture(): Promise<Buffer>
   readonly heard: Set<EventListener>
+  disconnect(): void
 }
 
 export interface Browser {
@@ -111,7 +112,8 @@ async function portOf(file: string): Promise<string> {
   throw new Error("chromium did not start")
 }
 
-async function connect(url: string): Promise<Page> {
+/** Connects to the debugging socket of a page or of the browser. */
+export async function connect(url: string): Promise<Page> {
   const socket = new WebSocket(url)
   await once(socket, "open")
   const waiting = new Map<number, (answer: Answer) => void>()
@@ -126,6 +128,9 @@ async function connect(url: string): Promise<Page> {
     if (told.id === undefined) return heard.forEach((listener) => listener(told))
     waiting.get(told.id)?.(told)
     waiting.delete(told.id)
+  })
+  socket.addEventListener("close", () => {
+    for (const settle of waiting.values()) settle({ error: "the connection has closed" })
   })
   const say = async (method: string, params: object = {}): Promise<Answer> => {
     const id = (count += 1)
@@ -145,6 +150,7 @@ async function connect(url: string): Promise<Page> {
     say,
     evaluate,
     heard,
+    disconnect: () => socket.close(),
     until: async (expression) => {
       const endsAtMs = performance.now() + PAGE_MS
       while ((await evaluate(expression).catch(() => false)) !== true) {

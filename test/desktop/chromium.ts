@@ -12,7 +12,7 @@ import { setTimeout as pause } from "node:timers/promises"
 
 import { onTestFinished } from "vitest"
 
-import { CHROMIUM_FLAGS } from "../../cluster/browser.ts"
+import { CHROMIUM_FLAGS, connect, type Page } from "../../cluster/browser.ts"
 
 const PATIENCE_MS = 30_000
 const LOADED = "document.readyState === 'complete' && location.href"
@@ -80,7 +80,9 @@ export class Chromium {
     const { webSocketDebuggerUrl } = (await json(`${address}/json/version`)) as Target
     const pid = Number(readFileSync(this.#pid, "utf8"))
     // The browser may end before it answers. Only its end counts.
-    await say(webSocketDebuggerUrl, "Browser.close", {}).catch(() => undefined)
+    await connected(webSocketDebuggerUrl, (page) => page.say("Browser.close")).catch(
+      () => undefined,
+    )
     await until(async () => (isAlive(pid) ? null : true))
   }
 
@@ -101,9 +103,9 @@ export class Chromium {
     const targets = (await json(`${address}/json/list`)) as readonly Target[]
     const page = targets.find(({ type }) => type === "page")
     if (page === undefined) throw new Error("no page is open")
-    const options = { expression, userGesture: true }
-    const { result } = await say(page.webSocketDebuggerUrl, "Runtime.evaluate", options)
-    return typeof result?.value === "string" ? result.value : null
+    // A page that is still loading or being left has no result.
+    const value = await new Tab(page).run(expression).catch(() => null)
+    return typeof value === "string" ? value : null
   }
 }
 
@@ -117,32 +119,25 @@ export class Tab {
 
   /** The result of `expression` in the page. If it is a promise, the result is awaited. */
   async run(expression: string): Promise<unknown> {
-    const options = { expression, awaitPromise: true, returnByValue: true }
-    const { exceptionDetails, result } = await say(this.#url, "Runtime.evaluate", options)
-    if (exceptionDetails !== undefined) throw new Error(JSON.stringify(exceptionDetails))
-    return result?.value
+    return connected(this.#url, (page) => page.evaluate(expression))
   }
 
   /**
    * Freezes the page as browsers do to save power when nobody looks at it. Then nothing in it runs.
    */
   async freeze(isFrozen: boolean): Promise<void> {
-    await say(this.#url, "Page.setWebLifecycleState", { state: isFrozen ? "frozen" : "active" })
+    const state = isFrozen ? "frozen" : "active"
+    await connected(this.#url, (page) => page.say("Page.setWebLifecycleState", { state }))
   }
 
   async close(): Promise<void> {
-    await say(this.#url, "Page.close", {}).catch(() => undefined)
+    await connected(this.#url, (page) => page.say("Page.close")).catch(() => undefined)
   }
 }
 
 interface Target {
   readonly type: string
   readonly webSocketDebuggerUrl: string
-}
-
-interface Evaluated {
-  readonly result?: { readonly value?: unknown }
-  readonly exceptionDetails?: unknown
 }
 
 function isAlive(pid: number): boolean {
@@ -157,24 +152,13 @@ async function json(url: string, method = "GET"): Promise<unknown> {
   return (await fetch(url, { method })).json()
 }
 
-/** Sends one command over a connection of its own. */
-async function say(url: string, method: string, params: object): Promise<Evaluated> {
-  const socket = new WebSocket(url)
+/** Uses a connection of its own, so that it doesn't matter which pages have come and gone. */
+async function connected<T>(url: string, work: (page: Page) => Promise<T>): Promise<T> {
+  const page = await connect(url)
   try {
-    return await new Promise<Evaluated>((resolve, reject) => {
-      socket.addEventListener("open", () => socket.send(JSON.stringify({ id: 1, method, params })))
-      socket.addEventListener("message", ({ data }) => {
-        const told = JSON.parse(String(data)) as {
-          readonly id?: number
-          readonly result?: Evaluated
-        }
-        if (told.id === 1) resolve(told.result ?? {})
-      })
-      socket.addEventListener("close", () => resolve({}))
-      socket.addEventListener("error", () => reject(new Error(`no answer from ${url}`)))
-    })
+    return await work(page)
   } finally {
-    socket.close()
+    page.disconnect()
   }
 }
 

@@ -14,7 +14,7 @@ import { etcdServer } from "../../cluster/stores/etcd-server.ts"
 import type { Daemon } from "../../cluster/stores/daemon.ts"
 import { postgresServer } from "../../cluster/stores/postgres-server.ts"
 import { redisServer } from "../../cluster/stores/redis-server.ts"
-import { relay } from "../fleet/stores/relay.ts"
+import { startProxy } from "../../cluster/proxy.ts"
 import { RELEASES } from "../process/released-package.ts"
 import { application } from "../process/session/programs.ts"
 import { server } from "../session/profiles.ts"
@@ -78,7 +78,7 @@ test.each(Object.keys(STORES))(
 test("if Redis fails over during a refresh, a process that starts afterwards sends no second request", async () => {
   const primary = await redisServer("--repl-diskless-sync-delay", "0")
   const replica = await redisServer("--replicaof", "127.0.0.1", String(primary.port))
-  const way = await relay(primary.port)
+  const way = await startProxy({ target: { port: primary.port } })
   onTestFinished(async () => {
     await way.close()
     await Promise.all([primary.remove(), replica.remove()])

@@ -16,7 +16,7 @@ import {
   postgresServer,
   type PostgresServerOptions,
 } from "../../cluster/stores/postgres-server.ts"
-import { relay } from "../fleet/stores/relay.ts"
+import { startProxy } from "../../cluster/proxy.ts"
 import { realEngineSuite } from "../fleet/stores/subject.ts"
 import { selfSigned } from "../../packages/gateway/test/certificate.ts"
 
@@ -97,7 +97,7 @@ test("a promoted standby of PostgreSQL has every write, and is recognised as a n
     { name: "replicas", isSound: true, detail: expect.stringContaining("two") },
     { name: "notices", isSound: true },
   ])
-  const way = await relay(primary.port)
+  const way = await startProxy({ target: { port: primary.port } })
   onTestFinished(() => way.close())
   const engine = openEngine(`postgres://ada@127.0.0.1:${way.port}/postgres`)
   const revision = (await engine.swap("a", null, ONE, false)) ?? ""
@@ -208,7 +208,7 @@ test("a PostgreSQL that was restored from a backup is distinguished from one tha
 })
 
 test("if PostgreSQL ends an idle connection, the engine connects again only when it needs to", async () => {
-  const way = await relay(server.port)
+  const way = await startProxy({ target: { port: server.port } })
   onTestFinished(() => way.close())
   const engine = openEngine(server.url.replace(String(server.port), String(way.port)), "asleep")
   const told: string[] = []

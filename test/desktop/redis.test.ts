@@ -12,7 +12,7 @@ import { beforeAll, describe, expect, onTestFinished, test, vi } from "vitest"
 import { redisEngine, type RedisEngineOptions } from "../../src/fleet/stores/redis.ts"
 import type { Engine } from "../../src/core/ports/engine.ts"
 import { type RedisServer, redisServer } from "../../cluster/stores/redis-server.ts"
-import { relay } from "../fleet/stores/relay.ts"
+import { startProxy } from "../../cluster/proxy.ts"
 import { realEngineSuite } from "../fleet/stores/subject.ts"
 import { freePort } from "../../cluster/free-port.ts"
 import { selfSigned } from "../../packages/gateway/test/certificate.ts"
@@ -41,12 +41,12 @@ function openEngine(port: number, options?: RedisEngineOptions): Engine {
 /** Starts a primary and a replica, behind an address that leads to the current primary. */
 async function pair() {
   const primary = await started("--repl-diskless-sync-delay", "0")
-  const between = await relay(primary.port)
+  const between = await startProxy({ target: { port: primary.port } })
   const replica = await started("--replicaof", "127.0.0.1", String(between.port))
   await vi.waitFor(async () =>
     expect(String(await replica.admin("INFO", "replication"))).toContain("link_status:up"),
   )
-  const way = await relay(primary.port)
+  const way = await startProxy({ target: { port: primary.port } })
   onTestFinished(async () => {
     await way.close()
     await between.close()
@@ -197,7 +197,7 @@ test("if a Redis user lacks rights, the error lists them with the fleet's prefix
 })
 
 test("calls to Redis that fail together close their connection once, without a warning", async () => {
-  const way = await relay(server.port)
+  const way = await startProxy({ target: { port: server.port } })
   onTestFinished(() => way.close())
   const engine = openEngine(way.port, { prefix: "together" })
   await engine.read("a")
@@ -206,7 +206,7 @@ test("calls to Redis that fail together close their connection once, without a w
   process.on("warning", warned)
   onTestFinished(() => void process.off("warning", warned))
 
-  way.loseAnswer()
+  way.loseResponse()
   await Promise.all(Array.from({ length: 20 }, () => engine.read("a")))
 
   await new Promise((resolve) => setImmediate(resolve))
@@ -352,7 +352,7 @@ test("a wrong password for Redis fails at once, and is not tried again", async (
 })
 
 test("a dead connection to Redis is replaced, and an idle one causes no traffic", async () => {
-  const way = await relay(server.port)
+  const way = await startProxy({ target: { port: server.port } })
   onTestFinished(() => way.close())
   const engine = openEngine(way.port, { prefix: "silent" })
   let interruptions = 0

@@ -10,7 +10,7 @@ import { expect, test } from "vitest"
 import type { Engine } from "../../../src/core/ports/engine.ts"
 import { engineSuite } from "../../../cluster/simulate/suites/engine.ts"
 import type { Daemon } from "../../../cluster/stores/daemon.ts"
-import { relay } from "./relay.ts"
+import { startProxy } from "../../../cluster/proxy.ts"
 
 const PATIENCE_MS = 60_000
 
@@ -29,7 +29,7 @@ export function realEngineSuite(
 ): void {
   let tests = 0
   engineSuite({ test, expect }, async () => {
-    const way = await relay(server().port)
+    const way = await startProxy({ target: { port: server().port } })
     const engines: Engine[] = []
     tests += 1
     const prefix = `test${tests}`
@@ -43,7 +43,7 @@ export function realEngineSuite(
         await server().stop("SIGINT")
         await server().start()
       },
-      loseAnswer: () => way.loseAnswer(),
+      loseAnswer: () => way.loseResponse(),
       until,
       async destroy() {
         await Promise.all(engines.map((engine) => engine.close()))
