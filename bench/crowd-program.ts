@@ -3,13 +3,9 @@
  * what its parent orders. All its times come from a clock that the processes of the machine share.
  */
 
-import { once } from "node:events"
-import { connect } from "node:net"
 import { setTimeout as pause } from "node:timers/promises"
 
 import { readTokens } from "../src/core/oauth/answers/tokens.ts"
-import { connectToHost } from "../src/io/machine/guests/guest-socket.ts"
-import { profileDirectory } from "../src/io/machine/profile.ts"
 import { openSession } from "../src/session/process/open-profile.ts"
 import type { Session, SessionOptions } from "../src/session/types.ts"
 import type { MintedTokens } from "../cluster/authorization-server/start.ts"
@@ -32,20 +28,6 @@ export type CrowdOrder =
    * @returns the time of the question, and the time when the process had the new token.
    */
   | { readonly type: "get"; readonly atMs: number; readonly from?: RivalPlace["type"] }
-  /**
-   * Waits until the process has lost its host and has found a new one.
-   *
-   * @returns the time of that.
-   */
-  | { readonly type: "lose" }
-  /** Sends `count` requests to the host, one after the other. @returns how long each took. */
-  | { readonly type: "trips"; readonly count: number }
-  /** The same with a server that sends back each byte that it gets. */
-  | { readonly type: "echo"; readonly path: string; readonly count: number }
-  /** Measures calls of `getToken()` that find a valid token in the process's own memory. */
-  | { readonly type: "hot"; readonly batches: number }
-  /** The same with a function that does only the least that such a call needs. */
-  | { readonly type: "plain"; readonly batches: number }
   /** Starts a gateway for the clients whose secrets are stored in `clients`. @returns its port. */
   | { readonly type: "serve"; readonly clients: string }
   /** Refreshes the token. @returns the time when the new one was committed. */
@@ -59,7 +41,6 @@ export interface CrowdAnswer {
   readonly why: string | null
 }
 
-const BATCH = 1_000
 const REPORT_MS = 30
 
 let session: Session | null = null
@@ -69,11 +50,9 @@ const rivals = new Map<RivalPlace["type"], Rival>()
  * that the time contains no work of the others.
  */
 let committedAt = Number.NaN
-let profile = ""
 
 async function obey(order: CrowdOrder): Promise<readonly number[]> {
   if (order.type === "open") {
-    profile = order.options.profile
     session = await openSession(order.options)
     session.subscribe((event) => {
       if (event.type === "token") committedAt = machineMs()
@@ -91,20 +70,6 @@ async function obey(order: CrowdOrder): Promise<readonly number[]> {
       return openBroker(order.place, order.refreshToken)
     case "get":
       return get(session, order)
-    case "lose":
-      return newHostAt(session)
-    case "trips":
-      return trips(order.count)
-    case "echo":
-      return echoes(order.path, order.count)
-    case "hot": {
-      const from = session
-      return hot(() => from.getToken(), order.batches)
-    }
-    case "plain": {
-      const held = await session.getToken()
-      return hot(async () => (held.expiresAt > Date.now() ? held : null), order.batches)
-    }
     case "serve":
       return serve(session, order.clients)
     case "renew":
@@ -156,71 +121,6 @@ async function serve(of: Session, clients: string): Promise<readonly number[]> {
   const none = { stateDb: null, tls: null, hosts: [], origins: [], upstream: null }
   const { url } = await startGateway(of, { ...none, place, clients })
   return [Number(new URL(url).port)]
-}
-
-/**
- * Waits for two reports: that the host is lost, and that there is a new one. Between the two, the
- * status of a guest names the lost host as the reason why nothing moves.
- */
-function newHostAt(of: Session): Promise<readonly number[]> {
-  return new Promise((resolve) => {
-    let isLost = false
-    const unsubscribe = of.subscribe((event) => {
-      if (event.type !== "status") return
-      const hasHost = event.status.cause !== "host_lost" && event.status.cause !== "host_silent"
-      if (isLost && hasHost) {
-        unsubscribe()
-        resolve([machineMs()])
-      }
-      isLost ||= !hasHost
-    })
-  })
-}
-
-async function trips(count: number): Promise<readonly number[]> {
-  const contact = await connectToHost(profileDirectory(profile).socket, 3_000)
-  if (contact.type !== "link") throw new Error("no host answers")
-  const times: number[] = []
-  // A guest gets answers only after it has attached handlers for the host's events.
-  contact.link.attach({ view: () => {}, event: () => {}, heir: () => {}, closed: () => {} })
-  try {
-    for (let at = 0; at < count; at += 1) {
-      const startedAt = performance.now()
-      await contact.link.call({ type: "look" }, 5_000)
-      times.push(performance.now() - startedAt)
-    }
-  } finally {
-    contact.link.close()
-  }
-  return times
-}
-
-async function echoes(path: string, count: number): Promise<readonly number[]> {
-  const socket = connect(path)
-  await once(socket, "connect")
-  const times: number[] = []
-  for (let at = 0; at < count; at += 1) {
-    const startedAt = performance.now()
-    socket.write("a")
-    await once(socket, "data")
-    times.push(performance.now() - startedAt)
-  }
-  socket.destroy()
-  return times
-}
-
-/**
- * How long a call takes, in nanoseconds. Each number is the mean of a batch, because reading the
- * clock takes a fifth of a call.
- */
-async function hot(call: () => Promise<unknown>, batches: number): Promise<readonly number[]> {
-  const times: number[] = []
-  for (let batch = 0; batch < batches; batch += 1) {
-    const startedAt = process.hrtime.bigint()
-    for (let at = 0; at < BATCH; at += 1) await call()
-    times.push(Number(process.hrtime.bigint() - startedAt) / BATCH)
-  }
-  return times
 }
 
 process.on("message", ({ id, order }: { readonly id: number; readonly order: CrowdOrder }) => {

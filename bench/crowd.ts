@@ -93,27 +93,20 @@ export async function withCrowd<T>(
   delayMs: number,
   work: (crowd: Crowd) => Promise<T>,
 ): Promise<T> {
-  const authority = new Authority(delayMs)
+  const authority = new Authority()
   const directory = mkdtempSync(join(tmpdir(), "quorate-bench-"))
   const processes: CrowdProcess[] = []
   try {
-    const { clientId, issuer } = await authority.hear("listening")
+    const { clientId, issuer } = await authority.start(delayMs)
     const provider = { issuer, clientId }
     const options = { profile: join(directory, "profile"), provider, key: "file" } as const
-    const [sharedLogin, bareLogin] = [
-      await authority.ask("mint", "minted"),
-      await authority.ask("mint", "minted"),
-    ]
+    const [sharedLogin, bareLogin] = [await authority.mint(), await authority.mint()]
     for (let at = 0; at < size; at += 1) processes.push(new CrowdProcess())
     const [host, ...guests] = processes
     await host?.ask({ type: "open", options })
-    await host?.ask({ type: "login", tokens: sharedLogin.tokens })
+    await host?.ask({ type: "login", tokens: sharedLogin })
     await Promise.all(guests.map((guest) => guest.ask({ type: "open", options })))
-    const bare = new ClientWithoutCluster(
-      `${issuer}/token`,
-      clientId,
-      bareLogin.tokens.refresh_token,
-    )
+    const bare = new ClientWithoutCluster(`${issuer}/token`, clientId, bareLogin.refresh_token)
     return await work({ processes, authority, bare, options })
   } finally {
     await Promise.all(processes.map((one) => one.end()))

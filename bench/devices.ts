@@ -97,7 +97,7 @@ export async function withDevices<T>(
   work: (devices: Devices) => Promise<T>,
 ): Promise<T> {
   const authority = new Authority()
-  const { issuer, clientId } = await authority.hear("listening")
+  const { issuer, clientId } = await authority.start()
   const names = Array.from({ length: count }, (_, at) => `device${at + 1}`)
   const ports = await freePorts(count)
   const port = new Map<string, number>(names.map((name, at) => [name, ports[at] ?? 0]))
@@ -134,7 +134,7 @@ export async function withDevices<T>(
 }
 
 async function login([first]: readonly Member[], authority: Authority): Promise<void> {
-  const { tokens: minted } = await authority.ask("mint", "minted")
+  const minted = await authority.mint()
   const parsed = parseTokenImport(JSON.stringify(minted))
   if (!parsed.ok) throw new Error(parsed.problem)
   const tokens = { ...parsed.value.tokens, expiresInSeconds: minted.expires_in }

@@ -48,7 +48,7 @@ async function kill(way: Way, crowd: Crowd, redis: RedisServer | null): Promise<
   const { authority, processes } = crowd
   const [victim, survivor] = processes
   if (victim === undefined || survivor === undefined) throw new Error("two processes are needed")
-  const refreshToken = (await authority.ask("mint", "minted")).tokens.refresh_token
+  const refreshToken = (await authority.mint()).refresh_token
   const place = way === "quorate" ? null : await prepare(way, crowd, redis, refreshToken)
   const isBroker = way === "broker" || way === "careful"
   const get = { type: "get", atMs: machineMs(), ...(place && { from: place.type }) } as const
@@ -59,7 +59,7 @@ async function kill(way: Way, crowd: Crowd, redis: RedisServer | null): Promise<
   }
 
   const interrupted = victim.ask(get).catch(() => null)
-  while ((await authority.ask("account", "account")).posts === 0) await pause(10)
+  while ((await authority.account()).posts === 0) await pause(10)
   await pause(SERVER_MS / 2)
   victim.kill()
   await interrupted
@@ -74,7 +74,7 @@ async function kill(way: Way, crowd: Crowd, redis: RedisServer | null): Promise<
     () => true,
     () => false,
   )
-  const { spentTwice } = await authority.ask("account", "account")
+  const { spentTwice } = await authority.account()
   if (spentTwice > 0) return "grant revoked"
   return isServed ? "succeeds" : "fails"
 }

@@ -114,7 +114,7 @@ async function losses(
     measured.push({ answer: await refresh(asker), at: refreshes - 1 })
     await back(leader)
   }
-  const { served, spentTwice } = await authority.ask("account", "account")
+  const { served, spentTwice } = await authority.account()
   if (spentTwice > 0) throw new Error(`${spentTwice} tokens were spent twice`)
   return {
     times: measured.map(

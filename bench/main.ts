@@ -11,17 +11,10 @@
  * number of processes. `--write` puts the results into docs/reference/benchmarks.md.
  */
 
-import { execFileSync } from "node:child_process"
 import { availableParallelism, cpus } from "node:os"
-import { fileURLToPath } from "node:url"
 import { parseArgs } from "node:util"
 
-import { measureEarlyRefreshes } from "./ahead.ts"
-import { calls } from "./calls.ts"
-import { couriers } from "./courier.ts"
-import { dashboards } from "./dashboard.ts"
-import { engines } from "./engines.ts"
-import { failovers } from "./failover.ts"
+import { coldRefreshes } from "./cold.ts"
 import { gateways } from "./gateway.ts"
 import { idle } from "./idle.ts"
 import { kills } from "./killed.ts"
@@ -30,17 +23,12 @@ import { mcp } from "./mcp.ts"
 import { refreshesOnce } from "./once.ts"
 import { measureRefresh } from "./refresh.ts"
 import { report } from "./report.ts"
-import { measureStrangers } from "./door.ts"
-import { joins } from "./join.ts"
 import { rss } from "./rss.ts"
-import { scale } from "./scale.ts"
 import { stampedes } from "./stampede.ts"
 import { starts } from "./starts.ts"
-import { intoPage, type Line, print, short, tableOf } from "./table.ts"
+import { intoPage, type Line, print, tableOf } from "./table.ts"
 import { trace } from "./trace.ts"
 import { webServers } from "./web-servers.ts"
-
-const RAFT = fileURLToPath(new URL("raft.ts", import.meta.url))
 
 const { positionals, tokens, values } = parseArgs({
   allowPositionals: true,
@@ -56,22 +44,6 @@ const { positionals, tokens, values } = parseArgs({
 })
 const rounds = Number(values.rounds ?? 100)
 const fewer = Number(values.rounds ?? 30)
-
-async function raftAlone(): Promise<readonly Line[]> {
-  print("The core of Raft alone, in one process")
-  const told = execFileSync(process.execPath, [RAFT], { encoding: "utf8" })
-  print(`  ${told.trim()}`)
-  const [proposals = NaN, copies = NaN] = [/^\d+/, /\d+(?= plain)/].map((one) =>
-    Number(one.exec(told)?.[0]),
-  )
-  return [
-    {
-      measured: "Raft core alone, three nodes: committed proposals a second",
-      result: short(proposals),
-      beside: { "Copying each to three lists": short(copies) },
-    },
-  ]
-}
 
 async function refreshOfThree(): Promise<readonly Line[]> {
   const options = { rounds, warmUps: Number(values["warm-ups"]), gapMs: Number(values.gap) }
@@ -91,31 +63,22 @@ async function refreshOfThree(): Promise<readonly Line[]> {
  */
 const ROWS: Readonly<Record<string, () => Promise<readonly Line[]> | readonly Line[]>> = {
   refresh: refreshOfThree,
+  cold: () => coldRefreshes(fewer),
   stampede: () =>
     stampedes(fewer, values.processes === undefined ? null : Number(values.processes)),
   trace: () => trace(fewer),
   killed: kills,
-  courier: () => couriers(fewer),
   once: () => refreshesOnce(fewer),
   web: () => webServers(100 * rounds),
-  failover: () => failovers(fewer),
   start: () => starts(fewer),
-  calls,
-  engines: () => engines(fewer),
-  join: () => joins(Number(values.rounds ?? 10)),
   rss,
   gateway: () => gateways(fewer),
-  raft: raftAlone,
-  scale,
-  ahead: measureEarlyRefreshes,
   leader: () => leaders(fewer),
-  dashboard: dashboards,
   idle: () => idle(Number(values.minutes)),
-  door: () => measureStrangers(Number(values.minutes)),
   mcp,
 }
 /** These take minutes whatever `--rounds` says, so they run only when they are named. */
-const LONG = ["leader", "dashboard", "idle", "door", "mcp"]
+const LONG = ["leader", "idle", "mcp"]
 
 async function run(): Promise<number> {
   const names =

@@ -5,14 +5,10 @@ import { join } from "node:path"
 
 const ROOT = join(import.meta.dirname, "..")
 
-/**
- * Where the built package has its command, the module that `import "quorate"` loads, and the
- * program of its couriers.
- */
-export const PACKAGE: Readonly<Record<"command" | "library" | "courier", string>> = {
+/** The built command, and the module that `import "quorate"` loads. */
+export const PACKAGE: Readonly<Record<"command" | "library", string>> = {
   command: join(ROOT, "dist/lib/entry.cjs"),
   library: join(ROOT, "dist/lib/index.js"),
-  courier: join(ROOT, "dist/lib/program.cjs"),
 }
 
 export function buildPackage(): void {

@@ -7,7 +7,7 @@ import { setTimeout as pause } from "node:timers/promises"
 
 import { ClientWithoutCluster } from "./bare.ts"
 import { type Devices, PATIENCE_MS, withDevices } from "./devices.ts"
-import type { ServedRefresh } from "./server.ts"
+import type { ServedRefresh } from "./authority.ts"
 
 export interface RefreshOptions {
   readonly warmUps: number
@@ -107,14 +107,14 @@ function roundOf(timed: Timed, at: number, served: readonly ServedRefresh[]): Ro
 export function measureRefresh(options: RefreshOptions): Promise<RefreshReport> {
   return withDevices(MEMBERS, async (devices) => {
     const { authority, clientId, issuer } = devices
-    const other = await authority.ask("mint", "minted")
-    const bare = new ClientWithoutCluster(`${issuer}/token`, clientId, other.tokens.refresh_token)
+    const other = await authority.mint()
+    const bare = new ClientWithoutCluster(`${issuer}/token`, clientId, other.refresh_token)
     const timed: Timed[] = []
     for (let at = 0; at < options.warmUps + options.rounds; at += 1) {
       timed.push(await round(devices, bare, at + 1))
       await pause(options.gapMs)
     }
-    const { served, posts, spentTwice } = await authority.ask("account", "account")
+    const { served, posts, spentTwice } = await authority.account()
     const rounds = timed.map((one, at) => roundOf(one, at, served)).slice(options.warmUps)
     return { rounds, posts, spentTwice }
   })

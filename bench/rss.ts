@@ -1,13 +1,12 @@
 /**
- * Measures the memory of the process that keeps a profile's login. It is started from the published
- * package as `quorate up` does it, and another device is connected to it. Works only on Linux.
+ * Measures the memory of a member that another device is connected to: `quorate run` as typed by
+ * hand, and a member inside an application. Both use the published package. Works only on Linux.
  */
 
 import { type ChildProcess, spawn, spawnSync } from "node:child_process"
 import { once } from "node:events"
 import { setTimeout as pause } from "node:timers/promises"
 
-import { FOR_WAITING } from "../packages/cli/src/own-process.ts"
 import { withCrowd } from "./crowd.ts"
 import { memoryMbOf, privateMbOf } from "./meters.ts"
 import { buildPackage, PACKAGE } from "./package.ts"
@@ -17,29 +16,32 @@ import { type Line, print, short } from "./table.ts"
 const REST_MS = 5_000
 const SERVER =
   'require("node:http").createServer((_, answer) => answer.end()).listen(0, "127.0.0.1", () => console.log())'
+const APPLICATION = `
+  const { openSession } = await import(process.argv[1])
+  await openSession({ profile: process.argv[2] })
+  setInterval(() => {}, 2 ** 30)
+  console.log()`
 
 export async function rss(): Promise<readonly Line[]> {
-  print("Memory of a process that keeps a login")
+  print("Memory of a connected member, after a refresh")
   buildPackage()
-  const server = await memoryOf(["-e", SERVER])
-  const keeper = await withCrowd(1, 0, async ({ options }) => {
-    const own = ["--profile", `${options.profile}-second`]
+  const server = textOf(await memoryOf(["-e", SERVER]))
+  return withCrowd(1, 0, async ({ options }) => {
+    const profile = `${options.profile}-second`
     const ticket = quorate("invite", "--profile", options.profile).trim()
-    quorate("join", ticket, "--key", "file", ...own)
-    return memoryOf(
-      [...FOR_WAITING, PACKAGE.command, "run", ...own],
-      () => void quorate("token", "--force", ...own),
-    )
+    quorate("join", ticket, "--key", "file", "--profile", profile)
+    const lineOf = async (measured: string, args: readonly string[]): Promise<Line> => {
+      const refresh = (): void => void quorate("token", "--force", "--profile", profile)
+      const result = textOf(await memoryOf(args, refresh))
+      print(`  ${measured}: ${result}`)
+      return { measured, result, beside: { "Bare Node server": server } }
+    }
+    const application = ["--input-type=module", "-e", APPLICATION, PACKAGE.library, profile]
+    return [
+      await lineOf("`quorate run`", [PACKAGE.command, "run", "--profile", profile]),
+      await lineOf("A Node application that is a member", application),
+    ]
   })
-  const [kept, plain] = [keeper, server].map(textOf)
-  print(`  ${kept}; a Node that answers HTTP: ${plain}`)
-  return [
-    {
-      measured: "A connected member, after a refresh",
-      result: kept ?? "",
-      beside: { "Bare Node server": plain ?? "" },
-    },
-  ]
 }
 
 interface Memory {

@@ -18,7 +18,7 @@ import { Carrier } from "./rivals/carrier.ts"
 import { PolledLock } from "./rivals/polled-lock.ts"
 import { RedisLock } from "./rivals/redis-lock.ts"
 import { RIVAL_NAMES, type RivalPlace } from "./rivals/rival.ts"
-import type { ServedRefresh } from "./server.ts"
+import type { ServedRefresh } from "./authority.ts"
 import { goal, type Line, medianOf, print, short } from "./table.ts"
 
 /**
@@ -134,7 +134,7 @@ function stampede(
           await pause(GAP_MS)
         }
       }
-      const { served, spentTwice } = await authority.ask("account", "account")
+      const { served, spentTwice } = await authority.account()
       if (spentTwice > 0) throw new Error(`${spentTwice} tokens were spent twice`)
       return new Map(
         ways.map((way) => {
@@ -207,8 +207,7 @@ async function openRivals(
   redis: RedisServer | null,
 ): Promise<Rivals> {
   const { clientId, tokenUrl } = bare
-  const minted = async (): Promise<string> =>
-    (await authority.ask("mint", "minted")).tokens.refresh_token
+  const minted = async (): Promise<string> => (await authority.mint()).refresh_token
   const [socket, file] = ["broker", "sqlite"].map((name) => join(dirname(options.profile), name))
   if (socket === undefined || file === undefined) throw new Error("no place")
   // The broker runs in this process, which has nothing else to do in a measurement.

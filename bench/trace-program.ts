@@ -32,7 +32,7 @@ const refreshes = await withCrowd(2, SERVER_MS, async ({ authority, processes: [
     await pause(GAP_MS)
     calls.push(await guest.ask({ type: "get", atMs: 0 }))
   }
-  const { served } = await authority.ask("account", "account")
+  const { served } = await authority.account()
   if (served.length !== calls.length) throw new Error("a call didn't cause exactly one request")
   const toWallMs = performance.timeOrigin + performance.now() - machineMs()
   return served.map(({ arrivedAt, committedAt }, at): TracedRefresh => {

@@ -8,7 +8,7 @@ import { join } from "node:path"
 import { beforeAll, expect, onTestFinished, test, vi } from "vitest"
 
 import { type Browser, startBrowser } from "../../cluster/browser.ts"
-import { crowdedPage } from "../../bench/crowded-page.ts"
+import { crowdedPage } from "./crowded-page.ts"
 import { statePage, STATES } from "../../scripts/pictures/states.ts"
 import type { Session } from "../../src/index.ts"
 import type { Gateway } from "../../packages/gateway/src/server.ts"

@@ -5,11 +5,11 @@
 
 import type { AddressInfo } from "node:net"
 
-import { ActivityLog } from "../packages/gateway/src/dashboard/activity-log.ts"
-import type { Picture, Stage } from "../packages/gateway/src/dashboard/page/picture.ts"
-import { Dashboard } from "../packages/gateway/src/dashboard/server.ts"
-import type { DemoPicture, Line } from "../cluster/demo/web/picture.ts"
-import { demoFiles, LOOPBACK, servePage } from "../cluster/page-server.ts"
+import { ActivityLog } from "../../packages/gateway/src/dashboard/activity-log.ts"
+import type { Picture, Stage } from "../../packages/gateway/src/dashboard/page/picture.ts"
+import { Dashboard } from "../../packages/gateway/src/dashboard/server.ts"
+import type { DemoPicture, Line } from "../../cluster/demo/web/picture.ts"
+import { demoFiles, LOOPBACK, servePage } from "../../cluster/page-server.ts"
 
 export interface CrowdedPage {
   readonly url: string
