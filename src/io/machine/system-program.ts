@@ -38,9 +38,14 @@ const SYSTEM_PATH = "/usr/sbin:/sbin"
 /**
  * Returns a script for `sh` that runs `command` until this process ends. The script notices the end
  * because its input closes then, even if this process was killed.
+ *
+ * A shell's background job ignores Ctrl-C and Ctrl-\, so the shell has to survive them, or nothing
+ * would end the job.
  */
 export function untilInputEnds(command: string): string {
-  return `${command} &
+  return `trap '' INT QUIT
+trap 'kill $!' TERM HUP
+${command} &
 exec >&-
 read -r _
 kill $!

@@ -1,0 +1,27 @@
+import { spawn } from "node:child_process"
+import { once } from "node:events"
+
+import { expect, onTestFinished, test } from "vitest"
+
+import { attempt } from "../../../src/core/base/errors.ts"
+import { untilInputEnds } from "../../../src/io/machine/system-program.ts"
+import { isPosix } from "../../helpers/portable.ts"
+
+test.runIf(isPosix).each([
+  ["SIGINT", "its process group"],
+  ["SIGQUIT", "its process group"],
+  ["SIGTERM", "the shell"],
+] as const)("a watcher leaves no process behind after %s to %s", async (signal, receiver) => {
+  const script = untilInputEnds("sh -c 'echo started; exec sleep 600'")
+  const shell = spawn("sh", ["-c", script], { detached: true, stdio: ["pipe", "pipe", "ignore"] })
+  const pid = Number(shell.pid)
+  onTestFinished(() => void attempt(() => process.kill(-pid, "SIGKILL")))
+  await once(shell.stdout, "data")
+  // The output ends when the last process that has it is gone.
+  const ended = once(shell.stdout, "end")
+
+  process.kill(receiver === "the shell" ? pid : -pid, signal)
+  shell.stdin.on("error", () => {}).end()
+
+  await expect(ended).resolves.toEqual([])
+})
