@@ -9,7 +9,7 @@
  *
  * - `smallWeb` gives token requests small `Headers` and `Response`, so that `fetch` isn't loaded.
  * - `UNUSED_WASM` replaces two WebAssembly modules that Noise imports and never calls.
- * - OPAQUE is taken from its own ES module build.
+ * - OPAQUE is taken from its own ES module build, and `mortice` from its single-process entry.
  * - `httpAlone`, `required`, `lateModules`, `beside` and `lateFiles` change how and when a module
  *   is loaded.
  * - `within` and `withSenderProgram` embed a bundled program as a string.
@@ -27,6 +27,7 @@ import packageJson from "../package.json" with { type: "json" }
 import { WRAPPER } from "../src/io/machine/compiled-code.ts"
 import { ROOT } from "../cluster/programs.ts"
 import { withSenderProgram } from "./sender-program.ts"
+import { singleProcessLocks } from "./single-process-locks.ts"
 
 export interface Bundle {
   /** The output directory, where each program finds the others. */
@@ -196,7 +197,7 @@ const shared = ({ directory, external }: Bundle) =>
     logLevel: "error",
     write: false,
     metafile: true,
-    plugins: [required(external), smallWeb, httpAlone, withSenderProgram],
+    plugins: [required(external), smallWeb, httpAlone, singleProcessLocks, withSenderProgram],
   }) satisfies BuildOptions
 
 /**

@@ -4,7 +4,7 @@
 // only the algorithms of Electron. The runtimes come from the npm registry.
 
 import { execFileSync, spawnSync } from "node:child_process"
-import { globSync, mkdtempSync, rmSync } from "node:fs"
+import { globSync, mkdtempSync, readFileSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 
@@ -72,6 +72,14 @@ test("with only Electron's algorithms, two devices pair and share a refresh", as
   await pairAndShare(one)
 
   expect(one.server.counters()).toMatchObject({ tokensSentTwice: 0 })
+})
+
+test("the package opens no BroadcastChannel, which would keep a program alive under Deno", () => {
+  const files = globSync(join(command, "../*.{js,cjs}"))
+  const locks = files.map((file) => readFileSync(file, "utf8")).filter((text) => text.includes("/mortice/"))
+
+  expect(locks).not.toEqual([])
+  expect(locks.some((text) => text.includes("new BroadcastChannel"))).toBe(false)
 })
 
 describe.each(RUNTIMES)("%s", (runtime) => {
