@@ -10,9 +10,14 @@ import { attempt } from "../../core/base/errors.ts"
 
 export type Interfaces = ReturnType<typeof networkInterfaces>
 
-const RANK = { public: 0, lan: 1, vpn: 2, gateway: 3, bridge: 4, loopback: 5 } as const
+const RANK = { public: 0, lan: 1, vpn: 2, gateway: 3, bridge: 4, proxy: 5, loopback: 6 } as const
+const DIRECT: readonly number[] = [RANK.public, RANK.lan, RANK.gateway]
 
-const VPN_NAME = /^(?:u?tun|tap|wg|zt|ppp|ipsec|nordlynx)|tailscale|wireguard|zerotier|vpn/i
+const VPN_NAME = /^(?:u?tun|tap|wg|zt|ppp|ipsec|nordlynx)|tailscale|wireguard|zerotier|vpn|warp/i
+/** The tunnel of a local proxy such as Clash or sing-box, which leads to no other machine. */
+const PROXY_NAME = /^meta$|clash|mihomo|sing-?(?:box|tun)/i
+/** RFC 2544 and the reserved 240.0.0.0/4. Such tunnels use them because the internet doesn't. */
+const UNROUTED = /^(?:198\.1[89]|24\d|25[0-5])\./
 /** The host side of container and VM networks. A plain `br0` is usually the LAN itself. */
 const BRIDGE_NAME =
   /^(?:docker|br-[0-9a-f]{12}|virbr|vboxnet|vmnet|lx[cd]br|incusbr|podman|cni|flannel|cali|veth[0-9a-f]|bridge\d{3})|\((?:WSL|Default Switch|nat)|VMware|VirtualBox/i
@@ -20,8 +25,11 @@ const BRIDGE_NAME =
 const PRIVATE = /^(?:10\.|172\.(?:1[6-9]|2\d|3[01])\.|192\.168\.)/
 /** RFC 6598, which Tailscale and similar VPNs use. */
 const SHARED = /^100\.(?:6[4-9]|[7-9]\d|1[01]\d|12[0-7])\./
-/** Such an address is only valid on one link, and doesn't say which. */
-const LINK_LOCAL = /^(?:169\.254\.|fe80:)/i
+/**
+ * Such an address is only valid on one link, and doesn't say which. 192.0.0.0/29 is the link to a
+ * machine's own translator in a network that has only IPv6 (464XLAT, RFC 7335).
+ */
+const LINK_LOCAL = /^(?:169\.254\.|192\.0\.0\.[0-7]$|fe80:)/i
 const LOOPBACK = /^(?:127\.|::1$)/
 const WILDCARDS: Readonly<Record<string, { family: string; loopback: string }>> = {
   "0.0.0.0": { family: "IPv4", loopback: "127.0.0.1" },
@@ -63,6 +71,26 @@ export function dialableAddresses(
   )
 }
 
+/** True if the machine's network has IPv6, and its IPv4 addresses are all of VPNs or local. */
+export function hasOnlyIpv6(interfaces: Interfaces = systemInterfaces()): boolean {
+  const direct = externalAddresses(interfaces).filter(({ address }) =>
+    DIRECT.includes(rankOf(address, interfaces)),
+  )
+  return direct.length > 0 && direct.every(({ family }) => family === "IPv6")
+}
+
+/**
+ * Returns the IPv6 listener that the default address needs in a network without IPv4. Null if none
+ * is needed, or if the user has chosen the addresses.
+ */
+export function ipv6Fallback(
+  listen: readonly string[],
+  interfaces?: Interfaces,
+): string | null {
+  const isDefault = listen.length === 1 && listen[0] === "/ip4/0.0.0.0/tcp/0"
+  return isDefault && hasOnlyIpv6(interfaces) ? "/ip6/::/tcp/0" : null
+}
+
 /** True if dialling the multiaddr leads to this machine, whichever machine announced it. */
 export function isOwnAddress(multiaddr: string): boolean {
   const host = hostOf(multiaddr)
@@ -75,6 +103,7 @@ function rankOf(host: string, interfaces: Interfaces): number {
   if (LOOPBACK.test(host)) return RANK.loopback
   const [name = ""] =
     Object.entries(interfaces).find(([, all = []]) => all.some((one) => one.address === host)) ?? []
+  if (PROXY_NAME.test(name) || UNROUTED.test(host)) return RANK.proxy
   if (BRIDGE_NAME.test(name)) return RANK.bridge
   if (VPN_NAME.test(name) || SHARED.test(host)) return RANK.vpn
   // Even a global IPv6 address is usually behind a router's firewall.

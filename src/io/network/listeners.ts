@@ -4,6 +4,7 @@
  */
 
 import { codeOf, type QuorateError } from "../../core/base/errors.ts"
+import { ipv6Fallback } from "../machine/interfaces.ts"
 import type { P2pOptions } from "./options.ts"
 import { type Reconnect, reconnect } from "./reconnect.ts"
 import { withPort } from "./tcp-address.ts"
@@ -29,6 +30,7 @@ export class Listeners {
   #retriesLeft = PREFERRED_RETRIES
   #attempt: Promise<void> | null = null
   #retry: Reconnect | null = null
+  #hasIpv6Fallback = false
   #isStopped = false
 
   /** @param changed called after each attempt, because there may be a new listener. */
@@ -43,6 +45,7 @@ export class Listeners {
   async start(): Promise<void> {
     const { listenFailed, random } = this.#options
     await this.#tryMissing()
+    await this.#addIpv6()
     if (this.#isStopped || this.#isComplete()) return
     if (this.#missing.size > 0) {
       if (listenFailed === undefined) throw this.#error()
@@ -61,11 +64,22 @@ export class Listeners {
   /** Retries at once, for example because the machine's addresses have changed. */
   kick(): void {
     this.#retry?.kick()
+    void this.#addIpv6()
   }
 
   stop(): void {
     this.#isStopped = true
     this.#retry?.stop()
+  }
+
+  /** Also listens on IPv6 once the machine is in a network without IPv4. */
+  async #addIpv6(): Promise<void> {
+    if (this.#hasIpv6Fallback || this.#isStopped) return
+    const address = ipv6Fallback(this.#options.listen)
+    if (address === null) return
+    this.#hasIpv6Fallback = true
+    this.#hasIpv6Fallback = (await this.#listenAtBestPort(address)) === null
+    this.#changed()
   }
 
   #isComplete(): boolean {

@@ -22,7 +22,7 @@ import {
   newSecret,
   parseCode,
 } from "../../io/crypto/short-code.ts"
-import { badTicket, parseTicket, type Ticket } from "../../io/crypto/ticket.ts"
+import { badTicket, isLoopbackAddress, parseTicket, type Ticket } from "../../io/crypto/ticket.ts"
 import type { Guesses } from "../../io/machine/pairing-guesses.ts"
 import type { Conversation } from "../../io/network/take-turns.ts"
 import {
@@ -62,7 +62,9 @@ export interface ShortCodeInvitation {
 export async function offerShortCode(parts: ShortCodeOptions): Promise<ShortCodeInvitation> {
   const untilMs = parts.guesses.lockedUntilMs()
   if (untilMs !== null) throw codesLocked(untilMs)
-  const address = parts.addresses.find((one) => one.startsWith("/ip4/"))
+  // Loopback only serves as the last resort of a device that is in no network.
+  const external = parts.addresses.filter((one) => !isLoopbackAddress(one))
+  const address = (external.length > 0 ? external : parts.addresses).find((one) => one.startsWith("/ip4/"))
   const secret = newSecret()
   let guessed = false
   const node: InvitationNode = await startInvitationNode({
@@ -143,7 +145,7 @@ export async function ticketOfCode(text: string, signal?: AbortSignal): Promise<
   }
   if (knocked.type !== "open") {
     throw badTicket(
-      "the invitation is no longer valid: the code was used, withdrawn or has expired",
+      `no invitation is open at ${address}: the code was used, withdrawn or has expired; or a firewall or another machine rejects the connection`,
     )
   }
   const { conversation } = knocked

@@ -6,7 +6,7 @@
 
 import { QuorateError, retryableError, refusedError, storeError } from "../../core/base/errors.ts"
 import { fingerprint, publicKeyOf } from "../../io/crypto/member-key.ts"
-import { badTicket, type Ticket, ticketKey } from "../../io/crypto/ticket.ts"
+import { badTicket, isLoopbackAddress, type Ticket, ticketKey } from "../../io/crypto/ticket.ts"
 import type { Conversation } from "../../io/network/take-turns.ts"
 import { callInviter } from "../../io/network/invitation-node.ts"
 import { JOIN_PROTOCOLS } from "../../io/network/member-port.ts"
@@ -147,6 +147,14 @@ function notDialled(listen: string): QuorateError {
   )
 }
 
+/** A refused connection doesn't prove that it was the inviter who refused. */
+function whyClosed(addresses: readonly string[]): string {
+  const other = addresses.every(isLoopbackAddress)
+    ? "the inviter is another machine, and listens only on loopback"
+    : "a firewall or another machine rejects the connection"
+  return `the ticket was used, withdrawn or has expired; or ${other}`
+}
+
 function notOpen(
   why: "closed" | "turned-away" | "unreachable",
   { addresses, expiresAtMs }: Ticket,
@@ -154,7 +162,7 @@ function notOpen(
   switch (why) {
     case "closed":
       return badTicket(
-        "the invitation is no longer valid: the ticket was used, withdrawn or has expired",
+        `no invitation is open at ${addresses.join(", ")}: ${whyClosed(addresses)}`,
       )
     case "turned-away":
       return badTicket(

@@ -12,6 +12,7 @@ import { pause } from "../../core/base/wait.ts"
 import { fingerprint, verify } from "../../io/crypto/member-key.ts"
 import { nodeCrypto } from "../../io/crypto/node-crypto.ts"
 import { isLoopbackAddress, SECRET_BYTES, ticketKey, ticketText } from "../../io/crypto/ticket.ts"
+import { ipv6Fallback } from "../../io/machine/interfaces.ts"
 import type { Conversation } from "../../io/network/take-turns.ts"
 import { type InvitationNode, startInvitationNode } from "../../io/network/invitation-node.ts"
 import type { MemberPort } from "../../io/network/member-port.ts"
@@ -81,9 +82,10 @@ export class Invitation {
     let invitation: Invitation | null = null
     // A user who has fixed the member's port has probably opened only that one in a firewall.
     const isFixed = options.listen.some((one) => !one.endsWith("/tcp/0") && !isLoopbackAddress(one))
+    const listen = options.listen.concat(ipv6Fallback(options.listen) ?? [])
     const node = await startInvitationNode({
       signingSeed: options.identity.signingSeed,
-      listen: options.listen.map((address) => withPort(address, 0)),
+      listen: listen.map((address) => withPort(address, 0)),
       memberPort: isFixed ? options.memberPort : undefined,
       guest: publicKey,
       visit: async (conversation) =>

@@ -2,14 +2,14 @@ import os, { type NetworkInterfaceInfo } from "node:os"
 
 import { expect, test } from "vitest"
 
-import { dialableAddresses, type Interfaces } from "../../../src/io/machine/interfaces.ts"
+import { dialableAddresses, type Interfaces, ipv6Fallback } from "../../../src/io/machine/interfaces.ts"
 import { currentNetwork } from "../../../src/io/machine/network-name.ts"
 import { replaceIn } from "./imitated.ts"
 
 const ANY = ["/ip4/0.0.0.0/tcp/4001"]
 
-function hostsOf(addresses: Readonly<Record<string, string>>, listen = ANY): readonly string[] {
-  const interfaces: Interfaces = Object.fromEntries(
+function interfacesOf(addresses: Readonly<Record<string, string>>): Interfaces {
+  return Object.fromEntries(
     Object.entries(addresses).map(([name, address]) => {
       const family = address.includes(":") ? "IPv6" : "IPv4"
       return [
@@ -18,7 +18,10 @@ function hostsOf(addresses: Readonly<Record<string, string>>, listen = ANY): rea
       ]
     }),
   )
-  return dialableAddresses(listen, interfaces).map((address) => address.split("/")[2] ?? "")
+}
+
+function hostsOf(addresses: Readonly<Record<string, string>>, listen = ANY): readonly string[] {
+  return dialableAddresses(listen, interfacesOf(addresses)).map((address) => address.split("/")[2] ?? "")
 }
 
 test.each([
@@ -85,4 +88,27 @@ test("where the interfaces can't be listed, the machine counts as having only lo
 
   expect(dialableAddresses(ANY)).toEqual(["/ip4/127.0.0.1/tcp/4001"])
   expect(currentNetwork("key")).toBeNull()
+})
+
+test.each([
+  ["Meta", "28.0.0.1"],
+  ["utun4", "198.18.0.1"],
+  ["eth1", "198.19.0.1"],
+  ["CloudflareWARP", "172.16.0.2"],
+  ["clat", "192.0.0.2"],
+])("the LAN comes before the tunnel %s at %s", (name, address) => {
+  expect(hostsOf({ [name]: address, eth0: "192.168.1.10" })[0]).toBe("192.168.1.10")
+})
+
+test.each([
+  [{ eth0: "fd00::10" }, true],
+  [{ eth0: "fd00::10", clat: "192.0.0.2", docker0: "172.17.0.1" }, true],
+  [{ eth0: "fd00::10", eth1: "192.168.1.10" }, false],
+  [{ lo: "127.0.0.1" }, false],
+])("with %j the default address also needs IPv6: %j", (addresses, isNeeded) => {
+  const interfaces = interfacesOf(addresses)
+
+  expect(ipv6Fallback(["/ip4/0.0.0.0/tcp/0"], interfaces)).toBe(isNeeded ? "/ip6/::/tcp/0" : null)
+  expect(ipv6Fallback(["/ip4/127.0.0.1/tcp/0"], interfaces)).toBeNull()
+  expect(ipv6Fallback(ANY, interfaces)).toBeNull()
 })
