@@ -22,6 +22,7 @@ import { setTimeout as sleep } from "node:timers/promises"
 
 import { authorizationOf } from "../../../src/io/http/fetch.ts"
 import { attempt, codeOf } from "../../../src/core/base/errors.ts"
+import { retryPauseMs } from "../../../src/core/base/random.ts"
 import { TIMER_MS_MAX } from "../../../src/core/base/wait.ts"
 import { replaceFile } from "../../../src/io/files/name-draft.ts"
 import { namedDirectory } from "../../../src/io/machine/profile.ts"
@@ -42,10 +43,10 @@ interface TokenFile {
 }
 
 /**
- * How long to wait after a token could not be fetched or written, in ms. A new token ends the
+ * The backoff after a token could not be fetched or written, in ms. A new token ends the
  * wait at once.
  */
-const WRITE_RETRY_MS = 10_000
+const WRITE_RETRY_MS = [10_000, 60_000] as const
 /** Replace a token this long before it expires, in ms, if the member has not renewed it earlier. */
 const BEFORE_END_MS = 10_000
 /** The folder in a profile that names the files which were written. */
@@ -105,6 +106,7 @@ export async function keepTokenFile(
 ): Promise<void> {
   const { isInPlace, path, text } = file
   let written: string | null = null
+  let failures = 0
   const remove = (): void => {
     written = null
     try {
@@ -122,7 +124,7 @@ export async function keepTokenFile(
       hasEnded = event.token === null
       news.abort()
     })
-    let waitMs = WRITE_RETRY_MS
+    let waitMs: number
     try {
       // This call counts as use of the login, so the member renews the token before it expires.
       const token = await session.getToken({ signal, minTtlMs: BEFORE_END_MS })
@@ -132,9 +134,12 @@ export async function keepTokenFile(
         write(file, next)
       }
       written = next
+      failures = 0
       report(null)
       waitMs = nextCheckMs(token.expiresAt - Date.now())
     } catch (error) {
+      waitMs = retryPauseMs(Math.random, failures, ...WRITE_RETRY_MS)
+      failures += 1
       if (!signal.aborted) report(error)
       // The login may have ended, or the device may have been removed, while no process was keeping
       // the file current.

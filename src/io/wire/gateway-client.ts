@@ -72,7 +72,8 @@ const ANSWER_MS = 40_000
  * then call again.
  */
 const DEMAND_MS = 60_000
-const AGAIN_MS = 1_000
+/** The backoff while the gateway has no token, in ms. */
+const AGAIN_MS = [1_000, 8_000] as const
 /**
  * How often to tell the gateway that a token is in use, in ms. The first message about each token
  * allows the gateway to refresh it before it expires. Later messages only keep the login alive, and
@@ -195,6 +196,7 @@ export class GatewayClient<S extends ClientState, A extends GatewayAnswer = Gate
   async #refresh(): Promise<void> {
     if (this.#isAsking) return
     this.#isAsking = true
+    let failures = 0
     for (let need = this.#need; need !== null && this.#mayMeet(need); need = this.#need) {
       // If there is no response, the gateway is gone, even if the stream doesn't show that yet.
       // This need is handled when the gateway is back.
@@ -203,7 +205,11 @@ export class GatewayClient<S extends ClientState, A extends GatewayAnswer = Gate
         this.#stream.abort()
       })
       // The gateway has no token yet, but may have one soon.
-      if (status === 503) await new Promise<void>((resolve) => later(AGAIN_MS, resolve))
+      if (status === 503) {
+        const pauseMs = retryPauseMs(Math.random, failures, ...AGAIN_MS)
+        failures += 1
+        await new Promise<void>((resolve) => later(pauseMs, resolve))
+      }
       // Any other response is final, so stop asking. If there is no token, the gateway's status
       // says why.
       else if (status !== undefined && this.#need === need) this.#need = null

@@ -80,6 +80,11 @@ const SUCCESSORS_FIRST_MS = 250
  */
 const PAUSE_MS = { max: 12, growth: 1.5, ceiling: 250 }
 /**
+ * If the lock's owner offers no socket for longer, the delay is this share of the time waited so
+ * far, up to `ceilingMs`.
+ */
+const LONG_SEARCH = { share: 0.05, ceilingMs: 5_000 }
+/**
  * Delays while a successor takes over, in ms. Meanwhile the other IPC clients only check for the
  * new socket, which doesn't slow the successor down.
  */
@@ -295,10 +300,11 @@ export class HostElection {
     const nextPause = growingPauses(random, PAUSE_MS)
     const pauseAfterTrouble = growingPauses(random, TROUBLE_MS)
     this.#othersUntilMs = this.#othersFirst ? clock.nowMs() + SUCCESSORS_FIRST_MS : -Infinity
+    const sinceMs = clock.nowMs()
     while (!this.#closed) {
       let pauseMs = this.#mustLetSuccessorsTry
         ? between(random, ...PAUSE_FOR_OTHERS_MS)
-        : nextPause()
+        : Math.max(nextPause(), pauseAfterSearching(clock.nowMs() - sinceMs))
       try {
         const role = await this.#attempt()
         if (this.#closed) return await role?.close()
@@ -331,6 +337,10 @@ export class HostElection {
     await this.#seeking
     await this.#currentRole?.close()
   }
+}
+
+function pauseAfterSearching(waitedMs: number): number {
+  return Math.min(waitedMs * LONG_SEARCH.share, LONG_SEARCH.ceilingMs)
 }
 
 interface PauseLimits {

@@ -243,6 +243,5 @@ export function backoffMs(failures: number, random: Random): number {
 
 /** The longest backoff that {@link backoffMs} may draw. */
 export function backoffCeilingMs(failures: number): number {
-  const doublings = Math.min(Math.max(failures - 1, 0), 6)
-  return Math.min(FIRST_MS * 2 ** doublings, LONGEST_MS)
+  return Math.min(FIRST_MS * 2 ** Math.max(failures - 1, 0), LONGEST_MS)
 }

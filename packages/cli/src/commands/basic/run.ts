@@ -11,6 +11,7 @@ import {
   type QuorateError,
   storeError,
 } from "../../../../../src/core/base/errors.ts"
+import { retryPauseMs } from "../../../../../src/core/base/random.ts"
 import { within } from "../../../../../src/core/base/wait.ts"
 import { outdatedError } from "../../../../../src/core/refresh/state/levels.ts"
 import type { Session, SessionEvent } from "../../../../../src/session/types.ts"
@@ -50,8 +51,8 @@ interface RunOptions extends Pick<ClusterOptions, "mdns" | "relay"> {
   readonly tokenInPlace?: boolean
 }
 
-/** Without a quorum this member can't become a witness. Try again after this time, in ms. */
-const WITNESS_RETRY_MS = 1_000
+/** Without a quorum this member can't become a witness. The backoff until it tries again, in ms. */
+const WITNESS_RETRY_MS = [1_000, 30_000] as const
 /** How long adopted programs can delay the end, in ms. */
 const SERVING_MS = 5_000
 
@@ -116,14 +117,15 @@ async function becomeWitness(
   signal: AbortSignal,
   done: () => void,
 ): Promise<void> {
-  while (!signal.aborted) {
+  for (let failures = 0; !signal.aborted; failures += 1) {
     try {
       await session.becomeWitness()
       return done()
     } catch (error) {
       if (!isQuorateError(error) || error.kind !== "retryable") throw error
     }
-    await sleep(WITNESS_RETRY_MS)
+    const pauseMs = retryPauseMs(Math.random, failures, ...WITNESS_RETRY_MS)
+    await sleep(pauseMs, undefined, { signal }).catch(() => {})
   }
 }
 

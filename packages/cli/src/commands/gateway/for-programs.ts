@@ -7,7 +7,8 @@
 import { mkdirSync, watch } from "node:fs"
 import { setTimeout as sleep } from "node:timers/promises"
 
-import { codeOf } from "../../../../../src/core/base/errors.ts"
+import { isQuorateError } from "../../../../../src/core/base/errors.ts"
+import { retryPauseMs } from "../../../../../src/core/base/random.ts"
 import { followGateway } from "../../../../gateway/src/gateway-proof.ts"
 import {
   gatewayAddress,
@@ -22,10 +23,12 @@ import { abortOf, type Context } from "../../context.ts"
 import type { Tell } from "../basic/run.ts"
 
 /**
- * Wait about this long after a gateway has ended, in ms, plus a random time so that several
- * processes don't try to replace it at the same moment.
+ * The backoff before the next attempt to listen, in ms. It is random, so that several processes
+ * don't try to replace a gateway at the same moment.
  */
-const PAUSE_MS = 200
+const PAUSE_MS = { first: 400, max: 60_000 }
+/** Earlier failures may only mean that another gateway was starting or ending. */
+const SILENT_FAILURES = 2
 /** If another program uses the gateway's port, try again after this time, in ms. */
 const STRANGER_MS = 30_000
 
@@ -46,6 +49,7 @@ export async function serveAdopted(
     if (told.text !== last) tell(told)
     last = told.text
   }
+  let failures = 0
   while (!signal.aborted) {
     if (!isWanted) await programsAdopted(context.profile, signal)
     if (signal.aborted) return
@@ -53,14 +57,19 @@ export async function serveAdopted(
     const { listenForPrograms } = await import("./gateway.ts")
     const url = await gatewayAddress()
     const gateway = await listenForPrograms(session, context, url, tell).catch((error: unknown) => {
-      if (codeOf(error) === "CANNOT_LISTEN") return null
+      if (isQuorateError(error) && error.code === "CANNOT_LISTEN") return error
       throw error
     })
-    if (gateway !== null) {
+    if (!isQuorateError(gateway)) {
       await abortOf(signal)
       return gateway.close()
     }
-    await waitForOtherGateway(url, signal, news)
+    failures = (await waitForOtherGateway(url, signal, news)) ? 0 : failures + 1
+    if (failures > SILENT_FAILURES) {
+      const text = `your adopted programs can't get tokens: ${gateway.message}. quorate keeps trying`
+      news({ json: { event: "gateway", url, state: "failed" }, text })
+    }
+    await pause(retryPauseMs(Math.random, failures, PAUSE_MS.first, PAUSE_MS.max), signal)
   }
 }
 
@@ -85,9 +94,11 @@ async function programsAdopted(profile: string, signal: AbortSignal): Promise<vo
   })
 }
 
-/** Waits until the gateway's port may be free again. */
-async function waitForOtherGateway(url: string, signal: AbortSignal, tell: Tell): Promise<void> {
-  const pause = (ms: number): Promise<void> => sleep(ms, undefined, { signal }).catch(() => {})
+const pause = (ms: number, signal: AbortSignal): Promise<void> =>
+  sleep(ms, undefined, { signal }).catch(() => {})
+
+/** Waits until the gateway's port may be free again. Returns false if no program answers there. */
+async function waitForOtherGateway(url: string, signal: AbortSignal, tell: Tell): Promise<boolean> {
   const found = await followGateway(url, userKey(), signal).catch(() => null)
   if (found?.proven === "own") {
     const text = `another process of yours serves your programs at ${url}`
@@ -96,7 +107,7 @@ async function waitForOtherGateway(url: string, signal: AbortSignal, tell: Tell)
   }
   if (found?.proven === "stranger") {
     tell({ json: { event: "gateway", url, state: "stranger" }, text: strangerText(url) })
-    await pause(STRANGER_MS)
+    await pause(STRANGER_MS, signal)
   }
-  await pause(PAUSE_MS * (1 + Math.random()))
+  return found?.proven === "own" || found?.proven === "stranger"
 }

@@ -20,13 +20,15 @@ const PASS = "quorate.pass"
 const KEY = "quorate.key"
 const RELOADED = "quorate.reloaded"
 const THEME = "quorate.theme"
-const RETRY_MS = 1_000
+/** The backoff while the server is away. */
+const RETRY_MS = { first: 1_000, max: 15_000 }
 
 const main = byId("main")
 const notice = byId("notice")
 const door = byId<HTMLFormElement>("door")
 
 let frame: Frame | null = null
+let retryMs = RETRY_MS.first
 /** The difference between the server's clock and this machine's, in ms. */
 let offsetMs = 0
 
@@ -105,11 +107,17 @@ function listen(pass: string): void {
   url.protocol = url.protocol.replace("http", "ws")
   const socket = new WebSocket(url, ["quorate.dashboard", `pass.${pass}`])
   socket.addEventListener("message", ({ data }) => told(JSON.parse(String(data)) as Frame))
+  socket.addEventListener("open", () => (retryMs = RETRY_MS.first))
   socket.addEventListener("close", () => {
     main.setAttribute("aria-busy", "true")
     tell(say("away"))
-    setTimeout(() => void again(pass), RETRY_MS)
+    againLater(pass)
   })
+}
+
+function againLater(pass: string): void {
+  setTimeout(() => void again(pass), retryMs)
+  retryMs = Math.min(2 * retryMs, RETRY_MS.max)
 }
 
 /**
@@ -123,7 +131,7 @@ async function again(pass: string): Promise<void> {
     if (known === null) ask(say("wrong"))
     else listen(known)
   } catch {
-    setTimeout(() => void again(pass), RETRY_MS)
+    againLater(pass)
   }
 }
 
