@@ -47,7 +47,7 @@ export class Member {
     this.#options = options
     const persisted = loaded(options.storage)
     const handsOver = options.handsOver !== false
-    const run = (this.#run = { isClosed: false, hasStopped: false, isOutdated: false, handsOver })
+    const run = (this.#run = { isClosed: false, hasStopped: false, isOutdated: false, isDiskFull: false, handsOver })
     const sleep = new SleepDetector(options.clock, () => this.#sleepEnded())
     const server = new ServerClock(sleep.clock, options.storage)
     const context = (this.context = { ...options, clock: sleep.clock, server, sleep })
@@ -207,9 +207,10 @@ export class Member {
     const known = isQuorateError(error) ? error : undefined
     this.#run.hasStopped = true
     this.#run.isOutdated = known?.code === "OUTDATED"
+    this.#run.isDiskFull = known?.code === "STORE_FULL"
     this.#stopUnits()
     void this.#options.transport.close()
-    if (known?.code === "STORE_FULL") this.#reopenLater()
+    if (this.#run.isDiskFull) this.#reopenLater()
     this.login.runner.end(known)
   }
 

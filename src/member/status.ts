@@ -200,6 +200,7 @@ export class StatusReport {
       caughtUp: term > 0 && replicatedLog.appliedTerm === term,
       stopped: run.hasStopped,
       isOutdated: run.isOutdated,
+      isDiskFull: run.isDiskFull,
       isWitness: memberOf(stateMachine.state, self)?.capability === "witness",
       removed: membership.isRemoved,
       restored: rejoin.waitsForOthers,

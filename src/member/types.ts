@@ -105,6 +105,8 @@ export interface RunState {
   readonly hasStopped: boolean
   /** True if the member has stopped because the others use a newer quorate. */
   readonly isOutdated: boolean
+  /** True if the member has stopped because the disk is full. It then starts again by itself. */
+  readonly isDiskFull: boolean
   /** See `handsOver` of {@link MemberOptions}. */
   readonly handsOver: boolean
 }

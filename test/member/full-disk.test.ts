@@ -9,7 +9,7 @@ test("a member whose disk was full resumes by itself once there is room", async 
   const cluster = await Cluster.loggedIn()
   cluster.member(0).disk.fill(true)
   cluster.demand(1)
-  await cluster.until("it has stopped", () => cluster.status(0).cause === "store_failed")
+  await cluster.until("it has stopped", () => cluster.status(0).cause === "store_full")
   await cluster.until("the others go on", () => cluster.heads()[1] === "1.2")
   cluster.member(0).disk.fill(false)
 

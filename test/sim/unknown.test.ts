@@ -238,7 +238,7 @@ test.each(STEPS)(
       // If the record of the request could not be written, nothing was sent, but nobody knows that.
       // So the member sends the token again before the access token expires.
       const cluster = await struck(nth, fault, "resend")
-      expect(cluster.stages()[0]).toMatch(/^ready$|store_failed$|in_doubt$/)
+      expect(cluster.stages()[0]).toMatch(/^ready$|store_(?:failed|full)$|in_doubt$/)
       cluster.member(0).crash()
       cluster.member(0).start()
       await cluster.until("it has a token", () => cluster.heads()[0] !== "-")

@@ -45,7 +45,7 @@ export const OWN_CAUSES = {
     "store_fenced",
     "CLAIM_FAILED",
   ],
-  store_full: ["store_full"],
+  store_full: ["store_full", "STORE_FULL"],
   store_unreachable: ["store_unreachable"],
   store_unsecured: ["store_unsecured"],
   key_unusable: ["key_unusable"],

@@ -144,8 +144,8 @@ class Attempt {
     this.#phase = "claim"
     try {
       if (!this.#options.claim()) return this.#end("CLAIM_REFUSED")
-    } catch {
-      return this.#end("CLAIM_FAILED")
+    } catch (error) {
+      return this.#end(codeOf(error) === "STORE_FULL" ? "STORE_FULL" : "CLAIM_FAILED")
     }
     this.#phase = "send"
     try {

@@ -15,7 +15,7 @@ import { parentProfile } from "../standby/files.ts"
 import { openSession } from "./open-profile.ts"
 
 const LOOK_MS = 50
-const CAUSES_WHEN_STOPPED: readonly (string | null)[] = ["store_failed", "outdated"]
+const CAUSES_WHEN_STOPPED: readonly (string | null)[] = ["store_failed", "store_full", "outdated"]
 const LIFE_MS = 60_000
 
 /**

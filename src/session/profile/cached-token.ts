@@ -189,7 +189,7 @@ export function updateTokenCache(
   atRest: AtRest,
 ): void {
   const { cause, epoch, generation } = coordinator.status()
-  if (cause === "store_failed") return
+  if (cause === "store_failed" || cause === "store_full") return
   const token = coordinator.token()
   const bytes = storage.readBlob("view")
   if (token === null && bytes === null) return

@@ -43,6 +43,8 @@ export interface StageView {
   readonly stopped: boolean
   /** True if this member stopped because the others use a newer quorate. @defaultValue false */
   readonly isOutdated?: boolean | undefined
+  /** True if this member stopped because the disk is full. @defaultValue false */
+  readonly isDiskFull?: boolean | undefined
   /** True if this member opens no tokens, and so does not wait for one. @defaultValue false */
   readonly isWitness?: boolean | undefined
   /** True if this member was removed from its cluster. @defaultValue false */
@@ -181,7 +183,8 @@ function startCause({ causeWithoutQuorum, quorum, restored, state }: StageView):
   return quorum ? "starting" : (causeWithoutQuorum ?? usual)
 }
 
-function stopCause({ isOutdated }: StageView): OwnCause {
+function stopCause({ isDiskFull, isOutdated }: StageView): OwnCause {
+  if (isDiskFull === true) return "store_full"
   return isOutdated === true ? "outdated" : "store_failed"
 }
 
