@@ -50,6 +50,10 @@ const CODE_OF_SIGNAL: Readonly<Record<EndingSignal, number>> = {
  */
 const ERRORS_AFTER_RESTART: ReadonlySet<ErrorKind> = new Set(["usage", "login"])
 
+export function failsAgainAfterRestart(error: unknown): boolean {
+  return isQuorateError(error) && ERRORS_AFTER_RESTART.has(error.kind)
+}
+
 /** The exit code of a process that failed with `error`. */
 export function exitCodeOf(error: unknown): number {
   if (error instanceof Interrupted) return CODE_OF_SIGNAL[error.signal]
@@ -57,5 +61,5 @@ export function exitCodeOf(error: unknown): number {
   // launchd restarts every program that doesn't end with 0. It gives an agent its label in this
   // variable.
   const isAgent = process.env["XPC_SERVICE_NAME"]?.startsWith(AGENT) === true
-  return isAgent && ERRORS_AFTER_RESTART.has(error.kind) ? 0 : CODE_OF_KIND[error.kind]
+  return isAgent && failsAgainAfterRestart(error) ? 0 : CODE_OF_KIND[error.kind]
 }

@@ -9,8 +9,9 @@ import { homedir } from "node:os"
 import { join } from "node:path"
 
 import { AGENT } from "../exit.ts"
+import { attempt } from "../../../../src/core/base/errors.ts"
 import { userName } from "../../../../src/io/machine/system-names.ts"
-import { systemProgram } from "../../../../src/io/machine/windows/access.ts"
+import { ownSid, systemProgram } from "../../../../src/io/machine/windows/access.ts"
 
 export interface Service {
   /** Different for each profile. */
@@ -64,9 +65,18 @@ const VARIABLES = [
  */
 function serviceVariables(): readonly (readonly [name: string, value: string])[] {
   return VARIABLES.flatMap((name) => {
-    const value = process.env[name] ?? process.env[name.toLowerCase()] ?? ""
+    // A value from a file with Windows' line ends has a carriage return.
+    const value = (process.env[name] ?? process.env[name.toLowerCase()] ?? "").trim()
     return value === "" || value.includes("@") ? [] : [[name, value] as const]
   })
+}
+
+/** Sets the variables that a Windows task got as arguments, each in the form `NAME=VALUE`. */
+export function setServiceVariables(assignments: readonly string[]): void {
+  for (const assignment of assignments) {
+    const name = VARIABLES.find((one) => assignment.startsWith(`${one}=`))
+    if (name !== undefined) process.env[name] = assignment.slice(name.length + 1)
+  }
 }
 
 export function serviceOf({ command, isDefault, profile, unitFolder }: ServiceOptions): Service {
@@ -74,9 +84,10 @@ export function serviceOf({ command, isDefault, profile, unitFolder }: ServiceOp
   const name = isDefault ? "quorate" : `quorate-${hash}`
   const words = [...command, "run", "--profile", profile]
   if (process.platform === "darwin") return launchAgent(name, words)
-  return process.platform === "win32"
-    ? windowsTask(name, [...words, "--task"])
-    : systemdUnit(name, words, unitFolder)
+  if (process.platform !== "win32") return systemdUnit(name, words, unitFolder)
+  // A task has no environment of its own.
+  const variables = serviceVariables().flatMap((pair) => ["--variable", pair.join("=")])
+  return windowsTask(name, [...words, ...variables, "--task"])
 }
 
 /** Reads the command line back from the text of an installed service. */
@@ -104,7 +115,7 @@ function systemdUnit(
     text: `[Unit]
 Description=quorate: shares a login between programs and devices
 # Without its program the service would fail again and again.
-ConditionFileIsExecutable=${words[0]?.replaceAll("%", "%%")}
+ConditionFileIsExecutable=${words[0]?.replaceAll("%", "%%").replaceAll(/[\r\n]/g, "?")}
 
 [Service]
 ExecStart=${words.map((word) => systemdWord(word)).join(" ")}
@@ -147,11 +158,13 @@ function systemdWord(word: string, isCommand = true): string {
     .replaceAll(/["\\]/g, String.raw`\$&`)
     .replaceAll("%", "%%")
     .replaceAll("\n", String.raw`\n`)
+    .replaceAll("\r", String.raw`\r`)
   return `"${isCommand ? escaped.replaceAll("$", "$$$$") : escaped}"`
 }
 
 function fromSystemdWord(word: string): string {
-  return word.replaceAll(/\\.|%%|\$\$/g, (pair) => (pair === String.raw`\n` ? "\n" : pair.slice(1)))
+  const controls: Readonly<Record<string, string>> = { "\\n": "\n", "\\r": "\r" }
+  return word.replaceAll(/\\.|%%|\$\$/g, (pair) => controls[pair] ?? pair.slice(1))
 }
 
 function launchAgent(name: string, words: readonly string[]): Service {
@@ -208,7 +221,9 @@ ${environment}  </dict>
 function windowsTask(name: string, words: readonly string[]): Service {
   const path = join(homedir(), "AppData", "Local", `${name}-task.xml`)
   const schtasks = systemProgram("schtasks")
-  const { USERDOMAIN: domain = ".", USERNAME: user = "" } = process.env
+  const { USERDOMAIN: domain = ".", USERNAME: account = "" } = process.env
+  // Over SSH the domain is `WORKGROUP`, in which the Task Scheduler finds no user.
+  const user = attempt(ownSid) ?? `${domain}\\${account}`
   const args = words.map((word) => `"${word.replaceAll('"', String.raw`\"`)}"`).join(" ")
   return {
     name,
@@ -221,7 +236,7 @@ function windowsTask(name: string, words: readonly string[]): Service {
 <Task version="1.2" xmlns="http://schemas.microsoft.com/windows/2004/02/mit/task">
   <Triggers>
     <LogonTrigger>
-      <UserId>${xmlText(`${domain}\\${user}`)}</UserId>
+      <UserId>${xmlText(user)}</UserId>
     </LogonTrigger>
     <TimeTrigger>
       <Repetition>

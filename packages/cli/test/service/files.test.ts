@@ -1,11 +1,12 @@
-import { spawnSync } from "node:child_process"
+import childProcess, { spawnSync } from "node:child_process"
 import { mkdirSync, writeFileSync } from "node:fs"
 import { dirname, join } from "node:path"
 
 import { expect, test, vi } from "vitest"
 
-import { commandIn, type Service, serviceOf } from "../../src/service/files.ts"
+import { commandIn, type Service, serviceOf, setServiceVariables } from "../../src/service/files.ts"
 import { isPosix, pretend } from "../../../../test/helpers/portable.ts"
+import { replaceIn } from "../../../../test/io/machine/imitated.ts"
 import { directory } from "../../../../test/session/profiles.ts"
 
 /** A path that people may really have. Without quotes it would end a word or name a variable. */
@@ -126,4 +127,31 @@ test("a Windows service uses absolute paths, so it never starts a program from t
     ...[...install, ...uninstall, ...stop, status].map(([one]) => one),
   ])
     expect(program).toMatch(/^[A-Z]:\\Windows\\System32\\.+\.exe$/i)
+})
+
+test("a Windows task names its user by SID, because SSH reports a domain that doesn't exist", () => {
+  vi.stubEnv("USERDOMAIN", "WORKGROUP")
+  replaceIn(childProcess, { execFileSync: () => '"pc\\ada","S-1-5-21-1-2-3-1001"\r\n' })
+
+  expect(service("win32").text).toContain("<UserId>S-1-5-21-1-2-3-1001</UserId>")
+})
+
+test("a Windows task gets the shell's proxy, and no other variable, through its arguments", () => {
+  vi.stubEnv("HTTPS_PROXY", "http://proxy.example:8080")
+  const words = commandIn(service("win32").text)
+  vi.stubEnv("HTTPS_PROXY", undefined)
+  vi.stubEnv("NODE_OPTIONS", "")
+
+  setServiceVariables([...words.filter((_, at) => words[at - 1] === "--variable"), "NODE_OPTIONS=x"])
+
+  expect(process.env).toMatchObject({ HTTPS_PROXY: "http://proxy.example:8080", NODE_OPTIONS: "" })
+})
+
+test("a carriage return can't begin a new line in a systemd unit", () => {
+  vi.stubEnv("NO_PROXY", "a\rExecStartPre=/bin/false")
+  pretend("linux")
+  const { text } = serviceOf({ profile: "/p\rq", isDefault: true, command: ["/n\rode"] })
+
+  expect(text).not.toContain("\r")
+  expect(commandIn(text)).toEqual(["/n\rode", "run", "--profile", "/p\rq"])
 })

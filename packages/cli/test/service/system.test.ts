@@ -1,3 +1,4 @@
+import childProcess from "node:child_process"
 import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
 import { dirname, join, sep } from "node:path"
 
@@ -15,6 +16,9 @@ import {
 } from "../../src/service/system.ts"
 import { serviceOf } from "../../src/service/files.ts"
 import { pretend } from "../../../../test/helpers/portable.ts"
+import { replaceIn } from "../../../../test/io/machine/imitated.ts"
+import { run } from "../../src/commands/basic/run.ts"
+import type { Context } from "../../src/context.ts"
 import { directory } from "../../../../test/session/profiles.ts"
 
 test.runIf(process.platform === "linux")(
@@ -128,3 +132,22 @@ test.runIf(process.platform === "linux")("a service whose Node is gone is report
 
   expect(brokenServiceText(profile)).toContain(`${node} is gone`)
 })
+
+test.runIf(process.platform === "linux")(
+  "a Windows task whose profile is gone is disabled, so that it doesn't start every minute",
+  async () => {
+    const calls: string[] = []
+    replaceIn(childProcess, {
+      spawnSync: (_: string, args: readonly string[]) => {
+        calls.push(args.join(" "))
+        return { status: 0, stdout: "", stderr: "" }
+      },
+    })
+    const context = { profile: join(directory(), "gone") } as Context
+    pretend("win32")
+
+    await expect(run(context, { task: true })).rejects.toMatchObject({ code: "NOT_INITIALIZED" })
+
+    expect(calls).toContain(`/Change /TN ${ownService(context.profile).name} /DISABLE`)
+  },
+)

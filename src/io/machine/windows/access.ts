@@ -73,7 +73,8 @@ const GROUPS: Readonly<Record<string, string>> = {
   AC: "every sandboxed application",
 }
 
-function ownSid(): string {
+/** Returns the security identifier of this process's user. Throws if the system doesn't say. */
+export function ownSid(): string {
   const answer = runTool(systemProgram("whoami"), ["/user", "/fo", "csv", "/nh"])
   const sid = /"(S-1-[\d-]+)"\s*$/.exec(answer)?.[1]
   if (sid === undefined) throw new Error("whoami printed no SID")

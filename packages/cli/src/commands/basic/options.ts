@@ -157,6 +157,7 @@ function addKeeping(program: Command, context: () => Context): void {
     // Only `quorate up` and the service use these.
     .addOption(new Option("--background").hideHelp())
     .addOption(new Option("--task").hideHelp())
+    .addOption(new Option("--variable <assignments...>").hideHelp())
     .addHelpText("after", RUN_EXAMPLE)
     .action(loadedAction(context, () => import("./run.ts"), "run"))
   const service = program

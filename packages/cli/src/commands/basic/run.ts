@@ -17,9 +17,11 @@ import { outdatedError } from "../../../../../src/core/refresh/state/levels.ts"
 import type { Session, SessionEvent } from "../../../../../src/session/types.ts"
 import type { ClusterOptions } from "../../../../../src/io/wire/options/session.ts"
 import { systemClock } from "../../../../../src/io/machine/clock.ts"
+import { setServiceVariables } from "../../service/files.ts"
+import { stopService } from "../../service/system.ts"
 import { type ProcessKind, stopSignal } from "../../service/stop-file.ts"
 import { abortOf, type Context } from "../../context.ts"
-import { Interrupted } from "../../exit.ts"
+import { failsAgainAfterRestart, Interrupted } from "../../exit.ts"
 import { printedFailure, usage } from "../../failure.ts"
 import { type JsonObject, statusJson, unixSeconds } from "../../../../../src/session/json.ts"
 import { saveMemory } from "../../own-process.ts"
@@ -44,6 +46,8 @@ interface RunOptions extends Pick<ClusterOptions, "mdns" | "relay"> {
   readonly background?: boolean
   /** Set if the service's task on Windows started this process. */
   readonly task?: boolean
+  /** The environment of that task, as `NAME=VALUE`. */
+  readonly variable?: readonly string[]
   readonly untilStdinEnds?: boolean
   readonly witness?: boolean
   readonly writeToken?: string
@@ -56,7 +60,18 @@ const WITNESS_RETRY_MS = [1_000, 30_000] as const
 /** How long adopted programs can delay the end, in ms. */
 const SERVING_MS = 5_000
 
-export async function run(base: Context, options: RunOptions): Promise<void> {
+export async function run(context: Context, { variable = [], ...options }: RunOptions): Promise<void> {
+  setServiceVariables(variable)
+  try {
+    await runMember(context, options)
+  } catch (error) {
+    // Windows doesn't see the exit code, and would start the task again every minute.
+    if (options.task === true && failsAgainAfterRestart(error)) stopService(context.profile)
+    throw error
+  }
+}
+
+async function runMember(base: Context, options: Omit<RunOptions, "variable">): Promise<void> {
   saveMemory()
   const { background, task, untilStdinEnds, ...others } = options
   const { tokenFormat, tokenInPlace, witness, writeToken, ...cluster } = others
