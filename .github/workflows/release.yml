@@ -12,6 +12,8 @@ jobs:
       matrix:
         os: [ubuntu-24.04, ubuntu-24.04-arm, macos-26, macos-15-intel, windows-2025]
     runs-on: ${{ matrix.os }}
+    # Node doesn't support single executables on Intel Macs (nodejs/node#62893), so a failure there doesn't hold up the release.
+    continue-on-error: ${{ matrix.os == 'macos-15-intel' }}
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v6
@@ -36,6 +38,7 @@ jobs:
             dist/executable/*.tar.gz
             dist/executable/*.zip
             dist/executable/*.deb
+            dist/executable/*.cdx.json
             dist/executable/SHA256SUMS-*
 
   publish:

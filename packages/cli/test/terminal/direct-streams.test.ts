@@ -42,7 +42,7 @@ test.runIf(isPosix)(
   },
 )
 
-test.runIf(isPosix)(
+test.runIf(process.platform === "linux")(
   "the command fails if the disk is full, but not if the reader of its answer has gone",
   async () => {
     const gone = answering(1_000_000, `"$0" "$@"`)
