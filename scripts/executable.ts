@@ -9,13 +9,14 @@ import { mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:
 import { basename, join, resolve } from "node:path"
 import { parseArgs } from "node:util"
 
-import { archive, checksums } from "./executable/archive.ts"
+import { archive, checksums, RELEASE_NAME } from "./executable/archive.ts"
 import { debianPackage } from "./executable/debian.ts"
 import { makeExecutable } from "./executable/inject.ts"
 import { bareNode, nodeLicence } from "./executable/node.ts"
 import { bootScript, scripts } from "./executable/scripts.ts"
 import { warmUp } from "./executable/warm-up.ts"
 import { licenceOf, licencesOf } from "./licences.ts"
+import { sbomOf, withNode } from "./sbom.ts"
 import { ROOT } from "../cluster/programs.ts"
 
 const { values: flags } = parseArgs({
@@ -55,10 +56,12 @@ makeExecutable(executable, {
   assets: { ...assets, ...filesIn(compiled) },
 })
 const licences = join(PARTS, "third-party-licenses.txt")
-const packages = [join(KEYRING, "keyring"), keyring.directory].map(licenceOf)
-const texts = [licencesOf([metafile]), ...packages, nodeLicence(PARTS, OUT)]
+const native = [join(KEYRING, "keyring"), keyring.directory]
+const texts = [licencesOf([metafile]), ...native.map(licenceOf), nodeLicence(PARTS, OUT)]
 writeFileSync(licences, texts.join("\n"))
-const made = [executable, licences]
+const components = JSON.stringify(withNode(sbomOf([metafile], native)), null, 2)
+const sbom = part(`${RELEASE_NAME}.cdx.json`, `${components}\n`)
+const made = [executable, licences, sbom]
 
 if (flags["only-file"] !== true) {
   const files = {

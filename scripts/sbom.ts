@@ -15,11 +15,12 @@ import { bundledPackages, type PackageFacts } from "./licences.ts"
 export const SBOM_FILE = "sbom.cdx.json"
 
 export interface Component {
-  readonly type: "library"
+  readonly type: "library" | "platform"
   readonly "bom-ref": string
   readonly name: string
   readonly version: string
   readonly purl: string
+  readonly cpe?: string
   readonly licenses?: readonly [{ readonly expression: string }]
 }
 
@@ -31,9 +32,13 @@ export interface Sbom {
   readonly components: readonly Component[]
 }
 
-/** Has neither a timestamp nor a serial number, so that the build is reproducible. */
-export function sbomOf(made: readonly Metafile[]): Sbom {
-  const all = bundledPackages(made).map((directory) =>
+/**
+ * Has neither a timestamp nor a serial number, so that the build is reproducible.
+ *
+ * @param others the directories of packages that ship without being bundled.
+ */
+export function sbomOf(made: readonly Metafile[], others: readonly string[] = []): Sbom {
+  const all = [...bundledPackages(made), ...others].map((directory) =>
     componentOf(JSON.parse(readFileSync(join(directory, "package.json"), "utf8")) as PackageFacts),
   )
   // Some packages are installed several times.
@@ -45,6 +50,15 @@ export function sbomOf(made: readonly Metafile[]): Sbom {
     metadata: { component: componentOf(packageJson) },
     components: unique.toSorted((a, b) => (a.purl < b.purl ? -1 : 1)),
   }
+}
+
+/** Adds the Node that the executable contains. Scanners find its advisories by the CPE name. */
+export function withNode(sbom: Sbom): Sbom {
+  const version = packageJson.devDependencies.node
+  const purl = `pkg:generic/node@${version}`
+  const cpe = `cpe:2.3:a:nodejs:node.js:${version}:*:*:*:*:*:*:*`
+  const node: Component = { type: "platform", "bom-ref": purl, name: "node", version, purl, cpe }
+  return { ...sbom, components: [node, ...sbom.components] }
 }
 
 function componentOf({ license, name, version }: PackageFacts): Component {

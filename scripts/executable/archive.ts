@@ -20,6 +20,7 @@ const SYSTEM: Readonly<Partial<Record<NodeJS.Platform, string>>> = {
   darwin: "macos",
   win32: "windows",
 }
+export const RELEASE_NAME: string = `quorate-${packageJson.version}-${SYSTEM[process.platform] ?? process.platform}-${process.arch}`
 /** Without this, root would unpack files that belong to the user who built them. */
 const OWNER: Readonly<Partial<Record<NodeJS.Platform, readonly string[]>>> = {
   linux: ["--owner=0", "--group=0", "--numeric-owner"],
@@ -32,8 +33,8 @@ const OWNER: Readonly<Partial<Record<NodeJS.Platform, readonly string[]>>> = {
  * @returns the archive's path in `out`.
  */
 export function archive(files: ReleaseFiles, out: string): string {
-  const { arch, platform } = process
-  const name = `quorate-${packageJson.version}-${SYSTEM[platform] ?? platform}-${arch}`
+  const { platform } = process
+  const name = RELEASE_NAME
   const directory = join(out, name)
   mkdirSync(directory, { recursive: true })
   for (const path of Object.values(files)) copyFileSync(path, join(directory, basename(path)))

@@ -9,6 +9,8 @@ import { join } from "node:path"
 
 import { beforeAll, expect, onTestFinished, test } from "vitest"
 
+import { RELEASE_NAME } from "../../scripts/executable/archive.ts"
+import type { Sbom } from "../../scripts/sbom.ts"
 import { builtExecutable } from "./built-executable.ts"
 import { lab } from "./cli/quorate.ts"
 
@@ -66,6 +68,15 @@ test("the executable comes with the licences of Node and of every package in it"
   for (const name of ["Node.js", "pg-types", "@napi-rs/keyring", "commander", "hono"])
     expect(licences).toMatch(new RegExp(`^=== ${name} \\d`, "m"))
   expect(licences).toContain("- V8, located at deps/v8, is licensed as follows:")
+})
+
+test("the executable comes with an SBOM that includes its Node and its native code", () => {
+  const path = join(executable, `../${RELEASE_NAME}.cdx.json`)
+  const { components } = JSON.parse(readFileSync(path, "utf8")) as Sbom
+
+  expect(components.map(({ name }) => name)).toEqual(
+    expect.arrayContaining(["node", "@napi-rs/keyring", "libp2p", "pg"]),
+  )
 })
 
 test("`npm pack` leaves a built executable out", () => {
