@@ -47,7 +47,13 @@ export class Member {
     this.#options = options
     const persisted = loaded(options.storage)
     const handsOver = options.handsOver !== false
-    const run = (this.#run = { isClosed: false, hasStopped: false, isOutdated: false, isDiskFull: false, handsOver })
+    const run = (this.#run = {
+      isClosed: false,
+      hasStopped: false,
+      isOutdated: false,
+      isDiskFull: false,
+      handsOver,
+    })
     const sleep = new SleepDetector(options.clock, () => this.#sleepEnded())
     const server = new ServerClock(sleep.clock, options.storage)
     const context = (this.context = { ...options, clock: sleep.clock, server, sleep })

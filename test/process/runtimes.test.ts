@@ -76,7 +76,9 @@ test("with only Electron's algorithms, two devices pair and share a refresh", as
 
 test("the package opens no BroadcastChannel, which would keep a program alive under Deno", () => {
   const files = globSync(join(command, "../*.{js,cjs}"))
-  const locks = files.map((file) => readFileSync(file, "utf8")).filter((text) => text.includes("/mortice/"))
+  const locks = files
+    .map((file) => readFileSync(file, "utf8"))
+    .filter((text) => text.includes("/mortice/"))
 
   expect(locks).not.toEqual([])
   expect(locks.some((text) => text.includes("new BroadcastChannel"))).toBe(false)

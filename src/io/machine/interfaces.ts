@@ -83,10 +83,7 @@ export function hasOnlyIpv6(interfaces: Interfaces = systemInterfaces()): boolea
  * Returns the IPv6 listener that the default address needs in a network without IPv4. Null if none
  * is needed, or if the user has chosen the addresses.
  */
-export function ipv6Fallback(
-  listen: readonly string[],
-  interfaces?: Interfaces,
-): string | null {
+export function ipv6Fallback(listen: readonly string[], interfaces?: Interfaces): string | null {
   const isDefault = listen.length === 1 && listen[0] === "/ip4/0.0.0.0/tcp/0"
   return isDefault && hasOnlyIpv6(interfaces) ? "/ip6/::/tcp/0" : null
 }

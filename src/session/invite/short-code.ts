@@ -64,7 +64,9 @@ export async function offerShortCode(parts: ShortCodeOptions): Promise<ShortCode
   if (untilMs !== null) throw codesLocked(untilMs)
   // Loopback only serves as the last resort of a device that is in no network.
   const external = parts.addresses.filter((one) => !isLoopbackAddress(one))
-  const address = (external.length > 0 ? external : parts.addresses).find((one) => one.startsWith("/ip4/"))
+  const address = (external.length > 0 ? external : parts.addresses).find((one) =>
+    one.startsWith("/ip4/"),
+  )
   const secret = newSecret()
   let guessed = false
   const node: InvitationNode = await startInvitationNode({

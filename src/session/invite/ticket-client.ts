@@ -161,9 +161,7 @@ function notOpen(
 ): QuorateError {
   switch (why) {
     case "closed":
-      return badTicket(
-        `no invitation is open at ${addresses.join(", ")}: ${whyClosed(addresses)}`,
-      )
+      return badTicket(`no invitation is open at ${addresses.join(", ")}: ${whyClosed(addresses)}`)
     case "turned-away":
       return badTicket(
         "the device at that address doesn't know this ticket, or it is no longer valid",

@@ -2,7 +2,11 @@ import os, { type NetworkInterfaceInfo } from "node:os"
 
 import { expect, test } from "vitest"
 
-import { dialableAddresses, type Interfaces, ipv6Fallback } from "../../../src/io/machine/interfaces.ts"
+import {
+  dialableAddresses,
+  type Interfaces,
+  ipv6Fallback,
+} from "../../../src/io/machine/interfaces.ts"
 import { currentNetwork } from "../../../src/io/machine/network-name.ts"
 import { replaceIn } from "./imitated.ts"
 
@@ -21,7 +25,9 @@ function interfacesOf(addresses: Readonly<Record<string, string>>): Interfaces {
 }
 
 function hostsOf(addresses: Readonly<Record<string, string>>, listen = ANY): readonly string[] {
-  return dialableAddresses(listen, interfacesOf(addresses)).map((address) => address.split("/")[2] ?? "")
+  return dialableAddresses(listen, interfacesOf(addresses)).map(
+    (address) => address.split("/")[2] ?? "",
+  )
 }
 
 test.each([

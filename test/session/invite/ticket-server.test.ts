@@ -153,7 +153,9 @@ test("an expired or withdrawn ticket is refused, whatever time the new device's 
   for (const { ticket } of [short, gone]) {
     await expect(present(ticket, phone)).rejects.toMatchObject({
       code: "BAD_TICKET",
-      message: expect.stringMatching(/^no invitation is open at \/ip4\/.*was used.*only on loopback$/),
+      message: expect.stringMatching(
+        /^no invitation is open at \/ip4\/.*was used.*only on loopback$/,
+      ),
     })
   }
 })

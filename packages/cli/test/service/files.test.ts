@@ -142,7 +142,10 @@ test("a Windows task gets the shell's proxy, and no other variable, through its 
   vi.stubEnv("HTTPS_PROXY", undefined)
   vi.stubEnv("NODE_OPTIONS", "")
 
-  setServiceVariables([...words.filter((_, at) => words[at - 1] === "--variable"), "NODE_OPTIONS=x"])
+  setServiceVariables([
+    ...words.filter((_, at) => words[at - 1] === "--variable"),
+    "NODE_OPTIONS=x",
+  ])
 
   expect(process.env).toMatchObject({ HTTPS_PROXY: "http://proxy.example:8080", NODE_OPTIONS: "" })
 })

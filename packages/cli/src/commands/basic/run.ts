@@ -60,7 +60,10 @@ const WITNESS_RETRY_MS = [1_000, 30_000] as const
 /** How long adopted programs can delay the end, in ms. */
 const SERVING_MS = 5_000
 
-export async function run(context: Context, { variable = [], ...options }: RunOptions): Promise<void> {
+export async function run(
+  context: Context,
+  { variable = [], ...options }: RunOptions,
+): Promise<void> {
   setServiceVariables(variable)
   try {
     await runMember(context, options)
