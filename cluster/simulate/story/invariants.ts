@@ -58,7 +58,7 @@ export interface Rules {
  * a little less, because a member may correct its clock meanwhile, by dates that have only whole
  * seconds. It must be more than {@link LATE_MS}.
  */
-const LAST_RESORT_MS = 145_000
+export const LAST_RESORT_MS = 145_000
 
 export const nameOf = ({ at }: SimulatedMember): string => `m${at}`
 export const printVersion = ({ epoch, generation }: TokenVersion): string =>

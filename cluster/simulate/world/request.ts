@@ -4,6 +4,7 @@
  */
 
 import { between, type Random } from "../../../src/core/base/random.ts"
+import { RESPONSE_TIMEOUT_MS } from "../../../src/core/refresh/timings.ts"
 import type { Exchange } from "../../../src/core/oauth/types.ts"
 import type { Scheduler } from "./clock.ts"
 import type { ServerAnswer, SimulatedServer } from "./server.ts"
@@ -41,8 +42,6 @@ export const NO_ROUTE_FAULTS: RouteFaults = {
   long: 0,
 }
 
-/** The longest time that a courier waits for an answer. */
-export const POST_TIMEOUT_MS = 120_000
 /**
  * The longest time that a request can be on its way. The protocol waits a little longer than this.
  */
@@ -130,7 +129,7 @@ export class SimulatedRequest<M = SimulatedMember> {
     if (!claimed) return this.#fail("claim", "REFUSED")
     this.#left = true
     watch.leaves(this.#courier.sending)
-    this.#after([POST_TIMEOUT_MS, POST_TIMEOUT_MS], () => this.#fail("response", "TIMEOUT"))
+    this.#after([RESPONSE_TIMEOUT_MS, RESPONSE_TIMEOUT_MS], () => this.#fail("response", "TIMEOUT"))
     if (random() < route.requestLost) return
     const late = random() < route.late
     this.#inTransit(late ? [1_000, this.#world.lateMs] : [1, 80], () => this.#arrive())

@@ -5,6 +5,7 @@
  */
 
 import { attempt, isQuorateError, QuorateError } from "../../core/base/errors.ts"
+import { RESPONSE_TIMEOUT_MS } from "../../core/refresh/timings.ts"
 import type { TokenTarget } from "../../core/oauth/targets.ts"
 import type { ProviderSettings } from "../../core/oauth/types.ts"
 import type { QueueRank } from "../../core/refresh/planner/schedule.ts"
@@ -46,7 +47,7 @@ const START_MS = 5_000
  * How long a closing process waits for the response to its refresh, in ms. Without the response,
  * the other processes would take the login for lost.
  */
-const LAST_ANSWER_MS = 120_000
+const LAST_ANSWER_MS = RESPONSE_TIMEOUT_MS
 /** How long a closing process checks whether the store still has the login, in ms. */
 const LAST_READ_MS = 2_000
 

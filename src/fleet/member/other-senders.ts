@@ -3,7 +3,8 @@
  * record, but the process may be dead.
  */
 
-import { REQUEST_LIFE_MS, UNKNOWN_SENDS } from "../../core/refresh/planner/resend-rules.ts"
+import { UNKNOWN_SENDS } from "../../core/refresh/planner/resend-rules.ts"
+import { REQUEST_LIFE_MS } from "../../core/refresh/timings.ts"
 import type { Turn, TurnNumber } from "../../core/refresh/types.ts"
 import type { Claim } from "../../io/wire/fleet-record.ts"
 import type { FleetParts } from "./types.ts"

@@ -7,6 +7,7 @@
 import type { ClientRequest, IncomingMessage } from "node:http"
 import type { Socket } from "node:net"
 import { codeOf } from "../../core/base/errors.ts"
+import { RESPONSE_TIMEOUT_MS } from "../../core/refresh/timings.ts"
 import { isCauseCode } from "../../core/oauth/cause.ts"
 import type { Exchange, ExchangePhase, PreparedRequest } from "../../core/oauth/types.ts"
 import type { ExchangeOptions, SendExchange } from "../../core/ports/token-endpoint.ts"
@@ -16,12 +17,6 @@ import { type Header, headersOf } from "../http/headers.ts"
 import { proxyOf } from "../http/proxy.ts"
 import { dial, parseTarget, type Target } from "../http/target.ts"
 
-/**
- * How long to wait for the response, in ms. `REQUEST_LIFE_MS` in
- * `core/refresh/planner/resend-rules.ts` must be longer, because it decides when the refresh token
- * may be sent again.
- */
-const TIMEOUT_MS = 120_000
 /**
  * The longest body, in bytes. This is far more than servers send, because a response that is cut
  * off here may have held the only refresh token that still works. `BODY_BYTES_MAX` and
@@ -83,7 +78,7 @@ class Attempt {
   start(): void {
     const target = parseTarget(this.#request.url)
     if (typeof target === "string") return this.#end(target)
-    const { signal, timeoutMs = TIMEOUT_MS } = this.#options
+    const { signal, timeoutMs = RESPONSE_TIMEOUT_MS } = this.#options
     const cancel = (): void => this.#end("NOT_NEEDED")
     if (signal?.aborted) return cancel()
     signal?.addEventListener("abort", cancel)
@@ -209,7 +204,7 @@ class Attempt {
   #outOfTime(): void {
     // No byte was sent, so no response can be lost and we needn't wait longer.
     if (this.#phase !== "send" && this.#phase !== "response") return this.#end("TIMEOUT")
-    const late = Date.now() - this.#startedAtMs - (this.#options.timeoutMs ?? TIMEOUT_MS)
+    const late = Date.now() - this.#startedAtMs - (this.#options.timeoutMs ?? RESPONSE_TIMEOUT_MS)
     const graceMs = late > CLOCK_JUMP_MS ? GRACE_AFTER_SLEEP_MS : GRACE_MS
     this.#timer = setTimeout(() => this.#end("TIMEOUT"), graceMs)
   }

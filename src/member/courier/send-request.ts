@@ -7,6 +7,7 @@
  */
 
 import { invariant } from "../../core/base/assert.ts"
+import { ORDER_LIFE_MS } from "../../core/refresh/timings.ts"
 import type { Exchange } from "../../core/oauth/types.ts"
 import type { AttemptKey } from "../../core/refresh/types.ts"
 import type { Clock } from "../../core/ports/clock.ts"
@@ -63,20 +64,6 @@ export interface AnsweredRequest {
    */
   readonly others?: AsyncIterable<AnsweredRequest> | undefined
 }
-
-/**
- * The longest time from the order to the first byte, in ms of uptime, which includes sleep and
- * can't be set by a user. It is long enough for a few round trips on a slow network. A refresh
- * worker process must have taken up the order long before that ({@link ORDER_TAKEN_MS}).
- */
-const ORDER_LIFE_MS = 15_000
-
-/**
- * A refresh worker rejects an order that is older than this when it arrives, in ms. Only a stopped
- * process or a sleeping machine delays an order for so long, and then the refresh lock may have
- * been replaced.
- */
-export const ORDER_TAKEN_MS = 5_000
 
 /** Part of the encrypted record, so that it opens only as the response to this attempt. */
 export function recordContext(key: AttemptKey): string {

@@ -12,6 +12,7 @@ import { existsSync } from "node:fs"
 import type { Socket } from "node:net"
 import { setImmediate as nextLoopPass, setTimeout as pause } from "node:timers/promises"
 import { InvariantError } from "../../core/base/assert.ts"
+import { ORDER_TAKEN_MS } from "../../core/refresh/timings.ts"
 import type { Exchange } from "../../core/oauth/types.ts"
 import type { AttemptKey } from "../../core/refresh/types.ts"
 import { sealerTo } from "../../io/crypto/sealed-to.ts"
@@ -34,7 +35,6 @@ import {
   type AnsweredRequest,
   answersOf,
   bringsTokens,
-  ORDER_TAKEN_MS,
   type SendOrder,
   sendRequest,
   type SentRequest,

@@ -10,7 +10,7 @@
 
 import { attempt } from "../../core/base/errors.ts"
 import { pause } from "../../core/base/wait.ts"
-import { REQUEST_LIFE_MS } from "../../core/refresh/planner/resend-rules.ts"
+import { REQUEST_LIFE_MS } from "../../core/refresh/timings.ts"
 import { keyOf, wasRemoved } from "../../core/refresh/state/members.ts"
 import type { ClusterState, MemberId, ResultEntry, TokenPair } from "../../core/refresh/types.ts"
 import { encodeEntry } from "../../io/wire/entries.ts"

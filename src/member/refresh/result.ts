@@ -16,11 +16,8 @@ import {
   type RefusedAnswer,
   refusalReport,
 } from "../../core/refresh/planner/refusals.ts"
-import {
-  loggedSends,
-  REQUEST_LIFE_MS,
-  UNKNOWN_SENDS,
-} from "../../core/refresh/planner/resend-rules.ts"
+import { loggedSends, UNKNOWN_SENDS } from "../../core/refresh/planner/resend-rules.ts"
+import { REQUEST_LIFE_MS } from "../../core/refresh/timings.ts"
 import type { PlannerOptions } from "../../core/refresh/planner/types.ts"
 import { refusalsOf } from "../../core/refresh/refusal-cause.ts"
 import {

@@ -16,6 +16,7 @@
  */
 
 import { attempt } from "../../core/base/errors.ts"
+import { CLOCK_UNCERTAINTY_MS, PEER_CLOCK_ERROR_MS } from "../../core/refresh/timings.ts"
 import { type ClockOffset, clockOffsetOf, TIME_MS_MAX } from "../../core/oauth/answers/headers.ts"
 import type { Exchange } from "../../core/oauth/types.ts"
 import type { Instant } from "../../core/refresh/types.ts"
@@ -64,13 +65,6 @@ interface Saved {
 
 /** If the wall clock moved against the uptime by less than this, in ms, it wasn't set. */
 export const STEADY_MS = 1_500
-/** Responses that leave the server's time more uncertain than this are ignored, in ms. */
-const UNCERTAIN_MS_MAX = 10_000
-/**
- * How wrong a peer's time may be, in ms: the message took time, and the Date header has whole
- * seconds.
- */
-const PEER_MS = 2_000
 /**
  * A clock drifts by seconds a day. After this time without a response from the server, a peer's
  * time is accepted, in ms.
@@ -254,7 +248,7 @@ export class ServerClock {
     const seen = this.#futureDates.find((one) => one.issuedAtMs === issuedAtMs)
     // If no member or server has told the time, a restart of the machine goes back to the wall clock.
     const keptMs = this.#source === "wall" ? Math.min(nowMs, this.#clock.wallMs()) : nowMs
-    if (seen === undefined && issuedAtMs - keptMs > UNCERTAIN_MS_MAX) {
+    if (seen === undefined && issuedAtMs - keptMs > CLOCK_UNCERTAINTY_MS) {
       const date = { issuedAtMs, seenAtMs: nowMs, isOfThisBoot: true }
       this.#futureDates = withDate(this.#futureDates, date)
       this.notBefore(issuedAtMs)
@@ -294,7 +288,7 @@ export class ServerClock {
    */
   learn(exchange: Exchange, startedAt: Reading | null): void {
     const clockOffset = clockOffsetOf(exchange)
-    if (clockOffset === null || clockOffset.uncertaintyMs > UNCERTAIN_MS_MAX) return
+    if (clockOffset === null || clockOffset.uncertaintyMs > CLOCK_UNCERTAINTY_MS) return
     const end = this.read()
     const moved =
       startedAt === null ? 0 : end.wallMs - startedAt.wallMs - (end.uptimeMs - startedAt.uptimeMs)
@@ -345,7 +339,7 @@ export class ServerClock {
     const { uptimeMs } = this.read()
     const knows = this.learnt && uptimeMs - this.#learntAtMs < ACCEPT_PEER_AFTER_MS
     this.#sure = true
-    const isNews = !knows && Math.abs(serverMs - this.at(uptimeMs)) > PEER_MS
+    const isNews = !knows && Math.abs(serverMs - this.at(uptimeMs)) > PEER_CLOCK_ERROR_MS
     if (isNews) {
       this.#move(serverMs - uptimeMs)
       this.#source = "peer"

@@ -10,6 +10,7 @@
 import { readFileSync } from "node:fs"
 
 import { attempt } from "../../core/base/errors.ts"
+import { RESPONSE_TIMEOUT_MS } from "../../core/refresh/timings.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import type { ClusterStatus, Coordinator } from "../../core/ports/coordinator.ts"
 import type { MachineLock } from "../../core/ports/machine-lock.ts"
@@ -30,8 +31,6 @@ export interface LastAnswerOptions {
   readonly endsAll?: boolean | undefined
 }
 
-/** The longest wait, in ms. No request takes longer. */
-const LONGEST_MS = 120_000
 /**
  * The limit for an application that sends its requests itself, because its user waits for the
  * window to close.
@@ -46,7 +45,7 @@ const LOOK_MS = 250
 export async function lastAnswer(options: LastAnswerOptions): Promise<void> {
   const { clock, coordinator, endsAll = endsContainer() } = options
   if (!endsAll && coordinator.status().courier === "process") return
-  const endsMs = clock.nowMs() + (endsAll ? LONGEST_MS : INLINE_MS)
+  const endsMs = clock.nowMs() + (endsAll ? RESPONSE_TIMEOUT_MS : INLINE_MS)
   await coordinator.suspend()
   if (!isRefreshing(coordinator.status())) return
   const lock = options.lock()

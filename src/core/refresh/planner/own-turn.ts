@@ -15,7 +15,8 @@ import type {
   Turn,
   TurnNumber,
 } from "../types.ts"
-import { type DatedTurn, type LastResort, REQUEST_LIFE_MS, resendFromMs } from "./resend-rules.ts"
+import { type DatedTurn, type LastResort, resendFromMs } from "./resend-rules.ts"
+import { REQUEST_LIFE_MS } from "../timings.ts"
 import { backoffMs } from "./retry-times.ts"
 import type { PlannerEffect } from "./types.ts"
 

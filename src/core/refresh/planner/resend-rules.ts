@@ -6,6 +6,7 @@
  */
 
 import type { CauseCode, ReplayPolicy } from "../../oauth/types.ts"
+import { ORDER_LIFE_MS, REQUEST_LIFE_MS, SETTLE_MS } from "../timings.ts"
 import { allowsTakeover } from "../../oauth/policy.ts"
 import { askedPauseMs } from "../asked-pause.ts"
 import { expiresAtMs } from "../status/status.ts"
@@ -19,27 +20,12 @@ import type { ClusterState, Doubt, MemberId, TokenPair, Turn } from "../types.ts
 export type LastResort = "resend" | "ask" | ((turn: Turn) => boolean)
 
 /**
- * How long a request may still take to arrive after its refresh worker has given up, in ms. This is
- * used where there is no time or no need for a longer wait.
- */
-const SETTLE_MS = 10_000
-/**
- * After this time (ms), a request can't arrive any more. A refresh worker waits 120 s for the
- * response. The rest is for clocks that differ and for slow servers.
- */
-export const REQUEST_LIFE_MS = 150_000
-/**
- * A request is sent within this time after its refresh worker has started (ms), or never. It is
- * never sent if the machine slept in between.
- */
-const LEAVING_MS = 15_000
-/**
  * If the grace window is at least this long (ms), the holder waits until its first request can't
  * arrive any more, and then sends again. In a shorter window there is no time for that, so the
  * holder assumes that the first request was lost. That doesn't add a risk: if a proxy delivers the
  * first request after the window, it is a replay in any case.
  */
-const LONG_WINDOW_MS = LEAVING_MS + REQUEST_LIFE_MS + SETTLE_MS
+const LONG_WINDOW_MS = ORDER_LIFE_MS + REQUEST_LIFE_MS + SETTLE_MS
 /**
  * The last part of a grace window isn't used: this share of it, but at least 2 s and at most 15 s.
  * A request is only sent when its connection is open, which takes time on a slow network. Without
@@ -231,7 +217,7 @@ export function secondSend({
 /** Returns the length of a grace window without its last part. See {@link WINDOW_MARGIN}. */
 function usableWindowMs(windowSeconds: number): number {
   const wholeMs = windowSeconds * 1_000
-  return wholeMs - Math.max(WINDOW_MARGIN_MS_MIN, Math.min(LEAVING_MS, wholeMs * WINDOW_MARGIN))
+  return wholeMs - Math.max(WINDOW_MARGIN_MS_MIN, Math.min(ORDER_LIFE_MS, wholeMs * WINDOW_MARGIN))
 }
 
 function earlySendMs(windowSeconds: number): number {
@@ -240,7 +226,7 @@ function earlySendMs(windowSeconds: number): number {
 
 /** Returns when the first request of an in-doubt refresh can't arrive any more. */
 function firstRequestGoneAtMs({ sinceMs, sentAtMs }: Doubt): number {
-  const leftMs = sentAtMs === null ? sinceMs : Math.min(sentAtMs + LEAVING_MS, sinceMs)
+  const leftMs = sentAtMs === null ? sinceMs : Math.min(sentAtMs + ORDER_LIFE_MS, sinceMs)
   return Math.max(sinceMs + SETTLE_MS, leftMs + REQUEST_LIFE_MS)
 }
 

@@ -3,7 +3,7 @@ import { describe, expect, test } from "vitest"
 import { seededRandom } from "../../../../src/core/base/random.ts"
 import type { ReplayPolicy } from "../../../../src/core/oauth/types.ts"
 import { type OwnContext, OwnTurn } from "../../../../src/core/refresh/planner/own-turn.ts"
-import { REQUEST_LIFE_MS } from "../../../../src/core/refresh/planner/resend-rules.ts"
+import { REQUEST_LIFE_MS } from "../../../../src/core/refresh/timings.ts"
 import type { Instant, ReportEntry, ResultEntry, Turn } from "../../../../src/core/refresh/types.ts"
 import { DOUBT, turnInDoubt, pair, REJECTED, report, result, UNSPENT } from "../fixtures.ts"
 

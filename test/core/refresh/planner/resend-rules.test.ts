@@ -5,12 +5,12 @@ import {
   nextResendMs,
   quietUntilMs,
   replaceableAtMs,
-  REQUEST_LIFE_MS,
   resendFromMs,
   secondSend,
   SENT_BEFORE,
   UNKNOWN_SENDS,
 } from "../../../../src/core/refresh/planner/resend-rules.ts"
+import { REQUEST_LIFE_MS } from "../../../../src/core/refresh/timings.ts"
 import { apply } from "../../../../src/core/refresh/state/apply.ts"
 import { expiresAtMs } from "../../../../src/core/refresh/status/status.ts"
 import type { Doubt, LogEntry } from "../../../../src/core/refresh/types.ts"

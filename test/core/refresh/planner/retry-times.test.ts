@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest"
 
 import { seededRandom, seedOf } from "../../../../src/core/base/random.ts"
-import { REQUEST_LIFE_MS } from "../../../../src/core/refresh/planner/resend-rules.ts"
+import { REQUEST_LIFE_MS } from "../../../../src/core/refresh/timings.ts"
 import {
   backoffMs,
   FOUND_UNSENT,

@@ -1,0 +1,44 @@
+/**
+ * The timings that safety rests on, in ms. Every other delay can only cost availability.
+ *
+ * quorate sends a refresh token again, or uses its successor after a resend, only when the earlier
+ * request can't reach the server any more. Nothing tells it so, so it waits:
+ *
+ *     order      taken      first byte               worker gives up    may send again
+ *       |----------|------------|---------------------------|------------------|
+ *       0    ORDER_TAKEN   ORDER_LIFE          + RESPONSE_TIMEOUT        REQUEST_LIFE
+ *
+ * - `ORDER_TAKEN < ORDER_LIFE`: a worker that takes an order still has time to connect.
+ * - `ORDER_LIFE + RESPONSE_TIMEOUT + CLOCK_UNCERTAINTY + PEER_CLOCK_ERROR <= REQUEST_LIFE`: the
+ *   worker has given up before any member's wait ends, by whichever clock that member counts.
+ * - `SETTLE <= REQUEST_LIFE - RESPONSE_TIMEOUT`: the short wait never outlasts the long one.
+ *
+ * Members of all releases wait for each other's requests. So `REQUEST_LIFE` must never shrink, and
+ * `ORDER_LIFE` and `RESPONSE_TIMEOUT` must never grow. `test/core/refresh/timings.test.ts` checks
+ * these relations.
+ */
+
+/**
+ * A refresh worker rejects an order that is older than this when it arrives. Only a stopped process
+ * or a sleeping machine delays an order for so long, and then the refresh lock may have been
+ * replaced.
+ */
+export const ORDER_TAKEN_MS = 5_000
+/**
+ * A request is sent within this time after its order, or never. It is measured in uptime, which
+ * includes sleep and can't be set by a user, and allows for a few round trips on a slow network.
+ */
+export const ORDER_LIFE_MS = 15_000
+/** How long a refresh worker waits for the response. */
+export const RESPONSE_TIMEOUT_MS = 120_000
+/**
+ * How long a request may still take to arrive after its worker has given up. This is used where
+ * there is no time or no need for a longer wait.
+ */
+export const SETTLE_MS = 10_000
+/** Responses that leave the server's time more uncertain than this are ignored. */
+export const CLOCK_UNCERTAINTY_MS = 10_000
+/** How wrong a peer's time may be: the message took time, and the Date header has whole seconds. */
+export const PEER_CLOCK_ERROR_MS = 2_000
+/** After this time, a request can't arrive any more. The guarantees state this assumption. */
+export const REQUEST_LIFE_MS = 150_000
