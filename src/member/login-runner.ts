@@ -146,7 +146,7 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
     this.#laterWakeUpAt = this.#wakeUpTimer(patientClock)
     this.#pair = stateMachine.state.pair
     this.#isTokenReadable = stateMachine.token !== null
-    this.#learnPrograms()
+    this.#learnFromPair()
   }
 
   #wakeUpTimer(clock: Clock): (at: number | null) => void {
@@ -208,7 +208,7 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
   pairChanged(): boolean {
     const { stateMachine } = this.#options
     this.sender.stateChanged()
-    this.#learnPrograms()
+    this.#learnFromPair()
     const { pair } = stateMachine.state
     const isReadable = stateMachine.token !== null
     if (pair === this.#pair && isReadable === this.#isTokenReadable) return false
@@ -219,19 +219,21 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
     return true
   }
 
-  /** The programs that this device may serve depend on the pair and on the members. */
-  #learnPrograms(): void {
-    const { programs, stateMachine } = this.#options
+  /** Keeps a copy of what an older release would drop from the pair. */
+  #learnFromPair(): void {
+    const { notes, programs, stateMachine } = this.#options
     const { members, pair, removed } = stateMachine.state
-    const box = programs && pair && stateMachine.accessBox(pair)
+    const box = (notes ?? programs) && pair && stateMachine.accessBox(pair)
     if (!box) return
+    notes?.learn(pair.epoch, box)
+    // The programs that this device may serve depend on the pair and on the members.
     const readers = members.filter(({ capability }) => capability !== "witness")
     const devices = readers.map(({ id }) => keyOf(id))
     // Every former member may still have the keys of 0.4.0.
     const known = [...members.map(({ id }) => id), ...removed].map(keyOf)
     const isSecret = devices.length > 1 && known.every((key) => devices.includes(key))
     const oldKeys = isSecret ? (box.programKeys ?? []) : null
-    programs.learn({ devices, oldKeys, programs: box.programs ?? {} })
+    programs?.learn({ devices, oldKeys, programs: box.programs ?? {} })
   }
 
   // -- callers ----------------------------------------------------------------------------------

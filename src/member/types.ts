@@ -7,6 +7,7 @@ import type { Clock } from "../core/ports/clock.ts"
 import type { Courier, Journal } from "../core/ports/courier.ts"
 import type { Crypto, Identity } from "../core/ports/crypto.ts"
 import type { Log } from "../core/ports/log.ts"
+import type { KeptLoginNotes } from "../core/ports/login-notes.ts"
 import type { SharedPrograms } from "../core/ports/shared-programs.ts"
 import type { Storage } from "../core/ports/storage.ts"
 import type { SendExchange, TokenEndpoint } from "../core/ports/token-endpoint.ts"
@@ -82,6 +83,8 @@ export interface MemberOptions
    * The adopted programs of all devices. Absent if this program serves none.
    */
   readonly programs?: SharedPrograms | undefined
+  /** This member's copy of the notes for standby logins. Absent if it keeps none. */
+  readonly notes?: KeptLoginNotes | undefined
   /** The log for support. Absent if none is wanted. */
   readonly log?: Log | null | undefined
 }

@@ -84,7 +84,7 @@ export interface LoginOptions extends TargetOptions {
    * Creates a standby login: a second grant for the same account, which only this device holds and
    * uses while it has no quorum. Works with or without a quorum, and leaves the shared login alone.
    * The scope, targets, refresh parameters and keys follow the shared login, so those options are
-   * ignored. Can't be combined with `tokens`.
+   * ignored. Its `parameters` are repeated. Can't be combined with `tokens`.
    *
    * Warn the user first: a server that allows one grant for each user and client revokes the shared
    * login on all devices when it issues this one.

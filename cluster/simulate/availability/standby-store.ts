@@ -50,6 +50,10 @@ export class SimulatedStandbyStore implements StandbyStore {
     return this.#parent.savedLogin()
   }
 
+  async readStandbyLogin(id: string): Promise<SavedLogin | null> {
+    return (await this.profiles.get(id)?.savedLogin()) ?? null
+  }
+
   async create(): Promise<string> {
     const profile = this.#world.foundAlone()
     this.profiles.set(profile.id, profile)

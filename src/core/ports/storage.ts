@@ -25,6 +25,7 @@ import type { Persisted, Write } from "../raft/types.ts"
  * - `programs`: when an old release last used the profile.
  * - `unended`: logins that the server has not revoked yet, although the user asked for it.
  *   Encrypted.
+ * - `login-request`: what the current login asked the server for. Encrypted.
  * - `metadata`: the server's metadata, which is fetched once a day.
  */
 export type BlobName =
@@ -32,6 +33,7 @@ export type BlobName =
   | "genesis"
   | "view"
   | "profile"
+  | "login-request"
   | "logout"
   | "clock"
   | "admission"

@@ -4,6 +4,7 @@
  * core/oauth/answers/outcome.ts. Whether a request may be sent is checked by send-gate.ts.
  */
 
+import { defined } from "../../core/base/defined.ts"
 import { isQuorateError } from "../../core/base/errors.ts"
 import { refusalIn, targetRefusal } from "../../core/oauth/answers/refused-target.ts"
 import { clockOffsetOf, valueOf } from "../../core/oauth/answers/headers.ts"
@@ -31,6 +32,7 @@ import {
 } from "../../core/refresh/types.ts"
 import type { RecordedAnswer } from "../../core/ports/courier.ts"
 import { hasTerms } from "../../core/ports/crypto.ts"
+import type { KeptLoginNotes } from "../../core/ports/login-notes.ts"
 import type { SharedPrograms } from "../../core/ports/shared-programs.ts"
 import { fitTokens, keptIdToken, nextFacts } from "../state/access-box.ts"
 import { encryptTokenPair } from "../state/encrypted-tokens.ts"
@@ -64,6 +66,7 @@ export interface SenderOptions extends Pick<
   /** Once the member has stopped, a request that is still being prepared is not sent. */
   readonly member?: { readonly isOver?: boolean }
   readonly programs?: SharedPrograms | undefined
+  readonly notes?: KeptLoginNotes | undefined
   /** @defaultValue "proof" */
   readonly fallback?: PlannerOptions["fallback"]
   readonly hasStandby?: PlannerOptions["hasStandby"]
@@ -309,7 +312,8 @@ export class ResultBuilder {
     const { lastFailure } = stateMachine.state
     const isLate = box?.refreshesLate === true || refusalsOf(lastFailure)?.reason === "early"
     const known = nextFacts(box, tokens, this.#options.programs?.known())
-    const facts = { ...known, ...(isLate && { refreshesLate: true }) }
+    const notes = defined(this.#options.notes?.known(currentPair.epoch) ?? {})
+    const facts = { ...known, ...notes, ...(isLate && { refreshesLate: true }) }
     const next = nextTokens({
       before: currentPair,
       box,

@@ -12,10 +12,12 @@ import { accountOf } from "../../core/oauth/answers/account.ts"
 import { endOfJwt } from "../../core/oauth/answers/lifetime.ts"
 import { type ServerFields, serverFieldsIn } from "../../core/oauth/answers/server-fields.ts"
 import { isJsonObject } from "../../core/oauth/json.ts"
+import { isLoginRequest } from "../../core/oauth/login-request.ts"
 import { isSigningKey } from "../../core/oauth/signing-key.ts"
 import type { TokenTarget } from "../../core/oauth/targets.ts"
 import type { SigningKey, TokenResponse } from "../../core/oauth/types.ts"
 import type { LoginTokens } from "../../core/ports/commands.ts"
+import type { LoginNotes } from "../../core/ports/login-notes.ts"
 import type { Programs } from "../../core/ports/shared-programs.ts"
 import type { ClusterState, Generation, Lineage } from "../../core/refresh/types.ts"
 import { PAIR_BYTES_MAX } from "../../core/oauth/answers/tokens.ts"
@@ -23,7 +25,7 @@ import { encodeState } from "../../io/wire/entries.ts"
 import { SNAPSHOT_BYTES_MAX } from "../../io/wire/schemas.ts"
 
 /** What each pair takes over from the pair before it, until the next login. */
-export interface LoginFacts {
+export interface LoginFacts extends LoginNotes {
   /** True if this library asked the user for the login. Otherwise absent. */
   readonly isOwn?: boolean | undefined
   /**
@@ -98,7 +100,7 @@ export function accessText(
 ): string {
   const { accessToken, idToken = null, tokenType } = tokens
   const { account, dpopKey, given = [], isOwn, programKeys, programs = {} } = facts
-  const { refreshesLate, serverFields, target, targets } = facts
+  const { refreshesLate, request, serverFields, target, targets } = facts
   const box: AccessBox = {
     accessToken,
     tokenType,
@@ -110,6 +112,7 @@ export function accessText(
     given: given.length > 0 ? given : undefined,
     refreshesLate: refreshesLate === true || undefined,
     serverFields,
+    request,
     programKeys,
     programs: Object.keys(programs).length > 0 ? programs : undefined,
     idToken,
@@ -126,7 +129,7 @@ export function accessText(
  */
 export function readAccessBox(text: string): AccessBox | null {
   const value = JSON.parse(text) as Partial<AccessBox> | null
-  const { accessToken, account, dpopKey, idToken, isOwn, tokenType } = value ?? {}
+  const { accessToken, account, dpopKey, idToken, isOwn, request, tokenType } = value ?? {}
   const { given, life, lostScope, others, programKeys, programs, refreshesLate, target, targets } =
     value ?? {}
   const serverFields = serverFieldsIn({ ...value?.serverFields })
@@ -142,6 +145,7 @@ export function readAccessBox(text: string): AccessBox | null {
     ...(Array.isArray(targets) && { targets: targets.filter(isTarget) }),
     ...(Array.isArray(given) && { given }),
     ...(serverFields !== undefined && { serverFields }),
+    ...(isLoginRequest(request) && { request }),
     ...(isPrograms(programs) && { programs }),
     ...(Array.isArray(programKeys) && { programKeys: programKeys.filter(isText) }),
     ...(isLife(life) && { life }),
@@ -176,12 +180,13 @@ function isOther(value: unknown): value is OtherToken {
 
 /** The facts of a new login. */
 export function newFacts(
-  { isOwn, target, targets, terms, tokens }: LoginTokens,
+  { isOwn, request, target, targets, terms, tokens }: LoginTokens,
   programs?: Programs,
 ): LoginFacts {
   const account = accountOf(tokens.idToken) ?? undefined
   const { serverFields } = tokens
-  return { isOwn, dpopKey: terms?.dpopKey, account, target, targets, serverFields, programs }
+  const dpopKey = terms?.dpopKey
+  return { isOwn, dpopKey, account, target, targets, serverFields, request, programs }
 }
 
 /** Returns what the next pair of the same login takes over. An account may be renamed. */

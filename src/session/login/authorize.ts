@@ -34,6 +34,8 @@ export interface LoginPlan {
   readonly provider: KnownProvider
   readonly server: LoginServer
   readonly asks: RequestedAccess
+  /** For the authorization request. */
+  readonly parameters: LoginOptions["parameters"]
   /** Stores the tokens. Calls `keep` once they must stay valid even if it fails. */
   readonly store: (
     login: LoginTokens,
@@ -116,10 +118,16 @@ class LoginAttempt {
     })
     let leaveQueue = (): void => {}
     const hasLeft = new Promise<void>((resolve) => (leaveQueue = resolve))
-    const answered = askPerson(at, this.#redirect, { ...options, ...this.#plan.asks }, async () => {
-      await this.#dependencies.queue.turn(hasLeft)
-      if (this.#newerLogin() !== null) needless.abort()
-    })
+    const { asks, parameters } = this.#plan
+    const answered = askPerson(
+      at,
+      this.#redirect,
+      { ...options, ...asks, parameters },
+      async () => {
+        await this.#dependencies.queue.turn(hasLeft)
+        if (this.#newerLogin() !== null) needless.abort()
+      },
+    )
     try {
       const response = await orAborted(answered, signal).catch((error: unknown) => {
         // The response may still come. No device would have its tokens, so they are revoked.

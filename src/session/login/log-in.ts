@@ -5,6 +5,7 @@
 
 import { isQuorateError, type QuorateError, retryableError } from "../../core/base/errors.ts"
 import { defined } from "../../core/base/defined.ts"
+import { loginRequest, repeatedParameters } from "../../core/oauth/login-request.ts"
 import type { TermOptions } from "../../core/oauth/login-terms.ts"
 import { scopeWith } from "../../core/oauth/targets.ts"
 import type { ReplayPolicy } from "../../core/oauth/types.ts"
@@ -66,13 +67,15 @@ export async function logIn(
     const asks = requestedAccess({ ...withOwnScope(options, provider), targets: options.targets })
     refuseTargets(found.known, asks)
     const scope = scopeWith(options.scope ?? found.scope, options.targets ?? [])
+    const request = loginRequest(scope, options.parameters)
     const { epoch } = coordinator.status()
     return {
       provider,
       server: { ...found, scope },
       asks,
+      parameters: options.parameters,
       store: (login, policy, keep) =>
-        giveToCluster(dependencies, { login, policy, epoch, ended, keep }),
+        giveToCluster(dependencies, { login: { ...login, request }, policy, epoch, ended, keep }),
       revokesUnused: true,
     }
   })
@@ -91,9 +94,9 @@ export async function logInStandby(
   let created: CurrentToken | null = null
   const token = await authorize(options, dependencies, async (ended) => {
     const shared = await fallback.standbyTemplate()
-    const { provider, target, targets, terms } = shared
+    const { provider, request, target, targets, terms } = shared
     const found = await serverOf(provider, ended)
-    const scope = standbyScope(shared, found.scope, found.known?.scopeSeparator)
+    const scope = standbyScope(shared, found.scope)
     const ownTerms = terms && {
       parameters: terms.parameters,
       ...defined({ clientKey: terms.clientKey, dpopKey: terms.dpopKey && newSigningKey() }),
@@ -102,6 +105,7 @@ export async function logInStandby(
       provider,
       server: { ...found, scope: scopeWith(scope, [target ?? {}, ...(targets ?? [])]) },
       asks: defined({ target, targets, terms: ownTerms ?? undefined }),
+      parameters: request ? repeatedParameters(request, options.parameters) : options.parameters,
       store: async (login) => (created = await fallback.createStandby(login, shared)),
       revokesUnused: revokesOneGrant(provider.settings),
     }

@@ -33,6 +33,7 @@ import type { MemberPort } from "../../io/network/member-port.ts"
 import type { MakeTicket, MovingLogin } from "../../core/ports/commands.ts"
 import type { Coordinator } from "../../core/ports/coordinator.ts"
 import type { Log } from "../../core/ports/log.ts"
+import type { KeptLoginNotes } from "../../core/ports/login-notes.ts"
 import type { Storage } from "../../core/ports/storage.ts"
 import type { Transport } from "../../core/ports/transport.ts"
 import { sqliteJournal } from "../../io/storage/sqlite-journal.ts"
@@ -45,6 +46,7 @@ import { type FirstLog, firstLogOf } from "../profile/first-log.ts"
 import type { Profile } from "../profile/profile.ts"
 import { rememberChange } from "../profile/settings.ts"
 import { StandbyFiles } from "../standby/files.ts"
+import { keptLoginNotes } from "../standby/login-notes.ts"
 import { LazyTransport } from "./lazy-network.ts"
 import { checkedStore } from "./restored-store.ts"
 
@@ -229,7 +231,7 @@ export function buildMember(
     // asked before the token is sent again.
     lastResort: checked.isRestored ? "ask" : settings.lastResort,
     fallback: settings.fallback,
-    hasStandby: () => new StandbyFiles(directory.path, profile.atRest).readBinding()?.id != null,
+    ...aboutStandby(profile, storage, founders.clusterId),
     idleLimitMs: settings.idleLimitMs,
     refreshesMax: Number(process.env["QUORATE_REFRESHES_PER_MINUTE"]) || undefined,
     isShortLived: options.isShortLived,
@@ -251,4 +253,16 @@ function handOut({ atRest, directory }: Profile, login: MovingLogin): void {
   const record = JSON.stringify(isSealed ? { ...login, step: "held", edits: [] } : login)
   const content = isSealed ? atRest.seal(Buffer.from(record), name) : record
   writeDurably(join(directory.gatewayClients, name), content)
+}
+
+function aboutStandby(
+  { atRest: key, directory }: Profile,
+  storage: Storage,
+  clusterId: string,
+): { readonly hasStandby: () => boolean; readonly notes: KeptLoginNotes } {
+  const files = new StandbyFiles(directory.path, key)
+  return {
+    hasStandby: () => files.readBinding()?.id != null,
+    notes: keptLoginNotes({ storage, key, clusterId }),
+  }
 }

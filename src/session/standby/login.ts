@@ -13,6 +13,7 @@ import type { Log } from "../../core/ports/log.ts"
 import {
   accessOf,
   checkStandbyTokens,
+  isOtherAccount,
   isStillBound,
   revokesOneGrant,
   sharedLoginChanged,
@@ -97,6 +98,8 @@ export class StandbyLogin {
       binding && this.#mayHaveEnded(binding, status),
       wasRestored,
       [status.epoch, status.stage === "relogin", shared.provider()],
+      // An ID token may bring a subject that was unknown.
+      [shared, this.#running?.coordinator].map((login) => login?.token()?.idToken != null),
       // A rejected client may need the secret that the cluster got since.
       permanentFailureOf(own?.cause ?? null),
     ])
@@ -135,9 +138,10 @@ export class StandbyLogin {
     // Another copy of the profile may have used the refresh token since, so it must not be sent.
     if (id === restoredId) return void (await this.#delete(false))
     const login = await store.readSharedLogin()
+    const own = await store.readStandbyLogin(id)
     const binding = store.readBinding()
     if (binding?.id !== id) return
-    if (login === null || !isStillBound(binding, login))
+    if (login === null || !isStillBound(binding, login) || (own && isOtherAccount(own, login)))
       return void (await this.#delete(revokesOneGrant(shared.provider())))
     this.#follow(binding, login)
     if (!isEnabled || this.#isClosed) return

@@ -1,6 +1,8 @@
 /** Keeps a standby login interchangeable with the shared login: same account, same access. */
 
 import { type QuorateError, refusedError, retryableError } from "../../core/base/errors.ts"
+import { claimsOf } from "../../core/oauth/answers/lifetime.ts"
+import { accessParameters } from "../../core/oauth/login-request.ts"
 import { serverOfSettings } from "../../core/oauth/servers/find.ts"
 import { keyOfTarget } from "../../core/oauth/targets.ts"
 import type { ProviderSettings, TokenResponse } from "../../core/oauth/types.ts"
@@ -19,21 +21,45 @@ function apiScopesIn(scope: string | null): readonly string[] {
 }
 
 /**
- * Returns the scope to request for a standby login: what the shared login was granted, which may
- * differ from the provider's usual scope.
+ * Returns the scope to request for a standby login: what the shared login requested. If that isn't
+ * known, what it was granted, which may differ from the provider's usual scope.
  */
 export function standbyScope(
-  shared: SavedLogin,
+  { request, scope }: Pick<SavedLogin, "request" | "scope">,
   usual: string | null,
-  separator = " ",
 ): string | null {
-  if (scopesIn(shared.scope).length === 0) return usual
+  if (request !== undefined) return request.scope
+  const granted = scopesIn(scope)
+  if (granted.length === 0) return usual
+  // Entra ID grants `API/.default` together with the permissions that it stands for, but rejects a
+  // request for both (MicrosoftDocs/entra-docs, scopes-oidc.md).
+  const hasDefault = granted.some(isDefaultScope)
+  const asked = granted.filter(
+    (name) => !hasDefault || isDefaultScope(name) || PROTOCOL_SCOPES.has(name),
+  )
   const protocol = scopesIn(usual).filter((name) => PROTOCOL_SCOPES.has(name))
-  return [...new Set([...protocol, ...scopesIn(shared.scope)])].join(separator)
+  return [...new Set([...protocol, ...asked])].join(" ")
+}
+
+function isDefaultScope(name: string): boolean {
+  return name.endsWith("/.default")
+}
+
+export function audiencesOf(accessToken: string): readonly string[] {
+  return [claimsOf(accessToken)["aud"]].flat().filter((one) => typeof one === "string")
+}
+
+/** False if either subject is unknown. */
+export function isOtherAccount(
+  { subject: one }: Pick<SavedLogin, "subject">,
+  { subject: other }: Pick<SavedLogin, "subject">,
+): boolean {
+  return one !== null && other !== null && one !== other
 }
 
 /** Returns a text that is equal for interchangeable logins, or null if the subject is unknown. */
 export function accessOf({
+  request,
   scope,
   subject,
   target,
@@ -41,12 +67,15 @@ export function accessOf({
   terms,
 }: SavedLogin): string | null {
   if (subject === null) return null
+  const parameters = Object.entries(request === undefined ? {} : accessParameters(request))
   return JSON.stringify([
     subject,
     apiScopesIn(scope).toSorted(),
     [target ?? {}, ...targets].map(keyOfTarget),
     terms?.parameters ?? [],
     terms?.dpopKey !== undefined,
+    // Without parameters the text is the one that 0.6.0 has stored.
+    ...parameters.map((pair) => JSON.stringify(pair)).toSorted(),
   ])
 }
 
@@ -80,11 +109,20 @@ export function checkStandbyTokens(tokens: TokenResponse, shared: SavedLogin): v
       "open another device, or add an always-on witness to keep the quorum",
     )
   }
-  if (tokens.subject !== null && shared.subject !== null && tokens.subject !== shared.subject) {
+  if (isOtherAccount(tokens, shared)) {
     throw refusedError(
       "LOGIN_FAILED",
       "the standby login is for another account than the shared login",
       "log in again, and choose the account that your other devices use",
+    )
+  }
+  // If the shared login's parameters are unknown, only its access token can show the API.
+  const [api] = shared.request === undefined ? shared.audiences : []
+  if (api !== undefined && !audiencesOf(tokens.accessToken).includes(api)) {
+    throw refusedError(
+      "LOGIN_FAILED",
+      "the standby login is for another API than the shared login",
+      "repeat the parameters of the shared login, such as its audience",
     )
   }
   const granted = scopesIn(tokens.scope)

@@ -14,6 +14,7 @@ import { readMark } from "../../member/membership/mark.ts"
 import { StateMachine } from "../../member/state/state-machine.ts"
 import { ServerClock } from "../../member/time/server-clock.ts"
 import { blobText } from "../profile/blob-text.ts"
+import { audiencesOf } from "./matching.ts"
 import type { SavedLogin } from "./types.ts"
 
 export interface MemberDisk {
@@ -53,13 +54,15 @@ export async function readSavedLogin(disk: MemberDisk): Promise<SavedLogin | nul
   const { dead, epoch, ledger, pair, provider } = machine.state
   if (pair === null || provider === null || !isFull(machine.state, self)) return null
   if (isCutOff(storage, epoch)) return null
-  const { target, targets } = machine.token ?? {}
+  const { accessToken = "", request, target, targets } = machine.accessBox(pair) ?? {}
   return {
     ...machine.refreshSecret(pair),
     member: self,
     epoch,
     subject: pair.subject,
     scope: pair.scope,
+    audiences: audiencesOf(accessToken),
+    request,
     target,
     targets,
     provider: { settings: provider.settings, clientSecret: machine.clientSecret() },

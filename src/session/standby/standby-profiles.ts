@@ -20,6 +20,7 @@ import { originOf } from "../profile/first-log.ts"
 import type { KnownProvider } from "../profile/inspect.ts"
 import { openProfile, savedProfile } from "../profile/profile.ts"
 import { isStandbyId, STANDBY_FOLDER, StandbyFiles, standbyProfile } from "./files.ts"
+import { keptRequest } from "./login-notes.ts"
 import { readSavedLogin } from "./saved-login.ts"
 import type { SavedLogin } from "./types.ts"
 
@@ -46,7 +47,10 @@ export async function readLoginOf(
     clock: systemClock,
   })
   const endpoints = record.provider?.endpoints
-  return login && { ...login, provider: { ...login.provider, endpoints } }
+  if (login === null) return null
+  const { clusterId } = founders
+  const request = login.request ?? keptRequest({ storage, key, clusterId }, login.epoch)
+  return { ...login, request, provider: { ...login.provider, endpoints } }
 }
 
 /** @returns the ID of the new profile. It has no key of its own, and never listens on a port. */

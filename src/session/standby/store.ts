@@ -44,6 +44,12 @@ export class ProfileStandbyStore extends StandbyFiles implements StandbyStore {
     return (await profiles()).readLoginOf(directory, key, members)
   }
 
+  async readStandbyLogin(id: string): Promise<SavedLogin | null> {
+    const { directory, key } = this.#options
+    const standby = profileDirectory(standbyProfile(directory.path, id))
+    return existsSync(standby.stateDb) ? (await profiles()).readLoginOf(standby, key, null) : null
+  }
+
   async create(provider: KnownProvider): Promise<string> {
     const { directory, key } = this.#options
     return (await profiles()).createStandbyProfile(directory, key, provider)

@@ -46,11 +46,13 @@ export interface Selection {
 }
 
 /** A login as a member's disk has it, including log entries that may not be committed. */
-export interface SavedLogin extends Pick<LoginTokens, "target" | "targets"> {
+export interface SavedLogin extends Pick<LoginTokens, "request" | "target" | "targets"> {
   readonly member: MemberId
   readonly epoch: Epoch
   readonly subject: string | null
   readonly scope: string | null
+  /** The audiences of the access token. Empty if it isn't a JWT. */
+  readonly audiences: readonly string[]
   readonly refreshToken: string
   readonly terms: LoginTerms | null
   readonly provider: KnownProvider
@@ -75,6 +77,8 @@ export interface StandbyStore {
    * the device is not a full member, was removed, or was restored from a backup.
    */
   readSharedLogin(): Promise<SavedLogin | null>
+  /** Returns null if that standby login no longer exists. */
+  readStandbyLogin(id: string): Promise<SavedLogin | null>
   /** Creates an empty profile for a standby login. @returns its ID. */
   create(provider: KnownProvider): Promise<string>
   /** Returns the running member of that profile, or null if the profile no longer exists. */

@@ -122,6 +122,49 @@ test("a standby login for another account is refused", async () => {
   expect(standbyIds(profile)).toEqual([])
 })
 
+test("a standby login is deleted when a refresh shows that it is for another account", async () => {
+  const as = await server()
+  const { profile, session } = await oneDevice(as)
+  await session.login({ ...(await as.mint({ accountId: "other" })) })
+  await inBrowser(session, { standby: true })
+
+  await session.getToken({ mode: "force" })
+
+  await expect.poll(() => standbyIds(profile)).toEqual([])
+  expect(session.status().standby).toBeUndefined()
+})
+
+test("another device repeats the scope and parameters of the shared login", async () => {
+  const parameters = { organization: "acme", ui_locales: "de", invitation: "once" }
+  const scope = "openid offline_access unknown"
+  const { desk, laptop } = await twoDevices({}, { scope, parameters })
+  await desk.session.getToken({ mode: "force" })
+  const urls: string[] = []
+
+  await inBrowser(laptop.session, {
+    standby: true,
+    parameters: { organization: "other", audience: "other", ui_locales: "fr" },
+    progress: (step) => step.type === "page" && urls.push(step.url),
+  })
+
+  const asked = Object.fromEntries(new URL(urls[0] ?? "").searchParams)
+  expect(asked).toMatchObject({ scope, organization: "acme", ui_locales: "fr" })
+  expect([asked["audience"], asked["invitation"]]).toEqual([undefined, undefined])
+})
+
+test.each([
+  [{ organization: "acme", prompt: "consent" }, 1],
+  [{ organization: "other" }, 0],
+])("a new shared login with %o leaves %i standby login", async (parameters, left) => {
+  const as = await server()
+  const { profile, session } = await oneDevice(as, { parameters: { organization: "acme" } })
+  await inBrowser(session, { standby: true })
+
+  await inBrowser(session, { parameters })
+
+  expect(standbyIds(profile)).toHaveLength(left)
+})
+
 test("a standby token that may have arrived isn't resent", { tags: ["long"] }, async () => {
   const { as, desk, laptop } = await twoDevices({ secondLogin: "shared-grant" })
   await inBrowser(laptop.session, { standby: true })

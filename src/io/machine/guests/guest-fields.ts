@@ -4,6 +4,7 @@
  * to load zod. The frames themselves are in `guest-protocol.ts`.
  */
 
+import { isLoginRequest, type LoginRequest } from "../../../core/oauth/login-request.ts"
 import { type ServerFields, serverFieldsIn } from "../../../core/oauth/answers/server-fields.ts"
 import { isJsonObject } from "../../../core/oauth/json.ts"
 import { isClientKey, isSigningKey } from "../../../core/oauth/signing-key.ts"
@@ -114,6 +115,7 @@ export const loginTokens: Check<LoginTokens> = shape({
   ),
   ...TARGET_FACTS,
   isOwn: maybe(flag),
+  request: maybe(checked<LoginRequest>(isLoginRequest)),
   after: maybe(count),
 })
 

@@ -29,6 +29,7 @@ import {
   hasNonce,
   responseOf,
   safeEndpoint,
+  scopeParameter,
   serverOf,
   loginStep,
 } from "./login.ts"
@@ -146,6 +147,7 @@ async function authorizationUrl(
   const asked = {
     ...(wantsConsent && { prompt: "consent" }),
     ...usual,
+    ...scopeParameter(at),
     ...parameters,
     response_type: "code",
     client_id: client.client_id,
@@ -155,7 +157,6 @@ async function authorizationUrl(
       code_challenge: await calculatePKCECodeChallenge(verifier),
       code_challenge_method: "S256",
     }),
-    ...(scope === null ? {} : { scope }),
     ...(nonce === null ? {} : { nonce }),
   }
   const isPushed = server.require_pushed_authorization_requests === true

@@ -25,6 +25,7 @@ import {
   type LoginServer,
   responseOf,
   safeEndpoint,
+  scopeParameter,
   serverOf,
   loginStep,
   errorCodeOf,
@@ -65,11 +66,11 @@ export async function deviceLogin(
   show: (code: DeviceCode) => void,
   { parameters = {}, terms = null, resources = resourcesOf(terms) }: LoginExtras = {},
 ): Promise<LoginResponse> {
-  const { authentication, client, request, scope, server } = at
+  const { authentication, client, request, server } = at
   const { signal } = request
   safeEndpoint(server, "device_authorization_endpoint")
   const code = await loginStep(signal, async () => {
-    const asked = new URLSearchParams(scope === null ? parameters : { ...parameters, scope })
+    const asked = new URLSearchParams({ ...scopeParameter(at), ...parameters })
     for (const resource of resources) asked.append("resource", resource)
     const answer = await deviceAuthorizationRequest(server, client, authentication, asked, request)
     return processDeviceAuthorizationResponse(server, client, await inStandardForm(answer))

@@ -44,8 +44,10 @@ export interface LoginServer {
   readonly known: KnownServer | null
   /** False for the few servers that refuse a login with PKCE (RFC 7636). */
   readonly hasPkce: boolean
-  /** Null means the server's default. */
+  /** Separated by spaces. Null means the server's default. */
   readonly scope: string | null
+  /** The parameter in which this client requests the scope. */
+  readonly scopeName: string
   /** Parameters that this server's login page needs. The login's own parameters take precedence. */
   readonly parameters: Readonly<Record<string, string>>
   readonly request: {
@@ -102,10 +104,6 @@ export async function loginServer(
     settings.issuer === null
       ? { known: findServer(issuer), server: { issuer, ...fieldsOf(endpoints) } }
       : await discover(issuer, { endpoints })
-  const scopes = settings.scope ?? scopeOf(server) ?? known?.scope
-  const scope = scopes?.replaceAll(" ", known?.scopeSeparator ?? " ") ?? null
-  const scopeName = clientSecret === null ? known?.publicScopeParameter : undefined
-  const renamed = scopeName === undefined || scope === null ? null : { [scopeName]: scope }
   const insecure = isLoopback(new URL(issuer).hostname)
   return {
     server,
@@ -117,10 +115,16 @@ export async function loginServer(
       clientSecret,
       tokenEndpoint === null ? server : undefined,
     ),
-    scope: renamed === null ? scope : null,
-    parameters: { ...known?.parameters, ...renamed },
+    scope: settings.scope ?? scopeOf(server) ?? known?.scope ?? null,
+    scopeName: (clientSecret === null ? known?.publicScopeParameter : undefined) ?? "scope",
+    parameters: known?.parameters ?? {},
     request: { [allowInsecureRequests]: insecure, [customFetch]: send, signal },
   }
+}
+
+/** Returns the parameter that requests the scope, in the server's own spelling. */
+export function scopeParameter({ known, scope, scopeName }: LoginServer): Record<string, string> {
+  return scope === null ? {} : { [scopeName]: scope.replaceAll(" ", known?.scopeSeparator ?? " ") }
 }
 
 /**

@@ -1,0 +1,19 @@
+/**
+ * What the members tell each other for their standby logins. It is encrypted with the access token.
+ * Releases up to 0.6.0 drop it when they refresh, so each member keeps a copy and restores it.
+ */
+
+import type { LoginRequest } from "../oauth/login-request.ts"
+import type { Epoch } from "../refresh/types.ts"
+
+export interface LoginNotes {
+  /** Absent if the tokens were imported, or an older release made the login. */
+  readonly request?: LoginRequest | undefined
+}
+
+export interface KeptLoginNotes {
+  /** Returns the notes for the next token pair of this epoch. */
+  known(epoch: Epoch): LoginNotes
+  /** Keeps the notes of the newest token pair. */
+  learn(epoch: Epoch, notes: LoginNotes): void
+}

@@ -1,0 +1,49 @@
+/** A member's copy of the {@link LoginNotes}, in its profile. */
+
+import { attempt } from "../../core/base/errors.ts"
+import type { LoginRequest } from "../../core/oauth/login-request.ts"
+import type { AtRest } from "../../core/ports/crypto.ts"
+import type { KeptLoginNotes } from "../../core/ports/login-notes.ts"
+import type { Storage } from "../../core/ports/storage.ts"
+import type { Epoch } from "../../core/refresh/types.ts"
+
+const BLOB = "login-request"
+
+interface KeptRequest {
+  readonly clusterId: string
+  readonly epoch: Epoch
+  readonly request: LoginRequest
+}
+
+interface RequestCopy {
+  readonly storage: Pick<Storage, "readBlob">
+  readonly key: AtRest
+  readonly clusterId: string
+}
+
+export interface LoginNotesOptions extends RequestCopy {
+  readonly storage: Pick<Storage, "readBlob" | "writeBlob">
+}
+
+export function keptRequest(
+  { clusterId, key, storage }: RequestCopy,
+  epoch: Epoch,
+): LoginRequest | undefined {
+  const sealed = attempt(() => storage.readBlob(BLOB))
+  const plain = sealed && attempt(() => key.open(sealed, BLOB))
+  const kept = plain && (JSON.parse(Buffer.from(plain).toString("utf8")) as KeptRequest)
+  return kept?.clusterId === clusterId && kept.epoch === epoch ? kept.request : undefined
+}
+
+/** A copy that can't be read or written is left out, because no refresh may fail for it. */
+export function keptLoginNotes(options: LoginNotesOptions): KeptLoginNotes {
+  const { clusterId, key, storage } = options
+  return {
+    known: (epoch) => ({ request: keptRequest(options, epoch) }),
+    learn(epoch, { request }) {
+      if (request === undefined || keptRequest(options, epoch) !== undefined) return
+      const plain = Buffer.from(JSON.stringify({ clusterId, epoch, request }), "utf8")
+      attempt(() => storage.writeBlob(BLOB, key.seal(plain, BLOB)))
+    },
+  }
+}
