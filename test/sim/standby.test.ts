@@ -205,6 +205,27 @@ describe("switching", () => {
     expect(laptop.store.readSelection()).toBeNull()
   })
 
+  test.each(["laptop", "desk"] as const)(
+    "use of the shared login on the %s keeps the idle standby login alive, with few refreshes",
+    async (user) => {
+      const devices = await twoDevices()
+      const { home, laptop, server } = devices
+      const grant = await home.logInStandby(laptop)
+      const refreshTokens: string[] = []
+
+      for (let day = 0; day < 49; day += 3.5) {
+        await home.runFor(84 * HOUR_MS)
+        for (let hour = 0; hour < 3; hour++) {
+          await home.getToken(devices[user])
+          await home.runFor(HOUR_MS)
+          refreshTokens.push(server.currentOf(grant))
+        }
+      }
+
+      expect(new Set(refreshTokens.slice(-9)).size).toBeOneOf([3, 4])
+    },
+  )
+
   test("a server that is down is retried with backoff, and shows in the status", async () => {
     const { home, laptop, server, leave, grantInUse } = await twoDevices()
     const grant = await home.logInStandby(laptop)

@@ -200,6 +200,7 @@ function withFallback(shared: Coordinator, parent: Joining, key: AtRest): Fallba
     store,
     clock: systemClock,
     isEnabled: fallback !== "never",
+    idleLimitMs,
     log,
   })
 }

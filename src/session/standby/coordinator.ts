@@ -26,6 +26,7 @@ import { canRefresh, clusterFacts } from "../../core/standby/cluster-state.ts"
 import { decide, type Decision, FALL_BACK_AFTER_MS } from "../../core/standby/switch.ts"
 import { isValid, sameToken } from "../../member/remote/guest.ts"
 import { isOpen, OpenDemands } from "./demands.ts"
+import { IdleUse } from "./idle-use.ts"
 import { type RunningStandby, StandbyLogin, type StandbyOptions } from "./login.ts"
 import { Selector } from "./selector.ts"
 import { mergedStatus } from "./status.ts"
@@ -44,6 +45,7 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
   readonly #standby: StandbyLogin
   readonly #selector: Selector
   readonly #demands: OpenDemands
+  readonly #idleUse: IdleUse
   readonly #unsubscribe: () => void
   /** The open demands that the standby login has got. */
   #forwarded = new WeakSet<Demand>()
@@ -62,6 +64,7 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
     this.#standby = new StandbyLogin(options, (event) => this.#standbyChanged(event))
     this.#selector = new Selector(options)
     this.#demands = new OpenDemands(options.clock, () => this.#update())
+    this.#idleUse = new IdleUse(options.clock, options.idleLimitMs)
     this.#unsubscribe = options.shared.subscribe((event) => this.#sharedChanged(event))
   }
 
@@ -91,7 +94,8 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
   used(target?: TokenTarget): void {
     this.#selector.active?.coordinator.used(target)
     this.#options.shared.used(target)
-    if (this.#selector.active !== null) this.#update()
+    if (this.#selector.active === null) this.#keepStandbyAlive()
+    else this.#update()
   }
 
   hurry(): void {
@@ -166,7 +170,14 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
     return this.#standby.binding && this.#standby.usable(this.#options.shared.status())
   }
 
+  #keepStandbyAlive(): void {
+    if (this.#standby.binding?.id != null && this.#idleUse.isDue())
+      this.#usableStandby()?.coordinator.used()
+  }
+
   #sharedChanged(event: CoordinatorEvent): void {
+    // The callers may be in short-lived processes, whose use shows here only as new tokens.
+    if (event.type === "token") this.#keepStandbyAlive()
     if (event.type === "status") this.#noteQuorum(event.status)
     if (event.type === "attempt") return this.#sharedAttempted(event)
     if (event.type === "member") this.emit(event)

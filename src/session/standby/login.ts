@@ -26,6 +26,8 @@ export interface StandbyOptions {
   readonly clock: Clock
   /** False under `fallback: "never"`. A standby login is then never used, but still ended. */
   readonly isEnabled: boolean
+  /** See `SessionOptions.idleLimitMs`. */
+  readonly idleLimitMs?: number | undefined
   readonly log: Log | null
 }
 
