@@ -65,7 +65,7 @@ async function degrade({ world, story }: Scene, survivor: Member): Promise<void>
   await story.check("quorum lost, and the token has expired", {
     expected: "stage connecting, cause no_quorum",
     holds: () => survivor.seen?.stage === "connecting" && survivor.seen.cause === "no_quorum",
-    seen: () => `${stageOf(survivor)}; the user sees "${titleOf(survivor)}"`,
+    seen: () => stageOf(survivor),
     withinMs: STEP_MS,
   })
   const served = await story.doing("a timeout", world.get(survivor, "need", TIMEOUT_MS))
@@ -82,13 +82,8 @@ async function fallBack(
   server: AuthorizationServer,
   usualLife: number,
 ): Promise<void> {
-  const members = world.members.map(({ name }) => {
-    const self = name === survivor.name
-    return { id: name, name, self, connected: self }
-  })
-  const lastStage = { stage: "connecting", cause: "no_quorum", standby: "needed" } as const
-  const { title } = describeStage({ ...lastStage, members, suspects: [] })
-  story.tell(`After two minutes the user would see "${title}". The demo doesn't wait for that.`)
+  await story.until("the button", () => survivor.seen?.standby === "needed", STEP_MS)
+  story.tell(`The user sees "${titleOf(survivor, world.members)}".`)
   story.tell(`The user creates a standby login: a second grant that only ${survivor.name} holds.`)
   const before = world.counts().posts
   server.knobs.accessTokenTtlSeconds = STANDBY_LIFE_SECONDS
@@ -145,6 +140,7 @@ function stageOf({ seen }: Member): string {
   return seen.cause === null ? `stage ${seen.stage}` : `stage ${seen.stage} (${seen.cause})`
 }
 
-function titleOf({ seen }: Member): string {
-  return seen === null ? "" : describeStage({ ...seen, members: [], suspects: [] }).title
+function titleOf({ name: own, seen }: Member, all: readonly Member[]): string {
+  const members = all.map(({ name }) => ({ id: name, name, self: name === own, connected: false }))
+  return seen === null ? "" : describeStage({ ...seen, members, suspects: [] }).title
 }

@@ -54,7 +54,7 @@ async function start() {
       .then(() => {})
       .catch((error) => show({ ...describeStage(session.status()), ...describeError(error) }))
   ipcMain.handle("login", () => logIn({}))
-  // The page shows this button when `describeStage` asks for it, after two minutes without a quorum
+  // The page shows this button when `describeStage` asks for it, once a request has failed without a quorum
   // or a token.
   ipcMain.handle("standby-login", () => logIn({ standby: true }))
   ipcMain.handle("logout", () => session.logout({ revoke: true }))

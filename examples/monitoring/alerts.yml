@@ -48,7 +48,7 @@ groups:
           summary: "{{ $labels.instance }} has no quorum"
           description: "The shared login can't be refreshed until more members are reachable. See `quorate devices`."
 
-      # Callers have already waited for two minutes when this gauge rises.
+      # A call has already failed when this gauge rises.
       - alert: StandbyLoginNeeded
         expr: quorate_standby_needed == 1
         labels: { severity: critical }

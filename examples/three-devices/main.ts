@@ -75,7 +75,7 @@ async function loseQuorum({ claim, server }: Lab, devices: readonly Device[]): P
     server.counters().posts === posts,
   )
 
-  // The application would offer this button after two minutes. It works at any time.
+  // The application offers this button once a request has failed. It works at any time.
   survivor.click("standby")
   await Promise.all([
     survivor.shows(/^opens (.+)/).then(visit),

@@ -126,6 +126,9 @@ export class TokenFeed {
       if (failFast === true) coordinator.hurry?.()
       this.demand(seen, force, target)
       return await wait.token
+    } catch (error) {
+      coordinator.gaveUp?.()
+      throw error
     } finally {
       this.#waits.delete(wait)
     }

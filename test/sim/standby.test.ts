@@ -8,6 +8,7 @@ import { HABITS } from "../../cluster/simulate/availability/habits.ts"
 import { HOUR_MS, Household } from "../../cluster/simulate/availability/household.ts"
 import { percentAnswered, TARGET } from "../../cluster/simulate/availability/report.ts"
 import { runWeek } from "../../cluster/simulate/availability/week.ts"
+import { PendingRefreshError } from "../../src/core/base/errors.ts"
 import { describeStage } from "../../src/core/refresh/status/describe.ts"
 import { stageTexts } from "../../src/core/refresh/status/texts.ts"
 import { eventsOf, SHARED, twoDevices } from "./standby-household.ts"
@@ -335,6 +336,20 @@ describe("a lock holder that loses power while the others keep a quorum", () => 
     expect(grantOf(await home.finish(token))).not.toBe(SHARED)
   })
 
+  test("shows the button on a device without a standby login, and names the holder", async () => {
+    const { home, grantOf } = await holderLost()
+    const third = home.devices[2] as Device
+
+    await home.getToken(third, { timeoutMs: 5_000 }).catch(() => {})
+
+    expect(describeStage(third.status())).toMatchObject({
+      title: "Log in on this device to continue, or open m0",
+      button: "standby-login",
+    })
+    const grant = await home.logInStandby(third)
+    expect(grantOf(await home.getToken(third))).toBe(grant)
+  })
+
   test("is replaced by a new shared login", async () => {
     const { home, laptop, grantOf } = await holderLost()
     await home.getToken(laptop)
@@ -347,7 +362,7 @@ describe("a lock holder that loses power while the others keep a quorum", () => 
 })
 
 describe("the last stage", () => {
-  test("comes two minutes after the first failed demand, and is no `relogin`", async () => {
+  test("comes as soon as a call has failed, and is no `relogin`", async () => {
     const { home, laptop, leave } = await twoDevices()
     await leave()
     const events = eventsOf(laptop)
@@ -356,11 +371,10 @@ describe("the last stage", () => {
       noQuorumSince: expect.any(Number),
     })
 
-    await expect(home.getToken(laptop, { timeoutMs: 119_000 })).rejects.toMatchObject({
-      code: "TIMEOUT",
-    })
+    const call = laptop.application.session.getToken({ timeoutMs: 6_000 })
+    await home.runFor(5_000)
     expect(describeStage(laptop.status()).title).toBe("Connecting...")
-    await home.runFor(1_000)
+    await expect(home.finish(call)).rejects.toMatchObject({ code: "TIMEOUT" })
 
     expect(events.at(-1)).toMatchObject({ status: { stage: "connecting", standby: "needed" } })
     expect(describeStage(laptop.status())).toMatchObject({
@@ -369,6 +383,72 @@ describe("the last stage", () => {
       warning: expect.stringContaining("logs your other devices out"),
     })
     expect(describeStage(laptop.status(), stageTexts("zh-Hans")).title).toContain("m0")
+  })
+
+  test("comes after 30 s for a caller that doesn't wait", async () => {
+    const { home, laptop, leave } = await twoDevices()
+    await leave()
+    const events = eventsOf(laptop)
+
+    expect(() => laptop.application.session.peekToken()).toThrow(PendingRefreshError)
+    await home.runFor(30_000)
+
+    expect(events.at(-1)).toMatchObject({ status: { standby: "needed" } })
+  })
+
+  test.each([
+    ["was rejected by an API", true, "standby-login"],
+    ["only wasn't replaced by a forced refresh", false, undefined],
+  ])("with a valid token that %s", async (_, isRejected, button) => {
+    const { home, laptop, leave } = await twoDevices()
+    const { accessToken } = await home.getToken(laptop)
+    await leave(0)
+
+    const options = isRejected ? { rejected: accessToken } : { mode: "force" as const }
+    await expect(home.getToken(laptop, options)).rejects.toMatchObject({ code: "TIMEOUT" })
+
+    expect(describeStage(laptop.status()).button).toBe(button)
+  })
+
+  test("doesn't come while the device has no network", async () => {
+    const { home, laptop, leave } = await twoDevices()
+    await leave()
+    laptop.hasNetwork = false
+
+    await expect(home.getToken(laptop)).rejects.toMatchObject({
+      hint: expect.not.stringContaining("standby"),
+    })
+    expect(describeStage(laptop.status()).button).toBeUndefined()
+    expect(describeStage(laptop.status()).action).toContain("check the network")
+
+    laptop.hasNetwork = true
+    expect(laptop.status().standby).toBe("needed")
+  })
+
+  test("comes at once when the standby login in use is rejected", async () => {
+    const { home, laptop, server, leave } = await twoDevices()
+    const grant = await home.logInStandby(laptop)
+    const shared = await home.getToken(laptop)
+    await leave(0)
+    const { accessToken: rejected } = await home.getToken(laptop, { rejected: shared.accessToken })
+    server.revoke(grant)
+
+    laptop.application.session.getToken({ rejected }).catch(() => {})
+    await home.runFor(3_000)
+
+    expect(laptop.status()).toMatchObject({ stage: "connecting", standby: "needed" })
+    expect(laptop.status().stopsAt).toBeUndefined()
+  })
+
+  test("comes at once when a response to the standby login is lost", async () => {
+    const { home, laptop, leave } = await twoDevices()
+    await home.logInStandby(laptop)
+    await leave()
+    home.world.setRoute({ replyLost: 1 })
+
+    await home.getToken(laptop, { timeoutMs: 130_000 }).catch(() => {})
+
+    expect(laptop.status()).toMatchObject({ stage: "connecting", standby: "needed" })
   })
 
   test("doesn't count the time before a sleep", async () => {

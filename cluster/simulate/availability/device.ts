@@ -33,6 +33,8 @@ export class Device {
   readonly store: SimulatedStandbyStore
   /** Devices in the same place reach each other. */
   place = "home"
+  /** What the device's network interfaces say. This alone cuts no connection. */
+  hasNetwork = true
   readonly #options: DeviceOptions
   #application: Application | null = null
   #bootedAtMs = 0
@@ -71,6 +73,7 @@ export class Device {
       store: this.store,
       clock,
       isEnabled,
+      hasNetwork: () => this.hasNetwork,
       log: null,
     })
     const session = new TokenSession({ coordinator, clock })

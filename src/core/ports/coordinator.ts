@@ -269,9 +269,10 @@ export interface ClusterStatus {
   readonly noQuorumSince?: number | undefined
   /**
    * The standby login, which this device uses without a quorum. `active`: callers get its tokens.
-   * `ready`: it exists, and callers get the shared login's tokens. `possible`: there is no quorum
-   * and no working standby login, and `login({ standby: true })` would create one. `needed`: the
-   * same, and callers have waited for two minutes, so ask the user. Absent otherwise.
+   * `ready`: it exists, and callers get the shared login's tokens. `possible`: other devices are
+   * needed for the next refresh, there is no working standby login, and `login({ standby: true })`
+   * would create one. `needed`: the same, and a call has failed for that reason, so ask the user.
+   * Absent otherwise, and instead of the last two while this device has no network.
    */
   readonly standby?: "active" | "ready" | "possible" | "needed" | undefined
   /**
@@ -378,6 +379,8 @@ export interface Coordinator {
   token(): CurrentToken | null
   /** A caller needs a newer token. Returns at once. */
   demand(demand: Demand): void
+  /** A caller has stopped waiting for the token that it demanded. Absent if nothing follows. */
+  gaveUp?(): void
   /** A caller has used the token, so the login should be kept fresh. */
   used(target?: TokenTarget): void
   /**

@@ -30,6 +30,8 @@ export type MemberReport = Pick<
   "cause" | "members" | "quorum" | "stage" | "suspects"
 >
 
+type StandbyReport = Pick<ClusterStatus, "inDoubtSince" | "nextAttemptAt" | "stage" | "stopsAt">
+
 const CLUSTER_CAUSES: ReadonlySet<string> = new Set<OwnCause>([
   "no_quorum",
   "outdated_member",
@@ -66,6 +68,9 @@ export function isCutOff({ state }: Pick<ClusterFacts, "state">): boolean {
 }
 
 /** False once the server has rejected a standby login, or only the user could resend its token. */
-export function canRefresh({ stage }: Pick<ClusterStatus, "stage">): boolean {
-  return stage !== "relogin"
+export function canRefresh(standby: StandbyReport): boolean {
+  const { inDoubtSince, nextAttemptAt, stage, stopsAt } = standby
+  if (stage === "relogin") return false
+  if (inDoubtSince === null) return true
+  return stage === "connecting" ? nextAttemptAt !== null : stopsAt === undefined
 }

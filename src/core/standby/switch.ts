@@ -15,8 +15,11 @@ import { type ClusterFacts, isCutOff } from "./cluster-state.ts"
 export const CONNECT_FIRST_MS = 2_000
 /** An election takes up to three seconds. After this time the standby login is used, in ms. */
 export const FALL_BACK_AFTER_MS = 4_000
-/** After this time without a token the user is asked for a standby login, in ms. */
-export const ASK_USER_AFTER_MS = 120_000
+/**
+ * The user is asked for a standby login when a call has failed. Calls such as `peekToken` don't
+ * wait and never time out, so they count as failed after the default timeout, in ms.
+ */
+export const ASK_USER_AFTER_MS = 30_000
 
 export type Login = "shared" | "standby"
 
@@ -44,8 +47,8 @@ export interface StandbyFacts {
 export interface WaitFacts {
   /** The time since the first open demand, or since the machine woke up, in ms. */
   readonly waitedMs: number
-  /** True if the current token has expired. */
-  readonly lacksToken: boolean
+  /** True if one of their calls has ended without a token. */
+  readonly hasFailed: boolean
 }
 
 export interface SwitchFacts {
@@ -58,9 +61,11 @@ export interface SwitchFacts {
   readonly standby: StandbyFacts | null
   /** Null if no caller waits. */
   readonly wait: WaitFacts | null
+  /** True if the token that callers get has expired or doesn't work for them. */
+  readonly lacksToken: boolean
   /** True if the user has just created the standby login, and callers have no valid token. */
   readonly isUrgent: boolean
-  /** False if the options or the server rule out a standby login. */
+  /** False if the options or the server rule out a standby login, or there is no network. */
   readonly mayOffer: boolean
 }
 
@@ -136,9 +141,11 @@ function hasWaited({ cluster, noQuorumMs, wait }: SwitchFacts, minorityMs: numbe
 }
 
 function reportOf(state: SwitchState, facts: SwitchFacts): Decision["report"] {
-  const { cluster, mayOffer, standby, wait } = facts
+  const { cluster, lacksToken, mayOffer, standby, wait } = facts
   if (standby?.canRefresh === true) return SERVES[state] === "standby" ? "active" : "ready"
-  const wouldHelp = cluster.state === "no-quorum" && cluster.isFullPeer && !cluster.hasOtherFault
+  const wouldHelp = isCutOff(cluster) && cluster.isFullPeer && !cluster.hasOtherFault
   if (!mayOffer || !wouldHelp) return null
-  return wait?.lacksToken === true && wait.waitedMs >= ASK_USER_AFTER_MS ? "needed" : "possible"
+  const hasFailed = wait !== null && (wait.hasFailed || wait.waitedMs >= ASK_USER_AFTER_MS)
+  const isOver = state === "exhausted" || (state === "stranded" && hasFailed)
+  return isOver && lacksToken ? "needed" : "possible"
 }

@@ -7,6 +7,7 @@
 import { networkInterfaces, type NetworkInterfaceInfo } from "node:os"
 
 import { attempt } from "../../core/base/errors.ts"
+import { isLoopback } from "../../core/oauth/loopback.ts"
 
 export type Interfaces = ReturnType<typeof networkInterfaces>
 
@@ -47,6 +48,16 @@ export function externalAddresses(
     .flatMap((all = []) => all)
     .filter(({ address, internal }) => !internal && !LINK_LOCAL.test(address))
     .toSorted((a, b) => rankOf(a.address, interfaces) - rankOf(b.address, interfaces))
+}
+
+/** False if the server is on another machine, and this one is in no network. True if unknown. */
+export function hasNetworkFor(
+  server: string | undefined,
+  interfaces: Interfaces = systemInterfaces(),
+): boolean {
+  const host = attempt(() => new URL(server ?? "").hostname)
+  if (host === null || isLoopback(host) || Object.keys(interfaces).length === 0) return true
+  return externalAddresses(interfaces).length > 0
 }
 
 /**

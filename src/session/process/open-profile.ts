@@ -12,6 +12,7 @@ import { loadPart } from "../../core/base/late.ts"
 import { takenFacts } from "../../core/oauth/servers/taken-facts.ts"
 import type { ProviderSettings } from "../../core/oauth/types.ts"
 import { refreshesWithoutQuorum } from "../../core/refresh/status/fail-fast.ts"
+import { hasNetworkFor } from "../../io/machine/interfaces.ts"
 import { systemClock } from "../../io/machine/clock.ts"
 import { openLog } from "../../io/machine/log.ts"
 import { keyLocation } from "../../io/machine/keys/profile-key.ts"
@@ -200,6 +201,7 @@ function withFallback(shared: Coordinator, parent: Joining, key: AtRest): Fallba
     store,
     clock: systemClock,
     isEnabled: fallback !== "never",
+    hasNetwork: hasNetworkFor,
     idleLimitMs,
     log,
   })

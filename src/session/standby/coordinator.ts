@@ -22,8 +22,8 @@ import {
   type CurrentToken,
   tokenFor,
 } from "../../core/ports/coordinator.ts"
-import { canRefresh, clusterFacts } from "../../core/standby/cluster-state.ts"
-import { decide, type Decision, FALL_BACK_AFTER_MS } from "../../core/standby/switch.ts"
+import { canRefresh, clusterFacts, isCutOff } from "../../core/standby/cluster-state.ts"
+import { decide, type Decision } from "../../core/standby/switch.ts"
 import { isValid, sameToken } from "../../member/remote/guest.ts"
 import { isOpen, OpenDemands } from "./demands.ts"
 import { IdleUse } from "./idle-use.ts"
@@ -91,6 +91,11 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
     this.#update()
   }
 
+  gaveUp(): void {
+    this.#demands.fail()
+    this.#update()
+  }
+
   used(target?: TokenTarget): void {
     this.#selector.active?.coordinator.used(target)
     this.#options.shared.used(target)
@@ -135,7 +140,7 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
    */
   async createStandby(login: LoginTokens, template: SavedLogin): Promise<CurrentToken> {
     await this.#standby.create(login, template)
-    this.#update({ switchesNow: !isValid(this.token(), this.#options.clock) })
+    this.#update({ switchesNow: !this.#hasValidToken() })
     const token = this.token()
     if (token === null || this.#isClosed) throw sessionClosed()
     return token
@@ -247,12 +252,13 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
     selection: Selection | null = this.#selector.selection,
     isUrgent = false,
   ): Decision {
-    const { clock, isEnabled } = this.#options
+    const { clock, hasNetwork, isEnabled } = this.#options
+    const cluster = clusterFacts(status)
     const standby = this.#standby.usable(status)?.coordinator
     const token = this.token()
     const waitedMs = this.#demands.waitedMs()
     return decide(selection?.standby == null ? "shared" : "standby", {
-      cluster: clusterFacts(status),
+      cluster,
       noQuorumMs: this.#noQuorumSince && clock.nowMs() - this.#noQuorumSince.nowMs,
       hasFreshSharedToken: this.#selector.hasFreshSharedToken(selection),
       standby: standby
@@ -261,10 +267,21 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
             hasValidToken: isValid(standby.token(), clock),
           }
         : null,
-      wait: this.#demands.isEmpty ? null : { waitedMs, lacksToken: !isValid(token, clock) },
+      wait: this.#demands.isEmpty ? null : { waitedMs, hasFailed: this.#demands.hasFailed },
+      lacksToken: !this.#hasValidToken() || this.#demands.rejectsToken,
       isUrgent,
-      mayOffer: isEnabled && this.#standby.binding?.isSingleGrant !== true && token !== null,
+      mayOffer:
+        isEnabled &&
+        this.#standby.binding?.isSingleGrant !== true &&
+        token !== null &&
+        (!isCutOff(cluster) || hasNetwork(status.server)),
     })
+  }
+
+  /** A server that has rejected the standby login has usually revoked its access token too. */
+  #hasValidToken(): boolean {
+    const isRejected = this.#selector.active?.coordinator.status().stage === "relogin"
+    return !isRejected && isValid(this.token(), this.#options.clock)
   }
 
   #forwardDemands(): void {
@@ -292,8 +309,7 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
 
   #announceStatus(event: CoordinatorEvent | undefined): void {
     const shared = event?.type === "status" ? event.status : null
-    const mayDiffer =
-      this.#standby.binding !== null || this.#demands.waitedMs() >= FALL_BACK_AFTER_MS
+    const mayDiffer = this.#standby.binding !== null || this.#demands.isOverdue
     if (shared === null && !mayDiffer) return
     const status = shared === null ? this.status() : this.#merged(shared)
     const summary = [status.stage, status.cause, status.standby, status.singleGrant].join()
@@ -305,7 +321,8 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
 
   /** The user may create the standby login in another process, such as the CLI. */
   #watchWhileWaiting(): void {
-    const isWaiting = this.#noQuorumSince !== null && this.#demands.waitedMs() >= FALL_BACK_AFTER_MS
+    const isWaiting =
+      this.#demands.isOverdue && isCutOff(clusterFacts(this.#options.shared.status()))
     if (isWaiting && !this.#isClosed) {
       this.#stopWatching ??= this.#options.store.watch(() => this.#update())
       return
@@ -321,7 +338,6 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
   }
 
   #merged(shared: ClusterStatus): ClusterStatus {
-    const { clock } = this.#options
     this.#noteQuorum(shared)
     const { active, selection } = this.#selector
     const token = this.token()
@@ -331,7 +347,7 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
       standby: this.#standby.usable(shared)?.coordinator.status() ?? null,
       isActive: active !== null,
       renumbered: token?.epoch === selection?.epoch ? token : null,
-      hasValidToken: isValid(token, clock),
+      hasValidToken: this.#hasValidToken(),
       isWaiting: !this.#demands.isEmpty,
       decision: this.#decide(shared),
     })

@@ -24,6 +24,7 @@ export class OpenDemands {
   /** The latest demand for each target. */
   readonly #demands = new Map<string, Demand>()
   #since: { readonly nowMs: number; readonly uptimeMs: number } | null = null
+  #hasFailed = false
   #cancelTimer: () => void = () => {}
 
   /** @param due called when the wait reaches one of the switch's three limits. */
@@ -38,6 +39,25 @@ export class OpenDemands {
 
   get isEmpty(): boolean {
     return this.#demands.size === 0
+  }
+
+  /** True if a caller has stopped waiting for one of the open demands. */
+  get hasFailed(): boolean {
+    return this.#hasFailed
+  }
+
+  /** True if the wait is no longer that for an ordinary refresh. */
+  get isOverdue(): boolean {
+    return this.waitedMs() >= FALL_BACK_AFTER_MS || this.#hasFailed
+  }
+
+  /** True if a caller can't use the current token. One that forces a refresh may be able to. */
+  get rejectsToken(): boolean {
+    return this.all.some(({ force }) => !force)
+  }
+
+  fail(): void {
+    this.#hasFailed = !this.isEmpty
   }
 
   /**
@@ -66,6 +86,7 @@ export class OpenDemands {
   /** Counts the wait from now. */
   restart(): void {
     this.#cancelTimer()
+    this.#hasFailed = false
     const [nowMs, uptimeMs] = [this.#clock.nowMs(), this.#clock.uptimeMs()]
     this.#since = this.isEmpty ? null : { nowMs, uptimeMs }
     const limitsMs = [CONNECT_FIRST_MS, FALL_BACK_AFTER_MS, ASK_USER_AFTER_MS]

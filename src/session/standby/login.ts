@@ -26,6 +26,8 @@ export interface StandbyOptions {
   readonly clock: Clock
   /** False under `fallback: "never"`. A standby login is then never used, but still ended. */
   readonly isEnabled: boolean
+  /** Returns false if this machine certainly can't reach the authorization server at that URL. */
+  readonly hasNetwork: (server: string | undefined) => boolean
   /** See `SessionOptions.idleLimitMs`. */
   readonly idleLimitMs?: number | undefined
   readonly log: Log | null

@@ -65,12 +65,15 @@ function stageFields(view: StatusView): Partial<ClusterStatus> {
   if (standby === null || !canRefresh(standby)) {
     if (!isActive) return {}
     // Losing the standby login never asks for a new shared login, which may be intact.
-    return hasValidToken
-      ? {
-          stage: "ready",
-          ...defined({ stopsAt: shared.quorum ? undefined : renumbered?.expiresAtMs }),
-        }
-      : {}
+    if (hasValidToken)
+      return {
+        stage: "ready",
+        ...defined({ stopsAt: shared.quorum ? undefined : renumbered?.expiresAtMs }),
+      }
+    // The shared token may still be valid, but callers have given it up.
+    if (shared.stage !== "ready") return {}
+    const cause = fallbackCause(shared)
+    return { stage: cause === null ? "refreshing" : "connecting", cause, stopsAt: undefined }
   }
   // A refresh may still succeed: its lock holder may be connected only to the leader.
   const isUnderWay = shared.stage === "refreshing" || (shared.quorum && !blamesMember(shared))

@@ -14,7 +14,10 @@ type Changes = Partial<SwitchFacts>
 const cluster = (state: SharedState, rest: Partial<ClusterFacts> = {}): Changes => ({
   cluster: { state, isInMinority: false, isFullPeer: true, hasOtherFault: false, ...rest },
 })
-const waited = (waitedMs: number): Changes => ({ wait: { waitedMs, lacksToken: true } })
+const waited = (waitedMs: number, hasFailed = false): Changes => ({
+  wait: { waitedMs, hasFailed },
+  lacksToken: true,
+})
 const alone = (noQuorumMs: number): Changes => ({
   ...cluster("no-quorum", { isInMinority: true }),
   noQuorumMs,
@@ -32,6 +35,7 @@ const USUAL = {
   hasFreshSharedToken: false,
   standby: { canRefresh: true, hasValidToken: false },
   wait: null,
+  lacksToken: false,
   isUrgent: false,
   mayOffer: true,
 } as SwitchFacts
@@ -59,7 +63,24 @@ describe("the switch", () => {
     ["a new standby login", [NO_QUORUM, VALID, { isUrgent: true }], "standby active"],
     ["no standby login", [NO_QUORUM, NONE], "shared possible"],
     ["a rejected standby login", [NO_QUORUM, REJECTED, waited(4_000)], "stranded possible"],
-    ["a long wait", [NO_QUORUM, NONE, waited(120_000)], "stranded needed"],
+    ["a failed call", [NO_QUORUM, NONE, waited(4_000, true)], "stranded needed"],
+    [
+      "a call that fails during an election",
+      [NO_QUORUM, NONE, waited(500, true)],
+      "shared possible",
+    ],
+    ["a failed call in a minority", [alone(4_000), NONE, waited(0, true)], "stranded needed"],
+    [
+      "a failed call that only forced a refresh",
+      [NO_QUORUM, NONE, waited(4_000, true), { lacksToken: false }],
+      "stranded possible",
+    ],
+    [
+      "a call that fails for a lost lock holder",
+      [cluster("awaits-member"), NONE, waited(4_000, true)],
+      "stranded needed",
+    ],
+    ["a caller that doesn't wait", [NO_QUORUM, NONE, waited(30_000)], "stranded needed"],
     ["a forbidden offer", [NO_QUORUM, NONE, waited(120_000), { mayOffer: false }], "stranded -"],
     ["a witness", [cluster("no-quorum", { isFullPeer: false }), NONE], "shared -"],
     ["a failing server", [cluster("no-quorum", { hasOtherFault: true }), NONE], "shared -"],
@@ -77,6 +98,11 @@ describe("the switch", () => {
     ["the cluster is slow", [waited(4_000)], "returning active +shared +standby"],
     ["the shared token arrives", [FRESH], "shared ready"],
     ["the standby login is rejected", [NO_QUORUM, REJECTED], "exhausted possible"],
+    [
+      "its last token doesn't work",
+      [NO_QUORUM, REJECTED, { lacksToken: true }],
+      "exhausted needed",
+    ],
     ["the standby login is deleted", [NONE], "shared -"],
   ])("on the standby login: %s", (_, changes, expected) => {
     expect(outcome("standby", changes)).toBe(expected)

@@ -4,6 +4,7 @@ import { expect, test } from "vitest"
 
 import {
   dialableAddresses,
+  hasNetworkFor,
   type Interfaces,
   ipv6Fallback,
 } from "../../../src/io/machine/interfaces.ts"
@@ -117,4 +118,19 @@ test.each([
   expect(ipv6Fallback(["/ip4/0.0.0.0/tcp/0"], interfaces)).toBe(isNeeded ? "/ip6/::/tcp/0" : null)
   expect(ipv6Fallback(["/ip4/127.0.0.1/tcp/0"], interfaces)).toBeNull()
   expect(ipv6Fallback(ANY, interfaces)).toBeNull()
+})
+
+test.each([
+  ["a LAN", "https://login.example", ["127.0.0.1", "192.168.1.5"], true],
+  ["only loopback", "https://login.example", ["127.0.0.1"], false],
+  ["only a link-local address", "https://login.example", ["127.0.0.1", "169.254.3.4"], false],
+  ["a server on this machine", "http://127.0.0.1:9000", ["127.0.0.1"], true],
+  ["interfaces that can't be listed", "https://login.example", [], true],
+  ["an unknown server", undefined, ["127.0.0.1"], true],
+])("whether there is a network, with %s", (_, server, addresses, expected) => {
+  const interfaces = Object.fromEntries(
+    addresses.map((address) => [address, [{ address, internal: address === "127.0.0.1" }]]),
+  ) as Interfaces
+
+  expect(hasNetworkFor(server, interfaces)).toBe(expected)
 })

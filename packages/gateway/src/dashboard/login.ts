@@ -17,7 +17,7 @@ import type { ClusterStatus, LoginStep, Session } from "../../../../src/session/
  * speaks for the other programs of this device, so it counts how long there has been no token.
  */
 export function withLastStage(status: ClusterStatus, nowMs: number = Date.now()): ClusterStatus {
-  const { noQuorumSince = nowMs, since, stage, standby } = status
+  const { noQuorumSince = 0, since, stage, standby } = status
   const hasNoToken = stage === "connecting" || stage === "relogin"
   const isOverdue = nowMs - Math.max(noQuorumSince, since) >= ASK_USER_AFTER_MS
   return standby === "possible" && hasNoToken && isOverdue

@@ -29,7 +29,7 @@ function dashboardAfter(ms: number) {
 }
 
 test("a short outage offers no login", async () => {
-  const { content } = dashboardAfter(60_000)
+  const { content } = dashboardAfter(20_000)
 
   expect(content.look().mayLogIn).toBe(false)
   await expect(content.act({ do: "log-in", here: true })).rejects.toMatchObject({
@@ -37,8 +37,8 @@ test("a short outage offers no login", async () => {
   })
 })
 
-test("after two minutes without a quorum the button creates a standby login", async () => {
-  const { content, login } = dashboardAfter(120_000)
+test("after 30 s without a quorum the button creates a standby login", async () => {
+  const { content, login } = dashboardAfter(30_000)
 
   const title = "Log in on this device to continue, or open desk"
   expect(content.look()).toMatchObject({

@@ -74,7 +74,7 @@ export function describeStage(status: StageStatus, own: OwnTexts = {}): StageDes
   const reason = cause === null ? null : reasonOf(stage, cause)
   const isCopied = status.copied === true && (reason ?? "removed") === "removed"
   const why = isCopied ? "copied" : reason
-  if (status.standby === "needed" && !silent) return describeLastStage(status, texts, reason)
+  if (status.standby === "needed") return describeLastStage(status, texts, reason)
   const toOpen = reason !== null && WAITS_FOR_DEVICE.has(reason) ? devicesToOpen(status) : []
   const toLogIn = reason !== null && NEEDS_LOGIN.has(reason) ? othersToLogIn(status.members) : []
   const isNamed = toOpen.length > 0
@@ -98,17 +98,19 @@ export function describeStage(status: StageStatus, own: OwnTexts = {}): StageDes
   }
 }
 
-/** Callers have waited for a quorum in vain. A standby login or another device would help. */
+/** Callers have waited for other devices in vain. A standby login or another device would help. */
 function describeLastStage(
-  { members }: StageStatus,
+  status: StageStatus,
   texts: AllStageTexts,
   reason: Reason | null,
 ): StageDescription {
-  const names = inLine(devicesForQuorum(members, texts))
+  const awaited = devicesToOpen(status)
+  const isAwaited = awaited.length > 0 && (reason === null || WAITS_FOR_DEVICE.has(reason))
+  const names = inLine(isAwaited ? awaited.join(texts.or) : devicesForQuorum(status.members, texts))
   return {
     silent: false,
     title: texts.titles.standby.replaceAll("{device}", () => names),
-    detail: texts.details[reason ?? "no_quorum"],
+    detail: texts.details[reason ?? (isAwaited ? "holder_away" : "no_quorum")],
     action: texts.standby,
     button: "standby-login",
     warning: texts.standbyWarning,
