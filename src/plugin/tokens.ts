@@ -3,5 +3,6 @@
  */
 
 export type { TokenRequirement } from "../core/refresh/token-request.ts"
+export { needsLoginFirst } from "../core/refresh/status/fail-fast.ts"
 export { isOlder } from "../core/refresh/types.ts"
 export type { Demand, TokenVersion } from "../core/refresh/types.ts"

@@ -12,6 +12,7 @@ import {
 } from "../core/ports/coordinator.ts"
 import {
   isUnreadable,
+  needsLoginFirst,
   lacksVoters,
   QUORUM_SEARCH_MS,
   shouldFailFast,
@@ -115,7 +116,7 @@ export class TokenWait {
   }
 
   #check(status: ClusterStatus): void {
-    if (status.stage === "relogin") return this.fail(loginRequired(status))
+    if (needsLoginFirst(status)) return this.fail(loginRequired(status))
     const best = this.#options.best()
     if (best !== null) return this.#succeed(best)
     if (this.#insists && !isUnreadable(status.cause)) return

@@ -12,6 +12,7 @@ import {
 } from "../core/base/errors.ts"
 import type { TokenTarget } from "../core/oauth/targets.ts"
 import { type CoordinatorEvent, type CurrentToken, tokenFor } from "../core/ports/coordinator.ts"
+import { needsLoginFirst } from "../core/refresh/status/fail-fast.ts"
 import { callListener } from "./call-listener.ts"
 import { checkGetTokenOptions, targetOf } from "./check-options.ts"
 import { keepAliveDuring } from "./keep-alive.ts"
@@ -215,7 +216,7 @@ export class TokenSession {
       throw witnessHasNoTokens()
     // After a recovery the old refresh token isn't sent any more, but the access token still works.
     if (force && status.cause === "login_awaited") throw loginRequired(status)
-    if (status.stage !== "relogin") return
+    if (!needsLoginFirst(status)) return
     // A stuck login may recover when a caller needs its token. After a rejection that wasn't clear,
     // it may recover when a caller forces a refresh.
     if (status.cause === "stuck" || force) this.#feed.demand(this.#feed.current(null), force, null)

@@ -258,17 +258,44 @@ describe("switching", () => {
     await home.getToken(desk)
   })
 
-  test("a dead shared login asks for a login once there is a quorum", async () => {
-    const { home, laptop, server, leave, comeBack } = await twoDevices()
-    await home.logInStandby(laptop)
+  test("a dead shared login asks for a login, and the standby login keeps serving", async () => {
+    const { home, desk, laptop, server, leave, comeBack, grantInUse } = await twoDevices()
+    const grant = await home.logInStandby(laptop)
     await leave()
     await home.getToken(laptop)
     server.revoke(SHARED)
 
     await comeBack()
 
+    expect(await grantInUse()).toBe(grant)
+    await home.runFor(3 * HOUR_MS)
+    expect(await grantInUse()).toBe(grant)
+    expect(laptop.status()).toMatchObject({ stage: "relogin", standby: "active", epoch: 1 })
+    await expect(home.getToken(desk)).rejects.toMatchObject({ code: "LOGIN_REQUIRED" })
+
+    const shared = await home.logIn(desk)
+    await home.runFor(1_000)
+    expect([await grantInUse(), laptop.status().standby]).toEqual([shared, "ready"])
+  })
+
+  test("the call that finds the shared login rejected gets a standby token", async () => {
+    const { home, laptop, server, grantOf } = await twoDevices()
+    const grant = await home.logInStandby(laptop)
+    await home.runFor(2 * HOUR_MS)
+    const { accessToken: rejected } = await home.getToken(laptop)
+    server.revoke(SHARED)
+
+    expect(grantOf(await home.getToken(laptop, { rejected, timeoutMs: 3_000 }))).toBe(grant)
+  })
+
+  test("if both logins are rejected, calls fail with LOGIN_REQUIRED", async () => {
+    const { home, laptop, server } = await twoDevices()
+    server.revoke(await home.logInStandby(laptop))
+    server.revoke(SHARED)
+    await home.runFor(2 * HOUR_MS)
+
     await expect(home.getToken(laptop)).rejects.toMatchObject({ code: "LOGIN_REQUIRED" })
-    expect(laptop.status()).toMatchObject({ stage: "relogin", epoch: 1 })
+    expect([laptop.status().stage, laptop.status().standby]).toEqual(["relogin", undefined])
   })
 })
 

@@ -12,6 +12,7 @@ import {
   type ServerOptions,
   type ServerResponse,
 } from "node:http"
+import { needsLoginFirst } from "../../../src/plugin/tokens.ts"
 import { createServer as createTlsServer } from "node:https"
 
 import { getRequestListener } from "@hono/node-server"
@@ -170,8 +171,8 @@ function healthOf(session: Session, isOfStore: boolean): Health & { readonly end
   look()
   return {
     get isLive() {
-      const { stage } = session.status()
-      return isOfStore || (stage !== "connecting" && stage !== "relogin")
+      const status = session.status()
+      return isOfStore || (status.stage !== "connecting" && !needsLoginFirst(status))
     },
     get isReady() {
       return hasAnswered

@@ -96,7 +96,7 @@ const SERVES: Readonly<Record<SwitchState, Login>> = {
 export function decide(served: Login, facts: SwitchFacts): Decision {
   const state = served === "standby" && !mustReturn(facts) ? onStandby(facts) : onShared(facts)
   const serves = SERVES[state]
-  const isBack = serves === "standby" && facts.cluster.state !== "no-quorum"
+  const isBack = serves === "standby" && facts.cluster.state === "available"
   const isNeeded = state === "standby" || state === "returning"
   return {
     state,
@@ -112,9 +112,7 @@ export function decide(served: Login, facts: SwitchFacts): Decision {
 /** Switches as rarely as possible: without a quorum, a shared token is soon the last one again. */
 function mustReturn({ cluster, hasFreshSharedToken, standby }: SwitchFacts): boolean {
   if (standby === null) return true
-  // The standby login never hides that the shared login needs the user.
-  if (cluster.state === "ended") return true
-  if (!hasFreshSharedToken) return false
+  if (!hasFreshSharedToken || cluster.state === "ended") return false
   return cluster.state !== "no-quorum" || !(standby.hasValidToken || standby.canRefresh)
 }
 
@@ -126,9 +124,8 @@ function onStandby({ cluster, standby }: SwitchFacts): SwitchState {
 /** Switches to the standby login only when its token is valid. */
 function onShared(facts: SwitchFacts): SwitchState {
   const { cluster, isUrgent, standby } = facts
-  const isDue = isCutOff(cluster) && hasWaited(facts, FALL_BACK_AFTER_MS)
-  if ((isDue || isUrgent) && cluster.state !== "ended" && standby?.hasValidToken === true)
-    return onStandby(facts)
+  const isDue = cluster.state !== "available" && hasWaited(facts, FALL_BACK_AFTER_MS)
+  if ((isDue || isUrgent) && standby?.hasValidToken === true) return onStandby(facts)
   if (!isDue) return "shared"
   return standby?.canRefresh === true ? "leaving" : "stranded"
 }
@@ -136,7 +133,7 @@ function onShared(facts: SwitchFacts): SwitchState {
 /** @param minorityMs callers needn't wait if the device has been in a minority for this long. */
 function hasWaited({ cluster, noQuorumMs, wait }: SwitchFacts, minorityMs: number): boolean {
   if (wait === null) return false
-  if (wait.waitedMs >= FALL_BACK_AFTER_MS) return true
+  if (cluster.state === "ended" || wait.waitedMs >= FALL_BACK_AFTER_MS) return true
   return cluster.isInMinority && noQuorumMs !== null && noQuorumMs >= minorityMs
 }
 

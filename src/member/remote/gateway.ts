@@ -3,6 +3,7 @@
  * While the gateway is unreachable, the last token is used until it expires.
  */
 
+import { needsLoginFirst } from "../../core/refresh/status/fail-fast.ts"
 import { Announcer } from "../../core/base/announcer.ts"
 import { QuorateError } from "../../core/base/errors.ts"
 import type { ProviderSettings } from "../../core/oauth/types.ts"
@@ -147,7 +148,7 @@ function withToken(state: State, token: CurrentToken | null, clock: Clock): Stat
   // The gateway sends its status when the stage changes. A refresh by another process doesn't
   // change the stage.
   const { epoch, expiresAtMs: expiresAt, generation } = token
-  const isLogin = state.status.stage === "relogin"
+  const isLogin = needsLoginFirst(state.status)
   const status = isLogin ? state.status : { ...state.status, epoch, expiresAt, generation }
   return { ...state, status, token }
 }

@@ -321,9 +321,11 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
 
   /** The user may create the standby login in another process, such as the CLI. */
   #watchWhileWaiting(): void {
-    const isWaiting =
-      this.#demands.isOverdue && isCutOff(clusterFacts(this.#options.shared.status()))
-    if (isWaiting && !this.#isClosed) {
+    const status = this.#options.shared.status()
+    // In the stage `relogin` calls fail without a demand.
+    const isWaiting = this.#demands.isOverdue || status.stage === "relogin"
+    const { isFullPeer, state } = clusterFacts(status)
+    if (isWaiting && isFullPeer && state !== "available" && !this.#isClosed) {
       this.#stopWatching ??= this.#options.store.watch(() => this.#update())
       return
     }

@@ -62,6 +62,8 @@ function fallbackCause(shared: ClusterStatus): OwnCause | null {
 
 function stageFields(view: StatusView): Partial<ClusterStatus> {
   const { hasValidToken, isActive, isWaiting, renumbered, shared, standby } = view
+  // The standby login keeps serving, but never hides that the shared login needs the user.
+  if (clusterFacts(shared).state === "ended") return {}
   if (standby === null || !canRefresh(standby)) {
     if (!isActive) return {}
     // Losing the standby login never asks for a new shared login, which may be intact.

@@ -61,6 +61,9 @@ describe("the switch", () => {
     ["an idle majority", [NO_QUORUM, { noQuorumMs: 60_000 }, waited(0)], "shared ready"],
     ["a lost lock holder", [cluster("awaits-member"), waited(4_000)], "leaving ready +standby"],
     ["a new standby login", [NO_QUORUM, VALID, { isUrgent: true }], "standby active"],
+    ["an ended login, and nobody waits", [cluster("ended"), VALID], "shared ready"],
+    ["an ended login", [cluster("ended"), waited(0)], "leaving ready +standby"],
+    ["an ended login, and no other", [cluster("ended"), NONE, waited(0, true)], "stranded -"],
     ["no standby login", [NO_QUORUM, NONE], "shared possible"],
     ["a rejected standby login", [NO_QUORUM, REJECTED, waited(4_000)], "stranded possible"],
     ["a failed call", [NO_QUORUM, NONE, waited(4_000, true)], "stranded needed"],
@@ -96,6 +99,7 @@ describe("the switch", () => {
     ["a newer token, and no other", [NO_QUORUM, FRESH, REJECTED], "shared possible"],
     ["the quorum returns", [waited(0)], "returning active +shared"],
     ["the cluster is slow", [waited(4_000)], "returning active +shared +standby"],
+    ["the shared login has ended", [cluster("ended"), FRESH, waited(0)], "standby active +standby"],
     ["the shared token arrives", [FRESH], "shared ready"],
     ["the standby login is rejected", [NO_QUORUM, REJECTED], "exhausted possible"],
     [

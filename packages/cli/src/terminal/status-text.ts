@@ -105,9 +105,11 @@ function isOnStandby({ cause, stage, standby }: ClusterStatus): boolean {
   return standby === "active" && isCutOff && stage !== "connecting"
 }
 
-function standbyText({ quorum, singleGrant, standby }: ClusterStatus): string | null {
+function standbyText({ quorum, singleGrant, stage, standby }: ClusterStatus): string | null {
   if (singleGrant === true)
     return `the server seems to allow only one login, so use an always-on device instead: ${INVITE}`
+  if (stage === "relogin" && (standby === "active" || standby === "ready"))
+    return "keeps this device working until you log in again"
   if (standby === "active")
     return `in use until the cluster ${quorum ? "can refresh the shared login" : "has a quorum"} again`
   return standby === "ready" ? "ready for when the cluster has no quorum" : null

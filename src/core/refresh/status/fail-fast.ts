@@ -53,6 +53,14 @@ export function permanentFailureOf(cause: CauseCode | StageCause): PermanentFail
   return cause === null ? null : (PERMANENT_FAILURES[reasonOf("connecting", cause)] ?? null)
 }
 
+/** Returns true if only a login brings another token. A standby login outlasts the shared one. */
+export function needsLoginFirst(status: {
+  readonly stage: string
+  readonly standby?: string | undefined
+}): boolean {
+  return status.stage === "relogin" && status.standby !== "ready" && status.standby !== "active"
+}
+
 /** What a caller sees of the cluster while it waits. Any `ClusterStatus` fits. */
 interface WaitStatus {
   readonly cause: StageCause
