@@ -64,3 +64,9 @@ test("a proxy with TLS proves its own name, not that of the server behind it", a
 
   expect(error).toMatchObject({ code: "PROXY_REFUSED", isUnsent: true })
 })
+
+test("a proxy's password with a literal % is reported as such", async () => {
+  const { error } = await post(`https://${BEHIND_PROXY}/`, "http://ada:100%@127.0.0.1:1")
+
+  expect(error).toMatchObject({ code: "PROXY_INVALID", isUnsent: true })
+})

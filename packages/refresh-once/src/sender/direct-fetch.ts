@@ -139,7 +139,7 @@ async function tunnel(
   const { hostname, password, port: own, protocol, username } = new URL(proxy)
   const proxyHost = hostname.replace(/^\[(.*)\]$/, "$1")
   const web = protocol === "https:" ? await import("node:https") : await import("node:http")
-  const login = [username, password].map(decodeURIComponent).join(":")
+  const login = loginOf(username, password)
   const target = `${host.includes(":") ? `[${host}]` : host}:${port}`
   const asked = web.request({
     agent: false,
@@ -169,4 +169,13 @@ async function tunnel(
   throw Object.assign(new Error(`the proxy rejected the request (${statusCode})`), {
     code: statusCode === 407 ? "PROXY_AUTH" : "PROXY_REFUSED",
   })
+}
+
+function loginOf(username: string, password: string): string {
+  try {
+    return [username, password].map(decodeURIComponent).join(":")
+  } catch {
+    const message = "the proxy's URL has a % that isn't part of an escape"
+    throw Object.assign(new Error(message), { code: "PROXY_INVALID" })
+  }
 }

@@ -3,15 +3,18 @@
  * at the same time, and older versions of the tool don't know the lock.
  */
 
-import { accessSync, closeSync, constants, fstatSync, openSync } from "node:fs"
+import { accessSync, closeSync, constants, fstatSync, openSync, statSync } from "node:fs"
 import { dirname } from "node:path"
 
-import { codeOf, QuorateError, quote } from "../../../../src/core/base/errors.ts"
+import { attempt, codeOf, QuorateError, quote } from "../../../../src/core/base/errors.ts"
 import { readWithin } from "../../../../src/io/files/read-within.ts"
 import { type DecodedFile, decodeFile } from "../../../../src/io/files/text-encoding.ts"
 
 /** Some tools keep their history in the same file as their tokens. */
 const MEGABYTES_MAX = 64
+const BYTES_MAX = MEGABYTES_MAX * 1_048_576
+/** By how many bytes new tokens may make a file grow, also in UTF-16. */
+const GROWTH_MAX = 262_144
 
 export interface ToolFile extends DecodedFile {
   readonly bytes: Buffer
@@ -24,7 +27,7 @@ export function readToolFile(path: string): ToolFile | null {
     const descriptor = openSync(path, "r")
     try {
       const modifiedAtMs = fstatSync(descriptor).mtimeMs
-      const bytes = readWithin(descriptor, MEGABYTES_MAX * 1_048_576)
+      const bytes = readWithin(descriptor, BYTES_MAX)
       if (bytes !== null) return { ...decodeFile(bytes), bytes, modifiedAtMs }
     } finally {
       closeSync(descriptor)
@@ -49,6 +52,10 @@ export function unreadable(path: string, problem: string, hint: string): Quorate
  * @throws QuorateError `STORE_UNUSABLE`.
  */
 export function checkWritable(path: string): void {
+  if ((attempt(() => statSync(path).size) ?? 0) > BYTES_MAX - GROWTH_MAX) {
+    const problem = `new tokens could make it larger than ${MEGABYTES_MAX} MB`
+    throw unreadable(path, problem, "remove other data from it; the login is kept")
+  }
   for (const place of [path, dirname(path)]) {
     try {
       accessSync(place, constants.W_OK)

@@ -8,6 +8,7 @@ import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest"
 
 import { directory } from "../../../../test/session/profiles.ts"
 import { refreshFile, type RefreshFileOptions, takeFromFile } from "../../src/token-file/index.ts"
+import { checkWritable } from "../../src/token-file/tool-file.ts"
 import { journalPath } from "../../src/token-file/journal.ts"
 import { readFileTokens, withNewTokens } from "../../src/token-file/token-fields.ts"
 
@@ -184,6 +185,13 @@ test("a file of 5 MB is refreshed, and one above the size limit is refused", asy
 
   truncateSync(file, 64 * 1_048_576 + 1)
   await expect(refreshFile(file, options)).rejects.toThrow("larger than 64 MB")
+})
+
+test("no refresh is sent if new tokens could take the file past the size limit", () => {
+  const { file } = saved(PLAIN)
+  truncateSync(file, 64 * 1_048_576 - 100)
+
+  expect(() => checkWritable(file)).toThrow("could make it larger than 64 MB")
 })
 
 test.each(["-1", '"never"', "false", '{"seconds": 1900000000, "nanos": 0}'])(
