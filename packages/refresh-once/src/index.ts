@@ -49,15 +49,15 @@ export function refreshOnce(
 
 /**
  * Reports a logout that `refreshOnce` can't observe, and erases the stored responses of that login.
- * If `token` is a refresh token, it is never sent again. If it is an access token, it is treated as
- * revoked, and the newest refresh token stays usable.
+ * `token` is a refresh or access token. Rotated refresh tokens then get `invalid_grant`. The newest
+ * one still goes to the server, which decides whether it is valid.
  *
  * @param options the options that were passed to `refreshOnce`.
  */
 export async function forget(token: string, options: RefreshOnceOptions = {}): Promise<void> {
   if (typeof token !== "string" || token === "") throw new TypeError("forget needs a token")
-  if (options.store === undefined) await forgetInFolder(token, options.folder)
-  else await storePlatform(fetch, options, IN_NODE).logOut(token)
+  if (options.store === undefined) await forgetInFolder({ token }, options.folder)
+  else await storePlatform(fetch, options, IN_NODE).logOut({ token })
 }
 
 /**

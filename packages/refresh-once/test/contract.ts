@@ -170,6 +170,26 @@ export function backEndContract(connect: () => Client | Promise<Client>): void {
     expect(other.server.numberOf(newest)).toBeUndefined()
   })
 
+  test("a spent token is not sent to another host name of its server", async () => {
+    const { refresh, server, token } = await startGrant()
+    const [a, b, c] = await three()
+    const alias = server.tokenEndpoint.replace("127.0.0.1", "localhost")
+    const { clientId, clientSecret } = server.clients.post
+    const atAlias = (client: Client, refresh_token = ""): Promise<Reply> =>
+      client.post(alias, {
+        grant_type: "refresh_token",
+        refresh_token,
+        client_id: clientId,
+        client_secret: clientSecret ?? "",
+      })
+    const newest = await atAlias(b, (await refresh(a)).refresh_token)
+
+    const replies = [await refresh(c), await atAlias(c, token)]
+
+    expect(replies).toMatchObject([{ error: "invalid_grant" }, { error: "invalid_grant" }])
+    expect(server.isAlive(newest.refresh_token ?? "")).toBe(true)
+  })
+
   test("a caller's abort doesn't lose the response", async () => {
     const { refresh, rotated, server } = await startGrant({ delayAfterCommitMs: HELD_MS })
     const [a, b] = await three()
@@ -212,6 +232,19 @@ export function backEndContract(connect: () => Client | Promise<Client>): void {
       expect(await refresh(c)).toMatchObject({ status: 400, error: "invalid_grant" })
     },
   )
+
+  test("after `forget`, the server decides about the newest token, and no older one gets tokens", async () => {
+    const { refresh, server } = await startGrant()
+    const [a, b, c] = await three()
+    const { refresh_token: newest = "" } = await refresh(a)
+    await b.forget(newest)
+
+    // Some servers issue the same refresh token at the next login.
+    expect((await refresh(b, newest)).status).toBe(200)
+
+    expect(await refresh(c)).toMatchObject({ status: 400, error: "invalid_grant" })
+    expect(server.counters().tokensSentTwice).toBe(0)
+  })
 
   test("after `forget`, an old refresh token gets no tokens", async () => {
     const { refresh, server } = await startGrant()

@@ -117,7 +117,7 @@ test.each(["access_token", "refresh_token"])(
   async (name) => {
     const { as, folder, records, refresh, start } = await machine()
     const other = (await as.mint()).refresh_token
-    const kept = await refresh(await start(), other)
+    await refresh(await start(), other)
     const { refresh_token: second } = await refresh(await start())
     const newest = await refresh(await start(), second)
 
@@ -126,15 +126,61 @@ test.each(["access_token", "refresh_token"])(
     const lines = records().map((one) => readFileSync(join(folder, one), "utf8").split("\n")[1])
     expect(lines.filter(Boolean)).toHaveLength(1)
     expect(await refresh(await start())).toMatchObject({ error: "invalid_grant" })
-    expect(await refresh(await start(), other)).toMatchObject({
-      access_token: kept["access_token"],
-    })
-    expect(await refresh(await start(), newest["refresh_token"])).toMatchObject({
-      status: name === "access_token" ? 200 : 400,
-    })
+    expect(await refresh(await start(), other)).toMatchObject({ status: 200 })
+    // The server has not revoked it.
+    expect(await refresh(await start(), newest["refresh_token"])).toMatchObject({ status: 200 })
     expect(as.counters().tokensSentTwice).toBe(0)
   },
 )
+
+test.each(["the login", "an earlier refresh"])(
+  "after a logout with the access token of %s, no newer response is handed out",
+  async (source) => {
+    const { access_token, as, refresh, start } = await machine()
+    const second = await refresh(await start())
+    await refresh(await start(), second["refresh_token"])
+    const token = source === "the login" ? access_token : String(second["access_token"])
+    as.revokeFamily(String(second["refresh_token"]))
+
+    const program = await start({}, async () => new Response())
+    await program(as.revocationEndpoint, { method: "POST", body: new URLSearchParams({ token }) })
+
+    expect(await refresh(await start(), second["refresh_token"])).toMatchObject({ status: 400 })
+    expect(as.counters().tokensSentTwice).toBe(0)
+  },
+)
+
+test.for([
+  ["responds", "2xx"],
+  ["can't be reached", "error"],
+])("a clock that is 100 days ahead removes no record if the server %s", async ([, result]) => {
+  const { as, refresh, start } = await machine()
+  await refresh(await start())
+  const own = ownFetch()
+  const headers = { date: new Date().toUTCString() }
+  if (result === "error") own.mockRejectedValueOnce(reset())
+  else own.mockResolvedValueOnce(Response.json({}, { headers }))
+
+  vi.useFakeTimers({ toFake: ["Date"], now: Date.now() + 100 * 86_400_000 })
+  await Promise.allSettled([refresh(await start({}, own), "another login")])
+  vi.useRealTimers()
+
+  expect(await refresh(await start())).toMatchObject({ status: 200 })
+  expect(as.counters().tokensSentTwice).toBe(0)
+})
+
+test.runIf(isLinux)("without permissions, as in Deno, a refresh is sent unprotected", async () => {
+  const { refresh, start, warnings } = await machine()
+  const program = await start()
+  using _ = vi.spyOn(process as { getuid(): number }, "getuid").mockImplementation(() => {
+    throw new Error("Requires sys access")
+  })
+
+  const { refresh_token } = await refresh(program)
+
+  expect(await refresh(program, refresh_token)).toMatchObject({ status: 200 })
+  expect(warnings()).toEqual([expect.stringMatching(/^REFRESH_ONCE_UNPROTECTED.*sys access/)])
+})
 
 test("revoking a refresh token after its rotation does not block the new one", async () => {
   const { first, folder, refresh, start } = await machine()

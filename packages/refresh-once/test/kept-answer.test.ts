@@ -53,33 +53,40 @@ test("only callers with the same client, resource, parameters and DPoP key share
   }
 })
 
-test("a kept answer isn't used when its ID token has ended, or when the clock was set back", async () => {
-  const { refresh, start } = await machine()
-  vi.useFakeTimers({ toFake: ["Date"] })
-  const claims = Buffer.from('{"iat":1000,"exp":1100}').toString("base64url")
-  const own = ownFetch({ id_token: `e30.${claims}.` })
-  await refresh(await start({}, own))
+test.for([
+  ["has expired", 30, 30_000],
+  ["is a minute old", 3_600, 60_000],
+] as const)(
+  "a kept response isn't used when its ID token %s, or when the clock was set back",
+  async ([, lifetime, usableMs]) => {
+    const { refresh, start } = await machine()
+    vi.useFakeTimers({ toFake: ["Date"] })
+    const claims = Buffer.from(`{"iat":1000,"exp":${1_000 + lifetime}}`).toString("base64url")
+    const own = ownFetch({ id_token: `e30.${claims}.` })
+    await refresh(await start({}, own))
 
-  vi.setSystemTime(Date.now() + 90_000)
-  await refresh(await start({}, own))
-  expect(own).toHaveBeenCalledTimes(1)
-  vi.setSystemTime(Date.now() + 20_000)
-  await refresh(await start({}, own))
-  expect(own).toHaveBeenCalledTimes(2)
-  vi.setSystemTime(Date.now() - 30_000)
-  await refresh(await start({}, own))
-  expect(own).toHaveBeenCalledTimes(3)
-})
+    vi.setSystemTime(Date.now() + usableMs - 10_000)
+    await refresh(await start({}, own))
+    expect(own).toHaveBeenCalledTimes(1)
+    vi.setSystemTime(Date.now() + 20_000)
+    await refresh(await start({}, own))
+    expect(own).toHaveBeenCalledTimes(2)
+    vi.setSystemTime(Date.now() - 30_000)
+    await refresh(await start({}, own))
+    expect(own).toHaveBeenCalledTimes(3)
+  },
+)
 
 test("an answer that is still used is kept for longer than 14 days", async () => {
   const { age, folder, refresh, start } = await machine()
   vi.useFakeTimers({ toFake: ["Date"] })
-  const { access_token } = await refresh(await start())
+  const own = ownFetch()
+  const { access_token } = await refresh(await start({}, own))
   vi.setSystemTime(Date.now() + 61_000)
   for (let use = 1; use <= 2; use += 1) {
     age(10)
-    await cleanUp(folder)
-    expect(await refresh(await start())).toMatchObject({ access_token })
+    await cleanUp(folder, Date.now())
+    expect(await refresh(await start({}, own))).toMatchObject({ access_token })
   }
 })
 

@@ -18,6 +18,10 @@ function client(answer: (count: number) => Response = standard) {
     digest: (text) => text,
     read: async (token) => records.get(token) ?? {},
     claim: async (token) => ({ finish: async (record = {}) => void records.set(token, record) }),
+    async erase(token) {
+      for (const [sent, { response }] of records)
+        if (response?.body.includes(token)) records.set(sent, { spent: true })
+    },
   }
   /** Each request that reached the server, as one text. */
   const sent: string[] = []
@@ -29,7 +33,7 @@ function client(answer: (count: number) => Response = standard) {
   const once = wrapFetch({
     fetch: server,
     refresh: (refresh) => settle(refresh, storage, (attempt) => exchange(attempt, server)),
-    logOut: (token) => logOut(token, storage),
+    logOut: (logout) => logOut(logout, storage),
     warn,
   })
   return { once, sent, warn }
@@ -93,6 +97,9 @@ test.each([
   ['<b>Notice</b>: deprecated\n{"access_token":"a","refresh_token":"new"}'],
   ['{"access_token":"a","refresh_token":"new"}\n<!-- 12 ms -->'],
   ['{"linked":{"refresh_token":"other"},"access_token":"a","refresh_token":"new"}'],
+  ['{"linked":{"refresh_token":"other"},"data":{"access_token":"a","refresh_token":"new"}}'],
+  ['Notice: 5" {x}\n{"linked":{"refresh_token":"other"},"access_token":"a","refresh_token":"new"}'],
+  ['{"data":{"refreshSession":{"accessToken":"a","refreshToken":"new"}}}'],
 ])("the response %s is kept unchanged, and leads to its token", async (body) => {
   const { once, sent } = client(() => new Response(body))
   await once(TOKEN, post(form()))
@@ -101,6 +108,67 @@ test.each([
   await once(TOKEN, post(form({ scope: "other" })))
 
   expect(sent).toEqual([expect.any(String), expect.stringContaining("refresh_token=new&")])
+})
+
+/** Returns the refresh token that is taken from a response. */
+async function nextOf(body: string, isCutOff: boolean): Promise<string | undefined> {
+  const parts = [new TextEncoder().encode(body)]
+  const stream = new ReadableStream({
+    pull(controller) {
+      if (parts.length > 0) controller.enqueue(parts.pop())
+      else if (isCutOff) controller.error(new Error("reset"))
+      else controller.close()
+    },
+  })
+  const request = { url: TOKEN, method: "POST", headers: [], body: form() }
+  const refresh = { request, token: "old/0", place: TOKEN, kind: "" }
+  return (await exchange(refresh, async () => new Response(stream))).next
+}
+
+test.each([
+  ['{"linked":{"access_token":"b","refresh_token":"other"},"acc', undefined],
+  ['{"linked":[{"refresh_token":"other"}],"access_token":"a","refresh_token":"ne', undefined],
+  ['{"linked":{"refresh_token":"other"},"refresh_token":"new","acc', "new"],
+  ['{"data":{"refresh_token":"new","acc', "new"],
+  ["refresh_token=new&access_tok", "new"],
+  ["access_token=a&refresh_token=ne", undefined],
+])("a response that is cut off after %s has the token %s", async (body, token) => {
+  expect(await nextOf(body, true)).toBe(token)
+})
+
+test("a nested token doesn't count if the response has none of its own", async () => {
+  const body = 'Notice\n{"linked":{"access_token":"b","refresh_token":"other"},"access_token":"a"}'
+
+  expect(await nextOf(body, false)).toBeUndefined()
+})
+
+// With quadratic time, each of these would take longer than the test may.
+test.each([
+  ["a page with an image", `{"accessToken": null}<img src="${"A".repeat(2_000_000)}">&nbsp;`],
+  ["an unfinished string", `{"accessToken":"${'\\"'.repeat(1_000_000)}`],
+  ["a form without an end", `--${'; name="a"\r\n'.repeat(200_000)}`],
+  ["a form of headers", `--${'; name="a"\r\n\r\n'.repeat(200_000)}`],
+])("%s is read in linear time", async (_, body) => {
+  expect(await nextOf(body, true)).toBeUndefined()
+})
+
+test("Nhost's refresh is sent once", async () => {
+  const { once, sent } = client()
+
+  await once(`${SERVER}/v1/token`, json({ refreshToken: "old/0" }))
+  await once(`${SERVER}/v1/token`, json({ refreshToken: "old/0" }))
+
+  expect(sent).toHaveLength(1)
+})
+
+test("a logout of another user ends no login", async () => {
+  const { once, sent } = client()
+  await once(TOKEN, post(form()))
+
+  await once(`${SERVER}/admin/users/42/logout`, post(null, { authorization: "Bearer access-1" }))
+
+  expect((await once(TOKEN, post(form()))).status).toBe(200)
+  expect(sent.at(-1)).toContain("refresh_token=new%2F1")
 })
 
 test.each<[string, Call]>([

@@ -132,7 +132,7 @@ test("the claim of a silent instance is taken over after 5 s, and its late token
 })
 
 test("an instance that comes back doesn't undo a logout", async () => {
-  const { instance } = deployment(8_000)
+  const { instance, sent } = deployment(8_000)
   const [silent, other] = [instance(), instance()]
   const first = silent.refresh()
   await advance(100)
@@ -143,6 +143,7 @@ test("an instance that comes back doesn't undo a logout", async () => {
   await settle(first)
 
   expect(await settle(other.refresh())).toBe("invalid_grant")
+  expect(sent).toEqual(["r"])
 })
 
 test("while the store is unreachable, nothing is sent", async () => {

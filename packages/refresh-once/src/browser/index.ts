@@ -53,4 +53,6 @@ export function refreshOnce(...args: Arguments): typeof globalThis.fetch {
   })
 }
 
-export const forget: (token: string) => Promise<void> = logOutInBrowser
+export function forget(token: string): Promise<void> {
+  return logOutInBrowser({ token })
+}

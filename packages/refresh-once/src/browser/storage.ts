@@ -4,7 +4,7 @@ import { webCipher } from "../encrypted/cipher.ts"
 import { encryptedStorage, type Records } from "../encrypted/records.ts"
 import { logOut, settle } from "../shared/algorithm.ts"
 import { exchange, type SendOptions } from "../shared/exchange.ts"
-import type { Fetch, KeptResponse, Outcome, Refresh } from "../shared/types.ts"
+import type { Fetch, KeptResponse, Logout, Outcome, Refresh } from "../shared/types.ts"
 import { readRecord, writeRecord } from "./database.ts"
 
 /** How long a response is handed out. After that, it only leads to the newest refresh token. */
@@ -74,7 +74,7 @@ export async function isOutdated({ locked, response }: Outcome): Promise<boolean
   )
 }
 
-export async function logOutInBrowser(token: string): Promise<void> {
+export async function logOutInBrowser(logout: Logout): Promise<void> {
   await writeRecord(LOGOUT, crypto.randomUUID())
-  await logOut(token, encryptedStorage(browserRecords(), webCipher))
+  await logOut(logout, encryptedStorage(browserRecords(), webCipher))
 }

@@ -13,11 +13,12 @@ export interface Records {
 /**
  * Writes the value and releases the lock. Never rejects.
  *
- * @param mayReplace decides about a value that was written by somebody who took over the lock
+ * @param merge returns what replaces a value that was written by somebody who took over the lock,
+ *   or null if that value stays
  */
 export type Unlock = (
   value: string,
-  mayReplace: (found: string) => Promise<boolean>,
+  merge: (found: string) => Promise<string | null>,
 ) => Promise<void>
 
 interface ReadRecord extends TokenRecord {
@@ -36,20 +37,30 @@ export function encryptedStorage(records: Records, ciphers: Cipher): Storage<Rea
       const value = await records.read(cipher.key)
       return { ...(await decrypt(cipher, value)), cipher, value }
     },
-    async claim(_, { cipher, value }) {
+    async claim(_, { cipher, revoked, value }) {
       const unlock = await records.lock(cipher.key, value)
-      return (
-        unlock && {
-          finish: async (record = {}) =>
-            unlock(
-              await cipher.encrypt(JSON.stringify(record)),
-              // A rotation or a logout is final. It replaces anything but another one.
-              async (found) => record.spent === true && !(await decrypt(cipher, found)).spent,
-            ),
-        }
-      )
+      if (unlock === null) return null
+      const encrypt = async (record: TokenRecord): Promise<string> =>
+        cipher.encrypt(JSON.stringify(record))
+      return {
+        async finish(record = {}) {
+          // The mark of a logout stays, because the records of older tokens still lead here.
+          const own = { ...record, ...(revoked && { revoked }) }
+          await unlock(await encrypt(own), async (found) => {
+            const result = merged(record, await decrypt(cipher, found))
+            return result && encrypt({ ...result, ...(revoked && { revoked }) })
+          })
+        },
+      }
     },
   }
+}
+
+/** A rotation or a logout replaces anything else. After both, the response is dropped. */
+function merged(late: TokenRecord, found: TokenRecord): TokenRecord | null {
+  if (!late.spent && !late.revoked) return null
+  if (found.spent) return late.revoked && found.response ? { spent: true } : null
+  return late.spent && found.revoked ? { spent: true } : late
 }
 
 /** A damaged value counts as no record. */

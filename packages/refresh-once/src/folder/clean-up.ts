@@ -23,10 +23,12 @@ const RECORD_NAME = /^[0-9a-f]{40}$/
 const STATE_MAX = 240
 
 /**
- * Does a bounded part of the clean-up, from a random file on. Each refresh calls this while it
- * waits for the server. Never rejects.
+ * Does a bounded part of the clean-up, from a random file on. Each refresh calls this when it has
+ * its response. Never rejects.
+ *
+ * @param now epoch ms
  */
-export async function cleanUp(folder: string): Promise<void> {
+export async function cleanUp(folder: string, now: number): Promise<void> {
   const names = attempt(() => readdirSync(folder)) ?? []
   const first = Math.floor(Math.random() * names.length)
   const inUse: string[] = []
@@ -34,8 +36,8 @@ export async function cleanUp(folder: string): Promise<void> {
     const name = names[(first + count) % names.length]!
     const path = join(folder, name)
     attempt(() => {
-      if (SOCKET_NAME.test(name) && ageMs(path) > RECORD_MS) rmSync(path)
-      const step = RECORD_NAME.test(name) ? stepFor(path) : null
+      if (SOCKET_NAME.test(name) && now - lstatSync(path).mtimeMs > RECORD_MS) rmSync(path)
+      const step = RECORD_NAME.test(name) ? stepFor(path, now) : null
       const text = step === null ? "" : readFileText({ path })
       const state = stateOf(text)
       if (state === null) return
@@ -45,16 +47,14 @@ export async function cleanUp(folder: string): Promise<void> {
       else truncateSync(path, text.indexOf("\n") + 1)
     })
   }
-  for (const path of inUse.slice(0, LOCKS_MAX)) await changeUnspent(path, () => stepFor(path))
+  for (const path of inUse.slice(0, LOCKS_MAX)) await changeUnspent(path, () => stepFor(path, now))
 }
 
 type Step = "remove" | "erase" | null
 
-const ageMs = (path: string): number => Date.now() - lstatSync(path).mtimeMs
-
-function stepFor(path: string): Step {
+function stepFor(path: string, now: number): Step {
   const stats = lstatSync(path)
-  const unusedMs = Date.now() - stats.mtimeMs
+  const unusedMs = now - stats.mtimeMs
   if (!stats.isFile()) return null
   if (unusedMs > RECORD_MS) return "remove"
   return unusedMs > RESPONSE_MS && stats.size > STATE_MAX ? "erase" : null

@@ -46,7 +46,7 @@ export function folderPlatform(
       if (!signal?.aborted) noteReturned(outcome.response)
       return { ...outcome, thrown }
     },
-    logOut: (token) => forgetInFolder(token, folder),
+    logOut: (logout) => forgetInFolder(logout, folder),
     warn: warnOnce,
     onRefresh,
   }

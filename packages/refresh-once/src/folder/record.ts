@@ -25,6 +25,8 @@ export interface TokenState {
   /** When the response or the failure arrived. */
   readonly at?: number
   readonly spent?: boolean
+  /** Never stands beside another field, because 0.6.0 ignores a state that has it. */
+  readonly revoked?: boolean
   /** The record names of the tokens in the response, by which a logout finds it. */
   readonly issued?: readonly string[]
 }
@@ -40,7 +42,7 @@ export interface RecordFile {
   readonly descriptor?: number
 }
 
-const STATE_FIELD = /^(?:ends|access|sent|at|spent|issued)$/
+const STATE_FIELD = /^(?:ends|access|sent|at|spent|revoked|issued)$/
 /** `node --permission` and some file systems have no `fsync`. */
 const NO_SYNC = /^(?:ERR_ACCESS_DENIED|EINVAL|ENOSYS|ENOTSUP)$/
 

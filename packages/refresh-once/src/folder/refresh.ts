@@ -6,13 +6,21 @@ import { codeOf } from "../../../../src/core/base/errors.ts"
 import { sendHere, sendLocked, type Transport } from "../sender/send.ts"
 import { isLost, settle } from "../shared/algorithm.ts"
 import { REQUEST_MS } from "../shared/exchange.ts"
+import { trustedNow } from "../shared/trusted-now.ts"
 import type { Claim, KeptResponse, Outcome, Refresh, Storage } from "../shared/types.ts"
 import { warnOnce } from "../warn.ts"
 import { cleanUp } from "./clean-up.ts"
 import type { FileLock } from "./file-lock.ts"
-import { recordFolders } from "./folders.ts"
+import { type Folder, recordFolders } from "./folders.ts"
 import { type FolderRecord, readFileText, stateOf } from "./record.ts"
-import { folderStorage, type Held, isFull, noteUse, reserveRoom } from "./storage.ts"
+import {
+  folderStorage,
+  type Held,
+  isFull,
+  noteUse,
+  precedesLogout,
+  reserveRoom,
+} from "./storage.ts"
 
 export interface FolderOrder {
   readonly folder?: string | undefined
@@ -38,6 +46,34 @@ type Protection = Pick<Outcome, "crashSafe" | "reason"> & { readonly locked?: bo
  * @throws the signal's reason if it is aborted before the request has left.
  */
 export async function refreshInFolder(refresh: Refresh, order: FolderOrder): Promise<Outcome> {
+  const { signal, transport } = order
+  let folders: readonly Folder[]
+  try {
+    folders = recordFolders(order.folder)
+  } catch (error) {
+    // Deno needs permissions even to tell the user's ID or home directory.
+    const reason = `no folder can be used (${(error as Error).message})`
+    warnUnprotected(reason)
+    const response = await sendHere(refresh, transport, signal)
+    return { response, shared: false, locked: false, reason }
+  }
+  const outcome = await refreshIn(folders, refresh, order)
+  if (!outcome.locked) warnUnprotected(outcome.reason)
+  return outcome
+}
+
+function warnUnprotected(reason: string | undefined): void {
+  warnOnce(
+    `a refresh was not locked against other processes: ${reason}`,
+    "REFRESH_ONCE_UNPROTECTED",
+  )
+}
+
+async function refreshIn(
+  folders: readonly Folder[],
+  refresh: Refresh,
+  order: FolderOrder,
+): Promise<Outcome> {
   const { accepts, signal, transport } = order
   let protection: Protection = {}
   const claim = (held: Held): Claim => ({
@@ -49,14 +85,15 @@ export async function refreshInFolder(refresh: Refresh, order: FolderOrder): Pro
     // The response is stored as it arrives, by the process that receives it.
     finish: async () => held.release(),
   })
-  const folders = recordFolders(order.folder)
   const waitMs = REQUEST_MS + 10_000
   const files = folderStorage({ folders, waitMs, signal, prepare: reserveRoom, claim })
+  const records = new Map<KeptResponse | undefined, FolderRecord>()
   const storage: Storage<FolderRecord> = {
     ...files,
-    accepts,
+    accepts: (response) => accepts(response) && !precedesLogout(records.get(response)!, folders),
     async read(token) {
       const record = await files.read(token)
+      records.set(record.response, record)
       noteUse(record, token === refresh.token)
       return record
     },
@@ -65,13 +102,7 @@ export async function refreshInFolder(refresh: Refresh, order: FolderOrder): Pro
     const settled = await settle(refresh, storage, (attempt) =>
       sendHere(attempt, transport, signal),
     )
-    const outcome = { crashSafe: settled.locked, ...settled, ...protection }
-    if (!outcome.locked)
-      warnOnce(
-        `a refresh was not locked against other processes: ${outcome.reason}`,
-        "REFRESH_ONCE_UNPROTECTED",
-      )
-    return outcome
+    return { crashSafe: settled.locked, ...settled, ...protection }
   } catch (thrown) {
     signal?.throwIfAborted()
     const error = {
@@ -119,13 +150,13 @@ async function sendHeld(
   }
   const { access, ends } = record
   const state = { ends, access, sent: Date.now() }
-  const sending = sendLocked(
+  const sent = await sendLocked(
     { attempt, state, records: writable, journal: locks[0], locks: [...all, ...locks] },
     transport,
     signal,
   )
-  for (const { folder } of writable) void cleanUp(folder.path)
-  const sent = await sending
+  const now = trustedNow(sent.response)
+  if (now !== null) for (const { folder } of writable) await cleanUp(folder.path, now)
   const reason =
     unusable[0] ?? (writable.every(({ problem }) => problem) ? writable[0]?.problem : undefined)
   return reason === undefined ? sent : { ...sent, locked: false, reason }
@@ -143,8 +174,8 @@ function wouldRevokeValidToken(
   if (sent === undefined || !(response ? isLost(response) : at === undefined)) return false
   if (now < sent + gracePeriodMs || (known ?? ends ?? 0) <= now) return false
   if (access === undefined) return true
-  const isRevoked = stateOf(readFileText({ path: join(dirname(path!), access) }))?.spent
-  return !isRevoked && !isRejected?.(access)
+  const state = stateOf(readFileText({ path: join(dirname(path!), access) }))
+  return !state?.revoked && !state?.spent && !isRejected?.(access)
 }
 
 function refusal(code: string, message: string): Error {

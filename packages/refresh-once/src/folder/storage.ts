@@ -1,11 +1,12 @@
 /** The folder back end: the storage of the algorithm, for the processes of one machine. */
 
-import { closeSync, constants, ftruncateSync, openSync, writeSync } from "node:fs"
+import { closeSync, constants, ftruncateSync, openSync, writeFileSync, writeSync } from "node:fs"
+import { join } from "node:path"
 
 import { attempt, codeOf } from "../../../../src/core/base/errors.ts"
 import { makeNameDurable } from "../../../../src/io/files/name-draft.ts"
 import { logOut } from "../shared/algorithm.ts"
-import type { Claim, Storage } from "../shared/types.ts"
+import type { Claim, Logout, Storage } from "../shared/types.ts"
 import { warnOnce } from "../warn.ts"
 import { eraseChain } from "./clean-up.ts"
 import { type Folder, recordFiles, recordFolders } from "./folders.ts"
@@ -19,6 +20,7 @@ import {
   type FolderRecord,
   readLocked,
   readRecord,
+  recordName,
   recordText,
   sha256,
   syncIfPossible,
@@ -32,6 +34,11 @@ const LOGOUT_MS = 10_000
 /** A response that is used this late, this often, has a caller that doesn't save its token. */
 const LATE_MS = 60_000
 const LATE_USES_MAX = 10
+/**
+ * Stands for a token, whose record has the time of the last logout. A logout may name only an old
+ * access token, which can't be traced to its grant. So no earlier response is handed out.
+ */
+const LAST_LOGOUT = "last logout"
 
 /** The locked records of a token that are still as the algorithm saw them. */
 export interface Held extends Omit<LockedRecords, "files"> {
@@ -90,8 +97,8 @@ export function folderStorage(order: StorageOrder): Storage<FolderRecord> {
   return { digest: sha256, read, claim, erase: (token) => eraseChain(folders, token) }
 }
 
-const versionOf = ({ at, response, sent, spent }: FolderRecord): string =>
-  [at, sent, spent, response !== undefined].join()
+const versionOf = ({ at, response, revoked, sent, spent }: FolderRecord): string =>
+  [at, sent, spent, revoked, response !== undefined].join()
 
 function isPrepared(
   record: LockedRecord,
@@ -145,15 +152,28 @@ export function noteUse({ lateUses = 0, path, response }: FolderRecord, isCaller
 }
 
 /** Marks a token as revoked, and erases the responses of its chain. */
-export function forgetInFolder(token: string, folder: string | undefined): Promise<void> {
+export function forgetInFolder(logout: Logout, folder: string | undefined): Promise<void> {
   const claim = ({ release, writable }: Held): Claim => ({
-    async finish() {
-      for (const { descriptor } of writable)
-        attempt(() => writeLocked(descriptor, recordText({ spent: true })))
+    async finish(state = {}) {
+      for (const {
+        descriptor,
+        folder: { path },
+      } of writable) {
+        attempt(() => writeLocked(descriptor, recordText(state)))
+        const last = join(path, recordName(LAST_LOGOUT))
+        attempt(() => writeFileSync(last, recordText({ at: Date.now() }), { mode: 0o600 }))
+      }
       release()
     },
   })
-  return logOut(token, folderStorage({ folders: recordFolders(folder), waitMs: LOGOUT_MS, claim }))
+  return logOut(logout, folderStorage({ folders: recordFolders(folder), waitMs: LOGOUT_MS, claim }))
+}
+
+/** True if the record's token was sent before the last logout. */
+export function precedesLogout({ sent = 0 }: FolderRecord, folders: readonly Folder[]): boolean {
+  const { at = -1 } = readRecord(recordFiles(folders, LAST_LOGOUT), LAST_LOGOUT)
+  // A time in the future was written while the clock was wrong.
+  return sent <= at && at <= Date.now()
 }
 
 /** Returns the newest refresh token that this machine knows in place of an old one. */

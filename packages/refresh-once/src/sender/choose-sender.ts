@@ -13,6 +13,7 @@ const NATIVE_FETCH =
   /^(?:async )?function fetch\((?:input, init = undefined\) \{|\) \{\s*\[native code\])/
 /** What to do about a `fetch` that may differ from the sender's. */
 const HINT = "set `sender: true` if Node's own `fetch` may send refreshes, or `sender: false`"
+const COMMAND_HINT = 'set `sender: ["node", "-"]`'
 
 export function chooseSender(
   fetch: unknown,
@@ -21,10 +22,11 @@ export function chooseSender(
 ): SenderChoice {
   if (sender === false) return { reason: "`sender` is false", isWanted: true }
   const difference = sender === undefined ? differenceOf(fetch, init) : null
-  if (difference !== null) return { reason: `${difference}; ${HINT}` }
+  const hint = "Deno" in globalThis ? COMMAND_HINT : HINT
+  if (difference !== null) return { reason: `${difference}; ${hint}` }
   const command = typeof sender === "object" ? sender : ownCommand()
   return command === null
-    ? { reason: 'this executable cannot run the sender; set `sender: ["node", "-"]`' }
+    ? { reason: `this executable cannot run the sender; ${COMMAND_HINT}` }
     : { command }
 }
 

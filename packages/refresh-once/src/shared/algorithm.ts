@@ -5,22 +5,38 @@
  * which a caller follows to the newest token. The invariants:
  *
  * 1. A refresh token is sent only under its claim, and only if its record is unchanged.
- * 2. A spent token is never sent to the origin that rotated it.
+ * 2. A spent token is never sent again, except to a server on another port of the same host.
  * 3. A response is stored before its claim is released.
  * 4. A kept response goes only to an equal request, and a newer token only to the same origin.
  * 5. A caller that waited for an attempt shares its failure. Only a later call sends again.
+ * 6. Only a caller whose own token is spent gets an `invalid_grant` that no server has sent.
  */
 
 import { jwtPart, replaceToken, tokenFields, tokenOf } from "./fields.ts"
-import type { Claim, KeptResponse, Outcome, Refresh, Send, Storage, TokenRecord } from "./types.ts"
+import type {
+  Claim,
+  HttpResponse,
+  KeptResponse,
+  Logout,
+  Outcome,
+  Refresh,
+  Send,
+  Storage,
+  TokenRecord,
+} from "./types.ts"
 
 /** The assumed lifetime of an access token without `expires_in`. */
 const UNKNOWN_LIFETIME_MS = 300_000
 /** A kept access token must be valid for this long, or for a quarter of its lifetime. */
 const MARGIN_MS = 60_000
-/** The error for a refresh token that was rotated or revoked (RFC 6749 §5.2). */
-const INVALID_GRANT =
-  '{"error":"invalid_grant","error_description":"this refresh token was used or revoked"}'
+/** Libraries reject an ID token that was issued long ago (OpenID Connect Core §3.1.3.7). */
+const ID_TOKEN_AGE_MS = 60_000
+/** The error for a refresh token that was rotated (RFC 6749 §5.2). */
+const INVALID_GRANT: HttpResponse = {
+  status: 400,
+  headers: [["content-type", "application/json"]],
+  body: '{"error":"invalid_grant","error_description":"this refresh token was used or revoked"}',
+}
 
 /** @throws the storage's error. The token that it concerns has not been sent. */
 export async function settle<R extends TokenRecord>(
@@ -44,6 +60,7 @@ export async function settle<R extends TokenRecord>(
     shared: true,
     locked: true,
   })
+  const rejected = (): Outcome => shared({ ...INVALID_GRANT, place, kind, at: Date.now() })
   const unprotected = async (reason: string): Promise<Outcome> => ({
     response: await send({ ...refresh, kind }),
     shared: false,
@@ -54,18 +71,21 @@ export async function settle<R extends TokenRecord>(
   while (!passed.has(token)) {
     const record = await storage.read(token)
     const { response } = record
+    if (record.revoked && passed.size > 0) return rejected()
     if (response?.next !== undefined) {
-      if (!isSameOrigin(response)) return unprotected("the token was used at another origin")
+      if (!isSameOrigin(response)) {
+        // Another host name may belong to the same server, which would detect the reuse.
+        const isOtherPort = new URL(response.place).hostname === new URL(place).hostname
+        if (passed.size > 0 || !isOtherPort) return rejected()
+        return unprotected("the token was used at another origin")
+      }
       if (response.kind === kind) kept = response
       passed.add(token)
       token = response.next
       before = undefined
       continue
     }
-    if (record.spent) {
-      const headers = [["content-type", "application/json"]] as const
-      return shared({ status: 400, headers, body: INVALID_GRANT, place, kind, at: Date.now() })
-    }
+    if (record.spent) return rejected()
     if (kept && (await isUsable(kept, storage))) return shared(kept)
     if (response && isSameOrigin(response) && isForWaiter(response, kind)) {
       const { at } = response
@@ -133,31 +153,34 @@ async function isUsable<R extends TokenRecord>(
   const lifetimeMs = Number(fields["expiresin"]) * 1_000 || UNKNOWN_LIFETIME_MS
   const { exp, iat } = jwtPart(fields["idtoken"], 1)
   const idLifetimeMs = (Number(exp) - Number(iat)) * 1_000 || Infinity
-  const usableMs = Math.min(lifetimeMs - Math.min(MARGIN_MS, lifetimeMs / 4), idLifetimeMs)
+  const idUsableMs = iat === undefined ? Infinity : Math.min(idLifetimeMs, ID_TOKEN_AGE_MS)
+  const usableMs = Math.min(lifetimeMs - Math.min(MARGIN_MS, lifetimeMs / 4), idUsableMs)
   // The clocks of two servers may differ a little. More means that a clock was set back.
   if (response.error || ageMs < -5_000 || ageMs >= usableMs) return false
   if (storage.accepts?.(response) === false) return false
   const accessToken = tokenOf(fields["accesstoken"])
-  return accessToken === undefined || !(await storage.read(accessToken)).spent
+  const { revoked, spent } = accessToken === undefined ? {} : await storage.read(accessToken)
+  return !revoked && !spent
 }
 
 /**
  * Marks an access or refresh token as revoked, and erases the responses of its chain. Spent tokens
- * stay spent. A newer refresh token is not blocked: only the server knows whether it still works.
+ * stay spent. A suspected logout erases nothing, so older refresh tokens still lead to the newest.
  */
 export async function logOut<R extends TokenRecord>(
-  revoked: string,
+  { isSuspected = false, token: named }: Logout,
   storage: Storage<R>,
 ): Promise<void> {
-  let token: string | undefined = revoked
+  let token: string | undefined = named
   while (token !== undefined) {
     const record: R = await storage.read(token)
     const next = record.response?.next
-    if (token !== revoked && next === undefined) break
+    const isSpent = record.spent === true || next !== undefined
+    if (token === named ? isSuspected && isSpent : next === undefined) break
     const claim = await storage.claim(token, record)
     if (claim === null) continue
-    await claim.finish({ spent: true })
+    await claim.finish(isSpent ? { spent: true } : { revoked: true })
     token = next
   }
-  await storage.erase?.(revoked)
+  if (!isSuspected) await storage.erase?.(named)
 }

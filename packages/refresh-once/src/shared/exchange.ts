@@ -1,7 +1,8 @@
 /** Sends one request, and turns the response or the failure into plain data. */
 
-import { salvagedToken, tokenFields, tokenOf } from "./fields.ts"
+import { tokenFields, tokenOf } from "./fields.ts"
 import { readText } from "./read-text.ts"
+import { salvagedToken } from "./salvage.ts"
 import type { Fetch, HttpRequest, HttpResponse, KeptResponse, Refresh, SendError } from "./types.ts"
 
 /** The longest wait for a response, in ms. Node's `fetch` waits as long. */
@@ -32,7 +33,7 @@ export async function exchange(
   const { accesstoken, refreshtoken } = tokenFields(body)
   // Without an access token, the text may be an error that quotes the request.
   const isUnparsed = !accesstoken && !refreshtoken && /access[_-]?token"/i.test(body)
-  const issued = error || isUnparsed ? salvagedToken(body) : refreshtoken
+  const issued = error || isUnparsed ? salvagedToken(body, error !== undefined) : refreshtoken
   const next = status < 300 && issued !== token && tokenOf(issued)
   return { ...response, kind, place, at: Date.now(), ...(next && { next }) }
 }

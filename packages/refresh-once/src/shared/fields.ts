@@ -6,8 +6,7 @@ export type Field = readonly [name: string, value: unknown]
 
 const JSON_TOKEN = /("refresh[_-]?token"\s*:\s*)("(?:[^"\\]|\\.)*")/gi
 const FORM_TOKEN = /((?:^|[?&])refresh[_-]?token=)([^&]*)/gi
-/** A text field of a multipart form (RFC 7578 §4.2). */
-const PART = /(; name="([^"]*)"\r\n(?:.+\r\n)*\r\n)([^]*?)(?=\r\n--)/g
+const BOUNDARY = "\r\n--"
 
 export function parseJson(text: string): unknown {
   try {
@@ -19,17 +18,28 @@ export function parseJson(text: string): unknown {
 
 const isJson = (text: string): boolean => /^\s*[{[]/.test(text)
 const isMultipart = (text: string): boolean => text.startsWith("--")
-const plainName = (name: string): string => name.replace(/[_-]/g, "").toLowerCase()
+export const plainName = (name: string): string => name.replace(/[_-]/g, "").toLowerCase()
 
 function withPlainNames(fields: Iterable<Field>): Field[] {
   return [...fields].map(([name, value]) => [plainName(name), value])
+}
+
+/** Splits a multipart form (RFC 7578 §4.2). Only the parts that are text fields have a name. */
+function partsOf(text: string): { name: string | undefined; head: string; value: string }[] {
+  return text.split(BOUNDARY).map((part, index, { length }) => {
+    const end = part.indexOf("\r\n\r\n")
+    const head = end < 0 || index === length - 1 ? "" : part.slice(0, end + 4)
+    return { name: /; name="([^"]*)"\r\n/.exec(head)?.[1], head, value: part.slice(head.length) }
+  })
 }
 
 /** Returns the top-level fields of a body or a query string. */
 export function fieldsIn(text: string): Field[] {
   if (isJson(text)) return withPlainNames(Object.entries(parseJson(text) ?? {}))
   if (!isMultipart(text)) return withPlainNames(new URLSearchParams(text))
-  return withPlainNames([...text.matchAll(PART)].map((part) => [part[2]!, part[3]]))
+  return partsOf(text).flatMap(({ name, value }): Field[] =>
+    name ? [[plainName(name), value]] : [],
+  )
 }
 
 /** Returns the value if it can be a token. */
@@ -43,26 +53,20 @@ export function tokenFields(body: string): Fields {
   const nested = top.flatMap(([, value]) =>
     value && typeof value === "object" ? [withPlainNames(Object.entries(value))] : [],
   )
-  const found = [top, ...nested]
-    .map((fields): Fields => Object.fromEntries(fields))
-    .find((fields) => tokenOf(fields["refreshtoken"]) ?? tokenOf(fields["accesstoken"]))
-  return found ?? {}
-}
-
-/**
- * Returns the refresh token of a response that is cut off, has other text around its JSON, or has
- * several envelopes. A token of which only a part arrived is not returned.
- */
-export function salvagedToken(body: string): unknown {
-  const quoted = [...body.matchAll(JSON_TOKEN)][0]?.[2]
-  return quoted ? parseJson(quoted) : tokenFields(body.replace(/[^&]*$/, ""))["refreshtoken"]
+  const [own = {}, ...inner] = [top, ...nested].map((fields): Fields => Object.fromEntries(fields))
+  const hasAccess = (fields: Fields): unknown => tokenOf(fields["accesstoken"])
+  const hasRefresh = (fields: Fields): unknown => tokenOf(fields["refreshtoken"])
+  if (hasAccess(own) || hasRefresh(own)) return own
+  return inner.find(hasAccess) ?? inner.find(hasRefresh) ?? {}
 }
 
 /** Replaces one refresh token in a body or a URL, and changes nothing else. */
 export function replaceToken(text: string, old: string, token: string): string {
   if (old === token) return text
   if (isMultipart(text))
-    return text.replace(PART, (all, head: string, _, value) => (value === old ? head + token : all))
+    return partsOf(text)
+      .map(({ head, name, value }) => head + (name && value === old ? token : value))
+      .join(BOUNDARY)
   if (isJson(text))
     return text.replace(JSON_TOKEN, (all, head: string, value: string) =>
       parseJson(value) === old ? head + JSON.stringify(token) : all,

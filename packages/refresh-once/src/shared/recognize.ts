@@ -1,7 +1,7 @@
 /** Recognizes refreshes and logouts, in the forms that real services use. */
 
 import { type Field, type Fields, fieldsIn, jwtPart, tokenOf } from "./fields.ts"
-import type { HttpRequest, Refresh } from "./types.ts"
+import type { HttpRequest, Logout, Refresh } from "./types.ts"
 
 /** A quick test of the URL and the body. A request that fails it is not parsed. */
 export const MAY_MATTER: RegExp = /token|refresh|revo[ck]|(?:log|sign)[_-]?out|deauthorize/i
@@ -9,8 +9,8 @@ export const MAY_MATTER: RegExp = /token|refresh|revo[ck]|(?:log|sign)[_-]?out|d
 /** The path of a revocation (RFC 7009) or a logout. An introspection has the same body. */
 const LOGOUT = /(?:revoke|revocation|(?:log|sign)[_-]?out|deauthorize)(?:[_-]?token)?\/?$/i
 /**
- * A path at which the bearer token itself is revoked, such as `/logout` or `/2/auth/token/revoke`.
- * At `/keys/1/revoke` the bearer token only authorizes a call about something else.
+ * A path at which the bearer token itself may be revoked, such as `/logout` or
+ * `/2/auth/token/revoke`. At `/keys/1/revoke` it only authorizes a call about something else.
  */
 const OWN_LOGOUT = /(?:log|sign)[_-]?out|deauthorize|(?:^|auth\d?|oidc|\/token|\/v\d+)[/.]revo/i
 /** GitHub revokes with a `DELETE` of these paths. */
@@ -32,7 +32,7 @@ const IGNORED_HEADER =
 export interface Recognized {
   readonly refresh?: Refresh
   /** The tokens that the request revokes if it succeeds. */
-  readonly revoked?: readonly string[]
+  readonly revoked?: readonly Logout[]
   /** Present if the request looks like a refresh. `problem` is what it lacks to be protected. */
   readonly missed?: { readonly place: string; readonly problem: string }
 }
@@ -45,12 +45,19 @@ export function recognize(request: HttpRequest): Recognized {
   const fields: Fields = Object.fromEntries(all)
   const grant = fields["granttype"]
   const token = tokenOf(fields["refreshtoken"])
+  // Nhost posts nothing but the refresh token to `/token`.
+  const isBare = method === "POST" && all.length === 1 && pathname.endsWith("/token")
   const isRefresh =
-    grant === undefined ? REFRESH.test(pathname) : /^refresh_?token$/i.test(grant as string)
+    grant === undefined
+      ? isBare || REFRESH.test(pathname)
+      : /^refresh_?token$/i.test(grant as string)
   if (isRefresh && token !== undefined)
     return { refresh: { request, token, place, kind: kindOf(place, all, request) } }
   const field = token === undefined ? "top-level refresh_token" : "grant_type"
-  const missed = { place, problem: body === null ? "readable body" : field }
+  const missed = {
+    place,
+    problem: body === null ? "refresh_token in a readable body or in its URL" : field,
+  }
   if (grant !== undefined) return isRefresh ? { missed } : {}
 
   const bearer = bearerToken(Object.fromEntries(headers)["authorization"])
@@ -59,7 +66,8 @@ export function recognize(request: HttpRequest): Recognized {
       (one) => tokenOf(one) ?? [],
     )
     const isOwn = named.length === 0 && bearer !== undefined && OWN_LOGOUT.test(pathname)
-    return { revoked: isOwn ? [bearer] : named }
+    if (isOwn) return { revoked: [{ token: bearer, isSuspected: true }] }
+    return { revoked: named.map((one) => ({ token: one })) }
   }
   const mentionsToken = /refresh_?token"?\s*[:=]|"refresh_token"\s*[,}]/i.test(body ?? "")
   const isMissed = TOKEN_PATH.test(pathname)

@@ -63,8 +63,13 @@ export interface KeptResponse extends HttpResponse, Pick<Refresh, "kind" | "plac
 
 /** What is known about one token. */
 export interface TokenRecord {
-  /** True if the token was rotated or revoked. It is never sent again. */
+  /** True if the token was rotated. It is never sent again. 0.6.0 also set this at a logout. */
   readonly spent?: boolean
+  /**
+   * True after a logout with this token. It is no longer handed out or sent for an older token. A
+   * caller that has it may still send it, because only the server knows whether it is valid.
+   */
+  readonly revoked?: boolean
   /** The result of the last attempt. It contains tokens, so a back end must encrypt it. */
   readonly response?: KeptResponse
 }
@@ -95,6 +100,13 @@ export interface Storage<R extends TokenRecord = TokenRecord> {
   accepts?(response: KeptResponse): boolean
   /** Removes the response that issued this access or refresh token, and all earlier ones. */
   erase?(token: string): Promise<void>
+}
+
+/** A token that a logout has named, or has only carried as its bearer token. */
+export interface Logout {
+  readonly token: string
+  /** True for a bearer token. The request may have ended the sessions of another user. */
+  readonly isSuspected?: boolean
 }
 
 export interface Outcome {

@@ -6,7 +6,7 @@ import { IS_SENT } from "./exchange.ts"
 import { type Call, readCall } from "./read-request.ts"
 import { MAY_MATTER, recognize, type Recognized } from "./recognize.ts"
 import { toResponse } from "./to-response.ts"
-import type { Outcome, Refresh } from "./types.ts"
+import type { Logout, Outcome, Refresh } from "./types.ts"
 import { untilAborted } from "./until-aborted.ts"
 
 export interface Platform {
@@ -14,7 +14,7 @@ export interface Platform {
   readonly fetch: typeof globalThis.fetch
   /** A request that has left must go on after the caller's signal is aborted. */
   readonly refresh: (refresh: Refresh, call: Pick<Call, "init" | "signal">) => Promise<Outcome>
-  readonly logOut: (token: string) => Promise<void>
+  readonly logOut: (logout: Logout) => Promise<void>
   /** Called at most once for each cause. */
   readonly warn: (message: string, code: string) => void
   readonly onRefresh?: ((report: RefreshReport) => void) | undefined
@@ -71,7 +71,7 @@ export function wrapFetch(platform: Platform): typeof globalThis.fetch {
     }
     const response = await fetch(input, call.init)
     // The logout has succeeded at the server, whatever happens to the records.
-    for (const token of revoked) if (response.ok) await platform.logOut(token).catch(() => {})
+    for (const logout of revoked) if (response.ok) await platform.logOut(logout).catch(() => {})
     return response
   }
 }

@@ -102,21 +102,21 @@ function hold(
   }
   const heartbeat = setInterval(() => void beat().catch(() => {}), HEARTBEAT_MS)
 
-  return async (value, mayReplace) => {
+  return async (value, merge) => {
     isHeld = false
     clearInterval(heartbeat)
     // The window starts now, however late the write succeeds.
     const endsAt = performance.now() + windowMs
-    const write = async (expected: string | null): Promise<boolean> =>
-      compareAndSet(key, expected, value, Math.max(1, Math.ceil(endsAt - performance.now())))
+    const write = async (expected: string | null, next: string): Promise<boolean> =>
+      compareAndSet(key, expected, next, Math.max(1, Math.ceil(endsAt - performance.now())))
     const writeAgain = async (): Promise<boolean> => {
       const found = await get(key)
-      const isOurs = found === null || found.startsWith(owner)
-      if (found === value || !(isOurs || (await mayReplace(found)))) return true
-      return write(found)
+      if (found === value) return true
+      const next = found === null || found.startsWith(owner) ? value : await merge(found)
+      return next === null || write(found, next)
     }
     const persist = async (): Promise<void> => {
-      if (await write(claim).catch(() => false)) return
+      if (await write(claim, value).catch(() => false)) return
       while (performance.now() < endsAt && !(await writeAgain().catch(() => false)))
         await sleep(RETRY_MS)
     }

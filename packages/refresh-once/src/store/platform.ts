@@ -66,9 +66,9 @@ export function storePlatform(
         thrown,
       }
     },
-    async logOut(token) {
+    async logOut(logout) {
       try {
-        await run((storage) => logOut(token, storage))
+        await run((storage) => logOut(logout, storage))
       } catch (error) {
         warn(
           "a logout could not be stored, so an old refresh token may " +

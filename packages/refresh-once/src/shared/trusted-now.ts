@@ -1,0 +1,17 @@
+/** The time by which old records are removed. A clock that is far ahead would remove new ones. */
+
+import { jwtPart, tokenFields } from "./fields.ts"
+import type { HttpResponse } from "./types.ts"
+
+/**
+ * Returns the earlier of the local time and the server's, epoch ms. Returns null without a
+ * response, because a wrong clock also makes certificates fail.
+ */
+export function trustedNow({ body, headers, status }: HttpResponse): number | null {
+  if (status === 0) return null
+  const date = Date.parse(headers.find(([name]) => name === "date")?.[1] ?? "")
+  if (date) return Math.min(Date.now(), date)
+  // Browsers hide the `Date` of another origin.
+  const { accesstoken, idtoken } = tokenFields(body)
+  return Math.min(Date.now(), Number(jwtPart(idtoken ?? accesstoken, 1)["iat"]) * 1_000 || Infinity)
+}
