@@ -166,6 +166,12 @@ test("a refresh token inside another JSON string is not taken for one", () => {
   expect(salvageFields(text)).not.toHaveProperty("refresh_token")
 })
 
+test("the refresh token of a nested object is not taken for the response's", () => {
+  const text = 'Notice\n{"linked":{"refresh_token":"other"},"access_token":"a"}'
+
+  expect(salvageFields(text)).toEqual({ access_token: "a" })
+})
+
 test("a long broken JSON text is searched in linear time", () => {
   // If the search began anew at each quotation mark, it would begin half a million times, read up
   // to a million characters each time, and the test would time out.
