@@ -190,7 +190,7 @@ export function gitRequest(): Readonly<Record<string, string | undefined>> {
 
 function dockerCredential(host: string, username = usernameFor(host)): Reply | Answer {
   const server = question().trim()
-  const askedHost = server.replace(/^https?:\/\//, "").replace(/\/.*$/, "")
+  const askedHost = server.replace(/^https?:\/\//, "").replace(/\/.*/s, "")
   if (askedHost.toLowerCase() !== host) {
     // Docker compares this text, and then continues without credentials.
     const text = "credentials not found in native keychain"

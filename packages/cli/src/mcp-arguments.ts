@@ -234,7 +234,12 @@ function ignored(patterns: readonly string[] = []): ((tool: string) => boolean) 
   if (patterns.length === 0) return undefined
   const all = patterns.map((pattern) => {
     const parts = pattern.split("*").map((part) => part.replaceAll(/[^\w]/g, String.raw`\$&`))
-    return new RegExp(`^${parts.join(".*")}$`, "si")
+    // The first occurrence of each middle part is final, so that a long name causes no backtracking.
+    const steps = parts.map((part, at) => {
+      if (at === 0) return part
+      return at === parts.length - 1 ? `.*${part}` : `(?=(.*?${part}))\\${at}`
+    })
+    return new RegExp(`^${steps.join("")}$`, "si")
   })
   return (tool) => all.some((pattern) => pattern.test(tool))
 }

@@ -58,6 +58,13 @@ test("a pattern of `--ignore-tool` hides only tools whose whole name matches", (
   expect(tools.filter((tool) => isIgnored?.(tool))).toEqual(["deleteTask", "delete", "a.b"])
 })
 
+test("a pattern of `--ignore-tool` with several stars is matched in linear time", () => {
+  const { isIgnored } = remoteOf(URL, undefined, { ignoreTool: ["*a*2*ab"] })
+
+  const tools = ["a2ab", "xa12aab", "a2b", "2aab", "a2".repeat(100_000)]
+  expect(tools.map((tool) => isIgnored?.(tool))).toEqual([true, true, false, false, false])
+})
+
 test.each<[string, string, string | undefined, McpCommandOptions, string]>([
   ["no URL", "mcp.example", undefined, {}, "must be an http(s) URL"],
   ["a password in it", "https://a:b@mcp.example", undefined, {}, "without a name or password"],

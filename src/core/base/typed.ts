@@ -8,8 +8,9 @@
 const INVISIBLE = /[\u00ad\u200b-\u200f\u202a-\u202e\u2060-\u2064\ufeff]/g
 /** The hyphen, non-breaking hyphen, figure dash, en dash, minus sign and full-width hyphen. */
 const HYPHENS = /[\u2010-\u2013\u2212\uff0d]/g
+/** Nobody types more than a few quotation marks, and the limit keeps the search linear. */
 const MARKS =
-  /^(?:["'`\u2018-\u201f\u00ab\u00bb]+(.*?)["'`\u2018-\u201f\u00ab\u00bb]+|<([^<>]+)>)$/s
+  /^(?:["'`\u2018-\u201f\u00ab\u00bb]{1,8}(.*?)["'`\u2018-\u201f\u00ab\u00bb]{1,8}|<([^<>]+)>)$/s
 
 /** The text without blanks and quotation marks around it, and with plain hyphens. */
 export function withoutPasteMarks(text: string): string {

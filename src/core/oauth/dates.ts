@@ -35,7 +35,7 @@ const ZONE = String.raw`(?: ?(?<zone>Z|UTC|GMT|[+-]\d\d(?::?\d\d)?))?`
  * name and the monotonic clock that Go and Java append.
  */
 const ISO = new RegExp(
-  String.raw`^(?<year>\d{4})[-/](?<month>\d\d)[-/](?<day>\d\d)(?:[T ]${TIME})?${ZONE}(?:(?<=[+-]\d{4}) (?:[A-Z]{3,5}|[+-]\d{2,4})| UTC| m=\S+|\[\S+\])*$`,
+  String.raw`^(?<year>\d{4})[-/](?<month>\d\d)[-/](?<day>\d\d)(?:[T ]${TIME})?${ZONE}(?:(?<=[+-]\d{4}) (?:[A-Z]{3,5}|[+-]\d{2,4})| UTC| m=[^\s[]+|\[[^\s\]]+\])*$`,
   "di",
 )
 /**

@@ -101,7 +101,7 @@ function objectIn(text: string): Parsed<JsonObject> {
   if (!plain.includes("{")) {
     const form = parseForm(plain)
     if (form !== null) return { ok: true, value: form }
-    if (/[=:]/.test(plain) && !/^["[]/.test(plain.replace(/^\[.+\].*[\r\n]+/, "")))
+    if (/[=:]/.test(plain) && !/^["[]/.test(plain.replace(/^\[(?=.+\]).*[\r\n]+/, "")))
       return parseLines(plain)
   }
   const read = parseLooseJson(plain)

@@ -34,7 +34,10 @@ export function forwardedHeaders(
   message: IncomingMessage,
   dropped: readonly string[] = [],
 ): readonly Header[] {
-  const named = (message.headers.connection ?? "").toLowerCase().split(/\s*,\s*/)
+  const named = (message.headers.connection ?? "")
+    .toLowerCase()
+    .split(",")
+    .map((name) => name.trim())
   const isForwarded = (name: string): boolean =>
     !NOT_FORWARDED.has(name) && !named.includes(name) && !dropped.includes(name)
   return headersOf(message).filter(([name]) => isForwarded(name.toLowerCase()))

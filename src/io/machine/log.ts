@@ -100,6 +100,6 @@ function valueText(value: unknown): string {
 function errorText(error: Error): string {
   if (isQuorateError(error)) return `${error.code}: ${error.message}`
   if (error instanceof InvariantError) return `${error.name}: ${error.message}`
-  const place = /^\s+at .*$/m.exec(error.stack ?? "")?.[0].trim()
+  const place = /^[ \t]+at .*$/m.exec(error.stack ?? "")?.[0].trim()
   return [error.name, codeOf(error), place].filter(Boolean).join(" ")
 }

@@ -29,8 +29,9 @@ interface ProgramDocument {
   readonly root: JsonObject
 }
 
-const LINE = /^([ \t]*(?:export +)?([^\s=:#;[][^\n=:]*?)[ \t]*[=:][ \t]*)(.*?)(?=[ \t\r]*$)/gm
-const LITERAL = /"(?:[^"\\\n]|\\.)*"/g
+const LINE = /^([ \t]*(?:export +)?([^\s=:#;[][^\r\n=:]*)[=:][ \t]*)(.*)/gm
+/** An unfinished string matches too. Otherwise the search would start again at each `\"` in it. */
+const LITERAL = /"(?:[^"\\\n]|\\.)*"?/g
 const DATE = /^\d{4}-\d\d-\d\d/
 const DEPTH_MAX = 8
 /** Some programs allow comments in JSON. */
@@ -210,7 +211,7 @@ function* changed(
   const put = (from: number, length: number, value: string): string =>
     text.slice(0, from) + value + text.slice(from + length)
   const old = String(before)
-  const lines = [...text.matchAll(LINE)].filter((line) => line[2] === name)
+  const lines = [...text.matchAll(LINE)].filter((line) => line[2]?.trimEnd() === name)
   if (to === null) {
     for (const { index } of lines) {
       const next = text.indexOf("\n", index) + 1
@@ -245,7 +246,7 @@ function* added(
   const end = text.includes("\r\n") ? "\r\n" : "\n"
   const value = format === "toml" ? JSON.stringify(to) : to
   const line = `${name} = ${value}${end}`
-  for (const { 0: section, index } of text.matchAll(/^\uFEFF?[ \t]*\[[^\n]+\][^\n]*\n/gm)) {
+  for (const { 0: section, index } of text.matchAll(/^\uFEFF?[ \t]*\[(?=[^\n]+\])[^\n]*\n/gm)) {
     const from = index + section.length
     yield text.slice(0, from) + line + text.slice(from)
   }

@@ -47,12 +47,15 @@ function plainMember(member: unknown): unknown {
   const { addresses, capability, encryption_key: encryptionKey, key, role } = member
   return {
     ...member,
-    key: cleaned(key, (text) => text.replace(/^did:key:/i, "").replace(/#.*$/, "")),
+    key: cleaned(key, (text) => text.replace(/^did:key:/i, "").replace(/#.*/s, "")),
     role: cleaned(role, lowerCase),
     capability: cleaned(capability, lowerCase),
     // Other programs write base64 with + and /, and with = at the end.
     encryption_key: cleaned(encryptionKey, (text) =>
-      text.replaceAll("+", "-").replaceAll("/", "_").replace(/=+$/, ""),
+      text
+        .replaceAll("+", "-")
+        .replaceAll("/", "_")
+        .replace(/={1,2}$/, ""),
     ),
     addresses: Array.isArray(addresses)
       ? addresses.map((one: unknown) => cleaned(one, asMultiaddr))

@@ -20,7 +20,7 @@ const PORT = /^(?:\*?:)?(\d{1,5})$/
  */
 export function asMultiaddr(text: string): string {
   const plain = withoutPasteMarks(text)
-    .replace(/(?<=.)\/+$/, "")
+    .replace(/(?<=[^/])\/+$/, "")
     .replace(/^[a-z]:\/.*(?=\/ip[46]\/)/i, "")
   const [, alone] = PORT.exec(plain) ?? []
   if (alone !== undefined) return `/ip4/0.0.0.0/tcp/${alone}`
