@@ -95,6 +95,36 @@ describe("ending", () => {
     expect([await grantInUse(), laptop.store.profiles.size]).toEqual([shared, left])
   })
 
+  test.each(["sees the rejection", "only sees the new login"])(
+    "a device that %s finds out that its standby login was revoked too",
+    async (what) => {
+      const { home, desk, laptop, server, leave, comeBack } = await twoDevices()
+      server.revoke(await home.logInStandby(laptop))
+      server.revoke(SHARED)
+      if (what !== "sees the rejection") await leave(60_000)
+
+      await home.getToken(desk, { mode: "force" }).catch(() => {})
+      if (what !== "sees the rejection") await home.logIn(desk)
+      await comeBack()
+
+      expect(laptop.status().standby).toBeUndefined()
+    },
+  )
+
+  test("a standby login that survives a new login is refreshed once", async () => {
+    const { home, desk, laptop, server } = await twoDevices()
+    await home.logInStandby(laptop)
+    const { posts } = server.counts
+
+    await home.logIn(desk)
+    await home.runFor(60_000)
+    laptop.losePower()
+    await home.finish(laptop.start())
+    await home.runFor(60_000)
+
+    expect([server.counts.posts - posts, laptop.status().standby]).toEqual([1, "ready"])
+  })
+
   test("revoking the shared login revokes this device's standby login too", async () => {
     const { home, laptop, server } = await twoDevices()
     const grant = await home.logInStandby(laptop)

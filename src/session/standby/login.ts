@@ -153,6 +153,25 @@ export class StandbyLogin {
     if (coordinator === null) return void (await this.#delete(false))
     // Not awaited, because the process that hosts the standby login may be suspended.
     configure(coordinator, login).catch(() => (this.#checked = null))
+    this.#verify(coordinator, login, login.isRejected || login.epoch !== binding.epoch)
+  }
+
+  /**
+   * Many servers revoke all grants of a user together, and some revoke the others at a new login.
+   * One refresh shows whether the standby login has survived, before an outage depends on it.
+   */
+  #verify(standby: Coordinator, { epoch, isRejected }: SavedLogin, hasEnded: boolean): void {
+    const { store } = this.#options
+    const [binding, token] = [store.readBinding(), standby.token()]
+    if (binding === null || token === null) return
+    const { generation } = token
+    let { suspicion } = binding
+    if (hasEnded && (suspicion?.epoch !== epoch || suspicion.isRejected !== isRejected)) {
+      suspicion = { epoch, isRejected, generation }
+      store.writeBinding({ ...binding, suspicion })
+    }
+    if (suspicion !== undefined && generation <= suspicion.generation)
+      standby.demand({ epoch: token.epoch, generation, force: false })
   }
 
   /** Updates the binding of a standby login that stays. */

@@ -21,11 +21,21 @@ export interface Binding {
   readonly access: string | null
   /** When the standby login was created, in ms since 1970. */
   readonly createdAtMs: number
+  /** Set once a shared login has ended. The standby login may have been revoked with it. */
+  readonly suspicion?: Suspicion | undefined
   /**
    * True if the server revoked the shared login when it issued this one. False if the shared login
    * had been rejected before, which says nothing about the server.
    */
   readonly isSingleGrant?: boolean | undefined
+}
+
+export interface Suspicion {
+  /** The epoch of the shared login that was rejected, or that replaced the earlier one. */
+  readonly epoch: Epoch
+  readonly isRejected: boolean
+  /** The standby login's own generation at that time. A newer one proves that it still works. */
+  readonly generation: Generation
 }
 
 /**
