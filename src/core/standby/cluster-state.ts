@@ -23,6 +23,8 @@ export interface ClusterFacts {
   readonly isFullPeer: boolean
   /** True if the server or this device is at fault, which a second login wouldn't overcome. */
   readonly hasOtherFault: boolean
+  /** True if the member knows of a logout. One that has just started waits for a leader first. */
+  readonly isLoggedOut: boolean
 }
 
 export type MemberReport = Pick<
@@ -40,6 +42,7 @@ const CLUSTER_CAUSES: ReadonlySet<string> = new Set<OwnCause>([
   "holder_away",
   "spent_elsewhere",
   "stuck",
+  "logged_out",
 ])
 
 export function clusterFacts(report: MemberReport): ClusterFacts {
@@ -52,6 +55,7 @@ export function clusterFacts(report: MemberReport): ClusterFacts {
     isFullPeer:
       members.length > 1 && members.some(({ capability, self }) => self && capability === "full"),
     hasOtherFault: cause !== null && !CLUSTER_CAUSES.has(cause),
+    isLoggedOut: cause === "logged_out",
   }
 }
 

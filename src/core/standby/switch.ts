@@ -41,6 +41,8 @@ export type SwitchState = "shared" | "leaving" | "stranded" | "standby" | "retur
 export interface StandbyFacts {
   readonly canRefresh: boolean
   readonly hasValidToken: boolean
+  /** True if the device created it while it was logged out, and there is no shared login yet. */
+  readonly isOnlyLogin: boolean
 }
 
 /** Callers that need a newer token than the one that they get now. */
@@ -55,6 +57,8 @@ export interface SwitchFacts {
   readonly cluster: ClusterFacts
   /** For how long this process has seen no quorum, in ms. Null if there is one, or no peer. */
   readonly noQuorumMs: number | null
+  /** False if there is no shared token at all, not even an expired one. */
+  readonly hasSharedToken: boolean
   /** True if the shared token is valid, and newer than the one given up at the last switch. */
   readonly hasFreshSharedToken: boolean
   /** Null if there is no standby login, or if it must not be used any more. */
@@ -124,10 +128,18 @@ function onStandby({ cluster, standby }: SwitchFacts): SwitchState {
 /** Switches to the standby login only when its token is valid. */
 function onShared(facts: SwitchFacts): SwitchState {
   const { cluster, isUrgent, standby } = facts
+  if (standby?.isOnlyLogin === true) return onStandby(facts)
+  if (isLockedOut(facts)) return "stranded"
   const isDue = cluster.state !== "available" && hasWaited(facts, FALL_BACK_AFTER_MS)
   if ((isDue || isUrgent) && standby?.hasValidToken === true) return onStandby(facts)
   if (!isDue) return "shared"
   return standby?.canRefresh === true ? "leaving" : "stranded"
+}
+
+/** True if the device has no login, and can't make one for all devices. Its callers don't wait. */
+function isLockedOut({ cluster, hasSharedToken, noQuorumMs }: SwitchFacts): boolean {
+  if (hasSharedToken || !cluster.isInMinority || noQuorumMs === null) return false
+  return cluster.isLoggedOut || noQuorumMs >= FALL_BACK_AFTER_MS
 }
 
 /** @param minorityMs callers needn't wait if the device has been in a minority for this long. */
@@ -143,6 +155,7 @@ function reportOf(state: SwitchState, facts: SwitchFacts): Decision["report"] {
   const wouldHelp = isCutOff(cluster) && cluster.isFullPeer && !cluster.hasOtherFault
   if (!mayOffer || !wouldHelp) return null
   const hasFailed = wait !== null && (wait.hasFailed || wait.waitedMs >= ASK_USER_AFTER_MS)
-  const isOver = state === "exhausted" || (state === "stranded" && hasFailed)
+  const isOver =
+    state === "exhausted" || (state === "stranded" && (hasFailed || isLockedOut(facts)))
   return isOver && lacksToken ? "needed" : "possible"
 }

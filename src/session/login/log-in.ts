@@ -96,6 +96,7 @@ export async function logInStandby(
     const shared = await fallback.standbyTemplate()
     const { provider, request, target, targets, terms } = shared
     const found = await serverOf(provider, ended)
+    if (shared.isLoggedOut === true) await endEarlierLogin(dependencies.coordinator, ended)
     const scope = standbyScope(shared, found.scope)
     const ownTerms = terms && {
       parameters: terms.parameters,

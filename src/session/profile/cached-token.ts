@@ -77,13 +77,15 @@ export async function readStoredLogin(profile: string): Promise<StoredLogin> {
 /**
  * Returns the saved token of the login that sessions serve, with the version that they give it. The
  * shared token decides, because an older program may have logged out and left the standby login.
+ * Only a login that the device made after a logout needs no shared token.
  */
 function selectedToken(profile: string, key: AtRest, shared: KeptToken | null): KeptToken | null {
   const files = new StandbyFiles(profile, key)
   const binding = files.readBinding()
   const selection = binding && files.readSelection()
-  if (shared === null || selection?.epoch !== shared.epoch) return shared
-  if (selection.standby === null) return renumbered(shared, selection)
+  const epoch = shared?.epoch ?? (binding?.isAfterLogout === true ? binding.epoch : null)
+  if (selection == null || selection.epoch !== epoch) return shared
+  if (selection.standby === null) return shared && renumbered(shared, selection)
   if (selection.standby !== binding?.id) return shared
   const { stateDb } = profileDirectory(standbyProfile(profile, selection.standby))
   const standby = attempt(() => openView(sqliteView(stateDb).readBlob("view"), key))

@@ -114,6 +114,7 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
 
   /** Commands are for the cluster. The standby login follows what they change. */
   async run<C extends CommandName>(command: C, argument: Argument<C>): Promise<Answer<C>> {
+    if (command === "logout") await this.#standby.endIfAfterLogout()
     if (command === "revoke") await this.#standby.settled()
     // Start this first. After the logout, any process would delete the standby login unrevoked.
     const isStandbyRevoked = command === "revoke" ? this.#standby.revoke() : null
@@ -255,16 +256,17 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
     const { clock, hasNetwork, isEnabled } = this.#options
     const cluster = clusterFacts(status)
     const standby = this.#standby.usable(status)?.coordinator
-    const token = this.token()
     const waitedMs = this.#demands.waitedMs()
     return decide(selection?.standby == null ? "shared" : "standby", {
       cluster,
       noQuorumMs: this.#noQuorumSince && clock.nowMs() - this.#noQuorumSince.nowMs,
+      hasSharedToken: this.#options.shared.token() !== null,
       hasFreshSharedToken: this.#selector.hasFreshSharedToken(selection),
       standby: standby
         ? {
             canRefresh: canRefresh(standby.status()),
             hasValidToken: isValid(standby.token(), clock),
+            isOnlyLogin: this.#standby.binding?.isAfterLogout === true,
           }
         : null,
       wait: this.#demands.isEmpty ? null : { waitedMs, hasFailed: this.#demands.hasFailed },
@@ -273,7 +275,7 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
       mayOffer:
         isEnabled &&
         this.#standby.binding?.isSingleGrant !== true &&
-        token !== null &&
+        status.epoch > 0 &&
         (!isCutOff(cluster) || hasNetwork(status.server)),
     })
   }
@@ -309,7 +311,8 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
 
   #announceStatus(event: CoordinatorEvent | undefined): void {
     const shared = event?.type === "status" ? event.status : null
-    const mayDiffer = this.#standby.binding !== null || this.#demands.isOverdue
+    const mayDiffer =
+      this.#standby.binding !== null || this.#demands.isOverdue || this.#isLoggedOut()
     if (shared === null && !mayDiffer) return
     const status = shared === null ? this.status() : this.#merged(shared)
     const summary = [status.stage, status.cause, status.standby, status.singleGrant].join()
@@ -322,8 +325,8 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
   /** The user may create the standby login in another process, such as the CLI. */
   #watchWhileWaiting(): void {
     const status = this.#options.shared.status()
-    // In the stage `relogin` calls fail without a demand.
-    const isWaiting = this.#demands.isOverdue || status.stage === "relogin"
+    // Without a login, calls make no demand.
+    const isWaiting = this.#demands.isOverdue || status.stage === "relogin" || this.#isLoggedOut()
     const { isFullPeer, state } = clusterFacts(status)
     if (isWaiting && isFullPeer && state !== "available" && !this.#isClosed) {
       this.#stopWatching ??= this.#options.store.watch(() => this.#update())
@@ -331,6 +334,11 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
     }
     this.#stopWatching?.()
     this.#stopWatching = null
+  }
+
+  #isLoggedOut(): boolean {
+    const { shared } = this.#options
+    return shared.token() === null && shared.status().epoch > 0
   }
 
   #noteQuorum({ members, quorum }: ClusterStatus): void {

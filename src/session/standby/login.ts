@@ -3,7 +3,13 @@
  * and deletes it afterwards. `coordinator.ts` decides when callers get its tokens.
  */
 
-import { loginError, refusedError, storeError, usageError } from "../../core/base/errors.ts"
+import {
+  loginError,
+  type QuorateError,
+  refusedError,
+  storeError,
+  usageError,
+} from "../../core/base/errors.ts"
 import { permanentFailureOf } from "../../core/refresh/status/fail-fast.ts"
 import { throwIfForbiddenHere } from "../../core/refresh/status/permissions.ts"
 import type { Clock } from "../../core/ports/clock.ts"
@@ -78,11 +84,13 @@ export class StandbyLogin {
   }
 
   /** A lower epoch proves nothing: a member that starts without a quorum lags behind its disk. */
-  #mayHaveEnded({ epoch, member }: Binding, status: ClusterStatus): boolean {
+  #mayHaveEnded({ epoch, isAfterLogout = false, member }: Binding, status: ClusterStatus): boolean {
     const self = status.members.find((one) => one.self)
     if (self !== undefined && (self.id !== member || self.capability !== "full")) return true
     if (status.cause === "removed" || isRestored(status)) return true
-    return status.epoch > epoch || (status.epoch === epoch && this.#options.shared.token() === null)
+    if (status.epoch !== epoch) return status.epoch > epoch
+    const isLoggedOut = this.#options.shared.token() === null
+    return isLoggedOut !== isAfterLogout
   }
 
   /**
@@ -178,14 +186,16 @@ export class StandbyLogin {
   #follow(binding: Binding, login: SavedLogin): void {
     const { shared, store } = this.#options
     // The disk may have a login that is never committed, so wait until the member has applied it.
-    const epoch = shared.status().epoch >= login.epoch ? login.epoch : binding.epoch
+    const isApplied = login.isLoggedOut !== true && shared.status().epoch >= login.epoch
+    const next = isApplied ? { ...binding, epoch: login.epoch, isAfterLogout: undefined } : binding
     // The shared login was rejected at its first refresh after the standby login was created, and
     // no lost response explains that.
     const wasDisplaced =
       login.isRejected && !login.wasInDoubt && login.issuedAtMs < binding.createdAtMs
     const isSingleGrant = binding.isSingleGrant ?? (wasDisplaced || undefined)
-    if (epoch !== binding.epoch || isSingleGrant !== binding.isSingleGrant)
-      store.writeBinding({ ...binding, epoch, isSingleGrant })
+    const hasMoved = next.epoch !== binding.epoch || next.isAfterLogout !== binding.isAfterLogout
+    if (hasMoved || isSingleGrant !== binding.isSingleGrant)
+      store.writeBinding({ ...next, isSingleGrant })
   }
 
   async #run(id: string): Promise<Coordinator | null> {
@@ -208,6 +218,14 @@ export class StandbyLogin {
    * @throws QuorateError `USAGE`, `DECLINED` or `LOGIN_REQUIRED` if this device can't have one.
    */
   async template(): Promise<SavedLogin> {
+    const login = await this.#savedLogin()
+    // With a quorum, a device that is logged out can log in for all devices.
+    const { members, quorum } = this.#options.shared.status()
+    if (login.isLoggedOut === true && (quorum || members.length < 2)) throw noSharedLogin()
+    return login
+  }
+
+  async #savedLogin(): Promise<SavedLogin> {
     const { isEnabled, shared, store } = this.#options
     if (!isEnabled)
       throw usageError(
@@ -222,9 +240,8 @@ export class StandbyLogin {
       throw refusedError("DECLINED", message, "open another device of this login first")
     }
     const login = await store.readSharedLogin()
-    if (login !== null) return login
-    const message = "a standby login needs a shared login, and this device holds none"
-    throw loginError("LOGIN_REQUIRED", message, "call `login()`")
+    if (login === null) throw noSharedLogin()
+    return login
   }
 
   /**
@@ -235,18 +252,23 @@ export class StandbyLogin {
   create(login: LoginTokens, template: SavedLogin): Promise<void> {
     return this.#inTurn(async () => {
       const { clock, store } = this.#options
-      const shared = await this.template()
+      const shared = await this.#savedLogin()
       if (shared.epoch !== template.epoch || shared.member !== template.member)
         throw sharedLoginChanged()
+      if (shared.isLoggedOut !== template.isLoggedOut) throw sharedLoginChanged()
       for (const known of [template, shared]) checkStandbyTokens(login.tokens, known)
       const id = await this.#newProfile(login, shared)
       const earlier = store.readBinding()?.id ?? null
-      const { epoch, member } = shared
+      const { epoch, isLoggedOut, member } = shared
+      const { scope, subject } = login.tokens
       store.writeBinding({
         id,
         member,
         epoch,
-        access: accessOf(shared),
+        access: accessOf(
+          isLoggedOut ? { ...shared, scope: scope ?? shared.scope, subject } : shared,
+        ),
+        isAfterLogout: isLoggedOut,
         createdAtMs: clock.wallMs(),
         isSingleGrant: shared.isRejected ? false : undefined,
       })
@@ -282,6 +304,13 @@ export class StandbyLogin {
     return this.#inTurn(() => this.#delete(true)).catch(() => false)
   }
 
+  /** Call this at a logout. It may change nothing in the cluster, so no check would notice it. */
+  async endIfAfterLogout(): Promise<void> {
+    await this.#inTurn(async () => {
+      if (this.#options.store.readBinding()?.isAfterLogout === true) await this.#delete(false)
+    })
+  }
+
   async #delete(revoke: boolean): Promise<boolean> {
     const { log, store } = this.#options
     const binding = store.readBinding()
@@ -302,6 +331,11 @@ export class StandbyLogin {
     this.#queue = result.catch(() => {})
     return result
   }
+}
+
+function noSharedLogin(): QuorateError {
+  const message = "a standby login needs a shared login, and this device holds none"
+  return loginError("LOGIN_REQUIRED", message, "call `login()`")
 }
 
 /** True if the member's files were restored from a backup, or are in use on another machine. */

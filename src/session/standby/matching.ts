@@ -85,9 +85,12 @@ export function accessOf({
  */
 export function isStillBound(binding: Binding, shared: SavedLogin): boolean {
   if (shared.member !== binding.member) return false
-  if (shared.epoch === binding.epoch) return true
-  const isSameAccess = binding.access !== null && accessOf(shared) === binding.access
-  return shared.epoch === binding.epoch + 1 && isSameAccess
+  const { access, epoch, isAfterLogout = false } = binding
+  // A login that the device made after a logout outlasts only that logout.
+  if (shared.isLoggedOut === true) return isAfterLogout && shared.epoch === epoch
+  if (shared.epoch === epoch && !isAfterLogout) return true
+  const isSameAccess = access !== null && accessOf(shared) === access
+  return (shared.epoch === epoch || shared.epoch === epoch + 1) && isSameAccess
 }
 
 /** False if revoking one grant may revoke all grants of the same user and client. */

@@ -26,8 +26,11 @@ export interface MemberDisk {
   readonly clock: Clock
 }
 
+const LOGGED_OUT = { isLoggedOut: true, subject: null, isRejected: false, wasInDoubt: false }
+const NO_ACCESS = { refreshToken: "", terms: null, scope: null, audiences: [], issuedAtMs: 0 }
+
 /**
- * Returns null if the member doesn't hold a login. Changes nothing on the disk.
+ * Returns null if the member can't hold a login, or never had one. Changes nothing on the disk.
  *
  * @throws QuorateError kind `store`.
  */
@@ -52,12 +55,20 @@ export async function readSavedLogin(disk: MemberDisk): Promise<SavedLogin | nul
     machine = replay()
   }
   const { dead, epoch, ledger, pair, provider } = machine.state
-  if (pair === null || provider === null || !isFull(machine.state, self)) return null
-  if (isCutOff(storage, epoch)) return null
-  const { accessToken = "", request, target, targets } = machine.accessBox(pair) ?? {}
-  return {
-    ...machine.refreshSecret(pair),
+  if (epoch === 0 || provider === null || !isFull(machine.state, self)) return null
+  if (hasLeft(storage, epoch)) return null
+  const common = {
     member: self,
+    provider: { settings: provider.settings, clientSecret: machine.clientSecret() },
+  }
+  // The log may not show a logout yet.
+  const loggedOutEpoch = Number(blobText(storage, "logout"))
+  const loggedOut = { ...LOGGED_OUT, epoch: Math.max(epoch, loggedOutEpoch + 1) }
+  if (pair === null) return { ...NO_ACCESS, ...common, ...loggedOut }
+  const { accessToken = "", request, target, targets } = machine.accessBox(pair) ?? {}
+  const login = {
+    ...machine.refreshSecret(pair),
+    ...common,
     epoch,
     subject: pair.subject,
     scope: pair.scope,
@@ -65,16 +76,15 @@ export async function readSavedLogin(disk: MemberDisk): Promise<SavedLogin | nul
     request,
     target,
     targets,
-    provider: { settings: provider.settings, clientSecret: machine.clientSecret() },
     issuedAtMs: pair.issuedAtMs - (server.offsetMs ?? 0),
     isRejected: dead !== null,
     wasInDoubt: wasInDoubt(ledger),
   }
+  return loggedOutEpoch >= epoch ? { ...login, ...loggedOut } : login
 }
 
-/** True if the member has logged out, was removed or lost its log. The log doesn't show these. */
-function isCutOff(storage: MemberDisk["storage"], epoch: number): boolean {
-  if (Number(blobText(storage, "logout")) >= epoch) return true
+/** True if the member was removed or lost its log. The log doesn't show these. */
+function hasLeft(storage: MemberDisk["storage"], epoch: number): boolean {
   const mark = readMark(storage)
   return mark.type === "restored" ? mark.token.epoch >= epoch : mark.type !== "none"
 }

@@ -51,7 +51,7 @@ export class Selector {
     if (this.#active === null && own.epoch !== selection.epoch) return own
     if (this.#mapped?.of !== own) {
       // A logout asks the token whether the shared login may be revoked.
-      const { isOwn } = this.#options.shared.token() ?? {}
+      const { isOwn } = this.#options.shared.token() ?? own
       this.#mapped = { of: own, token: { ...withPublicVersion(own, selection), isOwn } }
     }
     return this.#mapped.token

@@ -21,6 +21,11 @@ export interface Binding {
   readonly access: string | null
   /** When the standby login was created, in ms since 1970. */
   readonly createdAtMs: number
+  /**
+   * True while this is the only login, because the device created it when it was logged out.
+   * `epoch` is then the one that follows that logout, and `access` is the standby login's own.
+   */
+  readonly isAfterLogout?: boolean | undefined
   /** Set once a shared login has ended. The standby login may have been revoked with it. */
   readonly suspicion?: Suspicion | undefined
   /**
@@ -72,6 +77,11 @@ export interface SavedLogin extends Pick<LoginTokens, "request" | "target" | "ta
   readonly isRejected: boolean
   /** True if the response to a refresh was lost, so the refresh token may be spent. */
   readonly wasInDoubt: boolean
+  /**
+   * True if the device is logged out. This is then only the model for a login of its own: it has no
+   * account, the epoch that follows the logout, and the last login's access if the log still has it.
+   */
+  readonly isLoggedOut?: boolean | undefined
 }
 
 /** What the switching logic needs from the machine. The simulator has its own implementation. */
@@ -83,7 +93,7 @@ export interface StandbyStore {
   /** Reports that another process may have written the binding. @returns a function that stops. */
   watch(changed: () => void): () => void
   /**
-   * Returns null if this device doesn't hold the shared login, because there is none, or because
+   * Returns null if this device can't hold the shared login, because there never was one, or because
    * the device is not a full member, was removed, or was restored from a backup.
    */
   readSharedLogin(): Promise<SavedLogin | null>

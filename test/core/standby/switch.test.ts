@@ -12,7 +12,14 @@ import { decide, type Login, type SwitchFacts } from "../../../src/core/standby/
 type Changes = Partial<SwitchFacts>
 
 const cluster = (state: SharedState, rest: Partial<ClusterFacts> = {}): Changes => ({
-  cluster: { state, isInMinority: false, isFullPeer: true, hasOtherFault: false, ...rest },
+  cluster: {
+    state,
+    isInMinority: false,
+    isFullPeer: true,
+    hasOtherFault: false,
+    isLoggedOut: false,
+    ...rest,
+  },
 })
 const waited = (waitedMs: number, hasFailed = false): Changes => ({
   wait: { waitedMs, hasFailed },
@@ -23,17 +30,22 @@ const alone = (noQuorumMs: number): Changes => ({
   noQuorumMs,
 })
 const NO_QUORUM = cluster("no-quorum")
-const VALID: Changes = { standby: { canRefresh: true, hasValidToken: true } }
-const REJECTED: Changes = { standby: { canRefresh: false, hasValidToken: false } }
+const VALID: Changes = { standby: { canRefresh: true, hasValidToken: true, isOnlyLogin: false } }
+const REJECTED: Changes = {
+  standby: { canRefresh: false, hasValidToken: false, isOnlyLogin: false },
+}
 const NONE: Changes = { standby: null }
+const NO_LOGIN: Changes = { hasSharedToken: false, lacksToken: true, standby: null }
+const ONLY: Changes = { standby: { canRefresh: true, hasValidToken: false, isOnlyLogin: true } }
 const FRESH: Changes = { hasFreshSharedToken: true }
 
 /** A healthy cluster, and a standby login whose access token has expired. */
 const USUAL = {
   ...cluster("available"),
   noQuorumMs: null,
+  hasSharedToken: true,
   hasFreshSharedToken: false,
-  standby: { canRefresh: true, hasValidToken: false },
+  standby: { canRefresh: true, hasValidToken: false, isOnlyLogin: false },
   wait: null,
   lacksToken: false,
   isUrgent: false,
@@ -64,6 +76,15 @@ describe("the switch", () => {
     ["an ended login, and nobody waits", [cluster("ended"), VALID], "shared ready"],
     ["an ended login", [cluster("ended"), waited(0)], "leaving ready +standby"],
     ["an ended login, and no other", [cluster("ended"), NONE, waited(0, true)], "stranded -"],
+    ["no login, just after the start", [alone(3_999), NO_LOGIN], "shared possible"],
+    ["no login, and nobody in reach", [alone(4_000), NO_LOGIN], "stranded needed"],
+    [
+      "a logout in a minority",
+      [alone(0), NO_LOGIN, cluster("no-quorum", { isInMinority: true, isLoggedOut: true })],
+      "stranded needed",
+    ],
+    ["a logout with a quorum", [NO_LOGIN, cluster("ended", { isLoggedOut: true })], "shared -"],
+    ["a login after the logout", [alone(0), NO_LOGIN, ONLY], "standby active"],
     ["no standby login", [NO_QUORUM, NONE], "shared possible"],
     ["a rejected standby login", [NO_QUORUM, REJECTED, waited(4_000)], "stranded possible"],
     ["a failed call", [NO_QUORUM, NONE, waited(4_000, true)], "stranded needed"],

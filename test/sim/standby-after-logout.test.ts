@@ -1,0 +1,96 @@
+// A device that is logged out and cut off logs in for itself, in virtual time.
+
+import { describe, expect, test } from "vitest"
+
+import { HOUR_MS } from "../../cluster/simulate/availability/household.ts"
+import { describeStage } from "../../src/core/refresh/status/describe.ts"
+import { twoDevices } from "./standby-household.ts"
+
+type Devices = Awaited<ReturnType<typeof twoDevices>>
+
+const logOut = ({ home }: Devices, { application }: Devices["desk"]): Promise<unknown> =>
+  home.finish(application.coordinator.run("logout", {}))
+
+describe.each(["before", "after"])("after a logout %s the device was cut off", (when) => {
+  async function loggedOut(): Promise<Devices> {
+    const devices = await twoDevices()
+    if (when === "after") await devices.leave()
+    await logOut(devices, devices.laptop)
+    await devices.home.runFor(1_000)
+    await devices.leave()
+    return devices
+  }
+
+  test("the button leads to a login for any account, which survives a restart", async () => {
+    const { home, laptop, grantInUse } = await loggedOut()
+    expect(describeStage(laptop.status()).button).toBe("standby-login")
+
+    const grant = await home.logInStandby(laptop, { subject: "grace" })
+    expect([await grantInUse(), laptop.status().stage]).toEqual([grant, "ready"])
+
+    laptop.losePower()
+    await home.runFor(2 * HOUR_MS)
+    await home.finish(laptop.start())
+    expect(await grantInUse()).toBe(grant)
+  })
+
+  test("the button also comes after a restart", async () => {
+    const { home, laptop } = await loggedOut()
+    laptop.losePower()
+    await home.finish(laptop.start())
+
+    await home.getToken(laptop).catch(() => {})
+
+    expect(describeStage(laptop.status()).button).toBe("standby-login")
+  })
+
+  test("it outlasts that logout, and stays behind a new login of its account", async () => {
+    const { home, desk, laptop, leave, comeBack, grantInUse } = await loggedOut()
+    const grant = await home.logInStandby(laptop)
+
+    await comeBack()
+    await expect(home.getToken(desk)).rejects.toMatchObject({ code: "LOGIN_REQUIRED" })
+    await home.runFor(2 * HOUR_MS)
+    expect(await grantInUse()).toBe(grant)
+    expect(laptop.status()).toMatchObject({ stage: "relogin", standby: "active" })
+
+    const shared = await home.logIn(desk)
+    await home.runFor(5_000)
+    expect(await grantInUse()).toBe(shared)
+    await leave()
+    expect(await grantInUse()).toBe(grant)
+  })
+
+  test.each<[string, (devices: Devices) => Promise<unknown>]>([
+    ["a later logout here", (devices) => logOut(devices, devices.laptop)],
+    ["a login for another account", ({ home, desk }) => home.logIn(desk, { subject: "grace" })],
+    [
+      "a login and a logout elsewhere",
+      async (devices) => {
+        await devices.home.logIn(devices.desk)
+        await logOut(devices, devices.desk)
+      },
+    ],
+    [
+      "a removal",
+      ({ home, desk, laptop }) =>
+        home.finish(
+          desk.application.coordinator.run("remove", {
+            member: laptop.member.id,
+            holderIsGone: false,
+          }),
+        ),
+    ],
+  ])("%s deletes it", async (name, end) => {
+    const devices = await loggedOut()
+    const { home, laptop, comeBack, grantInUse } = devices
+    const grant = await home.logInStandby(laptop)
+
+    if (name === "a removal") await comeBack()
+    await end(devices)
+    await comeBack()
+
+    expect(laptop.store.profiles.size).toBe(0)
+    expect(await grantInUse().catch(() => null)).not.toBe(grant)
+  })
+})
