@@ -42,6 +42,10 @@ test("two members whose ports have both changed find each other on the local net
 })
 
 test("discovery queries use names that change daily, and a stranger's answer is ignored", async () => {
+  // The real date could change during the test.
+  const noonMs = Date.UTC(2030, 0, 1, 12)
+  const now = vi.spyOn(Date, "now").mockReturnValue(noonMs)
+  onTestFinished(() => now.mockRestore())
   const port = await freePort()
   const asked: string[] = []
   let poison: Uint8Array | null = null
@@ -75,8 +79,7 @@ test("discovery queries use names that change daily, and a stranger's answer is 
   expect(await seek("c", 1)).toEqual([])
   expect(new Set(asked)).toHaveLength(2)
   for (const name of asked) expect(name).toMatch(/^[0-9a-f]{32}$/)
-  vi.spyOn(Date, "now").mockReturnValue(Date.now() + 86_400_000)
-  onTestFinished(() => void vi.restoreAllMocks())
+  now.mockReturnValue(noonMs + 86_400_000)
   expect(await seek("b", 1)).toEqual([there])
   expect(new Set(asked)).toHaveLength(3)
   // The other member has been away for minutes. From now on it looks for this one, so there is no
