@@ -10,79 +10,59 @@
 
 import type { Random } from "../../base/random.ts"
 import type { CauseCode } from "../../oauth/types.ts"
-import { hasHybridKeys, mustPublishHybridKey, usesHybridWraps } from "../state/token-keys.ts"
-import { isFull } from "../state/members.ts"
 import { suspectsOf } from "../status/status.ts"
-import { allowsTakeover } from "../../oauth/policy.ts"
 import {
   type ClusterState,
   type Instant,
   isOlder,
   isSameVersion,
-  type LogEntry,
   type MemberId,
-  NO_TURN,
   type PeerMessage,
-  type Report,
   type TokenPair,
   type TokenVersion,
-  type Turn,
 } from "../types.ts"
-import { type OfflineEnd, OfflineRefresh } from "./offline.ts"
+import { planFoundPair, planHybridKey, planKeys, planVouch } from "./duties.ts"
+import { OfflineRefresh } from "./offline.ts"
 import { OwnTurn } from "./own-turn.ts"
+import { handledElsewhereUntil, type PlannerParts } from "./parts.ts"
+import { TurnRequests } from "./request-turn.ts"
 import type { DatedTurn } from "./resend-rules.ts"
-import { PairInUse, PendingProposals, UncommittedPairs } from "./uncommitted.ts"
-import { queueRankOf, type RefreshNeed, RefreshNeeds } from "./schedule.ts"
-import { type PlannerView, TurnRequests } from "./request-turn.ts"
 import { RetryTimes } from "./retry-times.ts"
+import { queueRankOf, type RefreshNeed, RefreshNeeds } from "./schedule.ts"
+import { planOffline, planOwnTurn } from "./sending.ts"
+import { type PlannerView, StepOutput } from "./step-output.ts"
+import { Takeover } from "./takeover.ts"
 import type { PlannerEffect, PlannerInput, PlannerOptions } from "./types.ts"
+import { PairInUse, UncommittedPairs } from "./uncommitted.ts"
 import { UnusedConsent } from "./unused-consent.ts"
 
 const NO_VERSION: TokenVersion = { epoch: 0, generation: 0 }
 
 export class RefreshPlanner {
   readonly #self: MemberId
-  readonly #options: PlannerOptions
-  readonly #consent: UnusedConsent
-  readonly #needs: RefreshNeeds
-  readonly #own: OwnTurn
-  readonly #offline: OfflineRefresh
-  readonly #uncommitted = new UncommittedPairs()
-  readonly #pairInUse = new PairInUse()
-  readonly #pendingProposals: PendingProposals
-  readonly #retryTimes: RetryTimes
+  readonly #parts: PlannerParts
+  readonly #takeover: Takeover
   readonly #turnRequests: TurnRequests
   #state: ClusterState
   #leader: MemberId | null = null
-  #isAllowedOnce = false
   #isCaughtUp = false
-  #effects: PlannerEffect[] = []
-  #wakeAtMs = Infinity
-  #laterMs = Infinity
-  #needsLeader = false
 
   /** @param now the time on the monotonic clock. */
   constructor(options: PlannerOptions, state: ClusterState, random: Random, now: number) {
     this.#self = options.self
-    this.#options = options
-    this.#consent = new UnusedConsent(random)
-    this.#own = new OwnTurn(options.self, random)
-    this.#offline = new OfflineRefresh(random, now)
-    this.#pendingProposals = new PendingProposals(random)
-    this.#retryTimes = new RetryTimes(options.self, now, options)
-    this.#needs = new RefreshNeeds(options.idleLimitMs, random, options.refreshableFromMs)
-    this.#turnRequests = new TurnRequests({
-      self: options.self,
-      needs: this.#needs,
-      uncommitted: this.#uncommitted,
-      retryTimes: this.#retryTimes,
-      send: (to, message) => void this.#effects.push({ type: "send", to, message }),
-      ensure: (key, entry, moment) => this.#propose(key, entry, moment),
-      wakeAt: (atMs) => this.#wakeAt(atMs),
-      needLeader: () => (this.#needsLeader = true),
-      elsewhereUntil: (turn) => this.#elsewhereUntil(turn),
-      network: () => options.network?.() ?? null,
-    })
+    this.#parts = {
+      options,
+      consent: new UnusedConsent(random),
+      own: new OwnTurn(options.self, random),
+      offline: new OfflineRefresh(random, now),
+      output: new StepOutput(random),
+      retryTimes: new RetryTimes(options.self, now, options),
+      needs: new RefreshNeeds(options.idleLimitMs, random, options.refreshableFromMs),
+      uncommitted: new UncommittedPairs(),
+      pairInUse: new PairInUse(),
+    }
+    this.#takeover = new Takeover(this.#parts)
+    this.#turnRequests = new TurnRequests(this.#parts)
     this.#state = state
     this.#adopt(false, now)
   }
@@ -92,7 +72,8 @@ export class RefreshPlanner {
    * needed.
    */
   get nextWakeAt(): number | null {
-    return Number.isFinite(this.#wakeAtMs) ? this.#wakeAtMs : null
+    const { output } = this.#parts
+    return Number.isFinite(output.wakeAtMs) ? output.wakeAtMs : null
   }
 
   /**
@@ -100,7 +81,8 @@ export class RefreshPlanner {
    * It is often days away and may be late.
    */
   get laterWakeAt(): number | null {
-    const laterMs = Math.min(this.#laterMs, this.#needs.renewsAt ?? Infinity)
+    const { needs, output } = this.#parts
+    const laterMs = Math.min(output.laterMs, needs.renewsAt ?? Infinity)
     return Number.isFinite(laterMs) ? laterMs : null
   }
 
@@ -109,7 +91,7 @@ export class RefreshPlanner {
    * may be gone.
    */
   get needsLeader(): boolean {
-    return this.#needsLeader
+    return this.#parts.output.needsLeader
   }
 
   get hasLeader(): boolean {
@@ -118,12 +100,12 @@ export class RefreshPlanner {
 
   /** True if a refresh is needed and hasn't happened yet. */
   get needsRefresh(): boolean {
-    return this.#needs.need !== null
+    return this.#parts.needs.need !== null
   }
 
   /** Why a refresh is needed. Null if none is. */
   get need(): RefreshNeed | null {
-    return this.#needs.need
+    return this.#parts.needs.need
   }
 
   /**
@@ -131,20 +113,21 @@ export class RefreshPlanner {
    * the log's current pair.
    */
   get uncommittedPair(): TokenPair | null {
-    return this.#pairInUse.pair
+    return this.#parts.pairInUse.pair
   }
 
   /** Why the last attempt without the log brought nothing. */
   get trouble(): CauseCode | null {
-    return this.#offline.trouble
+    return this.#parts.offline.trouble
   }
 
   /**
    * When the next attempt may begin, on the monotonic clock. Null if it may begin now.
    */
   heldUntil(at: Instant): number | null {
-    const byLog = this.#retryTimes.heldUntil(this.#state, at)
-    const alone = this.#leader === null ? this.#offline.heldUntil(at) : null
+    const { offline, retryTimes } = this.#parts
+    const byLog = retryTimes.heldUntil(this.#state, at)
+    const alone = this.#leader === null ? offline.heldUntil(at) : null
     return byLog === null ? alone : Math.max(byLog, alone ?? byLog)
   }
 
@@ -153,101 +136,97 @@ export class RefreshPlanner {
    * See `retry-times.ts`.
    */
   stateWithOwnDates(at: Instant): ClusterState & { readonly turn: DatedTurn | null } {
-    return { ...this.#state, turn: this.#retryTimes.turn(this.#state, at) }
+    return { ...this.#state, turn: this.#parts.retryTimes.turn(this.#state, at) }
   }
 
   step(input: PlannerInput, at: Instant): readonly PlannerEffect[] {
-    this.#effects = []
-    this.#needsLeader = false
+    const { output } = this.#parts
+    output.effects = []
+    output.needsLeader = false
     this.#handle(input, at)
     this.#plan(at)
     this.#planCatchUp(input)
-    return this.#effects
+    return output.effects
   }
 
   #handle(input: PlannerInput, at: Instant): void {
+    const { consent, needs, offline, output, own, retryTimes, uncommitted } = this.#parts
     switch (input.type) {
       case "applied":
         return this.#applied(input, at)
       case "restored":
         this.#state = input.state
-        this.#retryTimes.restored(at.now)
+        retryTimes.restored(at.now)
         this.#currentPairChanged()
         return this.#adopt(false, at.now)
       case "followed":
         this.#follow(input.state, at)
         return this.#adopt(input.ours, at.now)
       case "leader":
-        if ((input.leader === null) !== (this.#leader === null)) {
-          this.#offline.leaderChanged(input.leader !== null, at)
-        }
-        this.#leader = input.leader
-        this.#turnRequests.leaderChanged()
-        return
+        return this.#leaderChanged(input.leader, at)
       case "resumed":
         this.#isCaughtUp = false
-        if (this.#leader === null) this.#offline.leaderChanged(false, at)
+        if (this.#leader === null) offline.leaderChanged(false, at)
         return
       case "consent":
-        return this.#allow(at)
+        return this.#takeover.allow(this.#view(at))
       case "message":
         return this.#message(input.from, input.message, at)
       case "demand":
         return this.#demanded(input)
       case "hurry":
-        return this.#retryTimes.endPause()
+        return retryTimes.endPause()
       case "needless":
-        return this.#needs.endForOther()
+        return needs.endForOther()
       case "used":
-        this.#needs.use(at.wall)
+        needs.use(at.wall)
         return
       case "busy":
-        return this.#own.busy(input.turn, at)
+        return own.busy(input.turn, at)
       case "unsent":
-        this.#consent.notProcessed(null, at)
-        return this.#own.unsent(input.turn, input.cause, at)
+        consent.notProcessed(null, at)
+        return own.unsent(input.turn, input.cause, at)
       case "offline-ended":
-        if (input.result !== null) this.#uncommitted.keep(input.result)
-        this.#attemptEnded(input.end, null, at)
-        return this.#offline.ended(input.lineage, input.end, at)
+        if (input.result !== null) uncommitted.keep(input.result)
+        this.#takeover.attemptEnded(input.end, null, at)
+        return offline.ended(input.lineage, input.end, at)
       case "refused":
-        return this.#offline.refuse(input.lineage, input.cause)
+        return offline.refuse(input.lineage, input.cause)
       case "outcome":
         // The log accepts a pair because of its parent, whatever has happened to the refresh lock
         // meanwhile.
-        if (input.entry.type === "result") this.#uncommitted.keep(input.entry)
-        if (input.sentAgoMs != null) this.#retryTimes.sent(input.turn, input.sentAgoMs, at)
-        this.#attemptEnded(
+        if (input.entry.type === "result") uncommitted.keep(input.entry)
+        if (input.sentAgoMs != null) retryTimes.sent(input.turn, input.sentAgoMs, at)
+        this.#takeover.attemptEnded(
           input.entry.type === "report" ? input.entry.report : null,
           input.retryAfterMs ?? null,
           at,
         )
-        return this.#own.outcome(input.turn, input.entry)
+        return own.outcome(input.turn, input.entry)
       case "found-pairs":
-        for (const result of input.results) this.#uncommitted.keep(result)
+        for (const result of input.results) uncommitted.keep(result)
         return
       case "caught-up":
         this.#isCaughtUp = true
         return
       case "proposal-ended":
-        return this.#pendingProposals.ended(input.key, input.result, at.now)
+        return output.proposals.ended(input.key, input.result, at.now)
       case "wake":
         return
     }
   }
 
-  /** @param end null if the attempt brought a pair. */
-  #attemptEnded(end: OfflineEnd | Report | null, retryAfterMs: number | null, at: Instant): void {
-    const delayMs = end?.type === "retry-later" ? end.delayMs : retryAfterMs
-    const isUnused = delayMs !== null || end?.type === "unsent" || end?.type === "unspent"
-    if (isUnused) this.#consent.notProcessed(delayMs, at)
-    else this.#consent.processed()
+  #leaderChanged(leader: MemberId | null, at: Instant): void {
+    if ((leader === null) !== (this.#leader === null))
+      this.#parts.offline.leaderChanged(leader !== null, at)
+    this.#leader = leader
+    this.#turnRequests.leaderChanged()
   }
 
   #applied(input: Extract<PlannerInput, { type: "applied" }>, at: Instant): void {
     this.#follow(input.state, at)
     if (input.verdict.type === "ignored") {
-      if (input.entry.type === "result") this.#uncommitted.drop(input.entry)
+      if (input.entry.type === "result") this.#parts.uncommitted.drop(input.entry)
       return
     }
     if (input.entry.type === "turn") {
@@ -259,70 +238,44 @@ export class RefreshPlanner {
   #follow(state: ClusterState, at: Instant): void {
     const before = this.#state
     this.#state = state
-    this.#retryTimes.applied(before, state, at)
+    this.#parts.retryTimes.applied(before, state, at)
     if (before.pair !== state.pair) this.#currentPairChanged()
   }
 
-  #elsewhereUntil(turn: Turn | null): number {
-    return (turn && this.#options.elsewhereUntil?.(turn)) ?? -Infinity
-  }
-
   #adopt(ours: boolean, now: number): void {
+    const { needs, own } = this.#parts
     const { turn } = this.#state
-    this.#own.adopt(this.#elsewhereUntil(turn) > now ? null : turn, ours)
-    if (ours) this.#needs.forcedAttemptMade()
-    // The user's consent is for one request. The refresh lock takes it over, and the planner
-    // forgets it.
-    if (this.#isAllowedOnce && this.#own.allow()) this.#isAllowedOnce = false
+    own.adopt(handledElsewhereUntil(this.#parts, turn) > now ? null : turn, ours)
+    if (ours) needs.forcedAttemptMade()
+    this.#takeover.lockChanged()
   }
 
   #currentPairChanged(): void {
+    const { needs, output, uncommitted } = this.#parts
     const pair = this.#state.pair
-    this.#pendingProposals.clear()
-    this.#isAllowedOnce = false
-    this.#consent.withdraw()
-    this.#needs.currentPairChanged(pair)
+    output.proposals.clear()
+    this.#takeover.withdraw()
+    needs.currentPairChanged(pair)
     this.#turnRequests.currentPairChanged()
-    this.#uncommitted.prune(this.#state)
+    uncommitted.prune(this.#state)
   }
 
   #demanded(wanted: Extract<PlannerInput, { type: "demand" }>): void {
+    const { needs, offline } = this.#parts
     const pair = this.uncommittedPair ?? this.#state.pair
     if (pair === null || !isSameVersion(pair, wanted)) return
-    this.#offline.askSoon()
-    if (wanted.force) this.#offline.retryRefusedClient()
-    this.#needs.want(wanted, wanted.force, wanted.isForOther)
-  }
-
-  /**
-   * The user allows a takeover. This member uses its own refresh lock again, replaces the lock of
-   * another member, or refreshes without the log.
-   */
-  #allow(at: Instant): void {
-    const pair = this.uncommittedPair ?? this.#state.pair
-    if (pair === null) return
-    // The server has rejected this refresh token permanently, and the user wants it sent once more.
-    // The log grants no refresh lock for such a token, so it is sent without one. If the server
-    // responds with a new pair, the log accepts it like any other, and the verdict is cleared on
-    // every device.
-    if (this.#state.dead !== null) {
-      if (isFull(this.#state, this.#self))
-        this.#effects.push({ type: "spend-offline", pair, consent: true })
-      return
-    }
-    this.#needs.want(pair, true)
-    this.#consent.given(at)
-    if (this.#own.allow()) return
-    if (this.#leader === null) this.#offline.allow()
-    else this.#isAllowedOnce = true
+    offline.askSoon()
+    if (wanted.force) offline.retryRefusedClient()
+    needs.want(wanted, wanted.force, wanted.isForOther)
   }
 
   #message(from: MemberId, message: PeerMessage, at: Instant): void {
+    const { needs, offline, output, pairInUse, uncommitted } = this.#parts
     switch (message.type) {
       case "demand": {
         const { pair, turn } = this.#state
         if (turn?.holder === this.#self && pair !== null && !isOlder(message, pair))
-          this.#needs.want(pair, false)
+          needs.want(pair, false)
         if (this.#leader === this.#self) this.#turnRequests.onDemand(from, message, this.#view(at))
         return
       }
@@ -330,40 +283,43 @@ export class RefreshPlanner {
         if (from === this.#leader) this.#turnRequests.turnOffered(message)
         return
       case "ask": {
-        const answer = this.#pairInUse.answerTo(this.#state, message, this.#uncommitted)
-        if (answer !== null) this.#effects.push({ type: "send", to: from, message: answer })
+        const answer = pairInUse.answerTo(this.#state, message, uncommitted)
+        if (answer !== null) output.send(from, answer)
         return
       }
       case "show":
-        if (this.#leader === null) this.#pairInUse.addShownPair(message.result, this.#state.pair)
+        if (this.#leader === null) pairInUse.addShownPair(message.result, this.#state.pair)
         return
       case "newest":
-        this.#offline.askSoon()
+        offline.askSoon()
         // The log has gone on without this member, and no leader sends it the missing entries.
         if (this.#leader === null && isOlder(this.#state.pair ?? NO_VERSION, message))
-          this.#needsLeader = true
+          output.needLeader()
         return
     }
   }
 
   #view(at: Instant): PlannerView {
-    return { state: this.#state, leader: this.#leader, at }
+    return { state: this.#state, leader: this.#leader, isCaughtUp: this.#isCaughtUp, at }
   }
 
+  /** The order matters: each rule sees what the earlier ones have decided in this step. */
   #plan(at: Instant): void {
-    this.#wakeAtMs = this.#laterMs = Infinity
+    const parts = this.#parts
+    const { needs, options, output } = parts
+    const view = this.#view(at)
+    output.wakeAtMs = output.laterMs = Infinity
     this.#choosePair(at)
-    this.#planKeys(at)
-    this.#planHybridKey(at)
-    this.#planConsent(at)
-    this.#planOwnTurn(at)
-    this.#planFoundPairs(at)
-    this.#planVouch(at)
-    const rank =
-      this.#options.queueRank?.() ?? queueRankOf(this.#self, this.#leader, this.#state.members)
-    this.#wakeAt(this.#needs.plan(this.uncommittedPair ?? this.#state.pair, at, rank))
-    this.#planOffline(at)
-    this.#turnRequests.plan(this.#view(at), this.#isAllowedOnce)
+    planKeys(parts, view)
+    planHybridKey(parts, view)
+    this.#takeover.planRetry(view)
+    planOwnTurn(parts, view)
+    planFoundPair(parts, view)
+    planVouch(parts, view)
+    const rank = options.queueRank?.() ?? queueRankOf(this.#self, this.#leader, this.#state.members)
+    output.wakeAt(needs.plan(this.uncommittedPair ?? this.#state.pair, at, rank))
+    planOffline(parts, view)
+    this.#turnRequests.plan(view, this.#takeover.isWaitingForLock)
   }
 
   /**
@@ -371,28 +327,15 @@ export class RefreshPlanner {
    * meets it.
    */
   #choosePair(at: Instant): void {
+    const { consent, needs, offline, output, pairInUse, uncommitted } = this.#parts
     const currentPair = this.#state.pair
-    const aloneAtMs = this.#offline.fromMs
+    const aloneAtMs = offline.fromMs
     const before = this.uncommittedPair
-    this.#pairInUse.update(currentPair, this.#uncommitted, aloneAtMs <= at.now)
-    if (this.uncommittedPair !== before) this.#consent.withdraw()
-    if (aloneAtMs > at.now && this.#uncommitted.successorOf(currentPair) !== null)
-      this.#wakeAt(aloneAtMs)
-    this.#needs.newestPairChanged(this.uncommittedPair ?? currentPair)
-  }
-
-  /**
-   * Repeats a takeover that has not used the token. It never replaces another member's refresh
-   * lock.
-   */
-  #planConsent(at: Instant): void {
-    const { turn } = this.#state
-    const ownTurn = turn?.holder === this.#self ? turn.number : null
-    const retryAtMs = this.#consent.retryAtMs(ownTurn, at)
-    if (retryAtMs === null) return
-    if (retryAtMs > at.now) this.#wakeAt(retryAtMs)
-    else if (!this.#own.allow() && this.#consent.wasLocal && this.#leader === null)
-      this.#offline.allow()
+    pairInUse.update(currentPair, uncommitted, aloneAtMs <= at.now)
+    if (this.uncommittedPair !== before) consent.withdraw()
+    if (aloneAtMs > at.now && uncommitted.successorOf(currentPair) !== null)
+      output.wakeAt(aloneAtMs)
+    needs.newestPairChanged(this.uncommittedPair ?? currentPair)
   }
 
   /**
@@ -403,140 +346,6 @@ export class RefreshPlanner {
   #planCatchUp(input: PlannerInput): void {
     const { type } = input.type === "message" ? input.message : input
     if (this.#isCaughtUp || (type !== "resumed" && type !== "demand")) return
-    if (suspectsOf(this.#state).includes(this.#self)) this.#needsLeader = true
-  }
-
-  #planOffline(at: Instant): void {
-    const { pair: currentPair, provider, dead, refused } = this.#state
-    const newest = this.uncommittedPair ?? currentPair
-    const { need } = this.#needs
-    const hopeless = dead !== null || refused !== null
-    if (newest === null || need === null || hopeless) return
-    const { fallback } = this.#options
-    const hasStandby = fallback === "eager" && this.#options.hasStandby?.() === true
-    const policy = provider?.settings.replayPolicy ?? null
-    // Without the log, a refresh only brings the token for the login's first target. So a need for
-    // another target is no reason to hurry.
-    const force = need.force && !need.isForOther
-    const step = this.#offline.next({ pair: newest, policy, fallback, force, hasStandby }, at)
-    switch (step?.type) {
-      case undefined:
-        return
-      case "ask": {
-        const { epoch, generation } = newest
-        for (const { id } of this.#state.members) {
-          if (id === this.#self) continue
-          this.#effects.push({ type: "send", to: id, message: { type: "ask", epoch, generation } })
-        }
-        return this.#planOffline(at)
-      }
-      case "spend":
-        this.#consent.attemptBegins(NO_TURN, step.consent)
-        this.#effects.push({ type: "spend-offline", pair: step.pair, consent: step.consent })
-        return
-      case "wait":
-        this.#laterMs = step.laterMs ?? Infinity
-        return this.#wakeAt(step.untilMs)
-    }
-  }
-
-  /**
-   * The server rejected the current refresh token, and this member is one of those that may have
-   * used it before. If this member didn't use it, it says so in the log.
-   */
-  #planVouch(at: Instant): void {
-    const { refused, pair, epoch } = this.#state
-    if (refused === null || pair === null || !this.#isCaughtUp) return
-    if (!refused.suspects.includes(this.#self) || this.#uncommitted.successorOf(pair) !== null)
-      return
-    const { generation } = pair
-    const entry = { type: "vouch", member: this.#self, epoch, generation } as const
-    const key = `vouch ${epoch}.${generation}`
-    if (this.#mayPropose(key, at)) this.#effects.push({ type: "vouch", key, entry })
-  }
-
-  /**
-   * New token keys are due. The leader makes them. If the leader may not have these keys, the
-   * members that may have them do it.
-   */
-  #planKeys(at: Instant): void {
-    const { hasStaleKeys, keys } = this.#state
-    const isDue =
-      keys.length === 0 ||
-      hasStaleKeys ||
-      (usesHybridWraps(this.#state) && !hasHybridKeys(this.#state))
-    if (this.#leader === null || !isDue) return
-    const maker = isFull(this.#state, this.#leader) ? this.#leader : this.#self
-    if (maker !== this.#self || !isFull(this.#state, maker) || !this.#isCaughtUp) return
-    const key = `keys ${keys.at(-1)?.number ?? 0}`
-    if (this.#mayPropose(key, at)) this.#effects.push({ type: "make-keys", key })
-  }
-
-  #planHybridKey(at: Instant): void {
-    if (this.#leader === null || !this.#isCaughtUp) return
-    if (!mustPublishHybridKey(this.#state, this.#self)) return
-    const key = "hybrid-key"
-    if (this.#mayPropose(key, at)) this.#effects.push({ type: "say-hybrid-key", key })
-  }
-
-  #planOwnTurn(at: Instant): void {
-    const { pair: currentPair, provider } = this.#state
-    // The next pair is on its way to the log and may hold the same refresh token under newer keys.
-    // Sending the token now would use it twice.
-    if (this.#uncommitted.successorOf(currentPair) !== null) return
-    const elsewhereMs = this.#elsewhereUntil(this.#state.turn)
-    if (elsewhereMs > at.now) return this.#needs.isInUse ? this.#wakeAt(elsewhereMs) : undefined
-    // The process that had the refresh lock was silent for too long, or this process has taken over
-    // its journal.
-    this.#own.adopt(this.#state.turn, false)
-    const turn = this.#retryTimes.turn(this.#state, at)
-    const policy = provider?.settings.replayPolicy ?? null
-    const { lastResort, fallback } = this.#options
-    const heard = this.#isCaughtUp && this.#leader !== null
-    const wanted = this.#needs.isInUse
-    const alone = policy !== null && (policy.type === "idempotent" || !allowsTakeover(provider))
-    const mayRetry = alone && fallback !== "never" && this.#isCaughtUp
-    const refused = currentPair === null ? null : this.#offline.refusalOf(currentPair.lineage)
-    const context = { policy, currentPair, lastResort, wanted, heard, mayRetry, refused }
-    const step = this.#own.next(turn, context, at)
-    switch (step?.type) {
-      case undefined:
-        return
-      case "spend":
-        this.#consent.attemptBegins(step.turn.number, step.consent)
-        this.#effects.push(step)
-        return
-      case "judge":
-        this.#effects.push(step)
-        return
-      case "report":
-        return this.#propose(`turn ${step.turn.number}`, step.entry, at)
-      case "wait":
-        return this.#wakeAt(step.untilMs)
-    }
-  }
-
-  #planFoundPairs(at: Instant): void {
-    const next = this.#uncommitted.successorOf(this.#state.pair)
-    if (next !== null) this.#propose(`kept ${next.pair.lineage}`, next, at)
-  }
-
-  #mayPropose(key: string, at: Instant): boolean {
-    // Without a leader a proposal would be rejected. The planner looks again when there is one.
-    if (this.#leader === null) {
-      this.#needsLeader = true
-      return false
-    }
-    const dueMs = this.#pendingProposals.begin(key, at.now)
-    if (dueMs > 0) this.#wakeAt(dueMs)
-    return dueMs === 0
-  }
-
-  #propose(key: string, entry: LogEntry, at: Instant): void {
-    if (this.#mayPropose(key, at)) this.#effects.push({ type: "propose", key, entry })
-  }
-
-  #wakeAt(atMs: number): void {
-    this.#wakeAtMs = Math.min(this.#wakeAtMs, atMs)
+    if (suspectsOf(this.#state).includes(this.#self)) this.#parts.output.needLeader()
   }
 }

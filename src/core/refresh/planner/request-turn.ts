@@ -6,20 +6,10 @@
 
 import { refusalsOf } from "../refusal-cause.ts"
 import { isFull } from "../state/members.ts"
-import {
-  type ClusterState,
-  type Instant,
-  isSameVersion,
-  type LogEntry,
-  type MemberId,
-  type PeerMessage,
-  type TokenVersion,
-  type Turn,
-} from "../types.ts"
+import { type ClusterState, isSameVersion, type MemberId, type TokenVersion } from "../types.ts"
+import { handledElsewhereUntil, type PlannerParts } from "./parts.ts"
 import { isRefusedHereOnly } from "./refusals.ts"
-import type { RefreshNeeds } from "./schedule.ts"
-import type { RetryTimes } from "./retry-times.ts"
-import type { UncommittedPairs } from "./uncommitted.ts"
+import type { PlannerView } from "./step-output.ts"
 
 /** If a demand did not result in a refresh lock, ask again after this time. */
 const DEMAND_RETRY_MS = 1_000
@@ -28,31 +18,9 @@ const HOLDER_DEMAND_MS = 60_000
 /** An offer is valid for this long. */
 const OFFER_VALID_MS = 2_000
 
-/** The planner's view of the cluster at one moment. */
-export interface PlannerView {
-  readonly state: ClusterState
-  readonly leader: MemberId | null
-  readonly at: Instant
-}
-
-/** The parts of the planner that `TurnRequests` uses, and what the planner does for it. */
-export interface TurnRequestOptions {
-  readonly self: MemberId
-  readonly needs: RefreshNeeds
-  readonly uncommitted: UncommittedPairs
-  readonly retryTimes: RetryTimes
-  readonly send: (to: MemberId, message: PeerMessage) => void
-  /** Proposes the entry, unless that is already in progress. */
-  readonly ensure: (key: string, entry: LogEntry, at: Instant) => void
-  readonly wakeAt: (atMs: number) => void
-  readonly needLeader: () => void
-  /** See {@link PlannerOptions}. */
-  readonly elsewhereUntil: (turn: Turn) => number
-  readonly network: () => string | null
-}
-
 export class TurnRequests {
-  readonly #parts: TurnRequestOptions
+  readonly #parts: PlannerParts
+  readonly #self: MemberId
   #demandSentMs = -Infinity
   #offeredUntilMs = -Infinity
   /**
@@ -66,8 +34,9 @@ export class TurnRequests {
    */
   #refusalPassedOnMs: number | null = null
 
-  constructor(parts: TurnRequestOptions) {
+  constructor(parts: PlannerParts) {
     this.#parts = parts
+    this.#self = parts.options.self
   }
 
   /**
@@ -96,10 +65,9 @@ export class TurnRequests {
 
   /** Called on the leader when a member needs a newer pair than `wanted`. */
   onDemand(from: MemberId, wanted: TokenVersion, view: PlannerView): void {
-    const { network, self } = this.#parts
     const isRefused = refusalsOf(view.state.lastFailure) !== null
-    if (this.#mayAsk(wanted, view)) this.#offer(isRefused ? self : from, wanted, view)
-    else if (isRefusedHereOnly(view.state, network())) this.#offerToOthers(from, wanted, view)
+    if (this.#mayAsk(wanted, view)) this.#offer(isRefused ? this.#self : from, wanted, view)
+    else if (isRefusedHereOnly(view.state, this.#network())) this.#offerToOthers(from, wanted, view)
   }
 
   /**
@@ -107,15 +75,15 @@ export class TurnRequests {
    * They can do so at once, even if they don't need a token themselves.
    */
   #askOtherNetworks(wanted: TokenVersion, view: PlannerView): void {
-    const { network, self, send } = this.#parts
+    const { output } = this.#parts
     const { leader, state } = view
     if (leader === null || state.askedAtMs === this.#refusalPassedOnMs) return
-    if (state.turn !== null || !isRefusedHereOnly(state, network())) return
+    if (state.turn !== null || !isRefusedHereOnly(state, this.#network())) return
     if (!this.#canBeRefreshed(wanted, state)) return
     this.#refusalPassedOnMs = state.askedAtMs
-    if (leader === self) return this.#offerToOthers(self, wanted, view)
+    if (leader === this.#self) return this.#offerToOthers(this.#self, wanted, view)
     const { epoch, generation } = wanted
-    send(leader, { type: "demand", epoch, generation })
+    output.send(leader, { type: "demand", epoch, generation })
   }
 
   /**
@@ -127,10 +95,10 @@ export class TurnRequests {
     { epoch, generation }: TokenVersion,
     { state }: PlannerView,
   ): void {
-    const { self, send } = this.#parts
-    const others = state.members.filter(({ id }) => id !== self && id !== from)
+    const { output } = this.#parts
+    const others = state.members.filter(({ id }) => id !== this.#self && id !== from)
     for (const { id } of others.filter((one) => isFull(state, one.id)))
-      send(id, { type: "offer", epoch, generation })
+      output.send(id, { type: "offer", epoch, generation })
   }
 
   /**
@@ -138,45 +106,45 @@ export class TurnRequests {
    * accepts the risk of sending the refresh token again.
    */
   plan(view: PlannerView, consent: boolean): void {
-    const { needs, needLeader, self, send, wakeAt } = this.#parts
+    const { needs, output } = this.#parts
     const { at, leader, state } = view
     const invited = this.#offeredFor
     const heldUntilMs = this.#heldByLog(view)
     if (invited !== null && this.#mayTake(invited, view)) {
       if (heldUntilMs === null) return this.#proposeTurn(invited, view)
       // Another device was rejected a moment ago, and the backoff after that isn't over.
-      wakeAt(heldUntilMs)
+      output.wakeAt(heldUntilMs)
     }
     const { need } = needs
     if (need === null) return
     if (consent) {
       // The user accepts the risk, so replace another member's refresh lock.
-      if (this.#canBeRefreshed(need, state) && isFull(state, self))
+      if (this.#canBeRefreshed(need, state) && isFull(state, this.#self))
         this.#proposeTurn(need, view, true)
       return
     }
     if (!this.#mayAsk(need, view)) {
       const until = this.#heldByLog(view, need.force)
-      if (until !== null) wakeAt(until)
+      if (until !== null) output.wakeAt(until)
       this.#askHolder(need, view)
       return this.#askOtherNetworks(need, view)
     }
-    if (leader === null) return needLeader()
+    if (leader === null) return output.needLeader()
     // A member that may hold the refresh lock proposes it without asking the leader first, which
     // saves two messages. If two members do this at once, the second entry has no effect.
-    if (isFull(state, self)) return this.#proposeTurn(need, view)
-    if (leader === self) {
-      this.#offer(self, need, view)
+    if (isFull(state, this.#self)) return this.#proposeTurn(need, view)
+    if (leader === this.#self) {
+      this.#offer(this.#self, need, view)
       // Look again later, because the member that got the offer may be gone.
-      return wakeAt(Math.max(this.#offeredUntilMs, at.now + DEMAND_RETRY_MS))
+      return output.wakeAt(Math.max(this.#offeredUntilMs, at.now + DEMAND_RETRY_MS))
     }
     const due = this.#demandSentMs + DEMAND_RETRY_MS
-    if (due > at.now) return wakeAt(due)
+    if (due > at.now) return output.wakeAt(due)
     this.#demandSentMs = at.now
-    needLeader()
+    output.needLeader()
     const { epoch, generation } = need
-    send(leader, { type: "demand", epoch, generation })
-    wakeAt(at.now + DEMAND_RETRY_MS)
+    output.send(leader, { type: "demand", epoch, generation })
+    output.wakeAt(at.now + DEMAND_RETRY_MS)
   }
 
   /**
@@ -184,22 +152,22 @@ export class TurnRequests {
    * needs a token. It may have none of its own callers.
    */
   #askHolder({ epoch, generation }: TokenVersion, { at, state: { turn } }: PlannerView): void {
-    const { self, send, wakeAt } = this.#parts
-    if (turn?.doubt == null || turn.holder === self) return
+    const { output } = this.#parts
+    if (turn?.doubt == null || turn.holder === this.#self) return
     const due = this.#demandSentMs + HOLDER_DEMAND_MS
-    if (due > at.now) return wakeAt(due)
+    if (due > at.now) return output.wakeAt(due)
     this.#demandSentMs = at.now
-    send(turn.holder, { type: "demand", epoch, generation })
-    wakeAt(at.now + HOLDER_DEMAND_MS)
+    output.send(turn.holder, { type: "demand", epoch, generation })
+    output.wakeAt(at.now + HOLDER_DEMAND_MS)
   }
 
   #offer(to: MemberId, wanted: TokenVersion, { at, state }: PlannerView): void {
-    const { self, send, wakeAt } = this.#parts
-    if (this.#offeredUntilMs > at.now) return wakeAt(this.#offeredUntilMs)
+    const { output } = this.#parts
+    if (this.#offeredUntilMs > at.now) return output.wakeAt(this.#offeredUntilMs)
     // Offer the refresh lock to the member that asked, or take it here, because both are awake. If
     // neither of the two may hold the lock, offer it to all members that may, because some of them
     // may be asleep. The first one to take it gets it.
-    const nearest = [to, self].find((id) => isFull(state, id))
+    const nearest = [to, this.#self].find((id) => isFull(state, id))
     const all = state.members.map(({ id }) => id).filter((id) => isFull(state, id))
     const invited = nearest === undefined ? all : [nearest]
     if (invited.length === 0) return
@@ -207,22 +175,23 @@ export class TurnRequests {
     const { epoch, generation } = wanted
     for (const id of invited) {
       // Don't send a message to this member itself.
-      if (id === self) this.#offeredFor = wanted
-      else send(id, { type: "offer", epoch, generation })
+      if (id === this.#self) this.#offeredFor = wanted
+      else output.send(id, { type: "offer", epoch, generation })
     }
   }
 
-  #proposeTurn(wanted: TokenVersion, { at, state }: PlannerView, consent = false): void {
+  #proposeTurn(wanted: TokenVersion, view: PlannerView, consent = false): void {
+    const { at, state } = view
     // Wait for the next token keys, because a removed member could still decrypt the new pair with
     // the present ones. The planner runs again when there are new keys.
     if (state.hasStaleKeys) return
     const { epoch, generation } = wanted
     const replaces = state.turn?.number ?? null
-    const holder = this.#parts.self
+    const holder = this.#self
     const waitedMs = state.retry?.notBeforeMs ?? null
     const request = { epoch, generation, holder, replaces, atMs: at.wall, waitedMs, consent }
     const key = `take ${epoch}.${generation}.${replaces ?? "-"}${consent ? "!" : ""}`
-    this.#parts.ensure(key, { type: "turn", ...request }, at)
+    this.#parts.output.proposeEntry(key, { type: "turn", ...request }, view)
   }
 
   /** True if `wanted` is the current pair, and the server hasn't rejected it. */
@@ -243,7 +212,7 @@ export class TurnRequests {
   }
 
   #isReplaceable({ at, state }: PlannerView): boolean {
-    const { elsewhereUntil, self, retryTimes, wakeAt } = this.#parts
+    const { output, retryTimes } = this.#parts
     const { provider, turn } = state
     // This member's own refresh worker may still be sending. A new refresh lock would only wait for
     // it, and with the policy `reject` it would also use up the only second attempt. The worker
@@ -251,19 +220,23 @@ export class TurnRequests {
     const isElsewhere =
       turn !== null &&
       provider?.settings.replayPolicy.type !== "reject" &&
-      elsewhereUntil(turn) > at.now
-    if (turn?.holder === self && turn.doubt === null && !isElsewhere) return false
+      handledElsewhereUntil(this.#parts, turn) > at.now
+    if (turn?.holder === this.#self && turn.doubt === null && !isElsewhere) return false
     const fromMs = retryTimes.replaceableFrom(state, at)
-    if (fromMs > at.now) wakeAt(fromMs)
+    if (fromMs > at.now) output.wakeAt(fromMs)
     return fromMs <= at.now
   }
 
   #mayTake(wanted: TokenVersion, view: PlannerView): boolean {
-    return this.#isTurnFree(wanted, view) && isFull(view.state, this.#parts.self)
+    return this.#isTurnFree(wanted, view) && isFull(view.state, this.#self)
   }
 
   #mayAsk(wanted: TokenVersion & { force?: boolean }, view: PlannerView): boolean {
     return this.#isTurnFree(wanted, view) && this.#heldByLog(view, wanted.force) === null
+  }
+
+  #network(): string | null {
+    return this.#parts.options.network?.() ?? null
   }
 
   #heldByLog({ at, state }: PlannerView, force = false): number | null {

@@ -1,0 +1,28 @@
+/** What the planner remembers between steps. Its rules in this folder share these parts. */
+
+import type { Turn } from "../types.ts"
+import type { OfflineRefresh } from "./offline.ts"
+import type { OwnTurn } from "./own-turn.ts"
+import type { RetryTimes } from "./retry-times.ts"
+import type { RefreshNeeds } from "./schedule.ts"
+import type { StepOutput } from "./step-output.ts"
+import type { PlannerOptions } from "./types.ts"
+import type { PairInUse, UncommittedPairs } from "./uncommitted.ts"
+import type { UnusedConsent } from "./unused-consent.ts"
+
+export interface PlannerParts {
+  readonly options: PlannerOptions
+  readonly output: StepOutput
+  readonly needs: RefreshNeeds
+  readonly own: OwnTurn
+  readonly offline: OfflineRefresh
+  readonly uncommitted: UncommittedPairs
+  readonly pairInUse: PairInUse
+  readonly retryTimes: RetryTimes
+  readonly consent: UnusedConsent
+}
+
+/** Until when another process of this member handles the refresh lock. See `PlannerOptions`. */
+export function handledElsewhereUntil({ options }: PlannerParts, turn: Turn | null): number {
+  return (turn && options.elsewhereUntil?.(turn)) ?? -Infinity
+}

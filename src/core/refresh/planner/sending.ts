@@ -1,0 +1,81 @@
+/**
+ * Gathers the facts for the two ways in which a member sends the refresh token, and turns their
+ * decisions into effects: under its own refresh lock (`own-turn.ts`), and without the log
+ * (`offline.ts`).
+ */
+
+import { allowsTakeover } from "../../oauth/policy.ts"
+import { NO_TURN } from "../types.ts"
+import { handledElsewhereUntil, type PlannerParts } from "./parts.ts"
+import type { PlannerView } from "./step-output.ts"
+
+export function planOwnTurn(parts: PlannerParts, view: PlannerView): void {
+  const { consent, needs, offline, options, output, own, retryTimes, uncommitted } = parts
+  const { at, isCaughtUp, leader, state } = view
+  const { pair: currentPair, provider } = state
+  // The next pair is on its way to the log and may hold the same refresh token under newer keys.
+  // Sending the token now would use it twice.
+  if (uncommitted.successorOf(currentPair) !== null) return
+  const elsewhereMs = handledElsewhereUntil(parts, state.turn)
+  if (elsewhereMs > at.now) return needs.isInUse ? output.wakeAt(elsewhereMs) : undefined
+  // The process that had the refresh lock was silent for too long, or this process has taken over
+  // its journal.
+  own.adopt(state.turn, false)
+  const turn = retryTimes.turn(state, at)
+  const policy = provider?.settings.replayPolicy ?? null
+  const { lastResort, fallback } = options
+  const heard = isCaughtUp && leader !== null
+  const wanted = needs.isInUse
+  const alone = policy !== null && (policy.type === "idempotent" || !allowsTakeover(provider))
+  const mayRetry = alone && fallback !== "never" && isCaughtUp
+  const refused = currentPair === null ? null : offline.refusalOf(currentPair.lineage)
+  const context = { policy, currentPair, lastResort, wanted, heard, mayRetry, refused }
+  const step = own.next(turn, context, at)
+  switch (step?.type) {
+    case undefined:
+      return
+    case "spend":
+      consent.attemptBegins(step.turn.number, step.consent)
+      return output.add(step)
+    case "judge":
+      return output.add(step)
+    case "report":
+      return output.proposeEntry(`turn ${step.turn.number}`, step.entry, view)
+    case "wait":
+      return output.wakeAt(step.untilMs)
+  }
+}
+
+export function planOffline(parts: PlannerParts, view: PlannerView): void {
+  const { consent, needs, offline, options, output, pairInUse } = parts
+  const { pair: currentPair, provider, dead, members, refused } = view.state
+  const newest = pairInUse.pair ?? currentPair
+  const { need } = needs
+  const hopeless = dead !== null || refused !== null
+  if (newest === null || need === null || hopeless) return
+  const { fallback } = options
+  const hasStandby = fallback === "eager" && options.hasStandby?.() === true
+  const policy = provider?.settings.replayPolicy ?? null
+  // Without the log, a refresh only brings the token for the login's first target. So a need for
+  // another target is no reason to hurry.
+  const force = need.force && !need.isForOther
+  const step = offline.next({ pair: newest, policy, fallback, force, hasStandby }, view.at)
+  switch (step?.type) {
+    case undefined:
+      return
+    case "ask": {
+      const { epoch, generation } = newest
+      for (const { id } of members) {
+        if (id === options.self) continue
+        output.send(id, { type: "ask", epoch, generation })
+      }
+      return planOffline(parts, view)
+    }
+    case "spend":
+      consent.attemptBegins(NO_TURN, step.consent)
+      return output.add({ type: "spend-offline", pair: step.pair, consent: step.consent })
+    case "wait":
+      output.laterMs = step.laterMs ?? Infinity
+      return output.wakeAt(step.untilMs)
+  }
+}

@@ -1,0 +1,75 @@
+/**
+ * Passes the user's consent to a takeover on to the one request that it covers. This member then
+ * uses its own refresh lock again, replaces the lock of another member, or refreshes without the
+ * log.
+ */
+
+import { isFull } from "../state/members.ts"
+import type { Instant, Report } from "../types.ts"
+import type { OfflineEnd } from "./offline.ts"
+import type { PlannerParts } from "./parts.ts"
+import type { PlannerView } from "./step-output.ts"
+
+export class Takeover {
+  readonly #parts: PlannerParts
+  #isWaitingForLock = false
+
+  constructor(parts: PlannerParts) {
+    this.#parts = parts
+  }
+
+  /** True if this member may replace another member's refresh lock, once. */
+  get isWaitingForLock(): boolean {
+    return this.#isWaitingForLock
+  }
+
+  allow({ at, leader, state }: PlannerView): void {
+    const { consent, needs, offline, options, output, own, pairInUse } = this.#parts
+    const pair = pairInUse.pair ?? state.pair
+    if (pair === null) return
+    // The server has rejected this refresh token permanently, and the user wants it sent once more.
+    // The log grants no refresh lock for such a token, so it is sent without one. If the server
+    // responds with a new pair, the log accepts it like any other, and the verdict is cleared on
+    // every device.
+    if (state.dead !== null) {
+      if (isFull(state, options.self)) output.add({ type: "spend-offline", pair, consent: true })
+      return
+    }
+    needs.want(pair, true)
+    consent.given(at)
+    if (own.allow()) return
+    if (leader === null) offline.allow()
+    else this.#isWaitingForLock = true
+  }
+
+  /** If this member holds the refresh lock now, the lock takes the consent over. */
+  lockChanged(): void {
+    if (this.#isWaitingForLock && this.#parts.own.allow()) this.#isWaitingForLock = false
+  }
+
+  withdraw(): void {
+    this.#isWaitingForLock = false
+    this.#parts.consent.withdraw()
+  }
+
+  /** @param end null if the attempt brought a pair. */
+  attemptEnded(end: OfflineEnd | Report | null, retryAfterMs: number | null, at: Instant): void {
+    const delayMs = end?.type === "retry-later" ? end.delayMs : retryAfterMs
+    const isUnused = delayMs !== null || end?.type === "unsent" || end?.type === "unspent"
+    if (isUnused) this.#parts.consent.notProcessed(delayMs, at)
+    else this.#parts.consent.processed()
+  }
+
+  /**
+   * Repeats a takeover that has not used the token. It never replaces another member's refresh
+   * lock.
+   */
+  planRetry({ at, leader, state: { turn } }: PlannerView): void {
+    const { consent, offline, options, output, own } = this.#parts
+    const ownTurn = turn?.holder === options.self ? turn.number : null
+    const retryAtMs = consent.retryAtMs(ownTurn, at)
+    if (retryAtMs === null) return
+    if (retryAtMs > at.now) output.wakeAt(retryAtMs)
+    else if (!own.allow() && consent.wasLocal && leader === null) offline.allow()
+  }
+}
