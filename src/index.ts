@@ -7,7 +7,7 @@
  *   profile: "/home/ada/.my-app/login",
  *   provider: { issuer: "https://login.example.com", clientId: "my-app" },
  * })
- * await session.login({ ifNeeded: true })
+ * await session.ensureLogin()
  * const { accessToken } = await session.getToken()
  * ```
  *
@@ -44,6 +44,7 @@ export type {
   AttemptEvent,
   ClusterOptions,
   ClusterStatus,
+  EnsureLoginOptions,
   FollowedTool,
   FollowerSessionOptions,
   GatewaySessionOptions,

@@ -19,6 +19,7 @@ import { postgresEngine } from "./stores/postgres.ts"
 import type { RedisClient } from "./stores/redis-link.ts"
 import { redisEngine } from "./stores/redis.ts"
 import { systemClock } from "../io/machine/clock.ts"
+import { type Origins, parseOrigins } from "../io/http/origins.ts"
 import { withFields } from "../io/machine/log.ts"
 import { currentNetwork } from "../io/machine/network-name.ts"
 import { FLEET_KEY, isFleetKey, readFleetKey } from "../io/machine/keys/fleet-secret.ts"
@@ -44,6 +45,7 @@ const HAND_IN_CHECK_MS = { min: 50, max: 10_000 } as const
 export class Fleet {
   readonly settings: FleetSettings
   readonly log: Log | null
+  readonly origins: Origins
   readonly #parts: FleetParts
   readonly #slots: SpoolSlots
   /** By their names in the store. */
@@ -61,6 +63,7 @@ export class Fleet {
   ) {
     this.settings = settings
     this.log = log
+    this.origins = parseOrigins(settings.origins)
     const { identity, records } = fleetKeys(keys)
     const slots = (this.#slots = slotsIn({
       path: settings.spool,

@@ -83,6 +83,7 @@ export async function sessionOf(
   return new ClusterSession({
     coordinator,
     clock: systemClock,
+    origins: fleet.origins,
     provider,
     sharedSecret: () => coordinator.clientSecret(),
     ...(mayMend && { mayMend }),

@@ -66,6 +66,8 @@ export interface FleetSessionOptions {
    *   received the response to its request
    */
   readonly lastResort?: "ask" | "resend" | undefined
+  /** See {@link SessionOptions.origins}. */
+  readonly origins?: readonly (string | URL)[] | undefined
   /** See {@link SessionOptions.log}. */
   readonly log?: WriteLog | undefined
 }

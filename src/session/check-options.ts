@@ -4,12 +4,14 @@
  * (`io/wire/options/session.ts`). The other processes, its IPC clients, need only these checks.
  */
 
-import { type QuorateError, usageError } from "../core/base/errors.ts"
+import { type QuorateError, quote, usageError } from "../core/base/errors.ts"
 import { isKeyLocation, KEY_LOCATIONS } from "../core/base/key-location.ts"
 import { readTarget, type TokenTarget } from "../core/oauth/targets.ts"
 import { parseReplayPolicy } from "../core/oauth/policy.ts"
 import { isKeyHolder, KEY_HOLDER, type KeyOptions } from "../core/ports/key-holder.ts"
 import type { WriteLog } from "../core/ports/log.ts"
+import { type Origins, parseOrigins } from "../io/http/origins.ts"
+import { warnOnce } from "../io/http/warn-once.ts"
 import type { SessionOptions } from "../io/wire/options/session.ts"
 import { settingsOf } from "../io/wire/options/settings.ts"
 import type { ProfileRecord } from "./profile/settings.ts"
@@ -65,26 +67,62 @@ export function wrongOptions(what: string): QuorateError {
 
 const MODES: readonly unknown[] = ["cached-only", "refresh-if-needed", "force", undefined]
 
+const GET_TOKEN_OPTIONS: ReadonlySet<string> = new Set<keyof GetTokenOptions>([
+  "audience",
+  "failFast",
+  "minTtlMs",
+  "mode",
+  "rejected",
+  "resource",
+  "scope",
+  "signal",
+  "timeoutMs",
+])
+
 /**
  * Called before anything is refreshed. If `minTtlMs` weren't a number, no token could ever be good
  * enough.
  *
  * @throws QuorateError `INVALID_OPTIONS`.
  */
-export function checkGetTokenOptions({
-  minTtlMs,
-  mode,
-  rejected,
-  timeoutMs,
-}: GetTokenOptions): void {
-  if (!isTime(minTtlMs)) throw wrongOptions("minTtlMs: must be a number of milliseconds, 0 or more")
-  if (!isTime(timeoutMs))
-    throw wrongOptions("timeoutMs: must be a number of milliseconds, 0 or more")
-  if (!MODES.includes(mode))
-    throw wrongOptions("mode: must be cached-only, refresh-if-needed or force")
-  if (rejected?.startsWith("sha256:") === true && !/^sha256:[0-9a-f]{64}$/i.test(rejected)) {
-    throw wrongOptions("rejected: must be the access token, or sha256: and 64 hexadecimal digits")
-  }
+export function checkGetTokenOptions(options: GetTokenOptions): void {
+  const problem = getTokenProblem(options)
+  if (problem !== null) throw wrongOptions(problem)
+}
+
+/**
+ * Called for every call, even one that the cache answers. Such a call has always succeeded with
+ * most invalid options, so those only cause a warning here.
+ *
+ * @throws QuorateError `INVALID_OPTIONS` for an option with which no call can succeed.
+ */
+export function noticeGetTokenOptions(options: GetTokenOptions): void {
+  const { rejected, signal } = options
+  if (rejected !== undefined && typeof rejected !== "string")
+    throw wrongOptions("rejected: must be a string, such as `token.accessToken`")
+  if (signal != null && typeof signal.throwIfAborted !== "function")
+    throw wrongOptions("signal: must be an AbortSignal")
+  const problem = getTokenProblem(options)
+  if (problem !== null)
+    warnOnce(`getToken fails whenever it has to refresh: ${problem}`, "QUORATE_INVALID_OPTION")
+  const unknown = Object.keys(options).find((name) => !GET_TOKEN_OPTIONS.has(name))
+  if (unknown === undefined) return
+  const hint = unknown === "force" ? '. Use `mode: "force"`' : ""
+  warnOnce(`getToken ignores the option ${quote(unknown, 64)}${hint}`, "QUORATE_UNKNOWN_OPTION")
+}
+
+function getTokenProblem({ minTtlMs, mode, rejected, timeoutMs }: GetTokenOptions): string | null {
+  if (!isTime(minTtlMs)) return "minTtlMs: must be a number of milliseconds, 0 or more"
+  if (!isTime(timeoutMs)) return "timeoutMs: must be a number of milliseconds, 0 or more"
+  if (!MODES.includes(mode)) return "mode: must be cached-only, refresh-if-needed or force"
+  if (rejected?.startsWith("sha256:") === true && !/^sha256:[0-9a-f]{64}$/i.test(rejected))
+    return "rejected: must be the access token, or sha256: and 64 hexadecimal digits"
+  return null
+}
+
+/** Returns the origins that may get the token. @throws QuorateError `INVALID_OPTIONS`. */
+export function wantedOrigins({ origins }: { readonly origins?: unknown }): Origins {
+  return parseOrigins(origins)
 }
 
 /**

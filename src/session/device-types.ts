@@ -126,9 +126,17 @@ export interface OpenInvitation {
    */
   readonly reach: "machine" | "network"
   readonly ended: Promise<InvitationEnd>
+  /**
+   * Waits for `ended`, and then up to 10 s until the new device has opened its session and received
+   * the login. Await this before `close()`, because this member may be its only source.
+   */
+  completed(): Promise<InvitationEnd>
   /** Withdraws the invitation, so that no device can join with it. */
   withdraw(): Promise<void>
 }
+
+/** An invitation as the process that serves its ticket sees it. */
+export type ServedInvitation = Omit<OpenInvitation, "completed">
 
 export interface RemovalOptions {
   /** The user confirms that the device won't come back. Required if it holds the refresh lock. */

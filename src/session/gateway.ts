@@ -8,7 +8,7 @@ import { systemClock } from "../io/machine/clock.ts"
 import { openLog } from "../io/machine/log.ts"
 import { gatewayAddressProblem, type GatewayAddress } from "../member/remote/gateway-connection.ts"
 import { ThroughGateway } from "../member/remote/gateway.ts"
-import { wantedLog, wrongOptions } from "./check-options.ts"
+import { wantedLog, wantedOrigins, wrongOptions } from "./check-options.ts"
 import { keepAliveDuring } from "./keep-alive.ts"
 import { logEvents } from "./log-events.ts"
 import { ClusterSession } from "./session.ts"
@@ -17,12 +17,14 @@ import type { Session } from "./types.ts"
 /** @throws QuorateError `INVALID_OPTIONS`, `GATEWAY_REFUSED`. */
 export async function openThroughGateway(options: object): Promise<Session> {
   const address = addressOf(options)
+  const origins = wantedOrigins(options)
   const coordinator = new ThroughGateway({ address, clock: systemClock })
   logEvents(coordinator, openLog(wantedLog(options)))
   await keepAliveDuring(coordinator.start())
   return new ClusterSession({
     coordinator,
     clock: systemClock,
+    origins,
     provider: null,
     via: "gateway",
     release: () => {},
@@ -30,7 +32,7 @@ export async function openThroughGateway(options: object): Promise<Session> {
 }
 
 function addressOf(options: object): GatewayAddress {
-  const { cluster, log: _, ...others } = options as Readonly<Record<string, unknown>>
+  const { cluster, log: _, origins: __, ...others } = options as Readonly<Record<string, unknown>>
   const { gateway: url, secret, ...more } = cluster as Readonly<Record<string, unknown>>
   const unknown = [...Object.keys(others), ...Object.keys(more).map((key) => `cluster.${key}`)]
   if (unknown.length > 0)

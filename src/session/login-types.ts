@@ -92,13 +92,20 @@ export interface LoginOptions extends TargetOptions {
    * @defaultValue false
    */
   readonly standby?: boolean | undefined
-  /** If there is a working login already, returns its token instead. @defaultValue false */
+  /**
+   * If there is a working login already, returns its token instead. That may need a refresh, so
+   * start an application with {@link Session.ensureLogin}, which also works offline.
+   *
+   * @defaultValue false
+   */
   readonly ifNeeded?: boolean | undefined
   /** Cancels the login. */
   readonly signal?: AbortSignal | undefined
   /** How long to wait for the user, in ms. @defaultValue 300_000 */
   readonly timeoutMs?: number | undefined
 }
+
+export type EnsureLoginOptions = Omit<LoginOptions, "ifNeeded">
 
 export interface LogoutOptions {
   /**

@@ -124,14 +124,23 @@ export async function prepareJoin(options: JoinOptions): Promise<Joining> {
 /**
  * Joins another device's cluster, with a ticket or code from `session.invite` or `quorate invite`.
  * Then open the profile as usual, without `provider`. If the inviter's response was lost, you can
- * retry with the same ticket.
+ * retry with the same ticket. With `ifNeeded`, a profile that already has a cluster is left as it
+ * is: the ticket is ignored, and the result is null.
  *
  * @throws QuorateError `BAD_TICKET`, `DECLINED` (refused); `ALREADY_INITIALIZED` if the profile has
  *   a cluster, in which case nothing is changed on either device; `TIMEOUT`, `NO_QUORUM`
  *   (retryable); the signal's reason.
  */
-export async function joinCluster(options: JoinClusterOptions): Promise<Joined> {
+export function joinCluster(
+  options: JoinClusterOptions & { readonly ifNeeded: boolean },
+): Promise<Joined | null>
+/** Without `ifNeeded`, the result is never null. */
+export function joinCluster(options: JoinClusterOptions): Promise<Joined>
+export async function joinCluster(
+  given: JoinClusterOptions & { readonly ifNeeded?: boolean },
+): Promise<Joined | null> {
   refuseOldNode()
-  const { joinCluster: join } = await loadPart(import("./invite/join.ts"))
-  return join(options)
+  const { ifNeeded, ...options } = given
+  const { hasCluster, joinCluster: join } = await loadPart(import("./invite/join.ts"))
+  return ifNeeded === true && hasCluster(options) ? null : join(options)
 }

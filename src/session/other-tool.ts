@@ -11,7 +11,7 @@ import { openLog } from "../io/machine/log.ts"
 import { readFollowed, watchFollowed } from "../io/files/followed-file.ts"
 import { OtherToolCoordinator, type ToolToken } from "../member/remote/other-tool.ts"
 import { hasTokenWithin, readBorrowed } from "../io/wire/options/other-tool-token.ts"
-import { wantedLog, wrongOptions } from "./check-options.ts"
+import { wantedLog, wantedOrigins, wrongOptions } from "./check-options.ts"
 import { logEvents } from "./log-events.ts"
 import { ClusterSession } from "./session.ts"
 import type { FollowedTool, Session } from "./types.ts"
@@ -21,6 +21,7 @@ const POINTER = /^(?:\/(?:[^~/]|~[01])*)*$/
 /** @throws QuorateError `INVALID_OPTIONS`. */
 export async function followTool(options: object): Promise<Session> {
   const { path, read = "" } = toolOf(options)
+  const origins = wantedOrigins(options)
   const coordinator = new OtherToolCoordinator({
     clock: systemClock,
     read: () => tokenIn(path, read),
@@ -29,7 +30,7 @@ export async function followTool(options: object): Promise<Session> {
   logEvents(coordinator, openLog(wantedLog(options)))
   await coordinator.start()
   const release = (): void => {}
-  return new ClusterSession({ coordinator, clock: systemClock, provider: null, release })
+  return new ClusterSession({ coordinator, clock: systemClock, origins, provider: null, release })
 }
 
 function tokenIn(path: string, read: NonNullable<FollowedTool["read"]>): ToolToken {
@@ -52,7 +53,7 @@ function tokenIn(path: string, read: NonNullable<FollowedTool["read"]>): ToolTok
 }
 
 function toolOf(options: object): FollowedTool {
-  const { follow, log: _, ...others } = options as Readonly<Record<string, unknown>>
+  const { follow, log: _, origins: __, ...others } = options as Readonly<Record<string, unknown>>
   const { path, read, ...more } = follow as Readonly<Record<string, unknown>>
   const unknown = [...Object.keys(others), ...Object.keys(more).map((key) => `follow.${key}`)]
   if (unknown.length > 0)

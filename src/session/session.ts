@@ -5,9 +5,11 @@
 
 import { isQuorateError, sessionClosed, usageError } from "../core/base/errors.ts"
 import { reportHandover } from "../io/files/handover.ts"
+import type { Origins } from "../io/http/origins.ts"
 import { loadPart } from "../core/base/late.ts"
 import type { ReplayPolicy, TokenResponse } from "../core/oauth/types.ts"
 import { keyOf } from "../core/refresh/state/members.ts"
+import { needsLoginFirst } from "../core/refresh/status/fail-fast.ts"
 import { throwIfForbiddenHere } from "../core/refresh/status/permissions.ts"
 import type { TakeOverPreview } from "../core/refresh/status/takeover-risk.ts"
 import type { Clock } from "../core/ports/clock.ts"
@@ -23,10 +25,12 @@ import type {
 import type { Epoch } from "../core/refresh/types.ts"
 import type { ClusterStatus, Coordinator, CurrentToken } from "../core/ports/coordinator.ts"
 import { checkGetTokenOptions, checkLoginOptions } from "./check-options.ts"
+import type { ServedInvitation } from "./device-types.ts"
 import type { KeepAccessToken, LoginFacts, SessionHandover } from "./handover-types.ts"
 import { keepAliveDuring } from "./keep-alive.ts"
 import { idTokenFrom } from "./id-token.ts"
 import { AnswerQueue, RedirectInbox } from "./login/redirect-inbox.ts"
+import { hasStoredLogin } from "./login/stored-login.ts"
 import { tokensIn } from "./login/given-tokens.ts"
 import {
   changedSettings,
@@ -42,9 +46,11 @@ import { loginRequired } from "./token-errors.ts"
 import { TokenSession } from "./tokens.ts"
 import { publicToken } from "./token-types.ts"
 import type {
+  EnsureLoginOptions,
   GetTokenOptions,
   IdToken,
   IdTokenOptions,
+  InvitationEnd,
   InviteOptions,
   LoginOptions,
   LogoutOptions,
@@ -57,6 +63,7 @@ import type {
   Session,
   Token,
 } from "./types.ts"
+import { waitUntilCaughtUp } from "./wait-for-status.ts"
 
 export interface SessionDependencies {
   readonly coordinator: Coordinator
@@ -71,6 +78,8 @@ export interface SessionDependencies {
    * secret to each device.
    */
   readonly sharedSecret?: () => string | null
+  /** The origins that may get the token from `fetch`. Any origin if absent. */
+  readonly origins?: Origins
   /** Set if the tokens come through a gateway, because this program isn't a member. */
   readonly via?: "gateway"
   /**
@@ -83,7 +92,7 @@ export interface SessionDependencies {
   /**
    * Makes an invitation. Absent if this program isn't a member and so has no profile to invite to.
    */
-  readonly invite?: (options: InviteOptions) => Promise<OpenInvitation>
+  readonly invite?: (options: InviteOptions) => Promise<ServedInvitation>
   /** Creates standby logins. Absent if this program has no profile. */
   readonly fallback?: Pick<FallbackCoordinator, "createStandby" | "standbyTemplate">
   /** Called once, when the session begins to close. */
@@ -143,6 +152,31 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
     )
     reportHandover(refreshToken, true)
     return publicToken(newToken, "refresh", this.#parts.clock)
+  }
+
+  async ensureLogin(options: EnsureLoginOptions = {}): Promise<void> {
+    this.alive(options)
+    checkLoginOptions(options)
+    options.signal?.throwIfAborted()
+    if (!(await this.#hasLogin(options))) return void (await this.login(options))
+    // `takeFromFile` has to know whether its tokens are the login that is kept here.
+    const { coordinator } = this.#parts
+    const given = tokensIn(options, Date.now(), coordinator.provider())?.tokens
+    reportHandover(given?.refreshToken, given?.accessToken === coordinator.token()?.accessToken)
+  }
+
+  /** @throws QuorateError `LOGIN_REQUIRED` or `NOT_A_MEMBER` if this session can't log in. */
+  async #hasLogin(options: EnsureLoginOptions): Promise<boolean> {
+    const { coordinator, invite } = this.#parts
+    if (invite === undefined) {
+      if (needsLoginFirst(this.status())) throw loginRequired(this.status())
+      return true
+    }
+    const { signal } = this.#untilClosed(options)
+    const isStored = await hasStoredLogin(coordinator, signal).finally(() => signal.throwIfAborted())
+    this.#refuseRemoved()
+    const { standby } = this.status()
+    return options.standby === true ? standby === "ready" || standby === "active" : isStored
   }
 
   takeRedirect(url: string): boolean {
@@ -205,7 +239,7 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
     )
   }
 
-  #untilClosed(options: LoginOptions): LoginOptions {
+  #untilClosed(options: LoginOptions): LoginOptions & { readonly signal: AbortSignal } {
     const { signal: closed } = this.#closing
     const signal = options.signal === undefined ? closed : AbortSignal.any([options.signal, closed])
     return { ...options, signal }
@@ -281,8 +315,17 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
     this.#refuseRemoved()
     throwIfForbiddenHere("invite", this.status().members)
     const { invite } = this.#parts
-    if (invite !== undefined) return keepAliveDuring(invite(options))
-    throw usageError("USAGE", "only a member of the cluster can invite")
+    if (invite === undefined) throw usageError("USAGE", "only a member of the cluster can invite")
+    const invitation = await keepAliveDuring(invite(options))
+    return { ...invitation, completed: () => keepAliveDuring(this.#completed(invitation)) }
+  }
+
+  async #completed({ ended }: ServedInvitation): Promise<InvitationEnd> {
+    const end = await ended
+    // The wait fails only if the session is closed.
+    if (end.type === "joined")
+      await waitUntilCaughtUp(this, end.joiner, this.#closing.signal).catch(() => {})
+    return end
   }
 
   async leaveTicket(expiresInMs: number): Promise<string | null> {

@@ -121,7 +121,8 @@ export function timedOut(status: ClusterStatus): QuorateError {
 /** The error for a caller that makes only one attempt, if there is no quorum to start it. */
 export function quorumNotFound(status: ClusterStatus): QuorateError {
   const { hint } = timedOut(status)
-  const statusCause = status.cause ?? "no_quorum"
+  // A device that has just joined reports `starting` until it has heard from its cluster.
+  const statusCause = status.cause === "starting" ? "no_quorum" : (status.cause ?? "no_quorum")
   const message = `the token can't be refreshed now (${statusCause})`
   return new QuorateError("NO_VALID_TOKEN", "retryable", message, { hint, statusCause })
 }

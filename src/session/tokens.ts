@@ -14,7 +14,7 @@ import type { TokenTarget } from "../core/oauth/targets.ts"
 import { type CoordinatorEvent, type CurrentToken, tokenFor } from "../core/ports/coordinator.ts"
 import { needsLoginFirst } from "../core/refresh/status/fail-fast.ts"
 import { callListener } from "./call-listener.ts"
-import { checkGetTokenOptions, targetOf } from "./check-options.ts"
+import { checkGetTokenOptions, noticeGetTokenOptions, targetOf } from "./check-options.ts"
 import { keepAliveDuring } from "./keep-alive.ts"
 import type { SessionDependencies } from "./session.ts"
 import { loginRequired, noValidToken, witnessHasNoTokens } from "./token-errors.ts"
@@ -31,13 +31,13 @@ const TIMEOUT_MS = 30_000
  */
 const USED_EVERY_MS = 5_000
 
-type Parts = FeedParts & Pick<SessionDependencies, "via">
+type Parts = FeedParts & Pick<SessionDependencies, "origins" | "via">
 
 /** The part of a session that has `getToken` and the events. `session.ts` adds the commands. */
 export class TokenSession {
   readonly #parts: Parts
   readonly #feed: TokenFeed
-  readonly #fetch = fetchWith(this)
+  readonly #fetch: typeof fetch
   readonly #listeners = new Set<(event: SessionEvent) => void>()
   readonly #unsubscribe: () => void
   #isClosed = false
@@ -48,6 +48,7 @@ export class TokenSession {
   constructor(parts: Parts) {
     this.#parts = parts
     this.#feed = new TokenFeed(parts)
+    this.#fetch = fetchWith(this, parts.origins)
     this.#unsubscribe = parts.coordinator.subscribe((event) => this.#happened(event))
   }
 
@@ -84,6 +85,7 @@ export class TokenSession {
   /** @param isConfirmed true if this call has already waited for the coordinator to catch up. */
   async #get(options: GetTokenOptions, isConfirmed: boolean): Promise<Token> {
     this.alive(options)
+    noticeGetTokenOptions(options)
     options.signal?.throwIfAborted()
     const { clock, coordinator } = this.#parts
     const target = targetOf(options)
@@ -157,7 +159,7 @@ export class TokenSession {
     return {
       getToken,
       peekToken: () => this.#peek(target),
-      fetch: fetchWith({ getToken }),
+      fetch: fetchWith({ getToken }, this.#parts.origins),
       subscribe: (listener) => this.#subscribeFor(target, listener),
     }
   }

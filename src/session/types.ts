@@ -11,7 +11,7 @@ import type { AttemptEvent, ClusterStatus } from "../core/ports/coordinator.ts"
 import type { WriteLog } from "../core/ports/log.ts"
 import type { ProviderChange } from "../io/wire/options/session.ts"
 import type { Token, GetTokenOptions, IdToken, IdTokenOptions } from "./token-types.ts"
-import type { LoginOptions, LogoutOptions, ServerTokens } from "./login-types.ts"
+import type { EnsureLoginOptions, LoginOptions, LogoutOptions, ServerTokens } from "./login-types.ts"
 import type {
   InviteOptions,
   OpenInvitation,
@@ -38,7 +38,7 @@ export type {
   SessionOptions,
 } from "../io/wire/options/session.ts"
 export type { Token, Unmet, GetTokenOptions, IdToken, IdTokenOptions } from "./token-types.ts"
-export type { LoginStep, LoginOptions, LogoutOptions, ServerTokens } from "./login-types.ts"
+export type { EnsureLoginOptions, LoginStep, LoginOptions, LogoutOptions, ServerTokens } from "./login-types.ts"
 export type {
   Joiner,
   PairingAttempt,
@@ -68,6 +68,8 @@ export interface GatewaySessionOptions {
     /** The secret that `quorate gateway secret` prints on the gateway's machine. */
     readonly secret: string
   }
+  /** See {@link SessionOptions.origins}. */
+  readonly origins?: readonly (string | URL)[] | undefined
   /** See {@link SessionOptions.log}. */
   readonly log?: WriteLog | undefined
 }
@@ -92,6 +94,8 @@ export interface FollowedTool {
  */
 export interface FollowerSessionOptions {
   readonly follow: FollowedTool
+  /** See {@link SessionOptions.origins}. */
+  readonly origins?: readonly (string | URL)[] | undefined
   /** See {@link SessionOptions.log}. */
   readonly log?: WriteLog | undefined
 }
@@ -141,9 +145,21 @@ export interface Session {
   subscribe(listener: (event: SessionEvent) => void): () => void
   /**
    * Like `fetch`, but adds the access token. After a 401 it refreshes and retries once, provided
-   * that the request body can be read again.
+   * that the request body can be read again. Set the option `origins`, or any URL gets the token.
+   *
+   * @throws the errors of {@link getToken}, which after a 401 have that `response`; QuorateError
+   *   `USAGE` for an origin that isn't in `origins`.
    */
   fetch(input: string | URL | Request, init?: RequestInit): Promise<Response>
+  /**
+   * Calls {@link login} unless a usable login is stored. With a stored login it uses no network, so
+   * call it at each start. A revoked grant is noticed only at the next refresh: call it again when
+   * `getToken` throws `LOGIN_REQUIRED`. With `standby`, it makes sure that there is a standby login.
+   *
+   * @throws the errors of {@link login}; QuorateError `NO_VALID_TOKEN` or `TIMEOUT` if this device
+   *   has never received the login and can't reach its cluster; `LOGIN_REQUIRED` through a gateway.
+   */
+  ensureLogin(options?: EnsureLoginOptions): Promise<void>
   /**
    * Asks the user to log in, in this machine's browser or with the device flow. Resolves when the
    * cluster has committed the login. If another device logs in first, resolves with the token of

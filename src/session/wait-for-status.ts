@@ -3,9 +3,16 @@
 import { setTimeout as pause } from "node:timers/promises"
 
 import type { SavedCluster } from "./profile/inspect.ts"
-import type { ClusterStatus, Session } from "./types.ts"
+import type { ClusterStatus, Joiner, Session } from "./types.ts"
 
 const LOOK_MS = 20
+/** How long the new device may take to get the whole log. This process may be its only source. */
+const CATCHING_UP_MS = 10_000
+/**
+ * How long to keep running after the new device has connected, in ms. The device still needs the
+ * key to the login, which follows the log within milliseconds.
+ */
+const STAYING_MS = 1_000
 
 /**
  * @returns false if the condition did not become true in time.
@@ -41,4 +48,25 @@ export function isComplete(status: ClusterStatus, saved: SavedCluster): boolean 
   const ids = new Set(status.members.map(({ id }) => id))
   const hasAll = status.epoch >= saved.epoch && saved.members.every((id) => ids.has(id))
   return status.cause === "removed" || hasAll
+}
+
+/** Waits until the new device has this member's log, has left again, or has taken too long. */
+export async function waitUntilCaughtUp(
+  session: Pick<Session, "status">,
+  { did }: Joiner,
+  signal: AbortSignal,
+  stayingMs: number = STAYING_MS,
+): Promise<void> {
+  const key = did.slice("did:key:".length)
+  const beganMs = performance.now()
+  let cameMs: number | null = null
+  while (performance.now() - beganMs < CATCHING_UP_MS) {
+    const { generation, members } = session.status()
+    const newcomer = members.find(({ id }) => id.startsWith(`${key}.`))
+    const has = (newcomer?.generation ?? 0) >= generation
+    if (newcomer?.connected === true) cameMs ??= performance.now()
+    else if (cameMs !== null) return
+    if (cameMs !== null && has && performance.now() - cameMs > stayingMs) return
+    await pause(LOOK_MS, undefined, { signal })
+  }
 }

@@ -1,9 +1,43 @@
-import { expect, test } from "vitest"
+import { expect, onTestFinished, test, vi } from "vitest"
 
+import type { QuorateError } from "../../src/core/base/errors.ts"
 import type { TokenResponse } from "../../src/core/oauth/types.ts"
 import type { GetTokenOptions } from "../../src/session/types.ts"
 import { codeOf } from "./calls.ts"
 import { loggedIn, server } from "./profiles.ts"
+
+// This test comes first, because each warning is emitted once in a process.
+test("a call that the cache answers warns once about an invalid option and an unknown one", async () => {
+  const { session } = await loggedIn(await server())
+  const warn = vi.spyOn(process, "emitWarning").mockReturnValue()
+  onTestFinished(() => warn.mockRestore())
+  const call = (options: object) => session.getToken(options)
+
+  for (const options of [{ mode: "forced" }, { force: true }, { mode: "forced", force: true }])
+    expect(await call(options)).toMatchObject({ source: "cache" })
+
+  expect(warn.mock.calls.map(([text]) => text)).toEqual([
+    expect.stringContaining("mode: must be"),
+    expect.stringContaining('ignores the option "force". Use `mode: "force"`'),
+  ])
+  expect(await codeOf(call({ rejected: session.peekToken() }))).toBe("INVALID_OPTIONS")
+  expect(await codeOf(call({ signal: new AbortController() }))).toBe("INVALID_OPTIONS")
+})
+
+test("`origins` applies to the session and to its views, and an error after a 401 has the response", async () => {
+  const as = await server()
+  const { refreshToken, session } = await loggedIn(as, { origins: [as.issuer] })
+
+  for (const view of [session, session.for({})])
+    expect(await codeOf(view.fetch("http://127.0.0.1:1/"))).toBe("USAGE")
+  expect((await session.fetch(as.userinfoEndpoint)).status).toBe(200)
+  as.revokeFamily(refreshToken)
+
+  const error = await session.fetch(as.userinfoEndpoint).catch((thrown: unknown) => thrown)
+  const { code, response } = error as QuorateError
+  expect([code, response?.status]).toEqual(["LOGIN_REQUIRED", 401])
+  expect(await response?.text()).toContain("invalid_token")
+})
 
 test("getToken rejects invalid options before any refresh", async () => {
   const as = await server()

@@ -3,6 +3,7 @@
  * a library may also call servers that must not get the token.
  */
 
+import { IS_ORIGIN_CHECKED } from "../../../src/io/http/origins.ts"
 import type { Session } from "../../../src/session/types.ts"
 
 /**
@@ -18,6 +19,8 @@ export function fetchFor(
   const known = new Set(origins.map((origin) => new URL(origin).origin))
   return async (input, init) => {
     const { origin } = new URL(input instanceof Request ? input.url : input)
-    return known.has(origin) ? session.fetch(input, init) : fetch(input, init)
+    if (!known.has(origin)) return fetch(input, init)
+    const checked = { ...init, [IS_ORIGIN_CHECKED]: true }
+    return session.fetch(input, checked)
   }
 }

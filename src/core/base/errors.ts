@@ -71,6 +71,10 @@ export type ErrorCode =
 
 const BRAND: unique symbol = Symbol.for("quorate.error")
 
+/** The global `Response`, which this layer is compiled without. */
+// oxlint-disable-next-line no-restricted-globals -- only its type is used
+type FetchResponse = typeof globalThis extends { Response: { prototype: infer R } } ? R : unknown
+
 export interface QuorateErrorOptions extends ErrorOptions {
   /** One sentence that tells the user what to do next. */
   readonly hint?: string | undefined
@@ -89,6 +93,8 @@ export class QuorateError extends Error {
   readonly hint: string | undefined
   /** Why no token was available, as in `status().cause`: for example, `no_quorum`. */
   declare readonly statusCause?: string
+  /** The API's 401 response, if `session.fetch` could not get a new token after it. */
+  declare readonly response?: FetchResponse
 
   constructor(
     code: ErrorCode,

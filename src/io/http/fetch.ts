@@ -3,6 +3,8 @@
  * body can be read twice, it is sent once more with the next token.
  */
 
+import { isQuorateError, reworded } from "../../core/base/errors.ts"
+import { originGuard, type Origins } from "./origins.ts"
 import { RejectedTokens, type TokenGiver } from "./rejected-tokens.ts"
 
 export interface TokenToSend {
@@ -81,9 +83,11 @@ export function wantsProof(token: TokenToSend, status: number, challenge: string
  * Makes a `fetch` for one session. A caller's signal ends the wait for a token and the request
  * itself, but never a refresh in progress.
  */
-export function fetchWith(session: TokenGiver<TokenToSend>): typeof fetch {
+export function fetchWith(session: TokenGiver<TokenToSend>, origins: Origins = null): typeof fetch {
   const rejected = new RejectedTokens(session)
+  const checkOrigin = originGuard(origins)
   return async (input, init = {}) => {
+    checkOrigin(urlOf(input), init)
     const signal = init.signal ?? (input instanceof Request ? input.signal : undefined)
     const wait = signal === undefined ? {} : { signal }
     const canRepeat = canSendAgain(input, init)
@@ -99,11 +103,26 @@ export function fetchWith(session: TokenGiver<TokenToSend>): typeof fetch {
     const renewed = rejected.replace(token.accessToken, wait)
     // The token is replaced even if the request can't be repeated, so that the next request is not
     // refused as well. The caller gets the 401.
-    const next = await (canRepeat ? renewed : renewed.catch(() => token))
+    const next = await renewed.catch((error: unknown) => {
+      if (canRepeat) throw withResponse(error, response)
+      return token
+    })
     if (!canRepeat || next.accessToken === token.accessToken) return response
     await response.body?.cancel()
     return sendWithToken(input, init, next)
   }
+}
+
+/** Returns a copy, because several callers may get the same error. */
+function withResponse(error: unknown, response: Response): unknown {
+  if (!isQuorateError(error)) return error
+  // Not enumerable, so that a logged error doesn't show the response's URL and headers.
+  const copy = reworded(error, error.message, error.hint)
+  return Object.defineProperty(copy, "response", { value: response })
+}
+
+function urlOf(input: string | URL | Request): string {
+  return input instanceof Request ? input.url : String(input)
 }
 
 function sendWithToken(
@@ -114,9 +133,8 @@ function sendWithToken(
 ): Promise<Response> {
   const request = input instanceof Request ? input : null
   const headers = new Headers(init.headers ?? request?.headers)
-  const url = input instanceof Request ? input.url : input.toString()
   const method = (init.method ?? request?.method ?? "GET").toUpperCase()
-  const own = requestHeaders(token, { url, method }, refused)
+  const own = requestHeaders(token, { url: urlOf(input), method }, refused)
   for (const [name, value] of Object.entries(own)) headers.set(name, value)
   return fetch(input, { ...init, headers })
 }

@@ -10,7 +10,7 @@ import type { ProfileDirectory } from "../../io/machine/profile.ts"
 import type { MemberPort } from "../../io/network/member-port.ts"
 import type { Admit } from "../../core/ports/commands.ts"
 import type { AtRest } from "../../core/ports/crypto.ts"
-import type { OpenInvitation } from "../types.ts"
+import type { ServedInvitation } from "../device-types.ts"
 
 const TICKETS_MAX = 8
 
@@ -19,12 +19,12 @@ export class HostTickets {
   readonly #key: AtRest
   readonly #memberPort: MemberPort | undefined
   /** Invitations whose device hasn't come yet. */
-  readonly #open = new Set<OpenInvitation>()
+  readonly #open = new Set<ServedInvitation>()
   /**
    * Invitations that still listen. A device that was admitted may ask again until its ticket
    * expires, because it may not have received the response.
    */
-  readonly #listening = new Set<OpenInvitation>()
+  readonly #listening = new Set<ServedInvitation>()
 
   constructor(directory: ProfileDirectory, key: AtRest, memberPort?: MemberPort) {
     this.#directory = directory

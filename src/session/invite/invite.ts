@@ -18,7 +18,7 @@ import { wrongOptions } from "../check-options.ts"
 import { callListener } from "../call-listener.ts"
 import { savedProfile } from "../profile/profile.ts"
 import { notInitialized } from "../profile/settings.ts"
-import type { InviteOptions, OpenInvitation, PairingAttempt } from "../types.ts"
+import type { InviteOptions, PairingAttempt, ServedInvitation } from "../device-types.ts"
 import { offerShortCode, type ShortCodeInvitation } from "./short-code.ts"
 import { TICKET_LIFETIME_MS } from "./ticket-lifetime.ts"
 import { Invitation } from "./ticket-server.ts"
@@ -40,7 +40,7 @@ export interface InviteDependencies {
 export async function openInvitation(
   { admit, directory, key, memberPort }: InviteDependencies,
   options: InviteOptions,
-): Promise<OpenInvitation> {
+): Promise<ServedInvitation> {
   const lifetimeMs = options.expiresInMs ?? TICKET_LIFETIME_MS
   if (!(lifetimeMs >= LIFETIME_MS_MIN && lifetimeMs <= LIFETIME_MS_MAX)) {
     throw wrongOptions("expiresInMs: must be between one second and one day")

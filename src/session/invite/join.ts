@@ -7,10 +7,13 @@
 import { fingerprint } from "../../io/crypto/member-key.ts"
 import { looksLikeCode } from "../../io/crypto/short-code.ts"
 import { parseTicket } from "../../io/crypto/ticket.ts"
+import { profileDirectory } from "../../io/machine/profile.ts"
 import { decodeAdmission } from "../../io/wire/admission.ts"
 import { asMultiaddr } from "../../io/wire/options/typed-address.ts"
 import type { Applicant } from "../../io/wire/pairing.ts"
+import { checkProfileOption } from "../check-options.ts"
 import { keepAliveDuring } from "../keep-alive.ts"
+import { hasRecord } from "../profile/settings.ts"
 import type { JoinClusterOptions, Joined } from "../types.ts"
 import { prepareJoin } from "./prepare-join.ts"
 import { ticketOfCode } from "./short-code.ts"
@@ -44,6 +47,10 @@ export async function joinCluster(options: JoinClusterOptions): Promise<Joined> 
   } finally {
     joining[Symbol.dispose]()
   }
+}
+
+export function hasCluster(options: Pick<JoinClusterOptions, "profile">): boolean {
+  return hasRecord(profileDirectory(checkProfileOption(options)))
 }
 
 /** A device that is dialled over IPv6 listens on IPv4 too, as every other device does. */

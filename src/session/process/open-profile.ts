@@ -25,7 +25,7 @@ import type { KeyOptions } from "../../core/ports/key-holder.ts"
 import { sqliteView } from "../../io/storage/sqlite.ts"
 import { startCourierAhead } from "../../member/courier/start-process.ts"
 import type { SessionOptions } from "../../io/wire/options/session.ts"
-import { checkProfileOption, keyOptions, wantedLog, wantedProvider } from "../check-options.ts"
+import { checkProfileOption, keyOptions, wantedLog, wantedOrigins, wantedProvider } from "../check-options.ts"
 import { orAborted, keepAliveDuring } from "../keep-alive.ts"
 import { asOfNow, isOfThisBoot, type KeptToken, openView } from "../profile/cached-token.ts"
 import { logEvents } from "../log-events.ts"
@@ -41,7 +41,8 @@ import {
 import { ClusterSession } from "../session.ts"
 import { FallbackCoordinator } from "../standby/coordinator.ts"
 import { ProfileStandbyStore } from "../standby/store.ts"
-import type { OpenInvitation, Session } from "../types.ts"
+import type { ServedInvitation } from "../device-types.ts"
+import type { Session } from "../types.ts"
 import { offerSecret } from "./client-secret.ts"
 import type { HostOptions, hostProfile } from "./host.ts"
 import { HostElection } from "./host-election.ts"
@@ -97,6 +98,7 @@ async function open(
   about: KeyOptions,
   { isLogged, isShortLived, known, options, patienceMs, refreshes }: Opening,
 ): Promise<Session> {
+  const origins = wantedOrigins(options)
   const directory = openProfileDirectory(profile)
   const log = isLogged ? openLog(wantedLog(options)) : null
   // Keep the key, because the keychain may be locked the next time that this process becomes the
@@ -129,11 +131,12 @@ async function open(
     const fallback = withFallback(shared, joining, sealed)
     coordinator = fallback
     await keepAliveDuring(fallback.start())
-    const invitations = new Set<OpenInvitation>()
+    const invitations = new Set<ServedInvitation>()
     return new ClusterSession({
       coordinator,
       fallback,
       clock: systemClock,
+      origins,
       provider: record.provider,
       refreshesWithoutQuorum: () =>
         refreshesWithoutQuorum(options.fallback, shared.provider()?.replayPolicy),

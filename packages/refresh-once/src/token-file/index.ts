@@ -135,7 +135,7 @@ async function withLocks<T>(
 
 /**
  * Moves a login out of an application's file, for example into a session:
- * `takeFromFile(path, options, (tokens) => session.login({ tokens, ifNeeded: true }))`. No other
+ * `takeFromFile(path, options, (tokens) => session.ensureLogin({ tokens }))`. No other
  * process refreshes the file's tokens until `take` has resolved. The refresh token is then removed
  * from the file, and everything else is preserved.
  *

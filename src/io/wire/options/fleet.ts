@@ -27,6 +27,8 @@ export interface FleetSettings {
   readonly provider: ProviderChoice | null
   /** Null if none was chosen. Then a process sends again only what it has sent itself. */
   readonly lastResort: "ask" | "resend" | null
+  /** As given. `parseOrigins` checks them. */
+  readonly origins?: unknown
 }
 
 const address = z
@@ -73,6 +75,7 @@ const options = (isMany: boolean) =>
     // The default is neither. Another process may have the server's response but no connection to
     // the store. So a process sends again by itself only if its own journals have all requests.
     lastResort: z.literal(["ask", "resend"]).optional(),
+    origins: z.unknown().optional(),
     log: z.custom((value) => typeof value === "function", "must be a function").optional(),
   })
 
@@ -93,5 +96,6 @@ export function parseFleetOptions(given: unknown, isMany: boolean): FleetSetting
     keys: typeof keys === "string" ? [keys] : keys,
     provider: choice,
     lastResort,
+    origins: data.origins,
   }
 }

@@ -67,6 +67,13 @@ export interface SessionOptions extends PersonOptions {
    * pass the same settings.
    */
   readonly provider?: ProviderOptions | undefined
+  /**
+   * The origins to which `session.fetch` may send the access token, such as
+   * `https://api.example.com`. It rejects a request to any other origin with `USAGE`.
+   *
+   * @defaultValue any origin, with one warning for plain HTTP and one for a second origin
+   */
+  readonly origins?: readonly (string | URL)[] | undefined
   readonly cluster?: ClusterOptions | undefined
   /**
    * What to do when the response to a refresh was lost, the access token is about to expire, and
@@ -168,6 +175,8 @@ const path = z
 const options = z.strictObject({
   profile: path,
   provider: provider.optional(),
+  // Every process checks this itself, with `parseOrigins`.
+  origins: z.unknown().optional(),
   cluster: z
     .strictObject({
       listen: z
@@ -223,6 +232,7 @@ export function parseSessionOptions(given: SessionOptions): SessionSettings {
     cluster: { listen = null, members = null, relay, mdns = false, ...listeners } = {},
     log: _,
     name = null,
+    origins: __,
     provider: choice = null,
     ...others
   } = checkGiven(options, given, "the options are invalid")

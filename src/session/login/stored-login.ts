@@ -1,0 +1,54 @@
+/** Tells `ensureLogin` whether the user has to be prompted, without asking for a token. */
+
+import { lacksVoters, needsLoginFirst, QUORUM_SEARCH_MS } from "../../core/refresh/status/fail-fast.ts"
+import type { ClusterStatus, Coordinator } from "../../core/ports/coordinator.ts"
+import { quorumNotFound, timedOut } from "../token-errors.ts"
+import { waitUntil } from "../wait-for-status.ts"
+
+/** How long a sole voter may take to apply its own log after a start, in ms. */
+const OWN_LOG_MS = 3_000
+/** How long a device that has just joined may take to receive the login, in ms. */
+const FIRST_TOKEN_MS = 30_000
+
+/**
+ * True if there is a login that isn't known to be invalid. Waits for other devices only if this one
+ * has no token at all, because it may have joined a moment ago.
+ *
+ * @throws QuorateError `NO_VALID_TOKEN` or `TIMEOUT` if only unreachable devices know the answer.
+ */
+export async function hasStoredLogin(
+  coordinator: Coordinator,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const hasLogin = (status: ClusterStatus): boolean =>
+    coordinator.token() !== null || (isWitness(status) && status.epoch > 0)
+  const searchEndsMs = performance.now() + QUORUM_SEARCH_MS
+  const isCutOff = (status: ClusterStatus): boolean =>
+    performance.now() >= searchEndsMs && lacksVoters(status)
+  const isDecided = (status: ClusterStatus): boolean =>
+    status.stage === "relogin" || hasLogin(status) || isCutOff(status)
+
+  await waitUntil(coordinator, signal, OWN_LOG_MS, (status) => !isApplyingOwnLog(status))
+  await waitUntil(coordinator, signal, FIRST_TOKEN_MS, isDecided)
+  if (coordinator.status().stage === "relogin") await coordinator.confirm?.()
+  const status = coordinator.status()
+  if (status.stage === "relogin") return !needsLoginFirst(status)
+  if (hasLogin(status)) return true
+  // There was a login, so the user has logged out.
+  if (status.epoch > 0 && isCutOff(status)) return false
+  throw isCutOff(status) ? quorumNotFound(status) : timedOut(status)
+}
+
+function isWitness({ members }: ClusterStatus): boolean {
+  return members.some(({ capability, self }) => self && capability === "witness")
+}
+
+/**
+ * A member reports a revoked login, and `ifClosed` for any other, only once it has a quorum. A sole
+ * voter needs no network for that.
+ */
+function isApplyingOwnLog({ ifClosed, members, stage }: ClusterStatus): boolean {
+  const voters = members.filter(({ role }) => role === "voter")
+  const isSoleVoter = voters.length === 1 && voters.some(({ self }) => self)
+  return isSoleVoter && stage !== "relogin" && ifClosed === undefined
+}
