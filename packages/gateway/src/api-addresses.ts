@@ -16,6 +16,7 @@ const NEEDS_PREFIX =
   /^\/(?:$|\/|v1\/|oauth\/|\.well-known\/|upstream|metrics|healthz|readyz|dashboard)/
 /** These headers name origins or the resource's identity, and no client follows them. */
 const NOT_FOLLOWED = /^(?:access-control-|content-security-policy|set-cookie|www-authenticate)/
+const NAMES_HOST = /^(?:https?:)?\/\//i
 const ABSOLUTE_URL = /https?:\/\/[^\s<>"',;]+/gi
 
 /** Returns {@link UPSTREAM_PATH} if a client's path begins with it, or else an empty string. */
@@ -25,7 +26,7 @@ export function prefixOf(asked: string): string {
 
 /**
  * @param api the URL of `--upstream`.
- * @param asked the path of the client's request.
+ * @param asked the path and the query of the client's request.
  * @returns a function that takes a header's name in lower case, and returns its new value.
  */
 export function headerRewriter(
@@ -37,10 +38,11 @@ export function headerRewriter(
   const isTls = socket instanceof TLSSocket || headers["x-forwarded-proto"] === "https"
   const origin = headers.host === undefined ? "" : `http${isTls ? "s" : ""}://${headers.host}`
 
+  const requested = `${api.origin}${base}${asked.slice(prefixOf(asked).length)}`
+
   /** Returns the gateway's path for a reference. Null if the reference needs no change. */
   const pathFor = (reference: string, outside: string | null): string | null => {
-    // A relative path resolves in the same way at the gateway as at the API.
-    const target = /^(?:https?:|\/)/i.test(reference) ? URL.parse(reference, api.href) : null
+    const target = URL.parse(reference, requested)
     // An API behind a load balancer may name itself with the wrong scheme.
     if (target?.host !== api.host) return null
     const { hash, pathname, search } = target
@@ -51,12 +53,14 @@ export function headerRewriter(
   // Many clients request a link as it is, so an absolute one has to stay absolute.
   const linkFor = (reference: string): string => {
     const path = pathFor(reference, OUTSIDE_PATH)
-    return path === null ? reference : `${reference.startsWith("/") ? "" : origin}${path}`
+    return path === null ? reference : `${URL.canParse(reference) ? origin : ""}${path}`
   }
 
   return (name, value) => {
-    // Clients drop `Authorization` when a redirect leads to another origin.
-    if (name === "location") return pathFor(value, null) ?? value
+    // Clients drop `Authorization` when a redirect leads to another origin, so one that names its
+    // host may leave the gateway. Any other would mean a different resource here.
+    if (name === "location")
+      return pathFor(value, NAMES_HOST.test(value) ? null : OUTSIDE_PATH) ?? value
     if (name === "link") return value.replaceAll(/(?<=<)[^<>]*(?=>)/g, linkFor)
     if (NOT_FOLLOWED.test(name)) return value
     const isOneReference = name === "content-location" || /^https?:\S+$/i.test(value)

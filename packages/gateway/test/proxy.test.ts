@@ -188,6 +188,21 @@ test("the gateway's proxy rewrites a redirect within the API to itself, whatever
   }
 })
 
+test.each([
+  ["/items/7", "/upstream-outside/"],
+  ["/v1/token", "/upstream-outside/"],
+  ["../../v1/token", "/upstream-outside/"],
+  ["../v1/token", "/upstream/v1/token"],
+  ["?page=2", "/items/7?page=2"],
+  ["https://elsewhere.example/x", "https://elsewhere.example/x"],
+])("the gateway's proxy turns a redirect to %s into one to %s", async (location, expected) => {
+  const one = await behind((_, outgoing) => void outgoing.writeHead(302, { location }).end())
+
+  const { headers } = await one.ask("/items/7", { redirect: "manual" })
+
+  expect(headers.get("location")).toBe(expected)
+})
+
 test("the gateway's proxy rewrites the API's address in every header that a client may follow", async () => {
   const one = await behind(({ headers }, outgoing) => {
     const api = `http://${headers.host}`
