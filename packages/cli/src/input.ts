@@ -121,13 +121,13 @@ function isOpenByMistake(path: string, mode: number): boolean {
  *
  * @throws QuorateError kind `usage`.
  */
-export function readSecret(option: string, path: string): string {
-  return secretIn(readFile(option, path, true), `${option}: ${path}`)
+export function readSecret(option: string, path: string, clientId: string): string {
+  return secretIn(readFile(option, path, true), `${option}: ${path}`, clientId)
 }
 
 /** @param source names the text in a message. @throws QuorateError kind `usage`. */
-export function secretIn(text: string, source: string): string {
-  const secret = parseClientSecret(text)
+export function secretIn(text: string, source: string, clientId: string): string {
+  const secret = parseClientSecret(text, clientId)
   if (!secret.ok) throw usage(`${source} ${secret.problem}`, secret.hint)
   return secret.value
 }

@@ -11,7 +11,7 @@ function read(text: string, mode = 0o600): string {
   const file = join(directory(), "secret")
   writeFileSync(file, text)
   chmodSync(file, mode)
-  return readSecret("--client-secret-file", file)
+  return readSecret("--client-secret-file", file, "app")
 }
 
 test.each([

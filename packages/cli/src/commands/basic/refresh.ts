@@ -42,7 +42,7 @@ export async function refresh(
   if (options.clientSecretFile === "-" && options.rejected === "-")
     throw usage("--client-secret-file and --rejected cannot both be read from stdin")
   const fields = { ...fieldsIn(options.field), at }
-  const clientSecret = await secretOf(options.clientSecretFile, signal)
+  const clientSecret = await secretOf(options.clientSecretFile, clientId, signal)
   const rejected = await rejectedOf(options.rejected, signal)
   const tokens = await refreshFile<Record<string, unknown>>(file, {
     clientId,
@@ -83,12 +83,13 @@ export async function refresh(
 
 async function secretOf(
   file: string | undefined,
+  clientId: string,
   signal: AbortSignal,
 ): Promise<string | undefined> {
   if (file === undefined) return undefined
-  if (file !== "-") return readSecret("--client-secret-file", file)
+  if (file !== "-") return readSecret("--client-secret-file", file, clientId)
   const text = await readInput("--client-secret-file", "-", signal)
-  return secretIn(text, "--client-secret-file: stdin")
+  return secretIn(text, "--client-secret-file: stdin", clientId)
 }
 
 /** The names that `--field` takes, by their names in `fields`. */

@@ -225,7 +225,7 @@ function providerOf(options: InitOptions): ProviderOptions {
   const clientSecret =
     clientSecretFile === undefined
       ? settings.clientSecret
-      : readSecret("--client-secret-file", clientSecretFile)
+      : readSecret("--client-secret-file", clientSecretFile, clientId)
   return { ...settings, clientId, clientSecret }
 }
 
