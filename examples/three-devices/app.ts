@@ -35,7 +35,12 @@ const show = (text: string): void => void process.stdout.write(`${text}\n`)
 async function open(): Promise<Session> {
   if (session !== null) return session
   const provider = { issuer: ISSUER, clientId: "quorate-public" }
-  session = await openSession({ ...device, provider, origins: [new URL(API).origin], cluster: { listen } })
+  session = await openSession({
+    ...device,
+    provider,
+    origins: [new URL(API).origin],
+    cluster: { listen },
+  })
   session.subscribe((event) => {
     if (event.type === "status") showStatus(event.status)
     if (event.type !== "token" || event.token === null) return

@@ -173,7 +173,9 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
       return true
     }
     const { signal } = this.#untilClosed(options)
-    const isStored = await hasStoredLogin(coordinator, signal).finally(() => signal.throwIfAborted())
+    const isStored = await hasStoredLogin(coordinator, signal).finally(() =>
+      signal.throwIfAborted(),
+    )
     this.#refuseRemoved()
     const { standby } = this.status()
     return options.standby === true ? standby === "ready" || standby === "active" : isStored

@@ -11,7 +11,12 @@ import type { AttemptEvent, ClusterStatus } from "../core/ports/coordinator.ts"
 import type { WriteLog } from "../core/ports/log.ts"
 import type { ProviderChange } from "../io/wire/options/session.ts"
 import type { Token, GetTokenOptions, IdToken, IdTokenOptions } from "./token-types.ts"
-import type { EnsureLoginOptions, LoginOptions, LogoutOptions, ServerTokens } from "./login-types.ts"
+import type {
+  EnsureLoginOptions,
+  LoginOptions,
+  LogoutOptions,
+  ServerTokens,
+} from "./login-types.ts"
 import type {
   InviteOptions,
   OpenInvitation,
@@ -38,7 +43,13 @@ export type {
   SessionOptions,
 } from "../io/wire/options/session.ts"
 export type { Token, Unmet, GetTokenOptions, IdToken, IdTokenOptions } from "./token-types.ts"
-export type { EnsureLoginOptions, LoginStep, LoginOptions, LogoutOptions, ServerTokens } from "./login-types.ts"
+export type {
+  EnsureLoginOptions,
+  LoginStep,
+  LoginOptions,
+  LogoutOptions,
+  ServerTokens,
+} from "./login-types.ts"
 export type {
   Joiner,
   PairingAttempt,

@@ -20,7 +20,9 @@ function device(program: string) {
   const [browser, person] = [join(place, "browser"), join(import.meta.dirname, "cli/browser.ts")]
   writeFileSync(join(place, "app.mjs"), program)
   symlinkSync(join(ROOT, "node_modules"), join(place, "node_modules"))
-  writeFileSync(browser, `#!/bin/sh\nexec '${process.execPath}' '${person}' "$1"\n`, { mode: 0o700 })
+  writeFileSync(browser, `#!/bin/sh\nexec '${process.execPath}' '${person}' "$1"\n`, {
+    mode: 0o700,
+  })
   const env = {
     ...process.env,
     NODE_OPTIONS: "--conditions=quorate-source",
@@ -70,7 +72,10 @@ test("the README's programs exit, and survive a second run, an offline start and
   const offline = details.unreachable.replace("{code}", "ECONNREFUSED")
   expect(await first.run()).toEqual({ stdout: `${offline}\n`, stderr: "" })
 
-  const [voter, other] = [await open({ profile: first.profile }), await open({ profile: second.profile })]
+  const [voter, other] = [
+    await open({ profile: first.profile }),
+    await open({ profile: second.profile }),
+  ]
   await voter.login(expired)
   await vi.waitFor(() => expect(other.status().epoch).toBe(2))
   await other.close()

@@ -106,7 +106,9 @@ function byClient(
   const ids = fields.filter(({ name }) => ID_SUFFIX.test(plain(name)))
   const ownIds = ids.filter(({ value }) => String(value) === clientId)
   // Some providers export the key of their database as `id`.
-  const otherIds = ids.filter(({ name, value }) => String(value) !== clientId && plain(name) !== "id")
+  const otherIds = ids.filter(
+    ({ name, value }) => String(value) !== clientId && plain(name) !== "id",
+  )
   const ownGroups = new Set(ownIds.map((id) => groupOf(id, ID_SUFFIX)))
   const otherGroups = new Set(otherIds.map((id) => groupOf(id, ID_SUFFIX)))
   const ownParents = new Set(ownIds.map(({ parent }) => parent))
@@ -117,8 +119,7 @@ function byClient(
     unclaimed: possible.filter(
       (secret) =>
         ownGroups.size === 0 ||
-        (NEUTRAL_PREFIX.test(prefixOf(secret, SECRET_SUFFIX)) &&
-          ownParents.has(secret.parent)),
+        (NEUTRAL_PREFIX.test(prefixOf(secret, SECRET_SUFFIX)) && ownParents.has(secret.parent)),
     ),
   }
 }

@@ -25,7 +25,13 @@ import type { KeyOptions } from "../../core/ports/key-holder.ts"
 import { sqliteView } from "../../io/storage/sqlite.ts"
 import { startCourierAhead } from "../../member/courier/start-process.ts"
 import type { SessionOptions } from "../../io/wire/options/session.ts"
-import { checkProfileOption, keyOptions, wantedLog, wantedOrigins, wantedProvider } from "../check-options.ts"
+import {
+  checkProfileOption,
+  keyOptions,
+  wantedLog,
+  wantedOrigins,
+  wantedProvider,
+} from "../check-options.ts"
 import { orAborted, keepAliveDuring } from "../keep-alive.ts"
 import { asOfNow, isOfThisBoot, type KeptToken, openView } from "../profile/cached-token.ts"
 import { logEvents } from "../log-events.ts"

@@ -44,7 +44,10 @@ test.each([
 })
 
 test("the listed origins get the token without a warning", async () => {
-  const { codes, fetch } = await fetchAndWarnings(["HTTPS://API.example:443/", "http://lan.example"])
+  const { codes, fetch } = await fetchAndWarnings([
+    "HTTPS://API.example:443/",
+    "http://lan.example",
+  ])
 
   await fetch(new Request(`${API}/me`))
   await fetch("http://lan.example/me")
@@ -72,7 +75,10 @@ test("`fetchFor` has its own list, so its second origin causes no warning", asyn
   expect([sent.length, codes()]).toEqual([2, []])
 })
 
-test.each([API, ["api.example"], [`${API}/v2`], ["https://*.example"], ["file:///"], [null]].map((one) => [one]))(
-  "the option %j is invalid",
-  (origins) => expect(() => parseOrigins(origins)).toThrow("origins: must be a list"),
+test.each(
+  [API, ["api.example"], [`${API}/v2`], ["https://*.example"], ["file:///"], [null]].map((one) => [
+    one,
+  ]),
+)("the option %j is invalid", (origins) =>
+  expect(() => parseOrigins(origins)).toThrow("origins: must be a list"),
 )

@@ -33,7 +33,8 @@ export async function conformance(context: Context, options: ConformanceOptions)
   const parsed = parseTokenImport(await readInput("--import", options.import, signal))
   if (!parsed.ok) throw usage(`--import: ${parsed.problem}`, parsed.hint)
   const file = options.clientSecretFile
-  const clientSecret = file === undefined ? null : readSecret("--client-secret-file", file, options.clientId)
+  const clientSecret =
+    file === undefined ? null : readSecret("--client-secret-file", file, options.clientId)
   const endpoint = tokenEndpoint({
     clientSecret,
     settings: {
