@@ -197,6 +197,8 @@ export const CLEAR_SENTENCES: readonly Sentence[] = [
   ],
   // X: plhery/node-twitter-api-v2 issue 496
   [/^value passed for the token was invalid\.?$/i, "dead", "invalid_token"],
+  // Forgejo and Gitea, with `unauthorized_client`: go-gitea/gitea `handleRefreshToken`
+  [/^token was already used$/i, "dead", "invalid_refresh_token"],
   // Charles Schwab: tylerebowers/Schwabdev issue 40
   [/\brefresh_token_authentication_error\b/, "dead", "invalid_token"],
   // Salesforce: forceworkbench/forceworkbench issue 772, sfdx-actions/setup-sfdx issue 17

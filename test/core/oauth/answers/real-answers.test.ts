@@ -154,6 +154,13 @@ const ANSWERS: readonly Row[] = [
     "ended",
     "tylerebowers/Schwabdev issue 40",
   ],
+  [
+    "Forgejo",
+    400,
+    described("unauthorized_client", "token was already used"),
+    "ended",
+    "go-gitea/gitea handleRefreshToken",
+  ],
   ["Zoho", 200, { error: "invalid_code" }, "ended", "Weble/ZohoBooksApi issue 84"],
   [
     "Google",
