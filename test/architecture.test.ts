@@ -81,7 +81,7 @@ const CORE_MAY: Readonly<Record<string, readonly string[]>> = {
   oauth: ["base", "oauth"],
   refresh: ["base", "raft", "oauth", "refresh"],
   ports: ["base", "raft", "oauth", "refresh", "ports"],
-  standby: ["refresh", "ports", "standby"],
+  standby: ["oauth", "refresh", "ports", "standby"],
 }
 
 /** Everything that is wrong in a file. */

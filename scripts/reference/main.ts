@@ -8,6 +8,7 @@ import { globSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 
 import { KNOWN_SERVERS } from "../../src/core/oauth/servers/find.ts"
+import type { SecondLogin } from "../../src/core/oauth/servers/known-server.ts"
 import { ROOT } from "../../cluster/programs.ts"
 import { apiReference, entryReference } from "./api.ts"
 import { commandReference } from "./commands.ts"
@@ -24,6 +25,7 @@ const PARTS: Readonly<Record<string, readonly [from: string, make: () => string]
   causes: ["src/core/refresh/status", causeReference],
   routes: ["packages/gateway/src/openapi.json", routeReference],
   servers: ["src/core/oauth/servers", serverTable],
+  secondLogins: ["src/core/oauth/servers", secondLoginTable],
 }
 
 const PART = /^<!-- .*: (\w+) -->\n[^]*?^<!-- end of \1 -->$/gm
@@ -54,6 +56,23 @@ function serverTable(): string {
       : [[name, inMarkdown(policyAdvice.replaceAll(CODE, "`$&`"))]]
   })
   return table(["Server", "Replay policy"], rows)
+}
+
+const SECOND_LOGINS: Readonly<Record<SecondLogin, string>> = {
+  evicts: "Revokes the first, so quorate refuses a standby login",
+  "may-evict": "May revoke the first, depending on a setting",
+  "shares-grant": "Works, but reuse or revocation of one may revoke both",
+  independent: "Works",
+}
+
+function secondLoginTable(): string {
+  const rows = Object.entries(SECOND_LOGINS).map(([kind, text]) => [
+    text,
+    KNOWN_SERVERS.filter(({ secondLogin }) => secondLogin === kind)
+      .map(({ loginsMax, name }) => (loginsMax ? `${name} (up to ${loginsMax})` : name))
+      .join("; "),
+  ])
+  return table(["A second login", "Servers"], rows)
 }
 
 if (import.meta.main) {

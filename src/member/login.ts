@@ -13,6 +13,7 @@ import type { Epoch, Lineage, MemberId } from "../core/refresh/types.ts"
 import type { LoginTokens } from "../core/ports/commands.ts"
 import type { CurrentToken, MemberStatus } from "../core/ports/coordinator.ts"
 import type { Crypto, Identity } from "../core/ports/crypto.ts"
+import type { KeptLoginNotes } from "../core/ports/login-notes.ts"
 import type { SharedPrograms } from "../core/ports/shared-programs.ts"
 import type { Storage } from "../core/ports/storage.ts"
 import { differingSetting } from "../io/wire/options/settings.ts"
@@ -36,6 +37,7 @@ export interface LoginCommandsOptions {
    */
   readonly members?: (() => readonly MemberStatus[]) | undefined
   readonly programs?: SharedPrograms | undefined
+  readonly notes?: KeptLoginNotes | undefined
 }
 
 const NOTHING = new Uint8Array(0)
@@ -114,7 +116,8 @@ export class LoginCommands {
     const text = refreshText(secret)
     const { state } = this.#stateMachine
     const given = givenTokens(state, this.#box(), lineage, login)
-    const facts = { ...newFacts(login, this.#options.programs?.known()), given }
+    const finding = this.#options.notes?.known(epoch).finding
+    const facts = { ...newFacts(login, this.#options.programs?.known()), given, finding }
     const { tokens } = fitTokens(this.#stateMachine.state, text, { tokens: login.tokens, facts })
     if (!canBeKept(text)) throw tokenTooLong("refresh token")
     if (tokens.accessToken !== login.tokens.accessToken) throw tokenTooLong("access token")

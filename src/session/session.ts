@@ -94,7 +94,10 @@ export interface SessionDependencies {
    */
   readonly invite?: (options: InviteOptions) => Promise<ServedInvitation>
   /** Creates standby logins. Absent if this program has no profile. */
-  readonly fallback?: Pick<FallbackCoordinator, "createStandby" | "standbyTemplate">
+  readonly fallback?: Pick<
+    FallbackCoordinator,
+    "createStandby" | "standbyTemplate" | "verifyStandby"
+  >
   /** Called once, when the session begins to close. */
   readonly closes?: () => void
   /** Called once, when the coordinator has closed. */

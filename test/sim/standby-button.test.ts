@@ -141,7 +141,10 @@ describe("the last stage", () => {
     await home.runFor(2 * HOUR_MS)
     expect(await grantInUse()).toBe(grant)
     // The standby login came later, so it didn't displace the shared one.
-    expect(laptop.status().singleGrant).toBeUndefined()
+    expect([laptop.status().singleGrant, laptop.status().standbyRisk]).toEqual([
+      undefined,
+      undefined,
+    ])
   })
 
   test("is still offered after a lost response has ended the shared login", async () => {
@@ -155,7 +158,10 @@ describe("the last stage", () => {
     await home.runFor(2 * HOUR_MS)
 
     expect(laptop.status()).toMatchObject({ stage: "relogin", cause: "invalid_grant" })
-    expect(laptop.status().singleGrant).toBeUndefined()
+    expect([laptop.status().singleGrant, laptop.status().standbyRisk]).toEqual([
+      undefined,
+      undefined,
+    ])
   })
 
   test("is no longer offered after a standby login has displaced the shared one", async () => {

@@ -186,7 +186,7 @@ class StandbyStory {
     const { revoked, sentTwice } = world.server.counts
     if (Math.max(revoked, sentTwice) > this.#interrupted.length)
       throw new Error(`${sentTwice} tokens were sent twice, and ${revoked} grants revoked`)
-    if (devices.some(({ store }) => store.readBinding()?.isSingleGrant === true))
+    if (devices.some(({ store }) => (store.readFinding()?.type ?? "coexist") !== "coexist"))
       throw new Error("a device believes that the server allows only one grant")
   }
 }

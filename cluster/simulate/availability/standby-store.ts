@@ -1,6 +1,7 @@
 /** The standby logins of a simulated device. Each is a real member on a simulated disk. */
 
 import type { Coordinator } from "../../../src/core/ports/coordinator.ts"
+import type { GrantFinding } from "../../../src/core/oauth/grant-finding.ts"
 import type {
   Binding,
   SavedLogin,
@@ -19,6 +20,7 @@ export class SimulatedStandbyStore implements StandbyStore {
   readonly #parent: SimulatedMember
   #binding: Binding | null = null
   #selection: Selection | null = null
+  #finding: GrantFinding | null = null
 
   constructor(world: World, parent: SimulatedMember) {
     this.#world = world
@@ -39,6 +41,14 @@ export class SimulatedStandbyStore implements StandbyStore {
 
   writeSelection(selection: Selection): void {
     this.#selection = selection
+  }
+
+  readFinding(): GrantFinding | null {
+    return this.#finding
+  }
+
+  writeFinding(finding: GrantFinding): void {
+    this.#finding = finding
   }
 
   /** A simulated device has one process. */

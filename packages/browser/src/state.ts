@@ -131,6 +131,8 @@ const status = shape<Status>({
   stopsAt: maybe(finite),
   copied: maybe(flag),
   standby: maybe(text),
+  standbyRisk: maybe(text),
+  fallbackAdvice: maybe(text),
   epoch: finite,
   generation: finite,
   suspects: listOf(text),
@@ -152,5 +154,7 @@ function statusInEvent(value: unknown): Status {
   const [since, expiresAt, stopsAt] = [from["since"], from["expires_at"], from["stops_at"]].map(
     (seconds) => (typeof seconds === "number" ? seconds * 1_000 : seconds),
   )
-  return status({ suspects: [], members: [], ...from, since, expiresAt, stopsAt }, "status")
+  const advice = { standbyRisk: from["standby_risk"], fallbackAdvice: from["fallback_advice"] }
+  const times = { since, expiresAt, stopsAt }
+  return status({ suspects: [], members: [], ...from, ...times, ...advice }, "status")
 }

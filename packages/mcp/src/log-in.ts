@@ -10,7 +10,7 @@ import { machineLock } from "../../../src/io/machine/lock.ts"
 import { type KeepAccessToken, loginOrKeepAccessToken } from "../../../src/plugin/handover.ts"
 import { openSession } from "../../../src/session/open.ts"
 import { wasAdmitted } from "../../../src/plugin/inspect.ts"
-import type { LoginOptions, LoginStep } from "../../../src/session/types.ts"
+import type { ClusterStatus, LoginOptions, LoginStep } from "../../../src/session/types.ts"
 import { findLogin, type FoundLogin, type ServerHints } from "./find-login.ts"
 import { finishJoin } from "./finish-join.ts"
 import {
@@ -76,6 +76,38 @@ export async function logIn(
     throw error
   } finally {
     lock.close()
+  }
+}
+
+/**
+ * Creates this machine's standby login for the login in `profile`. It needs no lock, because it
+ * changes nothing that other programs wait for.
+ *
+ * @returns the status afterwards.
+ * @throws QuorateError like `session.login`.
+ */
+export async function logInStandby(
+  profile: string,
+  options: RemoteLoginOptions,
+  progress: (step: LoginStep) => void,
+  signal: AbortSignal,
+): Promise<ClusterStatus> {
+  const { openBrowser, parameters, way } = options
+  const asked = {
+    standby: true,
+    way,
+    openBrowser,
+    parameters,
+    progress,
+    signal,
+    timeoutMs: LOGIN_MS,
+  }
+  const session = await openSession({ profile })
+  try {
+    await atFreePort(redirectUris(options), (one) => session.login(one), asked)
+    return session.status()
+  } finally {
+    await session.close()
   }
 }
 

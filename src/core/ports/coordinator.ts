@@ -276,10 +276,21 @@ export interface ClusterStatus {
    */
   readonly standby?: "active" | "ready" | "possible" | "needed" | undefined
   /**
-   * True if the server revoked the shared login when it issued a standby login, so it seems to
-   * allow one grant for each user and client. quorate then stops offering a standby login.
+   * True if the server allows one grant for each user and client: it is known to, or a standby
+   * login has proved it. quorate then stops offering a standby login.
    */
   readonly singleGrant?: boolean | undefined
+  /**
+   * Why a standby login may revoke the shared login. `setting`: that depends on a setting of the
+   * server. `limit`: with one on each device, the account would exceed the server's limit.
+   * `suspected`: the shared login was rejected after an earlier one. Absent if no risk is known.
+   */
+  readonly standbyRisk?: "setting" | "limit" | "suspected" | undefined
+  /**
+   * What to set up in advance, because this device would get no tokens while it can't reach the
+   * others: a standby login, or an always-on witness. Absent if it has a fallback or needs none.
+   */
+  readonly fallbackAdvice?: "standby-login" | "witness" | undefined
   /**
    * How many refreshes this device has made for its callers without the cluster, as observed by
    * this session: of the standby login, or of the shared login without a quorum. Absent if none.

@@ -5,10 +5,13 @@
 
 import type { LoginRequest } from "../oauth/login-request.ts"
 import type { Epoch } from "../refresh/types.ts"
+import type { GrantFinding } from "../oauth/grant-finding.ts"
 
 export interface LoginNotes {
   /** Absent if the tokens were imported, or an older release made the login. */
   readonly request?: LoginRequest | undefined
+  /** What the server does with a second login. It outlives the login. Absent if unknown. */
+  readonly finding?: GrantFinding | undefined
 }
 
 export interface KeptLoginNotes {

@@ -70,6 +70,8 @@ const STATUS: Table<ClusterStatus> = {
   noQuorumSince: maybeTime,
   standby: maybe(oneOf("active", "ready", "possible", "needed")),
   singleGrant: maybe(flag),
+  standbyRisk: maybe(oneOf("setting", "limit", "suspected")),
+  fallbackAdvice: maybe(oneOf("standby-login", "witness")),
   fallbackRefreshes: maybe(count),
   leader: orNull(text),
   leaderSeenAt: timeOrNull,

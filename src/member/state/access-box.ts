@@ -20,6 +20,7 @@ import type { LoginTokens } from "../../core/ports/commands.ts"
 import type { LoginNotes } from "../../core/ports/login-notes.ts"
 import type { Programs } from "../../core/ports/shared-programs.ts"
 import type { ClusterState, Generation, Lineage } from "../../core/refresh/types.ts"
+import { isGrantFinding } from "../../core/oauth/grant-finding.ts"
 import { PAIR_BYTES_MAX } from "../../core/oauth/answers/tokens.ts"
 import { encodeState } from "../../io/wire/entries.ts"
 import { SNAPSHOT_BYTES_MAX } from "../../io/wire/schemas.ts"
@@ -100,7 +101,7 @@ export function accessText(
 ): string {
   const { accessToken, idToken = null, tokenType } = tokens
   const { account, dpopKey, given = [], isOwn, programKeys, programs = {} } = facts
-  const { refreshesLate, request, serverFields, target, targets } = facts
+  const { finding, refreshesLate, request, serverFields, target, targets } = facts
   const box: AccessBox = {
     accessToken,
     tokenType,
@@ -113,6 +114,7 @@ export function accessText(
     refreshesLate: refreshesLate === true || undefined,
     serverFields,
     request,
+    finding,
     programKeys,
     programs: Object.keys(programs).length > 0 ? programs : undefined,
     idToken,
@@ -129,7 +131,7 @@ export function accessText(
  */
 export function readAccessBox(text: string): AccessBox | null {
   const value = JSON.parse(text) as Partial<AccessBox> | null
-  const { accessToken, account, dpopKey, idToken, isOwn, request, tokenType } = value ?? {}
+  const { accessToken, account, dpopKey, finding, idToken, isOwn, request, tokenType } = value ?? {}
   const { given, life, lostScope, others, programKeys, programs, refreshesLate, target, targets } =
     value ?? {}
   const serverFields = serverFieldsIn({ ...value?.serverFields })
@@ -146,6 +148,7 @@ export function readAccessBox(text: string): AccessBox | null {
     ...(Array.isArray(given) && { given }),
     ...(serverFields !== undefined && { serverFields }),
     ...(isLoginRequest(request) && { request }),
+    ...(isGrantFinding(finding) && { finding }),
     ...(isPrograms(programs) && { programs }),
     ...(Array.isArray(programKeys) && { programKeys: programKeys.filter(isText) }),
     ...(isLife(life) && { life }),

@@ -17,7 +17,12 @@ import type { LoginTokens } from "../../core/ports/commands.ts"
 import type { ClusterStatus, CurrentToken } from "../../core/ports/coordinator.ts"
 import type { KnownProvider } from "../profile/inspect.ts"
 import type { FallbackCoordinator } from "../standby/coordinator.ts"
-import { revokesOneGrant, sharedLoginChanged, standbyScope } from "../standby/matching.ts"
+import {
+  refuseSecondLogin,
+  revokesOneGrant,
+  sharedLoginChanged,
+  standbyScope,
+} from "../standby/matching.ts"
 import type { LoginOptions } from "../types.ts"
 import { requestedAccess, refuseTargets } from "./given-tokens.ts"
 import { type AttemptDependencies, authorize } from "./authorize.ts"
@@ -82,7 +87,10 @@ export async function logIn(
 }
 
 export interface StandbyLogInDependencies extends AttemptDependencies {
-  readonly fallback: Pick<FallbackCoordinator, "createStandby" | "standbyTemplate">
+  readonly fallback: Pick<
+    FallbackCoordinator,
+    "createStandby" | "standbyTemplate" | "verifyStandby"
+  >
 }
 
 /** See `LoginOptions.standby`. Asks for the same access that the shared login has. */
@@ -95,6 +103,7 @@ export async function logInStandby(
   const token = await authorize(options, dependencies, async (ended) => {
     const shared = await fallback.standbyTemplate()
     const { provider, request, target, targets, terms } = shared
+    refuseSecondLogin(serverOfSettings(provider.settings))
     const found = await serverOf(provider, ended)
     if (shared.isLoggedOut === true) await endEarlierLogin(dependencies.coordinator, ended)
     const scope = standbyScope(shared, found.scope)
@@ -113,7 +122,8 @@ export async function logInStandby(
   })
   // `authorize` also resolves if a newer shared login arrives, such as one that this device missed.
   if (token !== created) throw sharedLoginChanged()
-  return token
+  await fallback.verifyStandby(options.signal ?? new AbortController().signal)
+  return dependencies.coordinator.token() ?? token
 }
 
 function serverOf(provider: KnownProvider, ended: AbortSignal): Promise<LoginServer> {

@@ -263,6 +263,6 @@ function aboutStandby(
   const files = new StandbyFiles(directory.path, key)
   return {
     hasStandby: () => files.readBinding()?.id != null,
-    notes: keptLoginNotes({ storage, key, clusterId }),
+    notes: keptLoginNotes({ storage, files, key, clusterId }),
   }
 }

@@ -10,6 +10,7 @@
 import { Announcer } from "../../core/base/announcer.ts"
 import { defined } from "../../core/base/defined.ts"
 import { sessionClosed } from "../../core/base/errors.ts"
+import { serverOfSettings } from "../../core/oauth/servers/find.ts"
 import type { TokenTarget } from "../../core/oauth/targets.ts"
 import type { ProviderSettings } from "../../core/oauth/types.ts"
 import type { Demand } from "../../core/refresh/types.ts"
@@ -22,7 +23,9 @@ import {
   type CurrentToken,
   tokenFor,
 } from "../../core/ports/coordinator.ts"
+import { adviseFallback } from "../../core/standby/advice.ts"
 import { canRefresh, clusterFacts, isCutOff } from "../../core/standby/cluster-state.ts"
+import { grantVerdict, type GrantVerdict } from "../../core/standby/second-login.ts"
 import { decide, type Decision } from "../../core/standby/switch.ts"
 import { isValid, sameToken } from "../../member/remote/guest.ts"
 import { isOpen, OpenDemands } from "./demands.ts"
@@ -31,6 +34,7 @@ import { type RunningStandby, StandbyLogin, type StandbyOptions } from "./login.
 import { Selector } from "./selector.ts"
 import { mergedStatus } from "./status.ts"
 import type { SavedLogin, Selection } from "./types.ts"
+import { verifySharedLogin } from "./verify.ts"
 import { publicGeneration } from "./versions.ts"
 
 interface Update {
@@ -145,6 +149,12 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
     const token = this.token()
     if (token === null || this.#isClosed) throw sessionClosed()
     return token
+  }
+
+  /** See `verify.ts`. Never rejects, because the standby login exists whatever happens here. */
+  async verifyStandby(signal: AbortSignal): Promise<void> {
+    await verifySharedLogin(this.#options, signal).catch(() => {})
+    this.#update()
   }
 
   async suspend(): Promise<void> {
@@ -274,7 +284,7 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
       isUrgent,
       mayOffer:
         isEnabled &&
-        this.#standby.binding?.isSingleGrant !== true &&
+        this.#verdict(status).singleGrant !== true &&
         status.epoch > 0 &&
         (!isCutOff(cluster) || hasNetwork(status.server)),
     })
@@ -315,7 +325,14 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
       this.#standby.binding !== null || this.#demands.isOverdue || this.#isLoggedOut()
     if (shared === null && !mayDiffer) return
     const status = shared === null ? this.status() : this.#merged(shared)
-    const summary = [status.stage, status.cause, status.standby, status.singleGrant].join()
+    const summary = [
+      status.stage,
+      status.cause,
+      status.standby,
+      status.singleGrant,
+      status.standbyRisk,
+      status.fallbackAdvice,
+    ].join()
     const isNews = summary !== this.#announcedStatus
     this.#announcedStatus = summary
     if (isNews || (shared !== null && this.#selector.active === null))
@@ -351,7 +368,6 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
     this.#noteQuorum(shared)
     const { active, selection } = this.#selector
     const token = this.token()
-    const singleGrant = this.#standby.binding?.isSingleGrant || undefined
     const status = mergedStatus({
       shared,
       standby: this.#standby.usable(shared)?.coordinator.status() ?? null,
@@ -363,7 +379,28 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
     })
     const noQuorumSince = this.#noQuorumSince?.wallMs
     const fallbackRefreshes = this.#fallbackRefreshes || undefined
-    return { ...status, ...defined({ singleGrant, noQuorumSince, fallbackRefreshes }) }
+    return { ...status, ...this.#advice(status), ...defined({ noQuorumSince, fallbackRefreshes }) }
+  }
+
+  #verdict({ members }: ClusterStatus): GrantVerdict {
+    const settings = this.provider()
+    const devices = members.filter(({ capability }) => capability === "full").length
+    return grantVerdict(settings && serverOfSettings(settings), this.#standby.finding, devices)
+  }
+
+  #advice(status: ClusterStatus): Partial<ClusterStatus> {
+    const { isEnabled, shared } = this.#options
+    const verdict = this.#verdict(status)
+    const fallbackAdvice = adviseFallback({
+      ...verdict,
+      members: status.members,
+      policy: this.provider()?.replayPolicy.type ?? null,
+      isEnabled,
+      hasLogin: shared.token() !== null && status.stage !== "relogin",
+      hasStandby:
+        ["ready", "active"].includes(status.standby ?? "") || this.#standby.isOpening(status),
+    })
+    return { ...verdict, ...(fallbackAdvice !== null && { fallbackAdvice }) }
   }
 }
 

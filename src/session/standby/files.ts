@@ -3,6 +3,7 @@
  *
  * - `standby.binding`: the {@link Binding}. A profile without this file has no standby login.
  * - `standby/selection`: the {@link Selection}.
+ * - `standby/finding`: the {@link GrantFinding}.
  * - `standby/ID/`: the standby login's own profile.
  *
  * All of them are encrypted with the key of the parent profile. Older releases ignore them.
@@ -13,12 +14,14 @@ import { basename, dirname, join } from "node:path"
 
 import { attempt } from "../../core/base/errors.ts"
 import type { AtRest } from "../../core/ports/crypto.ts"
+import type { GrantFinding } from "../../core/oauth/grant-finding.ts"
 import { writeDurably } from "../../io/files/change-file.ts"
 import type { Binding, Selection } from "./types.ts"
 
 export const BINDING_FILE = "standby.binding"
 export const STANDBY_FOLDER = "standby"
 const SELECTION_FILE = `${STANDBY_FOLDER}/selection`
+const FINDING_FILE = `${STANDBY_FOLDER}/finding`
 
 export function isStandbyId(name: string): boolean {
   return /^[0-9a-f]{8}$/.test(name)
@@ -58,6 +61,14 @@ export class StandbyFiles {
 
   writeSelection(selection: Selection): void {
     this.#write(SELECTION_FILE, selection)
+  }
+
+  readFinding(): GrantFinding | null {
+    return this.#read(FINDING_FILE) as GrantFinding | null
+  }
+
+  writeFinding(finding: GrantFinding): void {
+    this.#write(FINDING_FILE, finding)
   }
 
   /** A file that this key can't decrypt was left behind when an older release reset the profile. */

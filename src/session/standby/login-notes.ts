@@ -6,6 +6,8 @@ import type { AtRest } from "../../core/ports/crypto.ts"
 import type { KeptLoginNotes } from "../../core/ports/login-notes.ts"
 import type { Storage } from "../../core/ports/storage.ts"
 import type { Epoch } from "../../core/refresh/types.ts"
+import { keepFinding } from "./findings.ts"
+import type { FindingStore } from "./types.ts"
 
 const BLOB = "login-request"
 
@@ -23,6 +25,7 @@ interface RequestCopy {
 
 export interface LoginNotesOptions extends RequestCopy {
   readonly storage: Pick<Storage, "readBlob" | "writeBlob">
+  readonly files: FindingStore
 }
 
 export function keptRequest(
@@ -37,10 +40,14 @@ export function keptRequest(
 
 /** A copy that can't be read or written is left out, because no refresh may fail for it. */
 export function keptLoginNotes(options: LoginNotesOptions): KeptLoginNotes {
-  const { clusterId, key, storage } = options
+  const { clusterId, files, key, storage } = options
   return {
-    known: (epoch) => ({ request: keptRequest(options, epoch) }),
-    learn(epoch, { request }) {
+    known: (epoch) => ({
+      request: keptRequest(options, epoch),
+      finding: attempt(() => files.readFinding()) ?? undefined,
+    }),
+    learn(epoch, { finding, request }) {
+      if (finding !== undefined) keepFinding(files, finding)
       if (request === undefined || keptRequest(options, epoch) !== undefined) return
       const plain = Buffer.from(JSON.stringify({ clusterId, epoch, request }), "utf8")
       attempt(() => storage.writeBlob(BLOB, key.seal(plain, BLOB)))

@@ -16,6 +16,8 @@ import type { Clock } from "../../core/ports/clock.ts"
 import type { LoginTokens } from "../../core/ports/commands.ts"
 import type { ClusterStatus, Coordinator, CoordinatorEvent } from "../../core/ports/coordinator.ts"
 import type { Log } from "../../core/ports/log.ts"
+import type { GrantFinding } from "../../core/oauth/grant-finding.ts"
+import { compareLogins, keepFinding } from "./findings.ts"
 import {
   accessOf,
   checkStandbyTokens,
@@ -50,6 +52,7 @@ export class StandbyLogin {
   /** Gets the standby login's events, and null if it was opened or closed. */
   readonly #changed: (event: CoordinatorEvent | null) => void
   #binding: Binding | null = null
+  #finding: GrantFinding["type"] | null = null
   #running: (RunningStandby & { readonly unsubscribe: () => void }) | null = null
   /** What the last check was based on. Null if it has to be repeated. */
   #checked: string | null = null
@@ -65,6 +68,11 @@ export class StandbyLogin {
   /** As of the last {@link StandbyLogin.reload}. Null if this device never had a standby login. */
   get binding(): Binding | null {
     return this.#binding
+  }
+
+  /** What the members have observed about the server, as of the last reload. */
+  get finding(): GrantFinding["type"] | null {
+    return this.#finding ?? (this.#binding?.isSingleGrant === true ? "suspected" : null)
   }
 
   /** Returns the standby login if callers may get its tokens while the cluster has this status. */
@@ -100,6 +108,7 @@ export class StandbyLogin {
   reload(): void {
     const { shared, store } = this.#options
     const binding = (this.#binding = store.readBinding())
+    this.#finding = store.readFinding()?.type ?? null
     if (binding?.id == null && this.#running === null) return
     const status = shared.status()
     const own = this.#running?.coordinator.status()
@@ -110,6 +119,8 @@ export class StandbyLogin {
       binding && this.#mayHaveEnded(binding, status),
       wasRestored,
       [status.epoch, status.stage === "relogin", shared.provider()],
+      // Until both logins are known to coexist, each refresh or rejection is evidence.
+      this.#finding === "coexist" || [status.generation, own?.generation, own?.stage === "relogin"],
       // An ID token may bring a subject that was unknown.
       [shared, this.#running?.coordinator].map((login) => login?.token()?.idToken != null),
       // A rejected client may need the secret that the cluster got since.
@@ -153,6 +164,7 @@ export class StandbyLogin {
     const own = await store.readStandbyLogin(id)
     const binding = store.readBinding()
     if (binding?.id !== id) return
+    compareLogins(store, { shared: login, standby: own })
     if (login === null || !isStillBound(binding, login) || (own && isOtherAccount(own, login)))
       return void (await this.#delete(revokesOneGrant(shared.provider())))
     this.#follow(binding, login)
@@ -188,14 +200,8 @@ export class StandbyLogin {
     // The disk may have a login that is never committed, so wait until the member has applied it.
     const isApplied = login.isLoggedOut !== true && shared.status().epoch >= login.epoch
     const next = isApplied ? { ...binding, epoch: login.epoch, isAfterLogout: undefined } : binding
-    // The shared login was rejected at its first refresh after the standby login was created, and
-    // no lost response explains that.
-    const wasDisplaced =
-      login.isRejected && !login.wasInDoubt && login.issuedAtMs < binding.createdAtMs
-    const isSingleGrant = binding.isSingleGrant ?? (wasDisplaced || undefined)
-    const hasMoved = next.epoch !== binding.epoch || next.isAfterLogout !== binding.isAfterLogout
-    if (hasMoved || isSingleGrant !== binding.isSingleGrant)
-      store.writeBinding({ ...next, isSingleGrant })
+    if (next.epoch !== binding.epoch || next.isAfterLogout !== binding.isAfterLogout)
+      store.writeBinding(next)
   }
 
   async #run(id: string): Promise<Coordinator | null> {
@@ -256,6 +262,8 @@ export class StandbyLogin {
       if (shared.epoch !== template.epoch || shared.member !== template.member)
         throw sharedLoginChanged()
       if (shared.isLoggedOut !== template.isLoggedOut) throw sharedLoginChanged()
+      if (login.tokens.refreshToken === shared.refreshToken)
+        keepFinding(store, { type: "single", atMs: clock.wallMs() + (login.clockOffsetMs ?? 0) })
       for (const known of [template, shared]) checkStandbyTokens(login.tokens, known)
       const id = await this.#newProfile(login, shared)
       const earlier = store.readBinding()?.id ?? null
@@ -270,7 +278,6 @@ export class StandbyLogin {
         ),
         isAfterLogout: isLoggedOut,
         createdAtMs: clock.wallMs(),
-        isSingleGrant: shared.isRejected ? false : undefined,
       })
       await this.#stop()
       if (earlier !== null)

@@ -4,6 +4,7 @@ import { type QuorateError, refusedError, retryableError } from "../../core/base
 import { claimsOf } from "../../core/oauth/answers/lifetime.ts"
 import { accessParameters } from "../../core/oauth/login-request.ts"
 import { serverOfSettings } from "../../core/oauth/servers/find.ts"
+import type { KnownServer } from "../../core/oauth/servers/known-server.ts"
 import { keyOfTarget } from "../../core/oauth/targets.ts"
 import type { ProviderSettings, TokenResponse } from "../../core/oauth/types.ts"
 import type { Binding, SavedLogin } from "./types.ts"
@@ -98,6 +99,16 @@ export function revokesOneGrant(settings: ProviderSettings | null): boolean {
   return settings !== null && serverOfSettings(settings)?.endsOneLogin === true
 }
 
+const USE_WITNESS = "open another device, or add an always-on witness to keep the quorum"
+
+/** @throws QuorateError `LOGIN_FAILED` if a standby login is known to revoke the shared one. */
+export function refuseSecondLogin(known: KnownServer | null): void {
+  if (known?.secondLogin !== "evicts") return
+  const name = known.offer?.name ?? known.name
+  const message = `${name} allows one login per account, so a standby login would revoke the shared login`
+  throw refusedError("LOGIN_FAILED", message, USE_WITNESS)
+}
+
 export function sharedLoginChanged(): QuorateError {
   const message = "the shared login changed while the standby login was being created"
   return retryableError("LOGIN_FAILED", message, "log in again")
@@ -109,7 +120,7 @@ export function checkStandbyTokens(tokens: TokenResponse, shared: SavedLogin): v
     throw refusedError(
       "LOGIN_FAILED",
       "the server returned the refresh token of the shared login, so it issues no second grant",
-      "open another device, or add an always-on witness to keep the quorum",
+      USE_WITNESS,
     )
   }
   if (isOtherAccount(tokens, shared)) {

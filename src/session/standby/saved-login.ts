@@ -3,12 +3,12 @@
  * process or of an older release, and without a quorum it doesn't apply the newest log entries.
  */
 
-import { wasInDoubt } from "../../core/refresh/state/audit-log.ts"
 import { isFull } from "../../core/refresh/state/members.ts"
 import type { MemberId } from "../../core/refresh/types.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import type { Crypto, Identity } from "../../core/ports/crypto.ts"
 import type { Storage } from "../../core/ports/storage.ts"
+import { loginHistory } from "../../core/standby/login-history.ts"
 import { foundingMembers, type MembersFile } from "../../io/wire/members.ts"
 import { readMark } from "../../member/membership/mark.ts"
 import { StateMachine } from "../../member/state/state-machine.ts"
@@ -26,8 +26,8 @@ export interface MemberDisk {
   readonly clock: Clock
 }
 
-const LOGGED_OUT = { isLoggedOut: true, subject: null, isRejected: false, wasInDoubt: false }
-const NO_ACCESS = { refreshToken: "", terms: null, scope: null, audiences: [], issuedAtMs: 0 }
+const LOGGED_OUT = { isLoggedOut: true, subject: null, isRejected: false }
+const NO_ACCESS = { refreshToken: "", terms: null, scope: null, audiences: [], history: [] }
 
 /**
  * Returns null if the member can't hold a login, or never had one. Changes nothing on the disk.
@@ -54,7 +54,7 @@ export async function readSavedLogin(disk: MemberDisk): Promise<SavedLogin | nul
     await identity.hybridKey()
     machine = replay()
   }
-  const { dead, epoch, ledger, pair, provider } = machine.state
+  const { dead, epoch, pair, provider } = machine.state
   if (epoch === 0 || provider === null || !isFull(machine.state, self)) return null
   if (hasLeft(storage, epoch)) return null
   const common = {
@@ -76,9 +76,8 @@ export async function readSavedLogin(disk: MemberDisk): Promise<SavedLogin | nul
     request,
     target,
     targets,
-    issuedAtMs: pair.issuedAtMs - (server.offsetMs ?? 0),
     isRejected: dead !== null,
-    wasInDoubt: wasInDoubt(ledger),
+    history: loginHistory(machine.state),
   }
   return loggedOutEpoch >= epoch ? { ...login, ...loggedOut } : login
 }

@@ -8,6 +8,8 @@ import type { LoginTerms } from "../../core/oauth/types.ts"
 import type { LoginTokens } from "../../core/ports/commands.ts"
 import type { Coordinator } from "../../core/ports/coordinator.ts"
 import type { Epoch, Generation, MemberId } from "../../core/refresh/types.ts"
+import type { LoginSpan } from "../../core/standby/login-history.ts"
+import type { GrantFinding } from "../../core/oauth/grant-finding.ts"
 import type { KnownProvider } from "../profile/inspect.ts"
 
 /** Ties the standby login to the shared login. Stored, so the field names must not change. */
@@ -28,10 +30,7 @@ export interface Binding {
   readonly isAfterLogout?: boolean | undefined
   /** Set once a shared login has ended. The standby login may have been revoked with it. */
   readonly suspicion?: Suspicion | undefined
-  /**
-   * True if the server revoked the shared login when it issued this one. False if the shared login
-   * had been rejected before, which says nothing about the server.
-   */
+  /** Written by 0.6.0 if it guessed that this standby login had revoked the shared one. */
   readonly isSingleGrant?: boolean | undefined
 }
 
@@ -71,21 +70,25 @@ export interface SavedLogin extends Pick<LoginTokens, "request" | "target" | "ta
   readonly refreshToken: string
   readonly terms: LoginTerms | null
   readonly provider: KnownProvider
-  /** When the newest token pair was issued, in ms since 1970 by this machine's clock. */
-  readonly issuedAtMs: number
   /** True if the server has rejected the refresh token permanently. */
   readonly isRejected: boolean
-  /** True if the response to a refresh was lost, so the refresh token may be spent. */
-  readonly wasInDoubt: boolean
   /**
    * True if the device is logged out. This is then only the model for a login of its own: it has no
    * account, the epoch that follows the logout, and the last login's access if the log still has it.
    */
   readonly isLoggedOut?: boolean | undefined
+  /** This login and its predecessors, as far as the audit log shows them. */
+  readonly history: readonly LoginSpan[]
+}
+
+/** This device's copy of what the members have observed about the server. */
+export interface FindingStore {
+  readFinding(): GrantFinding | null
+  writeFinding(finding: GrantFinding): void
 }
 
 /** What the switching logic needs from the machine. The simulator has its own implementation. */
-export interface StandbyStore {
+export interface StandbyStore extends FindingStore {
   readBinding(): Binding | null
   writeBinding(binding: Binding): void
   readSelection(): Selection | null

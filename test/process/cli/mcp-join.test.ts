@@ -138,3 +138,24 @@ test(
     expect(stdout.match(DEVICES)).toHaveLength(2)
   },
 )
+
+test(
+  "`mcp join` advises a standby login, and `mcp login` creates it",
+  { tags: "long" },
+  async () => {
+    const server = await remoteServer()
+    const [desktop, laptop] = [new Desktop(), new Desktop()]
+    const login = desktop.start("login", server.url, "--key", "file")
+    await visit(await desktop.page())
+    await login.ended
+    const joining = laptop.start("join", server.url, "--key", "file")
+    joining.process.stdin?.end(`${await ticketFor(server, desktop)}\n`)
+    expect((await joining.ended).stderr).toMatch(/quorate mcp login\s+\S+\s+--standby/)
+
+    const standby = laptop.start("login", server.url, "--standby")
+    await visit(await laptop.page())
+
+    expect(await standby.ended).toMatchObject({ code: 0 })
+    expect((await laptop.start("status", server.url).ended).stdout).toMatch(/standby +ready/)
+  },
+)

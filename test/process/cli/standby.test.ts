@@ -1,4 +1,5 @@
 import { existsSync } from "node:fs"
+import { join } from "node:path"
 
 import { expect, test } from "vitest"
 
@@ -59,4 +60,43 @@ test("`reset` leaves nothing of a standby login", async () => {
   expect(await one.run("reset", "--yes")).toMatchObject({ code: 0 })
 
   expect(existsSync(one.profile)).toBe(false)
+})
+
+test(
+  "`join` offers a standby login, and `status` advises it elsewhere",
+  { tags: "long" },
+  async () => {
+    const one = await lab()
+    one.environment = { DISPLAY: "", WAYLAND_DISPLAY: "" }
+    await one.loggedIn()
+    await one.start("run").prints(/started/)
+    const laptop = ["--profile", join(one.directory, "laptop")]
+    const ticket = String((await one.json("invite")).value["ticket"])
+
+    // The first question is whether to keep quorate running.
+    const joining = one.startHere([() => "n", () => ""], "join", ticket, ...laptop)
+    await visit(await joining.printsNote(/or open (\S+)/))
+
+    expect(await joining.ended).toMatchObject({
+      code: 0,
+      stderr: expect.stringMatching(/standby login now\? \[Y\/n\][^]*has a standby login now/),
+    })
+    expect((await one.run("status", ...laptop)).stdout).not.toContain("--standby")
+    expect((await one.run("status")).stdout).toContain("quorate login --standby")
+    expect((await one.run("doctor")).stdout).toMatch(/warn +fallback .*quorate login --standby/)
+  },
+)
+
+test("without a terminal `join` only advises a standby login", { tags: "long" }, async () => {
+  const one = await lab()
+  await one.loggedIn()
+  await one.start("run").prints(/started/)
+  const ticket = String((await one.json("invite")).value["ticket"])
+
+  const joined = await one.run("join", ticket, "--profile", join(one.directory, "laptop"))
+
+  expect(joined).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining("To create one: quorate login --standby"),
+  })
 })

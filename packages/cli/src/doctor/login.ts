@@ -9,7 +9,9 @@ import type { ProfileFacts } from "../../../../src/session/profile/inspect.ts"
 import type { ClusterStatus, MemberStatus } from "../../../../src/session/types.ts"
 import { givenBackText } from "../adopted-programs.ts"
 import type { Context } from "../context.ts"
+import { fallbackAdviceOf } from "../terminal/fallback-advice.ts"
 import {
+  isOnStandby,
   localNetworkText,
   loginEndText,
   lostText,
@@ -61,6 +63,7 @@ export async function checkMembers(context: Context): Promise<readonly Check[]> 
     const given = givenBackText(context.profile, status)
     return [
       given === null ? loginCheck(status) : check("ok", "login", given),
+      ...fallbackCheck(status),
       membersCheck(status),
       ...localNetworkCheck(status),
       releasesCheck(status),
@@ -79,7 +82,8 @@ const NO_TARGETS =
 
 export function loginCheck(status: ClusterStatus): Check {
   const { cause, lostScope, stage } = status
-  const { action, detail, silent, title } = describeStage(status)
+  const { action, detail: reason, silent, title } = describeStage(status)
+  const detail = isOnStandby(status) ? "using the standby login" : reason
   const end = loginEndText(status)
   const text = [detail === null ? title : `${title}: ${detail}`, end].filter(Boolean).join("; ")
   if (silent)
@@ -88,6 +92,11 @@ export function loginCheck(status: ClusterStatus): Check {
       : check("warn", "login", `${text}; ${lostText(lostScope)}`, NO_TARGETS)
   const isFault = stage === "relogin" && !CAUSES_WITHOUT_LOGIN.includes(cause)
   return check(isFault ? "fault" : "warn", "login", text, action)
+}
+
+export function fallbackCheck(status: ClusterStatus): readonly Check[] {
+  const advice = fallbackAdviceOf(status)
+  return advice === null ? [] : [check("warn", "fallback", advice.text, advice.step)]
 }
 
 export function membersCheck(status: ClusterStatus): Check {

@@ -51,9 +51,12 @@ export function nextSteps(status: ClusterStatus, isEarly = false): readonly stri
   const [first, ...later] = stepsForSharedLogin(status)
   if (first === undefined) return []
   const offersStandby = status.standby === "possible" || status.standby === "needed"
-  return [first, ...(offersStandby ? [LOG_IN_HERE] : []), ...(isEarly ? [] : later)]
+  const needsWitness = !status.quorum && status.fallbackAdvice === "witness"
+  const fallback = [...(offersStandby ? [LOG_IN_HERE] : []), ...(needsWitness ? [ADD_WITNESS] : [])]
+  return [first, ...fallback, ...(isEarly ? [] : later)]
 }
 
+const ADD_WITNESS = "to prevent this, add an always-on device later: quorate invite --witness"
 const LOG_IN_HERE = "continue on this device alone: quorate login --standby"
 
 function stepsForSharedLogin(status: ClusterStatus): readonly string[] {

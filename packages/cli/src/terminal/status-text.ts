@@ -10,9 +10,11 @@ import { endsSoon } from "../../../../src/core/refresh/status/status.ts"
 import {
   describeLogin,
   describeOutlook,
+  type OutlookDescription,
 } from "../../../../src/core/refresh/status/if-closed-texts.ts"
 import type { ClusterStatus, MemberStatus, Stage } from "../../../../src/session/types.ts"
 import type { Paint } from "./output.ts"
+import { fallbackLines } from "./fallback-advice.ts"
 import { nextSteps } from "./next-steps.ts"
 import {
   ago,
@@ -75,11 +77,8 @@ export function headOf(status: ClusterStatus, look: StatusLook): readonly string
   const { columns, nowMs, paint, self } = look
   const { silent, title } = describeStage(status)
   const time = (ms: number): string => untilText(ms, nowMs)
-  const { caveat, closes, remedy, vanishes } = describeOutlook(status, {
-    language: "en",
-    self,
-    time,
-  })
+  const outlook = describeOutlook(status, { language: "en", self, time })
+  const { closes } = outlook
   const lines = (text: string): readonly string[] => wrapped(inLine(text), columns)
   const login = describeLogin(status, "en")
   const { stopsAt } = status
@@ -90,8 +89,7 @@ export function headOf(status: ClusterStatus, look: StatusLook): readonly string
     silent && closes !== null && stopsAt === undefined
       ? lines(`${title}. ${closes}`).map((line) => line.replace(title, coloured))
       : lines(title).map(coloured)
-  const risk =
-    silent && stopsAt === undefined ? [vanishes, remedy && `${remedy}: ${INVITE}`, caveat] : []
+  const risk = silent && stopsAt === undefined ? riskOf(status, outlook) : []
   return [
     ...(login === null ? [] : lines(login).map((line) => paint("strong", line))),
     ...state,
@@ -99,20 +97,36 @@ export function headOf(status: ClusterStatus, look: StatusLook): readonly string
   ]
 }
 
+/** Returns what happens without another device, and what prevents that. */
+function riskOf(
+  status: ClusterStatus,
+  { caveat, remedy, vanishes }: OutlookDescription,
+): readonly (string | null)[] {
+  if (status.standby === "ready" || status.standby === "active") return []
+  const advice = fallbackLines(status)
+  return advice.length > 0 ? advice : [vanishes, remedy && `${remedy}: ${INVITE}`, caveat]
+}
+
 /** True if the standby login makes up for devices that are unreachable. */
-function isOnStandby({ cause, stage, standby }: ClusterStatus): boolean {
+export function isOnStandby({ cause, stage, standby }: ClusterStatus): boolean {
   const isCutOff = cause === "no_quorum" || cause === "holder_away"
   return standby === "active" && isCutOff && stage !== "connecting"
 }
 
-function standbyText({ quorum, singleGrant, stage, standby }: ClusterStatus): string | null {
-  if (singleGrant === true)
-    return `the server seems to allow only one login, so use an always-on device instead: ${INVITE}`
+function standbyText({
+  members,
+  quorum,
+  singleGrant,
+  stage,
+  standby,
+}: ClusterStatus): string | null {
   if (stage === "relogin" && (standby === "active" || standby === "ready"))
     return "keeps this device working until you log in again"
   if (standby === "active")
     return `in use until the cluster ${quorum ? "can refresh the shared login" : "has a quorum"} again`
-  return standby === "ready" ? "ready for when the cluster has no quorum" : null
+  if (standby === "ready") return "ready for when the cluster has no quorum"
+  if (singleGrant !== true || members.length < 2) return null
+  return "none, because the server allows only one login per account"
 }
 
 function rowsOf(

@@ -12,6 +12,8 @@ export const CODE_HOSTS: readonly KnownServer[] = [
     endpoints: { device: "https://github.com/login/device/code" },
     clientAuthentication: ["client_secret_post", "none"],
     hasOneToken: true,
+    secondLogin: "independent",
+    loginsMax: 10,
     offer: {
       issuer: "https://github.com/login/oauth",
       page: "https://github.com/settings/apps/new",
@@ -21,6 +23,7 @@ export const CODE_HOSTS: readonly KnownServer[] = [
       GOLANG,
       "github/docs authorizing-oauth-apps.md, registering-a-github-app.md",
       "github/docs 'Refreshing user access tokens'",
+      "docs.github.com 'Token expiration and revocation'",
     ],
     read: "2026-12-21",
   },
@@ -32,6 +35,7 @@ export const CODE_HOSTS: readonly KnownServer[] = [
     clientAuthentication: ["none", "client_secret_post", "client_secret_basic"],
     replayPolicy: "reject",
     hasOneToken: true,
+    secondLogin: "may-evict",
     offer: {
       issuer: "https://gitlab.com",
       page: "https://gitlab.com/-/user_settings/applications",
@@ -43,6 +47,7 @@ export const CODE_HOSTS: readonly KnownServer[] = [
       "gitlabhq/gitlabhq doc/api/oauth2.md, doc/integration/oauth_provider.md",
       "gitlabhq/gitlabhq db/init_structure.sql: oauth_access_tokens has no previous_refresh_token",
       "doorkeeper-gem/doorkeeper lib/doorkeeper/oauth/refresh_token_request.rb",
+      "doorkeeper-gem/doorkeeper authorization_code_request.rb: a second login",
     ],
     read: "2026-12-21",
   },
@@ -51,6 +56,7 @@ export const CODE_HOSTS: readonly KnownServer[] = [
     host: /^gitea\.com$/,
     clientAuthentication: ["none", "client_secret_post"],
     policyAdvice: "multi-use unless the operator invalidates refresh tokens",
+    secondLogin: "may-evict",
     from: ["go-gitea/gitea modules/setting/oauth2.go, services/oauth2_provider/access_token.go"],
     read: "2026-12-21",
   },
@@ -59,6 +65,7 @@ export const CODE_HOSTS: readonly KnownServer[] = [
     host: /^codeberg\.org$/,
     clientAuthentication: ["none", "client_secret_post"],
     policyAdvice: "reject, because Forgejo invalidates a used refresh token by default",
+    secondLogin: "evicts",
     offer: {
       name: "Codeberg",
       issuer: "https://codeberg.org",
@@ -68,6 +75,7 @@ export const CODE_HOSTS: readonly KnownServer[] = [
     from: [
       "forgejo.org/docs 'OAuth2 provider'",
       "forgejo/forgejo modules/setting/oauth2.go: InvalidateRefreshTokens",
+      "forgejo/forgejo handleRefreshToken: one counter for each user and client",
     ],
     read: "2026-12-26",
   },

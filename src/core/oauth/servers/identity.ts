@@ -16,6 +16,8 @@ export const IDENTITY: readonly KnownServer[] = [
     parameters: { access_type: "offline", prompt: "consent" },
     clientAuthentication: ["client_secret_post"],
     replayPolicy: "multi-use",
+    secondLogin: "shares-grant",
+    loginsMax: 100,
     offer: {
       issuer: "https://accounts.google.com",
       page: "https://console.cloud.google.com/auth/clients",
@@ -29,6 +31,7 @@ export const IDENTITY: readonly KnownServer[] = [
       "developers.google.com 'OpenID Connect': the scope must begin with openid",
       "developers.google.com 'OAuth 2.0 for Desktop Apps'",
       "googleapis/google-auth-library-python google/oauth2/_client.py: keeps the old refresh token",
+      "developers.google.com 'Token revocation'",
     ],
     read: "2026-12-22",
   },
@@ -41,6 +44,7 @@ export const IDENTITY: readonly KnownServer[] = [
     clientAuthentication: ["none", "client_secret_post", "client_secret_basic"],
     replayPolicy: "multi-use",
     needsLocalhost: true,
+    secondLogin: "independent",
     offer: {
       issuer: "https://login.microsoftonline.com/*/v2.0",
       asks: 'The "Directory (tenant) ID" of your company:',
@@ -70,6 +74,7 @@ export const IDENTITY: readonly KnownServer[] = [
     policyAdvice:
       "strict if refresh tokens rotate, grace:SECONDS if they rotate with a leeway, otherwise multi-use",
     needsLocalhost: true,
+    secondLogin: "shares-grant",
     offer: {
       issuer: "https://*/",
       asks: "Your Auth0 domain, such as example.eu.auth0.com:",
@@ -82,6 +87,7 @@ export const IDENTITY: readonly KnownServer[] = [
       "support.auth0.com 'Refresh token leeway'",
       "auth0.com 'Configure and implement multi-resource refresh token'",
       "auth0.com 'Work with Auth0 Locally', 'Register Native Applications'",
+      "auth0.com 'Configure Refresh Token Rotation', 'Revoke Refresh Tokens'",
     ],
     read: "2026-12-21",
   },
@@ -115,6 +121,7 @@ export const IDENTITY: readonly KnownServer[] = [
     host: /./,
     path: /^(?:\/auth)?\/realms\/[^/]+/,
     policyAdvice: "strict if the realm revokes used refresh tokens, otherwise multi-use",
+    secondLogin: "shares-grant",
     offer: {
       issuer: "*",
       asks: "The address of your realm, such as https://login.example.com/realms/main:",
@@ -125,6 +132,7 @@ export const IDENTITY: readonly KnownServer[] = [
     from: [
       "keycloak/keycloak TokenManager.java",
       "keycloak/keycloak docs/documentation/server_admin: con-basic-settings.adoc, offline.adoc",
+      "keycloak/keycloak TokenRevocationEndpoint.java, issues 14122 and 29966",
     ],
     read: "2026-12-21",
   },
@@ -133,7 +141,11 @@ export const IDENTITY: readonly KnownServer[] = [
     host: /^cognito-idp\.[a-z0-9-]+\.amazonaws\.com$/,
     policyAdvice:
       "grace:SECONDS with the client's retry grace period if refresh tokens rotate, otherwise multi-use",
-    from: ["docs.aws.amazon.com API_RefreshTokenRotationType"],
+    secondLogin: "independent",
+    from: [
+      "docs.aws.amazon.com API_RefreshTokenRotationType",
+      "docs.aws.amazon.com 'Revoking tokens'",
+    ],
     read: "2026-12-21",
   },
   {
@@ -141,6 +153,7 @@ export const IDENTITY: readonly KnownServer[] = [
     host: /(?:^|\.)supabase\.co$/,
     replayPolicy: "confirm",
     fixedRedirect: true,
+    secondLogin: "may-evict",
     from: ["supabase/auth internal/tokens/service.go", "supabase/auth issue 2703"],
     read: "2026-12-21",
   },
@@ -163,7 +176,11 @@ export const IDENTITY: readonly KnownServer[] = [
     policyAdvice:
       "confirm if its token table has the column previous_refresh_token, otherwise reject",
     hasOneToken: true,
-    from: ["doorkeeper-gem/doorkeeper lib/doorkeeper/oauth/refresh_token_request.rb"],
+    secondLogin: "may-evict",
+    from: [
+      "doorkeeper-gem/doorkeeper lib/doorkeeper/oauth/refresh_token_request.rb",
+      "doorkeeper-gem/doorkeeper authorization_code_request.rb: a second login",
+    ],
     read: "2026-12-22",
   },
   {

@@ -20,6 +20,14 @@ export interface Endpoints {
   readonly revocation?: string
 }
 
+/**
+ * - `independent`: it has its own tokens, and leaves the first alone.
+ * - `shares-grant`: both work, but reuse or revocation of one may revoke the other.
+ * - `may-evict`: it revokes the first, depending on a setting of the server.
+ * - `evicts`: it always revokes the first.
+ */
+export type SecondLogin = "independent" | "shares-grant" | "may-evict" | "evicts"
+
 export interface KnownServer {
   readonly name: string
   /**
@@ -62,6 +70,10 @@ export interface KnownServer {
   readonly refreshWindowSeconds?: number
   /** Set if a revocation (RFC 7009) leaves the user's other logins with the same client alone. */
   readonly endsOneLogin?: true
+  /** What a second login of the same user and client does to the first. Absent if unknown. */
+  readonly secondLogin?: SecondLogin
+  /** How many logins a user may have with one client. The next one revokes the oldest. */
+  readonly loginsMax?: number
   /** Set if the server compares the whole redirect URI, including the port. */
   readonly fixedRedirect?: true
   /**

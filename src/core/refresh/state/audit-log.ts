@@ -158,12 +158,6 @@ function summaryOf(entry: LogEntry): EntrySummary {
   }
 }
 
-/** True if a refresh of the current pair has been in doubt, even if it is resolved by now. */
-export function wasInDoubt({ lines }: AuditLog): boolean {
-  const latest = lines.findLast(({ text }) => /^\["(?:in-doubt|inherit|login|result)"/.test(text))
-  return latest?.text.startsWith('["in-doubt"') === true
-}
-
 /** Returns the hash of a line, which also covers all lines before it. */
 export function lineHash(
   before: string,

@@ -28,6 +28,10 @@ export interface StageStatus {
   readonly copied?: boolean | undefined
   /** See `ClusterStatus`. */
   readonly standby?: string | undefined
+  /** See `ClusterStatus`. */
+  readonly standbyRisk?: string | undefined
+  /** See `ClusterStatus`. */
+  readonly fallbackAdvice?: string | undefined
   /** @defaultValue none */
   readonly outdated?: readonly MemberId[] | undefined
   readonly members: readonly {
@@ -60,6 +64,16 @@ export interface StageDescription {
   readonly button?: "standby-login"
   /** What the user should know before pressing the button. Present only with `button`. */
   readonly warning?: string
+  /**
+   * A fallback to set up in advance. Show it after the device has joined and in the settings, even
+   * if `silent` is true. Absent if nothing is advised, or if there is a `button`.
+   */
+  readonly advice?: {
+    readonly text: string
+    /** Absent if a witness is advised. */
+    readonly button?: "standby-login"
+    readonly warning?: string
+  }
 }
 
 /**
@@ -95,7 +109,24 @@ export function describeStage(status: StageStatus, own: OwnTexts = {}): StageDes
     title: fill(texts.titles[isEnding ? "ending" : titleOfStage(stage, reason, isNamed)]),
     detail: why === null ? null : fill(texts.details[why]),
     action: action === null || (silent && !isEnding) ? null : fill(action),
+    ...adviceOf(status, texts),
   }
+}
+
+function adviceOf(status: StageStatus, texts: AllStageTexts): Pick<StageDescription, "advice"> {
+  if (status.fallbackAdvice === "witness") return { advice: { text: texts.witnessAdvice } }
+  if (status.fallbackAdvice !== "standby-login") return {}
+  const warning = standbyWarningOf(status, texts)
+  return { advice: { text: texts.standbyAdvice, button: "standby-login", warning } }
+}
+
+/** Returns what the user should know before a standby login is created. */
+export function standbyWarningOf(
+  { standbyRisk }: Pick<StageStatus, "standbyRisk">,
+  texts: AllStageTexts = stageTexts(),
+): string {
+  if (standbyRisk === "suspected") return texts.suspectedWarning
+  return standbyRisk === "limit" ? texts.limitWarning : texts.standbyWarning
 }
 
 /** Callers have waited for other devices in vain. A standby login or another device would help. */
@@ -113,7 +144,7 @@ function describeLastStage(
     detail: texts.details[reason ?? (isAwaited ? "holder_away" : "no_quorum")],
     action: texts.standby,
     button: "standby-login",
-    warning: texts.standbyWarning,
+    warning: standbyWarningOf(status, texts),
   }
 }
 

@@ -184,6 +184,14 @@ export const EN = {
   standby: "Log in on this device, with the same account as on your other devices.",
   standbyWarning:
     "If your provider allows only one login per account, this logs your other devices out.",
+  suspectedWarning:
+    "Your provider may allow only one login per account: last time, your other devices were logged out.",
+  limitWarning:
+    "Your provider limits the logins per account, so this may log your other devices out.",
+  standbyAdvice:
+    "This device gets no new tokens while it can't reach your other devices. A standby login prevents that.",
+  witnessAdvice:
+    "This device gets no new tokens while it can't reach your other devices. An always-on witness prevents that; a standby login could log them out.",
   or: " or ",
   and: " and ",
 }

@@ -31,6 +31,14 @@ export interface StageTexts {
   readonly standby?: string
   /** The risk of a standby login. Shown before the user creates one. */
   readonly standbyWarning?: string
+  /** Replaces `standbyWarning` if a standby login seems to have revoked the shared one before. */
+  readonly suspectedWarning?: string
+  /** Replaces `standbyWarning` if the server limits the number of logins. */
+  readonly limitWarning?: string
+  /** Advises a standby login before it is needed. */
+  readonly standbyAdvice?: string
+  /** Advises a witness, because a standby login would or might revoke the shared one. */
+  readonly witnessAdvice?: string
   /** The word between the names of two devices. */
   readonly or: string
   /** Stands between the names of devices that are all needed. */

@@ -23,7 +23,13 @@ import { parametersIn, readFile, readInput } from "../../input.ts"
 import { durationText, untilText } from "../../terminal/text.ts"
 import { expireTokensOnce } from "../../programs-after-login.ts"
 import { issuerOf, redirectFor, withAnyPort } from "./redirect.ts"
-import { agreeToStandby, wantsStandbyInstead } from "./standby.ts"
+import {
+  agreeToStandby,
+  type LogInStandby,
+  notesAfterStandby,
+  STANDBY_CREATED,
+  wantsStandbyInstead,
+} from "./standby.ts"
 import { requireLogin, withSession } from "../../with-session.ts"
 
 export interface LoginOptions {
@@ -60,8 +66,10 @@ export async function login(context: Context, options: LoginOptions): Promise<vo
   else context.output.answer(answer, `Logged in. The access token is ${life}.`)
 }
 
-const STANDBY_CREATED =
-  "This device has a standby login now. It is used whenever the cluster has no quorum."
+/** Returns a function that creates the standby login of this context's profile. */
+export function standbyLoginIn(context: Context): LogInStandby {
+  return async () => (await logInHere(context, { standby: true })).notes
+}
 
 /** The options that a standby login can't take, because it follows the shared login. */
 const NOT_WITH_STANDBY = {
@@ -86,17 +94,27 @@ async function logInOrStandBy(
     requireLogin(context)
     await agreeToStandby(context)
   } else {
+    let status: ClusterStatus | null = null
     try {
-      return { ...(await logInHere(context, options)), isStandby: false }
+      const loggedIn = await logInHere(context, options, (last) => (status = last))
+      return { ...loggedIn, isStandby: false }
     } catch (error) {
-      if (conflict !== undefined || !(await wantsStandbyInstead(context, error))) throw error
+      if (conflict !== undefined || !(await wantsStandbyInstead(context, error, status)))
+        throw error
     }
   }
   return { ...(await logInHere(context, { ...options, standby: true })), isStandby: true }
 }
 
+/** Gets the status of the session in which an interactive login has failed. */
+type OnFailure = (status: ClusterStatus) => void
+
 /** Logs in like {@link login}, but prints no result. */
-export async function logInHere(context: Context, options: LoginOptions): Promise<LoggedIn> {
+export async function logInHere(
+  context: Context,
+  options: LoginOptions,
+  failed?: OnFailure,
+): Promise<LoggedIn> {
   const ways = (["browser", "device", "import"] as const).filter((way) => options[way] != null)
   const [way, ...others] = ways
   if (others.length > 0) throw usage(`--${ways.join(" and --")} cannot be combined`)
@@ -134,7 +152,7 @@ export async function logInHere(context: Context, options: LoginOptions): Promis
       signal,
     }
     return await withRedirect(options.redirectUri, context, (redirectUri) =>
-      logIn(context, { ...request, redirectUri }),
+      logIn(context, { ...request, redirectUri }, [], failed),
     )
   } finally {
     clearTimeout(late)
@@ -162,18 +180,22 @@ async function withRedirect(
 async function logIn(
   context: Context,
   options: LoginRequest,
-  notes: readonly string[] = [],
+  notes: readonly string[],
+  failed?: OnFailure,
 ): Promise<LoggedIn> {
-  const { old, token } = await withSession(context, async (session) => {
+  const { status, token } = await withSession(context, async (session) => {
     const token = await session.login(options).catch((error: unknown) => {
+      failed?.(session.status())
       throw errorNamingOption(error)
     })
-    return { token, old: hasTerms(options) ? withoutTerms(session.status()) : [] }
+    return { token, status: session.status() }
   })
+  const old = hasTerms(options) ? withoutTerms(status) : []
+  const evicted = options.standby === true ? notesAfterStandby(status) : []
   if (context.store === undefined && options.standby !== true)
     await expireTokensOnce(context.profile, token.epoch)
   const isUnbound = options.dpop === true && token.tokenType.toLowerCase() !== "dpop"
-  return { token, notes: [...notes, ...old, ...(isUnbound ? [DPOP_IGNORED] : [])] }
+  return { token, notes: [...notes, ...old, ...evicted, ...(isUnbound ? [DPOP_IGNORED] : [])] }
 }
 
 const DPOP_IGNORED =

@@ -1,38 +1,108 @@
 /** What the CLI tells and asks the user around a standby login. */
 
-import { isQuorateError, refusedError } from "../../../../../src/core/base/errors.ts"
-import { stageTexts } from "../../../../../src/core/refresh/status/texts.ts"
+import { codeOf, isQuorateError, refusedError } from "../../../../../src/core/base/errors.ts"
+import { standbyWarningOf } from "../../../../../src/core/refresh/status/describe.ts"
+import type { ClusterStatus } from "../../../../../src/session/types.ts"
 import type { Context } from "../../context.ts"
+import { printedFailure } from "../../failure.ts"
 import { canAsk, confirmed } from "../../terminal/confirm.ts"
+import { fallbackLines } from "../../terminal/fallback-advice.ts"
+import { withSession } from "../../with-session.ts"
 
-const EXPLANATION = [
-  "A standby login is a second login that only this device uses, while it can't reach the others.",
-  stageTexts().standbyWarning,
-  "For such a provider, add an always-on device instead: quorate invite --witness",
-  "Choose the same account as on your other devices.",
-].join("\n")
+export const STANDBY_CREATED =
+  "This device has a standby login now. It is used whenever the cluster has no quorum."
+
+const SINGLE_GRANT =
+  "Your provider allows only one login per account, so this logs your other devices out."
+
+function explanationFor(status: ClusterStatus): string {
+  return [
+    "A standby login is a second login that only this device uses, while it can't reach the others.",
+    status.singleGrant === true ? SINGLE_GRANT : standbyWarningOf(status),
+    "For such a provider, add an always-on device instead: quorate invite --witness",
+    "Choose the same account as on your other devices.",
+  ].join("\n")
+}
 
 /**
  * Warns before a standby login is created. At a terminal the user has to agree.
  *
  * @throws QuorateError `DECLINED`.
  */
-export async function agreeToStandby({ output, signal }: Context): Promise<void> {
-  if (!canAsk(output)) return output.note(EXPLANATION)
-  if (!(await confirmed(`${EXPLANATION}\nCreate a standby login?`, signal)))
+export async function agreeToStandby(context: Context): Promise<void> {
+  const { output, signal } = context
+  const explanation = explanationFor(await withSession(context, async (one) => one.status()))
+  if (!canAsk(output)) return output.note(explanation)
+  if (!(await confirmed(`${explanation}\nCreate a standby login?`, signal)))
     throw refusedError("DECLINED", "nothing was changed")
 }
 
-/** Offers a standby login at a terminal, if a login for all devices failed for lack of a quorum. */
+/**
+ * Offers a standby login at a terminal, if a login for all devices failed for lack of a quorum.
+ *
+ * @param status that of the session in which the login failed.
+ */
 export async function wantsStandbyInstead(
   { output, signal }: Context,
   error: unknown,
+  status: ClusterStatus | null,
 ): Promise<boolean> {
-  if (!isQuorateError(error) || error.code !== "NO_QUORUM" || !canAsk(output)) return false
-  // The library names the standby login only if this device could have one.
-  if (error.hint?.includes("standby: true") !== true) return false
+  if (codeOf(error) !== "NO_QUORUM" || !canAsk(output)) return false
+  if (status?.standby !== "possible" && status?.standby !== "needed") return false
   const problem = "The cluster has no quorum, so you can't log in for all devices."
-  return confirmed(`${problem}\n${EXPLANATION}\nLog in on this device only?`, signal)
+  return confirmed(`${problem}\n${explanationFor(status)}\nLog in on this device only?`, signal)
+}
+
+/** Creates a standby login without asking. @returns notes for the user. */
+export type LogInStandby = () => Promise<readonly string[]>
+
+/**
+ * Offers a standby login in advance, if the status advises one and the user can be asked. The
+ * command has done its work by then, so a failed login doesn't fail it.
+ *
+ * @returns false if there was no question.
+ */
+export async function offerStandby(
+  { output, signal }: Context,
+  status: ClusterStatus,
+  logIn: LogInStandby,
+): Promise<boolean> {
+  if (status.fallbackAdvice !== "standby-login" || !canAsk(output)) return false
+  const question = `${explanationFor(status)}\nWithout one it gets no new tokens then. Create a standby login now?`
+  if (!(await confirmed(question, signal, process, status.standbyRisk === undefined))) {
+    output.note(LATER)
+    return true
+  }
+  try {
+    const notes = await logIn()
+    for (const note of notes.length > 0 ? notes : [STANDBY_CREATED]) output.note(note)
+  } catch (error) {
+    if (!isQuorateError(error) || signal.aborted) throw error
+    output.note(`no standby login was created: ${printedFailure(error).message}`)
+    output.note(LATER)
+  }
+  return true
+}
+
+const LATER = "to create it later: quorate login --standby"
+
+/** Like {@link offerStandby}. If there is no question, the advice is printed instead. */
+export async function offerFallback(
+  context: Context,
+  status: ClusterStatus,
+  logIn: LogInStandby,
+): Promise<void> {
+  if (context.output.json || (await offerStandby(context, status, logIn))) return
+  for (const line of fallbackLines(status)) context.output.note(line)
+}
+
+/** Returns what the user has to know after a standby login was created. */
+export function notesAfterStandby({ singleGrant, stage }: ClusterStatus): readonly string[] {
+  if (singleGrant !== true || stage !== "relogin") return []
+  return [
+    "the server allows only one login per account, and has revoked the shared login. To restore it: quorate login",
+    "instead of a standby login, add an always-on device: quorate invite --witness",
+  ]
 }
 
 /** No device knows whether another one has a standby login, so none can revoke it. */

@@ -3,7 +3,12 @@
  */
 
 import { refusedError, loginError } from "../../../../../src/core/base/errors.ts"
-import { logIn, type LoginResult, type RemoteLoginOptions } from "../../../../mcp/src/log-in.ts"
+import {
+  logIn,
+  logInStandby,
+  type LoginResult,
+  type RemoteLoginOptions,
+} from "../../../../mcp/src/log-in.ts"
 import {
   type RemoteLogin,
   remoteLogins,
@@ -22,6 +27,12 @@ import { mcpCommand, type McpCommandOptions, remoteLoginOf } from "../../mcp-arg
 import { tableText } from "../../terminal/text.ts"
 import { browserOpener, stepText } from "../login/login.ts"
 import { logout as endLogin } from "../login/logout.ts"
+import {
+  agreeToStandby,
+  type LogInStandby,
+  notesAfterStandby,
+  STANDBY_CREATED,
+} from "../login/standby.ts"
 import { status as showStatus } from "../basic/status.ts"
 
 /** What `quorate mcp URL` writes to the process that it starts for the login. */
@@ -33,7 +44,7 @@ export async function login(
   context: Context,
   address: string,
   port: string | undefined,
-  options: McpCommandOptions,
+  { standby, ...options }: McpCommandOptions & { readonly standby?: boolean },
 ): Promise<void> {
   const { output, signal } = context
   if (address === "-") {
@@ -46,6 +57,7 @@ export async function login(
     return
   }
   const wanted = remoteLoginOf(address, port, options)
+  if (standby === true) return createStandby(context, wanted)
   const folder = loginFolderFor(wanted)
   const tell = (step: LoginStep): void => stepText(step).forEach((text) => output.note(text))
   const asked = { ...wanted, openBrowser: browserOpener() }
@@ -54,6 +66,33 @@ export async function login(
     if (result !== "busy") return output.answer({ url: address, result }, ANSWER[result])
     await finishOther(folder, context)
   }
+}
+
+async function createStandby(context: Context, wanted: RemoteLoginOptions): Promise<void> {
+  const own = contextOf(context, loginFor(wanted))
+  await agreeToStandby(own)
+  const notes = await standbyLoginAt(own, wanted)()
+  for (const note of notes) own.output.note(note)
+  own.output.answer({ url: wanted.url, result: "done", standby: true, notes }, STANDBY_CREATED)
+}
+
+/** Uses the redirect URI that is registered for the MCP server's client. */
+export function standbyLoginAt(
+  { output, profile, signal }: Context,
+  wanted: RemoteLoginOptions,
+): LogInStandby {
+  const tell = (step: LoginStep): void => stepText(step).forEach((text) => output.note(text))
+  const asked = { ...wanted, openBrowser: browserOpener() }
+  return async () => notesAfterStandby(await logInStandby(profile, asked, tell, signal))
+}
+
+/** @throws QuorateError `LOGIN_REQUIRED` if there is no login with exactly these options. */
+export function loginFor(wanted: RemoteLoginOptions): RemoteLogin {
+  const { directory } = loginFolderFor(wanted)
+  const found = remoteLogins().find(({ folder }) => folder.directory === directory)
+  if (found !== undefined) return found
+  const hint = `run: ${mcpCommand("login", wanted)}`
+  throw loginError("LOGIN_REQUIRED", `there is no login for ${wanted.url}`, hint)
 }
 
 const ANSWER: Readonly<Record<Exclude<LoginResult, "busy">, string>> = {

@@ -32,13 +32,14 @@ import {
 } from "../../../../../src/io/machine/profile.ts"
 import { isInClusterOf } from "../../../../../src/session/profile/inspect.ts"
 import { hasRecord } from "../../../../../src/session/profile/settings.ts"
-import type { Session, Token } from "../../../../../src/session/types.ts"
+import type { ClusterStatus, Session, Token } from "../../../../../src/session/types.ts"
 import type { Context } from "../../context.ts"
 import { usage } from "../../failure.ts"
 import { mcpCommand, type McpCommandOptions, remoteLoginOf } from "../../mcp-arguments.ts"
 import { invite as inviteTo } from "../devices/invite.ts"
-import { join as joinCluster, type JoinCommandOptions, ticketOf } from "../devices/join.ts"
-import { contextOf, loginsAt } from "./mcp-login.ts"
+import { joinAndReport, type JoinCommandOptions, ticketOf } from "../devices/join.ts"
+import { offerFallback } from "../login/standby.ts"
+import { contextOf, loginFor, loginsAt, standbyLoginAt } from "./mcp-login.ts"
 
 export async function invite(
   context: Context,
@@ -50,8 +51,9 @@ export async function invite(
   // The other machine finds the login only under the same name, and the options are a part of that
   // name.
   const joinsWith = mcpCommand("join", found.asked)
-  await inviteTo(contextOf(context, found), { ...options, joinsWith, mayLeaveAgain: true })
-  context.output.note("a refresh needs both machines to be on, or an always-on third machine")
+  const own = contextOf(context, found)
+  const logInStandby = standbyLoginAt(own, found.asked)
+  await inviteTo(own, { ...options, joinsWith, mayLeaveAgain: true, logInStandby })
 }
 
 export async function join(
@@ -67,6 +69,7 @@ export async function join(
   const folder = loginFolderFor(login)
   folder.create()
   const lock = machineLock(folder.lock)
+  let status: ClusterStatus | null = null
   try {
     if (!lock.tryAcquire()) {
       const task = folder.progress()?.task ?? "it has just begun"
@@ -88,13 +91,16 @@ export async function join(
         { joined: true },
         "This machine had joined already, and uses that login.",
       )
-    else await joinAt(context, wanted, ticket, options)
+    else status = await joinAt(context, wanted, ticket, options)
     await endUnusedLogins(folder, context.signal)
   } catch (error) {
     throw withMcpCommand(error, login)
   } finally {
     lock.close()
   }
+  if (status === null) return
+  const own = contextOf(context, loginFor(login))
+  await offerFallback(own, status, standbyLoginAt(own, login))
 }
 
 /**
@@ -116,7 +122,7 @@ async function joinAt(
   wanted: WantedLogin,
   ticket: string,
   { key, listen, name: device }: JoinCommandOptions,
-): Promise<void> {
+): Promise<ClusterStatus> {
   const { folder } = wanted
   const name = unfinishedProfile(folder, key) ?? folder.nextProfile()
   const profile = folder.profile(name)
@@ -133,8 +139,14 @@ async function joinAt(
     }
     token = session.peekToken()
   }
+  let status: ClusterStatus
   try {
-    await joinCluster({ ...context, profile }, [ticket], { key, listen, name: device }, check)
+    status = await joinAndReport(
+      { ...context, profile },
+      [ticket],
+      { key, listen, name: device },
+      check,
+    )
   } catch (error) {
     // If this device hasn't left, the other machine may still list it, so the next `join` needs the
     // profile.
@@ -142,6 +154,7 @@ async function joinAt(
     throw error
   }
   await useJoinedLogin(wanted, name, token)
+  return status
 }
 
 /**

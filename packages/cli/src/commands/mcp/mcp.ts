@@ -3,6 +3,7 @@
  * in through a separate process, because clients end this one if the login takes long.
  */
 
+import { isQuorateError, reworded } from "../../../../../src/core/base/errors.ts"
 import { bridge } from "../../../../mcp/src/bridge.ts"
 import { type TokenSource, HttpClient } from "../../../../mcp/src/http-client.ts"
 import type { RemoteLoginOptions } from "../../../../mcp/src/log-in.ts"
@@ -47,9 +48,13 @@ export function loginAt(
   login: RemoteLoginOptions,
   note: (text: string) => void,
 ): SharedLogin {
+  const command = mcpCommand("login", login)
   return new SharedLogin({
     folder,
-    ask: tokenFromProcess,
+    ask: (profile, requirement) =>
+      tokenFromProcess(profile, requirement).catch((error: unknown) => {
+        throw withLoginCommand(error, command)
+      }),
     // These options may contain a client's secret, so they don't go into the arguments.
     startLogin: (wanted) => {
       const { directory } = folder
@@ -58,7 +63,17 @@ export function loginAt(
         `${JSON.stringify({ ...login, ...wanted, directory })}\n`,
       )
     },
-    command: mcpCommand("login", login),
+    command,
     tellUser: note,
   })
+}
+
+/** `quorate login` would address another login, so the hint names this server's command. */
+function withLoginCommand(error: unknown, command: string): unknown {
+  if (!isQuorateError(error)) return error
+  return reworded(
+    error,
+    error.message,
+    error.hint?.replaceAll("quorate login", () => command),
+  )
 }

@@ -69,7 +69,15 @@ function addLogins(mcp: Command, context: () => Context): void {
       })
   const url = "the remote server (- is used by the bridge itself)"
   takeRemoteOptions(
-    addFor("login", "Log in before the first client starts.", () => import("./mcp-login.ts"), url),
+    addFor(
+      "login",
+      "Log in before the first client starts.",
+      () => import("./mcp-login.ts"),
+      url,
+    ).option(
+      "--standby",
+      "create a second login for this machine only, used while it can't reach the others",
+    ),
   )
   addFor(
     "logout",

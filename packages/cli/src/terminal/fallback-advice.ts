@@ -1,0 +1,27 @@
+/** The commands for the fallback that `core/standby/advice.ts` advises. */
+
+import { describeStage } from "../../../../src/core/refresh/status/describe.ts"
+import type { ClusterStatus } from "../../../../src/session/types.ts"
+
+type Advice = NonNullable<ClusterStatus["fallbackAdvice"]>
+
+const STEPS: Readonly<Record<Advice, string>> = {
+  "standby-login": "To create one: quorate login --standby",
+  witness: "To add one: quorate invite --witness",
+}
+
+/** Returns null if the device needs no fallback. */
+export function fallbackAdviceOf(
+  status: ClusterStatus,
+): { readonly text: string; readonly step: string } | null {
+  const { fallbackAdvice } = status
+  const text = describeStage({ ...status, standby: undefined }).advice?.text
+  if (fallbackAdvice === undefined || text === undefined) return null
+  return { text, step: STEPS[fallbackAdvice] }
+}
+
+/** Returns the advice and its command, or no lines. */
+export function fallbackLines(status: ClusterStatus): readonly string[] {
+  const advice = fallbackAdviceOf(status)
+  return advice === null ? [] : [advice.text, advice.step]
+}
