@@ -70,6 +70,25 @@ describe("pages", () => {
     expect(PAGES.filter((path) => page(path) !== byHand(page(path))).length).toBeGreaterThan(2)
   })
 
+  test("every row of the API reference has a description", () => {
+    const rows = ["api", "api-integrations"].flatMap((name) =>
+      page(`docs/reference/${name}.md`).split("\n"),
+    )
+
+    expect(rows.filter((row) => /^\| `.*\| +\|$/.test(row))).toEqual([])
+  })
+
+  test("the manual names every variable and warning code of the product", () => {
+    const sources = globSync("{src,packages/*/src}/**/*.ts", { cwd: ROOT }).map(page)
+    const names = sources.flatMap(
+      (source) => source.match(/(?<=")(?:QUORATE|REFRESH_ONCE|REFRESH_FILE)_[A-Z_]+(?=")/g) ?? [],
+    )
+    const manual = PAGES.map(page).join("\n")
+
+    expect(names).toContain("QUORATE_PROFILE")
+    expect([...new Set(names)].filter((name) => !manual.includes(name))).toEqual([])
+  })
+
   test("no command and no example fetches quorate from a registry, where it doesn't exist", () => {
     const examples = globSync("examples/**/*.{md,yaml,json}", { cwd: ROOT })
     const files = [...PAGES, ...examples, "examples/Dockerfile"]

@@ -76,6 +76,7 @@ export interface RequestEvent {
 
 /** A refresh that took effect. The new token pair exists, whether or not the response arrives. */
 export interface CommitEvent {
+  /** The number of the refresh token in the request. */
   readonly token: number
   /**
    * The number of the refresh token in the response. It equals `token` if the server doesn't rotate
@@ -88,8 +89,11 @@ export interface CommitEvent {
 
 /** A refresh that was rejected. */
 export interface RejectEvent {
+  /** The number of the refresh token in the request. */
   readonly token: number
+  /** The HTTP status of the response. */
   readonly status: number
+  /** The OAuth error code of the response. */
   readonly error: string
 }
 
@@ -123,6 +127,7 @@ export interface AuthorizationServerOptions extends Partial<AuthorizationServerK
   readonly onRequest?: ((event: RequestEvent) => void) | undefined
   /** Called when a refresh has taken effect, before the response is sent. */
   readonly onCommit?: ((event: CommitEvent) => void) | undefined
+  /** Called when a refresh was rejected. */
   readonly onReject?: ((event: RejectEvent) => void) | undefined
   /** Called when the server has revoked a grant because a refresh token was reused. */
   readonly onFamilyRevoked?: (() => void) | undefined
@@ -151,9 +156,13 @@ export interface AuthorizationServerCounters {
   readonly replays: number
   /** How many requests were rejected with a 4xx status. */
   readonly rejected: number
+  /** How many requests got the response of `turnAway`. */
   readonly turnedAway: number
+  /** How many requests failed with HTTP 500. */
   readonly serverErrors: number
+  /** How many refresh requests are in progress. */
   readonly inFlight: number
+  /** The most refresh requests that were in progress at once. */
   readonly inFlightMax: number
   /** How many grants `mint` created. */
   readonly minted: number
@@ -168,6 +177,7 @@ export interface AuthorizationServerCounters {
 
 /** A registered client. */
 export interface RegisteredClient {
+  /** The OAuth client ID (RFC 6749 §2.2). */
   readonly clientId: string
   /** Null for a public client. */
   readonly clientSecret: string | null
@@ -189,33 +199,44 @@ export interface MintOptions {
 
 /** A token response (RFC 6749 §5.1), like that of an interactive login. */
 export interface MintedTokens {
+  /** The access token. */
   readonly access_token: string
+  /** The refresh token. */
   readonly refresh_token: string
+  /** The lifetime of the access token, in seconds. */
   readonly expires_in: number
+  /** The type of the access token, usually `Bearer`. */
   readonly token_type: "Bearer"
+  /** The granted scope, separated by spaces. */
   readonly scope: string
 }
 
 export interface AuthorizationServer {
   /** `http://127.0.0.1:PORT`. The metadata is served at both well-known URLs. */
   readonly issuer: string
+  /** The URL of the token endpoint. */
   readonly tokenEndpoint: string
+  /** The URL of the introspection endpoint (RFC 7662). */
   readonly introspectionEndpoint: string
+  /** The URL of the revocation endpoint (RFC 7009). */
   readonly revocationEndpoint: string
   /** A protected resource that requires a valid access token. It responds with 200 or 401. */
   readonly userinfoEndpoint: string
   /** The public client. */
   readonly clientId: string
   readonly clients: {
+    /** A client without a secret. */
     readonly public: RegisteredClient
     /** Authenticates with `client_secret_basic`. */
     readonly basic: RegisteredClient
     /** Authenticates with `client_secret_post`. */
     readonly post: RegisteredClient
   }
+  /** The settings that a test can change while the server runs. */
   readonly knobs: AuthorizationServerKnobs
   /** Creates a grant without a browser. */
   mint(options?: MintOptions): Promise<MintedTokens>
+  /** Returns what the server has counted so far. */
   counters(): AuthorizationServerCounters
   /** Returns the number of a refresh token that this server has seen. */
   numberOf(refreshToken: string): number | undefined
@@ -230,5 +251,6 @@ export interface AuthorizationServer {
    * If true, closes all connections and refuses new ones. If false, listens again on the same port.
    */
   setOffline(offline: boolean): Promise<void>
+  /** Stops the server. */
   close(): Promise<void>
 }

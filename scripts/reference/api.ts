@@ -16,33 +16,42 @@ import { commentAsLine, commentAsParagraphs } from "./doc-comment.ts"
 import { table } from "./markdown.ts"
 
 const INDEX = "src/index.ts"
-/** What most applications need comes first. The other exports follow in alphabetical order. */
-const FIRST = [
-  "openSession",
-  "SessionOptions",
-  "ProviderOptions",
-  "ClusterOptions",
-  "Session",
-  "GetTokenOptions",
-  "Token",
-  "LoginOptions",
-  "InviteOptions",
-  "joinCluster",
-  "JoinClusterOptions",
-]
+/** The exports by task. In each group, what most applications need comes first. */
+const TASKS: Readonly<Record<string, string>> = {
+  "Open a session": `openSession SessionOptions ProviderOptions ClusterOptions Session KeyHolder
+    ProviderChange`,
+  "Get tokens": `GetTokenOptions Token IdTokenOptions IdToken TokenTarget TargetSession
+    requestHeaders RequestLine`,
+  "Log in and out": `EnsureLoginOptions LoginOptions LoginStep ServerTokens TokenResponse
+    LogoutOptions LoginEnd`,
+  "Add and remove devices": `InviteOptions OpenInvitation InvitationEnd InvitedMember Newcomer
+    PairingAttempt joinCluster JoinClusterOptions Joined prepareJoin JoinOptions Joining Joiner
+    Inviter RemovalOptions Removal`,
+  "Show the status": `ClusterStatus Stage MemberStatus IfClosed SessionEvent AttemptEvent
+    describeStage StageDescription StageStatus stageTexts StageTexts AllStageTexts OwnTexts Language
+    Reason`,
+  "Handle errors": `QuorateError isQuorateError ErrorCode ErrorKind PendingRefreshError
+    describeError`,
+  "Work without a profile": `GatewaySessionOptions FollowerSessionOptions FollowedTool
+    FleetSessionOptions FleetStoreOptions FleetKey openAccounts AccountsOptions Accounts`,
+}
+/** Its exports are only named, because no option of the library accepts the ports that they test. */
+const SIMULATOR = "quorate/testing"
 
-/** The exports of `quorate`. */
+/** The exports of `quorate`. @throws Error if one belongs to no task. */
 export function apiReference(): string {
-  const others = exportsOf(INDEX)
-    .filter((name) => !FIRST.includes(name))
-    .toSorted((a, b) => a.localeCompare(b, "en"))
-  const index = [...FIRST, ...others].map((name) => `[\`${name}\`](#${name.toLowerCase()})`)
+  const tasks = Object.entries(TASKS).map(([task, names]) => ({ task, names: names.split(/\s+/) }))
+  const lacking = exportsOf(INDEX).filter((one) => !tasks.some(({ names }) => names.includes(one)))
+  if (lacking.length > 0)
+    throw new Error(`Add ${lacking.join(", ")} to a task in scripts/reference/api.ts`)
+  const link = (name: string): string => `[\`${name}\`](#${name.toLowerCase()})`
+  const index = tasks.map(({ names, task }) => [task, names.map(link).join(", ")])
   return [
-    index.join(", "),
-    "## Sessions, logins and members",
-    ...FIRST.flatMap((name) => section(name, INDEX)),
-    "## Other exports",
-    ...others.flatMap((name) => section(name, INDEX)),
+    table(["Task", "Exports"], index),
+    ...tasks.flatMap(({ names, task }) => [
+      `## ${task}`,
+      ...names.flatMap((name) => section(name, INDEX)),
+    ]),
   ].join("\n\n")
 }
 
@@ -51,6 +60,7 @@ export function entryReference(): string {
   const shown = new Set(exportsOf(INDEX).map((name) => identityOf(name, INDEX)))
   const parts = otherEntries().flatMap(([entry, file]) => {
     const names = exportsOf(file)
+    if (entry === SIMULATOR) return [`## \`${entry}\``, simulatorText(names)]
     const repeated = names.filter((name) => shown.has(identityOf(name, file)))
     const own = names.filter((name) => !repeated.includes(name))
     for (const name of own) shown.add(identityOf(name, file))
@@ -63,6 +73,11 @@ export function entryReference(): string {
   })
   return parts.join("\n\n")
 }
+
+const simulatorText = (names: readonly string[]): string =>
+  "The simulator and the test suites of quorate's internal interfaces. They are meant for " +
+  "contributors, and documented in their source. To test an application, use the authorization " +
+  `server below. Exports ${names.map((name) => `\`${name}\``).join(", ")}.`
 
 const identityOf = (name: string, file: string): string =>
   `${declarationsOf(name, file)[0].file} ${name}`

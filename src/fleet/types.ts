@@ -74,6 +74,7 @@ export interface FleetSessionOptions {
 
 /** Options for a process that uses many accounts. */
 export interface AccountsOptions extends Omit<FleetSessionOptions, "cluster"> {
+  /** The store that holds the logins. */
   readonly cluster: FleetStoreOptions
 }
 

@@ -9,6 +9,7 @@ import type { JoinRefusal } from "../io/wire/pairing.ts"
  * and platform are not.
  */
 export interface Joiner {
+  /** The name that users see. */
   readonly name: string
   /** For example `darwin`. */
   readonly platform: string
@@ -36,8 +37,11 @@ export type InvitationEnd =
 
 /** The device that invited this one. The ticket authenticates its key, but not its name. */
 export interface Inviter {
+  /** The name that users see. */
   readonly name: string
+  /** The inviter's public key, as a `did:key`. */
   readonly did: string
+  /** A short form of the public key, for users to compare. */
   readonly fingerprint: string
 }
 
@@ -100,13 +104,16 @@ export interface JoinClusterOptions {
    * and is shown to that user.
    */
   readonly waiting?: ((inviter: Inviter, fingerprint: string) => void) | undefined
+  /** Cancels the attempt to join. */
   readonly signal?: AbortSignal | undefined
 }
 
 export interface Joined {
   /** The ID of this profile's member. */
   readonly id: string
+  /** A short form of this device's public key, for users to compare. */
   readonly fingerprint: string
+  /** The member that admitted this device. */
   readonly inviter: Inviter
 }
 
@@ -125,6 +132,7 @@ export interface OpenInvitation {
    * machine can join.
    */
   readonly reach: "machine" | "network"
+  /** Resolves when the invitation was used, was withdrawn or has expired. */
   readonly ended: Promise<InvitationEnd>
   /**
    * Waits for `ended`, and then up to 10 s until the new device has opened its session and received
@@ -165,7 +173,9 @@ export interface RemovalOptions {
 
 /** A member that the removed device invited, directly or indirectly. */
 export interface InvitedMember {
+  /** The member's ID. */
   readonly id: string
+  /** The name that users see. */
   readonly name: string
   /** False if it is still in the cluster. */
   readonly removed: boolean

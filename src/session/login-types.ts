@@ -117,10 +117,16 @@ export interface LogoutOptions {
 
 /** An unmodified token response (RFC 6749 section 5.1). Other fields are ignored. */
 export interface ServerTokens {
+  /** The access token. */
   readonly access_token: string
+  /** The refresh token. */
   readonly refresh_token: string
+  /** The type of the access token, usually `Bearer`. */
   readonly token_type?: string | undefined
+  /** The lifetime of the access token, in seconds. */
   readonly expires_in?: number | string | undefined
+  /** The granted scope, separated by spaces. */
   readonly scope?: string | undefined
+  /** The ID token of OpenID Connect. */
   readonly id_token?: string | undefined
 }

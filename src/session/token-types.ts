@@ -13,12 +13,17 @@ import { proverFor } from "../io/oauth/proofs.ts"
  * refresh token never leaves the cluster.
  */
 export interface Token {
+  /** The access token. It is a secret: keep it out of logs. */
   readonly accessToken: string
+  /** The scheme of the `Authorization` header, such as `Bearer` or `DPoP`. */
   readonly tokenType: string
   /** Milliseconds since 1970, by this machine's clock at the time of the call. */
   readonly expiresAt: number
+  /** The number of the token pair within its epoch. Each refresh raises it. */
   readonly generation: number
+  /** The number of the login. Each new login raises it. */
   readonly epoch: number
+  /** The granted scope, separated by spaces. Null if it is unknown. */
   readonly scope: string | null
   /**
    * Where the token came from. `cache`: this member already had it. `refresh`: this member
@@ -87,6 +92,7 @@ export interface GetTokenOptions extends TokenTarget {
  * such as Kubernetes, require one.
  */
 export interface IdToken {
+  /** The ID token, as a JWT. */
   readonly idToken: string
   /** Milliseconds since 1970. */
   readonly expiresAt: number

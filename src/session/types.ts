@@ -104,6 +104,7 @@ export interface FollowedTool {
  * tool saves.
  */
 export interface FollowerSessionOptions {
+  /** The tool whose login is used. */
   readonly follow: FollowedTool
   /** See {@link SessionOptions.origins}. */
   readonly origins?: readonly (string | URL)[] | undefined

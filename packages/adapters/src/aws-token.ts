@@ -15,7 +15,9 @@ import { plainToken } from "./plain-token.ts"
 const ASK_AGAIN_MS = 60_000
 
 export interface TokenIdentity {
+  /** The access token. */
   readonly token: string
+  /** When the SDK should ask for another token. */
   readonly expiration: Date
 }
 

@@ -11,7 +11,9 @@ import { plainToken } from "./plain-token.ts"
 /** The part of the Azure SDK's `GetTokenOptions` that this adapter uses. */
 export interface CredentialOptions {
   readonly abortSignal?: {
+    /** True if the caller has cancelled the request. */
     readonly aborted: boolean
+    /** Registers a listener for the cancellation. */
     addEventListener(type: "abort", listener: () => void): void
   }
   /** The claims challenge of an API that rejected the last token (continuous access evaluation). */
@@ -19,13 +21,16 @@ export interface CredentialOptions {
 }
 
 export interface AzureToken {
+  /** The access token. */
   readonly token: string
   /** Epoch ms. */
   readonly expiresOnTimestamp: number
+  /** When the SDK should ask for another token, in ms since 1970. */
   readonly refreshAfterTimestamp: number
 }
 
 export interface TokenCredential {
+  /** Returns a valid access token of the session. */
   getToken(scopes: string | string[], options?: CredentialOptions): Promise<AzureToken>
 }
 

@@ -20,6 +20,7 @@ export class GivenTokens<T extends { readonly accessToken: string }> {
   readonly #requests = new AsyncLocalStorage<{ token: string | null }>()
   #last: string | null = null
 
+  /** Wraps a function that gets tokens. */
   constructor(getToken: (options: TokenOptions) => Promise<T>) {
     this.#getToken = getToken
     this.#rejected = new RejectedTokens({ getToken })

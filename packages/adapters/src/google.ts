@@ -19,6 +19,7 @@ export class SessionAuthClient extends AuthClient {
   readonly #session: Pick<Session, "getToken">
   readonly #rejected: RejectedTokens<Token>
 
+  /** Creates a client that gets its tokens from the session. */
   constructor(
     session: Pick<Session, "getToken">,
     options?: ConstructorParameters<typeof AuthClient>[0],
@@ -30,15 +31,18 @@ export class SessionAuthClient extends AuthClient {
     this.#rejected = new RejectedTokens(session)
   }
 
+  /** Returns a valid access token of the session. */
   override async getAccessToken(): Promise<{ token: string }> {
     const { accessToken } = plainToken(await this.#session.getToken())
     return { token: accessToken }
   }
 
+  /** Returns the headers that authorize a request. */
   override async getRequestHeaders(): Promise<Headers> {
     return this.#headers(plainToken(await this.#session.getToken()))
   }
 
+  /** Sends a request with the session's token. */
   override async request<T>(options: Options): Answer<T> {
     const token = plainToken(await this.#session.getToken())
     try {

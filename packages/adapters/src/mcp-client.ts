@@ -5,7 +5,9 @@ import { GivenTokens } from "./given-tokens.ts"
 import { plainToken } from "./plain-token.ts"
 
 export interface AuthProvider {
+  /** Returns a valid access token of the session. */
   token(): Promise<string>
+  /** Reports that the server has rejected the token. */
   onUnauthorized(): Promise<void>
 }
 

@@ -24,6 +24,7 @@ interface LoginSession extends Pick<Session, "getToken"> {
 }
 
 export interface TransportAuth {
+  /** The `authProvider` option of the SDK's transport. */
   readonly authProvider: OAuthClientProvider
   /**
    * Refreshes once after a 401. The SDK alone would start a new login, because it has no refresh

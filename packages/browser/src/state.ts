@@ -22,10 +22,13 @@ import {
  * An access token. It has the same shape as the `Token` of `quorate`, so the adapters accept it.
  */
 export interface Token extends TokenVersion {
+  /** The access token. It is a secret: keep it out of logs. */
   readonly accessToken: string
+  /** The scheme of the `Authorization` header, such as `Bearer` or `DPoP`. */
   readonly tokenType: string
   /** Epoch ms. */
   readonly expiresAt: number
+  /** The gateway doesn't send the scope. */
   readonly scope: null
   /** `cache` if the tab already had the token, `gateway` if the token was fetched for this call. */
   readonly source: "cache" | "gateway"

@@ -91,12 +91,16 @@ export interface RefreshStore {
 
 /** An ioredis or node-redis client. */
 export interface RedisLike {
+  /** Redis's `GET` command. */
   get(...args: never): unknown
+  /** Redis's `EVAL` command. */
   eval(...args: never): unknown
 }
 
 /** A `pg` pool. */
 export interface PoolLike {
+  /** Runs a statement on any connection of the pool. */
   query(...args: never): unknown
+  /** Takes a connection from the pool. */
   connect(...args: never): unknown
 }

@@ -15,12 +15,19 @@ export type Payload = Readonly<Record<string, unknown>> & {
 
 /** An `oidc-provider` adapter, which stores one kind of record. */
 export interface TokenAdapter {
+  /** Stores a record, which expires after `expiresIn` seconds. */
   upsert(id: string, payload: Payload, expiresIn: number): Promise<void>
+  /** Returns the record with this ID. */
   find(id: string): Promise<Payload | undefined | void>
+  /** Returns the record of a device flow by its user code. */
   findByUserCode(userCode: string): Promise<Payload | undefined | void>
+  /** Returns the record of a session by its `uid`. */
   findByUid(uid: string): Promise<Payload | undefined | void>
+  /** Marks the record as used. */
   consume(id: string): Promise<void>
+  /** Deletes the record. */
   destroy(id: string): Promise<void>
+  /** Deletes all records of a grant. */
   revokeByGrantId(grantId: string): Promise<void>
 }
 
@@ -40,6 +47,7 @@ export type Write =
 
 /** The store for the server's records. */
 export interface TokenRecords {
+  /** Returns the adapter for one model of oidc-provider, such as `RefreshToken`. */
   adapter(model: string): TokenAdapter
   /**
    * Makes all writes durable, atomically and in order. Resolves to false if a token was already

@@ -87,15 +87,20 @@ export interface QuorateErrorOptions extends ErrorOptions {
  * files and fields, but never a token.
  */
 export class QuorateError extends Error {
+  /** The name of the class. */
   override readonly name: string = "QuorateError"
+  /** Identifies the error. Codes stay the same between releases. */
   readonly code: ErrorCode
+  /** What the caller should do, such as retry or log in. */
   readonly kind: ErrorKind
+  /** How to fix the problem, as a sentence for users. */
   readonly hint: string | undefined
   /** Why no token was available, as in `status().cause`: for example, `no_quorum`. */
   declare readonly statusCause?: string
   /** The API's 401 response, if `session.fetch` could not get a new token after it. */
   declare readonly response?: FetchResponse
 
+  /** Creates an error, for example for a test of your application. */
   constructor(
     code: ErrorCode,
     kind: ErrorKind,
@@ -185,8 +190,10 @@ export function attempt<T>(work: () => T): T | null {
  * requested.
  */
 export class PendingRefreshError extends QuorateError {
+  /** The name of the class. */
   override readonly name: string = "PendingRefreshError"
 
+  /** Creates the error, for example for a test of your application. */
   constructor(message = "no valid token is available; a refresh is pending") {
     super("PENDING_REFRESH", "retryable", message)
   }

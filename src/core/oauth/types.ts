@@ -149,6 +149,7 @@ export interface Exchange {
 export interface TokenResponse {
   /** Empty if only the refresh token could be saved. `expiresInSeconds` is then 0. */
   readonly accessToken: string
+  /** The scheme of the `Authorization` header, such as `Bearer` or `DPoP`. */
   readonly tokenType: string
   /**
    * Null if the server sent no new refresh token. The one that was sent then stays valid (RFC 6749

@@ -136,10 +136,15 @@ export function loginFactsForStatus(
 }
 
 export interface MemberStatus {
+  /** The member's ID. */
   readonly id: MemberId
+  /** The name that users see. */
   readonly name: string
+  /** A learner receives the log, but doesn't vote. */
   readonly role: "voter" | "learner"
+  /** What the member can decrypt: all tokens (`full`), access tokens (`owner-only`), or none. */
   readonly capability: Capability
+  /** True if a connection to the member is open. */
   readonly connected: boolean
   /** The newest generation that this device has reported. Null if it hasn't reported any. */
   readonly generation: Generation | null
@@ -148,6 +153,7 @@ export interface MemberStatus {
    * before the local member started. Null if unknown.
    */
   readonly lastSeen: number | null
+  /** True for the member of this session. */
   readonly self: boolean
   /**
    * The member that admitted this one. Absent if this one founded the cluster, or if the log no
@@ -211,7 +217,9 @@ export interface ClusterStatus {
    * member.
    */
   readonly server?: string | undefined
+  /** Whether callers get tokens. `describeStage` turns it into a text for users. */
   readonly stage: Stage
+  /** A code for what keeps the login from being refreshed. Null if nothing does. */
   readonly cause: StageCause
   /** When the login entered this stage, in ms since 1970. */
   readonly since: number
@@ -220,8 +228,11 @@ export interface ClusterStatus {
    * in progress.
    */
   readonly nextAttemptAt: number | null
+  /** The number of the token pair within its epoch. Each refresh raises it. */
   readonly generation: Generation
+  /** The number of the login. Each new login raises it. */
   readonly epoch: Epoch
+  /** When the current access token expires, in ms since 1970. Null if there is none. */
   readonly expiresAt: number | null
   /**
    * When the access token expires, in ms since 1970, if this member currently can't get a new one.
@@ -296,7 +307,9 @@ export interface ClusterStatus {
    * this session: of the standby login, or of the shared login without a quorum. Absent if none.
    */
   readonly fallbackRefreshes?: number | undefined
+  /** The ID of the Raft leader. Null if none is known. */
   readonly leader: MemberId | null
+  /** When the leader was last heard, in ms since 1970. Null if it never was. */
   readonly leaderSeenAt: number | null
   /** The member that holds the refresh lock. */
   readonly holder: MemberId | null
@@ -335,6 +348,7 @@ export interface ClusterStatus {
    * return. Absent if unknown.
    */
   readonly irreplaceable?: readonly MemberId[] | undefined
+  /** This member's role in Raft. */
   readonly role: "leader" | "follower" | "candidate" | "learner"
   /**
    * What sends this member's refresh requests. `process`: the refresh worker, which outlives the
@@ -347,11 +361,13 @@ export interface ClusterStatus {
    * yet.
    */
   readonly clockOffsetMs: number | null
+  /** All members of the cluster, including this one. */
   readonly members: readonly MemberStatus[]
 }
 
 /** Emitted when a refresh attempt of this member has finished. */
 export interface AttemptEvent {
+  /** Identifies the event. */
   readonly type: "attempt"
   /**
    * `granted`: the attempt returned a token. `unspent`: the refresh token wasn't used.
@@ -365,6 +381,7 @@ export interface AttemptEvent {
   readonly cause: CauseCode | null
   /** The epoch of the token that was to be replaced. */
   readonly epoch: Epoch
+  /** The generation whose refresh token the attempt sent. */
   readonly generation: Generation
   /** Null if the attempt began before this member restarted, and was read from the journal. */
   readonly durationMs: number | null

@@ -21,7 +21,9 @@ export type Generation = number
 
 /** Names a token pair. */
 export interface TokenVersion {
+  /** The number of the login. Each new login raises it. */
   readonly epoch: Epoch
+  /** The number of the token pair within its epoch. Each refresh raises it. */
   readonly generation: Generation
 }
 

@@ -18,6 +18,7 @@ export function authorizationOf({ accessToken, tokenType }: TokenToSend): string
 }
 
 export interface RequestLine {
+  /** The absolute URL of the request. */
   readonly url: string
   /** @defaultValue GET */
   readonly method?: string

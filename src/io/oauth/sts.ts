@@ -16,6 +16,7 @@ import { readDocument } from "../http/small-request.ts"
 import { parseTarget } from "../http/target.ts"
 
 export interface Role {
+  /** The ARN of the IAM role to assume. */
   readonly roleArn: string
   /** The role session name, which appears in AWS's logs. @defaultValue "quorate" */
   readonly sessionName?: string | undefined
@@ -30,9 +31,13 @@ export interface Role {
 
 /** The same fields as the AWS SDK's `AwsCredentialIdentity`. */
 export interface RoleCredentials {
+  /** The ID of the temporary access key. */
   readonly accessKeyId: string
+  /** The secret of that key. */
   readonly secretAccessKey: string
+  /** The session token that belongs to that key. */
   readonly sessionToken: string
+  /** When the credentials expire. */
   readonly expiration: Date
 }
 

@@ -63,6 +63,7 @@ type Closable = {
  * it, so do that even after an error.
  */
 export interface Joining extends Closable {
+  /** How this device appears to the inviter. */
   readonly identity: Identity
   /**
    * Returns the data that an existing member needs:

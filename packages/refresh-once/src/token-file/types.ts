@@ -38,7 +38,9 @@ export interface TokenServer {
    * required.
    */
   readonly issuer?: string | undefined
+  /** The URL of the token endpoint. */
   readonly tokenEndpoint?: string | undefined
+  /** The OAuth client ID (RFC 6749 §2.2). */
   readonly clientId: string
   /** Absent if the client is public. */
   readonly clientSecret?: string | undefined
@@ -102,8 +104,11 @@ export interface RefreshFileOptions extends TokenServer {
 
 /** The object that holds the tokens, as stored in the file. */
 export interface TokenObject {
+  /** The access token. */
   readonly access_token: string
+  /** The refresh token. */
   readonly refresh_token?: string
+  /** Any other fields of the file. */
   readonly [name: string]: unknown
 }
 
@@ -112,15 +117,21 @@ export interface TokenObject {
  * other fields that were stored beside them.
  */
 export interface TakenTokens {
+  /** The access token. */
   readonly access_token: string
+  /** The refresh token. */
   readonly refresh_token: string
+  /** The type of the access token, usually `Bearer`. */
   readonly token_type?: string
+  /** The granted scope, separated by spaces. */
   readonly scope?: string
+  /** The ID token of OpenID Connect. */
   readonly id_token?: string
 }
 
 /** The error that `refreshFile` throws. Match on `code`, never on the message. */
 export interface RefreshFileError extends Error {
+  /** Identifies the error. */
   readonly code:
     | "LOGIN_REQUIRED" // the user has to log in
     | "NO_VALID_TOKEN" // the server is unreachable, or asks for a later retry; the login is intact

@@ -17,8 +17,11 @@ import { type AllStageTexts, type OwnTexts, type Reason, stageTexts } from "./te
 
 /** The parts of a status that describe its stage. Any `ClusterStatus` fits. */
 export interface StageStatus {
+  /** Whether callers get tokens. `describeStage` turns it into a text for users. */
   readonly stage: Stage
+  /** A code for what keeps the login from being refreshed. Null if nothing does. */
   readonly cause: string | null
+  /** The IDs of the members that may have used the refresh token. */
   readonly suspects: readonly MemberId[]
   /** When the login entered this stage, in ms since 1970. @defaultValue unknown */
   readonly since?: number | undefined
@@ -34,6 +37,7 @@ export interface StageStatus {
   readonly fallbackAdvice?: string | undefined
   /** @defaultValue none */
   readonly outdated?: readonly MemberId[] | undefined
+  /** All members of the cluster, including this one. */
   readonly members: readonly {
     readonly id: MemberId
     readonly name: string
@@ -52,6 +56,7 @@ export interface StageDescription {
    * details.
    */
   readonly silent: boolean
+  /** The main line of a banner. */
   readonly title: string
   /** The reason for the stage. Null if there is nothing to explain. */
   readonly detail: string | null

@@ -15,11 +15,13 @@ export type Reason = keyof (typeof EN)["details"]
  * itself. Later versions add causes, so give a translation the type {@link OwnTexts}.
  */
 export interface StageTexts {
+  /** The main line of a banner, for each state of the login. */
   readonly titles: Readonly<
     Record<Stage | "ending" | "login" | "removed" | "stuck" | "failed", string> & {
       standby?: string
     }
   >
+  /** The explanation for each reason. */
   readonly details: Readonly<Record<Reason, string>>
   /** What the user can do. Null if the user only has to wait. */
   readonly actions: Readonly<Record<Reason, string | null>>

@@ -10,8 +10,11 @@ export type { KeyHolder } from "../../../core/ports/key-holder.ts"
 
 /** The part of `safeStorage` that quorate uses in newer releases of Electron. */
 export interface AsyncSafeStorage {
+  /** Resolves to true if the system can encrypt. */
   isAsyncEncryptionAvailable(): Promise<boolean>
+  /** Encrypts a text with the system's key. */
   encryptStringAsync(text: string): Promise<Uint8Array>
+  /** Decrypts what `encryptStringAsync` returned. */
   decryptStringAsync(sealed: Uint8Array): Promise<{ readonly result: string }>
 }
 
@@ -19,8 +22,11 @@ export interface AsyncSafeStorage {
  * The part of `safeStorage` that quorate uses in older releases, where each call blocks the window.
  */
 export interface SyncSafeStorage {
+  /** True if the system can encrypt. */
   isEncryptionAvailable(): boolean
+  /** Encrypts a text with the system's key. */
   encryptString(text: string): Uint8Array
+  /** Decrypts what `encryptString` returned. */
   decryptString(sealed: Uint8Array): string
 }
 

@@ -36,6 +36,7 @@ export interface ProviderOptions {
   readonly deviceEndpoint?: string | undefined
   /** The token revocation endpoint (RFC 7009). */
   readonly revocationEndpoint?: string | undefined
+  /** The OAuth client ID (RFC 6749 §2.2). */
   readonly clientId: string
   /**
    * The client secret, if there is one. It is replicated to all devices, encrypted like a refresh

@@ -74,6 +74,7 @@ export interface SessionOptions extends PersonOptions {
    * @defaultValue any origin, with one warning for plain HTTP and one for a second origin
    */
   readonly origins?: readonly (string | URL)[] | undefined
+  /** How this member takes part in its cluster: its name, addresses and discovery. */
   readonly cluster?: ClusterOptions | undefined
   /**
    * What to do when the response to a refresh was lost, the access token is about to expire, and
