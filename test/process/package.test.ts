@@ -7,6 +7,7 @@ import { execFileSync, spawnSync } from "node:child_process"
 import { once } from "node:events"
 import {
   copyFileSync,
+  existsSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -46,6 +47,14 @@ test("the packed package's command logs in, refreshes with a courier, and reads 
   expect(value).not.toHaveProperty("courier")
   expect(await one.run("token")).toMatchObject({ code: 0, stderr: "" })
   expect(one.server.counters()).toMatchObject({ refreshes: 1, tokensSentTwice: 0 })
+})
+
+test("every link of the packed README leads to a file of the package", () => {
+  const readme = readFileSync(join(modules, "quorate/README.md"), "utf8")
+  const links = readme.match(/(?<=\]\(|src="|srcset=")(?!https?:)[^)"#]+/g) ?? []
+
+  expect(links.length).toBeGreaterThan(40)
+  expect(links.filter((link) => !existsSync(join(modules, "quorate", link)))).toEqual([])
 })
 
 /** One export of each entry of the package. */

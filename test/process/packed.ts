@@ -22,7 +22,11 @@ const PARTS = [
   "scripts",
   "test/programs",
   "examples",
+  "docs",
   "README.md",
+  "CHANGELOG.md",
+  "CONTRIBUTING.md",
+  "SECURITY.md",
   "LICENSE",
 ]
 
