@@ -63,7 +63,7 @@ export function addRepairCommands(program: Command, context: () => Context): voi
     )
     .requiredOption(
       "--import <file>",
-      "a token response from a test login, which the test invalidates; - for stdin",
+      "a token response from a test login, which the server may then revoke; - for stdin",
     )
     .addHelpText("after", CONFORMANCE_EXAMPLE)
     .action(loadedAction(context, () => import("./conformance.ts"), "conformance"))
