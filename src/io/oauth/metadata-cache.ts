@@ -6,6 +6,7 @@
 
 import type { AuthorizationServer } from "oauth4webapi"
 
+import { isQuorateError } from "../../core/base/errors.ts"
 import { findServer } from "../../core/oauth/servers/find.ts"
 import { isJsonObject, objectOf, parseJson } from "../../core/oauth/json.ts"
 import { checkMetadata, discover, type ServerMetadata } from "./metadata.ts"
@@ -62,17 +63,26 @@ export class MetadataCache {
   }
 
   /**
-   * True if the server has moved its token endpoint since a refresh was sent there. Its refusal
-   * then says nothing about the refresh token. Fetches the metadata again if it was old when the
-   * refresh was sent. If that fails, the result is false.
+   * Finds out what has happened to the token endpoint since a refresh was sent there. `missing`
+   * means that the server's address responds, but no longer has the metadata either. Null means
+   * that nothing has changed, or that it is unknown.
+   *
+   * @param isUrgent true to fetch the metadata again even if it was fresh when the refresh was sent.
    */
-  async hasMovedSince(issuer: string, sentAtMs: number): Promise<boolean> {
-    const found = (await this.#found.get(issuer)) ?? this.#stored(issuer)
-    if (found === null) return false
-    if (found.movedAtMs > sentAtMs) return true
-    if (sentAtMs - found.foundAtMs < FRESH_MS) return false
-    const now = await this.#fetch(issuer, found).catch(() => found)
-    return now.movedAtMs > sentAtMs
+  async changeSince(
+    issuer: string,
+    sentAtMs: number,
+    isUrgent: boolean,
+  ): Promise<"moved" | "missing" | null> {
+    const found = (await this.#found.get(issuer)?.catch(() => null)) ?? this.#stored(issuer)
+    if (found === null) return null
+    if (found.movedAtMs > sentAtMs) return "moved"
+    if (!isUrgent && sentAtMs - found.foundAtMs < FRESH_MS) return null
+    try {
+      return (await this.#fetch(issuer, found)).movedAtMs > sentAtMs ? "moved" : null
+    } catch (error) {
+      return isQuorateError(error) && error.statusCause === "no_metadata" ? "missing" : null
+    }
   }
 
   #fetch(issuer: string, before: CachedMetadata | null): Promise<CachedMetadata> {

@@ -19,6 +19,7 @@ import {
   revocationRequest,
 } from "oauth4webapi"
 import { QuorateError, usageError } from "../../core/base/errors.ts"
+import { unlessEndpointAbsent } from "./absent-endpoint.ts"
 import { BoundRefresh } from "./bound-refresh.ts"
 import { privateKeyJwt } from "./client-assertion.ts"
 import { issuerFor, issuerInIdToken } from "./issuer.ts"
@@ -35,7 +36,6 @@ import type {
   ClientKey,
   Exchange,
   LoginTerms,
-  Outcome,
   PreparedRequest,
   ProviderSettings,
 } from "../../core/oauth/types.ts"
@@ -98,33 +98,15 @@ export function tokenEndpoint(options: TokenEndpointOptions): Required<TokenEndp
         classify(plain, await isCorrect(context, plain), address),
         plain,
       )
-      const outcome = await unlessEndpointMoved(context, plain, judged)
+      const outcome =
+        settings.issuer === null || settings.tokenEndpoint !== null
+          ? judged
+          : await unlessEndpointAbsent(metadata, settings.issuer, plain, judged)
       if (outcome.type !== "misconfigured" || isScopeNamed || !isScopeMissing(plain)) return outcome
       scope = ownScope
       return scope === null ? outcome : { type: "unspent", cause: "scope_missing" }
     },
   }
-}
-
-/** If the server has moved its token endpoint, the next attempt is made after this time, in ms. */
-const MOVED_MS = 1_000
-
-/** A refusal counts only if the server's metadata still names the endpoint that it came from. */
-async function unlessEndpointMoved(
-  { metadata, settings }: Context,
-  exchange: Exchange,
-  outcome: Outcome,
-): Promise<Outcome> {
-  const { issuer, tokenEndpoint: named } = settings
-  const isRefused =
-    outcome.type === "rejected" ||
-    outcome.type === "misconfigured" ||
-    outcome.type === "retry-later"
-  const status = exchange.response?.status ?? 0
-  if (!isRefused || issuer === null || named !== null || status === 429 || status >= 500)
-    return outcome
-  if (!(await metadata.hasMovedSince(issuer, exchange.startedAtMs))) return outcome
-  return { type: "retry-later", delayMs: MOVED_MS, maybeSpent: false, cause: "endpoint_moved" }
 }
 
 /**

@@ -18,11 +18,12 @@ const NOW_MS = 1_800_000_000_000
 
 /** A server whose token endpoint may move. */
 async function server() {
-  const state = { asked: 0, path: "/token" }
+  const state = { asked: 0, path: "/token", status: 200 }
   const http = createServer((request, response) => {
     if (request.url !== "/.well-known/oauth-authorization-server")
       return response.writeHead(404).end()
     state.asked += 1
+    response.statusCode = state.status
     response.setHeader("content-type", "application/json")
     return response.end(JSON.stringify({ issuer, token_endpoint: issuer + state.path }))
   })
@@ -113,4 +114,71 @@ test("a refusal counts if the token endpoint is where it was", async () => {
   expect(await endpoint.interpret(refusedAt(laterMs))).toEqual(rejected)
   expect(await endpoint.interpret(refusedAt(laterMs))).toEqual(rejected)
   expect(state.asked).toBe(2)
+})
+
+const PAGE = "<html><h1>HTTP Status 404 - Not Found</h1></html>"
+const NGINX = "<html><center><h1>404 Not Found</h1></center><hr><center>nginx</center></html>"
+const KONG = '{"message":"no Route matched with those values"}'
+const MOVED = { type: "retry-later", delayMs: 1_000, maybeSpent: false, cause: "endpoint_moved" }
+const BACKOFF = { type: "retry-later", delayMs: 1_000, maybeSpent: false, cause: "http_404" }
+const IN_DOUBT = { type: "in-doubt" }
+const METADATA = {
+  "names another endpoint": { path: "/v2/token" },
+  "is missing too": { status: 404 },
+  fails: { status: 502 },
+  "is unchanged": {},
+}
+
+test.each<[number, string, keyof typeof METADATA, object]>([
+  [404, PAGE, "names another endpoint", MOVED],
+  [404, NGINX, "names another endpoint", MOVED],
+  [308, "", "names another endpoint", MOVED],
+  [303, "", "names another endpoint", IN_DOUBT],
+  [200, PAGE, "names another endpoint", IN_DOUBT],
+  [403, PAGE, "names another endpoint", IN_DOUBT],
+  [404, PAGE, "is missing too", BACKOFF],
+  [404, KONG, "is missing too", BACKOFF],
+  [404, NGINX, "is missing too", IN_DOUBT],
+  [403, PAGE, "is missing too", IN_DOUBT],
+  [404, PAGE, "fails", IN_DOUBT],
+  [404, PAGE, "is unchanged", IN_DOUBT],
+])("a %i with %j, after which the metadata %s, means %j", async (status, body, how, outcome) => {
+  const { issuer, state } = await server()
+  const { at } = profile()
+  await at(NOW_MS).get(issuer)
+  Object.assign(state, METADATA[how])
+  const settings = settingsOf({ issuer, clientId: "c" })
+  const laterMs = NOW_MS + HOUR_MS
+  const endpoint = tokenEndpoint({ settings, clientSecret: null, metadata: at(laterMs + 100) })
+  const response = { status, headers: [], body: Buffer.from(body), complete: true }
+
+  expect(await endpoint.interpret({ ...refusedAt(laterMs), response })).toMatchObject(outcome)
+  expect((await endpoint.prepare("token")).url).toBe(issuer + state.path)
+})
+
+test("a 404 page stays in doubt if the metadata is only missing much later", async () => {
+  const { issuer, state } = await server()
+  const { at } = profile()
+  await at(NOW_MS).get(issuer)
+  state.status = 404
+  const settings = settingsOf({ issuer, clientId: "c" })
+  const endpoint = tokenEndpoint({ settings, clientSecret: null, metadata: at(NOW_MS + HOUR_MS) })
+  const response = { status: 404, headers: [], body: Buffer.from(PAGE), complete: true }
+
+  expect(await endpoint.interpret({ ...refusedAt(NOW_MS), response })).toMatchObject(IN_DOUBT)
+})
+
+test("if the token endpoint's host is gone, the next request goes to the new address", async () => {
+  const { issuer, state } = await server()
+  const { at } = profile()
+  await at(NOW_MS).get(issuer)
+  state.path = "/v2/token"
+  const settings = settingsOf({ issuer, clientId: "c" })
+  const laterMs = NOW_MS + HOUR_MS
+  const endpoint = tokenEndpoint({ settings, clientSecret: null, metadata: at(laterMs + 100) })
+  const failure = { phase: "dns", code: "ENOTFOUND" } as const
+
+  await endpoint.interpret({ ...refusedAt(laterMs), response: null, failure })
+
+  expect((await endpoint.prepare("token")).url).toBe(`${issuer}/v2/token`)
 })

@@ -309,8 +309,8 @@ test("a refused request is a misconfiguration, and a missing address is tried ag
   const named = errors.map((error) => [error, [400, { error }, misconfigured(error)] as const])
   const { judged, wanted } = await outcomesOf({
     ...Object.fromEntries(named),
-    "the wrong address": [404, "", later(300, "http_404")],
-    "the wrong method": [405, "", later(300, "http_405")],
+    "the wrong address": [404, "", later(1, "http_404")],
+    "the wrong method": [405, "", later(1, "http_405")],
   })
   expect(judged).toEqual(wanted)
 })

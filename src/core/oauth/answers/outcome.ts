@@ -22,8 +22,8 @@ import type { Exchange, Outcome, RefusalReason } from "../types.ts"
 const UNSENDABLE = /^(?:INVALID_URL|INSECURE_URL|ERR_INVALID_[A-Z_]+)$/
 /** For a server that says "later" without a time. */
 const RETRY_DELAY_MS_DEFAULT = 30_000
-/** For a proxy whose server is being replaced, or an address that the user must correct. */
-const NOT_THERE_DELAY_MS = 300_000
+/** The server behind a proxy may be restarting. The usual backoff soon exceeds this delay. */
+export const NOT_THERE_DELAY_MS = 1_000
 /** After a rejection that says nothing against the refresh token. */
 const REFUSED_DELAY_MS = 3_600_000
 /** By then the other request for the same token has completed. */

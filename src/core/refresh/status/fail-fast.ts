@@ -20,7 +20,6 @@ const PERMANENT_FAILURES: Readonly<Partial<Record<Reason, PermanentFailure>>> = 
   request_refused: "refused",
   proof_needed: "refused",
   target_refused: "refused",
-  not_there: "refused",
   unclear_refusal: "fault",
   refused_here: "fault",
   untrusted: "fault",

@@ -140,7 +140,7 @@ export const ZH_HANS: typeof EN = {
     proxy_away: "请检查 HTTPS_PROXY 和网络。",
     proxy_refused: "请询问代理的管理员，或把该服务器的主机名写入 NO_PROXY。",
     proxy_invalid: "请写成 HTTPS_PROXY=http://HOST:PORT 或 https://HOST:PORT。",
-    not_there: "请检查签发者或令牌端点的地址。",
+    not_there: "服务器可能正在重启。如果问题持续，请检查签发者或令牌端点的地址。",
     unclear_refusal: "请询问服务提供方；如果一直如此，请重新登录。",
     refused_here: "请回到平时使用的网络，或连接所在组织的 VPN；如果没有用，请重新登录。",
     grant_refused: "请在服务提供方处允许该客户端使用刷新令牌（授权类型 refresh_token）。",

@@ -183,10 +183,10 @@ describe("a proxy says that no server got the request", () => {
 // a refresh. But a proxy gives the same answers while its server is being replaced.
 describe("the token endpoint is missing", () => {
   test.each([404, 405, 406, 407, 410, 411, 413, 414, 415, 421, 431])(
-    "a %i is retried after five minutes, unless it is an HTML page",
+    "a %i is retried with the usual backoff, unless it is an HTML page",
     (status) => {
       const cause = `http_${status}`
-      const later = { type: "retry-later", delayMs: 300_000, maybeSpent: false, cause }
+      const later = { type: "retry-later", delayMs: 1_000, maybeSpent: false, cause }
 
       expect(judge(status, { body: "404 page not found" })).toEqual(later)
       const page = judge(status, { body: "<html>" })

@@ -54,9 +54,10 @@ describe("a caller's wait for a token", () => {
 })
 
 test("a refusal by the server is told from a fault on the way to it", () => {
-  expect(["unauthorized_client", "use_dpop_nonce", "http_404"].map(permanentFailureOf)).toEqual(
-    Array(3).fill("refused"),
+  expect(["unauthorized_client", "use_dpop_nonce"].map(permanentFailureOf)).toEqual(
+    Array(2).fill("refused"),
   )
+  expect(permanentFailureOf("http_404")).toBeNull()
   expect(["http_302", "CERT_HAS_EXPIRED", "captive_portal"].map(permanentFailureOf)).toEqual(
     Array(3).fill("fault"),
   )
