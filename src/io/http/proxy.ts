@@ -19,6 +19,11 @@ export function followProxyVariables(): void {
   isCommand = true
 }
 
+/** True in the `quorate` command, and false in an application that embeds the library. */
+export function isCommandProcess(): boolean {
+  return isCommand
+}
+
 /**
  * Returns the URL of the proxy for requests to `url`. The proxy's URL may contain a password.
  * Returns null if these requests use no proxy.

@@ -86,5 +86,5 @@ function errorBeforeOpen(error: Error): Error {
   const code = codeOf(error) ?? ""
   // The proxy has ended the connection, or its response isn't HTTP.
   if (code === "ECONNRESET" || code.startsWith("HPE_")) return errorWithCode("PROXY_FAILED")
-  return /^E[A-Z]+$/.test(code) ? errorWithCode("PROXY_UNREACHABLE") : error
+  return /^E(?:[A-Z]+|AI_[A-Z]+)$/.test(code) ? errorWithCode("PROXY_UNREACHABLE") : error
 }

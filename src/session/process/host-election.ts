@@ -7,6 +7,7 @@
 
 import { isQuorateError, QuorateError } from "../../core/base/errors.ts"
 import { between, type Random } from "../../core/base/random.ts"
+import { networkSettings } from "../../io/machine/caller-settings.ts"
 import { connectToHost, type GuestLink } from "../../io/machine/guests/guest-socket.ts"
 import { processesWith } from "../../io/machine/lock-holder.ts"
 import { machineLock } from "../../io/machine/lock.ts"
@@ -210,6 +211,7 @@ export class HostElection {
   }
 
   #guest(link: GuestLink): CurrentRole {
+    link.note({ type: "settings", settings: networkSettings() })
     const coordinator = new Guest({
       link,
       clock: this.#options.clock,

@@ -128,6 +128,46 @@ test.runIf(isPosix)(
   },
 )
 
+test.each(["proxy", "authority"])(
+  "a running process whose %s is outdated refreshes with the settings of its caller",
+  { tags: "long" },
+  async (outdated) => {
+    const one = await lab()
+    const certificate = selfSigned()
+    let posts = 0
+    const server = createServer(certificate, (request, response) => {
+      posts += 1
+      const tokens = { access_token: "at-1", refresh_token: "rt-1", token_type: "Bearer" }
+      request.resume().on("end", () => response.end(JSON.stringify(tokens)))
+    })
+    const port = await listening(server)
+    const proxy = createPlainServer().on("connect", (_, socket) => {
+      const way = connect(port, "127.0.0.1", () => socket.write("HTTP/1.1 200 OK\r\n\r\n"))
+      way.pipe(socket).pipe(way)
+      for (const end of [way, socket]) end.on("error", () => {})
+    })
+    const current = {
+      NODE_EXTRA_CA_CERTS: one.file("authority.pem", certificate.cert),
+      https_proxy: `http://127.0.0.1:${await listening(proxy)}`,
+      no_proxy: "",
+    }
+    one.hasOwnProcesses = true
+    one.environment = {
+      ...current,
+      ...(outdated === "proxy" ? { https_proxy: "http://127.0.0.1:1" } : { NODE_EXTRA_CA_CERTS: "" }),
+    }
+    const endpoint = `https://${BEHIND_PROXY}:${port}/token`
+    await one.run("init", "--token-endpoint", endpoint, "--client-id", "app")
+    const given = { access_token: "at-0", refresh_token: "rt-0", expires_in: 3_600 }
+    await one.runWithInput(JSON.stringify(given), "login", "--import", "-")
+    await one.start("run").prints(/started/)
+    one.environment = current
+
+    expect(await one.run("token", "--rejected", "at-0")).toMatchObject({ code: 0, stdout: "at-1\n" })
+    expect(posts).toBe(1)
+  },
+)
+
 async function listening(server: NetServer): Promise<number> {
   await new Promise<void>((ready) => server.listen(0, "127.0.0.1", ready))
   onTestFinished(() => void server.close())

@@ -29,6 +29,7 @@ import type {
   CoordinatorEvent,
   CurrentToken,
 } from "../../../core/ports/coordinator.ts"
+import { NETWORK_VARIABLES, type NetworkSettings } from "../caller-settings.ts"
 import { FrameError } from "../../wire/errors.ts"
 import {
   bytes,
@@ -133,6 +134,8 @@ export type GuestNote =
     }
   | { readonly type: "used"; readonly target?: TokenTarget | undefined }
   | { readonly type: "resume" }
+  /** The guest's proxy and CA settings. Not sent to 0.1.0, which would close the connection. */
+  | { readonly type: "settings"; readonly settings: NetworkSettings }
   /**
    * This guest runs longer than one command, so it could host the profile next. The host answers
    * with `heir`.
@@ -394,11 +397,17 @@ type FrameChecks<F extends { readonly type: string }> = {
   readonly [T in F["type"]]: Check<Omit<Extract<F, { readonly type: T }>, "type">>
 }
 
+/** Drops all other variables. */
+const networkSettings = shape<Partial<NetworkSettings>>(
+  Object.fromEntries(NETWORK_VARIABLES.map((name) => [name, maybe(longText)])),
+) as Check<NetworkSettings>
+
 const GUEST_FRAMES: FrameChecks<GuestFrame> = {
   hello: shape({ ...GREETING, challenge: proofBytes }),
   demand: shape({ epoch: count, generation: count, force: flag, target: maybe(target) }),
   used: shape({ target: maybe(target) }),
   resume: nothing,
+  settings: shape({ settings: networkSettings }),
   stays: nothing,
   request: shape({ id: count, call }),
 }

@@ -186,6 +186,7 @@ class Link implements GuestLink {
   }
 
   note(note: GuestNote): void {
+    if (note.type === "settings" && this.#host.level === 0) return
     if (this.#socket.writableLength < NOTES_BYTES_MAX) this.#send(note)
   }
 

@@ -12,6 +12,8 @@ import { createServer, type Server, type Socket } from "node:net"
 
 import { codeOf, QuorateError } from "../../../core/base/errors.ts"
 import type { Coordinator, CoordinatorEvent } from "../../../core/ports/coordinator.ts"
+import { CallerSettings } from "../caller-settings.ts"
+import { isCommandProcess } from "../../http/proxy.ts"
 import { encodeFrame, FrameDecoder } from "../../wire/frame.ts"
 import {
   type CallResult,
@@ -134,7 +136,12 @@ async function listenAsHost(server: Server, directory: HostPlace): Promise<Socke
   }
 }
 
+/** One for all profiles of this process, because they share its environment. */
+let callerSettings: CallerSettings | null = null
+
 class HostServer {
+  /** Null in an application, whose environment is its own. */
+  readonly #settings = isCommandProcess() ? (callerSettings ??= new CallerSettings(process.env)) : null
   readonly #coordinator: Coordinator
   readonly #onOldGuest: () => void
   readonly #secret: Uint8Array | null
@@ -191,6 +198,8 @@ class HostServer {
   }
 
   #onEvent(event: CoordinatorEvent): void {
+    // A guest that allows a single attempt waits for the one with its own settings.
+    if (event.type === "attempt" && this.#settings?.attempted(event) === true) return
     if (event.type === "member" || event.type === "attempt") this.#news.push(event)
     // A commit causes several events at once. Guests get one view, after the last of them.
     if (this.#pushing) return
@@ -234,6 +243,9 @@ class HostServer {
         return this.#coordinator.used(frame.target)
       case "resume":
         return this.#coordinator.resume()
+      case "settings":
+        if (this.#settings?.offer(frame.settings) === true) this.#coordinator.hurry?.()
+        return
       case "stays":
         return this.#successors.guestStays(from)
       case "request":
