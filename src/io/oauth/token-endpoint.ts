@@ -22,6 +22,7 @@ import { QuorateError, usageError } from "../../core/base/errors.ts"
 import { unlessEndpointAbsent } from "./absent-endpoint.ts"
 import { BoundRefresh } from "./bound-refresh.ts"
 import { privateKeyJwt } from "./client-assertion.ts"
+import { withServerTime } from "./id-token-time.ts"
 import { issuerFor, issuerInIdToken } from "./issuer.ts"
 import { valueOf } from "../../core/oauth/answers/headers.ts"
 import { answerText } from "../../core/oauth/answers/response-fields.ts"
@@ -309,7 +310,7 @@ async function isCorrect({ client, settings }: Context, { response }: Exchange):
     const json = async (): Promise<unknown> => JSON.parse(text)
     const rebuilt = Object.assign(new Response(null, { status: 200, headers }), { json })
     const server = { issuer, id_token_signing_alg_values_supported: SIGNING_ALGORITHMS }
-    await processRefreshTokenResponse(server, client, rebuilt)
+    await processRefreshTokenResponse(server, withServerTime(client, response.headers), rebuilt)
     return true
   } catch {
     return false

@@ -69,6 +69,18 @@ describe("the strict parser of a token response", () => {
     })
   })
 
+  test("an ID token is checked by the server's time if this machine's clock is ahead", async () => {
+    const iat = Math.floor(Date.now() / 1_000) - 7_200
+    const headers = [
+      ["content-type", "application/json"],
+      ["date", new Date(iat * 1_000).toUTCString()],
+    ] as const
+
+    expect(await interpret({ ...PAIR, id_token: idToken({ iat, exp: iat + 60 }) }, headers)).toMatchObject({
+      tokens: { subject: "ada" },
+    })
+  })
+
   test("a wrong content type or a missing token type does not cost the pair", async () => {
     expect(await interpret(PAIR, [["content-type", "text/plain"]])).toMatchObject({
       type: "granted",

@@ -19,6 +19,7 @@ import {
   validateAuthResponse,
 } from "oauth4webapi"
 import { usageError } from "../../../core/base/errors.ts"
+import { withServerTime } from "../id-token-time.ts"
 import { isEntra } from "../issuer.ts"
 import { exchangeParameters, resourcesOf } from "../../../core/oauth/login-terms.ts"
 import type { Redirect } from "../../../core/ports/redirect.ts"
@@ -115,7 +116,8 @@ export async function browserLogin(
       // If there is no ID token that repeats the nonce, PKCE alone proves that the response belongs
       // to this login. Without PKCE, `state` does.
       const expectedNonce = nonce !== null && (await hasNonce(answer)) ? nonce : expectNoNonce
-      const tokens = await processAuthorizationCodeResponse(own, client, answer, { expectedNonce })
+      const timed = withServerTime(client, [...answer.headers])
+      const tokens = await processAuthorizationCodeResponse(own, timed, answer, { expectedNonce })
       return responseOf(tokens, answer, issuedAtMs)
     }, repeatMs)
   })

@@ -30,6 +30,7 @@ import {
   loginStep,
   errorCodeOf,
 } from "./login.ts"
+import { withServerTime } from "../id-token-time.ts"
 import { longPause } from "../../http/long-pause.ts"
 import { isUsedCode, lostAnswerError } from "./lost-answer.ts"
 import { formOf } from "../token-endpoint.ts"
@@ -169,7 +170,8 @@ async function askForTokens(
   }
   try {
     const own = await serverOf(server, answer)
-    return responseOf(await processDeviceCodeResponse(own, client, answer), answer, issuedAtMs)
+    const timed = withServerTime(client, [...answer.headers])
+    return responseOf(await processDeviceCodeResponse(own, timed, answer), answer, issuedAtMs)
   } catch (error) {
     const word = isServerError(error) ? errorCodeOf(error) : ""
     if (STILL_WAITING.has(word)) return word

@@ -8,6 +8,7 @@ import {
   allowInsecureRequests,
   AuthorizationResponseError,
   customFetch,
+  JWT_TIMESTAMP_CHECK,
   OperationProcessingError,
   ResponseBodyError,
   type AuthorizationServer,
@@ -32,7 +33,7 @@ import { findServer } from "../../../core/oauth/servers/find.ts"
 import { isLoopback } from "../../../core/oauth/loopback.ts"
 import type { LoginTerms, ProviderSettings } from "../../../core/oauth/types.ts"
 import { send, boundSender, bodyOf } from "./request.ts"
-import { discover, errorCodeFor } from "../metadata.ts"
+import { discover, errorCodeFor, hintForErrorCode } from "../metadata.ts"
 import { offsetBy } from "../probe.ts"
 import { mayNameEndpoint } from "../../http/target.ts"
 import { authenticationOf } from "../token-endpoint.ts"
@@ -240,6 +241,10 @@ function loginError(error: unknown): unknown {
       statusCause: word === "unauthorized_client" ? "client_refused" : word,
     })
   }
+  if (word === JWT_TIMESTAMP_CHECK) {
+    const message = `the ID token isn't valid at the time of this computer's clock (${word})`
+    return refusedError("LOGIN_FAILED", message, "Correct the clock and its time zone, then log in again.")
+  }
   if (error instanceof OperationProcessingError) {
     const message = `the response doesn't match this server (${word})`
     return refusedError(
@@ -253,7 +258,7 @@ function loginError(error: unknown): unknown {
     "retryable",
     `the login failed because of a network error (${word})`,
     {
-      hint: "Check the network, then log in again.",
+      hint: hintForErrorCode(word) ?? "Check the network, then log in again.",
       statusCause: word,
     },
   )

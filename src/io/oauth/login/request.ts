@@ -52,7 +52,9 @@ export async function send(
   const page = body["verification_url"]
   if (page !== undefined) return Response.json({ verification_uri: page, ...body }, { status })
   const tokens = response.ok ? standardForm(text, serverNowMs([...headers], Date.now())) : null
-  if (tokens !== null) return Response.json(tokens, { status })
+  // These headers tell the server's time, and whether it comes from a cache.
+  const times = [...headers].filter(([name]) => name === "date" || name === "age")
+  if (tokens !== null) return Response.json(tokens, { status, headers: times })
   // Drop all other headers. If oauth4webapi finds the header `WWW-Authenticate`, it doesn't read
   // the body.
   const type = headers.get("content-type") ?? ""

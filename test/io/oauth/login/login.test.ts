@@ -300,3 +300,30 @@ test.each([
 
   expect(scope).toBe(asked)
 })
+
+/** The response of a server whose clock is two hours behind this machine's. */
+function earlierTokens(issuer: string, date: (serverMs: number) => number): Answer {
+  const serverMs = Date.now() - 7_200_000
+  const iat = Math.floor(serverMs / 1_000)
+  const parts = [{ alg: "RS256" }, { iss: issuer, aud: "app", sub: "1", iat, exp: iat + 300 }, {}]
+  const encoded = parts.map((part) => Buffer.from(JSON.stringify(part)).toString("base64url"))
+  return {
+    status: 200,
+    body: { ...(TOKENS.body as object), id_token: encoded.join(".") },
+    headers: { date: new Date(date(serverMs)).toUTCString() },
+  }
+}
+
+test.each([
+  ["browser", inBrowser],
+  ["device", onDevice],
+])("a %s login checks the ID token by the server's time", async (_, logIn) => {
+  const answer = { ...TOKENS }
+  const at = await server([answer])
+
+  Object.assign(answer, earlierTokens(at.server.issuer, (serverMs) => serverMs))
+  expect((await logIn(at)).clockOffsetMs).toBeLessThan(-7_000_000)
+
+  Object.assign(answer, earlierTokens(at.server.issuer, () => Date.now()))
+  await expect(logIn(at)).rejects.toMatchObject({ hint: expect.stringContaining("clock") })
+})
