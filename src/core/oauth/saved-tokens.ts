@@ -35,6 +35,9 @@ export interface SavedNames {
 const ACCESS_NAMES = ["accesstoken", "token", "oauthaccesstoken", "oauthtoken", "bearertoken"]
 const OTHER_EXPIRY =
   /^(?:access)?(?:token)?(?:expir(?:y|es?|ed|ation)|valid(?:until|to)|notafter)(?:at|on|date|time|stamp|ts|utc|iso|ms|millis|epoch|unix|seconds){0,3}$/
+/** `created` and `updated` count only after `token`, because they may be about the account. */
+const OTHER_ISSUE_TIME =
+  /^(?:iat|timestamp|(?:(?:access)?(?:token)?(?:issued?|obtained|acquired|fetched|retrieved|received|granted|generated|saved|refreshed)|last(?:token)?refresh(?:ed)?|(?:access)?token(?:created|creation|updated|timestamp))(?:at|on|date|time|stamp|ts|utc|iso|ms|millis|epoch|unix|seconds){0,3})$/
 /** A refresh token with such a prefix is not worth suggesting. */
 const UNUSABLE_PREFIX = /old|prev|last|backup|crypt|hash/
 
@@ -79,13 +82,26 @@ export function savedNames(object: JsonObject, given: GivenNames = {}, prefix = 
     else if (hasValue && /\d/.test(String(value)) && OTHER_EXPIRY.test(plain(name)))
       (isDuration && seconds > 0 ? lifetime : expiry).push(name)
   }
+  const isIssueTime = (name: string): boolean =>
+    isOneOf(plain(name), ISSUE_TIME_FIELDS) ||
+    (OTHER_ISSUE_TIME.test(plain(name)) && isTime(object[name]) && !expiry.includes(name))
+  // Beside a time in UTC, the other one is local and may lack its zone.
+  const isUtc = (name: string): number => Number(plain(name).endsWith("utc"))
+  const issued = keys.filter(isIssueTime).sort((a, b) => isUtc(b) - isUtc(a))
   return {
     access: given.accessToken ?? ACCESS_NAMES.map(find).find(Boolean) ?? short("access"),
     refresh: given.refreshToken ?? find("refreshtoken") ?? short("refresh"),
     expiry,
     lifetime,
-    issued: keys.filter((name) => isOneOf(plain(name), ISSUE_TIME_FIELDS)),
+    issued,
   }
+}
+
+/** True for a Unix time or a text with a year. False for a flag, a counter or a name. */
+function isTime(value: unknown): boolean {
+  if (typeof value !== "number" && typeof value !== "string") return false
+  const number = Number(value)
+  return Number.isNaN(number) ? /\d{4}/.test(String(value)) : number >= TIME_SECONDS_MIN
 }
 
 /**

@@ -12,3 +12,19 @@ test("prefixed fields belong to the login only if the caller gives their prefix"
     expiry: ["MY_EXPIRY"],
   })
 })
+
+test.each(["IssuedUtc", "iat", "issue_time", "fetchedAt", "token_created_at", "last_refreshed"])(
+  "%s is the issue time, unless its value is no time",
+  (name) => {
+    for (const time of ["2026-03-14T09:26:53Z", 1_773_480_413])
+      expect(savedNames({ [name]: time }).issued).toEqual([name])
+    for (const other of [true, 3, "yes"]) expect(savedNames({ [name]: other }).issued).toEqual([])
+  },
+)
+
+test("an issue time in UTC comes before a local one, and the account's dates are left alone", () => {
+  const time = "2026-03-14T09:26:53"
+  const saved = { Issued: time, IssuedUtc: time, created: time, updated_at: time }
+
+  expect(savedNames(saved).issued).toEqual(["IssuedUtc", "Issued"])
+})

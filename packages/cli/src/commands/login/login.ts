@@ -3,9 +3,12 @@
  * the rest.
  */
 
-import { codeOf, isQuorateError } from "../../../../../src/core/base/errors.ts"
+import { statSync } from "node:fs"
+
+import { attempt, codeOf, isQuorateError } from "../../../../../src/core/base/errors.ts"
 import { parseTokenImport } from "../../../../../src/core/oauth/import.ts"
 import { canShowBrowser } from "../../../../../src/io/machine/browser.ts"
+import { namedDirectory } from "../../../../../src/io/machine/profile.ts"
 import { userName } from "../../../../../src/io/machine/system-names.ts"
 import { pageHelp } from "../../../../../src/session/login/redirect-inbox.ts"
 import { unixSeconds } from "../../../../../src/session/json.ts"
@@ -256,7 +259,16 @@ async function importLogin(
     throw usage(`--import: ${parsed.problem}`, hint)
   }
   const tokens = parsed.value.response as unknown as ServerTokens
-  return logIn(context, { ...asked, tokens }, parsed.value.notes)
+  const { expiry, notes } = parsed.value
+  const isRelative = expiry.type === "in" && !expiry.assumed && source !== "-"
+  const issuedAtMs = isRelative ? modifiedAtMs(source) : undefined
+  return logIn(context, { ...asked, tokens, issuedAtMs }, notes)
+}
+
+/** A token can't be newer than its file. Undefined for a pipe. */
+function modifiedAtMs(path: string): number | undefined {
+  const stat = attempt(() => statSync(namedDirectory(path)))
+  return stat?.isFile() === true ? Math.min(Math.floor(stat.mtimeMs), Date.now()) : undefined
 }
 
 /**

@@ -126,7 +126,7 @@ const LOGIN_EXAMPLE = `
 By default, the command opens the browser if there is a display. Otherwise it shows a device code, if the server supports that. Set BROWSER to
 choose a browser. Register http://127.0.0.1:8400/callback as the redirect URI, or pass your own with --redirect-uri. For providers that only accept
 localhost, register http://localhost:8400/callback. If port 8400 is in use, quorate picks a free port, which some servers reject.
-An imported response may contain an expiry time (expires_at, expiry, ...). Otherwise expires_in counts from now.
+An imported response may contain an expiry time (expires_at, expiry, ...). Otherwise expires_in counts from its issue time, or from the file's.
 --standby works without the other devices, and takes the scope, parameters, targets and keys from the shared login. If the server allows
 only one grant per user and client, a standby login revokes the shared one. It is refused where that is known.
 
