@@ -1,9 +1,11 @@
 import { once } from "node:events"
+import { utimesSync } from "node:fs"
 import { createServer } from "node:http"
 import type { AddressInfo } from "node:net"
 
 import { expect, onTestFinished, test } from "vitest"
 
+import { stateIn } from "../../helpers/portable.ts"
 import { visit } from "./person.ts"
 import { type Lab, lab, objectOf, type Output } from "./quorate.ts"
 
@@ -264,4 +266,39 @@ test("`login --import=~/FILE` finds the file in the home directory, because shel
   one.environment = { HOME: one.directory }
 
   expect(await one.run("login", "--import=~/tokens.json")).toMatchObject({ code: 0 })
+})
+
+test("`login --import` counts a lifetime from when the file was written", async () => {
+  const one = await lab()
+  await one.setUp()
+  const file = one.file("tokens.json", JSON.stringify(await one.server.mint()))
+  const lastMonth = new Date(Date.now() - 30 * 86_400_000)
+  utimesSync(file, lastMonth, lastMonth)
+
+  const { stdout } = await one.run("login", "--import", file)
+
+  expect(stdout).toContain("expired; the first use")
+  expect(await one.json("token")).toMatchObject({ code: 0, value: { generation: 2 } })
+})
+
+test("`login` names the account, and says if it replaces another or is there twice", async () => {
+  const one = await lab()
+  one.environment = stateIn(one.directory).environment
+  const logIn = async (name: string, email: string) => {
+    const claims = Buffer.from(JSON.stringify({ sub: email, email, exp: 4e9 })).toString("base64url")
+    const tokens = { ...(await one.server.mint()), id_token: `e30.${claims}.c2ln` }
+    return one.runWithInput(JSON.stringify(tokens), "login", "--import", "-", "--account", name)
+  }
+  for (const name of ["home", "work"]) await one.init("--account", name)
+
+  expect(await logIn("home", "me@example.com")).toMatchObject({
+    stdout: expect.stringMatching(/^Logged in as me@example\.com\./),
+    stderr: "",
+  })
+  expect((await logIn("work", "me@example.com")).stderr).toContain(
+    "`quorate --account home` is already logged in to the same account",
+  )
+  expect((await logIn("work", "work@example.com")).stderr).toContain(
+    "replaces the login of me@example.com",
+  )
 })

@@ -5,7 +5,8 @@
 
 import { statSync } from "node:fs"
 
-import { attempt, codeOf, isQuorateError } from "../../../../../src/core/base/errors.ts"
+import { defined } from "../../../../../src/core/base/defined.ts"
+import { attempt, codeOf, inLine, isQuorateError } from "../../../../../src/core/base/errors.ts"
 import { parseTokenImport } from "../../../../../src/core/oauth/import.ts"
 import { canShowBrowser } from "../../../../../src/io/machine/browser.ts"
 import { namedDirectory } from "../../../../../src/io/machine/profile.ts"
@@ -25,6 +26,7 @@ import { usage } from "../../failure.ts"
 import { parametersIn, readFile, readInput } from "../../input.ts"
 import { durationText, untilText } from "../../terminal/text.ts"
 import { expireTokensOnce } from "../../programs-after-login.ts"
+import { accountNotes } from "./account-notes.ts"
 import { issuerOf, redirectFor, withAnyPort } from "./redirect.ts"
 import {
   agreeToStandby,
@@ -52,11 +54,13 @@ export interface LoginOptions {
 /** The result of a login, and notes for the user. */
 export interface LoggedIn {
   readonly token: Token
+  /** Undefined if the server doesn't name the account. */
+  readonly account?: string | undefined
   readonly notes: readonly string[]
 }
 
 export async function login(context: Context, options: LoginOptions): Promise<void> {
-  const { isStandby, notes, token } = await logInOrStandBy(context, options)
+  const { account, isStandby, notes, token } = await logInOrStandBy(context, options)
   notes.forEach((note) => context.output.note(note))
   const { epoch, expiresAt, generation } = token
   const left = expiresAt - Date.now()
@@ -66,7 +70,10 @@ export async function login(context: Context, options: LoginOptions): Promise<vo
       : "expired; the first use refreshes"
   const answer = { epoch, generation, expires_at: unixSeconds(expiresAt), notes }
   if (isStandby) context.output.answer({ ...answer, standby: true }, STANDBY_CREATED)
-  else context.output.answer(answer, `Logged in. The access token is ${life}.`)
+  else {
+    const text = `Logged in${account === undefined ? "" : ` as ${inLine(account)}`}.`
+    context.output.answer({ ...answer, ...defined({ account }) }, `${text} The access token is ${life}.`)
+  }
 }
 
 /** Returns a function that creates the standby login of this context's profile. */
@@ -186,19 +193,21 @@ async function logIn(
   notes: readonly string[],
   failed?: OnFailure,
 ): Promise<LoggedIn> {
-  const { status, token } = await withSession(context, async (session) => {
+  const { before, status, token } = await withSession(context, async (session) => {
+    const before = session.status().account
     const token = await session.login(options).catch((error: unknown) => {
       failed?.(session.status())
       throw errorNamingOption(error)
     })
-    return { token, status: session.status() }
+    return { before, token, status: session.status() }
   })
   const old = hasTerms(options) ? withoutTerms(status) : []
-  const evicted = options.standby === true ? notesAfterStandby(status) : []
+  const { account } = status
+  const about = options.standby === true ? notesAfterStandby(status) : await accountNotes(context, account, before)
   if (context.store === undefined && options.standby !== true)
     await expireTokensOnce(context.profile, token.epoch)
   const isUnbound = options.dpop === true && token.tokenType.toLowerCase() !== "dpop"
-  return { token, notes: [...notes, ...old, ...evicted, ...(isUnbound ? [DPOP_IGNORED] : [])] }
+  return { token, account, notes: [...notes, ...old, ...about, ...(isUnbound ? [DPOP_IGNORED] : [])] }
 }
 
 const DPOP_IGNORED =

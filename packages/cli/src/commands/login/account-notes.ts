@@ -1,0 +1,43 @@
+/**
+ * Tells the user if a login is for another account than they may expect. A browser that is still
+ * signed in passes the login page without asking.
+ */
+
+import { realpathSync } from "node:fs"
+
+import { inLine } from "../../../../../src/core/base/errors.ts"
+import { readStoredLogin } from "../../../../../src/session/profile/cached-token.ts"
+import { commandFor, userLogins } from "../../../../gateway/src/user-logins.ts"
+import type { Context } from "../../context.ts"
+import { issuerOf } from "./redirect.ts"
+
+const ADVICE =
+  "For another account, log in again in a private window, or with --parameter prompt=select_account"
+
+/** @param before the account of the login that this one has replaced. */
+export async function accountNotes(
+  context: Context,
+  account: string | undefined,
+  before: string | undefined,
+): Promise<readonly string[]> {
+  if (account === undefined || account === before) return []
+  const replaced = before === undefined ? [] : [`this replaces the login of ${inLine(before)}`]
+  const twin = context.store === undefined ? await loginOfAccount(context, account) : null
+  if (twin === null) return replaced
+  return [...replaced, `\`${commandFor(twin)}\` is already logged in to the same account. ${ADVICE}`]
+}
+
+/** Returns the profile of another login of this user that has this account at the same server. */
+async function loginOfAccount(context: Context, account: string): Promise<string | null> {
+  const own = realpathSync(context.profile)
+  for (const profile of userLogins().filter((one) => one !== own)) {
+    try {
+      const { token } = await readStoredLogin(profile)
+      if (token?.account !== account) continue
+      if ((await issuerOf({ ...context, profile })) === (await issuerOf(context))) return profile
+    } catch {
+      // A login that can't be read is no reason to fail this one.
+    }
+  }
+  return null
+}
