@@ -158,3 +158,12 @@ test.each([
     statusCause: "response_too_large",
   })
 })
+
+test("a caller doesn't wait for its timeout after an oversized response", async () => {
+  const { session } = await loginAnsweredBy((response) => response.end(" ".repeat(4_000_000)))
+
+  await expect(session.getToken({ rejected: "access-1" })).rejects.toMatchObject({
+    code: "NO_VALID_TOKEN",
+    message: expect.stringContaining("response is too large"),
+  })
+})

@@ -60,7 +60,8 @@ export const OWN_CAUSES = {
   no_credentials: ["no_credentials"],
   tool_unreadable: ["tool_unreadable"],
   tool_token_elsewhere: ["tool_token_elsewhere"],
-  no_access_token: ["no_access_token", "refresh_token_too_long", "response_too_large"],
+  no_access_token: ["no_access_token"],
+  too_large: ["refresh_token_too_long", "response_too_large"],
   wrong_identity: ["wrong_identity"],
   unreachable: ["TIMEOUT", "UNKNOWN", "no_response"],
   misunderstood: [

@@ -32,6 +32,7 @@ const PERMANENT_FAILURES: Readonly<Partial<Record<Reason, PermanentFailure>>> = 
   proxy_refused: "fault",
   proxy_invalid: "fault",
   misunderstood: "fault",
+  too_large: "fault",
   settings: "fault",
 }
 

@@ -58,6 +58,7 @@ export const EN = {
     tool_token_elsewhere:
       "the tool that manages this login has its tokens in another part of its file",
     no_access_token: "the access token in the server's response is missing or too long ({code})",
+    too_large: "the server's response is too large to be stored ({code})",
     wrong_identity: "the server returned a token for a different account",
     unreachable: "the server cannot be reached ({code})",
     insecure: "the server's identity could not be verified ({code})",
@@ -137,6 +138,7 @@ export const EN = {
     tool_unreadable: "Check the permissions of that file.",
     tool_token_elsewhere: "The application's developer has to correct the option `follow.read`.",
     no_access_token: "Ask the provider to put fewer groups or claims into the token.",
+    too_large: "Ask the provider for a smaller response, then log in again.",
     wrong_identity: "Log in with the account of the other devices.",
     unreachable: "Check the network.",
     insecure:
