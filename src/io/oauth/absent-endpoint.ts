@@ -20,7 +20,11 @@ const NOT_FOUND: readonly number[] = [404, 405, 410]
 /** 302 and 303 may also follow a request that was processed (RFC 9110 §15.4.3, §15.4.4). */
 const ELSEWHERE: readonly number[] = [301, 307, 308]
 /** How a connection fails if the endpoint's host was given up. */
-const NO_SUCH_HOST: readonly string[] = ["ENOTFOUND", "ECONNREFUSED", "ERR_TLS_CERT_ALTNAME_INVALID"]
+const NO_SUCH_HOST: readonly string[] = [
+  "ENOTFOUND",
+  "ECONNREFUSED",
+  "ERR_TLS_CERT_ALTNAME_INVALID",
+]
 /**
  * nginx also shows its own 404 page instead of a 502 or 504, if the file of its `error_page` is
  * missing. The server may have used the token then.

@@ -76,7 +76,9 @@ describe("the strict parser of a token response", () => {
       ["date", new Date(iat * 1_000).toUTCString()],
     ] as const
 
-    expect(await interpret({ ...PAIR, id_token: idToken({ iat, exp: iat + 60 }) }, headers)).toMatchObject({
+    expect(
+      await interpret({ ...PAIR, id_token: idToken({ iat, exp: iat + 60 }) }, headers),
+    ).toMatchObject({
       tokens: { subject: "ada" },
     })
   })

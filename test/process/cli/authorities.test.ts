@@ -154,7 +154,9 @@ test.each(["proxy", "authority"])(
     one.hasOwnProcesses = true
     one.environment = {
       ...current,
-      ...(outdated === "proxy" ? { https_proxy: "http://127.0.0.1:1" } : { NODE_EXTRA_CA_CERTS: "" }),
+      ...(outdated === "proxy"
+        ? { https_proxy: "http://127.0.0.1:1" }
+        : { NODE_EXTRA_CA_CERTS: "" }),
     }
     const endpoint = `https://${BEHIND_PROXY}:${port}/token`
     await one.run("init", "--token-endpoint", endpoint, "--client-id", "app")
@@ -163,7 +165,10 @@ test.each(["proxy", "authority"])(
     await one.start("run").prints(/started/)
     one.environment = current
 
-    expect(await one.run("token", "--rejected", "at-0")).toMatchObject({ code: 0, stdout: "at-1\n" })
+    expect(await one.run("token", "--rejected", "at-0")).toMatchObject({
+      code: 0,
+      stdout: "at-1\n",
+    })
     expect(posts).toBe(1)
   },
 )

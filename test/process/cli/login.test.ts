@@ -285,7 +285,9 @@ test("`login` names the account, and says if it replaces another or is there twi
   const one = await lab()
   one.environment = stateIn(one.directory).environment
   const logIn = async (name: string, email: string) => {
-    const claims = Buffer.from(JSON.stringify({ sub: email, email, exp: 4e9 })).toString("base64url")
+    const claims = Buffer.from(JSON.stringify({ sub: email, email, exp: 4e9 })).toString(
+      "base64url",
+    )
     const tokens = { ...(await one.server.mint()), id_token: `e30.${claims}.c2ln` }
     return one.runWithInput(JSON.stringify(tokens), "login", "--import", "-", "--account", name)
   }

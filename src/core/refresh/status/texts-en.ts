@@ -154,7 +154,8 @@ export const EN = {
     proxy_away: "Check HTTPS_PROXY and the network.",
     proxy_refused: "Ask the proxy's administrator, or add the server's hostname to NO_PROXY.",
     proxy_invalid: "Set HTTPS_PROXY=http://HOST:PORT or https://HOST:PORT.",
-    not_there: "The server may be restarting. If this lasts, check the address of the issuer or token endpoint.",
+    not_there:
+      "The server may be restarting. If this lasts, check the address of the issuer or token endpoint.",
     unclear_refusal: "Ask the provider. If the problem persists, log in again.",
     refused_here:
       "Go back to your usual network, or connect your VPN. If the problem persists, log in again.",

@@ -141,7 +141,9 @@ let callerSettings: CallerSettings | null = null
 
 class HostServer {
   /** Null in an application, whose environment is its own. */
-  readonly #settings = isCommandProcess() ? (callerSettings ??= new CallerSettings(process.env)) : null
+  readonly #settings = isCommandProcess()
+    ? (callerSettings ??= new CallerSettings(process.env))
+    : null
   readonly #coordinator: Coordinator
   readonly #onOldGuest: () => void
   readonly #secret: Uint8Array | null

@@ -243,7 +243,11 @@ function loginError(error: unknown): unknown {
   }
   if (word === JWT_TIMESTAMP_CHECK) {
     const message = `the ID token isn't valid at the time of this computer's clock (${word})`
-    return refusedError("LOGIN_FAILED", message, "Correct the clock and its time zone, then log in again.")
+    return refusedError(
+      "LOGIN_FAILED",
+      message,
+      "Correct the clock and its time zone, then log in again.",
+    )
   }
   if (error instanceof OperationProcessingError) {
     const message = `the response doesn't match this server (${word})`

@@ -321,9 +321,15 @@ test.each([
   const answer = { ...TOKENS }
   const at = await server([answer])
 
-  Object.assign(answer, earlierTokens(at.server.issuer, (serverMs) => serverMs))
+  Object.assign(
+    answer,
+    earlierTokens(at.server.issuer, (serverMs) => serverMs),
+  )
   expect((await logIn(at)).clockOffsetMs).toBeLessThan(-7_000_000)
 
-  Object.assign(answer, earlierTokens(at.server.issuer, () => Date.now()))
+  Object.assign(
+    answer,
+    earlierTokens(at.server.issuer, () => Date.now()),
+  )
   await expect(logIn(at)).rejects.toMatchObject({ hint: expect.stringContaining("clock") })
 })

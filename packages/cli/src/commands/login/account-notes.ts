@@ -24,7 +24,10 @@ export async function accountNotes(
   const replaced = before === undefined ? [] : [`this replaces the login of ${inLine(before)}`]
   const twin = context.store === undefined ? await loginOfAccount(context, account) : null
   if (twin === null) return replaced
-  return [...replaced, `\`${commandFor(twin)}\` is already logged in to the same account. ${ADVICE}`]
+  return [
+    ...replaced,
+    `\`${commandFor(twin)}\` is already logged in to the same account. ${ADVICE}`,
+  ]
 }
 
 /** Returns the profile of another login of this user that has this account at the same server. */

@@ -72,7 +72,10 @@ export async function login(context: Context, options: LoginOptions): Promise<vo
   if (isStandby) context.output.answer({ ...answer, standby: true }, STANDBY_CREATED)
   else {
     const text = `Logged in${account === undefined ? "" : ` as ${inLine(account)}`}.`
-    context.output.answer({ ...answer, ...defined({ account }) }, `${text} The access token is ${life}.`)
+    context.output.answer(
+      { ...answer, ...defined({ account }) },
+      `${text} The access token is ${life}.`,
+    )
   }
 }
 
@@ -203,11 +206,18 @@ async function logIn(
   })
   const old = hasTerms(options) ? withoutTerms(status) : []
   const { account } = status
-  const about = options.standby === true ? notesAfterStandby(status) : await accountNotes(context, account, before)
+  const about =
+    options.standby === true
+      ? notesAfterStandby(status)
+      : await accountNotes(context, account, before)
   if (context.store === undefined && options.standby !== true)
     await expireTokensOnce(context.profile, token.epoch)
   const isUnbound = options.dpop === true && token.tokenType.toLowerCase() !== "dpop"
-  return { token, account, notes: [...notes, ...old, ...about, ...(isUnbound ? [DPOP_IGNORED] : [])] }
+  return {
+    token,
+    account,
+    notes: [...notes, ...old, ...about, ...(isUnbound ? [DPOP_IGNORED] : [])],
+  }
 }
 
 const DPOP_IGNORED =
