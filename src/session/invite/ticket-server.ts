@@ -69,6 +69,7 @@ export class Invitation {
   #newcomer: { readonly key: string; readonly reply: Promise<JoinReply> } | null = null
   #end: (end: InvitationEnd) => void = () => {}
   #hasEnded = false
+  #isClosed = false
 
   /**
    * Starts to listen.
@@ -129,6 +130,7 @@ export class Invitation {
 
   async #close(type: "expired" | "withdrawn"): Promise<void> {
     this.#cancel()
+    this.#isClosed = true
     this.#end({ type })
     await this.#node.close()
   }
@@ -206,12 +208,12 @@ export class Invitation {
 
   async #verdict(applicant: Applicant, joiner: Joiner): Promise<JoinReply> {
     const { admit, confirm, dial, name } = this.#options
-    if (this.#isExpired()) return { type: "refused", reason: "expired" }
+    if (this.#isOver()) return { type: "refused", reason: "expired" }
     try {
       if (confirm !== null && !(await confirm(joiner)))
         return { type: "refused", reason: "declined" }
-      // Checks again, because the user may have taken longer than the ticket is valid.
-      if (this.#isExpired()) return { type: "refused", reason: "expired" }
+      // The ticket may have expired or been withdrawn while the user was asked.
+      if (this.#isOver()) return { type: "refused", reason: "expired" }
       // Devices that run 0.1.0 don't send their level, which is 1.
       const { level = 1 } = applicant
       // The device may not know this address itself: a cloud server's is on none of its interfaces.
@@ -228,8 +230,8 @@ export class Invitation {
    * Uses the uptime clock, because users can't set it and it keeps running during sleep. The timer
    * may fire late.
    */
-  #isExpired(): boolean {
-    return this.#options.clock.uptimeMs() >= this.#expiresAtUptimeMs
+  #isOver(): boolean {
+    return this.#isClosed || this.#options.clock.uptimeMs() >= this.#expiresAtUptimeMs
   }
 }
 

@@ -172,6 +172,19 @@ test("a ticket that expires while the user decides is refused", async () => {
   })
 })
 
+test("an invitation that is withdrawn while the user decides admits nobody", async () => {
+  const admitted: string[] = []
+  const open: Awaited<ReturnType<typeof invitation>> = await invitation({
+    confirm: () => open.withdraw().then(() => true),
+    admit: ({ name }) => (admitted.push(name), Promise.resolve(Buffer.from(name))),
+  })
+
+  await expect(present(open.ticket, phone)).rejects.toThrow(Error)
+
+  await expect.poll(() => open.seen).toEqual(["asked phone", "refused phone"])
+  expect(admitted).toEqual([])
+})
+
 test("a ticket of another invitation is refused, and the inviter is told", async () => {
   const [one, other] = [await invitation(), await invitation()]
   const port = /\/tcp\/(\d+)$/.exec(one.addresses[0] ?? "")?.[1] ?? ""
