@@ -1,7 +1,7 @@
 /**
  * The login, one of a member's three units. It runs a {@link LoginRunner} on the replicated log,
- * and adds what only the member of a cluster does: it retries revocations, and submits its last
- * results after its removal. It sees membership only through the options below.
+ * and adds what only the member of a cluster does: it spreads logouts, retries revocations, and
+ * submits its last results after its removal. It sees membership only through the options below.
  *
  * To follow a refresh, start at `LoginRunner.decide`: the planner in core/refresh/planner decides,
  * and refresh/run-effects.ts performs.
@@ -12,12 +12,13 @@ import { queueRankOf } from "../core/refresh/planner/schedule.ts"
 import type { SignedEntry } from "../core/refresh/state/apply-signed.ts"
 import type { Instant, MemberId, ResultEntry } from "../core/refresh/types.ts"
 import { type LoginOwner, LoginRunner, type LoginRunnerOptions } from "./login-runner.ts"
+import { ClusterLogout, type ClusterLogoutOptions } from "./logout.ts"
 import type { ReplicatedLog } from "./raft/replicated-log.ts"
 import { plannerOf } from "./refresh/earliest.ts"
 import { cameFromRemoved, FinalResults } from "./refresh/final-results.ts"
 import { PeerCheck } from "./refresh/peer-check.ts"
 import { endpointOfCluster } from "./refresh/send.ts"
-import { PendingRevocations } from "./revocation.ts"
+import { PendingRevocations, type PendingRevocationsOptions } from "./revocation.ts"
 import type { AppliedEntry } from "./state/state-machine.ts"
 import type { MemberContext, MemberOptions } from "./types.ts"
 
@@ -25,14 +26,17 @@ export interface ClusterLoginOptions
   extends
     MemberContext,
     Pick<MemberOptions, "endpoint">,
-    Pick<LoginRunnerOptions, "carryOver" | "oldDisk"> {
+    Pick<LoginRunnerOptions, "oldDisk"> {
+  readonly carryOver: LoginRunnerOptions["carryOver"] & ClusterLogoutOptions["carryOver"]
   /** The member around this login. No constructor calls it. */
   readonly member: Pick<LoginOwner, "isOver" | "isRemoved" | "stageInput" | "status" | "stop">
   readonly replicatedLog: ReplicatedLog
+  readonly survey: PendingRevocationsOptions["survey"]
 }
 
 export class ClusterLogin {
   readonly finalResults: FinalResults
+  readonly logout: ClusterLogout
   readonly peerCheck: PeerCheck
   readonly runner: LoginRunner
   readonly pendingRevocations: PendingRevocations
@@ -56,6 +60,11 @@ export class ClusterLogin {
     })
     const { commands, targets } = this.runner
     this.pendingRevocations = new PendingRevocations({ ...parts, commands })
+    this.logout = new ClusterLogout({
+      ...parts,
+      login: this.runner,
+      confirmed: (epoch) => this.pendingRevocations.logoutConfirmed(epoch),
+    })
     this.finalResults = new FinalResults({ ...parts, targets })
   }
 

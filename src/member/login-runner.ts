@@ -54,11 +54,11 @@ export interface LoginOwner {
 export interface LoginRunnerOptions
   extends
     Omit<SenderOptions, "member" | "planner" | "targets">,
-    Omit<LoginCommandsOptions, "carryOver" | "identity">,
+    Omit<LoginCommandsOptions, "identity">,
     Pick<EffectRunnerOptions, "transport">,
     Pick<TargetsOptions, "peers">,
     Pick<MemberContext, "clock" | "log" | "random" | "send"> {
-  readonly carryOver: EffectRunnerOptions["carryOver"] & LoginCommandsOptions["carryOver"]
+  readonly carryOver: EffectRunnerOptions["carryOver"]
   readonly owner: LoginOwner
   readonly planner: RefreshPlanner
   /** For commands that wait for their entry. Whoever runs the log reports the outcomes to it. */
@@ -108,6 +108,7 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
       get isOver(): boolean {
         return owner.isOver
       },
+      isLoggedOut: (): boolean => this.commands.isLoggedOut(),
     }
     const targets = (this.targets = new Targets({ ...options, member }))
     targets.stateChanged()

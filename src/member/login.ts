@@ -9,7 +9,7 @@ import type { LoginTerms, ProviderSettings } from "../core/oauth/types.ts"
 import { isFull, wasRemoved } from "../core/refresh/state/members.ts"
 import { throwIfForbiddenHere } from "../core/refresh/status/permissions.ts"
 import { previewTakeOver, type TakeOverPreview } from "../core/refresh/status/takeover-risk.ts"
-import type { Epoch, Lineage, MemberId } from "../core/refresh/types.ts"
+import type { ClusterState, Epoch, Lineage, MemberId } from "../core/refresh/types.ts"
 import type { LoginTokens } from "../core/ports/commands.ts"
 import type { CurrentToken, MemberStatus } from "../core/ports/coordinator.ts"
 import type { Crypto, Identity } from "../core/ports/crypto.ts"
@@ -29,8 +29,6 @@ export interface LoginCommandsOptions {
   readonly crypto: Crypto
   readonly identity: Pick<Identity, "sign">
   readonly storage: Pick<Storage, "readBlob" | "writeBlob">
-  /** Reads the state that the disk holds, including entries that may not be committed. */
-  readonly carryOver: { readDisk(): StateMachine }
   /**
    * Returns the cluster's members. Absent if unknown processes refresh the login too, perhaps with
    * an older release.
@@ -192,9 +190,8 @@ export class LoginCommands {
     return { parameters: [], ...terms, idempotencySecret: crypto.digest(signature) }
   }
 
-  /** Returns true if the user logged out on this device. The log may not know it yet. */
-  isLoggedOut(): boolean {
-    const { epoch, pair } = this.#stateMachine.state
+  /** Returns true if this device has logged out. The log may not know it yet. */
+  isLoggedOut({ epoch, pair }: ClusterState = this.#stateMachine.state): boolean {
     return pair !== null && this.#loggedOutEpoch >= epoch
   }
 
@@ -204,23 +201,35 @@ export class LoginCommands {
   }
 
   /**
-   * With a quorum, an entry logs out on all devices. Without one, this member forgets its token
-   * immediately, also after a restart, and tells the others when it reaches them. This member may
-   * not know yet that its newest entries were committed, so it looks on the disk for what to
-   * forget.
+   * Commits a logout, and changes nothing if that fails. A device's user logs out with
+   * `ClusterLogout` instead.
    *
    * @param revokes true if the user revokes the login at the server, too. If this is false, no
    *   member may revoke a token of this login.
    */
-  async logout(quorum: boolean, revokes = false): Promise<void> {
-    const { carryOver, storage } = this.#options
-    const { epoch, pair } = quorum ? this.#stateMachine.state : carryOver.readDisk().state
+  async logout(revokes = false): Promise<void> {
+    const { epoch, pair } = this.#stateMachine.state
     if (pair === null) return
     throwIfForbiddenHere("log out", this.#stateMachine.devices())
     this.#hasRevoked = revokes
-    if (quorum) await this.#submitLogout(epoch)
-    if (this.#stateMachine.state.epoch > epoch) return
+    await this.#submitLogout(epoch)
+  }
+
+  /**
+   * Stops using the logins up to this epoch, also after a restart. {@link LoginCommands.progress}
+   * proposes the logout.
+   *
+   * @throws QuorateError kind `store`.
+   */
+  logOutHere(epoch: Epoch, revokes: boolean, quorum: boolean): void {
+    const { storage } = this.#options
+    if (epoch < Math.max(this.#loggedOutEpoch, this.#stateMachine.state.epoch)) return
+    const isRepeated = epoch === this.#loggedOutEpoch
+    this.#hasRevoked = revokes || (isRepeated && this.#hasRevoked)
     this.#loggedOutEpoch = epoch
+    // The only voter commits within this call.
+    this.progress(quorum)
+    if (this.#stateMachine.state.epoch > epoch) return
     storage.writeBlob("logout", Buffer.from(String(epoch), "utf8"))
     storage.writeBlob("view", NOTHING)
   }

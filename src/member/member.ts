@@ -67,6 +67,7 @@ export class Member {
       carryOver,
       oldDisk,
       replicatedLog,
+      survey: rejoin.survey,
       member: {
         get isOver() {
           return isOver(run, membership)
@@ -89,6 +90,7 @@ export class Member {
       ...parts,
       failed: (error) => this.#stop(error),
       login: login.runner,
+      logout: login.logout,
       peerCheck: login.peerCheck,
       rejoin,
       trust,

@@ -7,6 +7,7 @@
 import type { MemberId } from "../core/refresh/types.ts"
 import type { WireMessage } from "../core/ports/transport.ts"
 import type { LoginRunner } from "./login-runner.ts"
+import type { ClusterLogout } from "./logout.ts"
 import type { Membership } from "./membership/membership.ts"
 import { isRejoinMessage } from "./membership/rejoin.ts"
 import type { LogParts } from "./raft/replicated-log.ts"
@@ -19,6 +20,7 @@ export interface MessageReceiverOptions
     Pick<LogParts, "addressBook" | "levels" | "peers" | "runner" | "stateMachine" | "voting">,
     Pick<Membership, "rejoin" | "trust" | "versionAnnouncer"> {
   readonly login: Pick<LoginRunner, "decide" | "targets" | "timeChanged">
+  readonly logout: Pick<ClusterLogout, "received">
   readonly peerCheck: Pick<PeerCheck, "connected" | "received">
   /** The store failed. The member has to stop. */
   readonly failed: (error: unknown) => void
@@ -55,6 +57,8 @@ export class MessageReceiver {
     this.#options.peerCheck.received(from, message)
     if (message.type === "survey") this.#options.versionAnnouncer.announce([from])
     if (isRejoinMessage(message)) return
+    this.#passToLogout(from, message)
+    if (message.type === "logout" || message.type === "logged-out") return
     if (message.type === "raft") {
       if (!trust.accepts(from, message.message)) return
       if (message.message.type === "call")
@@ -95,6 +99,14 @@ export class MessageReceiver {
     const answer = { type: "forward-response", term, id: proposal.id, accepted: false } as const
     transport.send(from, { type: "raft", message: answer })
     return true
+  }
+
+  #passToLogout(from: MemberId, message: WireMessage): void {
+    try {
+      this.#options.logout.received(from, message)
+    } catch (error) {
+      this.#options.failed(error)
+    }
   }
 
   #receiveVersion(from: MemberId, message: Extract<WireMessage, { type: "newest" }>): void {

@@ -3,12 +3,16 @@
  * one. The cluster logs out first, so that no member refreshes a dead token. If the server can't be
  * reached, `PendingRevocations` remembers the refresh token and tries again for a week. Whether
  * access tokens that were already issued stay valid depends on the server.
+ *
+ * Many servers revoke the whole grant, and a newer login of the same user may share it. So a retry
+ * first looks for a newer login on this device and on the peers.
  */
 
 import { attempt } from "../core/base/errors.ts"
 import { isRevoked } from "../core/oauth/answers/revocation.ts"
 import { serverOfSettings } from "../core/oauth/servers/find.ts"
-import type { Epoch } from "../core/refresh/types.ts"
+import { majority } from "../core/raft/quorum.ts"
+import type { Epoch, MemberId, TokenVersion } from "../core/refresh/types.ts"
 import type { LoginCommands } from "./login.ts"
 import type { LogParts, ReplicatedLog } from "./raft/replicated-log.ts"
 import type { RefreshSecret } from "./state/refresh-secret.ts"
@@ -60,12 +64,15 @@ async function revoked(
 
 export interface PendingRevocationsOptions
   extends
-    Pick<MemberContext, "clock" | "crypto" | "identity" | "send" | "storage">,
+    Pick<MemberContext, "clock" | "crypto" | "hasStandby" | "identity" | "self" | "send" | "storage">,
     Pick<LogParts, "proposals" | "runner" | "stateMachine"> {
+  readonly carryOver: { readDisk(): StateMachine }
   readonly commands: Pick<LoginCommands, "isLoggedOut">
   readonly endpoint: CurrentEndpoint
   readonly member: { readonly isOver: boolean }
   readonly replicatedLog: Pick<ReplicatedLog, "isCaughtUp">
+  /** Returns the connected peers that respond now. */
+  readonly survey: { ask(): Promise<ReadonlyMap<MemberId, TokenVersion>> }
 }
 
 interface PendingRevocation {
@@ -73,11 +80,20 @@ interface PendingRevocation {
   readonly sinceMs: number
   readonly epoch: Epoch
   readonly secret: RefreshSecret
+  /** True if a peer has confirmed the logout, so that it may ask its user to log in again. */
+  readonly isKnownToPeers?: boolean
 }
 
 const CONTEXT = "quorate unended login"
 /** Give up after this time, in ms. By then the user has seen in the status what is left to do. */
 const LIFE_MS = 7 * 86_400_000
+/**
+ * For this long after a logout that no peer knows of, a member retries without a quorum, in ms. The
+ * longer it is cut off, the likelier it has missed a newer login.
+ */
+const WITHOUT_QUORUM_MS = 3_600_000
+/** How long a retry waits for a leader, in ms. */
+const CATCH_UP_MS = 10_000
 /** The backoff after a failed attempt, in ms. It doubles each time. */
 const PAUSE_MS = 30_000
 const PAUSE_MS_MAX = 3_600_000
@@ -108,16 +124,51 @@ export class PendingRevocations {
     this.stop()
     this.#forget((login) => this.#isTooOld(login))
     if (this.#logins.length === 0) return
-    const { proposals, replicatedLog, runner } = this.#options
+    this.#retry().catch(() => this.#tryLater())
+  }
+
+  async #retry(): Promise<void> {
+    const { member, proposals, replicatedLog, runner, self, survey } = this.#options
     runner.input({ type: "demand" })
-    // Only the log knows whether the user logged out of a login, and whether there is a newer one.
-    proposals
-      .until(() => replicatedLog.isCaughtUp)
-      .then(async () => {
-        this.#forget((login) => this.#isInUse(login))
-        if (this.#endable().length > 0) await this.#try()
-      })
-      .catch(() => this.#tryLater())
+    await proposals.until(() => replicatedLog.isCaughtUp, CATCH_UP_MS).catch(() => {})
+    // An idle member believes in its leader long after the connection has gone silent.
+    const positions = await survey.ask()
+    if (member.isOver) return
+    const { voters } = runner.status.config
+    const reached = voters.filter((id) => id === self || positions.has(id))
+    const newestOfPeers = Math.max(
+      ...[...positions.values()].map(({ epoch, generation }) => (generation > 0 ? epoch : 0)),
+    )
+    const isCurrent =
+      replicatedLog.isCaughtUp &&
+      reached.length >= majority(voters.length) &&
+      newestOfPeers <= this.#options.stateMachine.state.epoch
+    // Only the log knows for certain that a logout was interrupted.
+    if (isCurrent) this.#forget((login) => this.#isInUse(login))
+    const logins = this.#endable().filter(
+      (login) => isCurrent || this.#mayRetryAlone(login, newestOfPeers),
+    )
+    const isBlocked = this.#options.hasStandby?.() === true && !this.#endsOneLogin()
+    if (logins.length > 0 && !isBlocked) await this.#try(logins)
+    else if (this.#logins.length > 0 && !isCurrent) this.#tryLater()
+  }
+
+  /** True if nothing suggests a newer login that this member has missed. */
+  #mayRetryAlone(login: PendingRevocation, newestOfPeers: Epoch): boolean {
+    const { carryOver, clock, commands } = this.#options
+    if (login.isKnownToPeers === true || newestOfPeers > login.epoch) return false
+    if (clock.wallMs() - login.sinceMs > WITHOUT_QUORUM_MS) return false
+    // The newest entries on the disk may not be applied yet.
+    const { state } = carryOver.readDisk()
+    return state.pair === null || commands.isLoggedOut(state)
+  }
+
+  /** Called when a peer has confirmed the logout of the logins up to this epoch. */
+  logoutConfirmed(epoch: Epoch): void {
+    const isNews = (login: PendingRevocation): boolean =>
+      login.epoch <= epoch && login.isKnownToPeers !== true
+    if (!this.#logins.some(isNews)) return
+    this.#write(this.#logins.map((one) => (isNews(one) ? { ...one, isKnownToPeers: true } : one)))
   }
 
   /** Logs out, and revokes the login at the server now or later. Also tries earlier ones again. */
@@ -133,13 +184,14 @@ export class PendingRevocations {
     try {
       await logout()
     } catch (error) {
-      // The log may still accept the logout.
+      // The logout may have taken effect although the disk failed.
       this.#tryLater()
       throw error
     }
     // This may have begun before the logout.
     await this.#attempt
-    return (secret !== null || this.#endable().length > 0) && this.#try()
+    const logins = this.#endable()
+    return (secret !== null || logins.length > 0) && this.#try(logins)
   }
 
   stop(): void {
@@ -165,20 +217,24 @@ export class PendingRevocations {
     const { pair, provider } = stateMachine.state
     if (provider === null) return []
     const isAlone = pair === null || commands.isLoggedOut()
-    const endsOne = serverOfSettings(provider.settings)?.endsOneLogin === true
-    if (!isAlone && !(endsOne && stateMachine.token?.isOwn === true)) return []
+    if (!isAlone && !(this.#endsOneLogin() && stateMachine.token?.isOwn === true)) return []
     return this.#logins.filter((login) => !this.#isTooOld(login) && !this.#isInUse(login))
   }
 
-  #try(): Promise<boolean> {
-    return (this.#attempt ??= this.#revoke().finally(() => (this.#attempt = null)))
+  #endsOneLogin(): boolean {
+    const { provider } = this.#options.stateMachine.state
+    return provider !== null && serverOfSettings(provider.settings)?.endsOneLogin === true
+  }
+
+  #try(logins: readonly PendingRevocation[]): Promise<boolean> {
+    return (this.#attempt ??= this.#revoke(logins).finally(() => (this.#attempt = null)))
   }
 
   /** @returns true if the server confirmed that all these logins are over. */
-  async #revoke(): Promise<boolean> {
-    const answers = this.#endable().map(async (login) => {
+  async #revoke(logins: readonly PendingRevocation[]): Promise<boolean> {
+    const answers = logins.map(async (login) => {
       const isOver = await revoked(this.#options, login.secret)
-      if (isOver !== false) this.#forget((one) => one === login)
+      if (isOver !== false) this.#forget((one) => one.secret === login.secret)
       return isOver === true
     })
     const areOver = (await Promise.all(answers)).every(Boolean)

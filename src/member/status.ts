@@ -180,7 +180,9 @@ export class StatusReport {
       role: learner ? "learner" : role,
       courier: courier.kind,
       members: peers.list({ ...state, members: this.#knownMembers() }, raft.config).map((one) => {
-        return voting.hasLostLog(one.id) ? { ...one, isRestored: true } : one
+        const isRestored = voting.hasLostLog(one.id) || undefined
+        const loggedOut = login.logout.isLoggedOut(one.id) || undefined
+        return { ...one, ...defined({ isRestored, loggedOut }) }
       }),
     }
   }

@@ -210,10 +210,10 @@ export interface Session {
    */
   setProvider(change: ProviderChange): Promise<void>
   /**
-   * Logs out on every member. Without a quorum, this member logs out immediately, and the others
-   * follow once there is a quorum.
+   * Logs out on this member immediately, and on the others as soon as they hear of it. No quorum is
+   * needed. Afterwards, `loggedOut` in `status().members` shows which peers have confirmed it.
    *
-   * @throws QuorateError `DECLINED` (refused) as with `invite`; `NO_QUORUM`.
+   * @throws QuorateError `DECLINED` (refused) as with `invite`.
    */
   logout(): Promise<void>
   /**

@@ -93,36 +93,80 @@ test.each([
   },
 )
 
-test.each(["fails", "is interrupted"])(
-  "a login is not ended at the server if its logout %s",
-  async (how) => {
-    const cluster = await Cluster.loggedIn()
-    await cluster.runFor(5_000)
-    const at = cluster.members.findIndex(({ id }) => id === cluster.status(0).leader)
-    const others = cluster.members.filter((_, index) => index !== at).map(({ id }) => id)
-    cluster.world.network.partition([[cluster.member(at).id], others])
-    const ended = cluster.at(at).revoke()
-    ended.catch(() => {})
-    if (how === "fails") await cluster.runFor(40_000)
-    else {
-      await cluster.runFor(100)
-      cluster.member(at).crash()
-      cluster.member(at).start()
-    }
-    cluster.demand(
-      cluster.members.findIndex(({ id }) => id === others[0]),
-      true,
-    )
-    await cluster.runFor(5_000)
+/** The second of two devices has ended the login in vain. Only the first one votes. */
+async function endedOnLaptop(isCutOff: boolean): Promise<Cluster> {
+  const cluster = await Cluster.loggedIn({ members: 1, learners: 1 })
+  await cluster.runFor(15_000)
+  if (isCutOff) cluster.world.network.partition([])
+  cluster.world.setRoute({ requestLost: 1 })
+  const ended = cluster.at(1).revoke()
+  await cluster.until("it has logged out", () => cluster.heads()[1] === "-")
+  await cluster.runFor(25_000)
+  await cluster.finish(ended)
+  expect(await ended).toBe(false)
+  return cluster
+}
 
-    cluster.world.network.heal()
+test("a device that is cut off retries the revocation without a quorum, also after a restart", async () => {
+  const cluster = await endedOnLaptop(true)
+  cluster.member(1).crash()
+  cluster.member(1).start()
+
+  cluster.world.setRoute({ requestLost: 0 })
+
+  await cluster.until("it is over", () => cluster.world.server.isRevoked(1), 300_000)
+  expect(cluster.status(1).quorum).toBe(false)
+})
+
+test("a device that was cut off for hours retries only when it has met the others", async () => {
+  const cluster = await endedOnLaptop(true)
+  await cluster.runFor(2 * HOUR_MS)
+  cluster.world.setRoute({ requestLost: 0 })
+
+  await cluster.runFor(3 * HOUR_MS)
+  expect(cluster.world.server.isRevoked(1)).toBe(false)
+
+  cluster.world.network.heal()
+  await cluster.until("it is over", () => cluster.world.server.isRevoked(1), 2 * HOUR_MS)
+})
+
+test.each(["is cut off", "has a silent connection"])(
+  "a device that %s doesn't retry once the others may have logged in again",
+  async (how) => {
+    const cluster = await endedOnLaptop(false)
+    if (how === "is cut off") cluster.world.network.partition([])
+    else cluster.member(0).sleep()
+    cluster.world.setRoute({ requestLost: 0 })
+
     await cluster.runFor(HOUR_MS)
 
-    expect(cluster.heads()).toEqual(["1.2", "1.2", "1.2"])
     expect(cluster.world.server.isRevoked(1)).toBe(false)
-    expect(cluster.status(at).unendedSince).toBeUndefined()
+    expect(cluster.status(1).unendedSince).toBeDefined()
   },
 )
+
+test("a logout that is interrupted by a crash still reaches all devices and the server", async () => {
+  const cluster = await Cluster.loggedIn()
+  await cluster.runFor(5_000)
+  const at = cluster.members.findIndex(({ id }) => id === cluster.status(0).leader)
+  const others = cluster.members.filter((_, index) => index !== at).map(({ id }) => id)
+  cluster.world.network.partition([[cluster.member(at).id], others])
+  cluster
+    .at(at)
+    .revoke()
+    .catch(() => {})
+  await cluster.runFor(100)
+  cluster.member(at).crash()
+  cluster.member(at).start()
+  expect(cluster.at(at).token()).toBe(null)
+
+  cluster.world.network.heal()
+  await cluster.runFor(HOUR_MS)
+
+  expect(cluster.heads()).toEqual(["-", "-", "-"])
+  expect(cluster.world.server.isRevoked(1)).toBe(true)
+  expect(cluster.status(at).unendedSince).toBeUndefined()
+})
 
 test("quorate gives up after a week, and then sets no more timers", async () => {
   const cluster = await endedOffline()

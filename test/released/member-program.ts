@@ -26,10 +26,10 @@ async function memberOf(version: string): Promise<MemberProgram> {
     version,
     // 0.1.0 has no levels.
     level: LEVEL_MAX ?? 0,
-    // Later releases ignore fields that they don't know.
+    // Later releases ignore fields and messages that they don't know.
     codec: {
       encode: write,
-      decode: (bytes) => (readOpen?.(frameOf(bytes)) ?? read(bytes)) as WireMessage,
+      decode: (bytes) => (readOpen ? readOpen(frameOf(bytes)) : read(bytes)) as WireMessage | null,
     },
     // The release has all methods that a simulated coordinator needs, except `run`.
     coordinator: (options) => {

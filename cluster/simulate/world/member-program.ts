@@ -14,8 +14,12 @@ import { simulatedCoordinator, type SimulatedCoordinator } from "./coordinator.t
 export interface MessageCodec {
   /** @throws an error with the name `FrameError` if the message is too long. */
   encode(message: WireMessage): Uint8Array
-  /** @throws if the program refuses the bytes. */
-  decode(bytes: Uint8Array): WireMessage
+  /**
+   * Returns null if the program ignores messages of this type.
+   *
+   * @throws if the program refuses the bytes.
+   */
+  decode(bytes: Uint8Array): WireMessage | null
 }
 
 export interface MemberProgram {

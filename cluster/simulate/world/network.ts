@@ -302,7 +302,7 @@ class Network implements SimulatedNetwork {
       return
     }
     if (packed !== null) this.#observeBytes?.(packed)
-    const read = (): WireMessage => (packed === null ? message : codec.decode(packed))
+    const read = (): WireMessage | null => (packed === null ? message : codec.decode(packed))
     const copies = this.#random() < this.#faults.duplication ? 2 : 1
     for (let copy = 0; copy < copies; copy += 1) {
       const orderly = this.#random() >= this.#faults.reorder
@@ -316,7 +316,7 @@ class Network implements SimulatedNetwork {
     }
   }
 
-  #arrive(from: MemberId, to: MemberId, connection: number, read: () => WireMessage): void {
+  #arrive(from: MemberId, to: MemberId, connection: number, read: () => WireMessage | null): void {
     const broken = this.#pair(from, to).connection !== connection
     const node = this.#nodes.get(to)
     if (broken || node === undefined || !this.#topology.open(from, to)) {
@@ -328,7 +328,8 @@ class Network implements SimulatedNetwork {
     this.#hand(node, () => {
       if (node.up.get(from) !== connection) return
       this.counts.delivered += 1
-      node.handlers?.message(from, read())
+      const message = read()
+      if (message !== null) node.handlers?.message(from, message)
     })
   }
 

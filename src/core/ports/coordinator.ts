@@ -191,6 +191,11 @@ export interface MemberStatus {
    * Absent otherwise.
    */
   readonly isRestored?: boolean | undefined
+  /**
+   * True if the local member is logged out, and this peer has confirmed that it is too. Absent
+   * otherwise, also if it hasn't connected since the local member started.
+   */
+  readonly loggedOut?: boolean | undefined
 }
 
 /** What happens if this device closes now. */

@@ -7,6 +7,7 @@ import type { Persisted, Write } from "../raft/types.ts"
  * - `view`: the newest token pair, for processes that read it while no primary process runs. Empty
  *   if there is none.
  * - `logout`: an epoch that has ended on this member only.
+ * - `logout-notice`: the newest signed logout, for peers that haven't heard of it.
  * - `clock`: the server's time.
  * - `admission`: the response that admitted this member.
  * - `port`: the port on which it last listened.
@@ -35,6 +36,7 @@ export type BlobName =
   | "profile"
   | "login-request"
   | "logout"
+  | "logout-notice"
   | "clock"
   | "admission"
   | "port"

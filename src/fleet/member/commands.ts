@@ -25,7 +25,7 @@ interface FleetCommandOptions extends Pick<MemberContext, "send" | "server"> {
 export function fleetCommands(options: FleetCommandOptions): CommandTable {
   const { isElsewhere, isReached, login, server, stateMachine } = options
   const { commands } = login
-  const logout = (revokes: boolean): Promise<void> => commands.logout(true, revokes)
+  const logout = (revokes: boolean): Promise<void> => commands.logout(revokes)
   return {
     configure: ({ clientSecret, settings }) => commands.configure(settings, clientSecret),
     login: async ({ login: tokens }) => {

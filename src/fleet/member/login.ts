@@ -105,7 +105,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
     const proposals = (this.#proposals = new Proposals(clock, proposer, storeUnreachable))
     this.#login = new LoginRunner({
       ...parts,
-      carryOver: { isPending: false, readDisk: () => stateMachine },
+      carryOver: { isPending: false },
       courier: this.#courier,
       endpoint,
       owner: this,

@@ -49,6 +49,7 @@ const MEMBER: Table<MemberStatus> = {
   turnedAway: maybe(text),
   noRoute: maybe(flag),
   isRestored: maybe(flag),
+  loggedOut: maybe(flag),
 }
 
 /** In JSON the fields have this order, for readers who look only at the beginning. */

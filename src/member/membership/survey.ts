@@ -1,5 +1,6 @@
 /**
- * Asks the connected members how complete their logs are, before the user recovers a lost quorum.
+ * Asks the connected members how complete their logs are, before the user recovers a lost quorum
+ * and before a revocation is retried.
  */
 
 import type { MemberId } from "../../core/refresh/types.ts"
@@ -17,8 +18,7 @@ const ANSWER_MS = 1_000
 
 export class Survey {
   readonly #options: SurveyOptions
-  #answers = new Map<MemberId, Position>()
-  #progress: () => void = () => {}
+  readonly #open = new Set<(from: MemberId, position: Position) => void>()
 
   constructor(options: SurveyOptions) {
     this.#options = options
@@ -38,24 +38,28 @@ export class Survey {
 
   receivePosition(from: MemberId, message: Extract<WireMessage, { type: "position" }>): void {
     const { type: _, ...position } = message
-    this.#answers.set(from, position)
-    this.#progress()
+    for (const answered of this.#open) answered(from, position)
   }
 
   /** Returns the members that responded in time. */
   async ask(): Promise<ReadonlyMap<MemberId, Position>> {
     const { clock, peers, transport } = this.#options
     const askedIds = peers.connected()
-    const answers = (this.#answers = new Map<MemberId, Position>())
-    for (const id of askedIds) transport.send(id, { type: "survey" })
+    const answers = new Map<MemberId, Position>()
+    if (askedIds.length === 0) return answers
     await new Promise<void>((resolve) => {
-      const cancel = clock.timer(clock.nowMs() + ANSWER_MS, resolve)
-      this.#progress = () => {
-        if (askedIds.some((id) => !answers.has(id))) return
+      const finish = (): void => {
         cancel()
+        this.#open.delete(answered)
         resolve()
       }
-      this.#progress()
+      const answered = (from: MemberId, position: Position): void => {
+        answers.set(from, position)
+        if (askedIds.every((id) => answers.has(id))) finish()
+      }
+      const cancel = clock.timer(clock.nowMs() + ANSWER_MS, finish)
+      this.#open.add(answered)
+      for (const id of askedIds) transport.send(id, { type: "survey" })
     })
     return answers
   }

@@ -63,8 +63,8 @@ export interface SenderOptions extends Pick<
   readonly endpoint: CurrentEndpoint
   readonly stateMachine: StateMachine
   readonly targets: Pick<Targets, "maySend" | "ofTurn">
-  /** Once the member has stopped, a request that is still being prepared is not sent. */
-  readonly member?: { readonly isOver?: boolean }
+  /** Once the member has stopped or logged out, not even a prepared request is sent. */
+  readonly member?: { readonly isOver?: boolean; readonly isLoggedOut?: () => boolean }
   readonly programs?: SharedPrograms | undefined
   readonly notes?: KeptLoginNotes | undefined
   /** @defaultValue "proof" */

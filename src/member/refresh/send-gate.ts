@@ -140,6 +140,7 @@ function isCurrent(
 ): boolean {
   const { pair: logged, turn: open } = stateMachine.state
   if (member?.isOver === true || logged?.epoch !== pair.epoch) return false
+  if (member?.isLoggedOut?.() === true) return false
   if (turn !== null) return logged === pair && open?.number === turn.number
   return logged.generation === pair.generation
     ? logged.lineage === pair.lineage

@@ -4,7 +4,8 @@
  * Running `logout` twice is no error.
  */
 
-import { isQuorateError } from "../../../../../src/core/base/errors.ts"
+import { isQuorateError, quotedNames } from "../../../../../src/core/base/errors.ts"
+import type { MemberStatus } from "../../../../../src/session/types.ts"
 import type { Context } from "../../context.ts"
 import { usage } from "../../failure.ts"
 import { finishEarlierMoves } from "../gateway/program.ts"
@@ -31,25 +32,44 @@ export async function logout(context: Context, options: LogoutOptions): Promise<
     })
   const done = await withSession(context, async (session) => {
     await waitForClusterState(session, signal, FIND_DEVICES_MS)
-    const wasLoggedIn = session.status().generation > 0
+    const before = session.status()
     const { revoked } = await session.logout({ revoke: revoke || (keepGrant ? false : "own") })
-    return { ...session.status(), revoked, wasLoggedIn }
+    return { before, after: session.status(), revoked }
   })
-  const { epoch, members, quorum, revoked, wasLoggedIn } = done
-  const away = members.filter(({ connected, self }) => !connected && !self).map(({ name }) => name)
-  const text = !quorum
-    ? "Logged out on this device. The others log out as soon as this device can reach them."
-    : away.length === 0
-      ? "Logged out on every device."
-      : `Logged out. ${away.join(", ")} will log out when it is back.`
-  output.answer({ logged_out: true, epoch, ...(revoked === null ? {} : { revoked }) }, text)
+  const { after, before, revoked } = done
+  const { epoch, members } = after
+  const hadStandby = before.standby === "ready" || before.standby === "active"
+  const wasLoggedIn = before.generation > 0 || epoch > before.epoch || hadStandby
+  const unconfirmed = epoch === 0 ? [] : members.filter(mayStillBeLoggedIn)
+  output.answer(
+    {
+      logged_out: true,
+      epoch,
+      ...(revoked === null ? {} : { revoked }),
+      ...(unconfirmed.length === 0 ? {} : { unconfirmed: unconfirmed.map(({ id }) => id) }),
+    },
+    resultText(wasLoggedIn, unconfirmed),
+  )
   if (revoked === true) output.note("the server has revoked the login")
   if (revoked === true && members.length > 1) output.note(STANDBY_NOT_REVOKED)
-  if (wasLoggedIn && !keepGrant && revoked !== true)
-    output.note(revoked === null ? NOT_REVOKED_AT_SERVER : (unendedText(done) ?? REVOCATION_FAILED))
+  if (keepGrant || revoked === true) return
+  if (wasLoggedIn)
+    output.note(revoked === null ? NOT_REVOKED_AT_SERVER : (unendedText(after) ?? REVOCATION_FAILED))
+  else if (revoke) output.note(unendedText(after) ?? NOTHING_TO_REVOKE)
 }
 
-const NOT_REVOKED_AT_SERVER =
-  "the server still accepts the login, because it was imported and another tool may use it. To revoke it: quorate logout --revoke"
-export const REVOCATION_FAILED =
-  "the server did not confirm that the login is revoked: revoke it in your account settings at the provider"
+/** A primary process before 0.7.0 only says which peers have reported that they have no token. */
+function mayStillBeLoggedIn({ capability, generation, loggedOut, self }: MemberStatus): boolean {
+  return !self && capability !== "witness" && loggedOut !== true && generation !== 0
+}
+
+function resultText(wasLoggedIn: boolean, unconfirmed: readonly MemberStatus[]): string {
+  const here = wasLoggedIn ? "Logged out on this device." : "This device is not logged in."
+  if (unconfirmed.length === 0) return wasLoggedIn ? "Logged out on every device." : here
+  return `${here} Not confirmed by ${quotedNames(unconfirmed)}: a device keeps working until it hears of the logout from another one.`
+}
+
+const AT_PROVIDER = "revoke it in your account settings at the provider"
+const NOT_REVOKED_AT_SERVER = `the server still accepts the login, because it was imported and another tool may use it. If none does, ${AT_PROVIDER}`
+const NOTHING_TO_REVOKE = `nothing was revoked, because the tokens are already deleted. If the server still accepts an earlier login, ${AT_PROVIDER}`
+export const REVOCATION_FAILED: string = `the server did not confirm that the login is revoked: ${AT_PROVIDER}`

@@ -1,0 +1,159 @@
+/**
+ * Logs out of a cluster. The logout takes effect on this member at once, and in the log as soon as
+ * there is a quorum. Until then it spreads as a signed notice, which every member keeps and passes
+ * on to peers that may still use the login. They confirm it, so that the user can be told which
+ * devices are logged out.
+ *
+ * A notice only makes a member stop using a login, so no state of the log depends on it.
+ */
+
+import { attempt } from "../core/base/errors.ts"
+import type { LogoutNotice, WireMessage } from "../core/ports/transport.ts"
+import { isFull, keyOf } from "../core/refresh/state/members.ts"
+import { throwIfForbiddenHere } from "../core/refresh/status/permissions.ts"
+import type { ClusterState, Epoch, MemberId } from "../core/refresh/types.ts"
+import { decodeMessage, encodeMessage } from "../io/wire/messages.ts"
+import type { LoginRunner } from "./login-runner.ts"
+import type { LogParts, ReplicatedLog } from "./raft/replicated-log.ts"
+import type { StateMachine } from "./state/state-machine.ts"
+import type { MemberContext } from "./types.ts"
+
+export interface ClusterLogoutOptions
+  extends
+    Pick<MemberContext, "crypto" | "identity" | "self" | "storage" | "transport">,
+    Pick<LogParts, "addressBook" | "peers" | "proposals" | "stateMachine"> {
+  readonly carryOver: { readDisk(): StateMachine }
+  readonly login: Pick<LoginRunner, "commands" | "tokenChanged" | "updateStage">
+  readonly replicatedLog: Pick<ReplicatedLog, "hasQuorum">
+  /** Called when a peer has confirmed the logout of this epoch. */
+  readonly confirmed: (epoch: Epoch) => void
+}
+
+/** How long a logout waits for confirmations, in ms. The transport drops a silent peer by then. */
+const CONFIRM_MS = 4_000
+
+export class ClusterLogout {
+  readonly #options: ClusterLogoutOptions
+  /** The newest notice that this member has signed or accepted. */
+  #notice: LogoutNotice | null
+  /** The newest epoch whose logout each peer has confirmed in this run. */
+  readonly #confirmed = new Map<MemberId, Epoch>()
+
+  constructor(options: ClusterLogoutOptions) {
+    this.#options = options
+    const bytes = options.storage.readBlob("logout-notice")
+    const saved = bytes && attempt(() => decodeMessage(bytes))
+    this.#notice = saved?.type === "logout" ? saved : null
+  }
+
+  /**
+   * Resolves when the connected peers have confirmed and the log has the entry, or when it is clear
+   * that they won't now.
+   *
+   * @param revokes see `LoginCommands.logout`.
+   * @throws QuorateError `DECLINED` if this member may not log out; kind `store`.
+   */
+  async logOut(revokes: boolean): Promise<void> {
+    const { identity, login, peers, proposals, replicatedLog, self } = this.#options
+    const { stateMachine, transport } = this.#options
+    const epoch = this.#newestLogin(this.#options.carryOver.readDisk().state)
+    if (epoch === null) return
+    throwIfForbiddenHere("log out", stateMachine.devices())
+    const hadQuorum = replicatedLog.hasQuorum
+    this.#logOutHere(epoch, revokes)
+    if (stateMachine.state.members.length === 1 && stateMachine.state.epoch > epoch) return
+    const fields = { type: "logout", by: self, epoch, revokes } as const
+    this.#spread({ ...fields, signature: identity.sign(this.#statement(fields)) })
+    // An idle connection may lead to a machine that is asleep or has moved.
+    transport.kick()
+    const isDecided = (): boolean => stateMachine.state.epoch > epoch
+    const isConfirmed = (): boolean =>
+      peers.connected().every((id) => this.#hasConfirmed(id, epoch))
+    const ignore = (): void => {}
+    await proposals
+      .until(() => isConfirmed() && (isDecided() || !hadQuorum), CONFIRM_MS)
+      .catch(ignore)
+    // A login that follows would be rejected if this entry overtook it.
+    await proposals.until(() => isDecided() || !replicatedLog.hasQuorum).catch(ignore)
+    login.updateStage()
+  }
+
+  /** True if this member is logged out, and the peer has said that it is too. */
+  isLoggedOut(id: MemberId): boolean {
+    const { login, stateMachine } = this.#options
+    const { epoch, pair } = stateMachine.state
+    if (pair === null) return epoch > 0 && this.#hasConfirmed(id, epoch - 1)
+    return login.commands.isLoggedOut() && this.#hasConfirmed(id, epoch)
+  }
+
+  /** @throws QuorateError kind `store`. */
+  received(from: MemberId, message: WireMessage): void {
+    if (message.type === "logout") this.#noticeReceived(from, message)
+    if (message.type === "logged-out") this.#confirmationReceived(from, message.epoch)
+    if (message.type !== "newest") return
+    // Every release announces its version when it connects, and after each logout in its log.
+    if (message.generation === 0) this.#confirmationReceived(from, message.epoch - 1)
+    else this.#confirmed.delete(from)
+    if (message.epoch <= (this.#notice?.epoch ?? -1)) this.#tell(from)
+  }
+
+  #noticeReceived(from: MemberId, notice: LogoutNotice): void {
+    const { addressBook, carryOver, crypto, stateMachine, transport } = this.#options
+    const { by, epoch, revokes, signature } = notice
+    if (!addressBook.isFull(by, stateMachine.state)) return
+    if (!crypto.verify(keyOf(by), this.#statement(notice), signature)) return
+    // A recovery changes all IDs, so a notice can't end a later login that has the same number.
+    const disk = carryOver.readDisk().state
+    if (!isFull(disk, by)) return
+    const newest = this.#newestLogin(disk)
+    // The notice ends no login that this member hasn't seen yet. Otherwise a stolen device could
+    // name a high epoch, and so end all future logins.
+    if (newest !== null) this.#logOutHere(Math.min(epoch, newest), revokes)
+    if (disk.epoch < epoch || (newest ?? 0) > epoch) return
+    transport.send(from, { type: "logged-out", epoch })
+    if (epoch > (this.#notice?.epoch ?? 0)) this.#spread(notice)
+  }
+
+  #confirmationReceived(from: MemberId, epoch: Epoch): void {
+    if (epoch > (this.#confirmed.get(from) ?? -1)) this.#confirmed.set(from, epoch)
+    this.#options.confirmed(epoch)
+    this.#options.proposals.progress()
+  }
+
+  #hasConfirmed(id: MemberId, epoch: Epoch): boolean {
+    return (this.#confirmed.get(id) ?? -1) >= epoch
+  }
+
+  /** Without a quorum, the newest entries on the disk aren't applied, but may be committed. */
+  #newestLogin(disk: ClusterState): Epoch | null {
+    return (disk.pair ?? this.#options.stateMachine.state.pair)?.epoch ?? null
+  }
+
+  #logOutHere(epoch: Epoch, revokes: boolean): void {
+    const { login, replicatedLog } = this.#options
+    try {
+      login.commands.logOutHere(epoch, revokes, replicatedLog.hasQuorum)
+    } finally {
+      login.tokenChanged()
+      login.updateStage()
+    }
+  }
+
+  #spread(notice: LogoutNotice): void {
+    const { peers, storage } = this.#options
+    this.#notice = notice
+    // If the disk is full, it is passed on until the process exits.
+    attempt(() => storage.writeBlob("logout-notice", encodeMessage(notice)))
+    for (const id of peers.connected()) this.#tell(id)
+  }
+
+  #tell(id: MemberId): void {
+    const { peers, transport } = this.#options
+    if (this.#notice !== null && peers.isUpdated(id)) transport.send(id, this.#notice)
+  }
+
+  #statement({ by, epoch, revokes }: Omit<LogoutNotice, "signature">): Uint8Array {
+    const { clusterId } = this.#options.stateMachine.state
+    return Buffer.from(`quorate logout 1\n${JSON.stringify([clusterId, by, epoch, revokes])}`)
+  }
+}

@@ -1,0 +1,157 @@
+// How a logout spreads without a quorum. The members are real, and their world is simulated.
+
+import { expect, test, vi } from "vitest"
+
+import { TODAY } from "../../cluster/simulate/world/member-program.ts"
+import type { LogoutNotice, Transport } from "../../src/core/ports/transport.ts"
+import type { Identity } from "../../src/core/ports/crypto.ts"
+import { Cluster, type ClusterOptions } from "../helpers/simulated-cluster.ts"
+import { CLUSTER } from "../../cluster/simulate/world/world.ts"
+import { releasedMembers } from "../released/member-program.ts"
+
+const releases = await releasedMembers()
+
+function confirmedAt(cluster: Cluster, at: number): readonly string[] {
+  return cluster.status(at).members.flatMap(({ loggedOut, name }) => (loggedOut ? [name] : []))
+}
+
+/** The only voter, m0, is off. The others run. */
+async function withoutVoter(options: ClusterOptions = {}): Promise<Cluster> {
+  const cluster = await Cluster.loggedIn({ members: 1, ...options })
+  cluster.world.network.setFaults({ silent: false })
+  // Commands get no vote.
+  for (const _ of [1, 2, 3]) {
+    const member = cluster.member(await cluster.admit(0))
+    member.crash()
+    member.start(true)
+  }
+  await cluster.until("all have the login", () => cluster.all("1.1"))
+  await cluster.runFor(5_000)
+  cluster.member(0).crash()
+  await cluster.runFor(20_000)
+  return cluster
+}
+
+test("a logout reaches the connected devices without a quorum, and they confirm it", async () => {
+  const cluster = await withoutVoter()
+
+  await cluster.finish(cluster.at(1).logout())
+
+  expect(cluster.heads()).toEqual(["-", "-", "-"])
+  expect(cluster.status(1).quorum).toBe(false)
+  expect(confirmedAt(cluster, 1)).toEqual(["m2", "m3"])
+})
+
+test("a device passes a logout on after a restart, and commits it while its author is off", async () => {
+  const cluster = await withoutVoter()
+  cluster.member(3).crash()
+  await cluster.finish(cluster.at(1).logout())
+  cluster.member(1).crash()
+  cluster.member(2).crash()
+
+  for (const at of [2, 3]) cluster.member(at).start()
+  await cluster.runFor(20_000)
+  expect(confirmedAt(cluster, 2)).toEqual(["m3"])
+  cluster.member(0).start()
+
+  await cluster.until("the log has it", () => cluster.state(0).epoch === 2)
+  await cluster.runFor(5_000)
+  await cluster.login(0)
+  cluster.member(1).start()
+  await cluster.runFor(60_000)
+  expect(cluster.heads()).toEqual(["3.1", "3.1", "3.1", "3.1"])
+})
+
+test.each([0, 1])(
+  "a logout on m%i takes effect at once, and isn't confirmed by a peer that sleeps unnoticed",
+  async (at) => {
+    const cluster = await Cluster.loggedIn({ members: 1, learners: 1 })
+    await cluster.runFor(60_000)
+    cluster.member(1 - at).sleep()
+    expect(cluster.status(at).quorum).toBe(true)
+
+    const logout = cluster.at(at).logout()
+    expect(cluster.at(at).token()).toBe(null)
+    await cluster.runFor(20_000)
+    await cluster.finish(logout)
+    expect(confirmedAt(cluster, at)).toEqual([])
+
+    cluster.member(1 - at).wake()
+    await cluster.until("it confirms", () => confirmedAt(cluster, at).length === 1)
+    expect(cluster.heads()).toEqual(["-", "-"])
+  },
+)
+
+test("a device that has logged out doesn't refresh, even where it needs no quorum for that", async () => {
+  const cluster = await withoutVoter({ policy: { type: "multi-use" } })
+  cluster.demand(1, true)
+
+  await cluster.finish(cluster.at(1).logout())
+  await cluster.runFor(3_600_000)
+
+  expect(cluster.world.server.counts.posts).toBe(0)
+})
+
+test.for(releases)("a device with $version stays, and confirms through the log", async (old) => {
+  let started = 0
+  const programs = [TODAY]
+  const cluster = await Cluster.loggedIn({ members: 1, learners: 1, programs })
+  programs[0] = { ...old, coordinator: (options) => ((started += 1), old.coordinator(options)) }
+  cluster.member(1).crash()
+  cluster.member(1).start()
+  await cluster.runFor(20_000)
+
+  await cluster.finish(cluster.at(0).logout())
+
+  expect(started).toBe(1)
+  expect(confirmedAt(cluster, 0)).toEqual(["m1"])
+  await cluster.login(0)
+  await cluster.until("both have the next login", () => cluster.all("3.1"))
+})
+
+/** A cluster in which the test can sign and send in the name of any member. */
+async function withSenders() {
+  const senders = new Map<string, { identity: Identity; transport: Transport }>()
+  const coordinator = vi.fn<typeof TODAY.coordinator>((options) => {
+    senders.set(options.self, options)
+    return TODAY.coordinator(options)
+  })
+  const cluster = await Cluster.loggedIn({ members: 1, programs: [{ ...TODAY, coordinator }] })
+  const send = async (from: number, named: number, epoch: number): Promise<void> => {
+    const { identity, transport } = senders.get(cluster.member(from).id)!
+    const by = cluster.member(named).id
+    const text = `quorate logout 1\n${JSON.stringify([CLUSTER, by, epoch, false])}`
+    const signature = identity.sign(Buffer.from(text))
+    const notice: LogoutNotice = { type: "logout", by, epoch, revokes: false, signature }
+    await cluster.runFor(5_000)
+    transport.send(cluster.member(0).id, notice)
+    await cluster.runFor(5_000)
+  }
+  return { cluster, send }
+}
+
+test.each(["witness", "owner-only"] as const)(
+  "a %s member can't log the others out, in its own name or in that of a full member",
+  async (capability) => {
+    const { cluster, send } = await withSenders()
+    const [other, full] = [await cluster.admit(0, capability), await cluster.admit(0)]
+
+    await send(other, other, 1)
+    await send(other, full, 1)
+    expect(cluster.heads()[0]).toBe("1.1")
+
+    await send(full, full, 1)
+    expect(cluster.heads()[0]).toBe("-")
+  },
+)
+
+test("a notice ends no later login, whichever epoch it names", async () => {
+  const { cluster, send } = await withSenders()
+  const full = await cluster.admit(0)
+  await send(full, full, 1_000)
+  await cluster.login(0)
+
+  await send(full, full, 1)
+
+  expect(cluster.heads()).toEqual(["3.1", "3.1"])
+})
