@@ -48,7 +48,10 @@ export class ClusterLogin {
     const { stateMachine } = replicatedLog.parts
     const endpoint = endpointOfCluster(stateMachine, options.endpoint)
     const parts = { ...options, ...replicatedLog.parts, endpoint }
-    this.peerCheck = new PeerCheck(parts)
+    this.peerCheck = new PeerCheck({
+      ...parts,
+      isSending: (pair) => this.runner.offlineSender.isSending(pair),
+    })
     this.runner = new LoginRunner({
       ...parts,
       members: () => member.status().members,

@@ -79,6 +79,7 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
   readonly effectRunner: EffectRunner
   /** See `refresh/records.ts`. */
   readonly forgetHistory: () => boolean
+  readonly offlineSender: OfflineSender
   readonly planner: RefreshPlanner
   readonly sender: RefreshSender
   readonly targets: Targets
@@ -118,12 +119,13 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
     this.sender = new RefreshSender(parts, resultBuilder)
     // A refresh worker of an earlier run may still be sending for the refresh lock in the snapshot.
     this.sender.stateChanged()
+    this.offlineSender = new OfflineSender(parts, resultBuilder)
     this.effectRunner = new EffectRunner({
       ...parts,
       attempted: (event) => this.emit(event),
       forgetHistory,
       journalReader: new JournalReader(parts, resultBuilder),
-      offlineSender: new OfflineSender(parts, resultBuilder),
+      offlineSender: this.offlineSender,
       sender: this.sender,
     })
     this.commands = new LoginCommands(options, stateMachine, proposals)

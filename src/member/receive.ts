@@ -56,7 +56,7 @@ export class MessageReceiver {
     if (rejoin.waitsToRejoin) return
     this.#options.peerCheck.received(from, message)
     if (message.type === "survey") this.#options.versionAnnouncer.announce([from])
-    if (isRejoinMessage(message)) return
+    if (isRejoinMessage(message) || message.type === "sending") return
     this.#passToLogout(from, message)
     if (message.type === "logout" || message.type === "logged-out") return
     if (message.type === "raft") {

@@ -85,3 +85,27 @@ test("an eager member asks a peer that has no quorum either before it refreshes"
   await cluster.runFor(MINUTE_MS)
   expect(server.counts).toMatchObject({ posts: 1, revoked: 0 })
 })
+
+test.each(["keeps running", "restarts"])(
+  "a sole voter waits for the open request of a connected peer that %s",
+  async (peer) => {
+    const cluster = await Cluster.loggedIn({ members: 1, learners: 1 })
+    const { server } = cluster.world
+    cluster.member(0).crash()
+    await cluster.runFor(20_000)
+    cluster.world.setRoute({ slowMs: 15_000 })
+    await cluster.finish(cluster.at(1).takeOver(false))
+    await cluster.until("it is sent", () => server.counts.posts === 1)
+    if (peer === "restarts") {
+      cluster.member(1).crash()
+      cluster.member(1).start()
+    }
+
+    cluster.member(0).start()
+    await cluster.until("it has its token", () => cluster.at(0).token() !== null)
+    cluster.demand(0, true)
+
+    await cluster.until("both have the peer's pair", () => cluster.all("1.2"), 60_000)
+    expect(server.counts).toMatchObject({ sentTwice: 0, revoked: 0 })
+  },
+)

@@ -3,20 +3,27 @@
  * A peer may have refreshed without the log, by `takeover` or `fallback: "eager"`, and a sole voter
  * commits its lock without hearing from that peer.
  *
- * A peer responds to `ask` only if it has a newer pair, but always responds to `survey`. Messages
- * arrive in order, so the response to `survey` shows that the response to `ask` isn't outstanding.
+ * A peer responds to `ask` only if it has a newer pair or an open request, but always responds to
+ * `survey`. Messages arrive in order, so the response to `survey` shows that the response to `ask`
+ * isn't outstanding.
  */
 
 import { attempt } from "../../core/base/errors.ts"
 import type { WireMessage } from "../../core/ports/transport.ts"
 import type { SendState } from "../../core/refresh/planner/may-send.ts"
 import { isFull } from "../../core/refresh/state/members.ts"
+import { REQUEST_LIFE_MS } from "../../core/refresh/timings.ts"
 import { isSameVersion, type MemberId, type TokenVersion } from "../../core/refresh/types.ts"
 import type { LogParts } from "../raft/replicated-log.ts"
 import type { MemberContext } from "../types.ts"
 
-export type PeerCheckOptions = Pick<MemberContext, "clock" | "self" | "storage" | "transport"> &
-  Pick<LogParts, "peers" | "runner" | "stateMachine">
+export interface PeerCheckOptions
+  extends
+    Pick<MemberContext, "clock" | "self" | "storage" | "transport">,
+    Pick<LogParts, "peers" | "runner" | "stateMachine"> {
+  /** See `OfflineSender.isSending`. */
+  readonly isSending: (pair: TokenVersion) => boolean
+}
 
 /** Proof that the peers were asked. A sleep voids it. */
 export interface Inquiry {
@@ -45,6 +52,8 @@ export class PeerCheck {
   readonly #askedAtMs = new Map<MemberId, number>()
   /** The newest pair that each peer has shown, and when. It stays if the peer disconnects. */
   readonly #shown = new Map<MemberId, TokenVersion & { readonly atMs: number }>()
+  /** The pair that each peer is sending, and when it first and last said so. */
+  readonly #sending = new Map<MemberId, TokenVersion & { sinceMs: number; atMs: number }>()
   readonly #unconfirmedMs = new Map<MemberId, number>()
   #sleeps = 0
   /** The pair of the first inquiry since the start or the last sleep. */
@@ -61,6 +70,8 @@ export class PeerCheck {
   /** @param inquiry the result of {@link PeerCheck.ask} for this attempt, if there is one. */
   knowledge(pair: TokenVersion, hasLock: boolean, inquiry: Inquiry | null): SendState["peers"] {
     const hasNewer = this.#hasNewerThan(pair)
+    if (inquiry?.sleeps === this.#sleeps && !hasNewer && this.#isSentByPeer(pair))
+      return "open-request"
     if (inquiry?.sleeps === this.#sleeps) return hasNewer ? "newer-pair" : "nothing-newer"
     const isCovered = hasLock && !this.#options.runner.decidesAlone && !hasNewer
     return isCovered || this.#fullPeers().length === 0 ? "nothing-newer" : "unasked"
@@ -117,6 +128,8 @@ export class PeerCheck {
   received(from: MemberId, message: WireMessage): void {
     const { clock, stateMachine } = this.#options
     if (message.type === "position") this.#answered(from)
+    if (message.type === "ask") this.#reportOpenRequest(from, message)
+    if (message.type === "sending") this.#peerIsSending(from, message)
     if (message.type !== "show" || !isFull(stateMachine.state, from)) return
     if (!stateMachine.verifies(message.result)) return
     const { epoch, generation } = message.result.pair
@@ -150,12 +163,35 @@ export class PeerCheck {
     transport.send(id, { type: "survey" })
   }
 
+  #reportOpenRequest(to: MemberId, { epoch, generation }: TokenVersion): void {
+    const { isSending, peers, transport } = this.#options
+    if (peers.isUpdated(to) && isSending({ epoch, generation }))
+      transport.send(to, { type: "sending", epoch, generation })
+  }
+
+  #peerIsSending(from: MemberId, { epoch, generation }: TokenVersion): void {
+    const atMs = this.#options.clock.nowMs()
+    const known = this.#sending.get(from)
+    const isKnown = known !== undefined && isSameVersion(known, { epoch, generation })
+    this.#sending.set(from, { epoch, generation, atMs, sinceMs: isKnown ? known.sinceMs : atMs })
+  }
+
+  /** A report stays if the peer disconnects, but not for longer than a request can take. */
+  #isSentByPeer(pair: TokenVersion): boolean {
+    const fromMs = this.#options.clock.nowMs() - REQUEST_LIFE_MS
+    return this.#fullPeers().some((id) => {
+      const sending = this.#sending.get(id)
+      return sending !== undefined && isSameVersion(sending, pair) && sending.sinceMs > fromMs
+    })
+  }
+
   #answered(from: MemberId): void {
     const askedAtMs = this.#askedAtMs.get(from)
     if (askedAtMs !== undefined) {
       this.#askedAtMs.delete(from)
       // The peer no longer has the pair that it showed earlier.
       if ((this.#shown.get(from)?.atMs ?? Infinity) < askedAtMs) this.#shown.delete(from)
+      if ((this.#sending.get(from)?.atMs ?? Infinity) < askedAtMs) this.#sending.delete(from)
       this.#measured(from, this.#options.clock.nowMs() - askedAtMs)
     }
     for (const open of this.#open) {

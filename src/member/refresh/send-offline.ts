@@ -3,6 +3,7 @@
  * core/refresh/planner/offline.ts schedules it, and send-gate.ts checks whether it may be sent.
  */
 
+import { attempt } from "../../core/base/errors.ts"
 import type { RefreshRequest } from "../../core/ports/courier.ts"
 import type { TokenEndpoint } from "../../core/ports/token-endpoint.ts"
 import type { Outcome } from "../../core/oauth/types.ts"
@@ -10,9 +11,11 @@ import type { OfflineEnd } from "../../core/refresh/planner/offline.ts"
 import { SENT_BEFORE } from "../../core/refresh/planner/resend-rules.ts"
 import {
   type AttemptKey,
+  isSameVersion,
   NO_TURN,
   type ResultEntry,
   type TokenPair,
+  type TokenVersion,
 } from "../../core/refresh/types.ts"
 import {
   attemptKey,
@@ -44,6 +47,7 @@ const ended = (end: OfflineEnd): OfflineResult => ({ end, result: null })
 export class OfflineSender {
   readonly #options: SenderOptions
   readonly #resultBuilder: ResultBuilder
+  #sending: TokenPair | null = null
 
   constructor(options: SenderOptions, resultBuilder: ResultBuilder) {
     this.#options = options
@@ -65,9 +69,26 @@ export class OfflineSender {
         const { refreshToken, terms } = this.#options.stateMachine.refreshSecret(pair)
         return endpoint.prepare(refreshToken, terms)
       },
-      send: (request, { sends }) => this.#sendWithCourier(pair, endpoint, request, sends !== 0),
+      send: async (request, { sends }) => {
+        this.#sending = pair
+        try {
+          return await this.#sendWithCourier(pair, endpoint, request, sends !== 0)
+        } finally {
+          this.#sending = null
+        }
+      },
       refuse: (refusal, history) => this.#refused(pair, refusal, history),
     })
+  }
+
+  /** True if this member has sent the pair's refresh token without the lock, and has no result. */
+  isSending(version: TokenVersion): boolean {
+    const { courier, self, stateMachine } = this.#options
+    if (this.#sending !== null) return isSameVersion(this.#sending, version)
+    const { pair, turn } = stateMachine.state
+    if (pair === null || !isSameVersion(pair, version) || turn?.holder === self) return false
+    // A refresh worker of an earlier run may still wait for the response.
+    return attempt(() => courier.sends(attemptKey(pair, NO_TURN, 1)) === null) === true
   }
 
   #refused(pair: TokenPair, refusal: Refusal, { sends }: History): OfflineResult {

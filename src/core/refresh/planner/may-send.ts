@@ -47,8 +47,9 @@ export interface SendState {
   /**
    * What the reachable peers know. A quorum of one voter proves nothing about them, and neither
    * does a missing quorum, so those members ask. For all others this is `nothing-newer`.
+   * `open-request`: a peer has sent this token without the lock, and waits for the response.
    */
-  readonly peers: "unasked" | "newer-pair" | "nothing-newer"
+  readonly peers: "unasked" | "newer-pair" | "open-request" | "nothing-newer"
 }
 
 /** What this member's journal says about earlier requests with the same token. */
@@ -98,7 +99,7 @@ export function maySend(state: SendState): SendVerdict {
   // Has another member used it? Consent covers a possible replay, not a certain one.
   if (policy === "multi-use") return "send"
   if (peers === "unasked") return "ask-peers"
-  return peers === "newer-pair" ? "spent-by-peer" : "send"
+  return peers === "nothing-newer" ? "send" : "spent-by-peer"
 }
 
 function mayBypassLock(state: SendState): boolean {

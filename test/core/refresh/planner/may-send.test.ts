@@ -75,6 +75,7 @@ const TABLE: readonly (readonly [string, Change, SendVerdict])[] = [
   ["eager, before it has asked", { ...EAGER, peers: "unasked" }, "ask-peers"],
   ["a takeover, before it has asked", { ...CONSENT, peers: "unasked" }, "ask-peers"],
   ["a peer has a newer pair", { peers: "newer-pair" }, "spent-by-peer"],
+  ["a peer has an open request", { peers: "open-request" }, "spent-by-peer"],
   ["a peer has a newer pair, takeover", { peers: "newer-pair", ...CONSENT }, "spent-by-peer"],
   ["a peer has a newer pair, multi-use", { peers: "newer-pair", policy: "multi-use" }, "send"],
 ]
