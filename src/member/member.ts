@@ -156,6 +156,7 @@ export class Member {
     if (rejoin.looksForOthers()) return
     if (oldDisk.hasLostLog) return rejoin.startRejoin()
     this.replicatedLog.parts.runner.input({ type: "wake" })
+    this.membership.removedDevices.start()
     await this.login.start()
   }
 
@@ -188,6 +189,7 @@ export class Member {
         if (membership.trust.believesRemovalBy(by)) membership.end()
         return membership.isRemoved ? login.finalResults.pairs : Promise.resolve([])
       },
+      removalDelivered: (to) => membership.removedDevices.told(to),
       surrendered: (from, result) => login.finalResultReceived(from, result),
     })
   }
@@ -224,6 +226,7 @@ export class Member {
 
   #stopUnits(): void {
     this.login.stop()
+    this.membership.removedDevices.stop()
     this.replicatedLog.stop()
   }
 
@@ -272,6 +275,7 @@ export class Member {
     this.login.runner.decide({ type: "resumed" })
     runner.input({ type: "resumed" })
     transport.kick()
+    this.membership.removedDevices.callRepeatedly()
   }
 }
 

@@ -17,6 +17,7 @@ import type { Persisted, Write } from "../raft/types.ts"
  *   it.
  * - `removed`: says that this member was removed, has lost its log, or may have forgotten other
  *   devices.
+ * - `removed-devices`: devices that may not know yet that they were removed.
  * - `client`: the provider's client, for a member that was admitted again and is still reading the
  *   log.
  * - `copied`: when another member last said that a second machine uses this disk.
@@ -42,6 +43,7 @@ export type BlobName =
   | "port"
   | "seen"
   | "removed"
+  | "removed-devices"
   | "copied"
   | "committed"
   | "peer-wait"

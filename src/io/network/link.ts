@@ -240,6 +240,10 @@ export class Link {
     this.#cancel = after(FINAL_RESULTS_MS, () => this.close("removed"))
   }
 
+  get isDismissed(): boolean {
+    return this.#framesLeft !== null
+  }
+
   /** Hands over the token pairs that this removed member has. */
   sendFinalResults(results: readonly ResultEntry[]): void {
     for (const result of results) this.send({ type: "show", result })

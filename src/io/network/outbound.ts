@@ -46,6 +46,16 @@ export class Outbound {
     })
   }
 
+  /**
+   * Calls a removed member once. It may have been stolen, so this neither searches the local
+   * network nor uses a relay.
+   */
+  callRemoved(peer: Peer, listed: readonly string[], tcp: TcpService): void {
+    peer.dialer ??= new Dialer(tcp, peer.peerId)
+    const addresses = this.#options.peerAddresses.find(peer.key, listed)
+    this.#call(peer, addresses, () => peer.dialer !== null && !peer.isGreeting).catch(() => {})
+  }
+
   stop(peer: Peer): void {
     peer.redial?.stop()
     peer.dialer?.cancel()

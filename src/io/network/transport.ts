@@ -166,6 +166,15 @@ class P2pTransport implements Transport {
     }
   }
 
+  callRemoved(removed: readonly PeerAddress[]): void {
+    const tcp = this.#node?.services.tcp
+    for (const { addresses, id } of removed) {
+      const peer = this.#peers.get(keyOf(id))
+      if (tcp !== undefined && peer?.listed === null)
+        this.#outbound.callRemoved(peer, addresses, tcp)
+    }
+  }
+
   /** Also checks the key, because a removed device must not come back under a new ID. */
   #isRemoved({ key, member }: Link): boolean {
     return this.#removed.has(member) || this.#peers.get(key)?.listed === null
@@ -295,7 +304,11 @@ class P2pTransport implements Transport {
         yielded: () => this.#links.closeYielded(peer),
         dismissed: () => void this.#sendFinalResults(link),
         finalResult: (result) => this.#handlers?.surrendered?.(link.member, result),
-        ended: (endedLink, reason) => this.#links.ended(peer, endedLink, reason),
+        ended: (endedLink, reason) => {
+          if (endedLink.isDismissed && reason === "closed")
+            this.#handlers?.removalDelivered?.(endedLink.member)
+          this.#links.ended(peer, endedLink, reason)
+        },
       },
     )
     this.#links.all.add(link)

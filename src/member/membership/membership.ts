@@ -17,6 +17,7 @@ import { OldDisk } from "./old-disk.ts"
 import { recoverQuorum } from "./recover-quorum.ts"
 import { Rejoin } from "./rejoin.ts"
 import { remove, renounce } from "./remove.ts"
+import { RemovedDevices } from "./removed-devices.ts"
 import { Trust } from "./trust.ts"
 import { VersionAnnouncer } from "./version-announcer.ts"
 
@@ -42,6 +43,7 @@ export class Membership {
   readonly gracefulLeave: GracefulLeave
   readonly oldDisk: OldDisk
   readonly rejoin: Rejoin
+  readonly removedDevices: RemovedDevices
   readonly trust: Trust
   readonly versionAnnouncer: VersionAnnouncer
   readonly #options: MembershipOptions & LogParts
@@ -57,6 +59,7 @@ export class Membership {
     const trust = (this.trust = new Trust({ ...parts, oldDisk }))
     const logLost = (): void => options.listener.logLost()
     this.rejoin = new Rejoin({ ...parts, admissions, carryOver, logLost, oldDisk, trust })
+    this.removedDevices = new RemovedDevices(parts)
     this.versionAnnouncer = new VersionAnnouncer({ ...parts, trust })
     this.gracefulLeave = new GracefulLeave({ ...parts, isRemoved: () => this.#isRemoved, trust })
   }
@@ -92,6 +95,7 @@ export class Membership {
   batchDone(): void {
     const { proposals, replicatedLog } = this.#options
     this.carryOver.progress(proposals, replicatedLog.isCaughtUp)
+    this.removedDevices.batchDone()
   }
 
   // -- commands: each is described in its own file ----------------------------------------------

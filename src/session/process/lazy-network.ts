@@ -69,6 +69,14 @@ export class LazyTransport implements Transport {
     if (peers.length > 0 && this.#handlers !== null) this.#open().catch(() => {})
   }
 
+  callRemoved(removed: readonly PeerAddress[]): void {
+    this.#open().then(
+      () => this.#inner?.callRemoved?.(removed),
+      // The next call tries again.
+      () => {},
+    )
+  }
+
   introduce(by: Introductions): void {
     this.#introductions = by
   }

@@ -2,8 +2,9 @@
 
 import type { Connection } from "@libp2p/interface"
 import { multiaddr } from "@multiformats/multiaddr"
-import { expect, test } from "vitest"
+import { expect, onTestFinished, test } from "vitest"
 
+import { p2pTransport } from "../../../src/io/network/transport.ts"
 import { peerIdText } from "../../../src/io/network/node.ts"
 import { RELAYED } from "../../../src/io/network/relay.ts"
 import { optionsOf, startMember, testMember, until } from "./members.ts"
@@ -50,6 +51,30 @@ test("a removed device that connects learns neither the name nor the addresses o
   expect(places.filter((place) => member.includes(place))).toEqual(places)
   expect(places.filter((place) => removed.includes(place))).toEqual([])
   expect(removed).toContain("genesis")
+})
+
+test("a removed device that can only be dialled gets the notice of its removal, and nothing else", async () => {
+  const [a, b] = await Promise.all([testMember("a"), testMember("b")])
+  const member = p2pTransport({ ...optionsOf(a, [a, b]), peers: [] })
+  const removed = p2pTransport({ ...optionsOf(b, [a, b]), peers: [{ id: a.id, addresses: [] }] })
+  onTestFinished(async () => void (await Promise.all([member.close(), removed.close()])))
+  const seen: string[] = []
+  member.approve([], [b.id])
+  await member.start({
+    message: () => {},
+    peer: () => seen.push("connected"),
+    removalDelivered: (to) => seen.push(`${to} was told`),
+  })
+  await removed.start({
+    message: (_, { type }) => seen.push(type),
+    peer: (_, up, program) => up && seen.push(`release "${program?.release}"`),
+    dismissed: (by) => (seen.push(`removed by ${by}`), Promise.resolve([])),
+  })
+
+  member.callRemoved?.([{ id: b.id, addresses: [b.address] }])
+
+  await until(() => seen.includes("b.0 was told"))
+  expect(seen).toEqual(['release ""', "removed by a.0", "b.0 was told"])
 })
 
 test("only a relaying member may bring connections, and it leaves room for those of the same machine", async () => {

@@ -71,6 +71,7 @@ export async function remove(
   // After a theft there is no time for a question.
   const mayNotAsk = compromised || process.stdin.isTTY !== true
   const {
+    capability,
     expiresAtMs,
     id,
     invited = [],
@@ -113,7 +114,8 @@ export async function remove(
     ...(invited.length > 0 && { invited: invited.map((device) => ({ ...device })) }),
   }
   if (revoked === null) {
-    output.answer(answer, linesText([...text, accessTokenText(expiresAtMs)]))
+    const standby = capability === "full" && STANDBY_UNTIL_TOLD
+    output.answer(answer, linesText([...text, standby, accessTokenText(expiresAtMs)]))
     return true
   }
   const isDone = invited.every(({ removed }) => removed)
@@ -122,6 +124,7 @@ export async function remove(
     linesText([
       ...text,
       revoked ? REVOKED : unended === null ? NOT_REVOKED : `${capitalized(unended)}.`,
+      capability === "full" && STOLEN_STANDBY,
       accessTokenText(expiresAtMs),
       !(canAsk(output) && isDone) && LOG_IN,
     ]),
@@ -195,10 +198,11 @@ function heldRefreshMs(status: ClusterStatus): number | null {
   return nextRefreshText(status, Date.now()) === null ? null : status.nextAttemptAt
 }
 
-const REVOKED = [
-  "The server has revoked the login, so no copy of it works any more.",
-  "If that device had a standby login, it may still work: revoke it in your account settings at the provider, under devices or applications.",
-].join("\n")
+const REVOKED = "The server has revoked the login, so no copy of it works any more."
+const STOLEN_STANDBY =
+  "If that device had a standby login, it may still work: revoke it in your account settings at the provider, under devices or applications."
+const STANDBY_UNTIL_TOLD =
+  "If it has a standby login, that works until it hears of its removal from a running device."
 const NOT_REVOKED =
   "The server did not revoke the login: do that in your account settings at the provider, under devices or applications."
 const CHANGE_SECRET =
