@@ -215,4 +215,12 @@ export interface RecoverOptions {
    * @defaultValue false
    */
   readonly newLogin?: boolean | undefined
+  /**
+   * The IDs of the absent devices that stay, and get the login when they come back. Ask the user
+   * about each one. The others are removed as by `removeMember`, except for witnesses.
+   *
+   * @defaultValue all. With `newLogin` on a restored profile none, because a backup still lists the
+   *   devices that were removed after it was made.
+   */
+  readonly keep?: readonly string[] | undefined
 }

@@ -40,6 +40,7 @@ import {
   wholeOptions,
 } from "./login/provider.ts"
 import type { KnownProvider } from "./profile/inspect.ts"
+import { removeAbsent } from "./remove-absent.ts"
 import { ofUnknownOrigin, removeInvited } from "./remove-invited.ts"
 import type { FallbackCoordinator } from "./standby/coordinator.ts"
 import { loginRequired } from "./token-errors.ts"
@@ -303,8 +304,16 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
     return this.#run("take-over", { preview: options.preview ?? false })
   }
 
-  recover({ newLogin, preview = false }: RecoverOptions = {}): Promise<RecoverPreview> {
-    return this.#run("recover", { preview, newLogin })
+  async recover(options: RecoverOptions = {}): Promise<RecoverPreview> {
+    const { newLogin, preview = false } = options
+    const { coordinator } = this.#parts
+    const before = coordinator.status()
+    const recovery = await this.#run("recover", { preview, newLogin })
+    if (!preview && recovery.type === "possible")
+      await keepAliveDuring(
+        removeAbsent(coordinator, recovery, before, options, this.#closing.signal),
+      )
+    return recovery
   }
 
   becomeWitness(): Promise<void> {

@@ -61,10 +61,30 @@ test(
       return "y"
     }
 
-    const ran = await one.startHere([() => "y", yesWithoutServer], "recover", ...phone.at).ended
+    const answers = [() => "y", () => "y", yesWithoutServer]
+
+    const ran = await one.startHere(answers, "recover", ...phone.at).ended
 
     expect(ran).toMatchObject({ code: 4, stdout: "This device continues alone.\n" })
     expect(ran.stderr).toMatch(/To try again: quorate login\n[^]*cannot be reached/)
+  },
+)
+
+test(
+  "`recover` asks about an absent device, and removes it if the user doesn't keep it",
+  { tags: "long" },
+  async () => {
+    const one = await lab()
+    const { desk, phone } = await deskAndPhone(one)
+    desk.host.process.kill("SIGKILL")
+    await desk.host.ended
+
+    const answers = [() => "y", () => "n", () => "n"]
+    const ran = await one.startHere(answers, "recover", ...phone.at).ended
+
+    expect(ran).toMatchObject({ code: 0, stderr: expect.stringMatching(/removed "/) })
+    const { value } = await one.json("members", ...phone.at)
+    expect(value["members"]).toMatchObject([{ name: "phone" }])
   },
 )
 

@@ -6,7 +6,7 @@
 
 import { quote, retryableError, refusedError } from "../../../../../src/core/base/errors.ts"
 import { keyOf } from "../../../../../src/core/refresh/state/members.ts"
-import type { ClusterStatus, RecoverPreview, Session } from "../../../../../src/session/types.ts"
+import type { ClusterStatus, RecoverOptions, RecoverPreview, Session } from "../../../../../src/session/types.ts"
 import type { Context } from "../../context.ts"
 import { waitForClusterState } from "../../with-session.ts"
 import { logInHere } from "../login/login.ts"
@@ -49,9 +49,9 @@ export async function waitForCallers(session: Session, { output, signal }: Conte
 export async function recoverOnThisDevice(
   session: Session,
   signal: AbortSignal,
-  newLogin: boolean,
+  options: RecoverOptions,
 ): Promise<RecoverPreview> {
-  const done = await session.recover({ newLogin })
+  const done = await session.recover(options)
   refuseUnlessPossible(done, session.status())
   if (await waitForClusterState(session, signal, RESTART_MS)) return done
   const message = "the login was recovered, but this device has not started again yet"

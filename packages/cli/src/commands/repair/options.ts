@@ -115,7 +115,8 @@ Example:
 
 const RECOVER_EXAMPLE = `
 The command offers a new login, which is the safe choice. A lost device still has the old login. If it starts again while this device is off,
-it can cause the server to revoke that login for all devices. --yes keeps the old login. A lost device that returns receives this device's login.
+it can cause the server to revoke that login for all devices. The command also asks whether to keep each absent device, which then gets
+the login when it returns. --yes keeps the old login and all devices.
 Also use this for a profile that was restored from a backup or copied, if no other device can readmit it.
 
 Example:

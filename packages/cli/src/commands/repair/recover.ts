@@ -6,8 +6,10 @@
 
 import { quote, refusedError, quotedNames } from "../../../../../src/core/base/errors.ts"
 import { shellWord } from "../../../../../src/core/base/typed.ts"
+import { absentDevices } from "../../../../../src/session/remove-absent.ts"
+import { keyOf } from "../../../../../src/core/refresh/state/members.ts"
 import type { JsonObject } from "../../../../../src/session/json.ts"
-import type { ClusterStatus, RecoverPreview, Session } from "../../../../../src/session/types.ts"
+import type { ClusterStatus, MemberStatus, RecoverPreview, Session } from "../../../../../src/session/types.ts"
 import { confirmed } from "../../terminal/confirm.ts"
 import type { Context } from "../../context.ts"
 import { capitalized, linesText } from "../../terminal/text.ts"
@@ -43,15 +45,22 @@ export async function recover(context: Context, options: RecoverOptions): Promis
     refuseUnlessPossible(preview, status)
     const isLoggedOut = status.stage === "relogin"
     let newLogin = false
+    const unwanted: MemberStatus[] = []
     if (options.yes === true) output.note(text)
     else if (await confirmed(`${text}\nContinue from this device?`, signal)) {
+      for (const device of absentDevices(preview, status))
+        if (!(await confirmed(keepQuestion(device), signal))) unwanted.push(device)
       const question = isLoggedOut ? "Log in again now?" : LOG_IN
       newLogin = (isLoggedOut || canEnd) && (await confirmed(question, signal, process, true))
     } else throw refusedError("DECLINED", "nothing was changed", text)
     await waitForCallers(session, context)
     // Devices may have come back while the user was asked, so this checks again whether to recover.
-    const done = await recoverOnThisDevice(session, signal, newLogin)
+    const stay = status.members.filter((one) => !unwanted.includes(one))
+    const keep = stay.map(({ id }) => id)
+    const done = await recoverOnThisDevice(session, signal, { keep, newLogin })
     const now = session.status()
+    const removed = unwanted.filter((one) => !isListed(one, now))
+    if (removed.length > 0) output.note(`removed ${quotedNames(removed)}`)
     output.answer(
       { recovered: true, ...previewJson(done, status) },
       newLogin ? "This device continues alone." : doneText(done, status, canEnd, now),
@@ -60,7 +69,15 @@ export async function recover(context: Context, options: RecoverOptions): Promis
     return newLogin
   })
   if (wantsLogin)
-    await logInAgain(context, "A lost device that comes back gets the new login from this one")
+    await logInAgain(context, "A device that you kept gets the new login when it comes back")
+}
+
+function keepQuestion({ name }: MemberStatus): string {
+  return `Should ${quote(name)} get the login if it comes back? Answer no if it was stolen, given away or removed earlier.`
+}
+
+function isListed({ id }: MemberStatus, { members }: ClusterStatus): boolean {
+  return members.some((one) => keyOf(one.id) === keyOf(id))
 }
 
 const LOG_IN = [
@@ -122,7 +139,8 @@ function doneText(
   now: ClusterStatus,
 ): string {
   const missing = missingDevices(preview, status)
-  const [first, ...others] = missing
+  const kept = missing.filter((one) => isListed(one, now))
+  const [first, ...others] = kept
   const name = first === undefined || others.length > 0 ? "NAME" : shellWord(first.name)
   return linesText([
     "The login continues on this device.",
@@ -130,7 +148,8 @@ function doneText(
     now.stage === "relogin" && "Next: quorate login",
     canEnd &&
       `If ${quotedNames(missing)} ever starts again, this device must be running, or the server may revoke the login. To prevent that: quorate login`,
-    first !== undefined && `If it was stolen: quorate remove --compromised ${name}`,
+    first !== undefined &&
+      `${quotedNames(kept)} will get this login and any later one on coming back. If it was stolen: quorate remove --compromised ${name}`,
     nextRefreshText(now, Date.now()),
   ])
 }

@@ -118,15 +118,20 @@ async function regainMajority(
   if (preview.type === "needless") return
   refuseUnlessPossible(preview, status)
   const removed = [stolen, ...invitedThrough([stolen.id], status.members, keep)]
+  // A backup may list devices that were removed since.
+  const isRestored = status.restoredFrom !== undefined
   const others = missingDevices(preview, status).filter(
-    ({ id, role }) => role === "voter" && !removed.some((one) => keyOf(one.id) === keyOf(id)),
+    ({ id, role }) => (role === "voter" || isRestored) && !removed.some((one) => keyOf(one.id) === keyOf(id)),
   )
   if (others.length > 0) {
     agree(
       `These devices can't be reached either: ${quotedNames(others)}. ${quote(stolen.name)} is removed without them, and they get the new login as soon as they reach this one. Otherwise start them.`,
     )
   }
-  await recoverOnThisDevice(session, signal, true)
+  await recoverOnThisDevice(session, signal, {
+    newLogin: true,
+    keep: status.members.map(({ id }) => id),
+  })
   // The recovery gives each device a new ID. If a device is removed before it has heard of that, it
   // doesn't believe for more than a minute that it was removed, and can't be let in again.
   const back = removed.filter(({ connected }) => connected).map(({ id }) => keyOf(id))

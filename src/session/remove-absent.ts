@@ -1,0 +1,48 @@
+/**
+ * Removes the absent devices that the user doesn't keep at a recovery. Any other one gets the login
+ * when it comes back.
+ */
+
+import { retryableError } from "../core/base/errors.ts"
+import type { ClusterStatus, Coordinator } from "../core/ports/coordinator.ts"
+import { keyOf } from "../core/refresh/state/members.ts"
+import type { RecoverOptions, RecoverPreview } from "./types.ts"
+import { waitUntil } from "./wait-for-status.ts"
+
+/** How long the member may take to restart under its new ID, in ms. */
+const RESTART_MS = 30_000
+
+/** Returns the devices that would get the login, although they didn't take part in the recovery. */
+export function absentDevices(
+  { survivors }: RecoverPreview,
+  { members }: ClusterStatus,
+): ClusterStatus["members"] {
+  const present = new Set(survivors.map(({ id }) => keyOf(id)))
+  return members.filter(
+    ({ capability, connected, id }) =>
+      capability !== "witness" && !connected && !present.has(keyOf(id)),
+  )
+}
+
+/** @param before the status before the recovery. */
+export async function removeAbsent(
+  coordinator: Coordinator,
+  recovery: RecoverPreview,
+  before: ClusterStatus,
+  { keep, newLogin = false }: RecoverOptions,
+  signal: AbortSignal,
+): Promise<void> {
+  // A backup still lists the devices that were removed after it was made.
+  const isRestored = before.cause === "restored" || before.restoredFrom !== undefined
+  if (keep === undefined && !(newLogin && isRestored)) return
+  const kept = new Set(keep?.map(keyOf))
+  const unwanted = absentDevices(recovery, before).filter(({ id }) => !kept.has(keyOf(id)))
+  if (unwanted.length === 0) return
+  const hasRestarted = ({ leader }: ClusterStatus): boolean =>
+    leader !== null && !before.members.some(({ id }) => id === leader)
+  if (!(await waitUntil(coordinator, signal, RESTART_MS, hasRestarted))) {
+    const message = "the login was recovered, but the absent devices are not removed yet"
+    throw retryableError("TIMEOUT", message, "remove them before you log in again")
+  }
+  for (const { id } of unwanted) await coordinator.run("remove", { member: id, holderIsGone: true })
+}
