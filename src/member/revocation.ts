@@ -11,6 +11,7 @@
 import { attempt } from "../core/base/errors.ts"
 import { isRevoked } from "../core/oauth/answers/revocation.ts"
 import { serverOfSettings } from "../core/oauth/servers/find.ts"
+import type { DeletedLogin } from "../core/ports/commands.ts"
 import { majority } from "../core/raft/quorum.ts"
 import type { Epoch, MemberId, TokenVersion } from "../core/refresh/types.ts"
 import type { LoginCommands } from "./login.ts"
@@ -80,6 +81,8 @@ interface PendingRevocation {
   readonly sinceMs: number
   readonly epoch: Epoch
   readonly secret: RefreshSecret
+  /** True for this device's standby login. `epoch` is then that of the shared login. */
+  readonly isStandby?: boolean
   /** True if a peer has confirmed the logout, so that it may ask its user to log in again. */
   readonly isKnownToPeers?: boolean
 }
@@ -172,15 +175,22 @@ export class PendingRevocations {
   }
 
   /** Logs out, and revokes the login at the server now or later. Also tries earlier ones again. */
-  async end(logout: () => Promise<void>): Promise<boolean> {
+  async end(logout: () => Promise<void>, standby?: DeletedLogin): Promise<boolean> {
     const { clock, stateMachine } = this.#options
-    const { epoch } = stateMachine.state
+    const { epoch, members, pair } = stateMachine.state
     const secret = currentSecret(stateMachine)
-    // After the logout no member has the refresh token any more.
-    if (secret !== null) {
-      const others = this.#logins.filter((login) => login.epoch !== epoch)
-      this.#write([...others, { sinceMs: clock.wallMs(), epoch, secret }])
+    const fields = { sinceMs: clock.wallMs(), epoch }
+    const added: PendingRevocation[] = secret === null ? [] : [{ ...fields, secret }]
+    if (standby !== undefined) {
+      const { refreshToken, terms = null } = standby
+      // Without a shared login, the peers have long been asking for a new one.
+      const isKnownToPeers = pair === null && members.length > 1
+      added.push({ ...fields, secret: { refreshToken, terms }, isStandby: true, isKnownToPeers })
     }
+    const isReplaced = (login: PendingRevocation): boolean =>
+      secret !== null && login.epoch === epoch && login.isStandby !== true
+    // After the logout no member has the refresh token any more.
+    if (added.length > 0) this.#write([...this.#logins.filter((one) => !isReplaced(one)), ...added])
     try {
       await logout()
     } catch (error) {
@@ -203,8 +213,9 @@ export class PendingRevocations {
   }
 
   /** True if the logout has failed, or the process was killed before it. */
-  #isInUse({ epoch }: PendingRevocation): boolean {
+  #isInUse({ epoch, isStandby }: PendingRevocation): boolean {
     const { commands, stateMachine } = this.#options
+    if (isStandby === true) return false
     return stateMachine.state.pair?.epoch === epoch && !commands.isLoggedOut()
   }
 

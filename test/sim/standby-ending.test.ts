@@ -134,6 +134,22 @@ describe("ending", () => {
     expect([server.isRevoked(SHARED), server.isRevoked(grant)]).toEqual([true, true])
   })
 
+  test("a cut-off device retries the revocation of both logins, and serves neither", async () => {
+    const { home, laptop, leave, server } = await twoDevices()
+    const grant = await home.logInStandby(laptop)
+    await leave()
+    await home.getToken(laptop)
+    home.world.setRoute({ requestLost: 1 })
+    expect(await home.finish(run(laptop)("revoke", {}))).toBe(false)
+    const { refreshes } = server.counts
+
+    home.world.setRoute({ requestLost: 0 })
+    await home.runFor(300_000)
+
+    expect([server.isRevoked(SHARED), server.isRevoked(grant)]).toEqual([true, true])
+    expect([laptop.application.coordinator.token(), server.counts.refreshes]).toEqual([null, refreshes])
+  })
+
   test("only a server that is known to revoke single grants gets other revocations", () => {
     const settings = providerSettings({ type: "strict" })
 

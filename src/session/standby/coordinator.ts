@@ -31,6 +31,7 @@ import { isValid, sameToken } from "../../member/remote/guest.ts"
 import { isOpen, OpenDemands } from "./demands.ts"
 import { IdleUse } from "./idle-use.ts"
 import { type RunningStandby, StandbyLogin, type StandbyOptions } from "./login.ts"
+import { revokeBoth } from "./revoke-both.ts"
 import { Selector } from "./selector.ts"
 import { mergedStatus } from "./status.ts"
 import type { SavedLogin, Selection } from "./types.ts"
@@ -119,12 +120,10 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
   /** Commands are for the cluster. The standby login follows what they change. */
   async run<C extends CommandName>(command: C, argument: Argument<C>): Promise<Answer<C>> {
     if (command === "logout") await this.#standby.endIfAfterLogout()
-    if (command === "revoke") await this.#standby.settled()
-    // Start this first. After the logout, any process would delete the standby login unrevoked.
-    const isStandbyRevoked = command === "revoke" ? this.#standby.revoke() : null
     try {
+      if (command === "revoke")
+        return (await revokeBoth(this.#options.shared, this.#standby)) as Answer<C>
       const answer = await this.#options.shared.run(command, argument)
-      if (isStandbyRevoked !== null) return ((await isStandbyRevoked) && answer) as Answer<C>
       // The tokens may be those of the current login, whose version callers know by another number.
       const isRenumbered = command === "login" && this.#selector.selection !== null
       return isRenumbered ? ((this.token() ?? answer) as Answer<C>) : answer

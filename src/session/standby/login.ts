@@ -306,9 +306,22 @@ export class StandbyLogin {
     }
   }
 
-  /** Deletes the standby login and revokes it. @returns false if the server didn't confirm that. */
-  revoke(): Promise<boolean> {
-    return this.#inTurn(() => this.#delete(true)).catch(() => false)
+  /**
+   * Deletes the standby login, and returns it for its revocation. Null if there is none.
+   *
+   * @throws QuorateError kind `store`.
+   */
+  take(): Promise<SavedLogin | "unreadable" | null> {
+    const { store } = this.#options
+    return this.#inTurn(async () => {
+      const binding = store.readBinding()
+      if (binding?.id == null) return null
+      store.writeBinding({ ...binding, id: null, access: null })
+      await this.#stop()
+      const login = await store.readStandbyLogin(binding.id).catch(() => null)
+      await store.delete(binding.id, { revoke: false })
+      return login ?? "unreadable"
+    })
   }
 
   /** Call this at a logout. It may change nothing in the cluster, so no check would notice it. */

@@ -19,6 +19,7 @@ import type {
 } from "../../../core/oauth/types.ts"
 import type { TakeOverPreview } from "../../../core/refresh/status/takeover-risk.ts"
 import type {
+  DeletedLogin,
   LoginTokens,
   Newcomer,
   RecoverPreview,
@@ -100,19 +101,24 @@ export const target: Check<TokenTarget> = shape({
 
 const TARGET_FACTS = { target: maybe(target), targets: maybe(listOf(target)) }
 
-export const loginTokens: Check<LoginTokens> = shape({
-  tokens: tokenResponse,
-  issuedAtMs: finite,
-  clockOffsetMs: maybe(finite),
-  terms: maybe(
-    shape<LoginTerms>({
+const loginTerms = shape<LoginTerms>({
       parameters: listOf(parameter),
       dpopKey: maybe(signingKey),
       clientKey: maybe(checked<ClientKey>(isClientKey)),
       // Leaves out this field, because the member adds it.
       idempotencySecret: () => undefined,
-    }),
-  ),
+    })
+
+export const deletedLogin: Check<DeletedLogin> = shape({
+  refreshToken: longText,
+  terms: maybe(loginTerms),
+})
+
+export const loginTokens: Check<LoginTokens> = shape({
+  tokens: tokenResponse,
+  issuedAtMs: finite,
+  clockOffsetMs: maybe(finite),
+  terms: maybe(loginTerms),
   ...TARGET_FACTS,
   isOwn: maybe(flag),
   request: maybe(checked<LoginRequest>(isLoginRequest)),

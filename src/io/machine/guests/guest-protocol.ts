@@ -51,6 +51,7 @@ import { status, STATUS_ZERO } from "../../wire/status-fields.ts"
 import { packageVersion } from "../version.ts"
 import {
   attempt,
+  deletedLogin,
   loginTokens,
   memberEvent,
   newcomer,
@@ -77,8 +78,9 @@ export const PROTOCOL = 5
  * 5. A login may name the earlier login that it must follow.
  * 6. A logout may name an heir.
  * 7. A logout may be limited to a login that the server has refused.
+ * 8. A revocation may include a standby login.
  */
-export const LEVEL = 7
+export const LEVEL = 8
 /**
  * The longest frame that a guest may send, in bytes. A login with its tokens is many times shorter.
  */
@@ -232,6 +234,8 @@ function levelNeeded(call: GuestCall): number {
     // An older host would ignore the heir, and end the login for the heir too.
     if (call.heir !== undefined) return 6
   }
+  // An older host would report success without revoking it.
+  if (call.type === "revoke" && call.standby !== undefined) return 8
   if (call.type === "login") {
     const { after, targets, terms } = call.login
     // An older host would accept a login that is tried again, although its refresh token was
@@ -326,7 +330,7 @@ const COMMANDS: { readonly [C in CommandName]: CommandFormat<C> } = {
   renounce: { level: 0, argument: nothing, answer: null },
   leave: { level: 0, argument: nothing, answer: null },
   remove: { level: 0, argument: shape({ member: text, holderIsGone: flag }), answer: null },
-  revoke: { level: 0, argument: nothing, answer: "revoked" },
+  revoke: { level: 0, argument: shape({ standby: maybe(deletedLogin) }), answer: "revoked" },
 }
 const CALLS = ["look", "suspend", ...(Object.keys(COMMANDS) as CommandName[])] as const
 

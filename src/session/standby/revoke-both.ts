@@ -1,0 +1,33 @@
+/**
+ * Revokes the standby login together with the shared one. The member keeps both refresh tokens
+ * until the server has confirmed (`member/revocation.ts`).
+ */
+
+import { isQuorateError } from "../../core/base/errors.ts"
+import { loadPart } from "../../core/base/late.ts"
+import type { Coordinator } from "../../core/ports/coordinator.ts"
+import type { StandbyLogin } from "./login.ts"
+
+/** @returns false if the server didn't confirm both. */
+export async function revokeBoth(
+  shared: Pick<Coordinator, "run">,
+  standby: Pick<StandbyLogin, "take">,
+): Promise<boolean> {
+  // This comes first. After the logout, any process would delete the standby login unrevoked.
+  const login = await standby.take().catch(() => "unreadable" as const)
+  if (login === null || login === "unreadable")
+    return (await shared.run("revoke", {})) && login === null
+  const { provider, refreshToken } = login
+  const terms = login.terms ?? undefined
+  try {
+    return await shared.run("revoke", { standby: { refreshToken, terms } })
+  } catch (error) {
+    // The member may not have kept the token, so this process tries once.
+    const { revoke } = await loadPart(import("../../io/oauth/revoke.ts"))
+    const isRevoked = revoke(provider, refreshToken, terms)
+    const isOlderHost = isQuorateError(error) && error.code === "HOST_BUSY"
+    if (isOlderHost) return (await shared.run("revoke", {})) && isRevoked
+    await isRevoked
+    throw error
+  }
+}
