@@ -66,6 +66,7 @@ export class ClusterLogin {
     this.logout = new ClusterLogout({
       ...parts,
       login: this.runner,
+      statusChanged: () => this.runner.emit({ type: "status", status: member.status() }),
       confirmed: (epoch) => this.pendingRevocations.logoutConfirmed(epoch),
     })
     this.finalResults = new FinalResults({ ...parts, targets })

@@ -195,6 +195,10 @@ export class LoginCommands {
     return pair !== null && this.#loggedOutEpoch >= epoch
   }
 
+  get loggedOutEpoch(): Epoch {
+    return this.#loggedOutEpoch
+  }
+
   previewTakeOver(quorum: boolean, hasPrevious: boolean): TakeOverPreview {
     if (this.isLoggedOut()) return { type: "hopeless" }
     return previewTakeOver(this.#stateMachine.state, this.#options.self, quorum, hasPrevious)

@@ -4,6 +4,9 @@
  * on to peers that may still use the login. They confirm it, so that the user can be told which
  * devices are logged out.
  *
+ * A logged-out device may log in for itself (`session/standby`). That login belongs to the epoch
+ * that follows the logout, so a second logout names that epoch, although it has no shared login.
+ *
  * A notice only makes a member stop using a login, so no state of the log depends on it.
  */
 
@@ -20,11 +23,12 @@ import type { MemberContext } from "./types.ts"
 
 export interface ClusterLogoutOptions
   extends
-    Pick<MemberContext, "crypto" | "identity" | "self" | "storage" | "transport">,
+    Pick<MemberContext, "crypto" | "hasStandby" | "identity" | "self" | "storage" | "transport">,
     Pick<LogParts, "addressBook" | "peers" | "proposals" | "stateMachine"> {
   readonly carryOver: { readDisk(): StateMachine }
   readonly login: Pick<LoginRunner, "commands" | "tokenChanged" | "updateStage">
   readonly replicatedLog: Pick<ReplicatedLog, "hasQuorum">
+  readonly statusChanged: () => void
   /** Called when a peer has confirmed the logout of this epoch. */
   readonly confirmed: (epoch: Epoch) => void
 }
@@ -56,8 +60,11 @@ export class ClusterLogout {
   async logOut(revokes: boolean): Promise<void> {
     const { identity, login, peers, proposals, replicatedLog, self } = this.#options
     const { stateMachine, transport } = this.#options
-    const epoch = this.#newestLogin(this.#options.carryOver.readDisk().state)
-    if (epoch === null) return
+    const { state } = stateMachine
+    const newest = this.#newestLogin(this.#options.carryOver.readDisk().state)
+    const epoch = newest ?? state.epoch
+    const mayOthersHaveOwn = epoch > 0 && state.members.length > 1 && isFull(state, self)
+    if (newest === null && !mayOthersHaveOwn) return
     throwIfForbiddenHere("log out", stateMachine.devices())
     const hadQuorum = replicatedLog.hasQuorum
     this.#logOutHere(epoch, revokes)
@@ -66,7 +73,7 @@ export class ClusterLogout {
     this.#spread({ ...fields, signature: identity.sign(this.#statement(fields)) })
     // An idle connection may lead to a machine that is asleep or has moved.
     transport.kick()
-    const isDecided = (): boolean => stateMachine.state.epoch > epoch
+    const isDecided = (): boolean => newest === null || stateMachine.state.epoch > epoch
     const isConfirmed = (): boolean =>
       peers.connected().every((id) => this.#hasConfirmed(id, epoch))
     const ignore = (): void => {}
@@ -78,12 +85,14 @@ export class ClusterLogout {
     login.updateStage()
   }
 
-  /** True if this member is logged out, and the peer has said that it is too. */
-  isLoggedOut(id: MemberId): boolean {
-    const { login, stateMachine } = this.#options
+  /** Whether the peer has confirmed the logout. Undefined if this member isn't logged out. */
+  isLoggedOut(id: MemberId): boolean | undefined {
+    const { login, self, stateMachine } = this.#options
     const { epoch, pair } = stateMachine.state
-    if (pair === null) return epoch > 0 && this.#hasConfirmed(id, epoch - 1)
-    return login.commands.isLoggedOut() && this.#hasConfirmed(id, epoch)
+    if (id === self || epoch === 0 || (pair !== null && !login.commands.isLoggedOut()))
+      return undefined
+    const ended = pair === null ? epoch - 1 : epoch
+    return this.#hasConfirmed(id, Math.max(ended, this.#notice?.epoch ?? 0))
   }
 
   /** @throws QuorateError kind `store`. */
@@ -98,19 +107,20 @@ export class ClusterLogout {
   }
 
   #noticeReceived(from: MemberId, notice: LogoutNotice): void {
-    const { addressBook, carryOver, crypto, stateMachine, transport } = this.#options
+    const { addressBook, carryOver, crypto, hasStandby, login, stateMachine, transport } = this.#options
     const { by, epoch, revokes, signature } = notice
     if (!addressBook.isFull(by, stateMachine.state)) return
     if (!crypto.verify(keyOf(by), this.#statement(notice), signature)) return
     // A recovery changes all IDs, so a notice can't end a later login that has the same number.
     const disk = carryOver.readDisk().state
     if (!isFull(disk, by)) return
-    const newest = this.#newestLogin(disk)
+    const isRepeated = login.commands.loggedOutEpoch >= epoch
     // The notice ends no login that this member hasn't seen yet. Otherwise a stolen device could
     // name a high epoch, and so end all future logins.
-    if (newest !== null) this.#logOutHere(Math.min(epoch, newest), revokes)
-    if (disk.epoch < epoch || (newest ?? 0) > epoch) return
-    transport.send(from, { type: "logged-out", epoch })
+    this.#logOutHere(Math.min(epoch, disk.epoch), revokes)
+    if (disk.epoch < epoch || (this.#newestLogin(disk) ?? 0) > epoch) return
+    // A login that this device has made for itself since the first notice stays.
+    if (!isRepeated || hasStandby?.() !== true) transport.send(from, { type: "logged-out", epoch })
     if (epoch > (this.#notice?.epoch ?? 0)) this.#spread(notice)
   }
 
@@ -130,12 +140,15 @@ export class ClusterLogout {
   }
 
   #logOutHere(epoch: Epoch, revokes: boolean): void {
-    const { login, replicatedLog } = this.#options
+    const { login, replicatedLog, stateMachine, statusChanged } = this.#options
+    const isSecond = stateMachine.state.pair === null && epoch > login.commands.loggedOutEpoch
     try {
       login.commands.logOutHere(epoch, revokes, replicatedLog.hasQuorum)
     } finally {
       login.tokenChanged()
       login.updateStage()
+      // Neither the token nor the stage changes.
+      if (isSecond) statusChanged()
     }
   }
 

@@ -95,8 +95,8 @@ const LIFE_MS = 7 * 86_400_000
  * longer it is cut off, the likelier it has missed a newer login.
  */
 const WITHOUT_QUORUM_MS = 3_600_000
-/** How long a retry waits for a leader, in ms. */
-const CATCH_UP_MS = 10_000
+/** How long a retry waits for a leader, in ms. A new login may be waiting for the retry. */
+const CATCH_UP_MS = 3_000
 /** The backoff after a failed attempt, in ms. It doubles each time. */
 const PAUSE_MS = 30_000
 const PAUSE_MS_MAX = 3_600_000

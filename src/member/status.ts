@@ -156,6 +156,7 @@ export class StatusReport {
     const leaderSeenMs = raft.leaderSeenAt
     const learner = raft.config.learners.includes(self)
     const role = raft.role === "pre-candidate" ? "candidate" : raft.role
+    const { loggedOutEpoch } = login.runner.commands
     const isHardened = levelOf(state) >= 2
     return {
       ...loginStatus(view, since, token, login.runner.commands.provider(), this.#nextMs(view)),
@@ -167,6 +168,7 @@ export class StatusReport {
         restoredFrom: oldDisk.restoredFromMs ?? undefined,
         copied: oldDisk.isCopied || undefined,
         unendedSince: login.pendingRevocations.sinceMs ?? undefined,
+        loggedOutEpoch: loggedOutEpoch >= Math.max(state.epoch, 1) ? loggedOutEpoch : undefined,
         callers: unlessEmpty(trust.unknownPeers.callers),
         distrusted: unlessEmpty(trust.distrusted),
         outdated: unlessEmpty(peers.outdated(state)),
@@ -181,7 +183,7 @@ export class StatusReport {
       courier: courier.kind,
       members: peers.list({ ...state, members: this.#knownMembers() }, raft.config).map((one) => {
         const isRestored = voting.hasLostLog(one.id) || undefined
-        const loggedOut = login.logout.isLoggedOut(one.id) || undefined
+        const loggedOut = login.logout.isLoggedOut(one.id)
         return { ...one, ...defined({ isRestored, loggedOut }) }
       }),
     }

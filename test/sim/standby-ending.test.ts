@@ -134,6 +134,21 @@ describe("ending", () => {
     expect([server.isRevoked(SHARED), server.isRevoked(grant)]).toEqual([true, true])
   })
 
+  test("a second logout on another device deletes the login that a device made for itself", async () => {
+    const { comeBack, desk, home, laptop, leave } = await twoDevices()
+    await home.finish(run(desk)("logout", {}))
+    await leave()
+    await home.logInStandby(laptop)
+    await comeBack()
+    expect(laptop.store.profiles.size).toBe(1)
+
+    await home.finish(run(desk)("logout", {}))
+    await home.runFor(5_000)
+
+    expect(laptop.store.profiles.size).toBe(0)
+    expect(desk.application.coordinator.status().members[1]).toMatchObject({ loggedOut: true })
+  })
+
   test("a cut-off device retries the revocation of both logins, and serves neither", async () => {
     const { home, laptop, leave, server } = await twoDevices()
     const grant = await home.logInStandby(laptop)

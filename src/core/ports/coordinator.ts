@@ -192,8 +192,8 @@ export interface MemberStatus {
    */
   readonly isRestored?: boolean | undefined
   /**
-   * True if the local member is logged out, and this peer has confirmed that it is too. Absent
-   * otherwise, also if it hasn't connected since the local member started.
+   * Whether this peer has confirmed the logout since the local member started. Absent unless the
+   * local member is logged out.
    */
   readonly loggedOut?: boolean | undefined
 }
@@ -268,6 +268,11 @@ export interface ClusterStatus {
    * the old grant at the provider.
    */
   readonly unendedSince?: number | undefined
+  /**
+   * The newest epoch that was logged out on this device, while the log doesn't show that. Absent
+   * otherwise.
+   */
+  readonly loggedOutEpoch?: Epoch | undefined
   /**
    * Scopes that the login used to have and that the authorization server dropped in a refresh,
    * separated by spaces. Absent if none are known.

@@ -65,6 +65,7 @@ const STATUS: Table<ClusterStatus> = {
   restoredFrom: maybeTime,
   copied: maybe(flag),
   unendedSince: maybeTime,
+  loggedOutEpoch: maybe(count),
   loginEndsAt: maybeTime,
   lostScope: maybe(scopeText),
   quorum: flag,

@@ -96,6 +96,7 @@ export class StandbyLogin {
     const self = status.members.find((one) => one.self)
     if (self !== undefined && (self.id !== member || self.capability !== "full")) return true
     if (status.cause === "removed" || isRestored(status)) return true
+    if ((status.loggedOutEpoch ?? 0) >= epoch) return true
     if (status.epoch !== epoch) return status.epoch > epoch
     const isLoggedOut = this.#options.shared.token() === null
     return isLoggedOut !== isAfterLogout

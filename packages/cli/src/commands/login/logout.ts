@@ -60,7 +60,7 @@ export async function logout(context: Context, options: LogoutOptions): Promise<
 
 /** A primary process before 0.7.0 only says which peers have reported that they have no token. */
 function mayStillBeLoggedIn({ capability, generation, loggedOut, self }: MemberStatus): boolean {
-  return !self && capability !== "witness" && loggedOut !== true && generation !== 0
+  return !self && capability !== "witness" && !(loggedOut ?? generation === 0)
 }
 
 function resultText(wasLoggedIn: boolean, unconfirmed: readonly MemberStatus[]): string {
