@@ -23,10 +23,7 @@ import type { AppliedEntry } from "./state/state-machine.ts"
 import type { MemberContext, MemberOptions } from "./types.ts"
 
 export interface ClusterLoginOptions
-  extends
-    MemberContext,
-    Pick<MemberOptions, "endpoint">,
-    Pick<LoginRunnerOptions, "oldDisk"> {
+  extends MemberContext, Pick<MemberOptions, "endpoint">, Pick<LoginRunnerOptions, "oldDisk"> {
   readonly carryOver: LoginRunnerOptions["carryOver"] & ClusterLogoutOptions["carryOver"]
   /** The member around this login. No constructor calls it. */
   readonly member: Pick<LoginOwner, "isOver" | "isRemoved" | "stageInput" | "status" | "stop">

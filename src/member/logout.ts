@@ -107,7 +107,8 @@ export class ClusterLogout {
   }
 
   #noticeReceived(from: MemberId, notice: LogoutNotice): void {
-    const { addressBook, carryOver, crypto, hasStandby, login, stateMachine, transport } = this.#options
+    const { addressBook, carryOver, crypto, hasStandby, login, stateMachine, transport } =
+      this.#options
     const { by, epoch, revokes, signature } = notice
     if (!addressBook.isFull(by, stateMachine.state)) return
     if (!crypto.verify(keyOf(by), this.#statement(notice), signature)) return

@@ -65,7 +65,10 @@ async function revoked(
 
 export interface PendingRevocationsOptions
   extends
-    Pick<MemberContext, "clock" | "crypto" | "hasStandby" | "identity" | "self" | "send" | "storage">,
+    Pick<
+      MemberContext,
+      "clock" | "crypto" | "hasStandby" | "identity" | "self" | "send" | "storage"
+    >,
     Pick<LogParts, "proposals" | "runner" | "stateMachine"> {
   readonly carryOver: { readDisk(): StateMachine }
   readonly commands: Pick<LoginCommands, "isLoggedOut">

@@ -15,7 +15,12 @@ const member = (name: string, capability: MemberStatus["capability"] = "full"): 
   generation: null,
   lastSeen: null,
 })
-const members = [member("desk"), member("laptop"), member("tv", "owner-only"), member("pi", "witness")]
+const members = [
+  member("desk"),
+  member("laptop"),
+  member("tv", "owner-only"),
+  member("pi", "witness"),
+]
 const RECOVERY: RecoverPreview = {
   type: "possible",
   best: "desk.0",
@@ -33,7 +38,8 @@ test.for<[string, RecoverOptions, readonly string[]]>([
   const removed: unknown[] = []
   const restarted = {
     status: () => ({ ...STATUS_ZERO, leader: "desk.1" }),
-    run: (_: string, argument: { member: string }) => Promise.resolve(removed.push(argument.member)),
+    run: (_: string, argument: { member: string }) =>
+      Promise.resolve(removed.push(argument.member)),
   } as unknown as Coordinator
   const before = { ...STATUS_ZERO, cause, members }
 

@@ -162,7 +162,10 @@ describe("ending", () => {
     await home.runFor(300_000)
 
     expect([server.isRevoked(SHARED), server.isRevoked(grant)]).toEqual([true, true])
-    expect([laptop.application.coordinator.token(), server.counts.refreshes]).toEqual([null, refreshes])
+    expect([laptop.application.coordinator.token(), server.counts.refreshes]).toEqual([
+      null,
+      refreshes,
+    ])
   })
 
   test("only a server that is known to revoke single grants gets other revocations", () => {

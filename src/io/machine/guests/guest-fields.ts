@@ -102,12 +102,12 @@ export const target: Check<TokenTarget> = shape({
 const TARGET_FACTS = { target: maybe(target), targets: maybe(listOf(target)) }
 
 const loginTerms = shape<LoginTerms>({
-      parameters: listOf(parameter),
-      dpopKey: maybe(signingKey),
-      clientKey: maybe(checked<ClientKey>(isClientKey)),
-      // Leaves out this field, because the member adds it.
-      idempotencySecret: () => undefined,
-    })
+  parameters: listOf(parameter),
+  dpopKey: maybe(signingKey),
+  clientKey: maybe(checked<ClientKey>(isClientKey)),
+  // Leaves out this field, because the member adds it.
+  idempotencySecret: () => undefined,
+})
 
 export const deletedLogin: Check<DeletedLogin> = shape({
   refreshToken: longText,

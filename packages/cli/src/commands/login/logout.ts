@@ -54,7 +54,9 @@ export async function logout(context: Context, options: LogoutOptions): Promise<
   if (revoked === true && members.length > 1) output.note(STANDBY_NOT_REVOKED)
   if (keepGrant || revoked === true) return
   if (wasLoggedIn)
-    output.note(revoked === null ? NOT_REVOKED_AT_SERVER : (unendedText(after) ?? REVOCATION_FAILED))
+    output.note(
+      revoked === null ? NOT_REVOKED_AT_SERVER : (unendedText(after) ?? REVOCATION_FAILED),
+    )
   else if (revoke) output.note(unendedText(after) ?? NOTHING_TO_REVOKE)
 }
 

@@ -6,7 +6,12 @@
 
 import { quote, retryableError, refusedError } from "../../../../../src/core/base/errors.ts"
 import { keyOf } from "../../../../../src/core/refresh/state/members.ts"
-import type { ClusterStatus, RecoverOptions, RecoverPreview, Session } from "../../../../../src/session/types.ts"
+import type {
+  ClusterStatus,
+  RecoverOptions,
+  RecoverPreview,
+  Session,
+} from "../../../../../src/session/types.ts"
 import type { Context } from "../../context.ts"
 import { waitForClusterState } from "../../with-session.ts"
 import { logInHere } from "../login/login.ts"

@@ -9,7 +9,12 @@ import { shellWord } from "../../../../../src/core/base/typed.ts"
 import { absentDevices } from "../../../../../src/session/remove-absent.ts"
 import { keyOf } from "../../../../../src/core/refresh/state/members.ts"
 import type { JsonObject } from "../../../../../src/session/json.ts"
-import type { ClusterStatus, MemberStatus, RecoverPreview, Session } from "../../../../../src/session/types.ts"
+import type {
+  ClusterStatus,
+  MemberStatus,
+  RecoverPreview,
+  Session,
+} from "../../../../../src/session/types.ts"
 import { confirmed } from "../../terminal/confirm.ts"
 import type { Context } from "../../context.ts"
 import { capitalized, linesText } from "../../terminal/text.ts"

@@ -121,7 +121,8 @@ async function regainMajority(
   // A backup may list devices that were removed since.
   const isRestored = status.restoredFrom !== undefined
   const others = missingDevices(preview, status).filter(
-    ({ id, role }) => (role === "voter" || isRestored) && !removed.some((one) => keyOf(one.id) === keyOf(id)),
+    ({ id, role }) =>
+      (role === "voter" || isRestored) && !removed.some((one) => keyOf(one.id) === keyOf(id)),
   )
   if (others.length > 0) {
     agree(
