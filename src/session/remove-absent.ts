@@ -13,7 +13,7 @@ import { waitUntil } from "./wait-for-status.ts"
 const RESTART_MS = 30_000
 
 /** Returns the devices that would get the login, although they didn't take part in the recovery. */
-export function absentDevices(
+function absentDevices(
   { survivors }: RecoverPreview,
   { members }: ClusterStatus,
 ): ClusterStatus["members"] {

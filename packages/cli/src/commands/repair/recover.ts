@@ -6,7 +6,6 @@
 
 import { quote, refusedError, quotedNames } from "../../../../../src/core/base/errors.ts"
 import { shellWord } from "../../../../../src/core/base/typed.ts"
-import { absentDevices } from "../../../../../src/session/remove-absent.ts"
 import { keyOf } from "../../../../../src/core/refresh/state/members.ts"
 import type { JsonObject } from "../../../../../src/session/json.ts"
 import type {
@@ -53,7 +52,7 @@ export async function recover(context: Context, options: RecoverOptions): Promis
     const unwanted: MemberStatus[] = []
     if (options.yes === true) output.note(text)
     else if (await confirmed(`${text}\nContinue from this device?`, signal)) {
-      for (const device of absentDevices(preview, status))
+      for (const device of missingDevices(preview, status).filter(getsLoginUnseen))
         if (!(await confirmed(keepQuestion(device), signal))) unwanted.push(device)
       const question = isLoggedOut ? "Log in again now?" : LOG_IN
       newLogin = (isLoggedOut || canEnd) && (await confirmed(question, signal, process, true))
@@ -75,6 +74,10 @@ export async function recover(context: Context, options: RecoverOptions): Promis
   })
   if (wantsLogin)
     await logInAgain(context, "A device that you kept gets the new login when it comes back")
+}
+
+function getsLoginUnseen({ capability, connected }: MemberStatus): boolean {
+  return capability !== "witness" && !connected
 }
 
 function keepQuestion({ name }: MemberStatus): string {

@@ -70,16 +70,7 @@ export async function remove(
   requireProfile(profile)
   // After a theft there is no time for a question.
   const mayNotAsk = compromised || process.stdin.isTTY !== true
-  const {
-    capability,
-    expiresAtMs,
-    id,
-    invited = [],
-    knowsClientSecret = false,
-    name,
-    revoked,
-    unended,
-  } = await whenAgreed(context, mayNotAsk, (agree) =>
+  const done = await whenAgreed(context, mayNotAsk, (agree) =>
     withSession(context, async (session) => {
       await waitForClusterState(session, signal, FIND_DEVICES_MS)
       const before = session.status()
@@ -102,10 +93,11 @@ export async function remove(
       return { ...member, ...removal, expiresAtMs, unended: null }
     }),
   )
+  const { capability, expiresAtMs, id, invited = [], name, revoked, unended } = done
   const text = [
     `Removed ${quote(name)} (${shortOf(id)}).`,
     ...invitedText(invited, compromised),
-    knowsClientSecret && CHANGE_SECRET,
+    done.knowsClientSecret === true && CHANGE_SECRET,
   ]
   const answer = {
     removed: true,
