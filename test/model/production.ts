@@ -40,6 +40,7 @@ const POLICIES: Readonly<Record<Policy, ReplayPolicy>> = {
   // In production `idempotent` has no window. A server with a window is `grace` there.
   idempotent: { type: "grace", windowSeconds: 30, answers: "same" },
   "idempotent-last": { type: "idempotent" },
+  "idempotent-specified": { type: "idempotent" },
   "idempotent-forever": { type: "idempotent" },
   "multi-use": { type: "multi-use" },
 }

@@ -13,6 +13,8 @@
  * - `idempotent`: the same idempotency key gets the same answer within the window.
  * - `idempotent-forever`: the same, without a limit.
  * - `idempotent-last`: the same, until the token in the answer was used.
+ * - `idempotent-specified`: like `idempotent-last`, but then the same key is rejected without
+ *   revoking anything, as the server plugin specifies.
  */
 export type Policy =
   | "strict"
@@ -23,6 +25,7 @@ export type Policy =
   | "idempotent"
   | "idempotent-forever"
   | "idempotent-last"
+  | "idempotent-specified"
   | "multi-use"
 
 export interface Rules {

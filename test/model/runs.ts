@@ -107,7 +107,7 @@ function rulesOf(policy: ReplayPolicy): Partial<Rules> {
     case "multi-use":
       return { ...IDEMPOTENT_FOREVER, policy: "multi-use" }
     case "idempotent":
-      return IDEMPOTENT_FOREVER
+      return { ...IDEMPOTENT_FOREVER, policy: "idempotent-specified" }
     case "confirm":
       return { policy: "confirm" }
     case "grace":

@@ -63,6 +63,9 @@ function secondAnswer(state: State, policy: Policy, token: Token, key: number): 
       return open ? issue(state, family, token) : null
     case "idempotent-last":
       return predecessor && server.key[token] === key ? current : null
+    case "idempotent-specified":
+      if (server.key[token] !== key) return null
+      return predecessor ? current : REPLY.refused
     case "confirm":
       return predecessor && server.used[family] === 0 ? current : null
     case "idempotent":

@@ -192,7 +192,7 @@ describe("the model refuses runs of code with a seeded bug", () => {
       return Promise.resolve({ type: "report", turn: number, holder, report })
     })
 
-    expect(await hunt(40)).toMatch(/unspent, delayed/)
+    expect(await hunt(200)).toMatch(/unspent, delayed/)
   })
 
   test(
@@ -204,7 +204,7 @@ describe("the model refuses runs of code with a seeded bug", () => {
         adopt.call(this, turn, true)
       })
 
-      expect(await hunt(40)).toMatch(/has token \d+ sent/)
+      expect(await hunt(200)).toMatch(/has token \d+ sent/)
     },
   )
 })

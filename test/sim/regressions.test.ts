@@ -60,7 +60,7 @@ test("a member that sleeps unnoticed does not keep the time of a message that wa
   expect(second - first).toBeGreaterThan(48_000)
 })
 
-test("a token that an idempotent server has kept is not used for another API while a duplicate may arrive", async () => {
+test("a late duplicate at an idempotent server costs nothing, although the kept token was used for another API", async () => {
   const notes = { resource: "https://notes.example" }
   const sentAtMs: number[] = []
   const cluster: Cluster = await Cluster.loggedIn({
@@ -80,12 +80,11 @@ test("a token that an idempotent server has kept is not used for another API whi
   const kept = server.currentOf(2)
 
   cluster.at(0).demand({ epoch: 2, generation: 0, force: false, target: notes })
-  await cluster.runFor(2 * MINUTE_MS)
-  server.setFaults({ keepsToken: true })
-  server.post(kept, cluster.nowMs)
+  await cluster.until("the API has its token", () => cluster.all("2.3"))
 
-  expect(server.counts.revoked).toBe(0)
-  await cluster.until("the API has its token", () => cluster.all("2.3"), MINUTE_MS)
+  expect(server.post(kept, cluster.nowMs).status).toBe(422)
+  cluster.demand(0, true)
+  await cluster.until("the login still works", () => cluster.all("2.4"))
 })
 
 test("a read-only member that had to postpone its snapshot restarts with the newest token", async () => {

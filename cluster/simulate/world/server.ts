@@ -50,6 +50,8 @@ export interface Outage {
   readonly status: number
   /** @defaultValue the answer has no `Retry-After` */
   readonly retryAfterSeconds?: number | undefined
+  /** The OAuth error code. @defaultValue the answer has none */
+  readonly error?: string | undefined
 }
 
 /** The faults that the server injects. They can be changed at any time. */
@@ -82,6 +84,8 @@ export interface ServerFaults {
   readonly isLimited: boolean
   /** Wrongly rejects every refresh token as permanently invalid. */
   readonly isWrong: boolean
+  /** Adds an ID token for this account to each response. @defaultValue there is no ID token */
+  readonly subject?: string | undefined
 }
 
 /** Nothing goes wrong. */
@@ -158,7 +162,7 @@ export interface SimulatedServerOptions {
   readonly policy: ReplayPolicy
   readonly lifetimeSeconds: number
   /** Called when a second use revokes a family, with the family's newest refresh token. */
-  readonly onRevoked?: ((family: number, current: string) => void) | undefined
+  readonly onRevoked?: ((family: number, current: string, replayed: string) => void) | undefined
 }
 
 export function simulatedServer(options: SimulatedServerOptions): SimulatedServer {
@@ -200,7 +204,7 @@ class Server implements SimulatedServer {
     const { outage, throttled, unavailable, retryAfterSeconds } = this.#faults
     if (outage !== null) {
       const isKept = outage.status < 500
-      return { ...answer(outage.status, {}, outage.retryAfterSeconds), isKept }
+      return { ...answer(outage.status, { error: outage.error }, outage.retryAfterSeconds), isKept }
     }
     if (throttled) return answer(429, { error: "slow_down" }, retryAfterSeconds)
     if (unavailable) return answer(503, {}, retryAfterSeconds)
@@ -313,11 +317,11 @@ class Server implements SimulatedServer {
         if (isParent) return this.#renewed(current, api)
         break
       case "idempotent":
-        // The idempotency key is made from the refresh token, so every member that sends the token
-        // again uses the same key. The server repeats its answer forever, even if the answer was
-        // used long ago, but only for the same request.
-        if (token.successor !== null && token.api === api) return this.#repeated(token.successor)
-        break
+        // As packages/server-plugin/refresh-concurrency.md specifies. The idempotency key is made
+        // from the refresh token, so all members use the same one, and nothing is ever revoked.
+        if (token.api !== api)
+          return { ...answer(422, { error: "idempotency_key_reused" }), isKept: true }
+        return isParent && token.successor !== null ? this.#repeated(token.successor) : this.#reject()
       case "strict":
         break
       default:
@@ -325,7 +329,7 @@ class Server implements SimulatedServer {
     }
     this.#revoked.add(token.family)
     this.counts.revoked += 1
-    this.#options.onRevoked?.(token.family, current)
+    this.#options.onRevoked?.(token.family, current, presented)
     return this.#reject()
   }
 
@@ -341,12 +345,13 @@ class Server implements SimulatedServer {
 
   /** `refreshToken` is null if the one that was sent stays valid. */
   #granted(accessToken: string, refreshToken: string | null): ServerAnswer {
-    const { terse, narrows, garbage } = this.#faults
+    const { terse, narrows, garbage, subject } = this.#faults
     const whole = answer(200, {
       access_token: accessToken,
       ...(terse ? {} : { token_type: "Bearer", expires_in: this.#options.lifetimeSeconds }),
       ...(refreshToken === null ? {} : { refresh_token: refreshToken }),
       ...(narrows ? { scope: "read" } : {}),
+      ...(subject === undefined ? {} : { id_token: idToken(subject) }),
     })
     return garbage === null ? whole : spoilt(whole, garbage)
   }
@@ -366,6 +371,11 @@ function answer(status: number, body: object, retryAfterSeconds?: number): Serve
   const headers: [string, string][] = [["content-type", "application/json"]]
   if (retryAfterSeconds !== undefined) headers.push(["retry-after", String(retryAfterSeconds)])
   return { status, headers, body: JSON.stringify(body), complete: true }
+}
+
+function idToken(sub: string): string {
+  const part = (value: object): string => Buffer.from(JSON.stringify(value)).toString("base64url")
+  return `${part({ alg: "none" })}.${part({ sub })}.`
 }
 
 function spoilt(whole: ServerAnswer, garbage: Garbage): ServerAnswer {
