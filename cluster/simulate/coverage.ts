@@ -3,6 +3,7 @@
  * doesn't count.
  */
 
+import { unreached } from "./story/reach.ts"
 import type { SimulationReport } from "./story/story.ts"
 
 type Counts = Readonly<Record<string, number>>
@@ -19,6 +20,8 @@ export interface Coverage {
   readonly stages: Counts
   readonly sends: Counts
   readonly doubts: Counts
+  readonly reached: Counts
+  readonly exceptions: Counts
   /** How many stories used each level of the log. */
   readonly levels: Counts
   /** The longest time from the last fault until the cluster had recovered. */
@@ -37,6 +40,8 @@ export function noCoverage(): Coverage {
     stages: {},
     sends: {},
     doubts: {},
+    reached: {},
+    exceptions: {},
     levels: {},
     healedMs: 0,
   }
@@ -59,6 +64,8 @@ export function withReport(before: Coverage, report: SimulationReport): Coverage
     stages: sum(before.stages, report.stages),
     sends: sum(before.sends, report.sends),
     doubts: sum(before.doubts, report.doubts),
+    reached: sum(before.reached, report.reached),
+    exceptions: sum(before.exceptions, report.exceptions),
     levels: sum(before.levels, { [report.level]: 1 }),
     healedMs: Math.max(before.healedMs, report.healedMs),
   }
@@ -77,13 +84,17 @@ export function progressLine(coverage: Coverage, elapsedMs: number): string {
 
 /** Returns one line for each kind of event. */
 export function coverageLines(coverage: Coverage): readonly string[] {
-  const { policies, faults, stages, sends, doubts, levels, healedMs } = coverage
+  const { policies, faults, stages, sends, doubts, reached, exceptions, levels, healedMs } =
+    coverage
   return [
     `policies: ${list(policies)}`,
     `faults: ${list(faults)}`,
     `stages: ${list(stages)}`,
     `sends: ${list(sends)}`,
     `doubts: ${list(doubts)}`,
+    `rules reached: ${list(reached)}`,
+    `rules not reached: ${unreached(reached).join(", ") || "none"}`,
+    `exceptions used: ${list(exceptions) || "none"}`,
     `levels of the log: ${list(levels)}`,
     `longest recovery: ${(healedMs / 1_000).toFixed(0)} s`,
   ]

@@ -18,7 +18,7 @@ const fastClock = { skewMs: 120_000, drift: 0, countsSleep: true }
  */
 async function correctedAfterTheWindow(program: MemberProgram) {
   const programs = [TODAY]
-  const record = new StoryRecord({ policy, lastResort: "ask", fallback: "proof" }, () => {})
+  const record = new StoryRecord({ policy, lastResort: "ask", fallback: "proof" })
   const cluster = new Cluster({
     members: 1,
     learners: 1,

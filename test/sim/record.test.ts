@@ -1,75 +1,177 @@
+// The simulator's exceptions must be narrow. Each test sends requests by hand, and expects that the
+// one which the user has allowed passes, and that the next one is reported.
+
 import { expect, test } from "vitest"
 
-import { StoryRecord } from "../../cluster/simulate/story/record.ts"
+import type { Rules } from "../../cluster/simulate/story/invariants.ts"
+import { StoryRecord, type Watched } from "../../cluster/simulate/story/record.ts"
+import { observerWith } from "../../cluster/simulate/story/tally.ts"
 import type { SendingEnd, SimulatedMember } from "../../cluster/simulate/world/watch.ts"
-import type { World } from "../../cluster/simulate/world/world.ts"
+import { NO_TURN } from "../../src/core/refresh/types.ts"
 
-const members = ["m0", "m1"].map((id, at) => ({ at, id }) as unknown as SimulatedMember)
-
-/** A story in which the server refuses the login's first refresh token once for each member. */
-function refusedTwice() {
-  const policy = { type: "multi-use" } as const
-  const record = new StoryRecord({ policy, lastResort: "ask", fallback: "proof" }, () => {})
-  record.world = { members } as unknown as World
-  const refuse = (member: SimulatedMember): void =>
-    record.recorded(
-      {
-        member,
-        refreshToken: "canary-rt-1",
-        key: { epoch: 1, generation: 1, parent: "p", turn: 7, attempt: 1 },
-      },
-      { type: "answered", status: 400, isKept: false, refreshToken: null, retryAfterSeconds: null },
-    )
-  for (const member of members) refuse(member)
-  return { record, refuseAgain: () => refuse(members[0]!) }
-}
-
-test("the simulator reports a refused token that a member sends again by itself", () => {
-  const { record, refuseAgain } = refusedTwice()
-  expect(record.violations).toEqual([])
-
-  refuseAgain()
-
-  expect(record.violations).toEqual([expect.stringContaining("refused 3 times")])
+const LOST: SendingEnd = { type: "no-answer" }
+const answer = (status: number, refreshToken: string | null = null): SendingEnd => ({
+  type: "answered",
+  status,
+  refreshToken,
+  retryAfterSeconds: null,
 })
+const REPLAY = expect.stringContaining("again")
 
-test("the simulator allows another refusal if the user had the refused token sent again", () => {
-  const { record, refuseAgain } = refusedTwice()
-  record.consent(1)
-
-  refuseAgain()
-
-  expect(record.violations).toEqual([])
-})
-
-/** Under `reject`, `first` gets a response with status 200. Then m1 sends three times. */
-function resentAfter(first: SimulatedMember, refreshToken: string | null): readonly string[] {
-  const policy = { type: "reject" } as const
-  const record = new StoryRecord({ policy, lastResort: "ask", fallback: "proof" }, () => {})
-  record.world = { members, scheduler: { nowMs: 0 } } as unknown as World
-  let turn = 0
-  const send = (member: SimulatedMember, end: SendingEnd): void => {
-    const key = { epoch: 1, generation: 1, parent: "p", turn: (turn += 1), attempt: 1 }
+/** Three members with the first token of a login. */
+function story(rules: Partial<Rules> = {}) {
+  const ids = new Set(["m0", "m1", "m2"])
+  const status = () => ({ epoch: 1, members: [...ids].map((id) => ({ id })) })
+  const members = [...ids].map(
+    (id, at) => ({ at, id, coordinator: { status } }) as unknown as SimulatedMember,
+  )
+  const observer = observerWith()
+  const strict = { policy: { type: "strict" }, lastResort: "ask", fallback: "proof" } as const
+  const record = new StoryRecord({ ...strict, ...rules }, observer)
+  record.world = { members, scheduler: { nowMs: 0 }, coming: new Set() } as unknown as Watched
+  record.newest = { epoch: 1, generation: 1 }
+  let turns = 0
+  const send = (at: number, end: SendingEnd, { generation = 1, hasLock = true } = {}): void => {
+    const member = members[at]!
+    const turn = hasLock ? (turns += 1) : NO_TURN
+    const key = { epoch: 1, generation, parent: "p", turn, attempt: 1 }
     const attempts = new Map([["row", { key, record: { type: "sending" } }]])
     Object.assign(member, { disk: { durable: () => ({ attempts }) } })
-    const sending = { member, key, refreshToken: "canary-rt-1" }
+    const sending = { member, key, refreshToken: `canary-rt-${generation}` }
     record.leaves(sending)
     record.ends(sending, end)
     record.recorded(sending, end)
   }
-  send(first, { type: "answered", status: 200, refreshToken, retryAfterSeconds: null })
-  for (let count = 0; count < 3; count += 1) send(members[1]!, { type: "no-answer" })
-  return record.violations
+  const takeOver = (at: number): void => record.takesOver(members[at]!)
+  return { ids, members, record, send, takeOver, used: observer.exceptions }
 }
 
-test("under reject the simulator reports a member that keeps sending although it has the new token", () => {
-  expect(resentAfter(members[1]!, "canary-rt-2")).toEqual([expect.stringContaining("again")])
+test("a takeover allows one more request, and is counted", () => {
+  const { record, send, takeOver, used } = story()
+  send(0, LOST)
+  takeOver(1)
+
+  send(1, LOST)
+  expect([record.violations, used]).toEqual([[], { takeover: 1 }])
+
+  send(1, LOST)
+  expect(record.violations).toEqual([REPLAY])
 })
 
-test("under reject a member may keep sending after a captive portal's page", () => {
-  expect(resentAfter(members[1]!, null)).toEqual([])
+test("a takeover is not used up by a request that the server has not processed", () => {
+  const { record, send, takeOver } = story()
+  send(0, LOST)
+  takeOver(1)
+
+  send(1, answer(429))
+  send(1, LOST)
+
+  expect(record.violations).toEqual([])
 })
 
-test("under reject a member may keep sending if only another member has the new token", () => {
-  expect(resentAfter(members[0]!, "canary-rt-2")).toEqual([])
+test("a takeover that was never used does not cover later tokens of the login", () => {
+  const { record, send, takeOver } = story()
+  takeOver(1)
+
+  send(0, LOST, { generation: 5 })
+  send(1, LOST, { generation: 5 })
+
+  expect(record.violations).toEqual([REPLAY])
+})
+
+test("eager covers a request without the lock, but not two with it", () => {
+  const { record, send, used } = story({ fallback: "eager" })
+  send(0, LOST)
+
+  send(1, LOST, { hasLock: false })
+  expect([record.violations, used]).toEqual([[], { eager: 1 }])
+
+  send(2, LOST)
+  expect(record.violations).toEqual([REPLAY])
+})
+
+test("eager does not cover a member that repeats its own request", () => {
+  const { record, send } = story({ fallback: "eager" })
+
+  send(1, LOST, { hasLock: false })
+  send(1, LOST, { hasLock: false })
+
+  expect(record.violations).toEqual([REPLAY])
+})
+
+test.each([
+  [true, []],
+  [false, [REPLAY]],
+])("giving up a holder covers its request only if the removal succeeded: %s", (isGone, wrong) => {
+  const { ids, record, send } = story()
+  send(0, LOST)
+  record.exceptions.giveUp("m0")
+  if (isGone) ids.delete("m0")
+
+  send(1, LOST)
+
+  expect(record.violations).toEqual(wrong)
+})
+
+test("a takeover excuses the revocation that its own token causes, and no other", () => {
+  const { record, send, takeOver } = story()
+  send(0, answer(200, "canary-rt-2"))
+  takeOver(1)
+  send(1, LOST)
+  send(0, answer(200, "canary-rt-3"), { generation: 2 })
+  send(0, answer(200, "canary-rt-4"), { generation: 3 })
+
+  record.revoked(1, "canary-rt-4", "canary-rt-1")
+  expect(record.violations).toEqual([])
+
+  record.revoked(1, "canary-rt-4", "canary-rt-3")
+  expect(record.violations).toEqual([expect.stringContaining("revoked")])
+})
+
+test.each([
+  [false, [expect.stringContaining("refused 4 times")]],
+  [true, []],
+])("a rejected token is sent again only after a takeover: %s", (hasConsent, wrong) => {
+  const { record, send, takeOver } = story({ policy: { type: "multi-use" } })
+  for (const at of [0, 1, 2]) send(at, answer(400))
+  if (hasConsent) takeOver(0)
+
+  send(0, answer(400))
+
+  expect(record.violations).toEqual(wrong)
+})
+
+test.each([
+  ["has the new token itself", 1, "canary-rt-2", [REPLAY]],
+  ["got a captive portal's page", 1, null, []],
+  ["can't know of another member's new token", 0, "canary-rt-2", []],
+])("under reject, a member keeps sending although it %s", (_, first, refreshToken, wrong) => {
+  const { record, send } = story({ policy: { type: "reject" } })
+  send(first, answer(200, refreshToken))
+
+  for (let count = 0; count < 3; count += 1) send(1, LOST)
+
+  expect(record.violations.slice(0, 1)).toEqual(wrong)
+})
+
+const KEY = Buffer.from(Array.from({ length: 32 }, (_, at) => 250 - 7 * at))
+
+test.each([
+  ["canary-rt-1", "a token"],
+  [KEY.toString("hex"), "a key"],
+  [KEY.toString("base64"), "a key"],
+  [KEY.toString("base64url"), "a key"],
+  [KEY.join(), "a key"],
+])("the simulator finds %s in a log line and in an error", (text, what) => {
+  const { members, record } = story()
+  record.madeKey(KEY)
+  record.logged(members[0]!, "harmless", { generation: 7 })
+
+  record.logged(members[0]!, "careless", { value: text })
+  record.failed("login", new Error(`can't read ${text}`))
+
+  expect(record.violations).toEqual([
+    `${what} shows in the log of m0: careless`,
+    `${what} shows in the error of a login`,
+  ])
 })

@@ -14,7 +14,6 @@ import {
   mayBeAlone,
   neverBack,
   noAvoidableReplay,
-  noCanary,
   noFalseRelogin,
   oneCourier,
   reasonOf,
@@ -39,6 +38,9 @@ function sentRequest(change: Partial<Sent> & { attempt?: number; turn?: number }
   const { attempt = 1, turn = 7, ...rest } = change
   return {
     member: m0,
+    by: "m0",
+    risk: null,
+    hasConsent: false,
     refreshToken: "canary-rt-1",
     key: { epoch: 1, generation: 2, parent: "p", turn, attempt },
     atMs: 0,
@@ -181,7 +183,7 @@ describe("a second send is named by the row that allows it", () => {
     expect(reason(GRACE)).toBe("not-allowed")
   })
 
-  test("the simulator allows the last resort again only under strict, in time, with the whole journal, and if the user isn't asked", () => {
+  test("the simulator allows the last resort again only in time, with the whole journal, and if the user isn't asked", () => {
     const [first, second] = [sentRequest(), sentRequest({ attempt: 2, atMs: LATER })]
     const third = sentRequest({ attempt: 3, atMs: 2 * LATER })
     const strict = { policy: simple("strict"), ...PROOF, lastResort: "resend" as const }
@@ -193,7 +195,7 @@ describe("a second send is named by the row that allows it", () => {
 
     expect(reason()).toBe("last-resort")
     expect(reason({ lastResort: "ask" as "resend" })).toBe("not-allowed")
-    expect(reason({ policy: GRACE as typeof strict.policy })).toBe("not-allowed")
+    expect(reason({ policy: GRACE as typeof strict.policy })).toBe("last-resort")
     expect(reason({}, [first, { ...second, isForgotten: true }])).toBe("not-allowed")
     expect(reason({}, [first, second], { ...third, atMs: 2 * LATER - 1 })).toBe("not-allowed")
   })
@@ -205,13 +207,6 @@ describe("a second send is named by the row that allows it", () => {
 
     expect(reasonOf(now, lost, rules)).toBe("takeover")
     expect(reasonOf(now, [...lost, sentRequest({ fate: "refused" })], rules)).toBe("not-allowed")
-  })
-
-  test("the simulator allows a second request against the policy only with the user's consent", () => {
-    const rules = { policy: simple("strict"), ...PROOF }
-
-    expect(reasonOf(sentRequest({ turn: 8 }), [sentRequest()], rules, true)).toBe("consent")
-    expect(reasonOf(sentRequest({ turn: 8 }), [sentRequest()], rules, false)).toBe("not-allowed")
   })
 
   test("the simulator always allows the first request", () => {
@@ -242,20 +237,19 @@ const CASES: readonly (readonly [string, string | null, string | null])[] = [
   ],
   [
     "a second refusal",
-    refusedOnce(head(1, 1), 1, 3, { policy: simple("strict"), consented: false }),
-    refusedOnce(head(1, 1), 2, 3, { policy: simple("strict"), consented: false }),
+    refusedOnce(head(1, 1), 1, 3, { policy: simple("strict") }),
+    refusedOnce(head(1, 1), 2, 3, { policy: simple("strict") }),
   ],
   [
     "a refusal more than there are members",
-    refusedOnce(head(1, 1), 3, 3, { policy: simple("strict"), consented: true }),
-    refusedOnce(head(1, 1), 4, 3, { policy: simple("reject"), consented: false }),
+    refusedOnce(head(1, 1), 3, 3, { policy: simple("reject") }),
+    refusedOnce(head(1, 1), 4, 3, { policy: simple("reject") }),
   ],
   [
     "relogin while the grant lives",
     noFalseRelogin(m0, { stage: "relogin", cause: "stuck" }, "rt"),
     noFalseRelogin(m0, { stage: "relogin", cause: "invalid_grant" }, "rt"),
   ],
-  ["a token in a text", noCanary("a line", "rt"), noCanary("a line", "x canary-rt-1")],
   [
     "a recorded pair that the log does not have",
     recordedIsKept([head(1, 2), head(2, 1)], head(2, 1)),
@@ -273,18 +267,17 @@ const CASES: readonly (readonly [string, string | null, string | null])[] = [
   ],
 ]
 
-test("the simulator allows a request without a turn only if the policy does, the turn is the member's own, or the user has agreed", () => {
+test("the simulator allows a request without a turn only if the policy does, or the turn is the member's own", () => {
   const alone = sentRequest({ turn: 0 })
   const strict = { policy: simple("strict"), ...PROOF }
   const holder = { at: 2, id: "m2", coordinator: { status: () => ({ holder: "m2" }) } }
 
   expect(isAlone(alone)).toBe(true)
   expect(isAlone(sentRequest())).toBe(false)
-  expect(mayBeAlone(alone, strict, false)).toContain("without a turn")
-  expect(mayBeAlone(alone, strict, true)).toBe(null)
-  expect(mayBeAlone(alone, { ...strict, policy: simple("multi-use") }, false)).toBe(null)
+  expect(mayBeAlone(alone, strict)).toContain("without a turn")
+  expect(mayBeAlone(alone, { ...strict, policy: simple("multi-use") })).toBe(null)
   const own = { ...alone, member: holder as unknown as SimulatedMember }
-  expect(mayBeAlone(own, strict, false)).toBe(null)
+  expect(mayBeAlone(own, strict)).toBe(null)
 })
 
 test.each(CASES)("the simulator reports %s, but not the correct counterpart", (_, right, wrong) => {

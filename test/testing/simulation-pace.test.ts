@@ -51,11 +51,11 @@ describe("a later turn waits for the Retry-After of the earlier one", () => {
   const early = (
     turn: number,
     atMs: number,
-    { earlier = 7, policy = "strict" as "strict" | "reject", consented = false } = {},
+    { earlier = 7, policy = "strict" as "strict" | "reject" } = {},
   ): string | null => {
     const pace = new Pace({ type: policy } satisfies ReplayPolicy)
     pace.ends(sending(earlier), THROTTLED, 0)
-    return pace.leaves(sending(turn), atMs, consented)
+    return pace.leaves(sending(turn), atMs)
   }
 
   test("the simulator reports a later turn that ignores Retry-After", () => {
@@ -67,8 +67,8 @@ describe("a later turn waits for the Retry-After of the earlier one", () => {
     pace.started([12_000].map((clockErrorMs) => ({ clockErrorMs }) as SimulatedMember))
     pace.ends(sending(7), THROTTLED, 0)
 
-    expect(pace.leaves(sending(8), 4_999, false)).not.toBe(null)
-    expect(pace.leaves(sending(8), 5_000, false)).toBe(null)
+    expect(pace.leaves(sending(8), 4_999)).not.toBe(null)
+    expect(pace.leaves(sending(8), 5_000)).toBe(null)
   })
   test("the simulator allows for a Retry-After that was rounded to seconds", () =>
     expect(early(8, 17_000)).toBe(null))
@@ -78,14 +78,12 @@ describe("a later turn waits for the Retry-After of the earlier one", () => {
     expect(early(8, 10_000, { earlier: NO_TURN })).toBe(null))
   test("the simulator does not apply the Retry-After of a turn to the member that replaces it", () =>
     expect(early(8, 10_000, { policy: "reject" })).toBe(null))
-  test("the simulator allows a request before the end of Retry-After if the user has agreed", () =>
-    expect(early(8, 10_000, { consented: true })).toBe(null))
 
   test("the simulator requires no pause after an answer without Retry-After", () => {
     const pace = new Pace({ type: "strict" })
     pace.ends(sending(7), { ...THROTTLED, retryAfterSeconds: null }, 0)
     pace.ends(sending(7), { type: "no-answer" }, 0)
 
-    expect(pace.leaves(sending(8), 1, false)).toBe(null)
+    expect(pace.leaves(sending(8), 1)).toBe(null)
   })
 })

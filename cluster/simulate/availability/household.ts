@@ -5,8 +5,10 @@ import type { ReplayPolicy, TokenResponse } from "../../../src/core/oauth/types.
 import type { Fallback } from "../../../src/core/refresh/planner/may-send.ts"
 import type { Capability } from "../../../src/core/refresh/types.ts"
 import type { GetTokenOptions, Token } from "../../../src/session/types.ts"
+import { Clusters } from "../story/clusters.ts"
 import { loginAnswer, providerSettings } from "../story/login.ts"
-import { IGNORE_ALL } from "../world/watch.ts"
+import type { Observer } from "../story/tally.ts"
+import { IGNORE_ALL, watchWithBoth } from "../world/watch.ts"
 import { simulatedWorld, type World } from "../world/world.ts"
 import { Device } from "./device.ts"
 import { StandbyInvariants } from "./invariants.ts"
@@ -26,12 +28,15 @@ export interface HouseholdOptions {
   readonly policy?: ReplayPolicy
   /** The account, as ID tokens name it. @defaultValue "ada" */
   readonly subject?: string | null
+  /** With this, the invariants of every cluster are checked too. @defaultValue null */
+  readonly observer?: Observer | null
 }
 
 export class Household {
   readonly world: World
   readonly devices: Device[] = []
   readonly invariants: StandbyInvariants = new StandbyInvariants(() => this.world)
+  readonly clusters: Clusters | null
   readonly #options: Required<HouseholdOptions>
 
   private constructor(options: HouseholdOptions) {
@@ -40,21 +45,22 @@ export class Household {
       fallback: "proof",
       policy: { type: "strict" },
       subject: "ada",
+      observer: null,
       ...options,
     }
-    const { fallback, policy, seed } = this.#options
+    const { fallback, observer, policy, seed } = this.#options
+    const rules = { policy, fallback, lastResort: "resend" } as const
+    this.clusters = observer && new Clusters(rules, observer, () => this.world)
     this.world = simulatedWorld({
       random: seededRandom(seed),
       voters: 1,
-      policy,
-      fallback,
+      ...rules,
       lifetimeSeconds: HOUR_MS / 1_000,
       idleLimitMs: 30 * 24 * HOUR_MS,
-      lastResort: "resend",
       courierSurvives: true,
       real: false,
       hasStandby: (member) => this.devices[member.at]?.store.readBinding()?.id != null,
-      watch: {
+      watch: watchWithBoth(this.clusters?.watch ?? IGNORE_ALL, {
         ...IGNORE_ALL,
         leaves: (sending) => this.invariants.requestLeft(sending),
         started: (member) => {
@@ -63,7 +69,7 @@ export class Household {
           this.invariants.restarted(device)
           device.memberRestarted()
         },
-      },
+      }),
     })
   }
 

@@ -7,6 +7,7 @@ import { type Random, seededRandom } from "../../../src/core/base/random.ts"
 import type { ClusterStatus } from "../../../src/core/ports/coordinator.ts"
 import { describeStage } from "../../../src/core/refresh/status/describe.ts"
 import type { Capability } from "../../../src/core/refresh/types.ts"
+import { type Observer, observerWith } from "../story/tally.ts"
 import { pick } from "../world/pick.ts"
 import type { Device } from "./device.ts"
 import { HOUR_MS, Household } from "./household.ts"
@@ -24,10 +25,13 @@ const ASKED_MS = 15 * 60_000
 const LOOK_MS = 130_000
 
 /** @returns what went wrong, with the steps that led to it, or null if nothing did. */
-export async function liveStandbyFaults(seed: number): Promise<string | null> {
+export async function liveStandbyFaults(
+  seed: number,
+  observer: Observer = observerWith(),
+): Promise<string | null> {
   const random = seededRandom(seed)
   const invited = pick(random, INVITED)
-  const story = new StandbyStory(await Household.loggedIn({ invited, seed }), random)
+  const story = new StandbyStory(await Household.loggedIn({ invited, seed, observer }), random)
   try {
     await story.run()
     return null
@@ -180,8 +184,8 @@ class StandbyStory {
   }
 
   #checkRules(): void {
-    const { devices, invariants, world } = this.#home
-    const [violation] = invariants.violations
+    const { clusters, devices, invariants, world } = this.#home
+    const [violation] = [...invariants.violations, ...(clusters?.violations ?? [])]
     if (violation !== undefined) throw new Error(violation)
     const { revoked, sentTwice } = world.server.counts
     if (Math.max(revoked, sentTwice) > this.#interrupted.length)

@@ -5,24 +5,16 @@
  * the user may have ended it.
  */
 
-import { below, between, seededRandom } from "../../../src/core/base/random.ts"
-import { keyOf } from "../../../src/core/refresh/state/members.ts"
+import { below, between } from "../../../src/core/base/random.ts"
 import { pick } from "../world/pick.ts"
 import { Day, FOUND_MS, MINUTE_MS, REFRESHED_MS } from "./day.ts"
+import type { SideStory } from "./side-stories.ts"
 
-const STORIES = { writtenOff, restored, moved, stolen } as const
-
-/** @returns what went wrong, or null if nothing did. */
-export async function liveBadDay(seed: number): Promise<string | null> {
-  const random = seededRandom(seed)
-  const name = pick(random, Object.keys(STORIES) as (keyof typeof STORIES)[])
-  const day = new Day(random)
-  try {
-    await STORIES[name](day)
-    return null
-  } catch (error) {
-    return `bad day "${name}": ${error instanceof Error ? error.message : String(error)}`
-  }
+export const BAD_DAYS: Readonly<Record<string, SideStory>> = {
+  writtenOff: (random, observer) => writtenOff(new Day(random, { observer })),
+  restored: (random, observer) => restored(new Day(random, { observer })),
+  moved: (random, observer) => moved(new Day(random, { observer })),
+  stolen: (random, observer) => stolen(new Day(random, { observer })),
 }
 
 /**
@@ -35,8 +27,7 @@ async function writtenOff(day: Day): Promise<void> {
   const survivor = pick(day.random, others)
   lost?.crashMachine()
   await day.run(between(day.random, 1_000, 2 * MINUTE_MS))
-  await day.ask(survivor, (one) => one.run("recover", { preview: false, newLogin: true }))
-  await day.until("it goes on", () => day.at(survivor).status().quorum)
+  await day.recover(survivor, true)
   day.use(survivor)
   await day.run(between(day.random, 0, MINUTE_MS))
   await day.login(survivor)
@@ -62,22 +53,20 @@ async function restored(day: Day): Promise<void> {
   await day.run(between(day.random, 1_000, 15 * MINUTE_MS))
   day.use(laptop)
   await day.run(REFRESHED_MS)
-  laptop.restore(backup, true)
+  day.record.restore(laptop, backup, "detected")
   laptop.start()
   day.use(laptop)
   await day.run(FOUND_MS)
   const desk = pick(day.random, others)
-  if (!day.at(desk).status().quorum) {
-    await day.ask(desk, (one) => one.run("recover", { preview: false }))
-  }
+  if (!day.at(desk).status().quorum) await day.recover(desk, false)
   await day.endsWell(day.world.members)
   for (const one of others) {
-    await day.ask(laptop, (here) => here.remove(one.id, true))
+    await day.remove(laptop, one)
     one.crashMachine()
   }
   day.use(laptop)
   await day.run(REFRESHED_MS)
-  laptop.restore(backup, true)
+  day.record.restore(laptop, backup, "detected")
   laptop.start()
   day.use(laptop)
   await day.run(FOUND_MS)
@@ -112,14 +101,9 @@ async function stolen(day: Day): Promise<void> {
   else thief.crashMachine()
   await day.run(between(day.random, 1_000, MINUTE_MS))
   const owner = pick(day.random, own)
-  const key = keyOf(thief.id)
-  await day.ask(owner, (one) => one.revoke())
-  await day.ask(owner, (one) => one.run("recover", { preview: false, newLogin: true }))
-  await day.until("it goes on", () => day.at(owner).status().quorum)
-  await day.ask(owner, (one) => {
-    const id = one.status().members.find((member) => keyOf(member.id) === key)?.id ?? thief.id
-    return one.remove(id, true)
-  })
+  await day.revoke(owner)
+  await day.recover(owner, true)
+  await day.remove(owner, thief)
   if (isUsed) day.use(thief)
   await day.login(owner)
   await day.run(between(day.random, 1_000, MINUTE_MS))

@@ -1,16 +1,22 @@
 /**
  * A small world for one day of a user with one to three devices: a login, devices that join, and
- * applications that use the token.
+ * applications that use the token. The day ends with an error as soon as an invariant is broken.
  */
 
 import { between, type Random } from "../../../src/core/base/random.ts"
+import type { TokenTarget } from "../../../src/core/oauth/targets.ts"
 import type { ReplayPolicy } from "../../../src/core/oauth/types.ts"
+import { keyOf } from "../../../src/core/refresh/state/members.ts"
+import type { Capability } from "../../../src/core/refresh/types.ts"
 import type { SimulatedCoordinator } from "../world/coordinator.ts"
 import { pick } from "../world/pick.ts"
 import { WORLD_EPOCH_MS } from "../world/request.ts"
 import type { SimulatedMember } from "../world/watch.ts"
 import { simulatedWorld, type World, type WorldOptions } from "../world/world.ts"
+import { followAdvice } from "./advice.ts"
 import { loginAnswer, providerSettings } from "./login.ts"
+import { StoryRecord } from "./record.ts"
+import { type Observer, observerWith } from "./tally.ts"
 
 const POLICIES: readonly ReplayPolicy[] = [
   { type: "strict" },
@@ -26,35 +32,52 @@ export const FOUND_MS: number = 3 * MINUTE_MS
 export const REFRESHED_MS: number = 10 * MINUTE_MS
 const SETTLED_MS = 5_000
 
+/** The options of the world replace what the day would draw, and the last resort `ask`. */
+export interface DayOptions extends Partial<
+  Pick<
+    WorldOptions,
+    "clocks" | "courierSurvives" | "fallback" | "lastResort" | "lifetimeSeconds" | "policy"
+  >
+> {
+  readonly observer?: Observer | undefined
+  /** The account of the logins. @defaultValue they name none */
+  readonly subject?: string
+  /** The APIs that the logins name besides the first. @defaultValue none */
+  readonly targets?: readonly TokenTarget[]
+}
+
 export class Day {
   readonly random: Random
   readonly world: World
+  readonly record: StoryRecord
   readonly policy: ReplayPolicy
+  readonly #options: DayOptions
   readonly #lifetimeSeconds: number
-  #family = 0
+  readonly #note: (line: string) => void
+  /** The number of the newest login at the server. */
+  family = 0
 
-  /** @param options replace what the day would draw, and the last resort `ask`. */
-  constructor(
-    random: Random,
-    options: Partial<
-      Pick<WorldOptions, "clocks" | "fallback" | "lastResort" | "lifetimeSeconds" | "policy">
-    > = {},
-  ) {
+  constructor(random: Random, options: DayOptions = {}) {
+    const { clocks, fallback = "proof", lastResort = "ask", observer = observerWith() } = options
     this.random = random
+    this.#options = options
     this.policy = options.policy ?? pick(random, POLICIES)
     this.#lifetimeSeconds = options.lifetimeSeconds ?? pick(random, [120, 600, 3_600])
+    this.#note = (line) =>
+      observer.note(`${(this.world.scheduler.nowMs / 1_000).toFixed(3)} ${line}`)
+    const rules = { policy: this.policy, lastResort, fallback }
+    this.record = new StoryRecord(rules, { ...observer, note: this.#note })
     this.world = simulatedWorld({
+      ...rules,
       random,
       voters: 1,
-      learners: 0,
-      policy: this.policy,
       lifetimeSeconds: this.#lifetimeSeconds,
-      courierSurvives: random() < 0.5,
-      lastResort: options.lastResort ?? "ask",
+      courierSurvives: options.courierSurvives ?? random() < 0.5,
       real: false,
-      clocks: options.clocks,
-      fallback: options.fallback,
+      clocks,
+      watch: this.record,
     })
+    this.record.world = this.world
   }
 
   /** The first device logs in and admits this many others. */
@@ -74,27 +97,87 @@ export class Day {
     return member.coordinator
   }
 
+  member(at: number): SimulatedMember {
+    const member = this.world.members[at]
+    if (member === undefined) throw new RangeError(`there is no m${at}`)
+    return member
+  }
+
+  withRole(role: "voter" | "learner"): SimulatedMember {
+    const { members } = this.at(this.member(0)).status()
+    const id = members.find((one) => one.role === role)?.id
+    return this.member(this.world.members.findIndex((one) => one.id === id))
+  }
+
+  isConnected(member: SimulatedMember, other: SimulatedMember): boolean {
+    const { members } = this.at(member).status()
+    return members.some(({ connected, id }) => connected && id === other.id)
+  }
+
   epochOf(member: SimulatedMember): number {
     return this.at(member).status().epoch
   }
 
-  async admit(by: SimulatedMember): Promise<SimulatedMember> {
+  async admit(by: SimulatedMember, capability: Capability = "full"): Promise<SimulatedMember> {
     const newcomer = this.world.arrive()
-    await this.ask(by, async (one) => newcomer.enter(await one.admit(newcomer.newcomer)))
+    await this.ask(by, async (one) => {
+      const hybridKey = one.status().hardened === true ? await newcomer.hybridKey() : undefined
+      newcomer.enter(await one.admit({ ...newcomer.newcomer, capability, hybridKey }))
+    })
     newcomer.start()
     await this.until("it has the token", () => this.at(newcomer).token() !== null)
     return newcomer
   }
 
-  async login(member: SimulatedMember): Promise<void> {
+  login(member: SimulatedMember): Promise<void> {
+    return this.ask(member, () => this.#logIn(member))
+  }
+
+  async #logIn(member: SimulatedMember): Promise<void> {
+    const { subject = null, targets } = this.#options
     const minted = this.world.server.mint()
-    this.#family = minted.family
-    const settings = providerSettings(this.policy)
-    const tokens = loginAnswer(minted, this.#lifetimeSeconds)
-    await this.ask(member, async (one) => {
-      await one.configure(settings, null)
-      await one.login({ tokens, issuedAtMs: member.wallMs() })
-    })
+    this.family = minted.family
+    this.#note(`m${member.at} logs in with ${minted.refreshToken}`)
+    const tokens = { ...loginAnswer(minted, this.#lifetimeSeconds), subject }
+    const terms = targets && { targets, terms: { parameters: [] } }
+    const coordinator = this.at(member)
+    await coordinator.configure(providerSettings(this.policy), null)
+    await coordinator.login({ tokens, issuedAtMs: member.wallMs(), ...terms })
+  }
+
+  takeOver(member: SimulatedMember): Promise<void> {
+    this.record.takesOver(member)
+    return this.ask(member, (one) => one.takeOver(false))
+  }
+
+  async recover(member: SimulatedMember, newLogin: boolean): Promise<void> {
+    this.record.recovers()
+    await this.ask(member, (one) => one.run("recover", { preview: false, newLogin }))
+    await this.until("it goes on", () => this.at(member).status().quorum)
+  }
+
+  /** Removes the device, even if it holds the refresh lock. */
+  remove(by: SimulatedMember, device: SimulatedMember): Promise<void> {
+    // After a recovery, the cluster knows the device by another ID than the device does.
+    const { members } = this.at(by).status()
+    const id = members.find((one) => keyOf(one.id) === keyOf(device.id))?.id ?? device.id
+    this.record.exceptions.giveUp(device.id)
+    return this.ask(by, (one) => one.remove(id, true))
+  }
+
+  /** Has the server revoke the login, without a logout. */
+  revoke(member: SimulatedMember): Promise<void> {
+    this.record.disowns(this.family)
+    return this.ask(member, (one) => one.revoke())
+  }
+
+  /** @param help what the user does if the member is still waiting after a minute. */
+  async refresh(member: SimulatedMember, help?: () => Promise<void>): Promise<void> {
+    const { generation } = this.at(member).status()
+    this.use(member)
+    if (help !== undefined) await this.run(MINUTE_MS).then(help)
+    const isDone = (): boolean => this.at(member).status().generation > generation
+    await this.until(`m${member.at} has refreshed`, isDone, REFRESHED_MS)
   }
 
   /** An application asks for a newer token. */
@@ -143,6 +226,7 @@ export class Day {
         await act(this.at(member))
         outcome = "done"
       } catch (error) {
+        this.record.failed("command", error)
         outcome = error instanceof Error ? error : new Error(String(error))
       }
     })
@@ -151,16 +235,25 @@ export class Day {
     if (ended instanceof Error) throw ended
   }
 
-  run(ms: number): Promise<void> {
-    return this.world.runUntil(this.world.scheduler.nowMs + ms)
+  /** @throws Error if an invariant is broken. */
+  async run(ms: number): Promise<void> {
+    const { violations } = this.record
+    await this.world.runUntil(this.world.scheduler.nowMs + ms, () => violations.length > 0)
+    if (ms >= SETTLED_MS) this.record.haveNextSteps()
+    if (violations.length > 0) throw new Error(violations.join("; "))
   }
 
-  async until(what: string, holds: () => boolean, withinMs: number = MINUTE_MS): Promise<void> {
+  async until(
+    what: string,
+    holds: () => boolean,
+    withinMs: number = MINUTE_MS,
+    everyMs = 100,
+  ): Promise<void> {
     const endMs = this.world.scheduler.nowMs + withinMs
     while (!holds()) {
       if (this.world.scheduler.nowMs >= endMs)
         throw new Error(`not in time: ${what}; ${this.stages()}`)
-      await this.run(100)
+      await this.run(everyMs)
     }
   }
 
@@ -184,10 +277,22 @@ export class Day {
     }
     if (!isRenewed()) throw new Error(`no new token; ${this.stages()}`)
     this.mustHaveLogin()
+    this.record.recordedIsKept()
+    await this.run(0)
+  }
+
+  /** The devices need the user, who does what their status says. */
+  async endsByAdvice(devices: readonly SimulatedMember[]): Promise<void> {
+    const { record, world } = this
+    const login = (member: SimulatedMember): void =>
+      world.ask(() => this.#logIn(member).catch((error) => record.failed("login", error)))
+    const wrong = await followAdvice({ world, record, devices, login, note: this.#note })
+    await this.run(0)
+    if (wrong !== null) throw new Error(wrong)
   }
 
   mustHaveLogin(): void {
-    if (this.world.server.isRevoked(this.#family)) throw new Error("the login was ended")
+    if (this.world.server.isRevoked(this.family)) throw new Error("the login was ended")
   }
 
   /** The stage of each device, for messages. */

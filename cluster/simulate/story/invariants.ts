@@ -9,13 +9,19 @@ import { nameOfTarget } from "../../../src/core/oauth/targets.ts"
 import type { ReplayPolicy } from "../../../src/core/oauth/types.ts"
 import type { Fallback } from "../../../src/core/refresh/planner/may-send.ts"
 import type { LastResort } from "../../../src/core/refresh/planner/resend-rules.ts"
-import { NO_TURN, isOlder, type TokenVersion } from "../../../src/core/refresh/types.ts"
+import {
+  NO_TURN,
+  isOlder,
+  type MemberId,
+  type TokenVersion,
+} from "../../../src/core/refresh/types.ts"
 import type { ClusterStatus, CurrentToken } from "../../../src/core/ports/coordinator.ts"
 import { STEADY_MS } from "../../../src/member/time/server-clock.ts"
 import { nextSteps } from "../../../packages/cli/src/terminal/next-steps.ts"
+import type { Risk } from "./exceptions.ts"
 import { type LogReader, quorumHolds } from "./log-reader.ts"
 import { LATE_MS } from "../world/request.ts"
-import { apiOf, CANARY, refreshTokenOf } from "../world/server.ts"
+import { apiOf, refreshTokenOf } from "../world/server.ts"
 import type { Sending, SimulatedMember } from "../world/watch.ts"
 
 /**
@@ -36,6 +42,12 @@ export type SendReason =
 
 /** One request that was sent, and what its sender learnt about it. */
 export interface Sent extends Sending {
+  /** The ID that the member had. */
+  readonly by: MemberId
+  /** Set by `exceptions.ts`, like `hasConsent`. */
+  risk: Risk | null
+  /** True if this request was allowed whatever came before it. */
+  hasConsent: boolean
   readonly atMs: number
   /** How far ahead the sender's idea of the server's time was, in ms. */
   readonly aheadMs: number
@@ -65,14 +77,8 @@ export const printVersion = ({ epoch, generation }: TokenVersion): string =>
   `${epoch}.${generation}`
 
 /** Returns why `now` may follow the requests `before` it of the same generation. */
-export function reasonOf(
-  now: Sent,
-  before: readonly Sent[],
-  rules: Rules,
-  consented = false,
-): SendReason {
-  const reason = byPolicy(now, before, rules)
-  return reason === "not-allowed" && consented ? "consent" : reason
+export function reasonOf(now: Sent, before: readonly Sent[], rules: Rules): SendReason {
+  return goesOn(now, before, rules) ? "last-resort" : byPolicy(now, before, rules)
 }
 
 function byPolicy(now: Sent, before: readonly Sent[], rules: Rules): SendReason {
@@ -137,7 +143,7 @@ function areOwnAndGone({ atMs, key, member }: Sent, open: readonly Sent[]): bool
  * its own journal has all requests and none of them can arrive any more. After a grace window, the
  * user may have chosen to be asked.
  */
-export function goesOn(now: Sent, before: readonly Sent[], { lastResort, policy }: Rules): boolean {
+function goesOn(now: Sent, before: readonly Sent[], { lastResort, policy }: Rules): boolean {
   const open = before.filter(({ fate }) => fate !== "unspent")
   const [first] = open
   if (first === undefined || open.length < 2) return false
@@ -190,18 +196,11 @@ export function oneCourier(now: Sent, before: readonly Sent[]): string | null {
     : `${nameOf(now.member)} sends ${printVersion(now.key)} while its courier of turn ${out.key.turn} is out`
 }
 
-/**
- * Refreshing without a quorum is allowed only if no other member can be using the token, or if the
- * user accepted the risk.
- */
-export function mayBeAlone(
-  { member, key }: Sending,
-  rules: Rules,
-  consented: boolean,
-): string | null {
+/** Refreshing without a quorum is allowed only if no other member can be using the token. */
+export function mayBeAlone({ member, key }: Sending, rules: Rules): string | null {
   const own = member.coordinator?.status().holder === member.id
   const multiple = rules.policy.type === "multi-use" && rules.fallback !== "never"
-  return multiple || consented || own
+  return multiple || own
     ? null
     : `${nameOf(member)} carries ${printVersion(key)} alone, without a turn of its own or consent`
 }
@@ -216,7 +215,7 @@ export interface Reachable extends TokenVersion {
 const ASKED_WITHIN_MS = 25_000
 
 /**
- * No avoidable replay: a member that no other voter checks doesn't send a token whose successor a
+ * Rule 12: a member that no other voter checks doesn't send a token whose successor a
  * reachable peer has. Neither consent nor `eager` excuses that.
  */
 export function noAvoidableReplay(
@@ -305,20 +304,30 @@ export function committedFirst(member: SimulatedMember, currentPair: TokenVersio
 }
 
 /**
- * Rule 6: a dead refresh token is refused once. If others take over or refresh alone with consent,
- * it is refused once for each of them.
+ * Rule 6: a dead refresh token is refused once. If the policy lets others take over, it is refused
+ * once for each of them.
  */
 export function refusedOnce(
   key: TokenVersion,
   refusals: number,
   members: number,
-  { policy: { type }, consented }: Pick<Rules, "policy"> & { readonly consented: boolean },
+  { policy: { type } }: Pick<Rules, "policy">,
 ): string | null {
-  const shared = consented || type === "reject" || type === "multi-use" || type === "idempotent"
+  const shared = type === "reject" || type === "multi-use" || type === "idempotent"
   return refusals <= (shared ? members : 1)
     ? null
     : `${printVersion(key)} was refused ${refusals} times, and recorded each time`
 }
+
+/** Causes for a new login that don't claim that the server has rejected the token. */
+const NO_REJECTION: ReadonlySet<string> = new Set([
+  "stuck",
+  "logged_out",
+  "never_logged_in",
+  "removed",
+  "login_awaited",
+  "wrong_identity",
+])
 
 /**
  * Rule 7: no member asks for a login because of a rejected token while another member has a valid
@@ -329,15 +338,9 @@ export function noFalseRelogin(
   { stage, cause }: Pick<ClusterStatus, "stage" | "cause">,
   living: string | undefined,
 ): string | null {
-  const person = ["stuck", "logged_out", "never_logged_in", "removed"].includes(cause ?? "")
-  return stage !== "relogin" || person || living === undefined
+  return stage !== "relogin" || NO_REJECTION.has(cause ?? "") || living === undefined
     ? null
     : `${nameOf(member)} says relogin (${cause}) while ${living} lives`
-}
-
-/** Rule 10: there is no token in anything that other people may read. */
-export function noCanary(where: string, text: string): string | null {
-  return text.includes(CANARY) ? `a token shows in ${where}` : null
 }
 
 /**
@@ -355,7 +358,7 @@ export function recordedIsKept(
 }
 
 /**
- * Rule 11: a request that may repeat another one is the same as that one, so that no server takes
+ * Rule 2: a request that may repeat another one is the same as that one, so that no server takes
  * it for a theft.
  */
 export function repeatsRequest(
@@ -369,7 +372,7 @@ export function repeatsRequest(
   return `${nameOf(now.member)} sends ${printVersion(now.key)} for ${now.api}, after ${other.api}`
 }
 
-/** Rule 12: no API gets the token of another one. */
+/** Rule 11: no API gets the token of another one. */
 export function ownTokens(member: SimulatedMember, token: CurrentToken | null): string | null {
   const { accessToken = "", others = [] } = token ?? {}
   const given: readonly (readonly [api: string | null, accessToken: string])[] = [

@@ -1,10 +1,9 @@
 /**
  * Lets whole machines fail. Some boot with a wrong clock that is corrected later, and some fall
- * asleep with all members that run on them. The random numbers come from a stream of their own, so
- * the story of a seed without these faults stays the same.
+ * asleep with all members that run on them.
  */
 
-import { below, between, type Random } from "../../../src/core/base/random.ts"
+import { below, between, type Random, seededRandom } from "../../../src/core/base/random.ts"
 import { isOlder } from "../../../src/core/refresh/types.ts"
 import { pick } from "../world/pick.ts"
 import type { SimulatedMember } from "../world/watch.ts"
@@ -29,7 +28,7 @@ const REFRESH_MS = 60_000
 
 export class Machines {
   readonly #story: StoryContext
-  readonly #random: Random
+  readonly #seed: number
   readonly #hasWrongClocks: boolean
   /**
    * The machines of the members, in the order in which the members came. If empty, each member has
@@ -38,15 +37,20 @@ export class Machines {
   readonly #names: readonly string[]
   readonly #of = new Map<SimulatedMember, string>()
 
-  constructor(story: StoryContext, random: Random) {
+  constructor(story: StoryContext, seed: number) {
     this.#story = story
-    this.#random = random
+    this.#seed = seed
+    const random = seededRandom(seed)
     // Released programs trust a wrong clock, and don't know about machines.
     const isToday = story.world.programs.length === 1
     this.#hasWrongClocks = isToday && random() < SHARE
     const isShared = isToday && random() < SHARE
     this.#names = isShared ? ["laptop", "desk", "server"].slice(0, 2 + below(random, 2)) : []
     this.#house()
+  }
+
+  get #random(): Random {
+    return this.#story.random
   }
 
   /** False if this story has no such faults. */
@@ -68,7 +72,8 @@ export class Machines {
 
   #house(): void {
     for (const member of this.#story.world.members.slice(this.#of.size)) {
-      const name = this.#names[member.at] ?? pick(this.#random, [...this.#names, nameOf(member)])
+      const random = seededRandom(this.#seed + member.at)
+      const name = this.#names[member.at] ?? pick(random, [...this.#names, nameOf(member)])
       this.#of.set(member, name)
       if (this.#names.length > 0)
         this.#story.world.network.house(member.id, name, name === "server" ? null : 0)
@@ -149,7 +154,7 @@ export class Machines {
 
   /** The machines go to sleep one after the other. The last one must still be able to refresh. */
   async #closeAllButOne(): Promise<string | null> {
-    const { people, world } = this.#story
+    const { people, record, world } = this.#story
     const { circle } = people
     const refreshes = (member: SimulatedMember): boolean =>
       circle.counts(member) && circle.isFull(member) && member.coordinator !== null
@@ -175,15 +180,15 @@ export class Machines {
     await this.#run(REFRESH_MS)
     const now = member.coordinator?.status()
     for (const one of world.members) one.wake()
-    // The provider may have ended the login earlier. The previous pair may have been used again
-    // meanwhile, and is only refused now. If a sleeping member has used that pair, the status waits
-    // for it before it asks for a login (invariant 7).
-    const family = people.family()
+    if (now !== undefined && isOlder(before, now)) return null
+    // The provider may have ended the login earlier, or a response was lost, and the token is only
+    // rejected now. If a sleeping member has used it, the status waits for that member before it
+    // asks for a login (invariant 7).
     const isRefused = now?.stage === "relogin" || now?.cause === "spent_elsewhere"
-    if (isRefused && family !== null && world.server.isRevoked(family)) return null
-    return now !== undefined && isOlder(before, now)
-      ? null
-      : `${nameOf(member)} on the ${last} gets no token while the other machines sleep (${now?.cause})`
+    return record.exceptions.unless(
+      `${nameOf(member)} on the ${last} gets no token while the other machines sleep (${now?.cause})`,
+      () => (isRefused && record.living() === undefined ? "lost response" : null),
+    )
   }
 
   /**

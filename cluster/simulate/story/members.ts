@@ -8,6 +8,7 @@ import { seedOf, type Random, seededRandom } from "../../../src/core/base/random
 import type { Capability } from "../../../src/core/refresh/types.ts"
 import { pick } from "../world/pick.ts"
 import { nameOf } from "./invariants.ts"
+import type { StoryRecord } from "./record.ts"
 import type { SimulatedMember } from "../world/watch.ts"
 import type { World } from "../world/world.ts"
 
@@ -17,8 +18,7 @@ export interface SimulatedMembersOptions {
   readonly note: (line: string) => void
   /** Carries out a command of the user, and notes why it failed. */
   readonly ask: (what: string, act: () => Promise<void>) => void
-  /** Called when the user has accepted, for this login, what a second use of the token may cost. */
-  readonly consent: (epoch: number) => void
+  readonly record: StoryRecord
 }
 
 /** What new devices may do. Most are ordinary devices. A few may only use tokens or only vote. */
@@ -124,10 +124,7 @@ export class SimulatedMembers {
       `a person removes ${nameOf(other)} at ${nameOf(member)}, gone: ${holderIsGone}`,
     )
     this.#gone.add(other)
-    // The consent counts for the login that is current when the removal is committed. `member` may
-    // not know that login yet.
-    const known = this.#options.world.members.map((one) => one.coordinator?.status().epoch ?? 0)
-    if (holderIsGone) for (const epoch of new Set(known)) this.#options.consent(epoch)
+    if (holderIsGone) this.#options.record.exceptions.giveUp(other.id)
     this.#options.ask("removal", () => coordinator.remove(other.id, holderIsGone))
     return true
   }

@@ -3,13 +3,14 @@
  * without a user's help, or be told when the next attempt is made.
  */
 
-import { below, between, seededRandom } from "../../../src/core/base/random.ts"
+import { below, between, type Random, seededRandom } from "../../../src/core/base/random.ts"
 import type { ReplayPolicy } from "../../../src/core/oauth/types.ts"
 import { pick } from "../world/pick.ts"
 import type { Outage } from "../world/server.ts"
 import type { SimulatedMember } from "../world/watch.ts"
 import { Day, MINUTE_MS } from "./day.ts"
 import { hasNextStep } from "./invariants.ts"
+import type { Observer } from "./tally.ts"
 
 export interface OutageStory extends Outage {
   readonly minutes: number
@@ -22,28 +23,27 @@ export interface OutageStory extends Outage {
 /** Everybody must have a token, or know when the next attempt is made, this long afterwards. */
 const BACK_MS = 3 * MINUTE_MS
 
-/** @returns what went wrong, or null if nothing did. */
-export async function liveOutage(seed: number): Promise<string | null> {
-  const random = seededRandom(seed)
+/** @throws Error with what went wrong. */
+export async function liveOutage(random: Random, observer: Observer): Promise<void> {
   const story = {
     minutes: pick(random, [1, 5, 60]),
     status: random() < 0.6 ? 500 + below(random, 5) : 400 + below(random, 52),
     ...(random() < 0.5 && { retryAfterSeconds: 1 + below(random, 120) }),
     isProcessed: random() < 0.2,
   }
-  try {
-    await surviveOutage(story, seed)
-    return null
-  } catch (error) {
-    const why = error instanceof Error ? error.message : String(error)
-    return `outage ${JSON.stringify(story)}: ${why}`
-  }
+  observer.note(JSON.stringify(story))
+  await surviveOutage(story, below(random, 2 ** 31), observer)
 }
 
 /** @throws Error with what went wrong. */
-export async function surviveOutage(story: OutageStory, seed: number): Promise<void> {
+export async function surviveOutage(
+  story: OutageStory,
+  seed: number,
+  observer?: Observer,
+): Promise<void> {
   const { isProcessed = false, lifetimeSeconds, minutes, policy, ...outage } = story
   const day = new Day(seededRandom(seed), {
+    observer,
     lastResort: "resend",
     ...(policy !== undefined && { policy }),
     ...(lifetimeSeconds !== undefined && { lifetimeSeconds }),
@@ -67,13 +67,9 @@ export async function surviveOutage(story: OutageStory, seed: number): Promise<v
   if (waiting.length > 0 && nextMs > 0) await liveOn(day, nextMs - day.wallMs + BACK_MS)
   await liveOn(day, BACK_MS)
   if (!day.world.members.every(isBack) && !isProcessed) throw new Error(`no token; ${day.stages()}`)
-  if (!isProcessed) return day.mustHaveLogin()
-  // An answer may be lost for good, and the login with it. One new login brings everybody back.
-  if (!day.world.members.every(isBack)) {
-    const [first] = day.world.members
-    if (first !== undefined) await day.login(first)
-  }
-  await day.endsWell(day.world.members)
+  if (!isProcessed) day.mustHaveLogin()
+  // An answer may be lost for good, and the login with it.
+  await day.endsByAdvice(day.world.members)
 }
 
 async function liveOn(day: Day, ms: number): Promise<void> {

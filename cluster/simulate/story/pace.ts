@@ -59,20 +59,20 @@ export class Pace {
   }
 
   /** Called when a request has ended. The answer may say when to come back. */
-  ends({ key }: Sending, end: SendingEnd, nowMs: number): void {
+  ends({ key, refreshToken }: Sending, end: SendingEnd, nowMs: number): void {
     if (end.type !== "answered" || end.retryAfterSeconds === null) return
     if (key.turn === NO_TURN) return
     const untilMs = nowMs + end.retryAfterSeconds * 1_000
-    this.#asked.set(printVersion(key), { turn: key.turn, untilMs })
+    this.#asked.set(`${refreshToken} ${key.generation}`, { turn: key.turn, untilMs })
   }
 
   /**
    * A member with a later turn knows that the server asked for a pause, because the earlier turn
    * has only ended with the report that says so.
    */
-  leaves({ member, key }: Sending, nowMs: number, consented: boolean): string | null {
-    const asked = this.#asked.get(printVersion(key))
-    if (asked === undefined || consented || !ORDERLY.includes(this.#policy.type)) return null
+  leaves({ member, key, refreshToken }: Sending, nowMs: number): string | null {
+    const asked = this.#asked.get(`${refreshToken} ${key.generation}`)
+    if (asked === undefined || !ORDERLY.includes(this.#policy.type)) return null
     const early = asked.untilMs - nowMs
     return key.turn > asked.turn && early > ROUNDING_MS + this.#apartMs
       ? `${nameOf(member)} sends ${printVersion(key)} ${(early / 1_000).toFixed(1)} s before the server wants it back`

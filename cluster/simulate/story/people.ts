@@ -13,18 +13,20 @@ import {
   type CurrentToken,
   tokenFor,
 } from "../../../src/core/ports/coordinator.ts"
-import { CANARY } from "../world/server.ts"
 import { nameOf } from "./invariants.ts"
 import { loginAnswer, providerSettings } from "./login.ts"
+import type { StoryRecord } from "./record.ts"
 import { SimulatedMembers } from "./members.ts"
 import type { SimulatedMember } from "../world/watch.ts"
 import type { World } from "../world/world.ts"
 
 /** The story that an act happens in. */
 export interface StoryContext {
+  /** The random numbers of the current step. */
   readonly random: Random
   readonly world: World
   readonly people: People
+  readonly record: StoryRecord
   /** True while faults may still happen. */
   readonly chaos: boolean
   note(line: string): void
@@ -36,8 +38,6 @@ export interface StoryContext {
   rest(ms: number): void
   /** Called when a fault that was prepared has happened. */
   struck(kind: string): void
-  /** Called when an older image of a disk was restored. */
-  forget(member: SimulatedMember): void
 }
 
 /** A person who was asked to log in tries on another device after this time. */
@@ -61,9 +61,7 @@ export interface PeopleOptions {
   /** What logins name besides their first API. */
   readonly targets: readonly TokenTarget[]
   readonly note: (line: string) => void
-  readonly complain: (what: string) => void
-  /** Called when a person accepted, for this login, what a second use of the token may cost. */
-  readonly consent: (epoch: number) => void
+  readonly record: StoryRecord
 }
 
 export class People {
@@ -152,7 +150,7 @@ export class People {
     const { coordinator } = member
     if (coordinator === null) return
     this.#options.note(`a person takes over at ${nameOf(member)}`)
-    this.#options.consent(coordinator.status().epoch)
+    this.#options.record.takesOver(member)
     this.#ask("takeover", () => coordinator.takeOver(false))
   }
 
@@ -191,16 +189,15 @@ export class People {
     return this.#options.impatient && stage === "connecting" && waited > IMPATIENT_MS
   }
 
-  /** An error is a valid answer, but its text must not contain a token. */
+  /** An error is a valid answer, but its text must not contain a secret. */
   #ask(what: string, act: () => Promise<unknown>): void {
-    const { world, note, complain } = this.#options
+    const { world, note, record } = this.#options
     world.ask(async () => {
       try {
         await act()
       } catch (error) {
-        const text = isQuorateError(error) ? `${error.code} ${error.message} ${error.hint}` : "died"
-        note(`the ${what} failed: ${text.split(" ")[0]}`)
-        if (text.includes(CANARY)) complain(`a token shows in the error of a ${what}`)
+        note(`the ${what} failed: ${isQuorateError(error) ? error.code : "died"}`)
+        record.failed(what, error)
       }
     })
   }

@@ -1,8 +1,7 @@
 /**
  * Servers that refuse a refresh although nothing is wrong with the refresh token: because of the
  * place, the time or a limit. Meanwhile devices move between networks. No login may be lost to such
- * a server, and the rules of every story check that. The random numbers come from a stream of their
- * own, so the story of a seed without such a server stays the same.
+ * a server, and the rules of every story check that.
  */
 
 import { between, type Random } from "../../../src/core/base/random.ts"
@@ -26,15 +25,17 @@ const REFUSALS: readonly (readonly [kind: string, faults: Partial<ServerFaults>]
 
 export class RefusingServer {
   readonly #story: StoryContext
-  readonly #random: Random
   readonly #isRefusing: boolean
 
   /** @param mayRefuse false if the story can't have such a server. */
   constructor(story: StoryContext, random: Random, mayRefuse: boolean) {
     this.#story = story
-    this.#random = random
     // Programs before 0.4.0 take such a refusal for the end of the login.
     this.#isRefusing = mayRefuse && story.world.programs.length === 1 && random() < SHARE
+  }
+
+  get #random(): Random {
+    return this.#story.random
   }
 
   /** Called between two acts. */

@@ -4,11 +4,12 @@
  * refresh token.
  */
 
-import { below, between, type Random, seededRandom } from "../../../src/core/base/random.ts"
+import { below, between, type Random } from "../../../src/core/base/random.ts"
 import { pick } from "../world/pick.ts"
 import type { SimulatedMember } from "../world/watch.ts"
 import type { World } from "../world/world.ts"
-import { Day, MINUTE_MS, REFRESHED_MS } from "./day.ts"
+import { Day, MINUTE_MS } from "./day.ts"
+import type { Observer } from "./tally.ts"
 
 export const ALL_ABSENCES = [
   "its application is killed",
@@ -38,28 +39,27 @@ export interface ReturnPlan {
   readonly delayMs: number
 }
 
-/** @returns what went wrong, or null if nothing did. */
-export async function liveReturningVoter(seed: number): Promise<string | null> {
-  const random = seededRandom(seed)
+/** @throws Error with what went wrong. */
+export async function liveReturningVoter(random: Random, observer: Observer): Promise<void> {
   const plan: ReturnPlan = {
     absence: pick(random, ALL_ABSENCES),
     by: pick(random, ["takeover", "eager"] as const),
     refreshes: 1 + below(random, 3),
     delayMs: pick(random, [2, 2, 50, 600]),
   }
-  try {
-    await returningVoter(random, plan)
-    return null
-  } catch (error) {
-    return `returning voter ${JSON.stringify(plan)}: ${error instanceof Error ? error.message : String(error)}`
-  }
+  observer.note(JSON.stringify(plan))
+  await returningVoter(random, plan, observer)
 }
 
 /** @throws Error if a refresh token is sent twice, or the devices don't share the login again. */
-export async function returningVoter(random: Random, plan: ReturnPlan): Promise<void> {
+export async function returningVoter(
+  random: Random,
+  plan: ReturnPlan,
+  observer?: Observer,
+): Promise<void> {
   const clock = { skewMs: 0, drift: 0, countsSleep: random() < 0.5 }
   const fallback = plan.by === "eager" ? "eager" : "proof"
-  const day = new Day(random, { clocks: [clock], fallback, lifetimeSeconds: 3_600 })
+  const day = new Day(random, { observer, clocks: [clock], fallback, lifetimeSeconds: 3_600 })
   const { members, network, server } = day.world
   // A connection takes three round trips.
   const connectMs = 6 * plan.delayMs
@@ -68,14 +68,8 @@ export async function returningVoter(random: Random, plan: ReturnPlan): Promise<
   const [voter, other] = members
   if (voter === undefined || other === undefined) return
   const bringBack = ABSENCES[plan.absence](voter, day.world)
-  for (let count = 0; count < plan.refreshes; count += 1) {
-    const { generation } = day.at(other).status()
-    day.use(other)
-    await day.run(MINUTE_MS)
-    if (plan.by === "takeover") await day.ask(other, (one) => one.takeOver(false))
-    const isDone = (): boolean => day.at(other).status().generation > generation
-    await day.until("the other device has refreshed", isDone, REFRESHED_MS)
-  }
+  for (let count = 0; count < plan.refreshes; count += 1)
+    await day.refresh(other, async () => (plan.by === "takeover" ? day.takeOver(other) : undefined))
   await day.run(between(random, MINUTE_MS, 90 * MINUTE_MS))
   bringBack()
   day.use(voter)

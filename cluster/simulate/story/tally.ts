@@ -3,6 +3,7 @@
  * little.
  */
 
+import { parseCause } from "../../../src/core/refresh/causes.ts"
 import type { LogEntry } from "../../../src/core/refresh/types.ts"
 import type { SendReason } from "./invariants.ts"
 
@@ -12,7 +13,21 @@ export function count(counts: Counts, name: string, by = 1): void {
   counts[name] = (counts[name] ?? 0) + by
 }
 
+/** What all stories of one seed report to. */
+export interface Observer {
+  /** How often each rule of `reach.ts` was reached. */
+  readonly reached: Counts
+  /** How often each exception of `exceptions.ts` was used. */
+  readonly exceptions: Counts
+  note(line: string): void
+}
+
+export function observerWith(note: Observer["note"] = () => {}): Observer {
+  return { reached: {}, exceptions: {}, note }
+}
+
 export class Tally {
+  readonly #reached: Counts
   readonly faults: Counts = {}
   readonly stages: Counts = {}
   readonly sends: Counts = {}
@@ -25,6 +40,14 @@ export class Tally {
   readonly #entries = new Set<string>()
   #doubtful = false
 
+  constructor(reached: Counts) {
+    this.#reached = reached
+  }
+
+  reach(rule: string): void {
+    count(this.#reached, rule)
+  }
+
   sent(reason: SendReason): void {
     count(this.sends, reason)
   }
@@ -32,6 +55,12 @@ export class Tally {
   stage(stage: string, cause: string | null): void {
     const told = stage === "relogin" ? `${stage}:${cause}` : stage
     count(this.stages, told)
+    if (cause !== null) this.#cause(cause)
+  }
+
+  #cause(code: string): void {
+    const cause = parseCause(code)
+    this.reach(`cause ${cause.type === "own" ? cause.group : cause.type}`)
   }
 
   leader(leader: string | null): void {
@@ -44,6 +73,11 @@ export class Tally {
   entry(id: string, entry: LogEntry): void {
     if (this.#entries.has(id)) return
     this.#entries.add(id)
+    this.reach(`entry ${entry.type}`)
+    if (entry.type === "report") {
+      this.reach(`report ${entry.report.type}`)
+      this.#cause(entry.report.cause)
+    }
     if (entry.type === "report" && entry.report.type === "in-doubt") {
       if (!this.#doubtful) count(this.doubts, "opened")
       this.#doubtful = true

@@ -106,7 +106,10 @@ export class SimulatedCourier<M extends Carried = SimulatedMember> {
     let lost = false
     let received: (exchange: Exchange) => void = () => {}
     const inner = new InlineCourier({
-      journal: this.#journal(() => (lost = true)),
+      journal: this.#journal(() => {
+        lost = true
+        this.#world.watch.diedRecording?.()
+      }),
       lock: this.#lock.handle(),
       send: this.#send(takeNext, (exchange) => received(exchange)),
       dial: () => ({ close: () => {} }),

@@ -14,6 +14,7 @@ import { firstIdOf } from "../../../src/core/refresh/state/members.ts"
 import type { MemberId } from "../../../src/core/refresh/types.ts"
 import type { Newcomer } from "../../../src/core/ports/commands.ts"
 import type { Crypto, Identity } from "../../../src/core/ports/crypto.ts"
+import type { LogEvent } from "../../../src/core/ports/log.ts"
 import type { BlobName, Storage } from "../../../src/core/ports/storage.ts"
 import type { TokenEndpoint } from "../../../src/core/ports/token-endpoint.ts"
 import type { Transport } from "../../../src/core/ports/transport.ts"
@@ -144,6 +145,10 @@ export class Profile implements SimulatedMember {
     return this.#enrolment.member
   }
 
+  get incarnation(): number {
+    return this.#enrolment.incarnation
+  }
+
   get newcomer(): Newcomer {
     const { memberKey: key, encryptionKey } = this.#options.identity
     return { key, name: `m${this.at}`, encryptionKey, capability: "full", addresses: [] }
@@ -234,6 +239,7 @@ export class Profile implements SimulatedMember {
     this.#life = life
     const { storage, ...checked } = this.#checkedStore(this.#bootedAtMs)
     const journal = this.disk.openJournal()
+    const tell: LogEvent = (event, fields) => watch.logged?.(this, event, fields)
     const open = (): SimulatedCoordinator =>
       program.coordinator({
         self: this.id,
@@ -268,6 +274,7 @@ export class Profile implements SimulatedMember {
         idleLimitMs,
         hasStandby: this.#options.hasStandby,
         isShortLived,
+        log: watch.logged && program.version === TODAY.version ? { info: tell, debug: tell } : null,
         send: (request) => this.#revoke(request.body, life),
       })
     const coordinator = this.#opened(open)

@@ -321,7 +321,9 @@ class Server implements SimulatedServer {
         // from the refresh token, so all members use the same one, and nothing is ever revoked.
         if (token.api !== api)
           return { ...answer(422, { error: "idempotency_key_reused" }), isKept: true }
-        return isParent && token.successor !== null ? this.#repeated(token.successor) : this.#reject()
+        return isParent && token.successor !== null
+          ? this.#repeated(token.successor)
+          : this.#reject()
       case "strict":
         break
       default:

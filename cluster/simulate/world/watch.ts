@@ -4,6 +4,7 @@ import type { ProviderSettings } from "../../../src/core/oauth/types.ts"
 import type { Write } from "../../../src/core/raft/types.ts"
 import type { AttemptKey, MemberId } from "../../../src/core/refresh/types.ts"
 import type { Newcomer } from "../../../src/core/ports/commands.ts"
+import type { LogFields } from "../../../src/core/ports/log.ts"
 import type { WireMessage } from "../../../src/core/ports/transport.ts"
 import type { SavedLogin } from "../../../src/session/standby/types.ts"
 import type { DiskImage } from "./disk.ts"
@@ -16,6 +17,8 @@ export interface SimulatedMember {
   readonly id: MemberId
   /** Its index in {@link World.members}. */
   readonly at: number
+  /** The number of the recovery that it belongs to. 0 if the cluster was never recovered. */
+  readonly incarnation: number
   readonly disk: MemoryDisk
   /** Null while no process is running or the machine is asleep. */
   readonly coordinator: SimulatedCoordinator | null
@@ -121,13 +124,15 @@ export interface SendingWatch<M = SimulatedMember> {
   ends(sending: Sending<M>, end: SendingEnd): void
   /** Called when the response to a request is on the member's disk. */
   recorded(sending: Sending<M>, end: SendingEnd): void
+  /** Called when a refresh worker dies while it records a response. */
+  diedRecording?(): void
 }
 
 export interface WorldWatch extends SendingWatch {
   /** Called when a member asks the server to revoke a token and its family. */
   revokes(member: SimulatedMember, refreshToken: string): void
-  /** Called when the server revokes a token family because a token was reused. */
-  revoked(family: number, current: string): void
+  /** Called when the server revokes a token family because `replayed` was reused. */
+  revoked(family: number, current: string, replayed?: string): void
   /** Called when a member sends a message. */
   message(from: SimulatedMember, to: SimulatedMember, message: WireMessage): void
   /** Called with the bytes of each encoded message. */
@@ -137,6 +142,10 @@ export interface WorldWatch extends SendingWatch {
   /** Called when a process of the member starts. `died` is called when it stops. */
   started(member: SimulatedMember): void
   died(member: SimulatedMember): void
+  /** Called with each record of a member's diagnostic log. Without this, members keep no log. */
+  readonly logged?: (member: SimulatedMember, event: string, fields?: LogFields) => void
+  /** Called with each private key and each secret that a member makes. */
+  madeKey?(key: Uint8Array): void
 }
 
 /** Ignores all events. */
@@ -163,12 +172,17 @@ export function watchWithBoth(a: WorldWatch, b: WorldWatch): WorldWatch {
     judged: (...about) => (a.judged(...about), b.judged(...about)),
     ends: (sending, end) => (a.ends(sending, end), b.ends(sending, end)),
     recorded: (sending, end) => (a.recorded(sending, end), b.recorded(sending, end)),
-    revoked: (family, current) => (a.revoked(family, current), b.revoked(family, current)),
+    revoked: (...about) => (a.revoked(...about), b.revoked(...about)),
     revokes: (member, token) => (a.revokes(member, token), b.revokes(member, token)),
     message: (from, to, message) => (a.message(from, to, message), b.message(from, to, message)),
     bytes: (bytes) => (a.bytes(bytes), b.bytes(bytes)),
     wrote: (member, write) => (a.wrote(member, write), b.wrote(member, write)),
     started: (member) => (a.started(member), b.started(member)),
     died: (member) => (a.died(member), b.died(member)),
+    diedRecording: () => (a.diedRecording?.(), b.diedRecording?.()),
+    ...((a.logged ?? b.logged) && {
+      logged: (...record) => (a.logged?.(...record), b.logged?.(...record)),
+    }),
+    madeKey: (key) => (a.madeKey?.(key), b.madeKey?.(key)),
   }
 }

@@ -15,6 +15,7 @@ import type { Fallback } from "../../../src/core/refresh/planner/may-send.ts"
 import type { LastResort } from "../../../src/core/refresh/planner/resend-rules.ts"
 import type { MemberId } from "../../../src/core/refresh/types.ts"
 import type { Crypto, Identity } from "../../../src/core/ports/crypto.ts"
+import { KEY_BYTES } from "../../../src/io/crypto/aead.ts"
 import { emptyLog, type FoundingMember, type MembersFile } from "../../../src/io/wire/members.ts"
 import { type Scheduler, virtualScheduler } from "./clock.ts"
 import { type MemberProgram, TODAY } from "./member-program.ts"
@@ -141,10 +142,17 @@ class Simulation implements World, ProfileWorld {
     this.server = simulatedServer({
       policy: options.policy,
       lifetimeSeconds: options.lifetimeSeconds,
-      onRevoked: (family, current) => watch.revoked(family, current),
+      onRevoked: (...about) => watch.revoked(...about),
     })
     this.#options = options
-    this.#crypto = seededCrypto(random, real)
+    const crypto = seededCrypto(random, real)
+    const randomBytes = (length: number): Uint8Array => {
+      const bytes = crypto.randomBytes(length)
+      for (let at = 0; at + KEY_BYTES <= length; at += KEY_BYTES)
+        watch.madeKey?.(bytes.subarray(at))
+      return bytes
+    }
+    this.#crypto = { ...crypto, randomBytes }
     this.#founders = foundersOf(options.voters, learners)
     for (const _ of this.#founders.members) {
       this.arrive().disk.openStorage().bootstrap(emptyLog(this.#founders))
@@ -170,6 +178,7 @@ class Simulation implements World, ProfileWorld {
   #profile(at: number, identity: Identity, founders: MembersFile): Profile {
     const { clocks, courierSurvives, lastResort, real = true } = this.#options
     const { fallback = "proof", idleLimitMs = 0, pacing = PACING } = this.#options
+    for (const from of [0, KEY_BYTES]) this.watch.madeKey?.(secretOf(at).subarray(from))
     const profile: Profile = new Profile(this, {
       at,
       identity: real ? identity : simulatedIdentity(identity),
@@ -248,7 +257,11 @@ class Simulation implements World, ProfileWorld {
 
 /** Returns the same identity in every run. */
 function identityOf(at: number): Identity {
-  return namedIdentity(`member ${at}`, createHash("sha512").update(`member ${at}`).digest())
+  return namedIdentity(`member ${at}`, secretOf(at))
+}
+
+function secretOf(at: number): Uint8Array {
+  return createHash("sha512").update(`member ${at}`).digest()
 }
 
 function founderOf(at: number, role: FoundingMember["role"]): FoundingMember {

@@ -58,7 +58,7 @@ export type AttemptResult =
 
 export interface SenderOptions extends Pick<
   MemberContext,
-  "self" | "server" | "courier" | "crypto" | "identity" | "network"
+  "self" | "server" | "courier" | "crypto" | "identity" | "log" | "network"
 > {
   readonly endpoint: CurrentEndpoint
   readonly stateMachine: StateMachine

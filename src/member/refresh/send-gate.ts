@@ -58,6 +58,9 @@ export interface History {
 
 type Recorded<Type> = RecordedAnswer & { readonly outcome: Extract<Outcome, { type: Type }> }
 
+/** The event in the diagnostic log. */
+export const SEND_VERDICT = "checked whether the refresh token may be sent"
+
 const NOTHING_SENT: History = { sends: 0, unknownOutcomes: 0, granted: null, rejected: null }
 /** A resend must stay within the grace window, whose margin leaves this much time for peers. */
 const RESEND_ASK_MS_MAX = 1_000
@@ -81,6 +84,7 @@ export async function sendIfAllowed<Result>(
     }
     const state: SendState = stateOf(options, attempt, history, inquiry)
     const verdict = maySend(state)
+    options.log?.debug?.(SEND_VERDICT, { verdict, lock: state.lock })
     if (verdict === "ask-peers") {
       const isUrgent: boolean = state.lock === "resend" && state.policy === "grace"
       inquiry = (await peerCheck?.ask(pair, isUrgent ? RESEND_ASK_MS_MAX : Infinity)) ?? null

@@ -1,0 +1,168 @@
+/** Remembers every refresh request of a story, and checks each against the earlier ones. */
+
+import { TODAY } from "../world/member-program.ts"
+import type { Sending, SendingEnd, SimulatedMember } from "../world/watch.ts"
+import type { World } from "../world/world.ts"
+import type { Exceptions } from "./exceptions.ts"
+import {
+  claimedFirst,
+  currentEpoch,
+  nameOf,
+  oneCourier,
+  printVersion,
+  reasonOf,
+  refusedOnce,
+  repeatsRequest,
+  type Rules,
+  type SendReason,
+  type Sent,
+  sentByItsRow,
+} from "./invariants.ts"
+import type { Pace } from "./pace.ts"
+import type { Tally } from "./tally.ts"
+
+export interface RequestsOptions {
+  readonly rules: Rules
+  readonly exceptions: Exceptions
+  readonly pace: Pace
+  readonly tally: Tally
+  readonly world: () => Pick<World, "members" | "scheduler">
+  readonly note: (line: string) => void
+  /** Gets the result of each check. Null means that nothing is wrong. */
+  readonly complain: (what: string | null) => void
+}
+
+export class Requests {
+  readonly #options: RequestsOptions
+  /** The requests with each token. */
+  readonly #sent = new Map<string, Sent[]>()
+  /** For each token, the requests whose rejection is on their member's disk. */
+  readonly #refusals = new Map<string, readonly Sending[]>()
+
+  constructor(options: RequestsOptions) {
+    this.#options = options
+  }
+
+  leaves(sending: Sending): void {
+    const name = nameOfToken(sending)
+    const before = this.#sent.get(name) ?? []
+    const atMs = this.#options.world().scheduler.nowMs
+    const status = sending.member.coordinator?.status()
+    const aheadMs = sending.member.clockErrorMs + (status?.clockOffsetMs ?? 0)
+    const now: Sent = {
+      ...sending,
+      by: sending.member.id,
+      risk: null,
+      hasConsent: false,
+      atMs,
+      aheadMs,
+      fate: "unknown",
+      isForgotten: false,
+      over: false,
+    }
+    const { exceptions } = this.#options
+    exceptions.mark(now, before)
+    const reason = this.#reasonOf(now, before)
+    this.#sent.set(name, [...before, now])
+    this.#options.tally.sent(reason)
+    this.#options.note(
+      `${nameOf(sending.member)} sends ${printVersion(sending.key)}, ${sending.refreshToken}${forApi(sending)} (${reason})`,
+    )
+    // Releases before 0.3.0 don't check before a repetition that the login hasn't ended.
+    const ended = sending.key.attempt > 1 ? currentEpoch(sending, status?.epoch ?? 0) : null
+    const isOld = sending.member.program !== TODAY
+    this.#options.complain(exceptions.unless(ended, () => (isOld ? "old version" : null)))
+    this.#options.complain(sentByItsRow(now, before, reason))
+    this.#options.complain(oneCourier(now, before))
+    this.#options.complain(
+      repeatsRequest(now, exceptions.respected(now, before), this.#options.rules),
+    )
+    this.#options.complain(claimedFirst(sending))
+    const early = this.#options.pace.leaves(sending, atMs)
+    this.#options.complain(exceptions.unless(early, () => exceptions.riskAmong([now, ...before])))
+  }
+
+  #reasonOf(now: Sent, before: readonly Sent[]): SendReason {
+    const { exceptions } = this.#options
+    const reason = reasonOf(now, before, this.#options.rules)
+    if (reason !== "not-allowed") return reason
+    const isCovered =
+      reasonOf(now, exceptions.respected(now, before), this.#options.rules) !== reason
+    const risk =
+      isCovered || exceptions.useTakeover(now) ? exceptions.riskAmong([now, ...before]) : null
+    if (risk === null) return reason
+    exceptions.use(risk)
+    return "consent"
+  }
+
+  ends(sending: Sending, end: SendingEnd): void {
+    this.#options.pace.ends(sending, end, this.#options.world().scheduler.nowMs)
+    const sent = this.#sentWith(sending)
+    if (sent !== undefined) sent.over = true
+    if (end.type !== "answered") {
+      this.#options.note(
+        `${nameOf(sending.member)} has ${end.type} for ${printVersion(sending.key)}`,
+      )
+      return
+    }
+    if (sent === undefined) return
+    const { isKept, retryAfterSeconds, status } = end
+    const isUnhandled = status === 429 || (status === 503 && retryAfterSeconds !== null)
+    if (isUnhandled || isKept) sent.fate = "unspent"
+    else if (status === 400) sent.fate = "refused"
+  }
+
+  granted(request: Sending): void {
+    const sent = this.#sentWith(request)
+    if (sent !== undefined) sent.fate = "granted"
+  }
+
+  /** Rule 6. A request that was made at a risk couldn't know of the other rejections. */
+  refused(request: Sending): void {
+    const name = nameOfToken(request)
+    const refused = [...(this.#refusals.get(name) ?? []), request]
+    this.#refusals.set(name, refused)
+    const check = (times: number): string | null =>
+      refusedOnce(request.key, times, this.#options.world().members.length, this.#options.rules)
+    const risks = refused.flatMap((one) => {
+      const sent = this.#sentWith(one)
+      return (sent && this.#options.exceptions.riskOf(sent)) ?? []
+    })
+    this.#options.complain(
+      check(refused.length - risks.length) ??
+        this.#options.exceptions.unless(check(refused.length), () => risks.at(-1) ?? null),
+    )
+  }
+
+  #sentWith(sending: Sending): Sent | undefined {
+    return this.#sent.get(nameOfToken(sending))?.findLast(({ key }) => key === sending.key)
+  }
+
+  /** Returns all requests with the same token and generation. */
+  like(request: Sending): readonly Sent[] {
+    return this.#sent.get(nameOfToken(request)) ?? []
+  }
+
+  with(refreshToken: string | undefined): readonly Sent[] {
+    return [...this.#sent.values()].flat().filter((one) => one.refreshToken === refreshToken)
+  }
+
+  /** The member's disk was restored, so its journal may lack its requests. */
+  forget(member: SimulatedMember): void {
+    const rows = [...member.disk.durable().attempts.values()]
+    const isKept = (one: Sending): boolean =>
+      one.member !== member || rows.some(({ key }) => printVersion(key) === printVersion(one.key))
+    for (const [name, requests] of this.#refusals) this.#refusals.set(name, requests.filter(isKept))
+    for (const sent of [...this.#sent.values()].flat())
+      if (sent.member === member) sent.isForgotten = true
+  }
+}
+
+/** A server that doesn't rotate keeps a token for several generations. */
+function nameOfToken({ key, refreshToken }: Sending): string {
+  return `${refreshToken} ${key.generation}`
+}
+
+function forApi({ api = null }: Sending): string {
+  return api === null ? "" : ` for ${api}`
+}
