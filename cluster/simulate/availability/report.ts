@@ -7,14 +7,15 @@ type Setup = Pick<WeekOptions, "standby" | "third">
 
 const SETUPS: Readonly<Record<string, Setup>> = {
   "two devices, no standby login": { third: null, standby: "never" },
-  "two devices": { third: null, standby: "when asked" },
-  "three devices": { third: "laptop", standby: "when asked" },
-  "three, logins in advance": { third: "laptop", standby: "in advance" },
+  "two, logins when asked": { third: null, standby: "when asked" },
+  "two, logins at joining": { third: null, standby: "at joining" },
+  "three, logins when asked": { third: "laptop", standby: "when asked" },
+  "three, logins at joining": { third: "laptop", standby: "at joining" },
   "two and a witness at home": { third: "home witness", standby: "when asked" },
   "two and a public witness": { third: "public witness", standby: "when asked" },
 }
 
-/** What two devices must reach in each habit. */
+/** The share that each cell must reach, and the extra logins that two devices may need for it. */
 export const TARGET: { readonly percent: number; readonly logins: number } = {
   percent: 99.5,
   logins: 2,
@@ -28,7 +29,7 @@ export function percentAnswered(weeks: readonly WeekResult[]): number {
 
 /**
  * @param seeds each seed runs twice: with and without an application that reports sleep.
- * @returns false if an invariant was violated, or if two devices missed the target.
+ * @returns false if an invariant was violated, or if a cell missed the target.
  */
 export async function reportAvailability(
   seeds: readonly number[],
@@ -54,7 +55,12 @@ export async function reportAvailability(
       const logins = weeks.map((week) => week.logins)
       const [least, most] = [Math.min(...logins), Math.max(...logins)]
       cells.push(`${percent.toFixed(1)} %; ${least === most ? most : `${least}-${most}`}`)
-      if (name === "two devices" && (percent < TARGET.percent || most > TARGET.logins))
+      // An unattended server of three often lacks a quorum, and nobody sees its button.
+      const hasTarget =
+        setup.standby === "at joining" ||
+        (setup.standby === "when asked" && setup.third !== "laptop")
+      const mostLogins = TARGET.logins + Number(setup.third === "laptop")
+      if (hasTarget && (percent < TARGET.percent || most > mostLogins))
         problems.push(`${name}, ${habitName}: below the target`)
     }
     print(row(name, cells))

@@ -16,7 +16,7 @@ export interface WeekOptions {
   /** True if the application on a laptop calls `suspend()` and `resume()`. */
   readonly isToldOfSleep: boolean
   /** When the user creates a standby login on a device. */
-  readonly standby: "never" | "when asked" | "in advance"
+  readonly standby: "never" | "when asked" | "at joining"
   readonly seed: number
 }
 
@@ -63,7 +63,7 @@ class Week {
     const household = this.#household
     const { habit, seed, third } = this.#options
     if (third === "public witness") this.#device(2).place = EVERYWHERE
-    if (this.#options.standby === "in advance")
+    if (this.#options.standby === "at joining")
       for (const device of household.devices) await this.#logIn(device)
     // The week begins with all devices on. The order in which they close decides who votes.
     const closing = habit.hasServer ? [1] : seed % 2 === 1 ? [0, 1] : [1, 0]
