@@ -1,5 +1,5 @@
 /**
- * Random partitions, sleep, power failures, logins and logouts, on devices that may have a standby
+ * Random partitions, sleep, power failures, expiries, logins and logouts, on devices that may have a standby
  * login. A device must get a token, or show a button after which it gets one.
  */
 
@@ -9,6 +9,7 @@ import { describeStage } from "../../../src/core/refresh/status/describe.ts"
 import type { Capability } from "../../../src/core/refresh/types.ts"
 import { type Observer, observerWith } from "../story/tally.ts"
 import { pick } from "../world/pick.ts"
+import { refreshTokenOf } from "../world/server.ts"
 import type { Device } from "./device.ts"
 import { HOUR_MS, Household } from "./household.ts"
 
@@ -61,6 +62,7 @@ class StandbyStory {
     "loses power": (device) => this.#losePower(device),
     "shuts down": (device) => this.#home.finish(device.shutDown()),
     "may get a new login": (device) => this.#logInAgain(device),
+    "may lose the shared login": (device) => this.#expireSharedLogin(device),
   }
 
   constructor(home: Household, random: Random) {
@@ -113,10 +115,30 @@ class StandbyStory {
     // Only a demand wakes an idle cluster, so that the status shows whether there is a quorum.
     await this.#needToken(device, true)
     if (kind === "standby") return void (await home.logInStandby(device))
-    if (!device.status().quorum) return
+    if (!device.status().quorum) return kind === "shared" ? undefined : this.#logInAlone(device)
     this.steps.push(`a new login, ${kind}`)
     if (kind === "after a logout") await this.#logOut(device)
     await home.logIn(device)
+  }
+
+  /** Another device may log in before it hears of this logout, and then keeps its standby login. */
+  async #logInAlone(device: Device): Promise<void> {
+    const home = this.#home
+    const id = standbyIdOf(device)
+    if (id !== null) this.#loggedOut.add(id)
+    this.steps.push("a logout without a quorum")
+    await home.finish(device.application.coordinator.run("logout", {}))
+    await this.#needToken(device, false)
+  }
+
+  async #expireSharedLogin(device: Device): Promise<void> {
+    const { server } = this.#home.world
+    const token = device.application.shared.token()
+    const grant = token && server.familyOf(refreshTokenOf(token.accessToken))
+    if (grant === null || this.#random() < 0.5) return
+    this.steps.push("the shared login expires")
+    server.revoke(grant)
+    await this.#needToken(device, true)
   }
 
   async #logOut(device: Device): Promise<void> {
@@ -170,6 +192,13 @@ class StandbyStory {
     for (const device of home.devices) device.place = "home"
     for (const device of home.devices) await this.#switchOn(device)
     await home.runFor(120_000)
+    // A standby login keeps serving, so the user may not have followed the request for a login.
+    for (const device of home.devices.filter(isFull)) {
+      await this.#needToken(device, true)
+      await home.runFor(30_000)
+      if (device.status().stage === "relogin") await home.logIn(device)
+      await home.runFor(30_000)
+    }
     for (const device of home.devices) {
       await this.#needToken(device, true)
       await home.runFor(30_000)
