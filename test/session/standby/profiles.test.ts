@@ -97,6 +97,31 @@ test(
   },
 )
 
+test(
+  "a device that is logged out and cut off logs in for itself, and out again, in all processes",
+  { tags: ["long"] },
+  async () => {
+    const { as, desk, laptop } = await twoDevices()
+    const host = await cutOff(desk, laptop)
+    const guest = await open({ profile: laptop.profile })
+    await guest.logout()
+
+    const token = await inBrowser(guest, { standby: true })
+
+    const { accessToken } = token
+    expect(await isAccepted(as, token)).toBe(true)
+    await expect.poll(() => host.status().standby).toBe("active")
+    expect(await host.getToken()).toMatchObject({ accessToken })
+    await expect.poll(() => readCachedToken(laptop.profile)).toMatchObject({ accessToken })
+
+    expect(await guest.logout({ revoke: "own" })).toEqual({ revoked: true })
+
+    expect([await isAccepted(as, token), await readCachedToken(laptop.profile)]).toEqual([false, null])
+    await expect.poll(() => host.status().standby).not.toBe("active")
+    await expect(host.getToken({ mode: "cached-only" })).rejects.toMatchObject({ code: "NO_VALID_TOKEN" })
+  },
+)
+
 test("given tokens never become a standby login", async () => {
   const as = await server()
   const { profile, session } = await oneDevice(as)
