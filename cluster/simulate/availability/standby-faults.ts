@@ -52,6 +52,7 @@ class StandbyStory {
   readonly #interrupted: Device[] = []
   /** The standby logins that existed at a logout. */
   readonly #loggedOut = new Set<string>()
+  #hasExpired = false
 
   readonly #acts: Readonly<Record<string, (device: Device) => unknown>> = {
     "needs a token": (device) => this.#needToken(device, false),
@@ -137,6 +138,7 @@ class StandbyStory {
     const grant = token && server.familyOf(refreshTokenOf(token.accessToken))
     if (grant === null || this.#random() < 0.5) return
     this.steps.push("the shared login expires")
+    this.#hasExpired = true
     server.revoke(grant)
     await this.#needToken(device, true)
   }
@@ -219,7 +221,9 @@ class StandbyStory {
     const { revoked, sentTwice } = world.server.counts
     if (Math.max(revoked, sentTwice) > this.#interrupted.length)
       throw new Error(`${sentTwice} tokens were sent twice, and ${revoked} grants revoked`)
-    if (devices.some(({ store }) => (store.readFinding()?.type ?? "coexist") !== "coexist"))
+    // An expiry just after a second login looks like an eviction, but it proves none.
+    const allowed = this.#hasExpired ? ["coexist", "suspected"] : ["coexist"]
+    if (devices.some(({ store }) => !allowed.includes(store.readFinding()?.type ?? "coexist")))
       throw new Error("a device believes that the server allows only one grant")
   }
 }

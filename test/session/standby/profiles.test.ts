@@ -198,9 +198,10 @@ test("a standby token that may have arrived isn't resent", { tags: ["long"] }, a
   as.knobs.dropReplyAfterCommit = 1
 
   void session.getToken({ mode: "force" }).catch(() => {})
-  await expect.poll(() => session.status().inDoubtSince, { timeout: 20_000 }).not.toBeNull()
 
-  expect(session.status().nextAttemptAt).toBeNull()
+  // A standby login whose resend is planned would stay active.
+  await expect.poll(() => session.status().standby, { timeout: 20_000 }).toBe("possible")
+  expect(as.counters()).toMatchObject({ tokensSentTwice: 0, familiesRevoked: 0 })
 })
 
 test("a new shared login in the meantime isn't reported as a standby login", async () => {
