@@ -115,7 +115,8 @@ class StandbyStory {
     const kind = pick(this.#random, ["standby", "shared", "after a logout"] as const)
     // Only a demand wakes an idle cluster, so that the status shows whether there is a quorum.
     await this.#needToken(device, true)
-    if (kind === "standby") return void (await home.logInStandby(device))
+    const isLoggedOut = device.application.shared.token() === null
+    if (kind === "standby" && !isLoggedOut) return void (await home.logInStandby(device))
     if (!device.status().quorum) return kind === "shared" ? undefined : this.#logInAlone(device)
     this.steps.push(`a new login, ${kind}`)
     if (kind === "after a logout") await this.#logOut(device)

@@ -138,8 +138,10 @@ function onShared(facts: SwitchFacts): SwitchState {
 
 /** True if the device has no login, and can't make one for all devices. Its callers don't wait. */
 function isLockedOut({ cluster, hasSharedToken, noQuorumMs }: SwitchFacts): boolean {
-  if (hasSharedToken || !cluster.isInMinority || noQuorumMs === null) return false
-  return cluster.isLoggedOut || noQuorumMs >= FALL_BACK_AFTER_MS
+  if (hasSharedToken || noQuorumMs === null) return false
+  if (cluster.isInMinority) return cluster.isLoggedOut || noQuorumMs >= FALL_BACK_AFTER_MS
+  // A majority may be unable to elect a leader, for example if only a witness has the newest log.
+  return !cluster.isLoggedOut && noQuorumMs >= ASK_USER_AFTER_MS
 }
 
 /** @param minorityMs callers needn't wait if the device has been in a minority for this long. */

@@ -83,6 +83,7 @@ describe("the switch", () => {
       [alone(0), NO_LOGIN, cluster("no-quorum", { isInMinority: true, isLoggedOut: true })],
       "stranded needed",
     ],
+    ["no login, and no leader", [NO_QUORUM, NO_LOGIN, { noQuorumMs: 30_000 }], "stranded needed"],
     ["a logout with a quorum", [NO_LOGIN, cluster("ended", { isLoggedOut: true })], "shared -"],
     ["a login after the logout", [alone(0), NO_LOGIN, ONLY], "standby active"],
     ["no standby login", [NO_QUORUM, NONE], "shared possible"],

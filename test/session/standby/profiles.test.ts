@@ -116,9 +116,14 @@ test(
 
     expect(await guest.logout({ revoke: "own" })).toEqual({ revoked: true })
 
-    expect([await isAccepted(as, token), await readCachedToken(laptop.profile)]).toEqual([false, null])
+    expect([await isAccepted(as, token), await readCachedToken(laptop.profile)]).toEqual([
+      false,
+      null,
+    ])
     await expect.poll(() => host.status().standby).not.toBe("active")
-    await expect(host.getToken({ mode: "cached-only" })).rejects.toMatchObject({ code: "NO_VALID_TOKEN" })
+    await expect(host.getToken({ mode: "cached-only" })).rejects.toMatchObject({
+      code: "NO_VALID_TOKEN",
+    })
   },
 )
 
