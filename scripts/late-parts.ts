@@ -49,6 +49,7 @@ export const LATE_PARTS: Readonly<Record<string, string>> = {
   "integrations-gateway-program-file": "packages/gateway/src/program-file.ts",
   "io-http-authorities": "src/io/http/authorities.ts",
   "io-http-proxy": "src/io/http/proxy.ts",
+  "io-oauth-revoke": "src/io/oauth/revoke.ts",
   "machine-keychain": "src/io/machine/keys/keychain.ts",
   "member-coordinator": "src/member/coordinator.ts",
   "p2p-transport": "src/io/network/transport.ts",
