@@ -37,6 +37,14 @@ export interface RefreshOnceOptions {
    */
   readonly windowMs?: number | undefined
   /**
+   * With a `store`: whether a refresh is sent unprotected if the store doesn't respond for 2
+   * seconds. Otherwise `fetch` rejects after 10 seconds. A token whose claim or record this instance
+   * has seen is never sent unprotected.
+   *
+   * @defaultValue false
+   */
+  readonly sendIfStoreFails?: boolean | undefined
+  /**
    * In a browser: what sends a refresh. `true` selects a shared worker, and `false` the page. The
    * URL of this package's `worker.js` on your origin selects a service worker, which outlives its
    * tab in more browsers.

@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, test, vi } from "vitest"
 import * as edge from "../src/edge.ts"
 import { forget, refreshesSettled, refreshOnce } from "../src/index.ts"
 import { sweeper } from "../src/store/sweeper.ts"
-import type { RefreshStore } from "../src/types.ts"
+import type { RefreshOnceOptions, RefreshStore } from "../src/types.ts"
 
 beforeEach(() => void vi.useFakeTimers())
 afterEach(async () => {
@@ -22,8 +22,14 @@ interface Instance {
   refresh(token?: string, signal?: AbortSignal): Promise<string>
 }
 
+interface Deployment {
+  readonly sent: readonly string[]
+  readonly instance: (options?: RefreshOnceOptions) => Instance
+  readonly restartEmpty: () => void
+}
+
 /** Instances that share a store, and a strict server that rotates `r` to `r+`. */
-function deployment(serverMs: number): { sent: string[]; instance: () => Instance } {
+function deployment(serverMs: number): Deployment {
   const records = new Map<string, { value: string; expiresAt: number }>()
   const get = (key: string): string | null => {
     const record = records.get(key)
@@ -38,7 +44,7 @@ function deployment(serverMs: number): { sent: string[]; instance: () => Instanc
     await new Promise((resolve) => setTimeout(resolve, serverMs))
     return Response.json({ access_token: `a${token}`, refresh_token: `${token}+`, expires_in: 900 })
   }
-  const instance = (): Instance => {
+  const instance = (options?: RefreshOnceOptions): Instance => {
     const call = async <T>(apply: () => T): Promise<T> => {
       if (self.link === "down") throw new Error("connection refused")
       return apply()
@@ -52,7 +58,7 @@ function deployment(serverMs: number): { sent: string[]; instance: () => Instanc
           return true
         }),
     }
-    const send = refreshOnce(server, { store })
+    const send = refreshOnce(server, { ...options, store })
     const self: Instance = {
       link: "up",
       store,
@@ -70,7 +76,7 @@ function deployment(serverMs: number): { sent: string[]; instance: () => Instanc
     }
     return self
   }
-  return { sent, instance }
+  return { sent, instance, restartEmpty: () => records.clear() }
 }
 
 /** Runs the clock until the promise has settled. */
@@ -158,6 +164,54 @@ test("while the store is unreachable, nothing is sent", async () => {
   await advance(7_000)
   one.link = "up"
   expect(await settle(waiting)).toBe("r+")
+})
+
+test("with `sendIfStoreFails`, a refresh is sent after 2 s, and stored when the store is back", async () => {
+  const { instance, sent } = deployment(0)
+  using warn = vi.spyOn(process, "emitWarning").mockReturnValue()
+  const onRefresh = vi.fn<() => void>()
+  const one = instance({ sendIfStoreFails: true, onRefresh })
+  one.link = "down"
+
+  const refreshed = one.refresh()
+  await advance(2_500)
+  expect(sent).toEqual(["r"])
+  expect(await settle(refreshed)).toBe("r+")
+  one.link = "up"
+  await advance(1_000)
+
+  expect(await settle(instance().refresh())).toBe("r+")
+  expect(onRefresh).toHaveBeenCalledWith(expect.objectContaining({ locked: false }))
+  expect(warn).toHaveBeenCalledWith(expect.any(String), { code: "REFRESH_ONCE_UNPROTECTED" })
+})
+
+test("`sendIfStoreFails` never sends a token whose claim was seen, not even in a retry", async () => {
+  const { instance, sent } = deployment(1_000)
+  const [holder, waiter] = [
+    instance({ sendIfStoreFails: true }),
+    instance({ sendIfStoreFails: true }),
+  ]
+  const [first, second] = [holder.refresh(), waiter.refresh()]
+  await advance(100)
+  waiter.link = "down"
+  await settle(first)
+  holder.link = "down"
+
+  expect(await settle(second)).toMatch(/nothing was sent/)
+  expect(await settle(waiter.refresh())).toMatch(/nothing was sent/)
+  expect(await settle(holder.refresh())).toMatch(/nothing was sent/)
+  expect(sent).toEqual(["r"])
+})
+
+test("a claim that the store loses in a restart isn't taken for a free token", async () => {
+  const { instance, restartEmpty, sent } = deployment(4_000)
+  const both = Promise.all([instance().refresh(), instance().refresh()])
+  await advance(100)
+
+  restartEmpty()
+
+  expect(await settle(both)).toEqual(["r+", "r+"])
+  expect(sent).toEqual(["r"])
 })
 
 test("an outage during a refresh neither delays its caller nor lets a waiter send", async () => {
@@ -271,6 +325,7 @@ test.for([
   [{ store: "redis://user:hunter2@host" }, /^(?!.*hunter2).*must be an ioredis/],
   [{ store: Promise.resolve() }, /Await it/],
   [{ store: null }, /must be an ioredis/],
+  [{ store: "memory", sendIfStoreFails: "false" }, /sendIfStoreFails/],
   [{ store: "memory", windowMs: 0 }, /windowMs/],
   [{ store: "memory", windowMs: Infinity }, /windowMs/],
 ] as const)("%j is rejected at once", ([options, message]) => {

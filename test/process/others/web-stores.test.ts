@@ -9,6 +9,7 @@ import { type PostgresServer, postgresServer } from "../../../cluster/stores/pos
 import { type RedisServer, redisServer } from "../../../cluster/stores/redis-server.ts"
 import {
   forget,
+  refreshesSettled,
   refreshOnce,
   type RefreshOnceOptions,
 } from "../../../packages/refresh-once/src/index.ts"
@@ -16,6 +17,7 @@ import {
   backEndContract,
   type Client,
   clientOf,
+  HELD_MS,
   startGrant,
 } from "../../../packages/refresh-once/test/contract.ts"
 import { isThere } from "../../desktop/programs.ts"
@@ -91,6 +93,57 @@ describe.runIf(isThere("postgres"))("PostgreSQL", () => {
   const rows = () => server.admin("SELECT * FROM refresh_once")
 
   storeContract(connect, async () => JSON.stringify(await rows().catch(() => [])))
+
+  test("a response is stored while the application's queries fill the pool", async () => {
+    const {
+      refresh,
+      rotated,
+      server: authority,
+    } = await startGrant({ delayAfterCommitMs: HELD_MS })
+    const pool = connect()
+    const first = refresh(clientWith({ store: pool }))
+    await rotated(1)
+    const busy = Array.from({ length: 12 }, () => pool.connect())
+
+    authority.knobs.delayAfterCommitMs = 0
+    const replies = [await first, await refresh(clientWith({ store: connect() }))]
+    for (const client of busy) (await client).release()
+
+    expect(replies).toMatchObject([{ status: 200 }, { status: 200 }])
+    expect(authority.counters().posts).toBe(1)
+    await expect.poll(() => pool.totalCount - pool.idleCount).toBe(0)
+  })
+
+  test("a response is stored although its pool's only connection was lost", async () => {
+    const {
+      refresh,
+      rotated,
+      server: authority,
+    } = await startGrant({ delayAfterCommitMs: HELD_MS })
+    const pool = new pg.Pool({ connectionString: server.url, max: 1, application_name: "lost" })
+    onTestFinished(() => pool.end())
+    const first = refresh(clientWith({ store: pool.on("error", () => {}) }))
+    await rotated(1)
+
+    await server.admin(
+      "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'lost'",
+    )
+    authority.knobs.delayAfterCommitMs = 0
+    await first
+    await refreshesSettled()
+
+    expect((await refresh(clientWith({ store: connect() }))).status).toBe(200)
+    expect(authority.counters().posts).toBe(1)
+  })
+
+  test("a single client works as a store too", async () => {
+    const { refresh } = await startGrant()
+    const store = new pg.Client({ connectionString: server.url })
+    await store.connect()
+    onTestFinished(() => store.end())
+
+    expect((await refresh(clientWith({ store }))).status).toBe(200)
+  })
 
   test("a role that may not create tables uses the existing one, and deletes expired rows", async () => {
     const { refresh, server: authority } = await startGrant()

@@ -9,20 +9,25 @@
 
 import { CLAIM_PREFIX, type Records, type Unlock } from "../encrypted/records.ts"
 import type { RefreshStore } from "../types.ts"
+import {
+  duringOutage,
+  OUTAGE_MS,
+  RETRY_MS,
+  type SeenKeys,
+  SHORT_OUTAGE_MS,
+  sleep,
+  withTimeout,
+} from "./outage.ts"
+import { type Reservation, RESERVE, type Store } from "./types.ts"
 
 const HEARTBEAT_MS = 1_000
 /** A claim is taken over after it was seen unchanged for this long, with the store responding. */
 const TAKEOVER_MS = 5_000
 /** Only removes the claims of dead instances for which nobody waits. */
-const CLAIM_TTL_MS = 60_000
+export const CLAIM_TTL_MS = 60_000
 const FIRST_POLL_MS = 30
 const LAST_POLL_MS = 200
-const CALL_TIMEOUT_MS = 2_000
-/** How long a refresh waits for a store that is unreachable. */
-const OUTAGE_MS = 10_000
-const RETRY_MS = 200
 
-const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms))
 const isClaim = (value: string | null): value is string => value?.startsWith(CLAIM_PREFIX) === true
 
 interface Settings {
@@ -31,6 +36,13 @@ interface Settings {
   readonly randomId: () => string
   /** Is given each write, which may go on after its caller has the response. */
   readonly track: (write: Promise<void>) => unknown
+  /** Present if a refresh may be sent while the store is unreachable. */
+  readonly fallback?: Fallback | undefined
+}
+
+export interface Fallback {
+  readonly seen: SeenKeys
+  readonly onUsed: () => void
 }
 
 /** The store's methods, with a timeout. */
@@ -41,44 +53,83 @@ interface Held {
   /** The start of each of this holder's claims. */
   readonly owner: string
   readonly firstClaim: string
+  readonly reservation: Reservation | undefined
 }
 
-export function storeRecords(store: RefreshStore, settings: Settings): Records {
-  const get = async (key: string): Promise<string | null> =>
-    (await withTimeout(store.get(key))) ?? null
+/** Returns the records for one refresh or logout. */
+export function storeRecords(store: Store, settings: Settings): Records {
+  const { fallback } = settings
+  /** The keys in which this run has seen a claim. */
+  const claimed = new Set<string>()
+  let hasSeenValue = false
+  let hasGivenUp = false
+  const get = async (key: string): Promise<string | null> => {
+    const value = (await withTimeout(store.get(key))) ?? null
+    if (isClaim(value)) claimed.add(key)
+    if (value !== null) fallback?.seen.add(key)
+    hasSeenValue ||= value !== null
+    return value
+  }
   const compareAndSet: Calls["compareAndSet"] = (...args) =>
     withTimeout(store.compareAndSet(...args))
   const calls = { get, compareAndSet }
 
+  /** Resolves with undefined if the refresh goes on without the store. */
+  async function ask<T>(key: string, call: () => Promise<T>): Promise<T | undefined> {
+    const mayGoOn = (): boolean => !hasSeenValue && fallback?.seen.has(key) === false
+    if (hasGivenUp && mayGoOn()) return undefined
+    try {
+      return await duringOutage(call, () => (mayGoOn() ? SHORT_OUTAGE_MS : OUTAGE_MS))
+    } catch (error) {
+      if (!mayGoOn()) throw error
+      hasGivenUp = true
+      return undefined
+    }
+  }
+
   return {
-    read: (key) => duringOutage(() => get(key)),
+    read: async (key) => (await ask(key, () => get(key))) ?? null,
     async lock(key, seen) {
-      if (isClaim(seen) && !(await isAbandoned(calls, key, seen))) return null
+      // A store that restarts empty loses a claim. Its holder restores it with the next heartbeat.
+      const mayBeHeld = isClaim(seen) || (seen === null && claimed.has(key))
+      if (mayBeHeld && !(await isAbandoned(calls, key, seen))) return null
       const owner = CLAIM_PREFIX + settings.randomId()
+      const reservation = store[RESERVE]?.()
       let attempts = 0
       let claim = owner
-      const isLocked = await duringOutage(async () => {
-        // An attempt that timed out may have succeeded. Its claim is then replaced by a new one,
-        // because a waiter may be about to take it over.
-        const found = attempts > 0 ? await get(key) : null
-        claim = `${owner} -${(attempts += 1)}`
-        const expected = found?.startsWith(owner) ? found : seen
-        if (await compareAndSet(key, expected, claim, CLAIM_TTL_MS)) return true
-        // Otherwise a faulty store, or one that reads from a replica, would be asked without end.
-        if ((await get(key)) === expected) throw new Error("get and compareAndSet disagree")
-        return false
-      })
-      return isLocked ? hold(calls, { key, owner, firstClaim: claim }, settings) : null
+      let isHeld = false
+      try {
+        const isLocked = await ask(key, async () => {
+          if (reservation) await withTimeout(reservation.ready())
+          // An attempt that timed out may have succeeded. Its claim is then replaced by a new one,
+          // because a waiter may be about to take it over.
+          const found = attempts > 0 ? await get(key) : null
+          claim = `${owner} -${(attempts += 1)}`
+          const expected = found?.startsWith(owner) ? found : seen
+          if (await compareAndSet(key, expected, claim, CLAIM_TTL_MS)) return true
+          // Otherwise a faulty store, or one that reads from a replica, would be asked without end.
+          if ((await get(key)) === expected) throw new Error("get and compareAndSet disagree")
+          return false
+        })
+        if (isLocked === false) return null
+        // Without the store, the heartbeat writes the claim as soon as the store is back.
+        if (isLocked) fallback?.seen.add(key)
+        else fallback?.onUsed()
+        isHeld = true
+        return hold(calls, { key, owner, firstClaim: claim, reservation }, settings)
+      } finally {
+        if (!isHeld) reservation?.release()
+      }
     },
   }
 }
 
-/** Resolves with true if the claim is abandoned, and with false as soon as anything happens. */
-async function isAbandoned({ get }: Calls, key: string, claim: string): Promise<boolean> {
+/** Resolves with true if the value stays as it is, and with false as soon as anything happens. */
+async function isAbandoned({ get }: Calls, key: string, value: string | null): Promise<boolean> {
   // Only the pauses count. If this whole machine was suspended, the holder gets time to resume.
   for (let waited = 0, ms = FIRST_POLL_MS; waited < TAKEOVER_MS; waited += ms) {
     await sleep(ms)
-    if ((await get(key).catch(() => null)) !== claim) return false
+    if ((await get(key).catch(() => undefined)) !== value) return false
     ms = Math.min(ms * 1.5, LAST_POLL_MS)
   }
   return true
@@ -87,13 +138,15 @@ async function isAbandoned({ get }: Calls, key: string, claim: string): Promise<
 /** Renews a claim until the returned function replaces it by a record. */
 function hold(
   { compareAndSet, get }: Calls,
-  { key, owner, firstClaim }: Held,
+  { key, owner, firstClaim, reservation }: Held,
   { track, windowMs }: Settings,
 ): Unlock {
   let claim = firstClaim
   let beats = 0
   let isHeld = true
   const beat = async (): Promise<void> => {
+    // The reserved connection may have been lost.
+    reservation?.ready().catch(() => {})
     // An earlier write may have timed out and still succeeded, or the store may have restarted.
     const found = await get(key)
     if (!isHeld || !(found === null || found.startsWith(owner))) return
@@ -120,35 +173,9 @@ function hold(
       while (performance.now() < endsAt && !(await writeAgain().catch(() => false)))
         await sleep(RETRY_MS)
     }
-    const persisted = persist()
+    const persisted = persist().finally(reservation?.release)
     track(persisted)
     // The caller gets its response even if the store doesn't: it holds the only new token.
     await withTimeout(persisted).catch(() => {})
-  }
-}
-
-/** Redis clients queue commands while they are disconnected, so a call may never settle. */
-function withTimeout<T>(call: Promise<T>): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const timer = setTimeout(() => reject(new Error("no response")), CALL_TIMEOUT_MS)
-    void Promise.resolve(call)
-      .then(resolve, reject)
-      .finally(() => clearTimeout(timer))
-  })
-}
-
-async function duringOutage<T>(call: () => Promise<T>): Promise<T> {
-  const endsAt = performance.now() + OUTAGE_MS
-  for (;;) {
-    try {
-      return await call()
-    } catch (cause) {
-      if (performance.now() >= endsAt) {
-        const reason = cause instanceof Error ? cause.message || cause.name : String(cause)
-        const message = `nothing was sent, because the store failed: ${reason}`
-        throw Object.assign(new Error(message), { code: "REFRESH_ONCE_STORE_FAILED" })
-      }
-      await sleep(RETRY_MS)
-    }
   }
 }

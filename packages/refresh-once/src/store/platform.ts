@@ -4,16 +4,21 @@ import type { Cipher } from "../encrypted/cipher.ts"
 import { encryptedStorage } from "../encrypted/records.ts"
 import { logOut, settle } from "../shared/algorithm.ts"
 import { exchange } from "../shared/exchange.ts"
-import type { Fetch } from "../shared/types.ts"
+import type { Fetch, Outcome, Send } from "../shared/types.ts"
 import type { Platform } from "../shared/wrap-fetch.ts"
 import type { RefreshOnceOptions } from "../types.ts"
-import { storeRecords } from "./claims.ts"
+import { CLAIM_TTL_MS, type Fallback, storeRecords } from "./claims.ts"
 import { track } from "./in-flight.ts"
+import { SeenKeys } from "./outage.ts"
 import { resolveStore } from "./resolve-store.ts"
 
 const DEFAULT_WINDOW_MS = 60_000
 const MIN_WINDOW_MS = 1_000
 const MAX_WINDOW_MS = 86_400_000
+const SENDS_ITSELF = "with a store, the server instance sends the refresh itself"
+const NOT_LOCKED = "a refresh was not locked, because the store is unreachable"
+const LOGOUT_NOT_STORED =
+  "a logout could not be stored, so an old refresh token may still get tokens until windowMs has passed"
 
 /** @throws TypeError if the options are invalid. */
 export function storePlatform(
@@ -21,16 +26,20 @@ export function storePlatform(
   options: RefreshOnceOptions,
   { cipher, warn }: { readonly cipher: Cipher; readonly warn: Platform["warn"] },
 ): Platform {
-  const { onRefresh, store, windowMs = DEFAULT_WINDOW_MS } = options
-  if (!(Number.isFinite(windowMs) && windowMs >= MIN_WINDOW_MS && windowMs <= MAX_WINDOW_MS))
-    throw new TypeError(`refreshOnce: windowMs must be from ${MIN_WINDOW_MS} to ${MAX_WINDOW_MS}.`)
+  checkOptions(options)
+  const { onRefresh, sendIfStoreFails, store, windowMs = DEFAULT_WINDOW_MS } = options
   const resolved = resolveStore(store)
+  const seen = sendIfStoreFails && new SeenKeys(Math.max(windowMs, CLAIM_TTL_MS))
 
   /** Runs the work, and tracks it together with the writes that go on after it. */
-  function run<T>(work: (storage: ReturnType<typeof encryptedStorage>) => Promise<T>): Promise<T> {
+  function run<T>(
+    work: (storage: ReturnType<typeof encryptedStorage>) => Promise<T>,
+    fallback?: Fallback,
+  ): Promise<T> {
     const writes: Promise<void>[] = []
     const records = storeRecords(resolved, {
       windowMs,
+      fallback,
       randomId: cipher.randomId,
       track: (write) => writes.push(write),
     })
@@ -53,30 +62,35 @@ export function storePlatform(
           throw (thrown = error)
         }
       }
-      const outcome = await run((storage) =>
-        settle(refresh, storage, (attempt) => {
-          // A caller that has given up would not save the new token, so its token stays unused.
-          signal?.throwIfAborted()
-          return exchange(attempt, send, { init })
-        }),
-      )
-      return {
-        reason: "with a store, the server instance sends the refresh itself",
-        ...outcome,
-        thrown,
+      let unprotected: Partial<Outcome> = {}
+      const onUsed = (): void => {
+        unprotected = { locked: false, reason: "the store is unreachable" }
+        warn(NOT_LOCKED, "REFRESH_ONCE_UNPROTECTED")
       }
+      const sendAttempt: Send = (attempt) => {
+        // A caller that has given up would not save the new token, so its token stays unused.
+        signal?.throwIfAborted()
+        return exchange(attempt, send, { init })
+      }
+      const fallback = seen ? { seen, onUsed } : undefined
+      const outcome = await run((storage) => settle(refresh, storage, sendAttempt), fallback)
+      return { reason: SENDS_ITSELF, ...outcome, ...unprotected, thrown }
     },
     async logOut(logout) {
       try {
         await run((storage) => logOut(logout, storage))
       } catch (error) {
-        warn(
-          "a logout could not be stored, so an old refresh token may " +
-            "still get tokens until windowMs has passed",
-          "REFRESH_ONCE_STORE_FAILED",
-        )
+        warn(LOGOUT_NOT_STORED, "REFRESH_ONCE_STORE_FAILED")
         throw error
       }
     },
   }
+}
+
+function checkOptions(options: RefreshOnceOptions): void {
+  const { sendIfStoreFails = false, windowMs = DEFAULT_WINDOW_MS } = options
+  if (!(Number.isFinite(windowMs) && windowMs >= MIN_WINDOW_MS && windowMs <= MAX_WINDOW_MS))
+    throw new TypeError(`refreshOnce: windowMs must be from ${MIN_WINDOW_MS} to ${MAX_WINDOW_MS}.`)
+  if (typeof sendIfStoreFails !== "boolean")
+    throw new TypeError("refreshOnce: sendIfStoreFails must be true or false.")
 }

@@ -1,7 +1,8 @@
 /** A {@link RefreshStore} in PostgreSQL, through the application's `pg` pool. */
 
-import type { RefreshStore } from "../types.ts"
+import { type PostgresPool, ReservingPool, type Result } from "./reserving-pool.ts"
 import { sweeper } from "./sweeper.ts"
+import { RESERVE, type Store } from "./types.ts"
 
 const UNDEFINED_TABLE = "42P01"
 /**
@@ -19,16 +20,12 @@ const UPDATE = `UPDATE refresh_once SET value = $2, expires_at = ${EXPIRY}
   WHERE key = $1 AND value = $4 AND expires_at > clock_timestamp()`
 const SWEEP = "DELETE FROM refresh_once WHERE expires_at <= clock_timestamp()"
 
-interface Result {
-  readonly rows: readonly { readonly value: string }[]
-  readonly rowCount: number | null
-}
+/** An application may call `refreshOnce` for each request. All calls share one reservation. */
+const pools = /* @__PURE__ */ new WeakMap<PostgresPool, ReservingPool>()
 
-export interface PostgresPool {
-  query(text: string, values?: readonly unknown[]): Promise<Result>
-}
-
-export function postgresStore(pool: PostgresPool): RefreshStore {
+export function postgresStore(given: PostgresPool): Store {
+  const pool = pools.get(given) ?? new ReservingPool(given)
+  pools.set(given, pool)
   /** Creates the table only if it is missing, because the role may lack the privilege. */
   const query = async (text: string, values: readonly unknown[]): Promise<Result> => {
     try {
@@ -42,6 +39,7 @@ export function postgresStore(pool: PostgresPool): RefreshStore {
   // Expired rows are never read, so a failed sweep only leaves them to the next one.
   const sweepAfter = sweeper(() => void query(SWEEP, []).catch(() => {}))
   return {
+    [RESERVE]: () => pool.reserve(),
     get: async (key) => (await query(SELECT, [key])).rows[0]?.value ?? null,
     async compareAndSet(key, expected, value, ttlMs) {
       const { rowCount } = await (expected === null

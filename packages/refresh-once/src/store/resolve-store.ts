@@ -2,11 +2,13 @@
 
 import type { RefreshStore } from "../types.ts"
 import { memoryStore } from "./memory.ts"
-import { type PostgresPool, postgresStore } from "./postgres.ts"
+import { postgresStore } from "./postgres.ts"
 import { type RedisClient, redisStore } from "./redis.ts"
+import type { PostgresPool } from "./reserving-pool.ts"
+import type { Store } from "./types.ts"
 
 /** Clients are recognized by their methods, so that this package depends on none of them. */
-export function resolveStore(store: unknown): RefreshStore {
+export function resolveStore(store: unknown): Store {
   const has = (...methods: readonly string[]): boolean =>
     methods.every((name) => typeof Reflect.get(Object(store), name) === "function")
   if (store === "memory") return memoryStore()
