@@ -6,6 +6,7 @@ import { forget, refreshOnce } from "quorate/fetch"
 
 const { clientId, dpop, issuer, library, options, storage } = globalThis.SETTINGS
 const reports = []
+const plainFetch = fetch.bind(globalThis)
 if (options !== null) {
   globalThis.fetch = refreshOnce({ ...options, onRefresh: (report) => reports.push(report) })
 }
@@ -53,4 +54,4 @@ const libraries = {
     }
   },
 }
-Object.assign(globalThis, { app: libraries[library](), forget, reports })
+Object.assign(globalThis, { app: libraries[library](), forget, plainFetch, reports })

@@ -19,6 +19,7 @@ import {
   HELD_MS,
   startGrant,
 } from "../../../packages/refresh-once/test/contract.ts"
+import { type Caller, compare, perform } from "../../../packages/refresh-once/test/differential.ts"
 import { isThere } from "../../desktop/programs.ts"
 import {
   type Browser,
@@ -230,6 +231,73 @@ describe.for<BrowserName>(["chromium", "firefox-esr"])("%s", (name) => {
       expect(await next.run("reports")).toMatchObject([{ shared: true, locked: true }])
     })
 
+    test.for(["waits for it", "is idle"])(
+      "the response survives closing its tab while another one %s",
+      async (state) => {
+        const app = await application(browser, { server: { delayAfterCommitMs: HELD_MS } })
+        const tab = await app.first()
+        const idle = state === "is idle" ? await app.open() : undefined
+        void refresh(tab).catch(() => {})
+        await app.rotated(1)
+        const other = idle ?? (await app.open())
+        const waiting = idle ? undefined : refresh(other)
+        // In Firefox the sender waits for its worker's lock twice, and a connected tab once.
+        const waiters = name === "firefox-esr" ? 3 : 1
+        await expect.poll(() => other.run(MOST_WAITERS)).toBeGreaterThanOrEqual(waiters)
+
+        await tab.close()
+        // By the time that a new tab has loaded, a worker without a tab has ended.
+        await app.open()
+        app.server.knobs.delayAfterCommitMs = 0
+
+        expect(app.server.isAlive(await (waiting ?? refresh(other)))).toBe(true)
+        expect(app.server.counters().posts).toBe(1)
+      },
+    )
+
+    test.runIf(name === "firefox-esr")(
+      "a service worker waits for a response that takes over a minute",
+      { tags: ["thorough"], timeout: 300_000 },
+      async () => {
+        const settings = { options: SERVICE_WORKER, server: { delayAfterCommitMs: 70_000 } }
+        const app = await application(browser, settings)
+
+        expect(app.server.isAlive(await refresh(await app.first()))).toBe(true)
+        expect(app.server.counters().posts).toBe(1)
+      },
+    )
+
+    test.for([{}, SERVICE_WORKER, { worker: false }])(
+      "requests are as with plain fetch: %j",
+      { timeout: 600_000 },
+      async (options) => {
+        const tab = await (await application(browser, { options })).open()
+        const through =
+          (send: string): Caller =>
+          (...args) =>
+            tab.run(`(${perform.toString()})(${send}, ...${JSON.stringify(args)})`)
+
+        await compare(through("plainFetch"), through("fetch"), 20)
+
+        expect(await tab.run("reports.length")).toBeGreaterThan(0)
+      },
+    )
+
+    test("a clock that is 100 days ahead removes no record", async () => {
+      const app = await application(browser, {
+        storage: "sessionStorage",
+        options: { worker: false },
+      })
+      const tab = await app.first()
+      const [sleeper, ahead] = [await duplicate(app, tab), await app.first()]
+      await refresh(tab)
+
+      await ahead.run("{ const now = Date.now; Date.now = () => now() + 100 * 86_400_000 }")
+      await refresh(ahead)
+
+      expect(app.server.isAlive(await refresh(sleeper))).toBe(true)
+    })
+
     test("a frozen tab doesn't block the others", async () => {
       const app = await application(browser, { server: { delayAfterCommitMs: HELD_MS } })
       const [tab, other] = [await app.first(), await app.open()]
@@ -283,6 +351,10 @@ describe.for<BrowserName>(["chromium", "firefox-esr"])("%s", (name) => {
     })
   })
 })
+
+/** The largest number of requests that wait for one lock. */
+const MOST_WAITERS = `navigator.locks.query().then(({ pending }) =>
+  Math.max(...pending.map((one) => pending.filter(({ name }) => name === one.name).length)))`
 
 /** A logout notes its time, and then waits for the lock of the refresh in flight, if it names it. */
 const HAS_NOTED_LOGOUT = `new Promise((resolve) => {

@@ -13,18 +13,21 @@ interface Row {
 
 export async function readRecord(key: string): Promise<string | null> {
   const row = (await transact("readonly", (records) => records.get(key))) as Row | undefined
-  return row !== undefined && row.writtenAt > Date.now() - KEEP_MS ? row.value : null
+  return row?.value ?? null
 }
 
-/** Also deletes the records that have expired. */
 export async function writeRecord(key: string, value: string): Promise<void> {
+  await transact("readwrite", (records) =>
+    records.put({ value, writtenAt: Date.now() } satisfies Row, key),
+  )
+}
+
+/** @param now epoch ms */
+export async function deleteExpired(now: number): Promise<void> {
   await transact("readwrite", (records) => {
-    const written = records.put({ value, writtenAt: Date.now() } satisfies Row, key)
-    const expired = records
-      .index(WRITTEN_AT)
-      .getAllKeys(IDBKeyRange.upperBound(Date.now() - KEEP_MS))
+    const expired = records.index(WRITTEN_AT).getAllKeys(IDBKeyRange.upperBound(now - KEEP_MS))
     expired.onsuccess = () => expired.result.forEach((old) => records.delete(old))
-    return written
+    return expired
   })
 }
 

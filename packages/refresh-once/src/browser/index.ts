@@ -4,6 +4,7 @@ import { exchange } from "../shared/exchange.ts"
 import type { Outcome, Refresh } from "../shared/types.ts"
 import { wrapFetch } from "../shared/wrap-fetch.ts"
 import { type Arguments, parseArguments, warnOnce } from "../web-entry.ts"
+import { keepWorkersAlive } from "./keep-alive.ts"
 import { isOutdated, logOutInBrowser, refreshInBrowser, unprotected } from "./storage.ts"
 import { runInWorker } from "./workers.ts"
 
@@ -16,6 +17,7 @@ export function refreshOnce(...args: Arguments): typeof globalThis.fetch {
   const { onRefresh, store, worker = !hasOwnFetch } = options
   if (store !== undefined) throw new TypeError("refreshOnce: store is for servers, not browsers.")
   const script = typeof worker === "object" ? worker.href : worker === true ? "" : worker
+  if (script === "") keepWorkersAlive()
 
   async function run(refresh: Refresh, init?: RequestInit): Promise<Outcome> {
     // Only secure contexts have Web Locks.

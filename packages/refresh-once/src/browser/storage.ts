@@ -4,8 +4,9 @@ import { webCipher } from "../encrypted/cipher.ts"
 import { encryptedStorage, type Records } from "../encrypted/records.ts"
 import { logOut, settle } from "../shared/algorithm.ts"
 import { exchange, type SendOptions } from "../shared/exchange.ts"
+import { trustedNow } from "../shared/trusted-now.ts"
 import type { Fetch, KeptResponse, Logout, Outcome, Refresh } from "../shared/types.ts"
-import { readRecord, writeRecord } from "./database.ts"
+import { deleteExpired, readRecord, writeRecord } from "./database.ts"
 
 /** How long a response is handed out. After that, it only leads to the newest refresh token. */
 const WINDOW_MS = 60_000
@@ -58,6 +59,8 @@ export async function refreshInBrowser(
     { ...encryptedStorage(records, webCipher), accepts: (kept) => isCurrent(kept, logout) },
     async (attempt) => ({ ...(await exchange(attempt, fetch, options)), logout }),
   )
+  const now = outcome.shared ? null : trustedNow(outcome.response)
+  if (now !== null) await deleteExpired(now).catch(() => {})
   return { ...outcome, ...unstored }
 }
 

@@ -22,8 +22,10 @@ async function serve({ ports: [port] }: MessageEvent): Promise<void> {
   })
 }
 
-// Each refresh has a shared worker of its own.
+// Each refresh has a shared worker of its own. Other tabs connect only to keep it alive.
+let work: Promise<void> | undefined
 self.onconnect = ({ ports: [port] }) => {
-  if (port !== undefined) port.onmessage = (event) => void serve(event).finally(() => self.close())
+  if (port !== undefined)
+    port.onmessage = (event) => void (work ??= serve(event).finally(() => self.close()))
 }
 self.onmessage = (event) => event.waitUntil(serve(event))

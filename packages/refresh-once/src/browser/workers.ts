@@ -7,12 +7,15 @@
  */
 
 import type { Outcome, Refresh } from "../shared/types.ts"
+import { announce, type RunningWorker } from "./keep-alive.ts"
 import { WORKER_TEXT } from "./worker-text.ts"
 
 /** Generous, because a page that sends by itself can lose the response. */
 const START_TIMEOUT_MS = 10_000
 /** The worker's last message may arrive after its lock is released. */
 const LAST_MESSAGE_MS = 1_000
+/** Firefox ends a service worker a minute after its last event, even during a request. */
+const KEEP_ALIVE_MS = 10_000
 
 let blobUrl: string | undefined
 
@@ -22,9 +25,12 @@ let blobUrl: string | undefined
  * @param script the URL of the service worker's file. If it is empty, a shared worker is used.
  */
 export function runInWorker(refresh: Refresh, script: string): Promise<Outcome | null> {
-  return new Promise((resolve) => {
+  let keepAlive: ReturnType<typeof setInterval> | undefined
+  return new Promise<Outcome | null>((resolve) => {
     const { port1, port2 } = new MessageChannel()
     let outlivesTab = script !== ""
+    let service: ServiceWorker | null = null
+    let shared: Omit<RunningWorker, "lock"> | undefined
     const giveUp = (): void => {
       port1.onmessage = null
       port1.postMessage(null)
@@ -37,7 +43,9 @@ export function runInWorker(refresh: Refresh, script: string): Promise<Outcome |
         port1.close()
         resolve({ ...reply, crashSafe: outlivesTab && reply.locked })
       }
-      port1.postMessage(refresh)
+      port1.postMessage(withReferrer(refresh))
+      if (service) keepAlive = setInterval(() => service?.postMessage(null), KEEP_ALIVE_MS)
+      if (shared && !outlivesTab) announce({ ...shared, lock })
       void navigator.locks.request(lock, () => void setTimeout(giveUp, LAST_MESSAGE_MS))
     }
     const start = async (): Promise<void> => {
@@ -45,12 +53,13 @@ export function runInWorker(refresh: Refresh, script: string): Promise<Outcome |
         // With a scope of its own, it controls no page and replaces no other service worker.
         const scope = `${new URL(script, location.href).pathname}/`
         const registration = await navigator.serviceWorker.register(script, { scope })
-        const worker = registration.active ?? registration.waiting ?? registration.installing
-        return worker?.postMessage(null, [port2])
+        service = registration.active ?? registration.waiting ?? registration.installing
+        return service?.postMessage(null, [port2])
       }
       blobUrl ??= URL.createObjectURL(new Blob([WORKER_TEXT], { type: "text/javascript" }))
+      shared = { url: blobUrl, name: crypto.randomUUID() }
       const options = {
-        name: crypto.randomUUID(),
+        name: shared.name,
         // Only browsers that support this option read it.
         get extendedLifetime() {
           return (outlivesTab = true)
@@ -61,5 +70,13 @@ export function runInWorker(refresh: Refresh, script: string): Promise<Outcome |
       worker.port.postMessage(null, [port2])
     }
     start().catch(giveUp)
-  })
+  }).finally(() => clearInterval(keepAlive))
+}
+
+/** A worker would send its own URL as the `Referer`, or none if that is a `blob:` URL. */
+function withReferrer({ request, ...refresh }: Refresh): Refresh {
+  const given = request.options?.referrer
+  const base = globalThis.document?.baseURI ?? location.href
+  const referrer = given === undefined ? location.href : given && new URL(given, base).href
+  return { ...refresh, request: { ...request, options: { ...request.options, referrer } } }
 }

@@ -63,6 +63,7 @@ export async function sendRequest(
     return {
       status: response.status,
       statusText: response.statusText,
+      ...(response.status === 0 && { type: response.type }),
       ...(response.redirected && { url: response.url }),
       headers: [...response.headers],
       body: text,

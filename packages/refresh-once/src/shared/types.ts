@@ -15,7 +15,7 @@ export interface HttpRequest {
   readonly body: string | null
   /** True if the caller passed bytes, for which `fetch` adds no `Content-Type`. */
   readonly isBinary?: boolean
-  /** The caller's `redirect`, `credentials`, `mode` and `referrerPolicy`. */
+  /** The caller's `redirect`, `credentials`, `mode`, `referrer` and `referrerPolicy`. */
   readonly options?: RequestInit
 }
 
@@ -46,6 +46,8 @@ export interface HttpResponse {
   /** 0 if no response arrived. */
   readonly status: number
   readonly statusText?: string
+  /** Present if a browser hides the response, for example a redirect with `redirect: "manual"`. */
+  readonly type?: string
   /** The URL after a redirect. */
   readonly url?: string
   readonly headers: HeaderList
