@@ -4,7 +4,7 @@
 import { fork, spawn } from "node:child_process"
 import { randomUUID } from "node:crypto"
 import { once } from "node:events"
-import { createServer } from "node:net"
+import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 
@@ -15,20 +15,22 @@ const COOKIE = "authjs.session-token"
 const REQUESTS = 8
 const secret = randomUUID()
 
+/** Redis can't choose a free port, so it listens on a Unix socket. Returns the socket's path. */
 async function startRedis() {
-  const probe = createServer().listen(0, "127.0.0.1")
-  await once(probe, "listening")
-  const { port } = probe.address()
-  await once(probe.close(), "close")
-  const args = ["--bind", "127.0.0.1", "--port", port, "--dir", tmpdir(), "--save", ""]
+  const folder = mkdtempSync(join(tmpdir(), "auth-js-"))
+  const socket = join(folder, "redis")
+  const args = ["--port", "0", "--unixsocket", socket, "--dir", folder, "--save", ""]
   const child = spawn("redis-server", args, { stdio: ["ignore", "pipe", "inherit"] })
-  process.once("exit", () => child.kill())
+  process.once("exit", () => {
+    child.kill()
+    rmSync(folder, { recursive: true, force: true })
+  })
   await new Promise((resolve, reject) => {
     child.stdout.on("data", (text) => /ready to accept/i.test(text) && resolve())
     child.on("error", () => reject(new Error("This example needs redis-server on the PATH.")))
     child.on("exit", () => reject(new Error("redis-server did not start.")))
   })
-  return `redis://127.0.0.1:${port}`
+  return socket
 }
 
 async function startInstance(env) {
