@@ -20,6 +20,7 @@ const MODULES: Readonly<Record<ModuleName, readonly string[]>> = {
   file: [FILE],
   index: [FETCH, FILE],
 }
+const INDEX = 'export * from "./fetch.js";\nexport * from "./file.js";\n'
 
 const entries: Plugin = {
   name: "entries",
@@ -38,9 +39,14 @@ const entries: Plugin = {
 export async function builtModules(
   ...names: readonly ModuleName[]
 ): Promise<Readonly<Record<string, string>>> {
+  const points = (all: readonly ModuleName[]) =>
+    all.map((name) => ({ in: `module:${name}`, out: name }))
+  // The index keeps its two parts apart, so that a reviewer or a bundler can leave one out.
+  const parts = names.flatMap((name): ModuleName[] =>
+    name === "index" ? ["fetch", "file"] : [name],
+  )
   const shared: BuildOptions = {
     absWorkingDir: ROOT,
-    entryPoints: names.map((name) => ({ in: `module:${name}`, out: name })),
     outdir: "/",
     write: false,
     bundle: true,
@@ -52,11 +58,25 @@ export async function builtModules(
     plugins: [entries, withSenderProgram],
   }
   const built = await Promise.all([
-    build({ ...shared, format: "esm", splitting: true, chunkNames: "chunk-[hash]" }),
-    build({ ...shared, format: "cjs", outExtension: { ".js": ".cjs" } }),
+    build({
+      ...shared,
+      entryPoints: points(parts),
+      format: "esm",
+      splitting: true,
+      chunkNames: "chunk-[hash]",
+    }),
+    build({
+      ...shared,
+      entryPoints: points(names),
+      format: "cjs",
+      outExtension: { ".js": ".cjs" },
+    }),
   ])
   const files = built.flatMap(({ outputFiles = [] }) => outputFiles)
-  return Object.fromEntries(files.map(({ path, text }) => [basename(path), text]))
+  return {
+    ...Object.fromEntries(files.map(({ path, text }) => [basename(path), text])),
+    ...(names.includes("index") && { "index.js": INDEX }),
+  }
 }
 
 /**
