@@ -212,3 +212,13 @@ function argumentsOf(pid: number | undefined): string {
     return ""
   }
 }
+
+test("`invite` says when there is no login to share", { tags: "long" }, async () => {
+  const one = await lab()
+  await one.loggedIn()
+  await one.run("logout")
+
+  const { stderr } = await one.run("invite", "--expires", "1s")
+
+  expect(stderr).toContain("there is no login to share yet")
+})
