@@ -32,7 +32,7 @@ const LOG_EVERY_MS = 25
 const LOOK_EVERY_MS = 500
 
 /** Five members tolerate two failures. */
-const NAMES = ["laptop", "desktop", "phone", "devbox", "server"]
+const NAMES = ["laptop", "desktop", "mini", "devbox", "server"]
 
 export interface Play {
   /** Ends the playground. */

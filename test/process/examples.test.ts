@@ -13,6 +13,7 @@ test.each([
   "three-devices/main.ts",
   "two-tools.ts",
   "without-vscode/main.ts",
+  "phone.ts",
   "mcp-client.ts",
   "desktop/without-electron.mjs",
 ])("the example %s runs and shows what it claims", async (name) => {

@@ -96,16 +96,20 @@ test("`quorate gateway` reports a wrong option before it opens anything", async 
   expect(await said("secret", "../key")).toContain("a client name must have")
 })
 
-test("`gateway secret --pair` needs a client name and a secure origin", { tags: "long" }, async () => {
-  const one = await lab()
-  await one.loggedIn()
-  const pair = (...words: readonly string[]) => one.run("gateway", "secret", ...words)
+test(
+  "`gateway secret --pair` needs a client name and a secure origin",
+  { tags: "long" },
+  async () => {
+    const one = await lab()
+    await one.loggedIn()
+    const pair = (...words: readonly string[]) => one.run("gateway", "secret", ...words)
 
-  const { stdout } = await pair("phone", "--pair", "https://Desk.example:443/")
+    const { stdout } = await pair("phone", "--pair", "https://Desk.example:443/")
 
-  const secret = readFileSync(join(one.profile, "gateway/phone"), "utf8")
-  expect(JSON.parse(stdout)).toEqual({ gateway: "https://desk.example", secret })
-  for (const url of ["http://desk.example", "https://desk.example/quorate"])
-    expect(await pair("phone", "--pair", url)).toMatchObject({ code: 2, stdout: "" })
-  expect(await pair("--pair", "https://desk.example")).toMatchObject({ code: 2, stdout: "" })
-})
+    const secret = readFileSync(join(one.profile, "gateway/phone"), "utf8")
+    expect(JSON.parse(stdout)).toEqual({ gateway: "https://desk.example", secret })
+    for (const url of ["http://desk.example", "https://desk.example/quorate"])
+      expect(await pair("phone", "--pair", url)).toMatchObject({ code: 2, stdout: "" })
+    expect(await pair("--pair", "https://desk.example")).toMatchObject({ code: 2, stdout: "" })
+  },
+)

@@ -23,7 +23,7 @@ test(
     const ended = playInBrowser(await openAccount({}), {
       stop: stop.signal,
       say: (text) => (said += text),
-      names: ["laptop", "desktop", "phone"],
+      names: ["laptop", "desktop", "mini"],
     })
     onTestFinished(async () => {
       stop.abort()
