@@ -3,14 +3,13 @@
  * coordinator, so that callers notice a switch only as a `token` event. If there is no standby
  * login, it passes everything through, and reports in the status when the user should create one.
  *
- * `core/standby/switch.ts` makes the decisions. This class gathers its facts and carries them out.
- * Nothing here touches a file or a real clock, because the simulator runs this code too.
+ * `core/standby/switch.ts` makes the decisions from the facts of `observer.ts`, and this class
+ * carries them out. Nothing here touches a file or a real clock, because the simulator runs it too.
  */
 
 import { Announcer } from "../../core/base/announcer.ts"
 import { defined } from "../../core/base/defined.ts"
 import { sessionClosed } from "../../core/base/errors.ts"
-import { serverOfSettings } from "../../core/oauth/servers/find.ts"
 import type { TokenTarget } from "../../core/oauth/targets.ts"
 import type { ProviderSettings } from "../../core/oauth/types.ts"
 import type { Demand } from "../../core/refresh/types.ts"
@@ -23,18 +22,15 @@ import {
   type CurrentToken,
   tokenFor,
 } from "../../core/ports/coordinator.ts"
-import { adviseFallback } from "../../core/standby/advice.ts"
-import { canRefresh, clusterFacts, isCutOff } from "../../core/standby/cluster-state.ts"
-import { grantVerdict, type GrantVerdict } from "../../core/standby/second-login.ts"
-import { decide, type Decision } from "../../core/standby/switch.ts"
-import { isValid, sameToken } from "../../member/remote/guest.ts"
+import { clusterFacts } from "../../core/standby/cluster-state.ts"
+import { sameToken } from "../../member/remote/guest.ts"
 import { isOpen, OpenDemands } from "./demands.ts"
 import { IdleUse } from "./idle-use.ts"
 import { type RunningStandby, StandbyLogin, type StandbyOptions } from "./login.ts"
+import { Observer } from "./observer.ts"
 import { revokeBoth } from "./revoke-both.ts"
 import { Selector } from "./selector.ts"
-import { mergedStatus } from "./status.ts"
-import type { SavedLogin, Selection } from "./types.ts"
+import type { SavedLogin } from "./types.ts"
 import { verifySharedLogin } from "./verify.ts"
 import { publicGeneration } from "./versions.ts"
 
@@ -50,13 +46,13 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
   readonly #standby: StandbyLogin
   readonly #selector: Selector
   readonly #demands: OpenDemands
+  readonly #observer: Observer
   readonly #idleUse: IdleUse
   readonly #unsubscribe: () => void
   /** The open demands that the standby login has got. */
   #forwarded = new WeakSet<Demand>()
   #announcedToken: CurrentToken | null = null
   #announcedStatus = ""
-  #noQuorumSince: { readonly wallMs: number; readonly nowMs: number } | null = null
   #fallbackRefreshes = 0
   #stopWatching: (() => void) | null = null
   /** The update that is running, and those that wait for it. */
@@ -69,6 +65,11 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
     this.#standby = new StandbyLogin(options, (event) => this.#standbyChanged(event))
     this.#selector = new Selector(options)
     this.#demands = new OpenDemands(options.clock, () => this.#update())
+    this.#observer = new Observer(options, {
+      standby: this.#standby,
+      selector: this.#selector,
+      demands: this.#demands,
+    })
     this.#idleUse = new IdleUse(options.clock, options.idleLimitMs)
     this.#unsubscribe = options.shared.subscribe((event) => this.#sharedChanged(event))
   }
@@ -144,7 +145,7 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
    */
   async createStandby(login: LoginTokens, template: SavedLogin): Promise<CurrentToken> {
     await this.#standby.create(login, template)
-    this.#update({ switchesNow: !this.#hasValidToken() })
+    this.#update({ switchesNow: !this.#observer.hasValidToken() })
     const token = this.token()
     if (token === null || this.#isClosed) throw sessionClosed()
     return token
@@ -193,7 +194,7 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
   #sharedChanged(event: CoordinatorEvent): void {
     // The callers may be in short-lived processes, whose use shows here only as new tokens.
     if (event.type === "token") this.#keepStandbyAlive()
-    if (event.type === "status") this.#noteQuorum(event.status)
+    if (event.type === "status") this.#observer.noteQuorum(event.status)
     if (event.type === "attempt") return this.#sharedAttempted(event)
     if (event.type === "member") this.emit(event)
     this.#update({ event })
@@ -201,7 +202,7 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
 
   #sharedAttempted(event: AttemptEvent): void {
     const isGranted = event.outcome === "granted"
-    if (isGranted && this.#noQuorumSince !== null && !this.#options.shared.status().quorum)
+    if (isGranted && this.#observer.lacksQuorum && !this.#options.shared.status().quorum)
       this.#fallbackRefreshes += 1
     // A failure of the idle login must not end a caller's wait for the other one.
     if (this.#selector.active === null) this.emit(this.#renumbered(event))
@@ -251,55 +252,16 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
     this.#demands.settle(this.token())
     const epoch = Math.max(binding.epoch, status.epoch)
     const current = this.#selector.latest(epoch)
-    const { serves: login } = this.#decide(status, current, switchesNow)
+    const { serves: login } = this.#observer.decide(status, current, switchesNow)
     const standby = this.#standby.usable(status)
     this.#selector.serve({ login, standby, epoch, current }, this.#announcedToken)
-  }
-
-  /** @param selection the last switch, if it was made in another process than this one. */
-  #decide(
-    status: ClusterStatus,
-    selection: Selection | null = this.#selector.selection,
-    isUrgent = false,
-  ): Decision {
-    const { clock, hasNetwork, isEnabled } = this.#options
-    const cluster = clusterFacts(status)
-    const standby = this.#standby.usable(status)?.coordinator
-    const waitedMs = this.#demands.waitedMs()
-    return decide(selection?.standby == null ? "shared" : "standby", {
-      cluster,
-      noQuorumMs: this.#noQuorumSince && clock.nowMs() - this.#noQuorumSince.nowMs,
-      hasSharedToken: this.#options.shared.token() !== null,
-      hasFreshSharedToken: this.#selector.hasFreshSharedToken(selection),
-      standby: standby
-        ? {
-            canRefresh: canRefresh(standby.status()),
-            hasValidToken: isValid(standby.token(), clock),
-            isOnlyLogin: this.#standby.binding?.isAfterLogout === true,
-          }
-        : null,
-      wait: this.#demands.isEmpty ? null : { waitedMs, hasFailed: this.#demands.hasFailed },
-      lacksToken: !this.#hasValidToken() || this.#demands.rejectsToken,
-      isUrgent,
-      mayOffer:
-        isEnabled &&
-        this.#verdict(status).singleGrant !== true &&
-        status.epoch > 0 &&
-        (!isCutOff(cluster) || hasNetwork(status.server)),
-    })
-  }
-
-  /** A server that has rejected the standby login has usually revoked its access token too. */
-  #hasValidToken(): boolean {
-    const isRejected = this.#selector.active?.coordinator.status().stage === "relogin"
-    return !isRejected && isValid(this.token(), this.#options.clock)
   }
 
   #forwardDemands(): void {
     const standby = this.#usableStandby()
     if (standby === null) return
     const { shared } = this.#options
-    const { refreshesShared, refreshesStandby } = this.#decide(shared.status())
+    const { refreshesShared, refreshesStandby } = this.#observer.decide(shared.status())
     const isActive = this.#selector.active !== null
     if (refreshesShared) demandNext(shared, { force: false })
     if (!refreshesStandby) return
@@ -357,49 +319,9 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
     return shared.token() === null && shared.status().epoch > 0
   }
 
-  #noteQuorum({ members, quorum }: ClusterStatus): void {
-    const { clock } = this.#options
-    if (quorum || members.length < 2) this.#noQuorumSince = null
-    else this.#noQuorumSince ??= { wallMs: clock.wallMs(), nowMs: clock.nowMs() }
-  }
-
   #merged(shared: ClusterStatus): ClusterStatus {
-    this.#noteQuorum(shared)
-    const { active, selection } = this.#selector
-    const token = this.token()
-    const status = mergedStatus({
-      shared,
-      standby: this.#standby.usable(shared)?.coordinator.status() ?? null,
-      isActive: active !== null,
-      renumbered: token?.epoch === selection?.epoch ? token : null,
-      hasValidToken: this.#hasValidToken(),
-      isWaiting: !this.#demands.isEmpty,
-      decision: this.#decide(shared),
-    })
-    const noQuorumSince = this.#noQuorumSince?.wallMs
     const fallbackRefreshes = this.#fallbackRefreshes || undefined
-    return { ...status, ...this.#advice(status), ...defined({ noQuorumSince, fallbackRefreshes }) }
-  }
-
-  #verdict({ members }: ClusterStatus): GrantVerdict {
-    const settings = this.provider()
-    const devices = members.filter(({ capability }) => capability === "full").length
-    return grantVerdict(settings && serverOfSettings(settings), this.#standby.finding, devices)
-  }
-
-  #advice(status: ClusterStatus): Partial<ClusterStatus> {
-    const { isEnabled, shared } = this.#options
-    const verdict = this.#verdict(status)
-    const fallbackAdvice = adviseFallback({
-      ...verdict,
-      members: status.members,
-      policy: this.provider()?.replayPolicy.type ?? null,
-      isEnabled,
-      hasLogin: shared.token() !== null && status.stage !== "relogin",
-      hasStandby:
-        ["ready", "active"].includes(status.standby ?? "") || this.#standby.isOpening(status),
-    })
-    return { ...verdict, ...(fallbackAdvice !== null && { fallbackAdvice }) }
+    return { ...this.#observer.status(shared), ...defined({ fallbackRefreshes }) }
   }
 }
 

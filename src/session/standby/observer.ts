@@ -1,0 +1,129 @@
+/** Gathers the facts for the switch from both logins, and builds the status that callers see. */
+
+import { defined } from "../../core/base/defined.ts"
+import { serverOfSettings } from "../../core/oauth/servers/find.ts"
+import type { ClusterStatus } from "../../core/ports/coordinator.ts"
+import { adviseFallback } from "../../core/standby/advice.ts"
+import { canRefresh, clusterFacts, isCutOff } from "../../core/standby/cluster-state.ts"
+import { grantVerdict, type GrantVerdict } from "../../core/standby/second-login.ts"
+import { decide, type Decision, type StandbyFacts } from "../../core/standby/switch.ts"
+import { isValid } from "../../member/remote/guest.ts"
+import type { OpenDemands } from "./demands.ts"
+import type { StandbyLogin, StandbyOptions } from "./login.ts"
+import type { Selector } from "./selector.ts"
+import { mergedStatus } from "./status.ts"
+import type { Selection } from "./types.ts"
+
+export interface Observed {
+  readonly standby: StandbyLogin
+  readonly selector: Selector
+  readonly demands: OpenDemands
+}
+
+export class Observer {
+  readonly #options: StandbyOptions
+  readonly #parts: Observed
+  #noQuorumSince: { readonly wallMs: number; readonly nowMs: number } | null = null
+
+  constructor(options: StandbyOptions, parts: Observed) {
+    this.#options = options
+    this.#parts = parts
+  }
+
+  /** True if this device has peers, and the last status that was noted had no quorum. */
+  get lacksQuorum(): boolean {
+    return this.#noQuorumSince !== null
+  }
+
+  noteQuorum({ members, quorum }: ClusterStatus): void {
+    const { clock } = this.#options
+    if (quorum || members.length < 2) this.#noQuorumSince = null
+    else this.#noQuorumSince ??= { wallMs: clock.wallMs(), nowMs: clock.nowMs() }
+  }
+
+  /** @param selection the last switch. Another process may have made it. */
+  decide(
+    status: ClusterStatus,
+    selection: Selection | null = this.#parts.selector.selection,
+    isUrgent = false,
+  ): Decision {
+    const { clock, hasNetwork, isEnabled, shared } = this.#options
+    const { demands, selector } = this.#parts
+    const cluster = clusterFacts(status)
+    const waitedMs = demands.waitedMs()
+    const isPossible = isEnabled && status.epoch > 0 && this.#verdict(status).singleGrant !== true
+    return decide(selection?.standby == null ? "shared" : "standby", {
+      cluster,
+      noQuorumMs: this.#noQuorumSince && clock.nowMs() - this.#noQuorumSince.nowMs,
+      hasSharedToken: shared.token() !== null,
+      hasFreshSharedToken: selector.hasFreshSharedToken(selection),
+      standby: this.#standbyFacts(status),
+      wait: demands.isEmpty ? null : { waitedMs, hasFailed: demands.hasFailed },
+      lacksToken: !this.hasValidToken() || demands.rejectsToken,
+      isUrgent,
+      // Listing the interfaces takes time, so a healthy cluster doesn't do it.
+      mayOffer: isPossible && (!isCutOff(cluster) || hasNetwork(status.server)),
+    })
+  }
+
+  /** A server that has rejected the standby login has usually revoked its access token too. */
+  hasValidToken(): boolean {
+    const { selector } = this.#parts
+    const isRejected = selector.active?.coordinator.status().stage === "relogin"
+    return !isRejected && isValid(selector.token(), this.#options.clock)
+  }
+
+  /** Returns the status that callers see while the cluster has this one. */
+  status(shared: ClusterStatus): ClusterStatus {
+    this.noteQuorum(shared)
+    const { demands, selector, standby } = this.#parts
+    const token = selector.token()
+    const status = mergedStatus({
+      shared,
+      standby: standby.usable(shared)?.coordinator.status() ?? null,
+      isActive: selector.active !== null,
+      renumbered: token?.epoch === selector.selection?.epoch ? token : null,
+      hasValidToken: this.hasValidToken(),
+      isWaiting: !demands.isEmpty,
+      decision: this.decide(shared),
+    })
+    const noQuorumSince = this.#noQuorumSince?.wallMs
+    return { ...status, ...this.#advice(status), ...defined({ noQuorumSince }) }
+  }
+
+  #standbyFacts(status: ClusterStatus): StandbyFacts | null {
+    const { standby } = this.#parts
+    const running = standby.usable(status)?.coordinator
+    if (running === undefined) return null
+    return {
+      canRefresh: canRefresh(running.status()),
+      hasValidToken: isValid(running.token(), this.#options.clock),
+      isOnlyLogin: standby.binding?.isAfterLogout === true,
+    }
+  }
+
+  #verdict({ members }: ClusterStatus): GrantVerdict {
+    const settings = this.#options.shared.provider()
+    const devices = members.filter(({ capability }) => capability === "full").length
+    return grantVerdict(
+      settings && serverOfSettings(settings),
+      this.#parts.standby.finding,
+      devices,
+    )
+  }
+
+  #advice(status: ClusterStatus): Partial<ClusterStatus> {
+    const { isEnabled, shared } = this.#options
+    const verdict = this.#verdict(status)
+    const fallbackAdvice = adviseFallback({
+      ...verdict,
+      members: status.members,
+      policy: shared.provider()?.replayPolicy.type ?? null,
+      isEnabled,
+      hasLogin: shared.token() !== null && status.stage !== "relogin",
+      hasStandby:
+        ["ready", "active"].includes(status.standby ?? "") || this.#parts.standby.isOpening(status),
+    })
+    return { ...verdict, ...(fallbackAdvice !== null && { fallbackAdvice }) }
+  }
+}
