@@ -119,6 +119,8 @@ export class TokenWait {
     if (needsLoginFirst(status)) return this.fail(loginRequired(status))
     const best = this.#options.best()
     if (best !== null) return this.#succeed(best)
+    // The standby login brings the token, whatever has ended the shared login.
+    if (status.stage === "relogin") return
     if (this.#insists && !isUnreadable(status.cause)) return
     const failsFast = shouldFailFast(status, this.#untilMs)
     if (failsFast && !this.#mayMend(status.cause)) return this.fail(noTokenComes(status))
@@ -129,6 +131,8 @@ export class TokenWait {
 
   #attempted(event: AttemptEvent): void {
     const { failFast = false, status } = this.#options
+    const now = status()
+    if (event.standby !== true && now.stage === "relogin" && !needsLoginFirst(now)) return
     // An attempt without a duration was made before this call. If the login is no longer valid,
     // another error says so.
     const isOver = event.durationMs !== null && event.outcome !== "rejected"

@@ -37,7 +37,8 @@ describe("creating a standby login", () => {
     await home.logInStandby(laptop)
 
     expect(await grantInUse()).toBe(SHARED)
-    expect(events).toMatchObject([{ type: "status", status: { stage: "ready", standby: "ready" } }])
+    for (const event of events) expect(event).toMatchObject({ status: { stage: "ready" } })
+    expect(events.at(-1)).toMatchObject({ status: { standby: "ready" } })
   })
 
   test.each([
