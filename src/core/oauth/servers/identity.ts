@@ -141,6 +141,7 @@ export const IDENTITY: readonly KnownServer[] = [
     host: /^cognito-idp\.[a-z0-9-]+\.amazonaws\.com$/,
     policyAdvice:
       "grace:SECONDS with the client's retry grace period if refresh tokens rotate, otherwise multi-use",
+    endsOneLogin: true,
     secondLogin: "independent",
     from: [
       "docs.aws.amazon.com API_RefreshTokenRotationType",
