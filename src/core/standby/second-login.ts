@@ -23,6 +23,9 @@ export interface Observation {
 
 /** Returns null if the histories show nothing. */
 export function findingOf({ isImmediate, shared, standby }: Observation): GrantFinding | null {
+  // Each log has its own estimate of the server's time, so moments this close can't be compared.
+  const immediateAtMs = isImmediate ? (shared.at(-1)?.rejectedAtMs ?? null) : null
+  if (immediateAtMs !== null) return { type: "single", atMs: immediateAtMs }
   const earlier = shared.findLast(({ createdAtMs }) => createdAtMs < standby.createdAtMs)
   const later = shared.find(({ createdAtMs }) => createdAtMs > standby.createdAtMs)
   if (later !== undefined && standby.usedAtMs > later.createdAtMs)
@@ -31,7 +34,6 @@ export function findingOf({ isImmediate, shared, standby }: Observation): GrantF
   if (earlier.usedAtMs > standby.createdAtMs) return { type: "coexist", atMs: earlier.usedAtMs }
   const atMs = rejectionAfter(earlier, standby)
   if (atMs === null) return null
-  if (isImmediate) return { type: "single", atMs }
   const wasOutlived = standby.usedAtMs > atMs
   // The next shared login then did the same to the standby login.
   const againAtMs = later === undefined ? null : rejectionAfter(standby, later)

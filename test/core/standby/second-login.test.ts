@@ -30,6 +30,11 @@ test.each<[string, readonly Hours[], Hours, string | undefined]>([
   expect(findingOf(observation)?.type).toBe(type)
 })
 
+test("a rejection right after the standby login is proof, even if the clocks disagree", () => {
+  const observation = { shared: [span([0, 1, 1.999])], standby: span([2, 2]), isImmediate: true }
+  expect(findingOf(observation)?.type).toBe("single")
+})
+
 test("proof is replaced only by a later sign that both logins work", () => {
   const proof = { type: "single", atMs: 2 } as const
   expect(supersedes({ type: "suspected", atMs: 3 }, proof)).toBe(false)
