@@ -41,7 +41,7 @@ test.for(["Django OAuth Toolkit", "Doorkeeper"] as const)(
     const laptop = await invitedLaptop(one)
 
     const login = one.start("login", "--standby", "--browser", ...laptop)
-    await visit(await login.printsNote(/log in at (\S+)\n/), server.person)
+    await visit(await login.printsNote(/log in at (\S+)\n/), server.person, server.cookies)
     expect(await login.ended).toMatchObject({ code: 0 })
     expect(await server.logins()).toBe(2)
     // The first call switches, and the others refresh.

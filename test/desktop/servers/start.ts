@@ -91,6 +91,7 @@ export async function startDebianServer(name: keyof typeof SETUPS): Promise<Debi
   })
   return {
     ...options,
+    cookies: new Map(),
     front,
     issuer: origin + path,
     clientId: "quorate",

@@ -13,9 +13,16 @@ export type Fields = Readonly<Record<string, string>>
 
 const STEPS_MAX = 20
 
-/** Opens `url` and submits each form until a page has none. */
-export async function visit(url: string, fields: Fields = {}): Promise<Page> {
-  const cookies = new Map<string, string>()
+/**
+ * Opens `url` and submits each form until a page has none.
+ *
+ * @param cookies pass the same map to stay in one browser session.
+ */
+export async function visit(
+  url: string,
+  fields: Fields = {},
+  cookies: Map<string, string> = new Map(),
+): Promise<Page> {
   let at = url
   let body: URLSearchParams | null = null
   for (let steps = 0; steps < STEPS_MAX; steps += 1) {

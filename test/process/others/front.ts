@@ -27,6 +27,8 @@ export interface OtherServer {
   readonly login?: readonly string[]
   /** The name and password of the user who logs in on the server's pages. */
   readonly person?: Fields
+  /** The cookies of that user's browser. @defaultValue a new browser for each login */
+  readonly cookies?: Map<string, string>
   readonly close?: () => Promise<void>
 }
 

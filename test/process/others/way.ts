@@ -18,7 +18,7 @@ export async function loggedIn(server: OtherServer, ...targets: readonly string[
   const made = await one.run("init", "--issuer", issuer, "--client-id", clientId, ...init)
   expect(made).toMatchObject({ code: 0 })
   const login = one.start("login", "--browser", ...options, ...targets)
-  const page = await visit(await login.printsNote(/log in at (\S+)\n/), person)
+  const page = await visit(await login.printsNote(/log in at (\S+)\n/), person, server.cookies)
   // Otherwise the login would wait, although the user has given up.
   expect(page.url, page.text).toContain("/callback")
   const { code, stderr } = await login.ended
