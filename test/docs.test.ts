@@ -217,6 +217,7 @@ test("the manual shows what `status` and `audit` print", () => {
     ...login,
     ifClosed: { successors: [desk!.id], cause: null, from: null },
     irreplaceable: [laptop!.id],
+    fallbackAdvice: "standby-login",
     members: [laptop!, desk!],
   }
   const ended: ClusterStatus = { ...login, stage: "relogin", cause: "invalid_grant" }
