@@ -72,8 +72,9 @@ export class RemovedDevices {
   batchDone(): void {
     const [before, state] = [this.#state, this.#options.stateMachine.state]
     this.#state = state
+    // A new member reads old removals, of devices that don't know it.
     const gone =
-      before.members === state.members
+      before.members === state.members || deviceOf(before, this.#options.self) === undefined
         ? []
         : before.members.filter(({ id }) => deviceOf(state, id) === undefined)
     if (gone.length === 0) return void (before.pair !== state.pair && this.#call())
