@@ -23,7 +23,10 @@ import type { MemberContext } from "./types.ts"
 
 export interface ClusterLogoutOptions
   extends
-    Pick<MemberContext, "crypto" | "hasStandby" | "identity" | "self" | "storage" | "transport">,
+    Pick<
+      MemberContext,
+      "crypto" | "hasStandby" | "identity" | "isShortLived" | "self" | "storage" | "transport"
+    >,
     Pick<LogParts, "addressBook" | "peers" | "proposals" | "stateMachine"> {
   readonly carryOver: { readDisk(): StateMachine }
   readonly login: Pick<LoginRunner, "commands" | "tokenChanged" | "updateStage">
@@ -58,7 +61,7 @@ export class ClusterLogout {
    * @throws QuorateError `DECLINED` if this member may not log out; kind `store`.
    */
   async logOut(revokes: boolean): Promise<void> {
-    const { identity, login, peers, proposals, replicatedLog, self } = this.#options
+    const { identity, login, proposals, replicatedLog, self } = this.#options
     const { stateMachine, transport } = this.#options
     const { state } = stateMachine
     const newest = this.#newestLogin(this.#options.carryOver.readDisk().state)
@@ -74,8 +77,7 @@ export class ClusterLogout {
     // An idle connection may lead to a machine that is asleep or has moved.
     transport.kick()
     const isDecided = (): boolean => newest === null || stateMachine.state.epoch > epoch
-    const isConfirmed = (): boolean =>
-      peers.connected().every((id) => this.#hasConfirmed(id, epoch))
+    const isConfirmed = (): boolean => this.#awaited().every((id) => this.#hasConfirmed(id, epoch))
     const ignore = (): void => {}
     await proposals
       .until(() => isConfirmed() && (isDecided() || !hadQuorum), CONFIRM_MS)
@@ -83,6 +85,15 @@ export class ClusterLogout {
     // A login that follows would be rejected if this entry overtook it.
     await proposals.until(() => isDecided() || !replicatedLog.hasQuorum).catch(ignore)
     login.updateStage()
+  }
+
+  /** A command may not have connected yet, and can tell nobody after it has exited. */
+  #awaited(): readonly MemberId[] {
+    const { isShortLived, peers, self, stateMachine } = this.#options
+    if (isShortLived !== true) return peers.connected()
+    return stateMachine.state.members
+      .filter(({ capability, id }) => capability !== "witness" && id !== self)
+      .map(({ id }) => id)
   }
 
   /** Whether the peer has confirmed the logout. Undefined if this member isn't logged out. */

@@ -82,6 +82,20 @@ test.each([0, 1])(
   },
 )
 
+test("a command on the only voter waits for its peer to connect and confirm", async () => {
+  const cluster = await Cluster.loggedIn({ members: 1, learners: 1 })
+  cluster.member(0).crash()
+  cluster.world.network.partition([])
+  cluster.member(0).start(true)
+  await cluster.until("it has its token", () => cluster.all("1.1"))
+
+  const logout = cluster.at(0).logout()
+  cluster.world.network.heal()
+  await cluster.finish(logout)
+
+  expect(confirmedAt(cluster, 0)).toEqual(["m1"])
+})
+
 test("a device that has logged out doesn't refresh, even where it needs no quorum for that", async () => {
   const cluster = await withoutVoter({ policy: { type: "multi-use" } })
   cluster.demand(1, true)
