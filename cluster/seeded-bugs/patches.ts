@@ -8,6 +8,9 @@ export const ROOT: string = resolve(import.meta.dirname, "../..")
 export const KINDS = ["raft", "refresh", "standby", "levels", "fleet"] as const
 export type Kind = (typeof KINDS)[number]
 
+/** The simulated user reads the advice of the CLI. */
+const SIMULATOR = ["src", "cluster/simulate", "packages/cli/src/terminal", "test/released"]
+
 /** What the search for each kind of bug imports. */
 const NEEDED: Readonly<Record<Kind, readonly string[]>> = {
   raft: [
@@ -17,9 +20,9 @@ const NEEDED: Readonly<Record<Kind, readonly string[]>> = {
     "cluster/simulate/world/persisted.ts",
     "test/helpers/raft",
   ],
-  refresh: ["src", "cluster/simulate", "test/released"],
-  standby: ["src", "cluster/simulate", "test/released"],
-  levels: ["src", "cluster/simulate", "test/released"],
+  refresh: SIMULATOR,
+  standby: SIMULATOR,
+  levels: SIMULATOR,
   fleet: ["src", "cluster/simulate"],
 }
 
