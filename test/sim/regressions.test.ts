@@ -254,3 +254,24 @@ test("a token that is dated in the future does not become valid again when a mac
 
   expect(leftMs(cluster, 2)).toBeLessThan(0)
 })
+
+test.each(["detected", "moved"] as const)(
+  "a restored member that knows only a witness is readmitted by a full member that joined later (%s)",
+  async (sign) => {
+    const cluster = await Cluster.loggedIn({ members: 1, lifetimeSeconds: 3_600, real: false })
+    await cluster.admit(0, "witness")
+    await cluster.runFor(MINUTE_MS)
+    const backup = cluster.member(0).disk.image()
+    await cluster.admit(0)
+    await cluster.runFor(15 * MINUTE_MS)
+
+    cluster.member(0).restore(backup, sign === "detected", sign === "moved")
+    cluster.member(0).start()
+    await cluster.runFor(3 * MINUTE_MS)
+    cluster.demand(0, true)
+    await cluster.runFor(MINUTE_MS)
+
+    for (const at of [0, 2])
+      expect(cluster.status(at)).toMatchObject({ cause: null, epoch: 1, generation: 2 })
+  },
+)

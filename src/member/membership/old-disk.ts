@@ -33,6 +33,7 @@ export class OldDisk {
   #token: TokenVersion | null = null
   /** When another member last saw two machines with this disk, by the server's time. */
   #copiedAtMs: number
+  #isStranded = false
 
   constructor(options: OldDiskOptions) {
     this.#options = options
@@ -79,6 +80,22 @@ export class OldDisk {
     const { carryOver, self } = this.#options
     const { members } = carryOver.readDisk().state
     return members.some(({ id }) => id !== self)
+  }
+
+  /**
+   * True if this member waits to be admitted again, and its disk names no full member that could do
+   * that. One may have joined after the backup, and has to call.
+   */
+  get isStranded(): boolean {
+    return this.#isStranded
+  }
+
+  /** Called when this member begins to wait for the others. */
+  noteWaiting(): void {
+    const { carryOver, self } = this.#options
+    const members = attempt(() => carryOver.readDisk().state.members) ?? []
+    const full = members.filter(({ capability }) => capability === "full")
+    this.#isStranded = full.length === 1 && full[0]?.id === self
   }
 
   /**

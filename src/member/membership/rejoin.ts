@@ -123,6 +123,7 @@ export class Rejoin {
     else if (options.isMoved !== true || !oldDisk.hasLoginToLose) oldDisk.readMark()
     else if (oldDisk.knowsOthers) {
       this.#isLooking = true
+      oldDisk.noteWaiting()
       this.#rejoiningSinceMs = options.clock.nowMs()
       // It would lead at once, and change the log that the others are to compare with theirs.
       options.runner.close()
@@ -296,6 +297,7 @@ export class Rejoin {
     this.#hasStopped = true
     this.#isLooking = false
     this.#rejoiningSinceMs ??= this.#options.clock.nowMs()
+    this.oldDisk.noteWaiting()
     this.#options.logLost()
   }
 

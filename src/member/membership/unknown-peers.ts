@@ -19,7 +19,7 @@ export interface UnknownPeersOptions
   extends
     Pick<MemberContext, "clock" | "crypto" | "self">,
     Pick<LogParts, "addressBook" | "runner" | "stateMachine"> {
-  readonly oldDisk: Pick<OldDisk, "mayHaveForgottenOthers">
+  readonly oldDisk: Pick<OldDisk, "isStranded" | "mayHaveForgottenOthers">
 }
 
 /** How long a caller is remembered (ms). A caller that was rejected calls again within a minute. */
@@ -53,6 +53,7 @@ export class UnknownPeers implements Introductions {
    */
   hearsCallers(): boolean {
     const { oldDisk, runner } = this.#options
+    if (oldDisk.isStranded) return true
     return !runner.isClosed && (!runner.status.quorum || oldDisk.mayHaveForgottenOthers)
   }
 
@@ -61,7 +62,8 @@ export class UnknownPeers implements Introductions {
    * proved that it may hold the login.
    */
   isForgottenMember(id: MemberId): boolean {
-    return this.#proven.has(keyOf(id)) && this.#options.oldDisk.mayHaveForgottenOthers
+    const { isStranded, mayHaveForgottenOthers } = this.#options.oldDisk
+    return this.#proven.has(keyOf(id)) && (isStranded || mayHaveForgottenOthers)
   }
 
   /** The audit lines that say who admitted this member, who admitted that member, and so on. */
