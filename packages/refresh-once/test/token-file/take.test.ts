@@ -43,6 +43,20 @@ test("a login that a session did not take stays in the file, although the functi
   expect(tokens()).toMatchObject({ refresh_token: refreshToken })
 })
 
+test("`ensureLogin` takes a file's login only if the session has none", async () => {
+  const { file, logIn, options, tokens } = await tool()
+  const session = await open({ profile: directory(), provider: options })
+  const take = (given: TakenTokens): Promise<void> => session.ensureLogin({ tokens: given })
+
+  await logIn()
+  await takeFromFile(file, options, take)
+  expect(tokens()).not.toHaveProperty("refresh_token")
+
+  const refreshToken = await logIn()
+  expect(await takeFromFile(file, options, take)).toBeNull()
+  expect(tokens()).toMatchObject({ refresh_token: refreshToken })
+})
+
 test("a function that exchanges the tokens by itself has taken the login", async () => {
   const { file, logIn, options, tokens } = await tool()
   await logIn()
