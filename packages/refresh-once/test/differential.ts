@@ -89,9 +89,10 @@ async function servers(): Promise<(caller: Caller, given: Case) => Promise<objec
     response.setHeader("access-control-allow-origin", "*")
     response.setHeader("access-control-allow-headers", "*, authorization")
     if (request.method === "OPTIONS") return void response.end()
-    // `refreshOnce` knows the length of a stream, and a multipart boundary is random.
+    // `refreshOnce` knows the length of a stream, and a multipart boundary is random. Chromium's
+    // workers send no client hints, and no script can set them.
     const headers = Object.entries(request.headers).filter(
-      ([name]) => !/^content-length|^transfer/.test(name),
+      ([name]) => !/^content-length|^transfer|^sec-ch-ua/.test(name),
     )
     const seen = JSON.stringify([
       request.method,
