@@ -128,7 +128,7 @@ export const EN = {
     store_unsecured:
       "Check the store's replicas. If some Redis replicas are permanently gone, set the option `replicas`.",
     keychain: "Unlock the keychain.",
-    host_silent: "Resume or quit the suspended program.",
+    host_silent: "Restart that program, or resume it if it is suspended.",
     host_version: "Restart the older application.",
     restart_needed: "Restart this application.",
     gateway_lost: "Start the gateway, or check the network.",

@@ -117,7 +117,7 @@ export const ZH_HANS: typeof EN = {
     key_unusable: "请为此应用提供登录时所用的密钥，然后重新启动此应用。",
     store_unsecured: "请检查存储的副本。如果 Redis 的副本已永久减少，请用选项 `replicas` 说明。",
     keychain: "请解锁钥匙串。",
-    host_silent: "请恢复或结束被挂起的程序。",
+    host_silent: "请重启该程序；如果它被挂起，请恢复它。",
     host_version: "请重新启动版本较旧的应用。",
     restart_needed: "请重新启动此应用。",
     gateway_lost: "请启动网关，或检查网络。",
