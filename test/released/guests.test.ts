@@ -184,6 +184,22 @@ describe.each(releases)("a host of $version", (release: Release) => {
     expect(heard).toHaveLength(2)
   })
 
+  test(`a host of ${release.version} gets a guest's network settings only if it can ignore them`, async () => {
+    const { read, write } = release.program.SHARED["host frame"]!
+    let heard: readonly unknown[] = []
+    const host = createServer((socket) => {
+      socket.write(write(read(release.samples["host frame"]![0]!)))
+      heard = readBy(release, "guest frame", socket)
+    })
+    const link = await linkTo(await listenAsHost(host))
+
+    link.note({ type: "settings", settings: { HTTPS_PROXY: "http://proxy.example" } })
+    link.note({ type: "resume" })
+
+    await expect.poll(() => heard).toContainEqual({ type: "resume" })
+    expect(heard.filter((frame) => frame instanceof Error)).toEqual([])
+  })
+
   test(`a host of ${release.version} receives the bytes of each command that its own guests send`, async () => {
     const { read, write } = release.program.SHARED["host frame"]!
     const heard: Buffer[] = []

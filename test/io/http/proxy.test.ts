@@ -2,6 +2,7 @@
 // recorded if it doesn't work.
 
 import { createServer, type Server } from "node:http"
+import dns from "node:dns"
 import { once } from "node:events"
 import { type AddressInfo, connect } from "node:net"
 import { buffer } from "node:stream/consumers"
@@ -15,7 +16,7 @@ import { sendExchange } from "../../../src/io/oauth/exchange.ts"
 import { tunnelThrough } from "../../../src/io/http/tunnel.ts"
 import { selfSigned } from "../../../packages/gateway/test/certificate.ts"
 import { type RawServer, reply, secureServer } from "../oauth/misbehaving.ts"
-import { setVariables } from "../machine/imitated.ts"
+import { replaceIn, setVariables } from "../machine/imitated.ts"
 import { BODY, closeAll, PAIR, post, closeLater } from "../oauth/sending.ts"
 
 // Another test in this process may have run a command, which follows the proxy variables from then
@@ -185,6 +186,19 @@ test.each([
 
   expect(exchange.failure).toEqual({ phase: "connect", code })
   expect(reasonOf("connecting", code)).toMatch(/proxy/)
+})
+
+test("a proxy whose name can't be resolved is named as the fault", async () => {
+  const error = Object.assign(new Error("no DNS"), { code: "EAI_AGAIN" })
+  replaceIn(dns, {
+    lookup: (_host: string, _options: unknown, done: (error: Error) => void) =>
+      void setImmediate(done, error),
+  })
+  const options = { claim: () => true, proxy: "http://proxy.example:8080" }
+
+  const exchange = await sendExchange(post("https://as.example/token"), options)
+
+  expect(exchange.failure?.code).toBe("PROXY_UNREACHABLE")
 })
 
 test("what a proxy delivers before it hangs up can still be read afterwards", async () => {

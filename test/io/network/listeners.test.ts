@@ -4,6 +4,8 @@ import os from "node:os"
 
 import { expect, onTestFinished, test } from "vitest"
 
+import { Listeners } from "../../../src/io/network/listeners.ts"
+import type { TcpService } from "../../../src/io/network/tcp-service.ts"
 import type { ReportedAddresses } from "../../../src/io/network/peer-addresses.ts"
 import { replaceIn } from "../machine/imitated.ts"
 import { optionsOf, startMember, testMember, until } from "./members.ts"
@@ -78,4 +80,21 @@ test("a member's addresses include a public one, and follow the interfaces", asy
   member.transport.kick()
 
   expect([hosts(), changes]).toEqual([["203.0.114.7", "10.8.0.6", "127.0.0.1"], 2])
+})
+
+test("the default address gains IPv6 when the machine moves to a network without IPv4", async () => {
+  let own = { address: "192.168.1.10", family: "IPv4" }
+  replaceIn(os, { networkInterfaces: () => ({ eth0: [own] }) })
+  const bound: string[] = []
+  const tcp = { listen: async (address: string) => void bound.push(address) }
+  const options = { listen: ["/ip4/0.0.0.0/tcp/0"], preferredPort: "20001", random: Math.random }
+  const listeners = new Listeners(tcp as unknown as TcpService, options, () => {})
+  await listeners.start()
+  expect(bound).toEqual(["/ip4/0.0.0.0/tcp/20001"])
+
+  own = { address: "fd00::10", family: "IPv6" }
+  listeners.kick()
+  listeners.kick()
+
+  expect(bound).toEqual(["/ip4/0.0.0.0/tcp/20001", "/ip6/::/tcp/20001"])
 })
