@@ -4,15 +4,16 @@
  */
 
 import { serverOfSettings } from "../../core/oauth/servers/find.ts"
-import { isValid } from "../../member/remote/guest.ts"
 import { waitUntil } from "../wait-for-status.ts"
 import { compareLogins } from "./findings.ts"
 import type { StandbyOptions } from "./login.ts"
 
 /** How long the user waits for that refresh at most, in ms. */
 const REFRESH_MS = 10_000
+/** A login counts as working for this long after its access token has expired, in ms. */
+const RECENT_MS = 3_600_000
 
-/** Does nothing without a quorum, or if the outcome is known or would prove nothing. */
+/** Does nothing without a quorum, or if the outcome is known. */
 export async function verifySharedLogin(
   { clock, shared, store }: StandbyOptions,
   signal: AbortSignal,
@@ -23,9 +24,10 @@ export async function verifySharedLogin(
   const { refreshWindowSeconds, secondLogin } = serverOfSettings(settings) ?? {}
   const isKnown = secondLogin === "independent" || store.readFinding()?.type === "coexist"
   if (isKnown || refreshWindowSeconds !== undefined) return
-  // Imported tokens may have been invalid from the start.
-  const hasWorked = isValid(token, clock) && (token.isOwn === true || token.generation > 1)
-  if (!hasWorked || !before.quorum || before.stage !== "ready") return
+  if (!before.quorum || before.stage === "relogin") return
+  // Imported tokens may have been invalid from the start, and an idle login may have ended since.
+  const isProven = token.isOwn === true || token.generation > 1
+  const hasWorked = isProven && clock.wallMs() < token.expiresAtMs + RECENT_MS
   const { epoch, generation } = token
   shared.demand({ epoch, generation, force: true })
   await waitUntil(shared, signal, REFRESH_MS, (now) => {
@@ -35,5 +37,5 @@ export async function verifySharedLogin(
     shared: await store.readSharedLogin(),
     standby: await store.readStandbyLogin(id),
   }
-  compareLogins(store, logins, true)
+  compareLogins(store, logins, hasWorked)
 }
