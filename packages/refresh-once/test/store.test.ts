@@ -3,6 +3,7 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest"
 
 import * as edge from "../src/edge.ts"
+import { nodeCipher } from "../src/encrypted/node-cipher.ts"
 import { forget, refreshesSettled, refreshOnce } from "../src/index.ts"
 import { sweeper } from "../src/store/sweeper.ts"
 import type { RefreshOnceOptions, RefreshStore } from "../src/types.ts"
@@ -149,6 +150,21 @@ test("an instance that comes back doesn't undo a logout", async () => {
   await settle(first)
 
   expect(await settle(other.refresh())).toBe("invalid_grant")
+  expect(sent).toEqual(["r"])
+})
+
+test("a logout holds between this release and 0.6.0, which knows only `spent`", async () => {
+  const { instance, sent } = deployment(0)
+  const one = instance()
+  const [ours, theirs] = [await nodeCipher.forToken("r"), await nodeCipher.forToken("s")]
+
+  await settle(forget("r", { store: one.store }))
+  await one.store.compareAndSet(theirs.key, null, await theirs.encrypt('{"spent":true}'), 60_000)
+
+  const stored = await ours.decrypt((await one.store.get(ours.key)) ?? "")
+  expect(JSON.parse(stored)).toMatchObject({ spent: true })
+  expect(await settle(one.refresh("s"))).toBe("invalid_grant")
+  expect(await settle(one.refresh("r"))).toBe("r+")
   expect(sent).toEqual(["r"])
 })
 

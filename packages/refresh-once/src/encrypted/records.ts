@@ -41,7 +41,7 @@ export function encryptedStorage(records: Records, ciphers: Cipher): Storage<Rea
       const unlock = await records.lock(cipher.key, value)
       if (unlock === null) return null
       const encrypt = async (record: TokenRecord): Promise<string> =>
-        cipher.encrypt(JSON.stringify(record))
+        cipher.encrypt(JSON.stringify(toStored(record)))
       return {
         async finish(record = {}) {
           // The mark of a logout stays, because the records of older tokens still lead here.
@@ -63,11 +63,21 @@ function merged(late: TokenRecord, found: TokenRecord): TokenRecord | null {
   return late.spent && found.revoked ? { spent: true } : late
 }
 
+/** 0.6.0 knows a logout only as `spent`, and shares the store during a rolling update. */
+interface StoredRecord extends TokenRecord {
+  readonly isUnrotated?: boolean
+}
+
+function toStored(record: TokenRecord): StoredRecord {
+  return record.revoked && !record.spent ? { ...record, spent: true, isUnrotated: true } : record
+}
+
 /** A damaged value counts as no record. */
 async function decrypt(cipher: TokenCipher, value: string | null): Promise<TokenRecord> {
   if (value === null || value.startsWith(CLAIM_PREFIX)) return {}
   try {
-    return JSON.parse(await cipher.decrypt(value)) as TokenRecord
+    const { isUnrotated, ...record } = JSON.parse(await cipher.decrypt(value)) as StoredRecord
+    return isUnrotated ? { ...record, spent: false } : record
   } catch {
     return {}
   }
