@@ -99,6 +99,7 @@ test.each([
   ['{"linked":{"refresh_token":"other"},"access_token":"a","refresh_token":"new"}'],
   ['{"linked":{"refresh_token":"other"},"data":{"access_token":"a","refresh_token":"new"}}'],
   ['Notice: 5" {x}\n{"linked":{"refresh_token":"other"},"access_token":"a","refresh_token":"new"}'],
+  ['{"bot":{"access_token":"b"},"user":{"access_token":"a","refresh_token":"new"}}'],
   ['{"data":{"refreshSession":{"accessToken":"a","refreshToken":"new"}}}'],
 ])("the response %s is kept unchanged, and leads to its token", async (body) => {
   const { once, sent } = client(() => new Response(body))

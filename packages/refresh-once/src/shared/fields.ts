@@ -57,7 +57,8 @@ export function tokenFields(body: string): Fields {
   const hasAccess = (fields: Fields): unknown => tokenOf(fields["accesstoken"])
   const hasRefresh = (fields: Fields): unknown => tokenOf(fields["refreshtoken"])
   if (hasAccess(own) || hasRefresh(own)) return own
-  return inner.find(hasAccess) ?? inner.find(hasRefresh) ?? {}
+  const withAccess = inner.filter(hasAccess)
+  return withAccess.find(hasRefresh) ?? withAccess[0] ?? inner.find(hasRefresh) ?? {}
 }
 
 /** Replaces one refresh token in a body or a URL, and changes nothing else. */

@@ -35,8 +35,8 @@ const MEMBERS_MAX = 1_000
 /**
  * Returns every `"name": "text"` and `"name": number` in the text. If a name occurs more than once,
  * the outermost field counts, and the last one if there are several on that level, as in
- * JSON.parse. Text inside a string is never taken for a field, and neither is a refresh token that
- * is nested deeper than the access token, because it is another service's.
+ * JSON.parse. Text inside a string is never taken for a field, and neither is a nested refresh token
+ * if the access token is at the top level, because it is another service's.
  */
 export function salvageFields(text: string): JsonObject {
   const fields = new Map<string, { readonly depth: number; readonly value: unknown }>()
@@ -55,6 +55,6 @@ export function salvageFields(text: string): JsonObject {
     if (other === undefined || depth <= other.depth) fields.set(key, { depth, value })
   }
   const [access, refresh] = [fields.get("access_token"), fields.get("refresh_token")]
-  if (access && refresh && refresh.depth > access.depth) fields.delete("refresh_token")
+  if (access?.depth === 1 && refresh && refresh.depth > 1) fields.delete("refresh_token")
   return Object.fromEntries([...fields].map(([key, { value }]) => [key, value]))
 }
