@@ -83,7 +83,7 @@ describe("pages", () => {
     const names = sources.flatMap(
       (source) => source.match(/(?<=")(?:QUORATE|REFRESH_ONCE|REFRESH_FILE)_[A-Z_]+(?=")/g) ?? [],
     )
-    const manual = PAGES.map(page).join("\n")
+    const manual = [...PAGES, "packages/refresh-once/README.md"].map(page).join("\n")
 
     expect(names).toContain("QUORATE_PROFILE")
     expect([...new Set(names)].filter((name) => !manual.includes(name))).toEqual([])
