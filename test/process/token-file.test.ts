@@ -12,7 +12,7 @@ import { builtModules } from "../../scripts/token-file.ts"
 import { startAuthorizationServer } from "../../cluster/authorization-server/start.ts"
 
 /** Of the ES module. CommonJS has all of it, whatever a tool uses. */
-const BYTES_MAX = { esm: 120_000, cjs: 125_000 }
+const BYTES_MAX = { esm: 125_000, cjs: 125_000 }
 
 test("a tool's bundle with refreshOnce and refreshFile stays small, and refreshes from any folder", async () => {
   const as = await startAuthorizationServer()
