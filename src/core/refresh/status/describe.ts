@@ -74,9 +74,11 @@ export interface StageDescription {
    * if `silent` is true. Absent if nothing is advised, or if there is a `button`.
    */
   readonly advice?: {
+    /** Says which fallback to set up before this device needs it. */
     readonly text: string
     /** Absent if a witness is advised. */
     readonly button?: "standby-login"
+    /** Show this before the standby login is created. */
     readonly warning?: string
   }
 }
