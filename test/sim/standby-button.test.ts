@@ -88,6 +88,21 @@ describe("the last stage", () => {
     expect(laptop.status().stopsAt).toBeUndefined()
   })
 
+  test("doesn't switch callers to the unexpired token of a rejected standby login", async () => {
+    const { home, laptop, server, leave } = await twoDevices()
+    const grant = await home.logInStandby(laptop)
+    const shared = await home.getToken(laptop)
+    server.revoke(grant)
+    await leave(0)
+    const own = [...laptop.store.profiles.values()][0]!.coordinator!
+    own.demand({ ...own.token()!, force: true })
+    await home.runFor(3_000)
+
+    const call = home.getToken(laptop, { rejected: shared.accessToken, timeoutMs: 10_000 })
+
+    await expect(call).rejects.toMatchObject({ code: "TIMEOUT" })
+  })
+
   test("comes at once when a response to the standby login is lost", async () => {
     const { home, laptop, leave } = await twoDevices()
     await home.logInStandby(laptop)

@@ -95,9 +95,10 @@ export class Observer {
     const { standby } = this.#parts
     const running = standby.usable(status)?.coordinator
     if (running === undefined) return null
+    const own = running.status()
     return {
-      canRefresh: canRefresh(running.status()),
-      hasValidToken: isValid(running.token(), this.#options.clock),
+      canRefresh: canRefresh(own),
+      hasValidToken: own.stage !== "relogin" && isValid(running.token(), this.#options.clock),
       isOnlyLogin: standby.binding?.isAfterLogout === true,
     }
   }
