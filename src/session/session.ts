@@ -97,7 +97,7 @@ export interface SessionDependencies {
   /** Creates standby logins. Absent if this program has no profile. */
   readonly fallback?: Pick<
     FallbackCoordinator,
-    "createStandby" | "standbyTemplate" | "verifyStandby"
+    "createStandby" | "standbyTemplate" | "verifyStandby" | "wasSharedLoginRejected"
   >
   /** Called once, when the session begins to close. */
   readonly closes?: () => void
@@ -171,13 +171,14 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
 
   /** @throws QuorateError `LOGIN_REQUIRED` or `NOT_A_MEMBER` if this session can't log in. */
   async #hasLogin(options: EnsureLoginOptions): Promise<boolean> {
-    const { coordinator, invite } = this.#parts
+    const { coordinator, fallback, invite } = this.#parts
     if (invite === undefined) {
       if (needsLoginFirst(this.status())) throw loginRequired(this.status())
       return true
     }
     const { signal } = this.#untilClosed(options)
-    const isStored = await hasStoredLogin(coordinator, signal).finally(() =>
+    const wasRejected = (await fallback?.wasSharedLoginRejected()) === true
+    const isStored = await hasStoredLogin(coordinator, wasRejected, signal).finally(() =>
       signal.throwIfAborted(),
     )
     this.#refuseRemoved()

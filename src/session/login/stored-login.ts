@@ -16,12 +16,14 @@ const FIRST_TOKEN_MS = 30_000
 
 /**
  * True if there is a login that isn't known to be invalid. Waits for other devices only if this one
- * has no token at all, because it may have joined a moment ago.
+ * has no token at all, because it may have joined a moment ago, or if its login was rejected,
+ * because they may have a new one.
  *
  * @throws QuorateError `NO_VALID_TOKEN` or `TIMEOUT` if only unreachable devices know the answer.
  */
 export async function hasStoredLogin(
   coordinator: Coordinator,
+  wasRejected: boolean,
   signal: AbortSignal,
 ): Promise<boolean> {
   const hasLogin = (status: ClusterStatus): boolean =>
@@ -30,7 +32,9 @@ export async function hasStoredLogin(
   const isCutOff = (status: ClusterStatus): boolean =>
     performance.now() >= searchEndsMs && lacksVoters(status)
   const isDecided = (status: ClusterStatus): boolean =>
-    status.stage === "relogin" || hasLogin(status) || isCutOff(status)
+    status.stage === "relogin" ||
+    (hasLogin(status) && (!wasRejected || status.ifClosed !== undefined)) ||
+    isCutOff(status)
 
   await waitUntil(coordinator, signal, OWN_LOG_MS, (status) => !isApplyingOwnLog(status))
   await waitUntil(coordinator, signal, FIRST_TOKEN_MS, isDecided)

@@ -133,6 +133,11 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
     }
   }
 
+  /** True if the log on the disk says so. The status does only once there is a quorum. */
+  async wasSharedLoginRejected(): Promise<boolean> {
+    return (await this.#options.store.readSharedLogin())?.isRejected === true
+  }
+
   /** See `StandbyLogin.template`. */
   standbyTemplate(): Promise<SavedLogin> {
     return this.#standby.template()

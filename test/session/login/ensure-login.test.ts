@@ -45,6 +45,16 @@ test("a login that the server has rejected causes a prompt right after a restart
   expect(await prompts(await open({ profile }))).toBe(1)
 })
 
+test("a rejected login also causes a prompt on a device that has to connect to the voter first", async () => {
+  const { as, desk, laptop } = await twoDevices()
+  as.knobs.turnAway = { status: 400, remaining: 1, retryAfter: null, error: "invalid_grant" }
+  await expect(desk.session.getToken({ mode: "force" })).rejects.toMatchObject({ kind: "login" })
+  await expect.poll(() => laptop.session.status().stage).toBe("relogin")
+  await laptop.session.close()
+
+  expect(await prompts(await open({ profile: laptop.profile }))).toBe(1)
+})
+
 test("tokens are imported only if there is no login", async () => {
   const as = await server()
   const provider = { issuer: as.issuer, clientId: as.clientId }
