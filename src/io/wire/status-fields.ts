@@ -97,6 +97,7 @@ const STATUS: Table<ClusterStatus> = {
 
 export const status: Check<ClusterStatus> = shape<ClusterStatus>(STATUS)
 export const STATUS_NAMES = Object.keys(STATUS) as readonly (keyof ClusterStatus)[]
+export const MEMBER_NAMES = Object.keys(MEMBER) as readonly (keyof MemberStatus)[]
 
 /** The names of all fields that are times. */
 export const TIMES: ReadonlySet<string> = new Set(

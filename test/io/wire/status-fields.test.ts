@@ -1,12 +1,12 @@
 import { expect, test } from "vitest"
 
 import description from "../../../packages/gateway/src/openapi.json" with { type: "json" }
-import { STATUS_NAMES, STATUS_ZERO, TIMES } from "../../../src/io/wire/status-fields.ts"
+import { MEMBER_NAMES, STATUS_NAMES, STATUS_ZERO, TIMES } from "../../../src/io/wire/status-fields.ts"
 
 const { Member, Status } = description.components.schemas
 
 /** These fields are for programs on the same machine. */
-const UNSENT = ["inDoubtSince", "clockOffsetMs"]
+const UNSENT = ["inDoubtSince", "clockOffsetMs", "invitedBy", "knowsOnly"]
 const jsonName = (name: string): string =>
   name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`)
 
@@ -14,6 +14,12 @@ test("the gateway's description has every field of the status, and no other", ()
   const sent = STATUS_NAMES.filter((name) => !UNSENT.includes(name)).map(jsonName)
 
   expect(Object.keys(Status.properties).toSorted()).toEqual(sent.toSorted())
+})
+
+test("the gateway's description has every field of a member, and no other", () => {
+  const sent = MEMBER_NAMES.filter((name) => !UNSENT.includes(name)).map(jsonName)
+
+  expect(Object.keys(Member.properties).toSorted()).toEqual(sent.toSorted())
 })
 
 test("the times in a status are whole seconds in the gateway's description", () => {
