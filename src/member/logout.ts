@@ -6,6 +6,7 @@
  *
  * A logged-out device may log in for itself (`session/standby`). That login belongs to the epoch
  * that follows the logout, so a second logout names that epoch, although it has no shared login.
+ * A device that keeps such a login doesn't count as logged out.
  *
  * A notice only makes a member stop using a login, so no state of the log depends on it.
  */
@@ -25,14 +26,14 @@ export interface ClusterLogoutOptions
   extends
     Pick<
       MemberContext,
-      "crypto" | "hasStandby" | "identity" | "isShortLived" | "self" | "storage" | "transport"
+      "crypto" | "identity" | "isShortLived" | "ownLoginEpoch" | "self" | "storage" | "transport"
     >,
     Pick<LogParts, "addressBook" | "peers" | "proposals" | "stateMachine"> {
   readonly carryOver: { readDisk(): StateMachine }
   readonly login: Pick<LoginRunner, "commands" | "tokenChanged" | "updateStage">
   readonly replicatedLog: Pick<ReplicatedLog, "hasQuorum">
   readonly statusChanged: () => void
-  /** Called when a peer has confirmed the logout of this epoch. */
+  /** Called when a peer knows of the logout of this epoch. */
   readonly confirmed: (epoch: Epoch) => void
 }
 
@@ -69,6 +70,8 @@ export class ClusterLogout {
     const mayOthersHaveOwn = epoch > 0 && state.members.length > 1 && isFull(state, self)
     if (newest === null && !mayOthersHaveOwn) return
     throwIfForbiddenHere("log out", stateMachine.devices())
+    // A peer may have logged in for itself since it last confirmed.
+    this.#confirmed.clear()
     const hadQuorum = replicatedLog.hasQuorum
     this.#logOutHere(epoch, revokes)
     if (stateMachine.state.members.length === 1 && stateMachine.state.epoch > epoch) return
@@ -109,36 +112,39 @@ export class ClusterLogout {
   /** @throws QuorateError kind `store`. */
   received(from: MemberId, message: WireMessage): void {
     if (message.type === "logout") this.#noticeReceived(from, message)
-    if (message.type === "logged-out") this.#confirmationReceived(from, message.epoch)
+    if (message.type === "logged-out") {
+      this.#options.confirmed(message.epoch)
+      this.#confirm(from, message.epoch)
+    }
     if (message.type !== "newest") return
     // Every release announces its version when it connects, and after each logout in its log.
-    if (message.generation === 0) this.#confirmationReceived(from, message.epoch - 1)
+    const ended = message.epoch - 1
+    const keepsOwn = (message.ownLoginEpoch ?? 0) > Math.max(ended, this.#notice?.epoch ?? 0)
+    if (message.generation === 0) this.#options.confirmed(ended)
+    if (message.generation === 0 && !keepsOwn) this.#confirm(from, ended)
     else this.#confirmed.delete(from)
     if (message.epoch <= (this.#notice?.epoch ?? -1)) this.#tell(from)
   }
 
   #noticeReceived(from: MemberId, notice: LogoutNotice): void {
-    const { addressBook, carryOver, crypto, hasStandby, login, stateMachine, transport } =
-      this.#options
+    const { addressBook, carryOver, crypto, ownLoginEpoch, stateMachine, transport } = this.#options
     const { by, epoch, revokes, signature } = notice
     if (!addressBook.isFull(by, stateMachine.state)) return
     if (!crypto.verify(keyOf(by), this.#statement(notice), signature)) return
     // A recovery changes all IDs, so a notice can't end a later login that has the same number.
     const disk = carryOver.readDisk().state
     if (!isFull(disk, by)) return
-    const isRepeated = login.commands.loggedOutEpoch >= epoch
     // The notice ends no login that this member hasn't seen yet. Otherwise a stolen device could
     // name a high epoch, and so end all future logins.
     this.#logOutHere(Math.min(epoch, disk.epoch), revokes)
     if (disk.epoch < epoch || (this.#newestLogin(disk) ?? 0) > epoch) return
-    // A login that this device has made for itself since the first notice stays.
-    if (!isRepeated || hasStandby?.() !== true) transport.send(from, { type: "logged-out", epoch })
+    // A login that this device has made for itself after that epoch stays.
+    if ((ownLoginEpoch?.() ?? 0) <= epoch) transport.send(from, { type: "logged-out", epoch })
     if (epoch > (this.#notice?.epoch ?? 0)) this.#spread(notice)
   }
 
-  #confirmationReceived(from: MemberId, epoch: Epoch): void {
+  #confirm(from: MemberId, epoch: Epoch): void {
     if (epoch > (this.#confirmed.get(from) ?? -1)) this.#confirmed.set(from, epoch)
-    this.#options.confirmed(epoch)
     this.#options.proposals.progress()
   }
 

@@ -12,8 +12,9 @@ import { attempt } from "../core/base/errors.ts"
 import { isRevoked } from "../core/oauth/answers/revocation.ts"
 import { serverOfSettings } from "../core/oauth/servers/find.ts"
 import type { DeletedLogin } from "../core/ports/commands.ts"
+import type { SurveyResponse } from "../core/ports/transport.ts"
 import { majority } from "../core/raft/quorum.ts"
-import type { Epoch, MemberId, TokenVersion } from "../core/refresh/types.ts"
+import type { Epoch, MemberId } from "../core/refresh/types.ts"
 import type { LoginCommands } from "./login.ts"
 import type { LogParts, ReplicatedLog } from "./raft/replicated-log.ts"
 import type { RefreshSecret } from "./state/refresh-secret.ts"
@@ -76,7 +77,7 @@ export interface PendingRevocationsOptions
   readonly member: { readonly isOver: boolean }
   readonly replicatedLog: Pick<ReplicatedLog, "isCaughtUp">
   /** Returns the connected peers that respond now. */
-  readonly survey: { ask(): Promise<ReadonlyMap<MemberId, TokenVersion>> }
+  readonly survey: { ask(): Promise<ReadonlyMap<MemberId, SurveyResponse>> }
 }
 
 interface PendingRevocation {
@@ -154,9 +155,11 @@ export class PendingRevocations {
     const logins = this.#endable().filter(
       (login) => isCurrent || this.#mayRetryAlone(login, newestOfPeers),
     )
-    const isBlocked = this.#options.hasStandby?.() === true && !this.#endsOneLogin()
+    const hasPeerLogin = [...positions.values()].some((peer) => peer.ownLoginEpoch !== undefined)
+    const isBlocked =
+      (hasPeerLogin || this.#options.hasStandby?.() === true) && !this.#endsOneLogin()
     if (logins.length > 0 && !isBlocked) await this.#try(logins)
-    else if (this.#logins.length > 0 && !isCurrent) this.#tryLater()
+    else if (this.#logins.length > 0 && (!isCurrent || hasPeerLogin)) this.#tryLater()
   }
 
   /** True if nothing suggests a newer login that this member has missed. */

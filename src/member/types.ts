@@ -14,6 +14,7 @@ import type { SendExchange, TokenEndpoint } from "../core/ports/token-endpoint.t
 import type { Transport } from "../core/ports/transport.ts"
 import type { Admission } from "../io/wire/admission.ts"
 import type { PlannerOptions } from "../core/refresh/planner/types.ts"
+import type { Epoch } from "../core/refresh/types.ts"
 import type { ServerClock } from "./time/server-clock.ts"
 import type { SleepDetector } from "./time/sleep.ts"
 
@@ -39,6 +40,8 @@ export interface MemberOptions
    * @defaultValue false
    */
   readonly isMoved?: boolean | undefined
+  /** Returns the epoch of the login that this device has made for itself after a logout, if any. */
+  readonly ownLoginEpoch?: (() => Epoch | undefined) | undefined
   /** The refresh worker's journal. Absent if the profile is never restored. */
   readonly journal?: Pick<Journal, "claim"> | undefined
   /**

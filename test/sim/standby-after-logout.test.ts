@@ -4,7 +4,7 @@ import { describe, expect, test } from "vitest"
 
 import { HOUR_MS } from "../../cluster/simulate/availability/household.ts"
 import { describeStage } from "../../src/core/refresh/status/describe.ts"
-import { twoDevices } from "./standby-household.ts"
+import { SHARED, twoDevices } from "./standby-household.ts"
 
 type Devices = Awaited<ReturnType<typeof twoDevices>>
 
@@ -93,4 +93,60 @@ describe.each(["before", "after"])("after a logout %s the device was cut off", (
     expect(laptop.store.profiles.size).toBe(0)
     expect(await grantInUse().catch(() => null)).not.toBe(grant)
   })
+})
+
+describe("a device that keeps its own login isn't reported as logged out", () => {
+  const isConfirmed = ({ desk }: Devices): boolean | undefined =>
+    desk.status().members.find(({ self }) => !self)?.loggedOut
+
+  test("if both devices have logged out while they were apart", async () => {
+    const devices = await twoDevices()
+    const { home, desk, laptop, leave, comeBack, grantInUse } = devices
+    await leave()
+    await logOut(devices, laptop)
+    const grant = await home.logInStandby(laptop)
+    await logOut(devices, desk)
+
+    await comeBack()
+    expect([await grantInUse(), isConfirmed(devices)]).toEqual([grant, false])
+
+    await logOut(devices, desk)
+    await home.runFor(1_000)
+    expect([laptop.store.profiles.size, isConfirmed(devices)]).toEqual([0, true])
+  })
+
+  test("if it has confirmed two earlier logouts", async () => {
+    const devices = await twoDevices()
+    const { home, desk, laptop, leave, comeBack, grantInUse } = devices
+    await logOut(devices, desk)
+    await logOut(devices, desk)
+    expect(isConfirmed(devices)).toBe(true)
+    await leave()
+    const grant = await home.logInStandby(laptop)
+
+    await logOut(devices, desk)
+    expect(isConfirmed(devices)).toBe(false)
+
+    await comeBack()
+    expect([await grantInUse(), isConfirmed(devices)]).toEqual([grant, false])
+  })
+})
+
+test("a revocation isn't retried while a peer has a login of its own", async () => {
+  const devices = await twoDevices()
+  const { home, desk, laptop, server, leave, comeBack } = devices
+  home.world.setRoute({ requestLost: 1 })
+  await home.finish(desk.application.coordinator.run("revoke", {}))
+  await leave()
+  await home.logInStandby(laptop)
+  await comeBack()
+
+  home.world.setRoute({ requestLost: 0 })
+  await home.runFor(3 * HOUR_MS)
+  expect(server.isRevoked(SHARED)).toBe(false)
+  expect(desk.status().unendedSince).toBeDefined()
+
+  await logOut(devices, laptop)
+  await home.runFor(2 * HOUR_MS)
+  expect(server.isRevoked(SHARED)).toBe(true)
 })

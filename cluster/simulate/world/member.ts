@@ -52,6 +52,7 @@ export interface ProfileOptions {
   readonly fallback: Fallback
   readonly idleLimitMs: number
   readonly hasStandby: () => boolean
+  readonly ownLoginEpoch: () => number | undefined
 }
 
 /** How a machine's clocks differ from simulated time. */
@@ -273,6 +274,7 @@ export class Profile implements SimulatedMember {
         fallback,
         idleLimitMs,
         hasStandby: this.#options.hasStandby,
+        ownLoginEpoch: this.#options.ownLoginEpoch,
         isShortLived,
         log: watch.logged && program.version === TODAY.version ? { info: tell, debug: tell } : null,
         send: (request) => this.#revoke(request.body, life),

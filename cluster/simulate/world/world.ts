@@ -46,6 +46,8 @@ export interface WorldOptions {
   readonly idleLimitMs?: number | undefined
   /** Returns true if the member's device has a standby login. @defaultValue no member has one */
   readonly hasStandby?: ((member: SimulatedMember) => boolean) | undefined
+  /** See `MemberOptions.ownLoginEpoch`. */
+  readonly ownLoginEpoch?: ((member: SimulatedMember) => number | undefined) | undefined
   /** Raft's timing options. @defaultValue those of a desktop */
   readonly pacing?: Omit<RaftOptions, "self"> | undefined
   /**
@@ -192,6 +194,7 @@ class Simulation implements World, ProfileWorld {
       fallback,
       idleLimitMs,
       hasStandby: () => this.#options.hasStandby?.(profile) ?? false,
+      ownLoginEpoch: () => this.#options.ownLoginEpoch?.(profile),
     })
     return profile
   }

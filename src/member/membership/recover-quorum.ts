@@ -53,7 +53,11 @@ async function previewOf(options: QuorumRecoveryOptions): Promise<RecoverPreview
   const { members, turn } = stateMachine.state
   const { voters } = runner.status.config
   const own: Survivor = { id: self, ...survey.position }
-  const survivors = [own, ...[...answers].map(([id, position]) => ({ id, ...position }))]
+  const others = [...answers].map(([id, response]) => {
+    const { epoch, generation, index, term } = response
+    return { id, term, index, epoch, generation }
+  })
+  const survivors = [own, ...others]
   const isFull = (id: MemberId): boolean => deviceOf({ members }, id)?.capability === "full"
   const able = survivors.filter(({ id }) => isFull(id) && !(id === self && waitsToRejoin))
   const best = able.toSorted(furthestFirst)[0] ?? own

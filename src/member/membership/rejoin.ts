@@ -34,6 +34,7 @@ export interface RejoinOptions
       | "incarnation"
       | "isMoved"
       | "isRestored"
+      | "ownLoginEpoch"
       | "reopen"
       | "self"
       | "storage"

@@ -4,13 +4,14 @@
  */
 
 import type { MemberId } from "../../core/refresh/types.ts"
-import type { Position, WireMessage } from "../../core/ports/transport.ts"
+import type { Position, SurveyResponse, WireMessage } from "../../core/ports/transport.ts"
 import type { LogParts } from "../raft/replicated-log.ts"
 import type { MemberContext } from "../types.ts"
+import { ownLoginFor } from "./own-login.ts"
 
 export interface SurveyOptions
   extends
-    Pick<MemberContext, "clock" | "transport">,
+    Pick<MemberContext, "clock" | "ownLoginEpoch" | "transport">,
     Pick<LogParts, "peers" | "runner" | "stateMachine"> {}
 
 /** How long to wait for responses (ms). An open connection may lead to a machine that is gone. */
@@ -18,7 +19,7 @@ const ANSWER_MS = 1_000
 
 export class Survey {
   readonly #options: SurveyOptions
-  readonly #open = new Set<(from: MemberId, position: Position) => void>()
+  readonly #open = new Set<(from: MemberId, position: SurveyResponse) => void>()
 
   constructor(options: SurveyOptions) {
     this.#options = options
@@ -33,7 +34,8 @@ export class Survey {
   }
 
   answer(to: MemberId): void {
-    this.#options.transport.send(to, { type: "position", ...this.position })
+    const own = ownLoginFor(to, this.#options)
+    this.#options.transport.send(to, { type: "position", ...this.position, ...own })
   }
 
   receivePosition(from: MemberId, message: Extract<WireMessage, { type: "position" }>): void {
@@ -42,10 +44,10 @@ export class Survey {
   }
 
   /** Returns the members that responded in time. */
-  async ask(): Promise<ReadonlyMap<MemberId, Position>> {
+  async ask(): Promise<ReadonlyMap<MemberId, SurveyResponse>> {
     const { clock, peers, transport } = this.#options
     const askedIds = peers.connected()
-    const answers = new Map<MemberId, Position>()
+    const answers = new Map<MemberId, SurveyResponse>()
     if (askedIds.length === 0) return answers
     await new Promise<void>((resolve) => {
       const finish = (): void => {
@@ -53,7 +55,7 @@ export class Survey {
         this.#open.delete(answered)
         resolve()
       }
-      const answered = (from: MemberId, position: Position): void => {
+      const answered = (from: MemberId, position: SurveyResponse): void => {
         answers.set(from, position)
         if (askedIds.every((id) => answers.has(id))) finish()
       }

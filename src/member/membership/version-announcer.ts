@@ -7,6 +7,7 @@
 import type { MemberId, PeerMessage } from "../../core/refresh/types.ts"
 import type { LogParts } from "../raft/replicated-log.ts"
 import type { MemberContext } from "../types.ts"
+import { ownLoginFor } from "./own-login.ts"
 import type { Trust } from "./trust.ts"
 
 /**
@@ -17,7 +18,7 @@ const ALL_PEERS_MAX = 8
 
 export interface VersionAnnouncerOptions
   extends
-    Pick<MemberContext, "self" | "server" | "sleep" | "transport">,
+    Pick<MemberContext, "ownLoginEpoch" | "self" | "server" | "sleep" | "transport">,
     Pick<LogParts, "peers" | "stateMachine"> {
   readonly trust: Pick<Trust, "believes">
 }
@@ -54,7 +55,10 @@ export class VersionAnnouncer {
     const counts = server.sure && (loggingIn || server.learnt || pair?.by === self)
     const serverMs = counts ? server.nowMs() : null
     const generation = pair?.generation ?? 0
-    for (const id of to) transport.send(id, { type: "newest", epoch, generation, serverMs })
+    for (const id of to) {
+      const own = pair === null ? ownLoginFor(id, this.#options) : {}
+      transport.send(id, { type: "newest", epoch, generation, serverMs, ...own })
+    }
   }
 
   /**

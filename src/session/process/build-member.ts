@@ -46,6 +46,7 @@ import { type FirstLog, firstLogOf } from "../profile/first-log.ts"
 import type { Profile } from "../profile/profile.ts"
 import { rememberChange } from "../profile/settings.ts"
 import { StandbyFiles } from "../standby/files.ts"
+import { ownLoginEpochOf } from "../standby/matching.ts"
 import { keptLoginNotes } from "../standby/login-notes.ts"
 import { LazyTransport } from "./lazy-network.ts"
 import { checkedStore } from "./restored-store.ts"
@@ -259,10 +260,13 @@ function aboutStandby(
   { atRest: key, directory }: Profile,
   storage: Storage,
   clusterId: string,
-): { readonly hasStandby: () => boolean; readonly notes: KeptLoginNotes } {
+): Pick<ClusterCoordinatorOptions, "hasStandby" | "ownLoginEpoch"> & {
+  readonly notes: KeptLoginNotes
+} {
   const files = new StandbyFiles(directory.path, key)
   return {
     hasStandby: () => files.readBinding()?.id != null,
+    ownLoginEpoch: () => ownLoginEpochOf(files.readBinding()),
     notes: keptLoginNotes({ storage, files, key, clusterId }),
   }
 }

@@ -94,6 +94,11 @@ export function isStillBound(binding: Binding, shared: SavedLogin): boolean {
   return (shared.epoch === epoch || shared.epoch === epoch + 1) && isSameAccess
 }
 
+/** Returns the epoch of a login that the device has made for itself after a logout, if any. */
+export function ownLoginEpochOf(binding: Binding | null): Binding["epoch"] | undefined {
+  return binding?.id != null && binding.isAfterLogout === true ? binding.epoch : undefined
+}
+
 /** False if revoking one grant may revoke all grants of the same user and client. */
 export function revokesOneGrant(settings: ProviderSettings | null): boolean {
   return settings !== null && serverOfSettings(settings)?.endsOneLogin === true

@@ -1,7 +1,12 @@
 import { expect, test } from "vitest"
 
 import description from "../../../packages/gateway/src/openapi.json" with { type: "json" }
-import { MEMBER_NAMES, STATUS_NAMES, STATUS_ZERO, TIMES } from "../../../src/io/wire/status-fields.ts"
+import {
+  MEMBER_NAMES,
+  STATUS_NAMES,
+  STATUS_ZERO,
+  TIMES,
+} from "../../../src/io/wire/status-fields.ts"
 
 const { Member, Status } = description.components.schemas
 

@@ -68,7 +68,7 @@ function mayStillBeLoggedIn({ capability, generation, loggedOut, self }: MemberS
 function resultText(wasLoggedIn: boolean, unconfirmed: readonly MemberStatus[]): string {
   const here = wasLoggedIn ? "Logged out on this device." : "This device is not logged in."
   if (unconfirmed.length === 0) return wasLoggedIn ? "Logged out on every device." : here
-  return `${here} Not confirmed by ${quotedNames(unconfirmed)}: a device keeps working until it hears of the logout from another one.`
+  return `${here} Not confirmed by ${quotedNames(unconfirmed)}: a device keeps working until it hears of the logout from another one. If it has logged in for itself, log out there too.`
 }
 
 const AT_PROVIDER = "revoke it in your account settings at the provider"
