@@ -59,7 +59,7 @@ function deployment(serverMs: number): Deployment {
           return true
         }),
     }
-    const send = refreshOnce(server, { ...options, store })
+    const send = refreshOnce(server, { store, ...options })
     const self: Instance = {
       link: "up",
       store,
@@ -216,6 +216,18 @@ test("`sendIfStoreFails` never sends a token whose claim was seen, not even in a
   expect(await settle(second)).toMatch(/nothing was sent/)
   expect(await settle(waiter.refresh())).toMatch(/nothing was sent/)
   expect(await settle(holder.refresh())).toMatch(/nothing was sent/)
+  expect(sent).toEqual(["r"])
+})
+
+test("`sendIfStoreFails` remembers a claim if `refreshOnce` is called for each request", async () => {
+  const { instance, sent } = deployment(0)
+  const one = instance({ sendIfStoreFails: true })
+  await settle(one.refresh())
+  one.link = "down"
+
+  const next = instance({ sendIfStoreFails: true, store: one.store })
+
+  expect(await settle(next.refresh())).toMatch(/nothing was sent/)
   expect(sent).toEqual(["r"])
 })
 

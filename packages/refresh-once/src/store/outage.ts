@@ -39,12 +39,18 @@ export async function duringOutage<T>(call: () => Promise<T>, limitMs: () => num
 
 /** The keys that had a claim or a record lately. Their tokens may be spent. */
 export class SeenKeys {
-  readonly #keepMs: number
+  /** An application may call `refreshOnce` for each request, with the same store. */
+  static readonly #ofStore = new WeakMap<object, SeenKeys>()
+  #keepMs = 0
   /** Oldest first. */
   readonly #seenAt = new Map<string, number>()
 
-  constructor(keepMs: number) {
-    this.#keepMs = keepMs
+  /** Returns the keys of a store, which are from now on kept for at least `keepMs`. */
+  static of(store: object, keepMs: number): SeenKeys {
+    const seen = SeenKeys.#ofStore.get(store) ?? new SeenKeys()
+    SeenKeys.#ofStore.set(store, seen)
+    seen.#keepMs = Math.max(seen.#keepMs, keepMs)
+    return seen
   }
 
   add(key: string): void {

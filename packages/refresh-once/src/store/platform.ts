@@ -29,7 +29,9 @@ export function storePlatform(
   checkOptions(options)
   const { onRefresh, sendIfStoreFails, store, windowMs = DEFAULT_WINDOW_MS } = options
   const resolved = resolveStore(store)
-  const seen = sendIfStoreFails && new SeenKeys(Math.max(windowMs, CLAIM_TTL_MS))
+  // A Redis client or a pool gets a new adapter each time, so the client identifies the store.
+  const client = typeof store === "object" ? store : resolved
+  const seen = sendIfStoreFails && SeenKeys.of(client, Math.max(windowMs, CLAIM_TTL_MS))
 
   /** Runs the work, and tracks it together with the writes that go on after it. */
   function run<T>(
