@@ -44,6 +44,8 @@ export function refreshOnce(
   const { afterLoop, current, send } = globalFetch(() => own)
   const wrapped = wrap(send, current)
   const own: typeof globalThis.fetch = (...call) => (afterLoop() ?? wrapped)(...call)
+  // Notices `globalThis.fetch = refreshOnce()`, unless a wrapper replaces it in the same task.
+  void Promise.resolve().then(current)
   return own
 }
 

@@ -309,6 +309,19 @@ test.each(["at once", "later"])(
   },
 )
 
+test("a tracer that is added in a later task sees each request once", async () => {
+  const usual = globalThis.fetch
+  onTestFinished(() => void (globalThis.fetch = usual))
+  globalThis.fetch = async () => new Response("served")
+  globalThis.fetch = refreshOnce()
+  await Promise.resolve()
+  const tracer = vi.fn<typeof fetch>(globalThis.fetch)
+  globalThis.fetch = tracer
+
+  expect(await (await fetch("https://api.example")).text()).toBe("served")
+  expect(tracer).toHaveBeenCalledTimes(1)
+})
+
 test("a mock that replaces the global fetch later gets the requests", async () => {
   const usual = globalThis.fetch
   onTestFinished(() => void (globalThis.fetch = usual))
