@@ -45,10 +45,10 @@ export function encryptedStorage(records: Records, ciphers: Cipher): Storage<Rea
       return {
         async finish(record = {}) {
           // The mark of a logout stays, because the records of older tokens still lead here.
-          const own = { ...record, ...(revoked && { revoked }) }
-          await unlock(await encrypt(own), async (found) => {
+          const mark = revoked && record.revoked !== true && { revoked }
+          await unlock(await encrypt({ ...record, ...mark }), async (found) => {
             const result = merged(record, await decrypt(cipher, found))
-            return result && encrypt({ ...result, ...(revoked && { revoked }) })
+            return result && encrypt({ ...result, ...mark })
           })
         },
       }
@@ -56,11 +56,15 @@ export function encryptedStorage(records: Records, ciphers: Cipher): Storage<Rea
   }
 }
 
-/** A rotation or a logout replaces anything else. After both, the response is dropped. */
+/**
+ * A rotation or a logout replaces anything else. After both, the response is dropped, unless the
+ * logout is only suspected.
+ */
 function merged(late: TokenRecord, found: TokenRecord): TokenRecord | null {
   if (!late.spent && !late.revoked) return null
+  if (late.revoked === "suspected" && (found.spent || found.revoked)) return null
   if (found.spent) return late.revoked && found.response ? { spent: true } : null
-  return late.spent && found.revoked ? { spent: true } : late
+  return late.spent && found.revoked === true ? { spent: true } : late
 }
 
 /** 0.6.0 knows a logout only as `spent`, and shares the store during a rolling update. */

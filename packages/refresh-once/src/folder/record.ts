@@ -26,7 +26,7 @@ export interface TokenState {
   readonly at?: number
   readonly spent?: boolean
   /** Never stands beside another field, because 0.6.0 ignores a state that has it. */
-  readonly revoked?: boolean
+  readonly revoked?: boolean | "suspected"
   /** The record names of the tokens in the response, by which a logout finds it. */
   readonly issued?: readonly string[]
 }

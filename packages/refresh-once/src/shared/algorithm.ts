@@ -71,7 +71,7 @@ export async function settle<R extends TokenRecord>(
   while (!passed.has(token)) {
     const record = await storage.read(token)
     const { response } = record
-    if (record.revoked && passed.size > 0) return rejected()
+    if (record.revoked === true && passed.size > 0) return rejected()
     if (response?.next !== undefined) {
       if (!isSameOrigin(response)) {
         // Another host name may belong to the same server, which would detect the reuse.
@@ -86,7 +86,7 @@ export async function settle<R extends TokenRecord>(
       continue
     }
     if (record.spent) return rejected()
-    if (kept && (await isUsable(kept, storage))) return shared(kept)
+    if (kept && !record.revoked && (await isUsable(kept, storage))) return shared(kept)
     if (response && isSameOrigin(response) && isForWaiter(response, kind)) {
       const { at } = response
       const hasWaited = before ? before.response?.at !== at : false
@@ -176,10 +176,10 @@ export async function logOut<R extends TokenRecord>(
     const record: R = await storage.read(token)
     const next = record.response?.next
     const isSpent = record.spent === true || next !== undefined
-    if (token === named ? isSuspected && isSpent : next === undefined) break
+    if (token === named ? isSuspected && (isSpent || record.revoked) : next === undefined) break
     const claim = await storage.claim(token, record)
     if (claim === null) continue
-    await claim.finish(isSpent ? { spent: true } : { revoked: true })
+    await claim.finish(isSpent ? { spent: true } : { revoked: isSuspected ? "suspected" : true })
     token = next
   }
   if (!isSuspected) await storage.erase?.(named)

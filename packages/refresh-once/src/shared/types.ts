@@ -70,8 +70,9 @@ export interface TokenRecord {
   /**
    * True after a logout with this token. It is no longer handed out or sent for an older token. A
    * caller that has it may still send it, because only the server knows whether it is valid.
+   * A `suspected` token is not handed out either, but is still sent for an older token.
    */
-  readonly revoked?: boolean
+  readonly revoked?: boolean | "suspected"
   /** The result of the last attempt. It contains tokens, so a back end must encrypt it. */
   readonly response?: KeptResponse
 }
