@@ -22,6 +22,7 @@ const LAYER: Readonly<Record<string, number>> = {
   "io/storage": 2,
   "io/machine": 2,
   "io/crypto": 2,
+  "io/witness-storage": 2,
   "fleet/stores": 2,
   "io/network": 3,
   member: 3,
@@ -43,6 +44,7 @@ const LAYER: Readonly<Record<string, number>> = {
 const HOME: readonly (readonly [pattern: RegExp, folder: string])[] = [
   [/^msgpackr\//, "io/wire"],
   [/^zod$/, "io/wire"],
+  [/^aws4fetch$/, "io/witness-storage"],
   [/^oauth4webapi$/, "io/oauth"],
   [/^(?:libp2p|@libp2p\/.+|@chainsafe\/libp2p-.+|@multiformats\/multiaddr)$/, "io/network"],
   [/^(?:multiformats\/.+|@serenity-kit\/opaque|@noble\/(?:hashes|post-quantum)\/.+)$/, "io/crypto"],

@@ -6,16 +6,21 @@
 import type { Coordinator } from "../core/ports/coordinator.ts"
 import { type CommandHooks, memberCommands } from "./commands.ts"
 import { Member } from "./member.ts"
-import type { MemberOptions } from "./types.ts"
+import type { MemberOptions, StorageWitnessLink } from "./types.ts"
 
 /** While a caller waits without a quorum, all peers are called again at most this often, in ms. */
 const KICK_MS = 1_000
 
-export interface ClusterCoordinatorOptions extends MemberOptions, CommandHooks {}
+export interface ClusterCoordinatorOptions extends MemberOptions, CommandHooks {
+  /** `attach` is called once, before the member starts. */
+  readonly storageWitness?: (StorageWitnessLink & { attach(member: Member): void }) | undefined
+}
 
 /** @throws QuorateError kind `store` when the store cannot be read, or was never bootstrapped. */
 export function clusterCoordinator(options: ClusterCoordinatorOptions): Coordinator {
   const member = new Member(options)
+  const { storageWitness } = options
+  storageWitness?.attach(member)
   const { context, membership, replicatedLog } = member
   const { clock } = context
   const { snapshots } = replicatedLog.parts
@@ -24,6 +29,7 @@ export function clusterCoordinator(options: ClusterCoordinatorOptions): Coordina
   let closing: Promise<void> | null = null
   let kickAtMs = -Infinity
   const demand: Coordinator["demand"] = (wanted) => {
+    storageWitness?.wanted()
     if (!replicatedLog.hasQuorum && clock.nowMs() >= kickAtMs) {
       kickAtMs = clock.nowMs() + KICK_MS
       options.transport.kick()
@@ -38,6 +44,7 @@ export function clusterCoordinator(options: ClusterCoordinatorOptions): Coordina
     ...replicatedLog.parts,
     demand,
     login: member.login,
+    member,
     membership,
     server: context.server,
   })
@@ -51,7 +58,10 @@ export function clusterCoordinator(options: ClusterCoordinatorOptions): Coordina
     },
     hurry: () => login.decide({ type: "hurry" }),
     provider: () => login.commands.provider(),
-    run: (command, argument) => commands[command](argument),
+    run: (command, argument) => {
+      storageWitness?.wanted()
+      return commands[command](argument)
+    },
     status: () => member.status(),
     subscribe: (listener) => login.subscribe(listener),
     suspend: async () => {

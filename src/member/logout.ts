@@ -13,7 +13,7 @@
 
 import { attempt } from "../core/base/errors.ts"
 import type { LogoutNotice, WireMessage } from "../core/ports/transport.ts"
-import { isFull, keyOf } from "../core/refresh/state/members.ts"
+import { isFull, isStorageWitness, keyOf } from "../core/refresh/state/members.ts"
 import { throwIfForbiddenHere } from "../core/refresh/status/permissions.ts"
 import type { ClusterState, Epoch, MemberId } from "../core/refresh/types.ts"
 import { decodeMessage, encodeMessage } from "../io/wire/messages.ts"
@@ -93,7 +93,7 @@ export class ClusterLogout {
   /** A command may not have connected yet, and can tell nobody after it has exited. */
   #awaited(): readonly MemberId[] {
     const { isShortLived, peers, self, stateMachine } = this.#options
-    if (isShortLived !== true) return peers.connected()
+    if (isShortLived !== true) return peers.connected().filter((id) => !isStorageWitness(id))
     return stateMachine.state.members
       .filter(({ capability, id }) => capability !== "witness" && id !== self)
       .map(({ id }) => id)

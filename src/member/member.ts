@@ -122,6 +122,7 @@ export class Member {
       batchDone: () => {
         this.membership.batchDone()
         this.login.batchDone()
+        this.#options.storageWitness?.changed()
       },
       failed: (error) => this.#stop(error),
     }
@@ -274,6 +275,7 @@ export class Member {
     voting.memberStays(self)
     this.login.runner.decide({ type: "resumed" })
     runner.input({ type: "resumed" })
+    this.#options.storageWitness?.woke()
     transport.kick()
     this.membership.removedDevices.callRepeatedly()
   }

@@ -8,7 +8,7 @@ import { expiryDateMs } from "../core/base/expiry.ts"
 import { type LastResort, nextResendMs } from "../core/refresh/planner/resend-rules.ts"
 import { hasHybridTokens, withoutHybridKey } from "../core/refresh/state/token-keys.ts"
 import { levelOf } from "../core/refresh/state/levels.ts"
-import { keyOf, memberOf } from "../core/refresh/state/members.ts"
+import { isStorageWitness, keyOf, memberOf } from "../core/refresh/state/members.ts"
 import { refreshesWithoutQuorum } from "../core/refresh/status/fail-fast.ts"
 import { loginEnd, suspectsOf } from "../core/refresh/status/status.ts"
 import type { ClusterState, Instant, MemberId } from "../core/refresh/types.ts"
@@ -32,7 +32,10 @@ import type { MemberContext, RunState } from "./types.ts"
 
 export interface StatusReportOptions
   extends
-    Pick<MemberContext, "clock" | "courier" | "fallback" | "lastResort" | "self" | "server">,
+    Pick<
+      MemberContext,
+      "clock" | "courier" | "fallback" | "lastResort" | "self" | "server" | "storageWitness"
+    >,
     Pick<LogParts, "addressBook" | "peers" | "runner" | "stateMachine" | "voting"> {
   readonly login: ClusterLogin
   readonly membership: Membership
@@ -172,6 +175,7 @@ export class StatusReport {
         callers: unlessEmpty(trust.unknownPeers.callers),
         distrusted: unlessEmpty(trust.distrusted),
         outdated: unlessEmpty(peers.outdated(state)),
+        storageWitness: this.#storageState(),
         hardened: isHardened || undefined,
         withoutHybridKey:
           isHardened && !hasHybridTokens(state)
@@ -187,6 +191,14 @@ export class StatusReport {
         return { ...one, ...defined({ isRestored, loggedOut }) }
       }),
     }
+  }
+
+  #storageState(): string | undefined {
+    const { storageWitness } = this.#options
+    if (storageWitness !== undefined) return storageWitness.state ?? undefined
+    return this.#knownMembers().some(({ id }) => isStorageWitness(id))
+      ? "not_configured"
+      : undefined
   }
 
   /** Everything that the stage depends on. */

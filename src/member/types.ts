@@ -12,6 +12,7 @@ import type { SharedPrograms } from "../core/ports/shared-programs.ts"
 import type { Storage } from "../core/ports/storage.ts"
 import type { SendExchange, TokenEndpoint } from "../core/ports/token-endpoint.ts"
 import type { Transport } from "../core/ports/transport.ts"
+import type { StorageProblem } from "../core/ports/witness-storage.ts"
 import type { Admission } from "../io/wire/admission.ts"
 import type { PlannerOptions } from "../core/refresh/planner/types.ts"
 import type { Epoch } from "../core/refresh/types.ts"
@@ -88,8 +89,22 @@ export interface MemberOptions
   readonly programs?: SharedPrograms | undefined
   /** This member's copy of the notes for standby logins. Absent if it keeps none. */
   readonly notes?: KeptLoginNotes | undefined
+  /** Absent if this device has no URL of a storage witness. */
+  readonly storageWitness?: StorageWitnessLink | undefined
   /** The log for support. Absent if none is wanted. */
   readonly log?: Log | null | undefined
+}
+
+/** How a member drives the storage witness in its process (`storage-witness/`). */
+export interface StorageWitnessLink {
+  /** Null if the cluster has no storage witness, and this device won't add one. */
+  readonly state: StorageProblem | "ok" | null
+  /** A caller waits for a token or a command. */
+  wanted(): void
+  /** The log has handled a batch of inputs. */
+  changed(): void
+  /** The machine has slept, or the network has changed. */
+  woke(): void
 }
 
 /**

@@ -325,6 +325,10 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
     return this.#run("harden", { preview: options.preview ?? false })
   }
 
+  setWitnessStorage(url: string): Promise<void> {
+    return this.#run("witness-storage", { url })
+  }
+
   async invite(options: InviteOptions = {}): Promise<OpenInvitation> {
     this.alive(options)
     this.#refuseRemoved()

@@ -266,6 +266,16 @@ export interface Session {
    */
   harden(options?: { readonly preview?: boolean | undefined }): Promise<void>
   /**
+   * Does the same as the option `cluster.witnessStorage`, but at once, and also adds a storage
+   * witness again that was removed. Resolves when the storage has passed its check.
+   * `status().storageWitness` shows the rest of the setup.
+   *
+   * @throws QuorateError `INVALID_OPTIONS` if the storage is unsuitable or denies access;
+   *   `STORE_UNREACHABLE`; `ALREADY_INITIALIZED` if the witness is at another URL; `UPDATE_NEEDED`,
+   *   which lists the outdated devices; `DECLINED` if this isn't a full member.
+   */
+  setWitnessStorage(url: string): Promise<void>
+  /**
    * Creates a single-use ticket, and admits the device that passes it to `joinCluster`.
    *
    * @throws QuorateError `INVALID_OPTIONS`; `PAIRING_LOCKED` (refused) if a code is requested after

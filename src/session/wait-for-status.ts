@@ -2,6 +2,7 @@
 
 import { setTimeout as pause } from "node:timers/promises"
 
+import { isStorageWitness } from "../core/refresh/state/members.ts"
 import type { SavedCluster } from "./profile/inspect.ts"
 import type { ClusterStatus, Joiner, Session } from "./types.ts"
 
@@ -38,7 +39,7 @@ export function isReady({ cause, leader }: Pick<ClusterStatus, "cause" | "leader
 }
 
 export function isAnotherConnected({ members }: Pick<ClusterStatus, "members">): boolean {
-  return members.some(({ connected, self }) => connected && !self)
+  return members.some(({ connected, id, self }) => connected && !self && !isStorageWitness(id))
 }
 
 /**

@@ -12,6 +12,7 @@ test.each([
   "workers.ts",
   "three-devices/main.ts",
   "two-tools.ts",
+  "take-turns.ts",
   "without-vscode/main.ts",
   "phone.ts",
   "mcp-client.ts",

@@ -29,6 +29,10 @@ export interface HouseholdOptions {
   readonly policy?: ReplayPolicy
   /** The account, as ID tokens name it. @defaultValue "ada" */
   readonly subject?: string | null
+  /** True if each device has the URL of a storage witness. @defaultValue false */
+  readonly hasStorageWitness?: boolean
+  /** Called before the first device starts. */
+  readonly prepare?: (world: World) => void
   /** With this, the invariants of every cluster are checked too. @defaultValue null */
   readonly observer?: Observer | null
 }
@@ -46,10 +50,12 @@ export class Household {
       fallback: "proof",
       policy: { type: "strict" },
       subject: "ada",
+      hasStorageWitness: false,
+      prepare: () => {},
       observer: null,
       ...options,
     }
-    const { fallback, observer, policy, seed } = this.#options
+    const { fallback, hasStorageWitness, observer, policy, seed } = this.#options
     const rules = { policy, fallback, lastResort: "resend" } as const
     this.clusters = observer && new Clusters(rules, observer, () => this.world)
     this.world = simulatedWorld({
@@ -60,6 +66,7 @@ export class Household {
       idleLimitMs: 30 * 24 * HOUR_MS,
       courierSurvives: true,
       real: false,
+      hasStorageWitness,
       hasStandby: (member) => this.devices[member.at]?.store.readBinding()?.id != null,
       ownLoginEpoch: ({ at }) => ownLoginEpochOf(this.devices[at]?.store.readBinding() ?? null),
       watch: watchWithBoth(this.clusters?.watch ?? IGNORE_ALL, {
@@ -78,6 +85,7 @@ export class Household {
   static async loggedIn(options: HouseholdOptions): Promise<Household> {
     const household = new Household(options)
     const { world } = household
+    options.prepare?.(world)
     const first = await household.#add()
     await household.logIn(first)
     for (const capability of options.invited) {

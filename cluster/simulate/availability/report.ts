@@ -3,7 +3,7 @@
 import { HABITS } from "./habits.ts"
 import { runWeek, type WeekOptions, type WeekResult } from "./week.ts"
 
-type Setup = Pick<WeekOptions, "standby" | "third">
+type Setup = Pick<WeekOptions, "hasStorageWitness" | "standby" | "third">
 
 const SETUPS: Readonly<Record<string, Setup>> = {
   "two devices, no standby login": { third: null, standby: "never" },
@@ -13,6 +13,7 @@ const SETUPS: Readonly<Record<string, Setup>> = {
   "three, logins at joining": { third: "laptop", standby: "at joining" },
   "two and a witness at home": { third: "home witness", standby: "when asked" },
   "two and a public witness": { third: "public witness", standby: "when asked" },
+  "two and a storage witness": { third: null, standby: "never", hasStorageWitness: true },
 }
 
 /** The share that each cell must reach, and the extra logins that two devices may need for it. */

@@ -18,6 +18,8 @@ export interface WeekOptions {
   /** When the user creates a standby login on a device. */
   readonly standby: "never" | "when asked" | "at joining"
   readonly seed: number
+  /** True adds a storage witness, for which each call takes a second. */
+  readonly hasStorageWitness?: boolean
 }
 
 export interface WeekResult {
@@ -39,10 +41,13 @@ const LOOK_AFTER_MS = 2.5 * MINUTE_MS
 type Step = readonly [atMs: number, act: () => Promise<void>]
 
 export async function runWeek(options: WeekOptions): Promise<WeekResult> {
-  const { seed, third } = options
+  const { hasStorageWitness = false, seed, third } = options
   const others =
     third === null ? [] : [third === "laptop" ? ("full" as const) : ("witness" as const)]
-  return new Week(await Household.loggedIn({ invited: ["full", ...others], seed }), options).run()
+  return new Week(
+    await Household.loggedIn({ invited: ["full", ...others], seed, hasStorageWitness }),
+    options,
+  ).run()
 }
 
 class Week {

@@ -43,7 +43,8 @@ export class Clusters {
     if (record === undefined) {
       const { coming, network, programs, scheduler, server } = world
       record = new StoryRecord(this.#rules, this.#observer)
-      record.world = { coming, network, programs, scheduler, server, members: [member] }
+      const members = [member]
+      record.world = { coming, network, programs, scheduler, server, members, replicas: members }
       for (const key of this.#keys) record.madeKey(key)
       this.#alone.set(member, record)
     }

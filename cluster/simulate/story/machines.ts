@@ -4,6 +4,7 @@
  */
 
 import { below, between, type Random, seededRandom } from "../../../src/core/base/random.ts"
+import { isStorageWitness } from "../../../src/core/refresh/state/members.ts"
 import { isOlder } from "../../../src/core/refresh/types.ts"
 import { pick } from "../world/pick.ts"
 import type { SimulatedMember } from "../world/watch.ts"
@@ -157,7 +158,7 @@ export class Machines {
     const { people, record, world } = this.#story
     const { circle } = people
     const refreshes = (member: SimulatedMember): boolean =>
-      circle.counts(member) && circle.isFull(member) && member.coordinator !== null
+      circle.counts(member) && circle.isFull(member) && mayBeLast(member)
     const machines = [...new Set(this.#of.values())].filter((name) =>
       this.#on(name).some(refreshes),
     )
@@ -232,4 +233,11 @@ export class Machines {
     const { world } = this.#story
     return world.runUntil(world.scheduler.nowMs + ms)
   }
+}
+
+/** While a storage witness votes, the votes are pinned, so a third device can't be left alone. */
+function mayBeLast({ coordinator }: SimulatedMember): boolean {
+  const voters = coordinator?.status().members.filter(({ role }) => role === "voter")
+  if (voters === undefined) return false
+  return voters.some(({ self }) => self) || !voters.some(({ id }) => isStorageWitness(id))
 }

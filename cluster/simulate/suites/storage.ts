@@ -4,8 +4,7 @@
  */
 
 import { seededRandom } from "../../../src/core/base/random.ts"
-import { genesis } from "../../../src/core/raft/durability.ts"
-import { applyWrite } from "../world/persisted.ts"
+import { applyWrite, genesis } from "../../../src/core/raft/durability.ts"
 import type { Entry, Persisted, Write } from "../../../src/core/raft/types.ts"
 import type { Storage } from "../../../src/core/ports/storage.ts"
 import { type TestRunner, thrownBy } from "./runner.ts"

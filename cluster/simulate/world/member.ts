@@ -23,6 +23,7 @@ import { emptyLog, type MembersFile } from "../../../src/io/wire/members.ts"
 import { decidesAlone } from "../../../src/session/process/restored-store.ts"
 import { readSavedLogin } from "../../../src/session/standby/saved-login.ts"
 import type { SavedLogin } from "../../../src/session/standby/types.ts"
+import type { ClusterCoordinatorOptions } from "../../../src/member/coordinator.ts"
 import { type MemberClock, memberClock } from "./clock.ts"
 import { type DiskImage } from "./disk.ts"
 import type { SimulatedNetwork } from "./network.ts"
@@ -53,6 +54,8 @@ export interface ProfileOptions {
   readonly idleLimitMs: number
   readonly hasStandby: () => boolean
   readonly ownLoginEpoch: () => number | undefined
+  /** Adds the storage witness to the options of today's program, if the world has one. */
+  readonly extend: (options: ClusterCoordinatorOptions) => ClusterCoordinatorOptions
 }
 
 /** How a machine's clocks differ from simulated time. */
@@ -241,8 +244,10 @@ export class Profile implements SimulatedMember {
     const { storage, ...checked } = this.#checkedStore(this.#bootedAtMs)
     const journal = this.disk.openJournal()
     const tell: LogEvent = (event, fields) => watch.logged?.(this, event, fields)
+    const build = (options: ClusterCoordinatorOptions): SimulatedCoordinator =>
+      program.coordinator(program === TODAY ? this.#options.extend(options) : options)
     const open = (): SimulatedCoordinator =>
-      program.coordinator({
+      build({
         self: this.id,
         founders,
         contacts,

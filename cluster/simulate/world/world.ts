@@ -25,6 +25,7 @@ import { type MachineClock, Profile, type ProfileWorld } from "./member.ts"
 import { NO_ROUTE_FAULTS, LATE_MS, type RouteFaults } from "./request.ts"
 import { type SimulatedServer, simulatedServer } from "./server.ts"
 import { IGNORE_ALL, type SimulatedMember, type WorldWatch } from "./watch.ts"
+import { SimulatedStorage } from "./witness-storage.ts"
 
 export interface WorldOptions {
   readonly random: Random
@@ -59,6 +60,8 @@ export interface WorldOptions {
   /** The clock of each member. @defaultValue accurate clocks */
   readonly clocks?: readonly MachineClock[] | undefined
   readonly watch?: WorldWatch | undefined
+  /** True if the members have the URL of a storage witness. @defaultValue false */
+  readonly hasStorageWitness?: boolean | undefined
   /**
    * The versions of quorate to run, newest first. A member picks one at random at each start.
    * @defaultValue only the current version
@@ -73,6 +76,10 @@ export interface World {
   readonly programs: readonly MemberProgram[]
   /** The members, in order of creation. */
   readonly members: readonly SimulatedMember[]
+  /** Everything that has a copy of the log: the members, and each storage witness so far. */
+  readonly replicas: readonly SimulatedMember[]
+  /** The storage of the storage witness. Null if there is none. */
+  readonly storage: SimulatedStorage | null
   /** Creates a profile that doesn't belong to a cluster yet. */
   arrive(): SimulatedMember
   /** Creates a profile that forms its own cluster, like a standby login. It is not in `members`. */
@@ -92,6 +99,8 @@ export interface World {
 
 /** The ID of every simulated cluster. */
 export const CLUSTER: string = "5eed".repeat(8)
+/** Storage witnesses are numbered from here, so traces name them m100, m101 and so on. */
+const FIRST_WITNESS_AT = 100
 const CODEC_EVERY = 8
 /** How many promises may follow one another after an event, with a margin. */
 const SETTLING_TURNS = 24
@@ -109,6 +118,8 @@ class Simulation implements World, ProfileWorld {
   readonly network: SimulatedNetwork
   readonly server: SimulatedServer
   readonly members: Profile[] = []
+  readonly replicas: Profile[] = []
+  readonly storage: SimulatedStorage | null
   readonly #byId = new Map<MemberId, Profile>()
   readonly #options: WorldOptions
   readonly #crypto: Crypto
@@ -147,6 +158,8 @@ class Simulation implements World, ProfileWorld {
       onRevoked: (...about) => watch.revoked(...about),
     })
     this.#options = options
+    const hasStorage = options.hasStorageWitness === true
+    this.storage = hasStorage ? new SimulatedStorage(this, () => this.#witnessProfile()) : null
     const crypto = seededCrypto(random, real)
     const randomBytes = (length: number): Uint8Array => {
       const bytes = crypto.randomBytes(length)
@@ -165,6 +178,14 @@ class Simulation implements World, ProfileWorld {
     const at = this.members.length
     const profile = this.#profile(at, identityOf(at), this.#founders)
     this.members.push(profile)
+    this.replicas.push(profile)
+    return profile
+  }
+
+  #witnessProfile(): Profile {
+    const at = FIRST_WITNESS_AT + this.replicas.length - this.members.length
+    const profile = this.#profile(at, identityOf(FIRST_WITNESS_AT), this.#founders)
+    this.replicas.push(profile)
     return profile
   }
 
@@ -195,6 +216,7 @@ class Simulation implements World, ProfileWorld {
       idleLimitMs,
       hasStandby: () => this.#options.hasStandby?.(profile) ?? false,
       ownLoginEpoch: () => this.#options.ownLoginEpoch?.(profile),
+      extend: (options) => this.storage?.extend(profile, options) ?? options,
     })
     return profile
   }

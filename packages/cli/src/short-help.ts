@@ -12,7 +12,7 @@ const COMMON = ["up", "status", "token", "login", "devices", "invite"]
 /** Every command is in `COMMON` or here; a test checks it. */
 const GROUPS: Readonly<Record<string, readonly string[]>> = {
   "Your logins": ["logins", "logout", "init", "set", "reset"],
-  "Your devices": ["join", "remove", "leave", "recover", "takeover", "harden"],
+  "Your devices": ["join", "witness", "remove", "leave", "recover", "takeover", "harden"],
   "Other programs": ["gateway", "mcp", "adopt", "release", "refresh", "credential"],
   "This machine": ["run", "service", "down", "completion"],
   Diagnostics: ["doctor", "audit", "conformance"],

@@ -32,6 +32,13 @@ const CATCH_UP_MS = 1_000
  */
 export const FIND_DEVICES_MS = 5_000
 
+const STORAGE_MS = 10_000
+
+function isLoadingStorage({ members, storageWitness }: ClusterStatus): boolean {
+  const votes = members.some(({ role, self }) => self && role === "voter")
+  return storageWitness === "pending" || (storageWitness === "ok" && votes)
+}
+
 /** Refuses a profile that does not exist, unless the login is in a store. */
 export function requireLogin({ profile, store }: Context): void {
   if (store === undefined) requireProfile(profile)
@@ -127,6 +134,8 @@ export async function waitForClusterState(
   signal: AbortSignal,
   patienceMs: number = CATCH_UP_MS,
 ): Promise<boolean> {
+  // The first read of a storage witness may take longer than it takes to find a device.
+  await waitUntil(session, signal, STORAGE_MS, (now) => isReady(now) || !isLoadingStorage(now))
   return waitUntil(session, signal, patienceMs, isReady)
 }
 

@@ -309,7 +309,7 @@ export interface ClusterStatus {
   readonly standbyRisk?: "setting" | "limit" | "suspected" | undefined
   /**
    * What to set up in advance, because this device would get no tokens while it can't reach the
-   * others: a standby login, or an always-on witness. Absent if it has a fallback or needs none.
+   * others: a standby login, or a witness. Absent if it has a fallback or needs none.
    */
   readonly fallbackAdvice?: "standby-login" | "witness" | undefined
   /**
@@ -342,6 +342,11 @@ export interface ClusterStatus {
   readonly distrusted?: readonly MemberId[] | undefined
   /** Members that run an outdated version of quorate. Absent if none are known. */
   readonly outdated?: readonly MemberId[] | undefined
+  /**
+   * The state of the storage witness on this device: `ok`, or why it can't be used, such as
+   * `not_configured`, `unreachable`, `denied` or `rolled_back`. Absent if there is none.
+   */
+  readonly storageWitness?: string | undefined
   /** True if the cluster is hardened (`quorate harden`). Absent otherwise. */
   readonly hardened?: boolean | undefined
   /**

@@ -28,6 +28,8 @@ import type { Persisted, Write } from "../raft/types.ts"
  * - `unended`: logins that the server has not revoked yet, although the user asked for it.
  *   Encrypted.
  * - `login-request`: what the current login asked the server for. Encrypted.
+ * - `witness`: the newest writes to the storage witness that this member has seen.
+ * - `witness-url`: the URL of the storage witness. Encrypted.
  * - `metadata`: the server's metadata, which is fetched once a day.
  */
 export type BlobName =
@@ -54,6 +56,8 @@ export type BlobName =
   | "programs"
   | "metadata"
   | "unended"
+  | "witness"
+  | "witness-url"
 
 /** One write, done completely or not at all. {@link Write} defines the order within it. */
 export interface StoreWrite extends Write {

@@ -4,7 +4,7 @@
  */
 
 import { invariant } from "../base/assert.ts"
-import type { Config, Index, Persisted, WriteSeq } from "./types.ts"
+import type { Config, Index, Persisted, Write, WriteSeq } from "./types.ts"
 
 interface Pending {
   readonly seq: WriteSeq
@@ -80,4 +80,18 @@ export function genesis(config: Config, data: Uint8Array): Persisted {
 
 export function lastIndexOf(disk: Persisted): Index {
   return disk.snapshot.index + disk.entries.length
+}
+
+/** Returns the disk after a write. The order is fixed: snapshot, truncation, append, hard state. */
+export function applyWrite(before: Persisted, write: Write): Persisted {
+  let { snapshot, entries } = before
+  if (write.snapshot !== undefined) {
+    const { value, keepTail } = write.snapshot
+    entries = keepTail ? entries.filter(({ index }) => index > value.index) : []
+    snapshot = value
+  }
+  const cut = write.truncateFrom
+  if (cut !== undefined) entries = entries.filter(({ index }) => index < cut)
+  if (write.append !== undefined) entries = [...entries, ...write.append]
+  return { hard: write.hard ?? before.hard, snapshot, entries }
 }

@@ -229,6 +229,12 @@ export type Input =
   | { readonly type: "change-config"; readonly id: ProposalId; readonly config: Config }
   /** Hands leadership to `to`, or to the voter with the longest log. */
   | { readonly type: "transfer"; readonly to?: NodeId | undefined }
+  /**
+   * The node won the term that is on its disk, and goes on leading without an election. Only a
+   * driver that never sends an entry before it is on the disk may use this. The node could
+   * otherwise append a second entry with the same index and term.
+   */
+  | { readonly type: "resume-leading" }
   /** Every write up to `seq` is on the disk. */
   | { readonly type: "written"; readonly seq: WriteSeq }
   /**

@@ -49,6 +49,7 @@ export function fleetCommands(options: FleetCommandOptions): CommandTable {
     recover: noDevices,
     remove: noDevices,
     renounce: noDevices,
+    "witness-storage": noDevices,
   }
 }
 

@@ -28,6 +28,8 @@ export interface RequestContent {
   readonly form?: URLSearchParams | undefined
   /** A JSON text. */
   readonly json?: string | undefined
+  /** Sends these bytes with PUT. */
+  readonly put?: Uint8Array | undefined
   /** The longest answer, in bytes. @defaultValue 262,144 */
   readonly bytesMax?: number | undefined
   /**
@@ -47,7 +49,7 @@ export async function readDocument(
   url: string,
   headers: Readonly<Record<string, string>>,
   signal: AbortSignal | undefined,
-  { bytesMax = BYTES_MAX, form, json, method, proxied = false }: RequestContent = {},
+  { bytesMax = BYTES_MAX, form, json, method, proxied = false, put }: RequestContent = {},
 ): Promise<Response> {
   const { Agent, globalAgent, request } = process.getBuiltinModule(
     url.startsWith("https:") ? "node:https" : "node:http",
@@ -59,7 +61,7 @@ export async function readDocument(
   const type = json === undefined ? "application/x-www-form-urlencoded;charset=UTF-8" : JSON_TYPE
   const sendRequest = (): Promise<IncomingMessage> => {
     const sent = request(url, {
-      method: method ?? (body === undefined ? "GET" : "POST"),
+      method: put === undefined ? (method ?? (body === undefined ? "GET" : "POST")) : "PUT",
       // Don't use the global agent itself: options that an application has set there would override
       // the ones here.
       ...(target === null || typeof target === "string"
@@ -83,7 +85,7 @@ export async function readDocument(
     // working.
     sent.once("finish", () => void globalThis.Response)
     const answer = answerTo(sent)
-    sent.end(body)
+    sent.end(put ?? body)
     return answer
   }
   try {

@@ -86,6 +86,7 @@ const STATUS: Table<ClusterStatus> = {
   callers: maybe(ids),
   distrusted: maybe(ids),
   outdated: maybe(ids),
+  storageWitness: maybe(text),
   hardened: maybe(flag),
   withoutHybridKey: maybe(ids),
   ifClosed: maybe(shape<IfClosed>(IF_CLOSED)),

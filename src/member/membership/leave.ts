@@ -7,6 +7,7 @@
 
 import { QuorateError } from "../../core/base/errors.ts"
 import { areNeededForQuorum } from "../../core/refresh/planner/voters.ts"
+import { isStorageWitness } from "../../core/refresh/state/members.ts"
 import type { MemberId } from "../../core/refresh/types.ts"
 import type { LogParts } from "../raft/replicated-log.ts"
 import type { MemberContext } from "../types.ts"
@@ -59,7 +60,7 @@ export class GracefulLeave {
    * connected, because the vote would be lost when they exit.
    */
   async stepDown(how: "for-now" | "for-good" = "for-now"): Promise<void> {
-    const { peers, runner, self, voting } = this.#options
+    const { runner, voting } = this.#options
     const peerIds = this.#connected()
     if (peerIds.length === 0) return
     const sendLog = async (): Promise<void> => {
@@ -70,12 +71,14 @@ export class GracefulLeave {
     if (!this.#isFree(how)) await this.#handOver(how)
     const isFollower = (): boolean => runner.status.role !== "leader"
     // A leader that gave up its vote leads until the others know it.
-    const voters = runner.status.config.voters.filter((id) => id !== self && peers.isConnected(id))
+    const voters = this.#connected().filter((id) => runner.status.config.voters.includes(id))
     if (voters.length === 0) return
     if (isFollower()) return this.#until(() => !this.#awaitsTransfer(), GIVE_UP_LEADERSHIP_MS)
     const staying = voters.filter((id) => !voting.isLeaving(id))
     // Without a target, Raft takes the voter with the longest log.
-    const to = staying.length < voters.length ? staying[0] : undefined
+    const mustChoose =
+      staying.length < voters.length || runner.status.config.voters.some(isStorageWitness)
+    const to = mustChoose ? staying[0] : undefined
     // Two successors would campaign in the same term, and could split the vote.
     if (!runner.status.isTransferring) runner.input({ type: "transfer", to })
     await this.#until(isFollower, GIVE_UP_LEADERSHIP_MS)
@@ -89,10 +92,11 @@ export class GracefulLeave {
     return config.voters.some((id) => voting.staysAwake(id) && voting.isLongLived(id))
   }
 
+  /** Leaves out the storage witness, which stops together with this member. */
   #connected(): readonly MemberId[] {
     const { peers, runner } = this.#options
     const { learners, voters } = runner.status.config
-    return [...voters, ...learners].filter((id) => peers.isConnected(id))
+    return [...voters, ...learners].filter((id) => peers.isConnected(id) && !isStorageWitness(id))
   }
 
   /**

@@ -9,7 +9,13 @@
 
 import { attempt } from "../../core/base/errors.ts"
 import type { PeerAddress } from "../../core/ports/transport.ts"
-import { deviceOf, isFull, keyOf, MEMBERS_MAX } from "../../core/refresh/state/members.ts"
+import {
+  deviceOf,
+  isStorageWitness,
+  isFull,
+  keyOf,
+  MEMBERS_MAX,
+} from "../../core/refresh/state/members.ts"
 import type { ClusterState, MemberId } from "../../core/refresh/types.ts"
 import { readAuditLine } from "../../io/wire/signed.ts"
 import type { LogParts } from "../raft/replicated-log.ts"
@@ -80,6 +86,7 @@ export class RemovedDevices {
     if (gone.length === 0) return void (before.pair !== state.pair && this.#call())
     const { addressBook, clock } = this.#options
     const added = gone
+      .filter(({ id }) => !isStorageWitness(id))
       .filter(({ id }) => !this.#devices.some((known) => known.id === id) && !hasLeft(state, id))
       .map(({ addresses = [], id }) => ({
         id,

@@ -3,6 +3,7 @@
  * and before a revocation is retried.
  */
 
+import { isStorageWitness } from "../../core/refresh/state/members.ts"
 import type { MemberId } from "../../core/refresh/types.ts"
 import type { Position, SurveyResponse, WireMessage } from "../../core/ports/transport.ts"
 import type { LogParts } from "../raft/replicated-log.ts"
@@ -16,6 +17,8 @@ export interface SurveyOptions
 
 /** How long to wait for responses (ms). An open connection may lead to a machine that is gone. */
 const ANSWER_MS = 1_000
+/** A storage witness reads its object before it responds. */
+const STORAGE_ANSWER_MS = 10_000
 
 export class Survey {
   readonly #options: SurveyOptions
@@ -59,7 +62,10 @@ export class Survey {
         answers.set(from, position)
         if (askedIds.every((id) => answers.has(id))) finish()
       }
-      const cancel = clock.timer(clock.nowMs() + ANSWER_MS, finish)
+      const cancel = clock.timer(
+        clock.nowMs() + (askedIds.some(isStorageWitness) ? STORAGE_ANSWER_MS : ANSWER_MS),
+        finish,
+      )
       this.#open.add(answered)
       for (const id of askedIds) transport.send(id, { type: "survey" })
     })

@@ -10,7 +10,7 @@
 
 import type { RaftMessage, Snapshot } from "../../core/raft/types.ts"
 import { LEVEL_MAX, levelOf } from "../../core/refresh/state/levels.ts"
-import { keyOf } from "../../core/refresh/state/members.ts"
+import { isStorageWitness, keyOf } from "../../core/refresh/state/members.ts"
 import type { ClusterState, MemberId } from "../../core/refresh/types.ts"
 import { shortId } from "../../core/ports/log.ts"
 import { termLimit } from "../raft/runner.ts"
@@ -91,6 +91,8 @@ export class Trust {
    */
   mayLead(id: MemberId): boolean {
     if (this.#forgers.has(keyOf(id))) return false
+    // A believed member has signed the object from which the storage witness was loaded.
+    if (isStorageWitness(id)) return true
     const { addressBook, runner } = this.#options
     const { config, leader } = runner.status
     // The current leader may send old entries from a time when it didn't vote yet.
@@ -135,14 +137,15 @@ export class Trust {
       LEADER_MESSAGES.has(type) || (type === "vote" && this.#forgers.has(keyOf(from)))
     if (!wantsToLead) return this.#acceptsTerm(term, mayLead)
     if (mayLead()) {
+      const isBelieved = this.believes(from) || isStorageWitness(from)
       const isNewer = type === "snapshot" && levelOfImage(message.snapshot.data) > LEVEL_MAX
       // If a full member says that there is a newer log, it is believed, and this member stops.
       // Another member may be wrong.
-      if (isNewer && !this.believes(from)) return false
+      if (isNewer && !isBelieved) return false
       const doubt =
         isNewer || type !== "snapshot"
           ? null
-          : this.#problemOfSnapshot(message.snapshot, this.believes(from))
+          : this.#problemOfSnapshot(message.snapshot, isBelieved)
       if (doubt === null) return this.#acceptsTerm(term, mayLead)
       if (doubt === "impossible") this.#forgers.add(keyOf(from))
       this.#options.log?.info("rejected a member's state", { member: shortId(from), doubt })

@@ -6,7 +6,7 @@
 
 import type { Config, Entry, Index } from "../../core/raft/types.ts"
 import type { SignedEntry } from "../../core/refresh/state/apply-signed.ts"
-import { deviceOf, keyOf, wasRemoved } from "../../core/refresh/state/members.ts"
+import { deviceOf, isStorageWitness, keyOf, wasRemoved } from "../../core/refresh/state/members.ts"
 import type { ClusterState, MemberId, MemberInfo } from "../../core/refresh/types.ts"
 import type { PeerAddress, Transport } from "../../core/ports/transport.ts"
 import type { Contact } from "../../io/wire/admission.ts"
@@ -163,7 +163,9 @@ export class AddressBook {
     if (this.#reviewed === state.members) return
     this.#reviewed = state.members
     for (const at of this.#uncommitted.keys()) if (at <= applied) this.#uncommitted.delete(at)
-    const peers = this.peersOf(state).filter(({ id }) => keyOf(id) !== keyOf(this.#self))
+    const peers = this.peersOf(state).filter(
+      ({ id }) => keyOf(id) !== keyOf(this.#self) && !isStorageWitness(id),
+    )
     // An admission that isn't committed counts, because the quorum may depend on the relay.
     const self = deviceOf({ members: this.allMembers(state) }, this.#self)
     this.#transport.setWitness?.(self?.capability === "witness")

@@ -9,7 +9,7 @@ import { defined } from "../../core/base/defined.ts"
 import type { Config, Index, Term } from "../../core/raft/types.ts"
 import { type Invitation, invitersOf } from "../../core/refresh/state/inviters.ts"
 import { LEVEL_MAX, levelOf } from "../../core/refresh/state/levels.ts"
-import { incarnationOf, keyOf } from "../../core/refresh/state/members.ts"
+import { incarnationOf, isStorageWitness, keyOf } from "../../core/refresh/state/members.ts"
 import { idAfterRecovery } from "../../core/refresh/state/recover.ts"
 import type {
   AuditLog,
@@ -158,7 +158,8 @@ export class Peers {
    * never heard from counts as the oldest.
    */
   levelOf(id: MemberId): number {
-    return Math.max(this.#programs[id]?.level ?? 0, 1)
+    // This member's own program runs the storage witness.
+    return isStorageWitness(id) ? LEVEL_MAX : Math.max(this.#programs[id]?.level ?? 0, 1)
   }
 
   /** Returns what the member said about its program and its machine. */
@@ -348,7 +349,8 @@ export class Peers {
    * Null if it can know more members, or none.
    */
   #onlyMemberKnownTo(id: MemberId, state: ClusterState): MemberId | null {
-    const { members } = state
+    const members = state.members.filter((one) => !isStorageWitness(one.id))
+    if (isStorageWitness(id)) return null
     if (id === this.#self || this.isConnected(id) || members.length < 3) return null
     // A member that never met this one may have been away when this one joined.
     const hasMet = this.#programs[id] !== undefined

@@ -59,7 +59,10 @@ export class Snapshots {
     if (runner.isClosed) return
     try {
       server.save()
-      peers.save(stateMachine.state.members.map(({ id }) => id))
+      // Until a leader is heard, the state may lack members that the configuration has.
+      const { learners, voters } = runner.status.config
+      const ids = stateMachine.state.members.map(({ id }) => id)
+      peers.save([...new Set([...ids, ...voters, ...learners])])
       if (this.#hasNewRoster) this.#vouchForChanges()
       if (!this.#currentPairChanged) return
       this.#currentPairChanged = false

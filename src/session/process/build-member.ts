@@ -50,6 +50,7 @@ import { ownLoginEpochOf } from "../standby/matching.ts"
 import { keptLoginNotes } from "../standby/login-notes.ts"
 import { LazyTransport } from "./lazy-network.ts"
 import { checkedStore } from "./restored-store.ts"
+import type * as WitnessStoragePart from "./witness-storage.ts"
 
 export interface BuildMemberOptions {
   readonly settings: SessionSettings
@@ -65,6 +66,12 @@ export interface BuildMemberOptions {
   readonly log: Log | null
   /** See `OlderPrograms.level`. */
   readonly oldestLevel: () => number
+  /** The result of {@link loadWitnessStorage}. Absent if the profile has no storage witness. */
+  readonly witness?: typeof WitnessStoragePart | undefined
+}
+
+export function loadWitnessStorage(): Promise<typeof WitnessStoragePart> {
+  return loadPart(import("./witness-storage.ts"))
 }
 
 /** Loads libp2p only for a member that has peers, because that takes a few hundred milliseconds. */
@@ -181,8 +188,7 @@ export function buildMember(
   storage: Storage,
   options: BuildMemberOptions,
 ): Coordinator {
-  const { directory, identity } = profile
-  const { settings } = options
+  const [{ directory, identity }, { settings }] = [profile, options]
   const { members } = settings.cluster
   const genesis = firstLogOf(profile, storage, members)
   const { self, founders, contacts, incarnation, level } = genesis
@@ -207,7 +213,7 @@ export function buildMember(
   })
   const { notedPort, ...checked } = checkedStore(storage, directory.stateDb, self)
   if (checked.isRestored) options.log?.info("the profile was restored from a backup, or copied")
-  const coordinator = clusterCoordinator({
+  const memberOptions: ClusterCoordinatorOptions = {
     self,
     founders,
     release: packageVersion(),
@@ -242,9 +248,24 @@ export function buildMember(
     handOut: (login) => handOut(profile, login),
     programs: sharedPrograms(directory.gatewayClients, keyOf(self)),
     log: options.log,
-  })
+  }
+  const coordinator = clusterCoordinator(withStorage(memberOptions, profile, options))
   keepTokenCache(coordinator, storage, profile.atRest)
   return coordinator
+}
+
+/** Adds the setup of a storage witness, and the witness itself if the profile has one. */
+function withStorage(
+  member: ClusterCoordinatorOptions,
+  { atRest }: Profile,
+  { settings, witness }: BuildMemberOptions,
+): ClusterCoordinatorOptions {
+  const url = settings.cluster.witnessStorage ?? null
+  return {
+    ...(witness?.useWitnessStorage(member, atRest, url) ?? member),
+    setUpStorage: async (self, given) =>
+      (await loadWitnessStorage()).setUpWitnessStorage(self, atRest, given),
+  }
 }
 
 /** Saves a login that the cluster gives up, for the file of the program that takes it over. */

@@ -22,7 +22,7 @@ import { parseSessionOptions, type SessionOptions } from "../../io/wire/options/
 import { HostTickets } from "../invite/host-tickets.ts"
 import { updateTokenCache, updateTokenCacheSoon } from "../profile/cached-token.ts"
 import { openProfile, type Profile, wantedSettings } from "../profile/profile.ts"
-import { buildMember } from "./build-member.ts"
+import { buildMember, loadWitnessStorage } from "./build-member.ts"
 import type { HostedMember } from "./host-election.ts"
 import { lastAnswer } from "./last-answer.ts"
 import { OlderPrograms } from "./old-programs.ts"
@@ -65,6 +65,8 @@ export async function hostProfile(
     try {
       const profile = openProfile(directory, storage, sealed, wantedSettings(settings))
       await learnTimeAfterBoot({ directory, atRest: sealed, storage, log })
+      const witnessUrl = settings.cluster.witnessStorage ?? storage.readBlob("witness-url")
+      const witness = witnessUrl === null ? undefined : await loadWitnessStorage()
       const memberPort = new MemberPort()
       const left = isShortLived ? null : new HostTickets(directory, sealed, memberPort)
       const older = new OlderPrograms(storage)
@@ -75,6 +77,7 @@ export async function hostProfile(
         log,
         reopen,
         memberPort,
+        witness,
         makeTicket: left === null ? undefined : (...about) => left.make(...about),
       })
       const hosted = await serve(coordinator, storage, profile, lock, older)

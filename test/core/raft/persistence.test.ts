@@ -2,8 +2,7 @@
 // about it.
 import { describe, expect, test } from "vitest"
 import { InvariantError } from "../../../src/core/base/assert.ts"
-import { Durability, genesis } from "../../../src/core/raft/durability.ts"
-import { applyWrite } from "../../../cluster/simulate/world/persisted.ts"
+import { applyWrite, Durability, genesis } from "../../../src/core/raft/durability.ts"
 import type { Input } from "../../../src/core/raft/types.ts"
 import {
   appendOf,

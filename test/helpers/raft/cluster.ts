@@ -6,8 +6,7 @@
 
 import { below, between, type Random } from "../../../src/core/base/random.ts"
 import { printEntry, SafetyChecker } from "../../../cluster/simulate/story/raft-invariants.ts"
-import { genesis } from "../../../src/core/raft/durability.ts"
-import { applyWrite } from "../../../cluster/simulate/world/persisted.ts"
+import { applyWrite, genesis } from "../../../src/core/raft/durability.ts"
 import { RaftCore } from "../../../src/core/raft/raft.ts"
 import type {
   Config,

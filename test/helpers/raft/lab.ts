@@ -4,7 +4,7 @@
  */
 
 import { seededRandom } from "../../../src/core/base/random.ts"
-import { applyWrite } from "../../../cluster/simulate/world/persisted.ts"
+import { applyWrite } from "../../../src/core/raft/durability.ts"
 import { RaftCore } from "../../../src/core/raft/raft.ts"
 import type {
   AppendRequest,

@@ -3,6 +3,7 @@
  * generation that each device has.
  */
 
+import { isStorageWitness } from "../../../../src/core/refresh/state/members.ts"
 import { HYBRID_MEMBERS_MAX } from "../../../../src/core/refresh/state/token-keys.ts"
 import { describeStage } from "../../../../src/core/refresh/status/describe.ts"
 import type { ProfileFacts } from "../../../../src/session/profile/inspect.ts"
@@ -15,6 +16,7 @@ import {
   localNetworkText,
   loginEndText,
   lostText,
+  storageText,
   turnedAwayText,
   updateText,
 } from "../terminal/status-text.ts"
@@ -65,6 +67,7 @@ export async function checkMembers(context: Context): Promise<readonly Check[]> 
       given === null ? loginCheck(status) : check("ok", "login", given),
       ...fallbackCheck(status),
       membersCheck(status),
+      ...storageCheck(status),
       ...localNetworkCheck(status),
       releasesCheck(status),
       recordingsCheck(status),
@@ -114,6 +117,14 @@ export function membersCheck(status: ClusterStatus): Check {
     : check("ok", "members", detail)
 }
 
+export function storageCheck(status: ClusterStatus): readonly Check[] {
+  if (status.storageWitness === undefined) return []
+  const problem = storageText(status)
+  return problem === null
+    ? [check("ok", "storage_witness", "this device can use it")]
+    : [check("warn", "storage_witness", "this device can't use it", problem)]
+}
+
 export function localNetworkCheck(status: ClusterStatus): readonly Check[] {
   const hint = localNetworkText(status)
   if (hint === null) return []
@@ -122,7 +133,8 @@ export function localNetworkCheck(status: ClusterStatus): readonly Check[] {
 
 export function releasesCheck(status: ClusterStatus): Check {
   const { members, outdated } = status
-  const detail = members.map(({ name, release = "unknown" }) => `${name} ${release}`).join(", ")
+  const devices = members.filter(({ id }) => !isStorageWitness(id))
+  const detail = devices.map(({ name, release = "unknown" }) => `${name} ${release}`).join(", ")
   if (outdated === undefined) return check("ok", "releases", detail)
   return check("warn", "releases", detail, updateText(status))
 }

@@ -7,7 +7,8 @@ type Advice = NonNullable<ClusterStatus["fallbackAdvice"]>
 
 const STEPS: Readonly<Record<Advice, string>> = {
   "standby-login": "To create one: quorate login --standby",
-  witness: "To add one: quorate invite --witness",
+  witness:
+    "To use a private git repository or a bucket: quorate witness URL. To use an always-on machine: quorate invite --witness",
 }
 
 /** Returns null if the device needs no fallback. */

@@ -5,6 +5,7 @@
 
 import { quote } from "../../../../src/core/base/errors.ts"
 import { shellWord } from "../../../../src/core/base/typed.ts"
+import { isStorageWitness } from "../../../../src/core/refresh/state/members.ts"
 import { othersToLogIn } from "../../../../src/core/refresh/status/permissions.ts"
 import { describeStage, reasonOf } from "../../../../src/core/refresh/status/describe.ts"
 import type { Reason } from "../../../../src/core/refresh/status/texts.ts"
@@ -97,7 +98,7 @@ function orTakeOver(status: ClusterStatus): readonly string[] {
 /** For a device that cannot reach enough others to agree with. */
 export function stepsWithoutQuorum(status: ClusterStatus): readonly string[] {
   if (status.callers !== undefined) return [WAIT_FOR_CALLER]
-  const others = status.members.filter(({ self }) => !self)
+  const others = status.members.filter(isOtherDevice)
   const restored = others.find((one) => one.isRestored === true)
   if (restored !== undefined) {
     return [
@@ -131,7 +132,7 @@ function toLogIn(status: ClusterStatus): readonly string[] {
 }
 
 function afterBackup({ members, restoredFrom }: ClusterStatus): readonly string[] {
-  const others = members.filter(({ self }) => !self)
+  const others = members.filter(isOtherDevice)
   const start =
     others.length === 0
       ? "start your other devices: they find this one within a minute or two"
@@ -149,6 +150,11 @@ function afterBackup({ members, restoredFrom }: ClusterStatus): readonly string[
   return there.length === 0
     ? [start, "if the others are permanently lost: quorate recover"]
     : [`if this persists, run it on ${namesOf(there)}: quorate recover`]
+}
+
+/** The storage witness can't be started, stolen or restored like a device. */
+function isOtherDevice({ id, self }: MemberStatus): boolean {
+  return !self && !isStorageWitness(id)
 }
 
 function loginAdvice({ members }: ClusterStatus): string {

@@ -5,6 +5,7 @@
  */
 
 import { inLine } from "../../../../src/core/base/errors.ts"
+import { describeStorageProblem } from "../../../../src/plugin/status.ts"
 import { describeStage } from "../../../../src/core/refresh/status/describe.ts"
 import { endsSoon } from "../../../../src/core/refresh/status/status.ts"
 import {
@@ -155,6 +156,7 @@ function rowsOf(
     ["token", tokenRowText(status, nowMs)],
     ["login", loginEndText(status, nowMs)],
     ["standby", standbyText(status)],
+    ["storage", storageText(status)],
     ["lost", lostScope === undefined ? null : lostText(lostScope)],
     ["not ended", unendedText(status)],
     [
@@ -172,6 +174,13 @@ function rowsOf(
     ["worker", courier === "inline" ? INLINE : null],
     ["key", key],
   ]
+}
+
+/** Says why this device can't use the storage witness, and what to do. Null if it can. */
+export function storageText({ storageWitness = "ok" }: ClusterStatus): string | null {
+  if (storageWitness === "ok") return null
+  const [cause, fix] = describeStorageProblem(storageWitness)
+  return `${cause}: ${storageWitness === "not_configured" ? "quorate witness URL" : fix}`
 }
 
 /** Returns one line for `run`, and for `status --watch` if the terminal can't redraw. */

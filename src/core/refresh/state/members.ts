@@ -21,6 +21,16 @@ export function keyOf(id: MemberId): string {
   return dot === -1 ? id : id.slice(0, dot)
 }
 
+/**
+ * The key of every storage witness. It is the SHA-256 hash of "quorate storage witness", so no peer
+ * can prove it on the network, and nothing can be signed with it.
+ */
+export const STORAGE_WITNESS_KEY = "z6MkgoACatCwrhaVEAPzWWxa839pdcseKSKo7wTXUtJYT9QJ"
+
+export function isStorageWitness(id: MemberId): boolean {
+  return keyOf(id) === STORAGE_WITNESS_KEY
+}
+
 export function memberOf(state: ClusterState, id: MemberId): MemberInfo | undefined {
   return state.members.find((member) => member.id === id)
 }

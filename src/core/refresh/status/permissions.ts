@@ -24,6 +24,7 @@ const REFUSALS = {
   "log out": "this device only uses the other devices' login, so it can't log out",
   invite: "this device doesn't hold the login, so it can't invite other devices",
   harden: "this device doesn't hold the login, so it can't vouch for the others",
+  "set up the storage": "this device doesn't hold the login, so it can't run a storage witness",
   "remove it": "this device doesn't hold the login, so it can't remove devices",
 }
 

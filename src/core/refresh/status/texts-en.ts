@@ -194,7 +194,7 @@ export const EN = {
   standbyAdvice:
     "This device gets no new tokens while it can't reach your other devices. A standby login prevents that.",
   witnessAdvice:
-    "This device gets no new tokens while it can't reach your other devices. An always-on witness prevents that; a standby login could log them out.",
+    "This device gets no new tokens while it can't reach your other devices. A witness, in your own storage or on an always-on machine, prevents that; a standby login could log them out.",
   or: " or ",
   and: " and ",
 }

@@ -79,8 +79,9 @@ export const PROTOCOL = 5
  * 6. A logout may name an heir.
  * 7. A logout may be limited to a login that the server has refused.
  * 8. A revocation may include a standby login.
+ * 9. The command `witness-storage`.
  */
-export const LEVEL = 8
+export const LEVEL = 9
 /**
  * The longest frame that a guest may send, in bytes. A login with its tokens is many times shorter.
  */
@@ -327,6 +328,7 @@ const COMMANDS: { readonly [C in CommandName]: CommandFormat<C> } = {
   admit: { level: 0, argument: shape({ newcomer }), answer: "admission" },
   "leave-ticket": { level: 0, argument: shape({ lifetimeMs: finite }), answer: "ticket" },
   harden: { level: 3, argument: preview, answer: null },
+  "witness-storage": { level: 9, argument: shape({ url: longText }), answer: null },
   renounce: { level: 0, argument: nothing, answer: null },
   leave: { level: 0, argument: nothing, answer: null },
   remove: { level: 0, argument: shape({ member: text, holderIsGone: flag }), answer: null },

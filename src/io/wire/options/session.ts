@@ -19,6 +19,7 @@ import { checkGiven } from "../problems.ts"
 import type { QuorateError } from "../../../core/base/errors.ts"
 import { asMultiaddr } from "./typed-address.ts"
 import { provider, type ProviderChoice, type ProviderOptions } from "./provider.ts"
+import { isWitnessUrl, WITNESS_URL_RULE } from "./witness-url.ts"
 
 export type { ProviderChange, ProviderOptions } from "./provider.ts"
 
@@ -54,6 +55,15 @@ export interface ClusterOptions {
    * @defaultValue false
    */
   readonly mdns?: boolean | undefined
+  /**
+   * A private git repository, or `s3://BUCKET/KEY`, that serves as the third voter. Two devices that
+   * both name it share one login without ever being on together. The profile's primary process
+   * checks the storage and saves the URL, and `status().storageWitness` reports any problem. Never
+   * restore the storage from a backup: that can cause a replay.
+   *
+   * @defaultValue the URL that the profile has saved, or none
+   */
+  readonly witnessStorage?: string | undefined
 }
 
 export interface SessionOptions extends PersonOptions {
@@ -146,6 +156,7 @@ export interface SessionSettings extends KeyOptions {
     /** False if the user has turned the relay off. */
     readonly relayAsWitness: boolean
     readonly mdns: boolean
+    readonly witnessStorage?: string | undefined
   }
   readonly lastResort: "ask" | "resend"
   readonly fallback: "proof" | "eager" | "never"
@@ -201,6 +212,7 @@ const options = z.strictObject({
       members: path.optional(),
       relay: z.boolean().optional(),
       mdns: z.boolean().optional(),
+      witnessStorage: z.string().refine(isWitnessUrl, WITNESS_URL_RULE).optional(),
     })
     .optional(),
   lastResort: z.literal(["ask", "resend"]).default("resend"),

@@ -45,6 +45,12 @@ export function addDeviceCommands(program: Command, context: () => Context): voi
     .option("--key <place>", "where to store the profile's encryption key; see init")
     .addHelpText("after", JOIN_EXAMPLE)
     .action(loadedAction(context, () => import("./join.ts"), "join"))
+  program
+    .command("witness")
+    .argument("<url>", "a private git repository, or s3://BUCKET/KEY")
+    .description("Let a git repository or a bucket vote, so that each of two devices works alone.")
+    .addHelpText("after", WITNESS_EXAMPLE)
+    .action(loadedAction(context, () => import("./witness.ts"), "witness"))
 }
 
 /** Collects the values of an option. `<address...>` would take the ticket as well. */
@@ -69,3 +75,11 @@ argument: it would be saved in your shell history, and other users of the machin
 Example:
   quorate join -
   quorate join --listen 4001 -`
+
+const WITNESS_EXAMPLE = `
+Run it once on each device, with the same URL. The storage holds one encrypted object and never sees a token. git must work without a prompt.
+A bucket needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. \`quorate remove storage\` removes the witness.
+
+Example:
+  quorate witness git@example.com:me/private.git
+  quorate witness "s3://my-bucket/quorate?region=eu-central-1"`

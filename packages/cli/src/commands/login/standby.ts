@@ -19,7 +19,7 @@ function explanationFor(status: ClusterStatus): string {
   return [
     "A standby login is a second login that only this device uses, while it can't reach the others.",
     status.singleGrant === true ? SINGLE_GRANT : standbyWarningOf(status),
-    "For such a provider, add an always-on device instead: quorate invite --witness",
+    "For such a provider, add a witness instead: quorate witness URL, or quorate invite --witness",
     "Choose the same account as on your other devices.",
   ].join("\n")
 }

@@ -22,6 +22,7 @@ import type { Context } from "../../context.ts"
 import { startApart } from "../../own-process.ts"
 import { reachableAddresses, reachOf } from "../../terminal/reach.ts"
 import { FIND_DEVICES_MS, waitForClusterState, withSession } from "../../with-session.ts"
+import { isStorageWitness } from "../../../../../src/core/refresh/state/members.ts"
 import { isAnotherConnected, waitUntil } from "../../../../../src/session/wait-for-status.ts"
 import { quotedNames } from "../../../../../src/core/base/errors.ts"
 
@@ -138,7 +139,7 @@ const isAlone = ({ members, restoredFrom }: ClusterStatus): boolean =>
   members.length < 2 && restoredFrom === undefined
 
 function missingDevices({ members }: ClusterStatus): readonly MemberStatus[] {
-  return members.filter(({ connected, self }) => !connected && !self)
+  return members.filter(({ connected, id, self }) => !connected && !self && !isStorageWitness(id))
 }
 
 const namesOf = (members: readonly MemberStatus[]): string =>

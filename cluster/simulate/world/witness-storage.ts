@@ -1,0 +1,174 @@
+/**
+ * The simulated storage of a storage witness. Each write is decrypted and copied to the disk of a
+ * profile that never starts, so that the checks of Raft see the witness like any other member.
+ */
+
+import { isDeepStrictEqual } from "node:util"
+
+import type { Clock } from "../../../src/core/ports/clock.ts"
+import type { Transport } from "../../../src/core/ports/transport.ts"
+import {
+  type ObjectVersion,
+  StorageError,
+  type WitnessStorage,
+} from "../../../src/core/ports/witness-storage.ts"
+import { lastIndexOf } from "../../../src/core/raft/durability.ts"
+import type { Persisted, Write } from "../../../src/core/raft/types.ts"
+import { isStorageWitness } from "../../../src/core/refresh/state/members.ts"
+import type { MemberId } from "../../../src/core/refresh/types.ts"
+import { encodeAdmission } from "../../../src/io/wire/admission.ts"
+import type { WitnessImage } from "../../../src/io/wire/witness-object.ts"
+import type { ClusterCoordinatorOptions } from "../../../src/member/coordinator.ts"
+import { openObject } from "../../../src/member/storage-witness/object.ts"
+import { withStorageWitness } from "../../../src/member/storage-witness/storage-witness.ts"
+import { termOf } from "./persisted.ts"
+import type { SimulatedMember } from "./watch.ts"
+import type { ProfileWorld } from "./member.ts"
+
+/** `late`: the call fails, and takes effect {@link LATE_MS} after its start. */
+export type StorageFault = "request lost" | "response lost" | "late"
+
+export interface StoredObject extends ObjectVersion {
+  readonly image: WitnessImage
+}
+
+type Place = "elsewhere" | "object"
+
+const LATE_MS = 20_000
+
+export class SimulatedStorage {
+  readonly counts = { reads: 0, writes: 0, conflicts: 0, witnesses: 0, bytesMax: 0 }
+  /** Set it to delete the object, or to restore an earlier one. */
+  object: StoredObject | null = null
+  /** How long a call takes, in ms. It takes effect halfway. */
+  callMs = 1_000
+  /** Called for each call to the storage. */
+  fault: () => StorageFault | null = () => null
+  /** Decides at each start of a member whether it has the URL. */
+  isConfigured: (member: SimulatedMember) => boolean = () => true
+  /** These members have the URL of another storage, with the object `elsewhere`. */
+  readonly haveOtherUrl: Set<SimulatedMember> = new Set()
+  elsewhere: StoredObject | null = null
+  readonly #world: ProfileWorld
+  readonly #newProfile: () => SimulatedMember
+  readonly #witnesses = new Map<MemberId, SimulatedMember>()
+
+  constructor(world: ProfileWorld, newProfile: () => SimulatedMember) {
+    this.#world = world
+    this.#newProfile = newProfile
+  }
+
+  /** Returns the options with which the member runs the witness. */
+  extend(member: SimulatedMember, options: ClusterCoordinatorOptions): ClusterCoordinatorOptions {
+    if (!this.isConfigured(member)) return options
+    const place = this.haveOtherUrl.has(member) ? "elsewhere" : "object"
+    const extended = withStorageWitness(options, this.#storageOf(options, place))
+    return { ...extended, transport: this.#watched(member, extended.transport) }
+  }
+
+  #storageOf(options: ClusterCoordinatorOptions, place: Place): WitnessStorage {
+    return {
+      read: () => {
+        this.counts.reads += 1
+        return this.#call(options.clock, () => this[place])
+      },
+      swap: (from, bytes) => {
+        this.counts.writes += 1
+        this.#world.watch.bytes(bytes)
+        return this.#call(options.clock, () => this.#swap(place, from, bytes, options))
+      },
+    }
+  }
+
+  /** A process that has died gets no response, but its request still arrives. */
+  #call<T>(clock: Clock, act: () => T): Promise<T> {
+    const { scheduler } = this.#world
+    const [fault, halfMs] = [this.fault(), this.callMs / 2]
+    return new Promise((resolve, reject) => {
+      const respond = (afterMs: number, settle: () => void): void =>
+        void clock.timer(clock.nowMs() + afterMs, () => {
+          settle()
+          this.#world.stir()
+        })
+      if (fault !== null) respond(2 * halfMs, () => reject(new StorageError("unreachable", fault)))
+      if (fault === "request lost") return
+      scheduler.schedule(scheduler.nowMs + (fault === "late" ? LATE_MS : halfMs), () => {
+        const result = act()
+        if (fault === null) respond(halfMs, () => resolve(result))
+      })
+    })
+  }
+
+  #swap(
+    place: Place,
+    from: string | null,
+    bytes: Uint8Array,
+    writer: ClusterCoordinatorOptions,
+  ): string | null {
+    if ((this[place]?.revision ?? null) !== from) {
+      this.counts.conflicts += 1
+      return null
+    }
+    const image = openObject(bytes, writer, () => true)
+    this.counts.bytesMax = Math.max(this.counts.bytesMax, bytes.length)
+    const revision = writer.crypto.digest(bytes)
+    this[place] = { revision, bytes, image }
+    const witness = this.#witness(image, writer)
+    const disk = witness.disk.openStorage()
+    const write = difference(disk.load() ?? image.disk, image.disk)
+    disk.replace(image.disk, null)
+    this.#world.watch.wrote(witness, write)
+    return revision
+  }
+
+  #witness(
+    { incarnation, witness: id }: WitnessImage,
+    { founders }: ClusterCoordinatorOptions,
+  ): SimulatedMember {
+    const known = this.#witnesses.get(id)
+    if (known !== undefined) return known
+    const witness = this.#newProfile()
+    witness.enter(encodeAdmission({ member: id, incarnation, founders, contacts: [] }))
+    this.#witnesses.set(id, witness)
+    this.counts.witnesses += 1
+    return witness
+  }
+
+  /** Reports the messages between the member and the witness, which no network carries. */
+  #watched(member: SimulatedMember, transport: Transport): Transport {
+    const { watch } = this.#world
+    return {
+      ...transport,
+      start: (handlers) =>
+        transport.start({
+          ...handlers,
+          message: (from, message) => {
+            const witness = this.#witnesses.get(from)
+            if (witness !== undefined && member.running) watch.message(witness, member, message)
+            handlers.message(from, message)
+          },
+        }),
+      send: (to, message) => {
+        const witness = isStorageWitness(to) ? this.#witnesses.get(to) : undefined
+        if (witness !== undefined && member.running) watch.message(member, witness, message)
+        transport.send(to, message)
+      },
+    }
+  }
+}
+
+/** Returns the write that turns one disk into the other. */
+function difference(before: Persisted, after: Persisted): Write {
+  const cut = before.entries.find(
+    ({ index, term }) => index > after.snapshot.index && termOf(after, index) !== term,
+  )
+  const fromIndex = cut?.index ?? lastIndexOf(before) + 1
+  const hasNewSnapshot = !isDeepStrictEqual(before.snapshot, after.snapshot)
+  return {
+    seq: 0,
+    hard: after.hard,
+    snapshot: hasNewSnapshot ? { value: after.snapshot, keepTail: true } : undefined,
+    truncateFrom: cut?.index,
+    append: after.entries.filter(({ index }) => index >= fromIndex),
+  }
+}

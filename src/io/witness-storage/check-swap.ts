@@ -1,0 +1,22 @@
+/** Checks that a storage really has compare-and-swap. Some accept a stale write without an error. */
+
+import { randomBytes } from "node:crypto"
+
+import { StorageError, type WitnessStorage } from "../../core/ports/witness-storage.ts"
+
+/**
+ * @param probe an object that no other device writes.
+ * @throws StorageError `no_swap`, or whatever the storage throws.
+ */
+export async function checkSwap(probe: WitnessStorage): Promise<void> {
+  const write = (from: string | null): Promise<string | null> => probe.swap(from, randomBytes(32))
+  const expect = (holds: boolean, otherwise: string): void => {
+    if (!holds) throw new StorageError("no_swap", otherwise)
+  }
+  const stale = (await probe.read())?.revision ?? (await write(null))
+  const current = await write(stale)
+  expect(stale !== null && current !== null, "it rejected a write with the current revision")
+  expect((await write(stale)) === null, "it accepted a write with an old revision")
+  expect((await write(null)) === null, "it created an object that already existed")
+  expect((await probe.read())?.revision === current, "it didn't return the last write")
+}

@@ -1,0 +1,19 @@
+/** Reads and writes what a device has seen of the storage witness, in the blob `witness`. */
+
+import { isDeepStrictEqual } from "node:util"
+
+import type { Storage } from "../../core/ports/storage.ts"
+import { decodeWitnessNote, encodePart, type WitnessNote } from "../../io/wire/witness-object.ts"
+
+export function readNote(storage: Pick<Storage, "readBlob">): WitnessNote {
+  const bytes = storage.readBlob("witness")
+  return bytes === null ? { seen: null, isNewUrl: false, mayAdd: true } : decodeWitnessNote(bytes)
+}
+
+/** @returns the whole note. @throws QuorateError kind `store`. */
+export function writeNote(storage: Storage, change: Partial<WitnessNote>): WitnessNote {
+  const before = readNote(storage)
+  const note = { ...before, ...change }
+  if (!isDeepStrictEqual(note, before)) storage.writeBlob("witness", encodePart(note))
+  return note
+}
