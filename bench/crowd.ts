@@ -102,10 +102,10 @@ export async function withCrowd<T>(
     const options = { profile: join(directory, "profile"), provider, key: "file" } as const
     const [sharedLogin, bareLogin] = [await authority.mint(), await authority.mint()]
     for (let at = 0; at < size; at += 1) processes.push(new CrowdProcess())
-    const [host, ...guests] = processes
-    await host?.ask({ type: "open", options })
-    await host?.ask({ type: "login", tokens: sharedLogin })
-    await Promise.all(guests.map((guest) => guest.ask({ type: "open", options })))
+    const [primary, ...ipcClients] = processes
+    await primary?.ask({ type: "open", options })
+    await primary?.ask({ type: "login", tokens: sharedLogin })
+    await Promise.all(ipcClients.map((ipcClient) => ipcClient.ask({ type: "open", options })))
     const bare = new ClientWithoutCluster(`${issuer}/token`, clientId, bareLogin.refresh_token)
     return await work({ processes, authority, bare, options })
   } finally {

@@ -32,17 +32,17 @@ interface GatewayAccess {
 export async function gateways(rounds: number): Promise<readonly Line[]> {
   print(`A gateway and its clients: ${rounds} new tokens`)
   buildPackage()
-  return withCrowd(1, 0, async ({ processes: [host], options: { profile } }) => {
-    if (host === undefined) throw new Error("no host")
+  return withCrowd(1, 0, async ({ processes: [primary], options: { profile } }) => {
+    if (primary === undefined) throw new Error("no host")
     const clients = join(profile, "gateway")
     const headers = { authorization: `Bearer ${secretOf(clients, "default")}` }
-    const [port = 0] = await host.ask({ type: "serve", clients })
+    const [port = 0] = await primary.ask({ type: "serve", clients })
     const access = { url: `http://127.0.0.1:${port}`, headers }
     const sockets = await connected(access, CLIENTS.few)
-    await arrivalTimes(host, sockets, WARM_UPS)
-    const few = await arrivalTimes(host, sockets, rounds)
+    await arrivalTimes(primary, sockets, WARM_UPS)
+    const few = await arrivalTimes(primary, sockets, rounds)
     sockets.push(...(await connected(access, CLIENTS.many - CLIENTS.few)))
-    const many = await arrivalTimes(host, sockets, WARM_UPS)
+    const many = await arrivalTimes(primary, sockets, WARM_UPS)
     for (const socket of sockets) socket.terminate()
     head()
     row(`from the commit until one of ${CLIENTS.few} clients has it`, few)
@@ -55,7 +55,7 @@ export async function gateways(rounds: number): Promise<readonly Line[]> {
     print(`  ${short(most)} answers a second of a server that does nothing else`)
 
     // From here on, the command that a person would start hosts the profile.
-    await host.ask({ type: "close" })
+    await primary.ask({ type: "close" })
     const { alone, crowded } = await memory(profile, headers)
     print(
       `  the command with ${CLIENTS.many} clients: ${short(crowded)} MB, ${short(alone)} before`,
@@ -142,14 +142,14 @@ async function connected({ headers, url }: GatewayAccess, count: number): Promis
  * each token and client.
  */
 async function arrivalTimes(
-  host: CrowdProcess,
+  primary: CrowdProcess,
   sockets: readonly WebSocket[],
   rounds: number,
 ): Promise<number[]> {
   const all: number[] = []
   for (let round = 0; round < rounds; round += 1) {
     const times = Promise.all(sockets.map((socket) => nextToken(socket)))
-    const [committedAt = Number.NaN] = await host.ask({ type: "renew" })
+    const [committedAt = Number.NaN] = await primary.ask({ type: "renew" })
     all.push(...(await times).map((at) => at - committedAt))
   }
   return all

@@ -16,13 +16,13 @@ const ROOT = join(import.meta.dirname, "..")
 export async function starts(rounds: number): Promise<readonly Line[]> {
   print(`Starting: ${rounds} times each, in turn`)
   buildPackage()
-  const times = await withCrowd(1, 0, async ({ processes: [host], options }) => {
+  const times = await withCrowd(1, 0, async ({ processes: [primary], options }) => {
     const token = ["token", "--profile", options.profile]
     const node = (...args: readonly string[]): readonly string[] => [process.execPath, ...args]
     const refresh = node(PACKAGE.command, ...token, "--force")
-    const guest = inTurn(rounds, { nothing: node("-e", "0"), refreshed: refresh })
+    const ipcClient = inTurn(rounds, { nothing: node("-e", "0"), refreshed: refresh })
     // The host stores its token when it closes. The commands read it from there.
-    await host?.ask({ type: "close" })
+    await primary?.ask({ type: "close" })
     const alone = inTurn(rounds, {
       nothing: node("-e", "0"),
       bare: node("-e", BARE, join(options.profile, "state.db")),
@@ -32,22 +32,26 @@ export async function starts(rounds: number): Promise<readonly Line[]> {
       checkout: [join(ROOT, "node_modules/.bin/quorate"), ...token],
       imported: node("--input-type=module", "-e", `import ${JSON.stringify(PACKAGE.library)}`),
     })
-    return { ...alone, guest }
+    return { ...alone, guest: ipcClient }
   })
-  const { guest } = times
+  const { guest: ipcClient } = times
   head("ms of processor time")
   row("node -e 0", times.nothing)
   row("ten lines that do the least it takes", times.bare)
   row("quorate token, as published", times.valid)
   row("the same, when it refreshes the token", times.refreshed)
-  row("the same, when another process hosts the login", guest.refreshed)
+  row("the same, when another process hosts the login", ipcClient.refreshed)
   row("quorate status", times.status)
   row("quorate token, of this checkout", times.checkout)
   row('import "quorate", the whole process', times.imported)
   return [
     lineOf("`quorate token` with a valid token", times.valid, times.nothing),
     lineOf("`quorate token` when it refreshes", times.refreshed, times.nothing),
-    lineOf("`quorate token` when a running member refreshes", guest.refreshed, guest.nothing),
+    lineOf(
+      "`quorate token` when a running member refreshes",
+      ipcClient.refreshed,
+      ipcClient.nothing,
+    ),
     lineOf("`quorate status`", times.status, times.nothing),
     lineOf("`quorate token` in a checkout, with a valid token", times.checkout, times.nothing),
     lineOf('`import "quorate"`', times.imported, times.nothing),

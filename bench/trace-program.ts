@@ -25,12 +25,12 @@ const WARM_UPS = 5
 const GAP_MS = 250
 
 const rounds = Number(process.argv[2])
-const refreshes = await withCrowd(2, SERVER_MS, async ({ authority, processes: [, guest] }) => {
-  if (guest === undefined) throw new Error("no guest")
+const refreshes = await withCrowd(2, SERVER_MS, async ({ authority, processes: [, ipcClient] }) => {
+  if (ipcClient === undefined) throw new Error("no guest")
   const calls: (readonly number[])[] = []
   for (let round = 0; round < WARM_UPS + rounds; round += 1) {
     await pause(GAP_MS)
-    calls.push(await guest.ask({ type: "get", atMs: 0 }))
+    calls.push(await ipcClient.ask({ type: "get", atMs: 0 }))
   }
   const { served } = await authority.account()
   if (served.length !== calls.length) throw new Error("a call didn't cause exactly one request")

@@ -69,10 +69,12 @@ export function stateOfProcess(pid: number | undefined): string {
 }
 
 /** Returns the couriers that a process has started. */
-export function couriersOf(pid: number | undefined): readonly { pid: number; shown: string }[] {
-  return processesRunning("/program.").filter((courier) => {
+export function refreshWorkersOf(
+  pid: number | undefined,
+): readonly { pid: number; shown: string }[] {
+  return processesRunning("/program.").filter((worker) => {
     try {
-      return parentOf(courier.pid) === pid
+      return parentOf(worker.pid) === pid
     } catch {
       return false
     }

@@ -67,7 +67,7 @@ const NEVER = ["@napi-rs/keyring", "ioredis", "pg"]
 const QUICK = {
   entry: "packages/cli/src/entry.ts",
   start: "packages/cli/src/start.ts",
-  program: "src/member/courier/program.ts",
+  program: "src/member/refresh-worker/program.ts",
 }
 /** The script that `start.cjs` runs. It contains everything that a refresh needs. */
 const FAST_PATH = "packages/cli/src/fast-path.ts"
@@ -77,7 +77,7 @@ const FAST_PATH = "packages/cli/src/fast-path.ts"
  */
 const IN_FAST_PATH = [
   "src/session/process/open-profile.ts",
-  "src/session/process/host.ts",
+  "src/session/process/primary.ts",
   "src/session/process/warm-up.ts",
   "src/member/coordinator.ts",
   "src/io/wire/options/session.ts",
@@ -232,7 +232,7 @@ const modules = async (bundle: Bundle, program: string) =>
 const within = (program: string): Plugin => ({
   name: "within",
   setup(make) {
-    make.onLoad({ filter: /courier.program-text\.ts$/ }, () => ({
+    make.onLoad({ filter: /refresh-worker.program-text\.ts$/ }, () => ({
       contents: `export const programText = ${JSON.stringify(program)}`,
     }))
   },

@@ -26,7 +26,7 @@ const LAYER: Readonly<Record<string, number>> = {
   "fleet/stores": 2,
   "io/network": 3,
   member: 3,
-  "member/courier": 3,
+  "member/refresh-worker": 3,
   "fleet/member": 4,
   session: 5,
   index: 6,
@@ -227,7 +227,7 @@ describe("the source", () => {
   // downloads.
   test("programs of Windows are started by their whole path", () => {
     const names = "cmd|conhost|icacls|powershell|reg|rundll32|schtasks|taskkill|whoami"
-    const bare = new RegExp(`(?<!systemProgram\\()"(?:${names})(?:\\.exe)?"`)
+    const bare = new RegExp(`(?<!systemTool\\()"(?:${names})(?:\\.exe)?"`)
 
     expect('spawn("schtasks", [])').toMatch(bare)
     expect(

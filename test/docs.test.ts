@@ -17,7 +17,7 @@ import { lastLoginEnd, loginEndReason } from "../packages/cli/src/commands/repai
 import { exitCodeOf } from "../packages/cli/src/exit.ts"
 import { Output } from "../packages/cli/src/terminal/output.ts"
 import { statusText } from "../packages/cli/src/terminal/status-text.ts"
-import { runProgram } from "../packages/cli/src/program.ts"
+import { runProgram } from "../packages/cli/src/command-line.ts"
 import { type ErrorKind, QuorateError } from "../src/core/base/errors.ts"
 import { parseReplayPolicy } from "../src/core/oauth/policy.ts"
 import { stageTexts } from "../src/core/refresh/status/texts.ts"

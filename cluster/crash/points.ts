@@ -13,14 +13,14 @@ export interface Series {
   readonly name: string
   readonly what: Fault["what"]
   /** True if its courier is killed too, as when the machine fails. */
-  readonly withCourier: boolean
+  readonly withRefreshWorker: boolean
 }
 
 export const SERIES: readonly Series[] = [
-  { name: "the command is killed", what: "signal=KILL", withCourier: false },
-  { name: "the command and its courier are killed", what: "signal=KILL", withCourier: true },
-  { name: "the disk fails", what: "error=EIO", withCourier: false },
-  { name: "the disk is full", what: "error=ENOSPC", withCourier: false },
+  { name: "the command is killed", what: "signal=KILL", withRefreshWorker: false },
+  { name: "the command and its courier are killed", what: "signal=KILL", withRefreshWorker: true },
+  { name: "the disk fails", what: "error=EIO", withRefreshWorker: false },
+  { name: "the disk is full", what: "error=ENOSPC", withRefreshWorker: false },
 ]
 
 export interface Tally {
@@ -78,7 +78,7 @@ async function hit(lab: Lab, series: Series, fault: Fault, tally: Tally): Promis
   // If the disk fails, the command waits for another process to refresh, until its timeout.
   const ran = await runTraced(lab.args("token", "--force", "--timeout", "5"), { fault })
   const { code, stdout, struck } = ran
-  if (series.withCourier) {
+  if (series.withRefreshWorker) {
     for (const { pid } of servantsOf(lab.directory.courierDb)) process.kill(pid, "SIGKILL")
   }
   lab.heard(code, stdout)
@@ -91,7 +91,7 @@ async function hit(lab: Lab, series: Series, fault: Fault, tally: Tally): Promis
   // If the disk fails, the command may have printed the token before, or may still have the old
   // one.
   if (!isKill && ![0, 4, 5].includes(code ?? -1)) return `it ended with ${code}: ${stdout.trim()}`
-  const { doubt, wrong } = await lab.afterwards(series.withCourier)
+  const { doubt, wrong } = await lab.afterwards(series.withRefreshWorker)
   if (doubt) tally.doubts += 1
   return wrong
 }

@@ -8,7 +8,7 @@ import { existsSync } from "node:fs"
 import { DatabaseSync } from "node:sqlite"
 
 import type { AttemptKey } from "../../src/core/refresh/types.ts"
-import { recordContext } from "../../src/member/courier/send-request.ts"
+import { recordContext } from "../../src/member/refresh-worker/send-request.ts"
 import type { Identity } from "../../src/core/ports/crypto.ts"
 import { decodeExchange } from "../../src/io/wire/exchange.ts"
 

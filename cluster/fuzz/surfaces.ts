@@ -13,10 +13,10 @@ import { memberKeyOf } from "../../src/io/crypto/member-key.ts"
 import { codeText, parseCode } from "../../src/io/crypto/short-code.ts"
 import { parseTicket, ticketText } from "../../src/io/crypto/ticket.ts"
 import {
-  parseGuestFrame,
-  parseHostFrame,
+  parseIpcClientFrame,
+  parsePrimaryFrame,
   PROTOCOL,
-} from "../../src/io/machine/guests/guest-protocol.ts"
+} from "../../src/io/machine/ipc/ipc-protocol.ts"
 import { decodeEntry, decodeState, encodeEntry, encodeState } from "../../src/io/wire/entries.ts"
 import { FrameError } from "../../src/io/wire/errors.ts"
 import { decodeExchange } from "../../src/io/wire/exchange.ts"
@@ -209,7 +209,7 @@ export const SURFACES: readonly Surface[] = [
     parseHello,
     parseLinkMessage,
   ]),
-  framed("local socket", LOCAL, undefined, [parseGuestFrame, parseHostFrame]),
+  framed("local socket", LOCAL, undefined, [parseIpcClientFrame, parsePrimaryFrame]),
   {
     name: "log and snapshots",
     values: [...ENTRIES, STATE],

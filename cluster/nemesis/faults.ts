@@ -113,9 +113,9 @@ async function kill(
       return true
     }
     case "guest": {
-      const guest = world.running(profile).find((seat) => seat !== host)
-      await guest?.member.kill()
-      return guest !== undefined
+      const ipcClient = world.running(profile).find((seat) => seat !== host)
+      await ipcClient?.member.kill()
+      return ipcClient !== undefined
     }
     case "courier":
       return killServants(world, profile)

@@ -127,9 +127,9 @@ async function series(
   stop: AbortSignal,
 ): Promise<void> {
   for (const profile of world.profiles) {
-    const [first, ...guests] = world.seats.filter((seat) => seat.profile === profile)
+    const [first, ...ipcClients] = world.seats.filter((seat) => seat.profile === profile)
     if (first !== undefined) await world.start(first)
-    await Promise.all(guests.map((seat) => world.start(seat)))
+    await Promise.all(ipcClients.map((seat) => world.start(seat)))
   }
   await loginAnew(world)
   for (let round = 1; count.killed < times && !stop.aborted; round += 1) {

@@ -50,7 +50,7 @@ export function stepAt(at: number, running: ReadonlySet<string>, facts: Facts): 
     const place = spread(answered.hashes.access, at, running, facts)
     if (place !== null) return place
   }
-  const open = openTurn(at, running, facts)
+  const open = openLock(at, running, facts)
   if (open?.cause === "in_doubt") return "doubt"
   if (open !== null) return "connecting"
   const wanted = facts.demands.some((one) => one.at <= at && (one.endAt ?? Infinity) > at)
@@ -83,7 +83,7 @@ function spread(
 }
 
 /** Returns the last state of a running process that had an open turn for the newest generation. */
-function openTurn(at: number, running: ReadonlySet<string>, { shown }: Facts): MemberReport | null {
+function openLock(at: number, running: ReadonlySet<string>, { shown }: Facts): MemberReport | null {
   const last = new Map<string, MemberReport>()
   for (const one of shown) {
     if (one.at <= at && running.has(one.seat)) last.set(one.seat, one.seen)

@@ -59,8 +59,8 @@ export async function runFaults({ store, ...run }: Run & Pick<Faults, "store">):
 
 function devices(seed: number): WorldOptions {
   const random = seededRandom(seed)
-  const guests = DEVICES.map(() => 1 + Math.floor(between(random, 0, 2)))
-  return { profiles: DEVICES, guests, ground: membersGround(DEVICES, true) }
+  const ipcClients = DEVICES.map(() => 1 + Math.floor(between(random, 0, 2)))
+  return { profiles: DEVICES, guests: ipcClients, ground: membersGround(DEVICES, true) }
 }
 
 function fleet(store: StoreKind): WorldOptions {
@@ -91,9 +91,9 @@ async function rounds(
 
 /** The first process of a profile becomes its host. */
 async function openAll(world: World, profile: string): Promise<void> {
-  const [first, ...guests] = world.seats.filter((seat) => seat.profile === profile)
+  const [first, ...ipcClients] = world.seats.filter((seat) => seat.profile === profile)
   if (first !== undefined) await world.start(first)
-  await Promise.all(guests.map((seat) => world.start(seat)))
+  await Promise.all(ipcClients.map((seat) => world.start(seat)))
 }
 
 /** Reports a token that shows in the output, the arguments or the environment of a process. */

@@ -33,11 +33,11 @@ export function traceOf(
   for (const { at, type, token } of served) add(at, `server: ${type} token ${token}`)
   for (const { at, seat, seen } of shown) {
     if (at < from) continue
-    const { cause, courier, epoch, generation, holder, leader, role, stage } = seen
+    const { cause, courier: worker, epoch, generation, holder, leader, role, stage } = seen
     const peers = seen.peers.length
     add(
       at,
-      `${seat}: ${epoch}.${generation} ${stage}/${cause} ${role} leader=${leader} holder=${holder} peers=${peers} ${courier}`,
+      `${seat}: ${epoch}.${generation} ${stage}/${cause} ${role} leader=${leader} holder=${holder} peers=${peers} ${worker}`,
     )
   }
   for (const { at, epoch, generation, hash, run, seat } of history.sightings) {

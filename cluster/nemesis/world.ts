@@ -104,7 +104,7 @@ export class World {
   }
 
   private constructor(
-    { guests, profiles }: WorldOptions,
+    { guests: ipcClients, profiles }: WorldOptions,
     account: Account,
     serverProxy: Proxy,
     ground: Ground,
@@ -116,7 +116,7 @@ export class World {
     this.account.happened = () => this.noted()
     this.profiles = profiles
     this.seats = profiles.flatMap((profile, at) =>
-      Array.from({ length: 1 + (guests[at] ?? 0) }, (_, number) => {
+      Array.from({ length: 1 + (ipcClients[at] ?? 0) }, (_, number) => {
         const name = number === 0 ? profile : `${profile}'s guest ${number}`
         const member = new Member({
           name,

@@ -7,7 +7,7 @@ import { join } from "node:path"
 const VERSIONS = "/usr/lib/postgresql"
 
 /** Returns the folder with the newest version's programs, or null if PostgreSQL isn't installed. */
-export function postgresPrograms(): string | null {
+export function postgresTools(): string | null {
   if (!existsSync(VERSIONS)) return null
   const [newest] = readdirSync(VERSIONS)
     .toSorted((a, b) => Number(b) - Number(a))

@@ -13,7 +13,7 @@ import pg from "pg"
 import { freePort } from "../free-port.ts"
 import { type Daemon, daemon } from "./daemon.ts"
 import { ownDirectory } from "./own-directory.ts"
-import { postgresPrograms } from "./postgres-programs.ts"
+import { postgresTools } from "./postgres-programs.ts"
 
 export interface PostgresServer extends Daemon {
   readonly port: number
@@ -50,7 +50,7 @@ export interface PostgresServerOptions {
 const PATIENCE = { connectionTimeoutMillis: 30_000, query_timeout: 90_000 }
 
 export async function postgresServer(options: PostgresServerOptions = {}): Promise<PostgresServer> {
-  const programs = postgresPrograms()
+  const programs = postgresTools()
   if (programs === null) throw new Error("PostgreSQL is not installed")
   const port = await freePort()
   const { path: directory, remove, user } = ownDirectory("postgres", options.directory)

@@ -53,7 +53,7 @@ export async function scripts(): Promise<Scripts> {
     entryPoints: {
       start: "packages/cli/src/entry.ts",
       main: "scripts/executable/main.ts",
-      courier: "src/member/courier/program.ts",
+      courier: "src/member/refresh-worker/program.ts",
     },
     define: {
       QUORATE_VERSION: JSON.stringify(packageJson.version),

@@ -16,7 +16,7 @@ import { setTimeout as sleep } from "node:timers/promises"
 import { startAuthorizationServer } from "../../cluster/authorization-server/start.ts"
 
 /** The courier waits for another refresh before it ends. */
-const COURIER_MS = 60_000
+const REFRESH_WORKER_MS = 60_000
 
 /** @param directory - where the executable saves compiled code. */
 export async function warmUp(executable: string, directory: string): Promise<void> {
@@ -52,7 +52,7 @@ export async function warmUp(executable: string, directory: string): Promise<voi
     await run("", "status")
     // Each run replaces the code that the one before it saved, so the most common use comes last.
     await run("", "token", "--force")
-    const endsAtMs = performance.now() + COURIER_MS
+    const endsAtMs = performance.now() + REFRESH_WORKER_MS
     while (!existsSync(join(directory, "courier.cache"))) {
       if (performance.now() > endsAtMs) throw new Error("the courier saved no compiled code")
       await sleep(100)

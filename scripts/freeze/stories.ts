@@ -5,7 +5,7 @@
 
 import type { AppEntry, Entry, Write } from "../../src/core/raft/types.ts"
 import { firstIdOf } from "../../src/core/refresh/state/members.ts"
-import { TODAY } from "../../cluster/simulate/world/member-program.ts"
+import { TODAY } from "../../cluster/simulate/world/member-release.ts"
 import type { Plan } from "../../cluster/simulate/story/plan.ts"
 import { type Listener, runSeed } from "../../cluster/simulate/story/story.ts"
 import { IGNORE_ALL, type SimulatedMember } from "../../cluster/simulate/world/watch.ts"

@@ -16,20 +16,22 @@ export function commandReference(): string {
 /** A command with its arguments, options and examples, followed by its subcommands. */
 function sectionOf(command: Help): readonly string[] {
   const { commands, description, name, options, paragraphs, words } = command
-  const terms = [...words, ...options]
+  const refreshParameters = [...words, ...options]
   return [
     `### \`${name}\``,
     withCode(description),
-    ...(terms.length > 0 ? [table(["Argument or option", "Description"], rowsOf(terms))] : []),
+    ...(refreshParameters.length > 0
+      ? [table(["Argument or option", "Description"], rowsOf(refreshParameters))]
+      : []),
     ...paragraphs.map(paragraphOf),
     ...commands.flatMap(sectionOf),
   ]
 }
 
 const rowsOf = (
-  terms: readonly Pick<Help, "name" | "description">[],
+  refreshParameters: readonly Pick<Help, "name" | "description">[],
 ): readonly (readonly string[])[] =>
-  terms.map(({ description, name }) => [
+  refreshParameters.map(({ description, name }) => [
     `\`${name.replaceAll("|", "\\|")}\``,
     withCode(description),
   ])

@@ -3,7 +3,7 @@
 import type { Command } from "commander"
 
 import { Output } from "../../packages/cli/src/terminal/output.ts"
-import { commandLine } from "../../packages/cli/src/program.ts"
+import { commandLine } from "../../packages/cli/src/command-line.ts"
 
 export interface Help {
   /** For example `quorate invite`. */

@@ -47,7 +47,7 @@ export class OpenAccounts implements Accounts {
 
   constructor(fleet: Fleet) {
     this.#fleet = fleet
-    fleet.handInLeft()
+    fleet.commitOrphanedResponses()
   }
 
   async getToken(account: string, options?: GetTokenOptions): Promise<Token> {

@@ -13,11 +13,11 @@ import { nodeCrypto } from "../io/crypto/node-crypto.ts"
 import { sendExchange } from "../io/oauth/exchange.ts"
 import { MetadataCache } from "../io/oauth/metadata-cache.ts"
 import { tokenEndpoint } from "../io/oauth/token-endpoint.ts"
-import { etcdEngine } from "./stores/etcd.ts"
+import { etcdFleetStore } from "./stores/etcd.ts"
 import type { PostgresPool } from "./stores/postgres-pool.ts"
-import { postgresEngine } from "./stores/postgres.ts"
+import { postgresFleetStore } from "./stores/postgres.ts"
 import type { RedisClient } from "./stores/redis-link.ts"
-import { redisEngine } from "./stores/redis.ts"
+import { redisFleetStore } from "./stores/redis.ts"
 import { systemClock } from "../io/machine/clock.ts"
 import { type Origins, parseOrigins } from "../io/http/origins.ts"
 import { withFields } from "../io/machine/log.ts"
@@ -26,9 +26,9 @@ import { FLEET_KEY, isFleetKey, readFleetKey } from "../io/machine/keys/fleet-se
 import { hostName } from "../io/machine/system-names.ts"
 import { FleetLogin } from "./member/login.ts"
 import type { FleetParts } from "./member/types.ts"
-import { TurnOrder } from "./member/turn-order.ts"
+import { LockOrder } from "./member/lock-order.ts"
 import { ServerClock } from "../member/time/server-clock.ts"
-import type { Engine } from "../core/ports/engine.ts"
+import type { FleetStore } from "../core/ports/fleet-store.ts"
 import type { Log } from "../core/ports/log.ts"
 import type { FleetSettings } from "../io/wire/options/fleet.ts"
 import { slotsIn, type SpoolSlots } from "./spool.ts"
@@ -57,7 +57,7 @@ export class Fleet {
   /** @param keys 32 bytes each. */
   constructor(
     settings: FleetSettings,
-    engine: Engine,
+    fleetStore: FleetStore,
     keys: readonly Uint8Array[],
     log: Log | null,
   ) {
@@ -74,7 +74,7 @@ export class Fleet {
     const metadata = new MetadataCache()
     const endpoints = settings.provider?.endpoints
     this.#parts = {
-      engine,
+      engine: fleetStore,
       records,
       identity,
       crypto: withinRecord(nodeCrypto),
@@ -93,17 +93,17 @@ export class Fleet {
       send: sendExchange,
       lives: new Map(),
       network: () => currentNetwork(identity.memberKey),
-      turnOrder: new TurnOrder(Math.random),
+      lockOrder: new LockOrder(Math.random),
       lastResort: settings.lastResort,
       // A login that no caller uses is not kept alive.
       idleLimitMs: 0,
       refreshesMax: Number(process.env["QUORATE_REFRESHES_PER_MINUTE"]) || undefined,
       log,
     }
-    this.#stopWatching = engine.watch(
+    this.#stopWatching = fleetStore.watch(
       (name, record) => this.#logins.get(name)?.recordChanged(record),
       () => {
-        this.#parts.turnOrder.subscribed()
+        this.#parts.lockOrder.subscribed()
         for (const login of this.#logins.values()) login.recordChanged()
       },
     )
@@ -135,7 +135,7 @@ export class Fleet {
    * Hands in the responses that killed processes of this machine have left in the spool. Other
    * processes may be waiting for these answers, even if no caller here asks for the accounts.
    */
-  handInLeft(): void {
+  commitOrphanedResponses(): void {
     this.#slots
       .takeOverLeft()
       .catch((error: unknown) =>
@@ -197,7 +197,7 @@ export async function openFleet(settings: FleetSettings, log: Log | null): Promi
   if (unfit !== undefined) throw wrongOptions(`key: ${FLEET_KEY}`)
   const keys = settings.keys.filter(isFleetKey)
   const read = await Promise.all(keys.map(readFleetKey))
-  return new Fleet(settings, engineOf(settings.store), read, log)
+  return new Fleet(settings, fleetStoreOf(settings.store), read, log)
 }
 
 /**
@@ -209,7 +209,7 @@ function nameInStore(account: string): string {
 }
 
 /** @throws QuorateError `INVALID_OPTIONS` */
-export function engineOf(store: FleetSettings["store"]): Engine {
+export function fleetStoreOf(store: FleetSettings["store"]): FleetStore {
   const { address, type } = store
   if (store.replicas !== undefined && type !== "redis")
     throw wrongOptions("cluster.replicas: only for redis")
@@ -217,11 +217,11 @@ export function engineOf(store: FleetSettings["store"]): Engine {
     throw wrongOptions("cluster.listen: only for postgres")
   switch (type) {
     case "redis":
-      return redisEngine(address as string | RedisClient, store)
+      return redisFleetStore(address as string | RedisClient, store)
     case "postgres":
-      return postgresEngine(address as string | PostgresPool, store)
+      return postgresFleetStore(address as string | PostgresPool, store)
     case "etcd":
-      return etcdEngine(address as string, store)
+      return etcdFleetStore(address as string, store)
     default:
       return type satisfies never
   }

@@ -27,7 +27,7 @@ export async function openFleetSession(options: object): Promise<Session> {
   const log = openLog(wantedLog(options))
   const fleet = await keepAliveDuring(openFleet(settings, log))
   const session = await sessionOf(fleet, settings.account, () => fleet.close())
-  fleet.handInLeft()
+  fleet.commitOrphanedResponses()
   return session
 }
 
@@ -79,14 +79,14 @@ export async function sessionOf(
     await release()
     throw error
   }
-  const mayMend = provider === null ? undefined : offerSecret(coordinator, provider)
+  const canRecoverFrom = provider === null ? undefined : offerSecret(coordinator, provider)
   return new ClusterSession({
     coordinator,
     clock: systemClock,
     origins: fleet.origins,
     provider,
     sharedSecret: () => coordinator.clientSecret(),
-    ...(mayMend && { mayMend }),
+    ...(canRecoverFrom && { canRecoverFrom }),
     invite: noDevices,
     closes,
     release,

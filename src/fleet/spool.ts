@@ -10,8 +10,8 @@ import { join } from "node:path"
 import { setTimeout as pause } from "node:timers/promises"
 
 import { attempt } from "../core/base/errors.ts"
-import { DetachedCourier } from "../member/courier/detached.ts"
-import { InlineCourier } from "../member/courier/inline.ts"
+import { DetachedRefreshWorker } from "../member/refresh-worker/detached.ts"
+import { InlineRefreshWorker } from "../member/refresh-worker/inline.ts"
 import { nodeCrypto } from "../io/crypto/node-crypto.ts"
 import { connectEarly } from "../io/oauth/early-connection.ts"
 import { sendExchange } from "../io/oauth/exchange.ts"
@@ -20,7 +20,7 @@ import { closeToGroup } from "../io/files/close-to-group.ts"
 import { createKeyFile, readKeyFile } from "../io/machine/keys/key-file.ts"
 import { machineLock } from "../io/machine/lock.ts"
 import { openProfileDirectory } from "../io/machine/profile.ts"
-import { loginIn } from "./member/claimed-courier.ts"
+import { loginIn } from "./member/claimed-worker.ts"
 import {
   NO_ATTEMPT,
   type WorkerSlot,
@@ -38,7 +38,7 @@ const SENDING_MAX = 8
  * The processes that share a spool run this many couriers together, at most. Each takes about 15
  * MB.
  */
-const COURIERS_MAX = 16
+const REFRESH_WORKERS_MAX = 16
 /** Keep a slot and its courier this long for the next refresh, in ms. */
 const KEEP_MS = 2_000
 /** How often to check a courier that has outlived its process, in ms. */
@@ -78,8 +78,8 @@ const NO_LOCK: MachineLock = { tryAcquire: () => true, release: () => {}, close:
 function inMemory(identity: Identity): SpoolSlots {
   const journal = memoryJournal()
   const open = (): WorkerSlot => {
-    const courier = new InlineCourier({ ...PARTS, identity, journal, lock: NO_LOCK })
-    return { courier, spool: null }
+    const worker = new InlineRefreshWorker({ ...PARTS, identity, journal, lock: NO_LOCK })
+    return { courier: worker, spool: null }
   }
   const slots = createSlots({ kind: "inline", most: SENDING_MAX, open, takeOver: () => null })
   return Object.assign(slots, { close: () => {}, takeOverLeft: () => Promise.resolve() })
@@ -123,14 +123,14 @@ class Spool {
    * @returns null if this machine already runs enough couriers.
    */
   #open(): WorkerSlot | null {
-    for (let at = 0, couriers = 0; couriers < COURIERS_MAX; at += 1) {
+    for (let at = 0, workers = 0; workers < REFRESH_WORKERS_MAX; at += 1) {
       const directory = String(at)
       if (this.#nameOf(directory) === null && this.#names.has(directory)) continue
       const slot = this.#take(directory)
       const isIdle = slot !== null && slot.courier.sends(NO_ATTEMPT) !== null
       if (slot !== null && isIdle && isEmpty(slot)) return slot
       if (slot !== null) this.#release(slot)
-      if (!isIdle) couriers += 1
+      if (!isIdle) workers += 1
     }
     return null
   }
@@ -244,7 +244,7 @@ class Spool {
     }
     const file = nameFile(directory.path)
     const spool = base64Url(readKeyFile(file) ?? createKeyFile(file))
-    const courier = new DetachedCourier({
+    const worker = new DetachedRefreshWorker({
       ...PARTS,
       files: {
         journal: directory.courierDb,
@@ -259,7 +259,7 @@ class Spool {
       lock: machineLock(directory.courierLock),
       log: this.#options.log,
     })
-    const slot = { courier, spool }
+    const slot = { courier: worker, spool }
     this.#locks.set(slot, lock)
     return slot
   }
@@ -270,8 +270,8 @@ class Spool {
   }
 }
 
-function isEmpty({ courier }: WorkerSlot): boolean {
-  return courier.kept().length === 0
+function isEmpty({ courier: worker }: WorkerSlot): boolean {
+  return worker.kept().length === 0
 }
 
 function nameFile(directory: string): string {

@@ -102,7 +102,7 @@ export class ClusterLogin {
     if (!planner.needsLeader) return
     this.#options.replicatedLog.parts.runner.input({ type: "demand" })
     // Start a refresh worker now, because that takes about as long as electing a leader.
-    if (planner.needsRefresh) sender.prepareCourier()
+    if (planner.needsRefresh) sender.prepareRefreshWorker()
   }
 
   async start(): Promise<void> {

@@ -8,7 +8,7 @@ import type { RefreshPlanner } from "../core/refresh/planner/planner.ts"
 import type { TokenPair } from "../core/refresh/types.ts"
 import type { CurrentToken, RefusedTarget } from "../core/ports/coordinator.ts"
 import type { LoginCommands } from "./login.ts"
-import { sameToken } from "./remote/guest.ts"
+import { sameToken } from "./remote/ipc-client.ts"
 import type { StateMachine } from "./state/state-machine.ts"
 
 export interface CallersTokenOptions {

@@ -156,8 +156,8 @@ export function logPlannerEffect(log: MaybeLog, effect: PlannerEffect): void {
     case "say-hybrid-key":
       return log.debug("publishing this member's hybrid key")
     case "spend": {
-      const { consent, turn } = effect
-      const { epoch, generation, number } = turn
+      const { consent, turn: lock } = effect
+      const { epoch, generation, number } = lock
       return log.debug("sending the refresh request", {
         turn: number,
         epoch,
@@ -175,8 +175,8 @@ export function logPlannerEffect(log: MaybeLog, effect: PlannerEffect): void {
       })
     }
     case "judge": {
-      const { cause, turn } = effect
-      return log.debug("looking up the outcome of a request", { turn: turn.number, cause })
+      const { cause, turn: lock } = effect
+      return log.debug("looking up the outcome of a request", { turn: lock.number, cause })
     }
     case "send":
       return log.debug(`tells ${effect.message.type}`, { to: shortId(effect.to) })

@@ -156,8 +156,8 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
     return wakeUpTimer({
       clock,
       wake: () => this.decide({ type: "wake" }),
-      prepareCourier: () => {
-        if (this.#options.owner.mayDecide()) this.sender.prepareCourier()
+      prepareRefreshWorker: () => {
+        if (this.#options.owner.mayDecide()) this.sender.prepareRefreshWorker()
       },
     })
   }
@@ -279,7 +279,7 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
    * waits for a change that time alone brings.
    */
   updateStage(): void {
-    this.#statusChanges.rememberTurn(this.#options.stateMachine)
+    this.#statusChanges.rememberLock(this.#options.stateMachine)
     if (this.isHeard && !this.#isClosed) this.#statusChanges.reportChanges()
   }
 

@@ -5,7 +5,7 @@
 
 import { QuorateError, removed } from "../core/base/errors.ts"
 import { canBeKept } from "../core/oauth/answers/tokens.ts"
-import type { LoginTerms, ProviderSettings } from "../core/oauth/types.ts"
+import type { RefreshParameters, ProviderSettings } from "../core/oauth/types.ts"
 import { isFull, wasRemoved } from "../core/refresh/state/members.ts"
 import { throwIfForbiddenHere } from "../core/refresh/status/permissions.ts"
 import { previewTakeOver, type TakeOverPreview } from "../core/refresh/status/takeover-risk.ts"
@@ -110,7 +110,10 @@ export class LoginCommands {
     const knownToken = this.#tokenOfKnownLogin(login, lineage)
     if (knownToken !== null) return knownToken
     const epoch = (login.after ?? this.#stateMachine.state.epoch) + 1
-    const secret = { refreshToken, terms: this.#termsOf(login.terms ?? null, refreshToken) }
+    const secret = {
+      refreshToken,
+      terms: this.#refreshParametersOf(login.terms ?? null, refreshToken),
+    }
     const text = refreshText(secret)
     const { state } = this.#stateMachine
     const given = givenTokens(state, this.#box(), lineage, login)
@@ -182,12 +185,16 @@ export class LoginCommands {
    * gives up a login and tries again, both entries may be committed, and a refresh after either has
    * to send the same secret.
    */
-  #termsOf(terms: LoginTerms | null, refreshToken: string): LoginTerms | null {
+  #refreshParametersOf(
+    refreshParameters: RefreshParameters | null,
+    refreshToken: string,
+  ): RefreshParameters | null {
     const { crypto, identity, members } = this.#options
     const isWanted = this.provider()?.replayPolicy.type === "idempotent"
-    if (!isWanted || members === undefined || !members().every(readsSecrets)) return terms
+    if (!isWanted || members === undefined || !members().every(readsSecrets))
+      return refreshParameters
     const signature = identity.sign(Buffer.from(`quorate idempotency secret\n${refreshToken}`))
-    return { parameters: [], ...terms, idempotencySecret: crypto.digest(signature) }
+    return { parameters: [], ...refreshParameters, idempotencySecret: crypto.digest(signature) }
   }
 
   /** Returns true if this device has logged out. The log may not know it yet. */

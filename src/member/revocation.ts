@@ -48,10 +48,10 @@ function currentSecret(stateMachine: RevocationOptions["stateMachine"]): Refresh
 /** Returns null if the server can't revoke logins. */
 async function revoked(
   { endpoint, send }: Pick<RevocationOptions, "endpoint" | "send">,
-  { refreshToken, terms }: RefreshSecret,
+  { refreshToken, terms: refreshParameters }: RefreshSecret,
 ): Promise<boolean | null> {
   try {
-    const request = await endpoint()?.revoke?.(refreshToken, terms)
+    const request = await endpoint()?.revoke?.(refreshToken, refreshParameters)
     if (request == null) return null
     const ask = () => send(request, { claim: () => true, timeoutMs: TIMEOUT_MS })
     const exchange = await ask()
@@ -188,10 +188,15 @@ export class PendingRevocations {
     const fields = { sinceMs: clock.wallMs(), epoch }
     const added: PendingRevocation[] = secret === null ? [] : [{ ...fields, secret }]
     if (standby !== undefined) {
-      const { refreshToken, terms = null } = standby
+      const { refreshToken, terms: refreshParameters = null } = standby
       // Without a shared login, the peers have long been asking for a new one.
       const isKnownToPeers = pair === null && members.length > 1
-      added.push({ ...fields, secret: { refreshToken, terms }, isStandby: true, isKnownToPeers })
+      added.push({
+        ...fields,
+        secret: { refreshToken, terms: refreshParameters },
+        isStandby: true,
+        isKnownToPeers,
+      })
     }
     const isReplaced = (login: PendingRevocation): boolean =>
       secret !== null && login.epoch === epoch && login.isStandby !== true

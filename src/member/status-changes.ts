@@ -9,14 +9,14 @@ import {
   type StageOf,
   type StageView,
 } from "../core/refresh/status/status.ts"
-import type { TurnNumber } from "../core/refresh/types.ts"
+import type { LockNumber } from "../core/refresh/types.ts"
 import type { Clock } from "../core/ports/clock.ts"
 
 /**
  * All inputs of a stage except the time at which the refresh lock was taken, which is remembered
  * here.
  */
-export interface StageInput extends Omit<StageView, "turnSinceMs"> {
+export interface StageInput extends Omit<StageView, "lockSinceMs"> {
   /** See `ReplicatedLog.failoverLeftMs`. @defaultValue 0 */
   readonly failoverLeftMs?: number | undefined
 }
@@ -52,7 +52,7 @@ export class StatusChanges {
   readonly #changed: () => void
   #lastStage: { readonly stage: Stage; readonly sinceMs: number } | null = null
   /** `sinceMs` is on the monotonic clock. */
-  #turn: { readonly number: TurnNumber; readonly sinceMs: number } | null = null
+  #lock: { readonly number: LockNumber; readonly sinceMs: number } | null = null
   #announced: StageOf | null = null
   /**
    * Since when there is bad news that was not announced yet, on the monotonic clock. Null if there
@@ -75,19 +75,19 @@ export class StatusChanges {
    * Remembers when a refresh lock was first seen held, on the monotonic clock, because the server's
    * time may be corrected later.
    */
-  rememberTurn({ state }: Pick<StageInput, "state">): void {
+  rememberLock({ state }: Pick<StageInput, "state">): void {
     const number = state.turn?.number ?? null
-    if (number === null) this.#turn = null
-    else if (this.#turn?.number !== number) this.#turn = { number, sinceMs: this.#clock.nowMs() }
+    if (number === null) this.#lock = null
+    else if (this.#lock?.number !== number) this.#lock = { number, sinceMs: this.#clock.nowMs() }
   }
 
   current(): StageSince {
     const watched = this.#readInput()
-    this.rememberTurn(watched)
+    this.rememberLock(watched)
     const { wallMs } = watched
-    const openMs = this.#turn === null ? 0 : this.#clock.nowMs() - this.#turn.sinceMs
+    const openMs = this.#lock === null ? 0 : this.#clock.nowMs() - this.#lock.sinceMs
     const derived = stageDespiteFailover(
-      { ...watched, turnSinceMs: wallMs - openMs },
+      { ...watched, lockSinceMs: wallMs - openMs },
       watched.failoverLeftMs,
     )
     const lastStage = this.#lastStage

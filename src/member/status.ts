@@ -148,7 +148,7 @@ export class StatusReport {
   }
 
   status(since: StageSince, token: CurrentToken | null): ClusterStatus {
-    const { courier, login, membership, replicatedLog, run, self, server } = this.#options
+    const { courier: worker, login, membership, replicatedLog, run, self, server } = this.#options
     const { peers, runner, stateMachine, voting } = this.#options
     const { oldDisk, trust } = membership
     const { state } = stateMachine
@@ -184,7 +184,7 @@ export class StatusReport {
       }),
       ...outlook(this.#options),
       role: learner ? "learner" : role,
-      courier: courier.kind,
+      courier: worker.kind,
       members: peers.list({ ...state, members: this.#knownMembers() }, raft.config).map((one) => {
         const isRestored = voting.hasLostLog(one.id) || undefined
         const loggedOut = login.logout.isLoggedOut(one.id)

@@ -4,7 +4,7 @@ import type { Random } from "../core/base/random.ts"
 import type { ProviderSettings } from "../core/oauth/types.ts"
 import type { RaftOptions } from "../core/raft/types.ts"
 import type { Clock } from "../core/ports/clock.ts"
-import type { Courier, Journal } from "../core/ports/courier.ts"
+import type { RefreshWorker, Journal } from "../core/ports/refresh-worker.ts"
 import type { Crypto, Identity } from "../core/ports/crypto.ts"
 import type { Log } from "../core/ports/log.ts"
 import type { KeptLoginNotes } from "../core/ports/login-notes.ts"
@@ -66,7 +66,7 @@ export interface MemberOptions
   readonly random: Random
   readonly storage: Storage
   readonly transport: Transport
-  readonly courier: Courier
+  readonly courier: RefreshWorker
   readonly endpoint: (settings: ProviderSettings, clientSecret: string | null) => TokenEndpoint
   readonly crypto: Crypto
   readonly identity: Identity

@@ -54,11 +54,11 @@ export function tokenJson(token: Token): JsonObject {
 
 /** What `quorate status --json` prints. Fields that are set to undefined here are left out. */
 export function statusJson(status: ClusterStatus): JsonObject {
-  const { courier, ifClosed, members, suspects } = status
+  const { courier: worker, ifClosed, members, suspects } = status
   return inSnakeCase({
     ...Object.fromEntries(STATUS_NAMES.map((name) => [name, status[name]])),
     clockOffsetMs: undefined,
-    courier: courier === "inline" ? courier : undefined,
+    courier: worker === "inline" ? worker : undefined,
     ifClosed: ifClosed && inSnakeCase(ifClosed),
     inDoubtSince: undefined,
     suspects: suspects.length > 0 ? suspects : undefined,

@@ -87,7 +87,7 @@ export interface SessionDependencies {
    * Returns true if this program may still resolve a rejection with this cause by itself. If
    * absent, it can't.
    */
-  readonly mayMend?: (cause: string) => boolean
+  readonly canRecoverFrom?: (cause: string) => boolean
   /** Returns true if this device refreshes the shared login even without a quorum. */
   readonly refreshesWithoutQuorum?: () => boolean
   /**

@@ -29,7 +29,7 @@ const CATCH_UP_POLL_MS = 25
 
 export type FeedParts = Pick<
   SessionDependencies,
-  "clock" | "coordinator" | "mayMend" | "refreshesWithoutQuorum"
+  "clock" | "coordinator" | "canRecoverFrom" | "refreshesWithoutQuorum"
 >
 
 /** A caller's options, with the checked target and the time that remains. */
@@ -111,7 +111,7 @@ export class TokenFeed {
   /** Demands a token that is newer than `seen`, and waits for it. */
   async next(seen: CurrentToken | null, call: TokenCall, force: boolean): Promise<CurrentToken> {
     const { failFast, signal, target, timeoutMs } = call
-    const { clock, coordinator, mayMend = () => false } = this.#parts
+    const { clock, coordinator, canRecoverFrom = () => false } = this.#parts
     const { refreshesWithoutQuorum = () => false } = this.#parts
     // Two tokens may come at the same moment. The first one ended the wait, so the second is
     // already here.
@@ -119,7 +119,7 @@ export class TokenFeed {
     if (newest !== null && (seen === null || isOlder(seen, newest))) return newest
     const status = (): ClusterStatus => coordinator.status()
     const best = (): CurrentToken | null => this.#bestInsteadOfNext(seen, call, force)
-    const own = { best, clock, force, mayMend, refreshesWithoutQuorum, seen, status, target }
+    const own = { best, clock, force, canRecoverFrom, refreshesWithoutQuorum, seen, status, target }
     const wait = new TokenWait({ ...own, failFast, signal, timeoutMs })
     this.#waits.add(wait)
     try {

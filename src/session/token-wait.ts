@@ -51,7 +51,7 @@ interface TokenWaitOptions extends Pick<GetTokenOptions, "failFast" | "signal"> 
    */
   readonly best: () => CurrentToken | null
   /** Returns true if this program may still resolve a rejection with this cause by itself. */
-  readonly mayMend: (cause: string) => boolean
+  readonly canRecoverFrom: (cause: string) => boolean
   /** Returns true if this device refreshes the shared login even without a quorum. */
   readonly refreshesWithoutQuorum: () => boolean
 }
@@ -123,7 +123,7 @@ export class TokenWait {
     if (status.stage === "relogin") return
     if (this.#insists && !isUnreadable(status.cause)) return
     const failsFast = shouldFailFast(status, this.#untilMs)
-    if (failsFast && !this.#mayMend(status.cause)) return this.fail(noTokenComes(status))
+    if (failsFast && !this.#canRecoverFrom(status.cause)) return this.fail(noTokenComes(status))
     // This program's own settings may mend the problem long before the next attempt.
     const waitMs = failsFast ? 0 : (status.nextAttemptAt ?? 0) - this.#options.clock.wallMs()
     this.#lookAfter(waitMs + OLD_PROBLEM_MS)
@@ -140,7 +140,7 @@ export class TokenWait {
       return this.fail(attemptFailed(status(), event.cause))
     const error = failureOf(event, this.#options.status())
     if (error === null) return
-    if (!this.#mayMend(event.cause)) return this.fail(error)
+    if (!this.#canRecoverFrom(event.cause)) return this.fail(error)
     // The forced attempt has been made. From now on the status decides.
     this.#insists = false
     this.#lookAfter(OLD_PROBLEM_MS)
@@ -166,8 +166,8 @@ export class TokenWait {
     this.#options.signal?.removeEventListener("abort", this.#onAbort)
   }
 
-  #mayMend(cause: string | null): boolean {
-    return cause !== null && this.#options.mayMend(cause)
+  #canRecoverFrom(cause: string | null): boolean {
+    return cause !== null && this.#options.canRecoverFrom(cause)
   }
 
   /**

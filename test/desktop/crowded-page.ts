@@ -19,7 +19,7 @@ export interface CrowdedPage {
 }
 
 const LIFE_MS = 3_600_000
-const TURN_MS = 60
+const LOCK_MS = 60
 const SERVER: DemoPicture["server"] = {
   online: true,
   dropping: false,
@@ -94,7 +94,7 @@ export async function crowdedPage(
         generation += 1
         holder = null
         see()
-      }, TURN_MS)
+      }, LOCK_MS)
     },
     close: () => {
       dashboard.close()

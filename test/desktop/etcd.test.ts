@@ -9,15 +9,15 @@ import { join } from "node:path"
 
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest"
 
-import { etcdEngine } from "../../src/fleet/stores/etcd.ts"
-import type { Engine } from "../../src/core/ports/engine.ts"
+import { etcdFleetStore } from "../../src/fleet/stores/etcd.ts"
+import type { FleetStore } from "../../src/core/ports/fleet-store.ts"
 import { freePort } from "../../cluster/free-port.ts"
 import {
   type EtcdServer,
   etcdServer,
   type EtcdServerOptions,
 } from "../../cluster/stores/etcd-server.ts"
-import { realEngineSuite } from "../fleet/stores/subject.ts"
+import { realStoreSuite } from "../fleet/stores/subject.ts"
 import { selfSigned } from "../../packages/gateway/test/certificate.ts"
 
 const ONE = Uint8Array.of(1)
@@ -34,16 +34,16 @@ async function started(options?: EtcdServerOptions): Promise<EtcdServer> {
   return own
 }
 
-function openEngine(url: string): Engine {
-  const engine = etcdEngine(url)
-  onTestFinished(() => engine.close())
-  return engine
+function openFleetStore(url: string): FleetStore {
+  const store = etcdFleetStore(url)
+  onTestFinished(() => store.close())
+  return store
 }
 
-describe("etcdEngine", () => {
-  realEngineSuite(
+describe("etcdFleetStore", () => {
+  realStoreSuite(
     () => server,
-    (port, prefix) => etcdEngine(`http://127.0.0.1:${port}`, { prefix }),
+    (port, prefix) => etcdFleetStore(`http://127.0.0.1:${port}`, { prefix }),
   )
 })
 
@@ -64,54 +64,54 @@ test("an etcd that shows its status only to root is used, and `doctor` reports t
   }).listen(0, "127.0.0.1")
   await once(strict, "listening")
   onTestFinished(() => void strict.close())
-  const engine = openEngine(`http://127.0.0.1:${(strict.address() as AddressInfo).port}`)
+  const store = openFleetStore(`http://127.0.0.1:${(strict.address() as AddressInfo).port}`)
 
-  expect(await engine.signs?.(null)).toBe(null)
-  expect(await engine.inspect?.()).toContainEqual(
+  expect(await store.signs?.(null)).toBe(null)
+  expect(await store.inspect?.()).toContainEqual(
     expect.objectContaining({ name: "restore", hint: expect.stringContaining("update etcd") }),
   )
 })
 
 test("a URL can name several members of an etcd after a single scheme", async () => {
   const away = await freePort()
-  const engine = openEngine(`http://127.0.0.1:${away},127.0.0.1:${server.port}`)
+  const store = openFleetStore(`http://127.0.0.1:${away},127.0.0.1:${server.port}`)
 
-  expect(await engine.read("nothing")).toBe(null)
+  expect(await store.read("nothing")).toBe(null)
 })
 
 test("etcd still has every acknowledged write after it was killed", async () => {
   const own = await started()
-  const engine = openEngine(own.url)
+  const store = openFleetStore(own.url)
   let revision: string | null = null
   for (let at = 0; at < 20; at += 1) {
-    revision = await engine.swap("a", revision, Uint8Array.of(at), false)
+    revision = await store.swap("a", revision, Uint8Array.of(at), false)
   }
-  const life = await engine.life()
+  const life = await store.life()
 
   await own.stop("SIGKILL")
   await own.start()
 
-  expect(await engine.read("a")).toEqual({ revision, bytes: Uint8Array.of(19) })
-  expect(await engine.life()).toBe(life)
+  expect(await store.read("a")).toEqual({ revision, bytes: Uint8Array.of(19) })
+  expect(await store.life()).toBe(life)
 })
 
 test("an etcd that was restarted may have been restored from a backup, and one that kept running was not", async () => {
   const own = await started()
-  const engine = openEngine(own.url)
-  await engine.swap("a", null, ONE, false)
-  const first = (await engine.signs?.(null))?.text ?? null
-  await engine.swap("b", null, ONE, false)
-  expect(await engine.signs?.(first)).toMatchObject({ text: first, isNew: false })
+  const store = openFleetStore(own.url)
+  await store.swap("a", null, ONE, false)
+  const first = (await store.signs?.(null))?.text ?? null
+  await store.swap("b", null, ONE, false)
+  expect(await store.signs?.(first)).toMatchObject({ text: first, isNew: false })
 
   // A directory that was copied back starts in the same way.
   await own.stop()
   await own.start()
 
-  const next = await engine.signs?.(first)
+  const next = await store.signs?.(first)
   expect(next?.isNew).toBe(true)
   // A restored snapshot has the writes but not their log, and may have the same term.
   const [run, ahead] = next?.text.split(" ") ?? []
-  expect((await engine.signs?.(`${run} ${Number(ahead) + 100}`))?.isNew).toBe(true)
+  expect((await store.signs?.(`${run} ${Number(ahead) + 100}`))?.isNew).toBe(true)
 })
 
 const ROOT = { name: "root", password: "right-horse" }
@@ -126,19 +126,19 @@ async function addRoot({ admin }: Pick<EtcdServer, "admin">): Promise<void> {
 test("an etcd with users gets the name and password, and a wrong password fails at once", async () => {
   const own = await started()
   await addRoot(own)
-  const engine = openEngine(own.url.replace("//", "//root:right-horse@"))
+  const store = openFleetStore(own.url.replace("//", "//root:right-horse@"))
   const told: string[] = []
-  engine.watch(
+  store.watch(
     (name) => told.push(name),
     () => told.push("again"),
   )
   await expect.poll(() => told).toEqual(["again"])
 
-  await engine.swap("a", null, ONE, true)
+  await store.swap("a", null, ONE, true)
 
   await expect.poll(() => told).toEqual(["again", "a"])
   for (const url of [own.url, own.url.replace("//", "//root:wrong-horse@")]) {
-    const error = await openEngine(url)
+    const error = await openFleetStore(url)
       .read("a")
       .catch((reason: unknown) => reason)
     expect(error).toMatchObject({
@@ -151,7 +151,7 @@ test("an etcd with users gets the name and password, and a wrong password fails 
   // another one.
   await own.stop()
   await own.start()
-  expect((await engine.read("a"))?.bytes).toEqual(ONE)
+  expect((await store.read("a"))?.bytes).toEqual(ONE)
 })
 
 test("if etcd refuses the engine's password for a while, the engine works again as soon as etcd accepts it", async () => {
@@ -169,14 +169,14 @@ test("if etcd refuses the engine's password for a while, the engine works again 
     })
     expect(answer.status).toBe(200)
   }
-  const engine = openEngine(own.url.replace("//", "//root:right-horse@"))
-  await engine.swap("a", null, ONE, false)
+  const store = openFleetStore(own.url.replace("//", "//root:right-horse@"))
+  await store.swap("a", null, ONE, false)
 
   await setPassword("right-horse", "new-horse")
-  await expect(engine.read("a")).rejects.toMatchObject({ code: "STORE_UNUSABLE" })
+  await expect(store.read("a")).rejects.toMatchObject({ code: "STORE_UNUSABLE" })
   await setPassword("new-horse", "right-horse")
 
-  expect((await engine.read("a"))?.bytes).toEqual(ONE)
+  expect((await store.read("a"))?.bytes).toEqual(ONE)
 })
 
 test("if the rights of an etcd user change, the engine gets a new etcd token and continues", async () => {
@@ -184,8 +184,8 @@ test("if the rights of an etcd user change, the engine gets a new etcd token and
   const jwt = `jwt,pub-key=${cert},priv-key=${key},sign-method=ES256`
   const own = await started({ flags: ["--auth-token", jwt] })
   await addRoot(own)
-  const engine = openEngine(own.url.replace("//", "//root:right-horse@"))
-  const revision = await engine.swap("a", null, ONE, false)
+  const store = openFleetStore(own.url.replace("//", "//root:right-horse@"))
+  const revision = await store.swap("a", null, ONE, false)
 
   const { token } = (await own.admin("auth/authenticate", ROOT)) as { readonly token: string }
   const headers = { authorization: token }
@@ -194,7 +194,7 @@ test("if the rights of an etcd user change, the engine gets a new etcd token and
     true,
   )
 
-  expect((await engine.read("a"))?.revision).toBe(revision)
+  expect((await store.read("a"))?.revision).toBe(revision)
 })
 
 /** Writes a certificate with the common name `gateway`, and its key. */
@@ -211,12 +211,13 @@ test("an etcd that requires client certificates gets one, and its own certificat
   const { cert, key } = files()
   const own = await started({ tls: { cert, key } })
 
-  const engine = openEngine(`${own.url}?cacert=${cert}&cert=${cert}&key=${key}`)
-  expect(await engine.swap("a", null, ONE, false)).not.toBe(null)
+  const store = openFleetStore(`${own.url}?cacert=${cert}&cert=${cert}&key=${key}`)
+  expect(await store.swap("a", null, ONE, false)).not.toBe(null)
 
-  const [strange, nameless] = [openEngine(own.url), openEngine(`${own.url}?cacert=${cert}`)].map(
-    (one) => one.read("a").catch((reason: unknown) => reason),
-  )
+  const [strange, nameless] = [
+    openFleetStore(own.url),
+    openFleetStore(`${own.url}?cacert=${cert}`),
+  ].map((one) => one.read("a").catch((reason: unknown) => reason))
   expect(await strange).toMatchObject({ hint: expect.stringContaining("?cacert=") })
   expect(await nameless).toMatchObject({ code: "STORE_UNREACHABLE" })
 })
@@ -230,7 +231,7 @@ test("an etcd with users refuses a certificate with a common name, and the hint 
   const own = await started({ flags, tls: { cert, key } })
   const url = own.url.replace("//", "//root:right-horse@")
 
-  const reading = openEngine(`${url}?cacert=${cert}&cert=${cert}&key=${key}`).read("a")
+  const reading = openFleetStore(`${url}?cacert=${cert}&cert=${cert}&key=${key}`).read("a")
 
   await expect(reading).rejects.toMatchObject({
     code: "STORE_UNUSABLE",
@@ -240,17 +241,17 @@ test("an etcd with users refuses a certificate with a common name, and the hint 
 
 test("if a URL names several members of etcd, any member that answers is enough", async () => {
   const own = await started()
-  const engine = openEngine(`http://127.0.0.1:1,${own.url}`)
+  const store = openFleetStore(`http://127.0.0.1:1,${own.url}`)
 
-  expect(await engine.swap("a", null, ONE, false)).not.toBe(null)
-  expect((await engine.read("a"))?.bytes).toEqual(ONE)
+  expect(await store.swap("a", null, ONE, false)).not.toBe(null)
+  expect((await store.read("a"))?.bytes).toEqual(ONE)
 })
 
 test("`doctor` reports an etcd that is never compacted or that has no access control", async () => {
   const own = await started()
-  const engine = openEngine(own.url)
+  const store = openFleetStore(own.url)
   const settings = async (): Promise<readonly unknown[]> =>
-    ((await engine.inspect?.()) ?? []).map(({ isSound, name }) => [name, isSound])
+    ((await store.inspect?.()) ?? []).map(({ isSound, name }) => [name, isSound])
   const put = { request_put: { key: "YQ==", value: "YQ==" } }
   for (let at = 0; at < 100; at += 1) {
     await own.admin("kv/txn", { success: [put] })
@@ -262,5 +263,5 @@ test("`doctor` reports an etcd that is never compacted or that has no access con
   ])
 
   await own.admin("kv/compaction", { revision: "50" })
-  expect((await engine.inspect?.())?.at(-1)?.detail).toBe("old writes are removed")
+  expect((await store.inspect?.())?.at(-1)?.detail).toBe("old writes are removed")
 })

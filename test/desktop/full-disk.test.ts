@@ -34,7 +34,7 @@ async function onDisk(): Promise<ServerAndProfile & { readonly disk: Disk }> {
 }
 
 /** A courier that is ending may briefly take the host's lock, to check whether there is a host. */
-async function expectNoHost(profile: string): Promise<void> {
+async function expectNoPrimary(profile: string): Promise<void> {
   const lock = machineLock(profileDirectory(profile).hostLock)
   await vi.waitFor(() => expect(lock.tryAcquire()).toBe(true))
   lock.close()
@@ -42,22 +42,24 @@ async function expectNoHost(profile: string): Promise<void> {
 
 test("an application on a full disk returns the old token, and refreshes by itself when there is room again", async () => {
   const { disk, profile, server } = await onDisk()
-  const [host, guest] = [program(), program()]
+  const [host, ipcClient] = [program(), program()]
   await host.open(profile)
-  await guest.open(profile)
+  await ipcClient.open(profile)
 
   disk.fill()
-  const refused = guest.token({ mode: "force", timeoutMs: 2_000 })
+  const refused = ipcClient.token({ mode: "force", timeoutMs: 2_000 })
   await expect(refused).rejects.toMatchObject({ code: "TIMEOUT" })
-  expect([(await host.token()).generation, (await guest.token()).generation]).toEqual([1, 1])
+  expect([(await host.token()).generation, (await ipcClient.token()).generation]).toEqual([1, 1])
   disk.empty()
 
-  await vi.waitFor(async () => expect((await guest.token({ mode: "force" })).generation).toBe(2))
+  await vi.waitFor(async () =>
+    expect((await ipcClient.token({ mode: "force" })).generation).toBe(2),
+  )
   await vi.waitFor(async () => expect((await host.token()).generation).toBe(2))
   expect(server.counters()).toMatchObject({ refreshes: 1, tokensSentTwice: 0 })
   await host.close()
-  await guest.close()
-  await expectNoHost(profile)
+  await ipcClient.close()
+  await expectNoPrimary(profile)
 })
 
 test("a host can be suspended, resumed and closed after its disk was full", async () => {
@@ -75,7 +77,7 @@ test("a host can be suspended, resumed and closed after its disk was full", asyn
   expect((await host.token({ mode: "force" })).generation).toBe(3)
   await host.close()
 
-  await expectNoHost(profile)
+  await expectNoPrimary(profile)
 })
 
 test("an application that starts on a full disk returns the stored token, and becomes the host when there is room again", async () => {

@@ -2,8 +2,11 @@
 
 import { beforeAll, expect, onTestFinished, test, vi } from "vitest"
 
-import { postgresEngine, type PostgresEngineOptions } from "../../src/fleet/stores/postgres.ts"
-import type { Engine } from "../../src/core/ports/engine.ts"
+import {
+  postgresFleetStore,
+  type PostgresFleetStoreOptions,
+} from "../../src/fleet/stores/postgres.ts"
+import type { FleetStore } from "../../src/core/ports/fleet-store.ts"
 import { pooler, type Pooler } from "../../cluster/stores/pooler.ts"
 import { type PostgresServer, postgresServer } from "../../cluster/stores/postgres-server.ts"
 
@@ -21,23 +24,23 @@ beforeAll(async () => {
 })
 
 interface Listener {
-  readonly engine: Engine
+  readonly engine: FleetStore
   /** The names that were reported as changed, and "again". */
   readonly told: readonly string[]
 }
 
 /** Resolves when the subscription has begun. */
-async function listener(options?: PostgresEngineOptions): Promise<Listener> {
+async function listener(options?: PostgresFleetStoreOptions): Promise<Listener> {
   const url = `postgres://ada@127.0.0.1:${between.port}/postgres`
-  const engine = postgresEngine(url, options)
-  onTestFinished(() => engine.close())
+  const store = postgresFleetStore(url, options)
+  onTestFinished(() => store.close())
   const told: string[] = []
-  engine.watch(
+  store.watch(
     (name) => told.push(name),
     () => told.push("again"),
   )
   await vi.waitFor(() => expect(told).toEqual(["again"]))
-  return { engine, told }
+  return { engine: store, told }
 }
 
 test("behind a pooler that delivers no notifications, a process still notices changes of the records that it uses", async () => {
@@ -61,9 +64,9 @@ test("behind a pooler that delivers no notifications, a process still notices ch
 })
 
 test("a direct connection to PostgreSQL receives the notifications that its pooler does not deliver", async () => {
-  const { engine, told } = await listener({ prefix: "direct", listen: server.url })
+  const { engine: store, told } = await listener({ prefix: "direct", listen: server.url })
 
-  await engine.swap("a", null, ONE, true)
+  await store.swap("a", null, ONE, true)
 
   await vi.waitFor(() => expect(told).toEqual(["again", "a"]))
 })

@@ -8,8 +8,8 @@ import { setTimeout as pause } from "node:timers/promises"
 
 import { beforeAll, describe, expect, onTestFinished, test, vi } from "vitest"
 
-import { postgresEngine } from "../../src/fleet/stores/postgres.ts"
-import type { Engine } from "../../src/core/ports/engine.ts"
+import { postgresFleetStore } from "../../src/fleet/stores/postgres.ts"
+import type { FleetStore } from "../../src/core/ports/fleet-store.ts"
 import { ownDirectory } from "../../cluster/stores/own-directory.ts"
 import {
   type PostgresServer,
@@ -17,7 +17,7 @@ import {
   type PostgresServerOptions,
 } from "../../cluster/stores/postgres-server.ts"
 import { startProxy } from "../../cluster/proxy.ts"
-import { realEngineSuite } from "../fleet/stores/subject.ts"
+import { realStoreSuite } from "../fleet/stores/subject.ts"
 import { selfSigned } from "../../packages/gateway/test/certificate.ts"
 
 const ONE = Uint8Array.of(1)
@@ -34,35 +34,35 @@ async function started(options?: PostgresServerOptions): Promise<PostgresServer>
   return own
 }
 
-function openEngine(url: string, prefix = "quorate"): Engine {
-  const engine = postgresEngine(url, { prefix })
-  onTestFinished(() => engine.close())
-  return engine
+function openFleetStore(url: string, prefix = "quorate"): FleetStore {
+  const store = postgresFleetStore(url, { prefix })
+  onTestFinished(() => store.close())
+  return store
 }
 
-describe("postgresEngine", () => {
-  realEngineSuite(
+describe("postgresFleetStore", () => {
+  realStoreSuite(
     () => server,
-    (port, prefix) => postgresEngine(`postgres://ada@127.0.0.1:${port}/postgres`, { prefix }),
+    (port, prefix) => postgresFleetStore(`postgres://ada@127.0.0.1:${port}/postgres`, { prefix }),
   )
 })
 
 test("PostgreSQL still has every acknowledged write after it was killed, even with asynchronous commits", async () => {
   const own = await started({ settings: ["synchronous_commit=off"] })
-  const engine = openEngine(own.url)
-  await engine.read("a")
+  const store = openFleetStore(own.url)
+  await store.read("a")
   const query = "SELECT pid FROM pg_stat_activity WHERE backend_type = 'walwriter'"
   const pid = Number((await own.admin(query))[0]?.["pid"])
   // Stops the process of PostgreSQL that writes lazy commits to the disk.
   process.kill(pid, "SIGSTOP")
-  const revision = (await engine.swap("a", null, ONE, false)) ?? ""
-  expect(await engine.secure("a", revision)).toBe(true)
+  const revision = (await store.swap("a", null, ONE, false)) ?? ""
+  expect(await store.secure("a", revision)).toBe(true)
 
   await own.stop("SIGKILL")
   process.kill(pid, "SIGKILL")
   await own.start()
 
-  expect(await engine.read("a")).toEqual({ revision, bytes: ONE })
+  expect(await store.read("a")).toEqual({ revision, bytes: ONE })
 })
 
 test("a promoted standby of PostgreSQL has every write, and is recognised as a new run of the store", async () => {
@@ -91,7 +91,7 @@ test("a promoted standby of PostgreSQL has every write, and is recognised as a n
   )
   // Whether the result mentions the last start depends on the second in which PostgreSQL started.
   const settingsOf = async (): Promise<unknown> =>
-    (await openEngine(primary.url).inspect?.())?.filter(({ name }) => name !== "start")
+    (await openFleetStore(primary.url).inspect?.())?.filter(({ name }) => name !== "start")
   expect(await settingsOf()).toMatchObject([
     { name: "durability", isSound: false, hint: "set fsync to on" },
     { name: "replicas", isSound: true, detail: expect.stringContaining("two") },
@@ -99,11 +99,11 @@ test("a promoted standby of PostgreSQL has every write, and is recognised as a n
   ])
   const way = await startProxy({ target: { port: primary.port } })
   onTestFinished(() => way.close())
-  const engine = openEngine(`postgres://ada@127.0.0.1:${way.port}/postgres`)
-  const revision = (await engine.swap("a", null, ONE, false)) ?? ""
-  const life = await engine.life()
+  const store = openFleetStore(`postgres://ada@127.0.0.1:${way.port}/postgres`)
+  const revision = (await store.swap("a", null, ONE, false)) ?? ""
+  const life = await store.life()
 
-  const early = await openEngine(standby.url)
+  const early = await openFleetStore(standby.url)
     .read("a")
     .catch((error: unknown) => error)
   expect(early).toMatchObject({
@@ -114,31 +114,31 @@ test("a promoted standby of PostgreSQL has every write, and is recognised as a n
   await standby.admin("SELECT pg_promote()")
   way.lead(standby.port)
 
-  expect(await engine.read("a")).toEqual({ revision, bytes: ONE })
-  expect(await engine.life()).not.toBe(life)
+  expect(await store.read("a")).toEqual({ revision, bytes: ONE })
+  expect(await store.life()).not.toBe(life)
 })
 
 /** Starts a PostgreSQL whose synchronous standby never comes, so that each commit waits for it. */
 async function withoutStandby() {
   const own = await started({ settings: ["fsync=off"] })
-  await openEngine(own.url).read("a")
+  await openFleetStore(own.url).read("a")
   await own.admin("ALTER SYSTEM SET synchronous_standby_names = 'ghost'")
   // A server that only reads its settings again still accepts some commits before that.
   await own.stop("SIGINT")
   await own.start()
-  const engine = openEngine(own.url)
-  await engine.read("a")
+  const store = openFleetStore(own.url)
+  await store.read("a")
   const waiting = async (): Promise<readonly unknown[]> => {
     const text = "SELECT pid FROM pg_stat_activity WHERE wait_event_type IN ('IPC', 'Lock')"
     return (await own.admin(text)).map(({ pid }) => pid)
   }
-  return { own, engine, waiting }
+  return { own, engine: store, waiting }
 }
 
 test("writes that wait for PostgreSQL's missing standby are cancelled, so that they block no connection", async () => {
-  const { engine, waiting } = await withoutStandby()
+  const { engine: store, waiting } = await withoutStandby()
 
-  const writes = ["a", "b", "c"].map((name) => engine.swap(name, null, ONE, true))
+  const writes = ["a", "b", "c"].map((name) => store.swap(name, null, ONE, true))
   const errors = await Promise.all(writes.map((write) => write.catch((error: unknown) => error)))
 
   expect(errors).toMatchObject(writes.map(() => ({ code: "STORE_UNREACHABLE" })))
@@ -147,8 +147,8 @@ test("writes that wait for PostgreSQL's missing standby are cancelled, so that t
 
 test("reads of a PostgreSQL table that another program has locked are cancelled, and leave no query behind", async () => {
   const own = await started({ settings: ["fsync=off"] })
-  const engine = openEngine(own.url)
-  await engine.read("a")
+  const store = openFleetStore(own.url)
+  await store.read("a")
   // The answer to the cancelled query may come later than the error about the lock.
   const locking = own
     .admin("BEGIN; LOCK TABLE quorate_records; SELECT pg_sleep(40); COMMIT")
@@ -156,7 +156,7 @@ test("reads of a PostgreSQL table that another program has locked are cancelled,
   const locks = "SELECT 1 FROM pg_locks WHERE mode = 'AccessExclusiveLock'"
   await expect.poll(() => own.admin(locks)).toHaveLength(1)
 
-  await expect(engine.read("a")).rejects.toMatchObject({ code: "STORE_UNREACHABLE" })
+  await expect(store.read("a")).rejects.toMatchObject({ code: "STORE_UNREACHABLE" })
 
   const text = "SELECT 1 FROM pg_stat_activity WHERE wait_event_type = 'Lock'"
   await expect.poll(() => own.admin(text)).toEqual([])
@@ -167,52 +167,52 @@ test("reads of a PostgreSQL table that another program has locked are cancelled,
 })
 
 test("a write does not count as safe if an operator has ended its wait for PostgreSQL's standby", async () => {
-  const { engine, own, waiting } = await withoutStandby()
+  const { engine: store, own, waiting } = await withoutStandby()
 
-  const writing = engine.swap("a", null, ONE, false)
+  const writing = store.swap("a", null, ONE, false)
   await expect.poll(waiting).toHaveLength(1)
   const [pid] = await waiting()
   await own.admin(`SELECT pg_cancel_backend(${String(pid)})`)
   const revision = (await writing) ?? ""
 
-  const isSafe = await engine.secure("a", revision).catch(() => false)
-  expect([(await engine.read("a"))?.revision, isSafe]).toEqual([revision, false])
+  const isSafe = await store.secure("a", revision).catch(() => false)
+  expect([(await store.read("a"))?.revision, isSafe]).toEqual([revision, false])
 })
 
 test("a PostgreSQL that was restored from a backup is distinguished from one that was only restarted", async () => {
   const own = await started()
-  const engine = openEngine(own.url)
-  await engine.swap("a", null, ONE, false)
-  const first = (await engine.signs?.(null))?.text ?? null
-  expect((await engine.signs?.(first))?.isNew).toBe(false)
+  const store = openFleetStore(own.url)
+  await store.swap("a", null, ONE, false)
+  const first = (await store.signs?.(null))?.text ?? null
+  expect((await store.signs?.(first))?.isNew).toBe(false)
 
   await own.stop("SIGINT")
   // If PostgreSQL starts within a second after the stop, that could also be a recovery.
   await pause(1_100)
   await own.start()
-  const restarted = await engine.signs?.(first)
+  const restarted = await store.signs?.(first)
   expect([restarted?.isNew, restarted?.text === first]).toEqual([false, false])
 
   // Brings the table back as a dump would.
   await own.admin("CREATE TABLE saved AS TABLE quorate_records")
   await own.admin("TRUNCATE quorate_records")
   await own.admin("INSERT INTO quorate_records TABLE saved")
-  const dumped = await engine.signs?.(restarted?.text ?? null)
+  const dumped = await store.signs?.(restarted?.text ?? null)
   expect(dumped?.isNew).toBe(true)
 
   await own.stop("SIGINT")
   const fill = (_: unknown, data: string): void => void execFileSync("cp", ["-a", own.data, data])
   await pause(11_000)
   const copy = await started({ fill })
-  expect((await openEngine(copy.url).signs?.(dumped?.text ?? null))?.isNew).toBe(true)
+  expect((await openFleetStore(copy.url).signs?.(dumped?.text ?? null))?.isNew).toBe(true)
 })
 
 test("if PostgreSQL ends an idle connection, the engine connects again only when it needs to", async () => {
   const way = await startProxy({ target: { port: server.port } })
   onTestFinished(() => way.close())
-  const engine = openEngine(server.url.replace(String(server.port), String(way.port)), "asleep")
+  const store = openFleetStore(server.url.replace(String(server.port), String(way.port)), "asleep")
   const told: string[] = []
-  engine.watch(
+  store.watch(
     (name) => told.push(name),
     () => told.push("again"),
   )
@@ -224,7 +224,7 @@ test("if PostgreSQL ends an idle connection, the engine connects again only when
   await pause(2_000)
   expect(way.counts.connections).toBe(connections)
 
-  await engine.swap("a", null, ONE, true)
+  await store.swap("a", null, ONE, true)
   await vi.waitFor(() => expect(told).toEqual(["again", "again"]))
 })
 
@@ -246,34 +246,34 @@ test("PostgreSQL's certificate is checked even if the environment turns such che
   onTestFinished(() => void vi.unstubAllEnvs())
 
   for (const wish of ["sslmode=verify-full", "ssl=true"]) {
-    await expect(openEngine(`${tls.url}?${wish}`).read("a")).rejects.toMatchObject({
+    await expect(openFleetStore(`${tls.url}?${wish}`).read("a")).rejects.toMatchObject({
       code: "STORE_UNUSABLE",
       hint: expect.stringContaining("sslrootcert"),
     })
   }
-  expect(await openEngine(`${tls.url}?sslmode=no-verify`).read("a")).toBeNull()
+  expect(await openFleetStore(`${tls.url}?sslmode=no-verify`).read("a")).toBeNull()
 })
 
 test("if the PostgreSQL user may not create the table, the error has the SQL that the owner must run", async () => {
   await server.admin("CREATE ROLE bob LOGIN")
-  const engine = openEngine(server.url.replace("ada", "bob:secret-horse"), "shared")
+  const store = openFleetStore(server.url.replace("ada", "bob:secret-horse"), "shared")
 
-  const error = await engine.read("a").catch((reason: unknown) => reason)
+  const error = await store.read("a").catch((reason: unknown) => reason)
 
   expect(error).toMatchObject({ code: "STORE_UNUSABLE", kind: "store" })
   const { hint } = error as { readonly hint: string }
   const [, definition = ""] = /run: (CREATE TABLE .*?\));/.exec(hint) ?? []
   await server.admin(definition)
   await server.admin("GRANT SELECT, INSERT, UPDATE ON shared_records TO bob")
-  expect(await engine.swap("a", null, ONE, true)).not.toBe(null)
-  expect((await engine.read("a"))?.bytes).toEqual(ONE)
-  expect(await engine.signs?.(null)).toMatchObject({ isNew: true })
+  expect(await store.swap("a", null, ONE, true)).not.toBe(null)
+  expect((await store.read("a"))?.bytes).toEqual(ONE)
+  expect(await store.signs?.(null)).toMatchObject({ isNew: true })
 })
 
 test("an unknown PostgreSQL user fails at once, and the error does not contain the password", async () => {
-  const engine = openEngine(server.url.replace("ada", "eve:secret-horse"))
+  const store = openFleetStore(server.url.replace("ada", "eve:secret-horse"))
 
-  const error = await engine.read("a").catch((reason: unknown) => reason)
+  const error = await store.read("a").catch((reason: unknown) => reason)
 
   expect(error).toMatchObject({ code: "STORE_UNUSABLE", message: expect.stringContaining("eve") })
   expect(JSON.stringify([error, String(error)])).not.toContain("horse")

@@ -3,7 +3,7 @@
 import { accessSync, constants, existsSync } from "node:fs"
 import { delimiter, join } from "node:path"
 
-import { postgresPrograms } from "../../cluster/stores/postgres-programs.ts"
+import { postgresTools } from "../../cluster/stores/postgres-programs.ts"
 
 /**
  * The programs for each group of tests, with the Debian package of each. `.ci/run` installs them. A
@@ -83,7 +83,7 @@ export function isThere(program: string): boolean {
   // Only root can create separate networks, disks and processes.
   if (["ip", "mount", "unshare"].includes(program) && process.getuid?.() !== 0) return false
   // Debian has a separate folder for each version of these programs.
-  if (program === "postgres") return postgresPrograms() !== null
+  if (program === "postgres") return postgresTools() !== null
   if (existsSync(`/var/lib/dpkg/info/${program}.md5sums`)) return true
   // Debian keeps servers such as `sshd` in a folder that isn't on every user's PATH.
   return [...(process.env["PATH"] ?? "").split(delimiter), "/usr/sbin"].some((directory) => {

@@ -8,7 +8,7 @@ import { promisify } from "node:util"
 import { Redis } from "ioredis"
 import { expect, onTestFinished, test, vi } from "vitest"
 
-import { redisEngine } from "../../src/fleet/stores/redis.ts"
+import { redisFleetStore } from "../../src/fleet/stores/redis.ts"
 import { freePort } from "../../cluster/free-port.ts"
 import { type RedisServer, redisServer } from "../../cluster/stores/redis-server.ts"
 import { SENTINEL_NAME, sentinelServer } from "../../cluster/stores/sentinel-server.ts"
@@ -51,10 +51,10 @@ test.each([
   "%s that finds Redis with Sentinel connects to the new primary after a failover",
   async (_, storeAt) => {
     const { primary, replica, sentinel } = await watched()
-    const engine = redisEngine(storeAt(sentinel.port))
-    onTestFinished(() => engine.close())
-    const revision = (await engine.swap("a", null, ONE, false)) ?? ""
-    expect(await engine.secure("a", revision)).toBe(true)
+    const fleetStore = redisFleetStore(storeAt(sentinel.port))
+    onTestFinished(() => fleetStore.close())
+    const revision = (await fleetStore.swap("a", null, ONE, false)) ?? ""
+    expect(await fleetStore.secure("a", revision)).toBe(true)
 
     // The Sentinel must know the replica first.
     await vi.waitFor(() => sentinel.admin("SENTINEL", "FAILOVER", SENTINEL_NAME))
@@ -63,8 +63,8 @@ test.each([
       .toContain("role:master")
     await primary.stop()
 
-    expect(await engine.read("a")).toEqual({ revision, bytes: ONE })
-    expect(await engine.swap("a", revision, TWO, false)).not.toBeNull()
+    expect(await fleetStore.read("a")).toEqual({ revision, bytes: ONE })
+    expect(await fleetStore.swap("a", revision, TWO, false)).not.toBeNull()
   },
 )
 
@@ -78,9 +78,9 @@ test("Redis is found even if the first Sentinel does not answer", async () => {
   const stores = [sentinelClient(port, sentinel.port), `redis+sentinel://${hosts}/${SENTINEL_NAME}`]
 
   for (const store of stores) {
-    const engine = redisEngine(store)
-    onTestFinished(() => engine.close())
-    expect(await engine.read("a")).toBeNull()
+    const fleetStore = redisFleetStore(store)
+    onTestFinished(() => fleetStore.close())
+    expect(await fleetStore.read("a")).toBeNull()
   }
 })
 
@@ -89,9 +89,9 @@ test("if a Sentinel does not know the primary, the error says what to do", async
   const away = await freePort()
   const errors = await Promise.all(
     [`${sentinel.port}/other`, `${away}/${SENTINEL_NAME}`].map(async (rest) => {
-      const engine = redisEngine(`redis+sentinel://127.0.0.1:${rest}`)
-      onTestFinished(() => engine.close())
-      return engine.read("a").catch((error: unknown) => error)
+      const fleetStore = redisFleetStore(`redis+sentinel://127.0.0.1:${rest}`)
+      onTestFinished(() => fleetStore.close())
+      return fleetStore.read("a").catch((error: unknown) => error)
     }),
   )
 
@@ -105,9 +105,9 @@ test("a closed engine no longer looks for Sentinels, so its process can end", as
   const source = new URL("../../src/fleet/stores/redis.ts", import.meta.url).href
   const program = `
     const { Redis } = await import("ioredis")
-    const { redisEngine } = await import("${source}")
+    const { redisFleetStore } = await import("${source}")
     const sentinels = [{ host: "127.0.0.1", port: ${await freePort()} }]
-    const engine = redisEngine(new Redis({ sentinels, name: "main", lazyConnect: true }))
+    const engine = redisFleetStore(new Redis({ sentinels, name: "main", lazyConnect: true }))
     await engine.read("a").catch(({ code }) => console.log(code))
     await engine.close()`
   const args = ["--conditions=quorate-source", "--input-type=module", "--eval", program]

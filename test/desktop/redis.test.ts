@@ -9,11 +9,11 @@ import { join } from "node:path"
 import { Cluster, Redis } from "ioredis"
 import { beforeAll, describe, expect, onTestFinished, test, vi } from "vitest"
 
-import { redisEngine, type RedisEngineOptions } from "../../src/fleet/stores/redis.ts"
-import type { Engine } from "../../src/core/ports/engine.ts"
+import { redisFleetStore, type RedisFleetStoreOptions } from "../../src/fleet/stores/redis.ts"
+import type { FleetStore } from "../../src/core/ports/fleet-store.ts"
 import { type RedisServer, redisServer } from "../../cluster/stores/redis-server.ts"
 import { startProxy } from "../../cluster/proxy.ts"
-import { realEngineSuite } from "../fleet/stores/subject.ts"
+import { realStoreSuite } from "../fleet/stores/subject.ts"
 import { freePort } from "../../cluster/free-port.ts"
 import { selfSigned } from "../../packages/gateway/test/certificate.ts"
 
@@ -32,10 +32,10 @@ async function started(...settings: readonly string[]): Promise<RedisServer> {
   return own
 }
 
-function openEngine(port: number, options?: RedisEngineOptions): Engine {
-  const engine = redisEngine(`redis://127.0.0.1:${port}`, options)
-  onTestFinished(() => engine.close())
-  return engine
+function openFleetStore(port: number, options?: RedisFleetStoreOptions): FleetStore {
+  const store = redisFleetStore(`redis://127.0.0.1:${port}`, options)
+  onTestFinished(() => store.close())
+  return store
 }
 
 /** Starts a primary and a replica, behind an address that leads to the current primary. */
@@ -60,46 +60,46 @@ async function failOver({ primary, replica, way }: Awaited<ReturnType<typeof pai
   way.lead(replica.port)
 }
 
-describe("redisEngine", () => {
-  realEngineSuite(
+describe("redisFleetStore", () => {
+  realStoreSuite(
     () => server,
-    (port, prefix) => redisEngine(`redis://127.0.0.1:${port}`, { prefix }),
+    (port, prefix) => redisFleetStore(`redis://127.0.0.1:${port}`, { prefix }),
   )
 })
 
 test("a write that Redis has secured is still there after a failover, which counts as a new run of the store", async () => {
   const stores = await pair()
-  const engine = openEngine(stores.way.port)
-  const life = await engine.life()
-  const revision = (await engine.swap("a", null, ONE, false)) ?? ""
-  expect(await engine.secure("a", revision)).toBe(true)
+  const store = openFleetStore(stores.way.port)
+  const life = await store.life()
+  const revision = (await store.swap("a", null, ONE, false)) ?? ""
+  expect(await store.secure("a", revision)).toBe(true)
 
   await failOver(stores)
 
-  expect(await engine.read("a")).toEqual({ revision, bytes: ONE })
-  expect(await engine.life()).not.toBe(life)
+  expect(await store.read("a")).toEqual({ revision, bytes: ONE })
+  expect(await store.life()).not.toBe(life)
 })
 
 test("a write that no replica of Redis has is not secure, and is lost in a failover", async () => {
   const stores = await pair()
-  const engine = openEngine(stores.way.port)
-  const first = (await engine.swap("a", null, ONE, false)) ?? ""
-  expect(await engine.secure("a", first)).toBe(true)
+  const store = openFleetStore(stores.way.port)
+  const first = (await store.swap("a", null, ONE, false)) ?? ""
+  expect(await store.secure("a", first)).toBe(true)
 
   stores.between.silence()
-  const second = (await engine.swap("a", first, TWO, false)) ?? ""
-  expect(await engine.secure("a", second)).toBe(false)
+  const second = (await store.swap("a", first, TWO, false)) ?? ""
+  expect(await store.secure("a", second)).toBe(false)
   await failOver(stores)
 
-  expect((await engine.read("a"))?.bytes).toEqual(ONE)
+  expect((await store.read("a"))?.bytes).toEqual(ONE)
 })
 
 test("Redis can secure a write if it has the required number of replicas, or if none is required", async () => {
   const { primary } = await pair()
   const secured = [0, 1, 2].map(async (replicas) => {
-    const engine = openEngine(primary.port, { replicas })
-    const revision = (await engine.swap(`a${replicas}`, null, ONE, false)) ?? ""
-    return engine.secure(`a${replicas}`, revision)
+    const store = openFleetStore(primary.port, { replicas })
+    const revision = (await store.swap(`a${replicas}`, null, ONE, false)) ?? ""
+    return store.secure(`a${replicas}`, revision)
   })
 
   expect(await Promise.all(secured)).toEqual([true, true, false])
@@ -107,19 +107,19 @@ test("Redis can secure a write if it has the required number of replicas, or if 
 
 test("if a Redis primary is cut off from its replica, no turn is safe unless the options require no replica", async () => {
   const { between, primary } = await pair()
-  const engine = openEngine(primary.port)
-  const first = (await engine.swap("a", null, ONE, false)) ?? ""
-  expect(await engine.secure("a", first)).toBe(true)
+  const store = openFleetStore(primary.port)
+  const first = (await store.swap("a", null, ONE, false)) ?? ""
+  expect(await store.secure("a", first)).toBe(true)
 
   between.lead(await freePort())
   await expect
     .poll(async () => String(await primary.admin("INFO", "replication")))
     .toContain("connected_slaves:0")
 
-  const second = (await engine.swap("a", first, TWO, false)) ?? ""
-  expect(await engine.secure("a", second)).toBe(false)
-  expect(await openEngine(primary.port, { replicas: 0 }).secure("a", second)).toBe(true)
-  expect(await engine.inspect?.()).toContainEqual(
+  const second = (await store.swap("a", first, TWO, false)) ?? ""
+  expect(await store.secure("a", second)).toBe(false)
+  expect(await openFleetStore(primary.port, { replicas: 0 }).secure("a", second)).toBe(true)
+  expect(await store.inspect?.()).toContainEqual(
     expect.objectContaining({ name: "replicas", hint: expect.stringContaining("`replicas`") }),
   )
 })
@@ -130,12 +130,12 @@ test("if a Redis user may not list the replicas, the engine asks whether a repli
   await primary.admin("ACL", "SETUSER", "mute", ...allowed, "+wait")
   await primary.admin("ACL", "SETUSER", "deaf", ...allowed)
   const [mute, deaf] = ["mute", "deaf"].map((user) => {
-    const engine = redisEngine(`redis://${user}:x@127.0.0.1:${primary.port}`)
-    onTestFinished(() => engine.close())
-    return engine
-  }) as [Engine, Engine]
-  const secured = async (engine: Engine, name: string): Promise<boolean> =>
-    engine.secure(name, (await engine.swap(name, null, ONE, false)) ?? "")
+    const store = redisFleetStore(`redis://${user}:x@127.0.0.1:${primary.port}`)
+    onTestFinished(() => store.close())
+    return store
+  }) as [FleetStore, FleetStore]
+  const secured = async (store: FleetStore, name: string): Promise<boolean> =>
+    store.secure(name, (await store.swap(name, null, ONE, false)) ?? "")
   expect(await secured(deaf, "a")).toBe(true)
   // The replica counts from the first write that it confirms at once. On a busy machine that may be
   // a later write.
@@ -149,8 +149,8 @@ test("if a Redis user may not list the replicas, the engine asks whether a repli
   between.silence()
 
   expect(await secured(mute, "c")).toBe(false)
-  for (const engine of [mute, deaf]) {
-    expect(await engine.inspect?.()).toMatchObject([{ name: "replicas", isSound: false }])
+  for (const store of [mute, deaf]) {
+    expect(await store.inspect?.()).toMatchObject([{ name: "replicas", isSound: false }])
   }
 })
 
@@ -160,13 +160,13 @@ test("with a Redis that lacks WAIT, no turn is safe unless the options require n
   await expect
     .poll(async () => String(await replica.admin("INFO", "replication")))
     .toContain("link_status:up")
-  const engine = openEngine(primary.port)
+  const store = openFleetStore(primary.port)
 
-  const revision = (await engine.swap("a", null, ONE, false)) ?? ""
+  const revision = (await store.swap("a", null, ONE, false)) ?? ""
 
-  expect(await engine.secure("a", revision)).toBe(false)
-  expect(await openEngine(primary.port, { replicas: 0 }).secure("a", revision)).toBe(true)
-  expect(await engine.inspect?.()).toContainEqual(
+  expect(await store.secure("a", revision)).toBe(false)
+  expect(await openFleetStore(primary.port, { replicas: 0 }).secure("a", revision)).toBe(true)
+  expect(await store.inspect?.()).toContainEqual(
     expect.objectContaining({ name: "replicas", hint: expect.stringContaining("`replicas` to 0") }),
   )
 })
@@ -175,10 +175,10 @@ test("if a Redis user may not use INFO, the engine asks for it only once in ten 
   const own = await started()
   const rights = "on >x resetchannels ~{quorate}:* &quorate +@scripting +@hash +@pubsub +wait"
   await own.admin("ACL", "SETUSER", "mute", ...rights.split(" "))
-  const engine = redisEngine(`redis://mute:x@127.0.0.1:${own.port}`)
-  onTestFinished(() => engine.close())
+  const store = redisFleetStore(`redis://mute:x@127.0.0.1:${own.port}`)
+  onTestFinished(() => store.close())
 
-  for (let times = 0; times < 3; times += 1) expect(await engine.life()).toBeNull()
+  for (let times = 0; times < 3; times += 1) expect(await store.life()).toBeNull()
 
   // Redis counts equal refusals in one entry.
   const refusals = (await own.admin("ACL", "LOG")) as readonly (readonly unknown[])[]
@@ -188,10 +188,10 @@ test("if a Redis user may not use INFO, the engine asks for it only once in ten 
 test("if a Redis user lacks rights, the error lists them with the fleet's prefix", async () => {
   const own = await started()
   await own.admin("ACL", "SETUSER", "app", "on", ">x", "~app1:*", "+@all")
-  const engine = redisEngine(`redis://app:x@127.0.0.1:${own.port}`, { prefix: "app1" })
-  onTestFinished(() => engine.close())
+  const store = redisFleetStore(`redis://app:x@127.0.0.1:${own.port}`, { prefix: "app1" })
+  onTestFinished(() => store.close())
 
-  await expect(engine.read("a")).rejects.toMatchObject({
+  await expect(store.read("a")).rejects.toMatchObject({
     hint: expect.stringContaining("~{app1}:* &app1 "),
   })
 })
@@ -199,15 +199,15 @@ test("if a Redis user lacks rights, the error lists them with the fleet's prefix
 test("calls to Redis that fail together close their connection once, without a warning", async () => {
   const way = await startProxy({ target: { port: server.port } })
   onTestFinished(() => way.close())
-  const engine = openEngine(way.port, { prefix: "together" })
-  await engine.read("a")
+  const store = openFleetStore(way.port, { prefix: "together" })
+  await store.read("a")
   const warnings: string[] = []
   const warned = ({ message }: Error): void => void warnings.push(message)
   process.on("warning", warned)
   onTestFinished(() => void process.off("warning", warned))
 
   way.loseResponse()
-  await Promise.all(Array.from({ length: 20 }, () => engine.read("a")))
+  await Promise.all(Array.from({ length: 20 }, () => store.read("a")))
 
   await new Promise((resolve) => setImmediate(resolve))
   expect(warnings).toEqual([])
@@ -232,11 +232,11 @@ test.each(["ip", "unknown-endpoint"])(
   "the engine finds the node with the logins from any node of a Redis Cluster that names its nodes by %s",
   async (type) => {
     const [, second] = await cluster("--cluster-preferred-endpoint-type", type)
-    const engine = openEngine(second.port)
+    const store = openFleetStore(second.port)
 
-    const revision = await engine.swap("a", null, ONE, false)
+    const revision = await store.swap("a", null, ONE, false)
 
-    expect(await engine.read("a")).toEqual({ revision, bytes: ONE })
+    expect(await store.read("a")).toEqual({ revision, bytes: ONE })
   },
 )
 
@@ -258,18 +258,18 @@ test("the address translation of an application's client for Redis Cluster is us
   client.on("error", () => undefined)
   onTestFinished(() => client.disconnect())
   await vi.waitFor(() => expect(client.nodes()).toHaveLength(2))
-  const engine = redisEngine(client)
-  onTestFinished(() => engine.close())
+  const store = redisFleetStore(client)
+  onTestFinished(() => store.close())
 
-  expect(await engine.swap("a", null, ONE, false)).not.toBeNull()
+  expect(await store.swap("a", null, ONE, false)).not.toBeNull()
 })
 
 test("logins can be read and written while a Redis Cluster moves them to another node", async () => {
   const [first, second] = await cluster()
-  const engine = openEngine(first.port)
+  const store = openFleetStore(first.port)
   const revisions = [
-    await engine.swap("a", null, ONE, false),
-    await engine.swap("b", null, ONE, false),
+    await store.swap("a", null, ONE, false),
+    await store.swap("b", null, ONE, false),
   ]
   const slot = String(await first.admin("CLUSTER", "KEYSLOT", "{quorate}:a"))
   const [from, to] = [await first.admin("CLUSTER", "MYID"), await second.admin("CLUSTER", "MYID")]
@@ -277,49 +277,49 @@ test("logins can be read and written while a Redis Cluster moves them to another
   await first.admin("CLUSTER", "SETSLOT", slot, "MIGRATING", String(to))
   await first.admin("MIGRATE", "127.0.0.1", String(second.port), "{quorate}:a", "0", "5000")
 
-  expect((await engine.read("a"))?.revision).toBe(revisions[0])
-  expect((await engine.read("b"))?.revision).toBe(revisions[1])
-  expect(await engine.swap("a", revisions[0] ?? "", TWO, false)).not.toBeNull()
+  expect((await store.read("a"))?.revision).toBe(revisions[0])
+  expect((await store.read("b"))?.revision).toBe(revisions[1])
+  expect(await store.swap("a", revisions[0] ?? "", TWO, false)).not.toBeNull()
 
   await first.admin("MIGRATE", "127.0.0.1", String(second.port), "{quorate}:b", "0", "5000")
   for (const node of [second, first]) {
     await node.admin("CLUSTER", "SETSLOT", slot, "NODE", String(to))
   }
-  expect((await engine.read("a"))?.bytes).toEqual(TWO)
-  expect((await engine.read("b"))?.revision).toBe(revisions[1])
+  expect((await store.read("a"))?.bytes).toEqual(TWO)
+  expect((await store.read("b"))?.revision).toBe(revisions[1])
 })
 
 test("Redis with its log on the disk still has every acknowledged write after it was killed", async () => {
   // By default Redis may delay writes for two seconds while the disk is busy.
   const own = await started("--appendfsync", "always")
-  const engine = openEngine(own.port)
+  const store = openFleetStore(own.port)
   let revision: string | null = null
   for (let at = 0; at < 50; at += 1) {
-    revision = await engine.swap("a", revision, Uint8Array.of(at), false)
+    revision = await store.swap("a", revision, Uint8Array.of(at), false)
   }
 
   await own.stop("SIGKILL")
   await own.start()
 
-  expect(await engine.read("a")).toEqual({ revision, bytes: Uint8Array.of(49) })
+  expect(await store.read("a")).toEqual({ revision, bytes: Uint8Array.of(49) })
 })
 
 test("Redis without its log on the disk loses everything when it is killed", async () => {
   const own = await started("--appendonly", "no")
-  const engine = openEngine(own.port)
-  await engine.swap("a", null, ONE, false)
+  const store = openFleetStore(own.port)
+  await store.swap("a", null, ONE, false)
 
   await own.stop("SIGKILL")
   await own.start()
 
-  expect(await engine.read("a")).toBe(null)
+  expect(await store.read("a")).toBe(null)
 })
 
 test("a replica of Redis is refused as a store, because it lags and accepts no writes", async () => {
   const { replica } = await pair()
-  const engine = openEngine(replica.port)
+  const store = openFleetStore(replica.port)
 
-  const calls = [engine.read("a"), engine.swap("a", null, ONE, false)]
+  const calls = [store.read("a"), store.swap("a", null, ONE, false)]
   const errors = await Promise.all(calls.map((call) => call.catch((error: unknown) => error)))
 
   const expected = {
@@ -337,49 +337,49 @@ test("a wrong password for Redis fails at once, and is not tried again", async (
   const urls = [`redis://:wrong-horse@127.0.0.1:${port}`, `redis://127.0.0.1:${port}`]
 
   for (const url of urls) {
-    const engine = redisEngine(url)
-    const error: unknown = await engine.read("a").catch((reason: unknown) => reason)
+    const store = redisFleetStore(url)
+    const error: unknown = await store.read("a").catch((reason: unknown) => reason)
     expect(error).toMatchObject({
       code: "STORE_UNUSABLE",
       hint: expect.stringContaining("password"),
     })
     expect(JSON.stringify([error, String(error)])).not.toContain("horse")
-    await engine.close()
+    await store.close()
   }
-  const engine = redisEngine(`redis://:right-horse@127.0.0.1:${port}`)
-  expect(await engine.read("a")).toBe(null)
-  await engine.close()
+  const store = redisFleetStore(`redis://:right-horse@127.0.0.1:${port}`)
+  expect(await store.read("a")).toBe(null)
+  await store.close()
 })
 
 test("a dead connection to Redis is replaced, and an idle one causes no traffic", async () => {
   const way = await startProxy({ target: { port: server.port } })
   onTestFinished(() => way.close())
-  const engine = openEngine(way.port, { prefix: "silent" })
+  const store = openFleetStore(way.port, { prefix: "silent" })
   let interruptions = 0
-  engine.watch(
+  store.watch(
     () => undefined,
     () => (interruptions += 1),
   )
   await vi.waitFor(() => expect(interruptions).toBe(1))
   // Without a notice, because that could still be on its way.
-  await engine.swap("a", null, ONE, false)
+  await store.swap("a", null, ONE, false)
   const before = { ...way.counts }
   await new Promise((resolve) => setTimeout(resolve, 1_500))
   expect(way.counts).toEqual(before)
 
   way.silence()
 
-  expect((await engine.read("a"))?.bytes).toEqual(ONE)
+  expect((await store.read("a"))?.bytes).toEqual(ONE)
 })
 
 test("a process that was stopped keeps its connection to Redis, and reads the answer", async () => {
-  const engine = openEngine(server.port, { prefix: "still" })
-  await engine.read("a")
+  const store = openFleetStore(server.port, { prefix: "still" })
+  await store.read("a")
   const connections = async (): Promise<string | undefined> =>
     /total_connections_received:(\d+)/.exec(String(await server.admin("INFO", "stats")))?.[1]
   const before = Number(await connections())
 
-  const reading = engine.read("a")
+  const reading = store.read("a")
   // Wait until the question has been sent, because this process is stopped next.
   await new Promise((resolve) => setImmediate(resolve))
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1_500)
@@ -400,11 +400,11 @@ test("a Redis with TLS is only trusted because of its certificate", async () => 
   await started("--tls-port", String(port), ...files)
   const url = `rediss://127.0.0.1:${port}`
 
-  const engine = redisEngine(`${url}?cacert=${cert}&cert=${cert}&key=${key}`)
-  onTestFinished(() => engine.close())
-  expect(await engine.swap("a", null, ONE, false)).not.toBe(null)
+  const store = redisFleetStore(`${url}?cacert=${cert}&cert=${cert}&key=${key}`)
+  onTestFinished(() => store.close())
+  expect(await store.swap("a", null, ONE, false)).not.toBe(null)
 
-  const stranger = redisEngine(url)
+  const stranger = redisFleetStore(url)
   onTestFinished(() => stranger.close())
   await expect(stranger.read("a")).rejects.toMatchObject({
     code: "STORE_UNUSABLE",
@@ -415,29 +415,29 @@ test("a Redis with TLS is only trusted because of its certificate", async () => 
 test("the engine uses the settings of an application's client for Redis, and does not change the client", async () => {
   const client = new Redis({ host: "127.0.0.1", port: server.port, keyPrefix: "app:", db: 2 })
   onTestFinished(() => client.disconnect())
-  const engine = redisEngine(client)
+  const store = redisFleetStore(client)
   const told: string[] = []
-  engine.watch(
+  store.watch(
     (name) => told.push(name),
     () => told.push("again"),
   )
   await vi.waitFor(() => expect(told).toEqual(["again"]))
 
-  await engine.swap("a", null, ONE, true)
+  await store.swap("a", null, ONE, true)
   await vi.waitFor(() => expect(told).toEqual(["again", "a"]))
-  await engine.close()
+  await store.close()
 
   expect(await client.call("KEYS", "*")).toEqual(["{quorate}:a"])
 })
 
 test("`doctor` names the settings of Redis that can lose a login", async () => {
-  const unsound = async (engine: Engine): Promise<readonly string[]> =>
-    ((await engine.inspect?.()) ?? []).flatMap(({ isSound, name }) => (isSound ? [] : [name]))
+  const unsound = async (store: FleetStore): Promise<readonly string[]> =>
+    ((await store.inspect?.()) ?? []).flatMap(({ isSound, name }) => (isSound ? [] : [name]))
   const loose = await started("--appendonly", "no", "--maxmemory-policy", "allkeys-lru")
   const { primary } = await pair()
 
-  expect(await unsound(openEngine(loose.port))).toEqual(["eviction", "persistence", "replicas"])
-  expect(await unsound(openEngine(primary.port))).toEqual(["replicas"])
-  const asked = [0, 1, 2].map((replicas) => unsound(openEngine(primary.port, { replicas })))
+  expect(await unsound(openFleetStore(loose.port))).toEqual(["eviction", "persistence", "replicas"])
+  expect(await unsound(openFleetStore(primary.port))).toEqual(["replicas"])
+  const asked = [0, 1, 2].map((replicas) => unsound(openFleetStore(primary.port, { replicas })))
   expect(await Promise.all(asked)).toEqual([["replicas"], ["replicas"], ["replicas"]])
 })

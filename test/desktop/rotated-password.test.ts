@@ -4,7 +4,7 @@
 import { Redis } from "ioredis"
 import { expect, onTestFinished, test, vi } from "vitest"
 
-import { redisEngine } from "../../src/fleet/stores/redis.ts"
+import { redisFleetStore } from "../../src/fleet/stores/redis.ts"
 import { parseFleetOptions } from "../../src/io/wire/options/fleet.ts"
 import { OpenAccounts } from "../../src/fleet/accounts.ts"
 import { Fleet } from "../../src/fleet/fleet.ts"
@@ -33,7 +33,7 @@ test("processes of a fleet continue by themselves when Redis accepts their passw
       { cluster: { redis: url }, key: "env:NOT_READ", provider },
       true,
     )
-    const fleet = new Fleet(options, redisEngine(url), [new Uint8Array(32)], null)
+    const fleet = new Fleet(options, redisFleetStore(url), [new Uint8Array(32)], null)
     const accounts = new OpenAccounts(fleet)
     onTestFinished(() => accounts.close())
     return accounts.open("acme")

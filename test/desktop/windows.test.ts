@@ -14,7 +14,7 @@ const COMMAND = join(import.meta.dirname, "../../scripts/windows.ts")
 const TESTS = [
   "test/process/every-system.test.ts",
   "test/io/machine/windows",
-  "test/io/machine/guests",
+  "test/io/machine/ipc",
   "test/io/machine/profile.test.ts",
 ]
 

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test, vi } from "vitest"
 
-import { memoryEngine } from "../../cluster/simulate/world/engine.ts"
+import { memoryEngine } from "../../cluster/simulate/world/fleet-store.ts"
 import { systemClock } from "../../src/io/machine/clock.ts"
 import { parseFleetOptions } from "../../src/io/wire/options/fleet.ts"
 import { OpenAccounts } from "../../src/fleet/accounts.ts"

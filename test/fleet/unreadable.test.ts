@@ -3,7 +3,7 @@
 
 import { expect, onTestFinished, test, vi } from "vitest"
 
-import { memoryEngine } from "../../cluster/simulate/world/engine.ts"
+import { memoryEngine } from "../../cluster/simulate/world/fleet-store.ts"
 import { fleetKeys } from "../../src/io/crypto/fleet-key.ts"
 import { OpenAccounts } from "../../src/fleet/accounts.ts"
 import { Fleet } from "../../src/fleet/fleet.ts"
@@ -27,9 +27,9 @@ test.each([
       new Fleet(parseFleetOptions(given, true), store.open(), [KEY], null),
     )
     onTestFinished(() => accounts.close())
-    const engine = store.open()
+    const fleetStore = store.open()
     const names: string[] = []
-    engine.watch(
+    fleetStore.watch(
       (name) => names.push(name),
       () => {},
     )
@@ -37,11 +37,11 @@ test.each([
     await login(as, session)
     await vi.waitFor(() => expect(names).not.toEqual([]))
     const [name = ""] = names
-    const found = await engine.read(name)
+    const found = await fleetStore.read(name)
     const record = unpack(fleetKeys([KEY]).records.open(found?.bytes ?? KEY, name)) as object
     const written = fleetKeys([key]).records.seal(pack({ ...record, more: 1 }), name)
 
-    await engine.swap(name, found?.revision ?? null, written, true)
+    await fleetStore.swap(name, found?.revision ?? null, written, true)
 
     await expect(session.getToken({ mode: "force" })).rejects.toMatchObject({
       code: "NO_VALID_TOKEN",

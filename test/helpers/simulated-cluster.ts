@@ -5,7 +5,11 @@
 
 import { seededRandom } from "../../src/core/base/random.ts"
 import type { TokenTarget } from "../../src/core/oauth/targets.ts"
-import type { LoginTerms, ProviderSettings, ReplayPolicy } from "../../src/core/oauth/types.ts"
+import type {
+  RefreshParameters,
+  ProviderSettings,
+  ReplayPolicy,
+} from "../../src/core/oauth/types.ts"
 import type { HardState } from "../../src/core/raft/types.ts"
 import type { Fallback } from "../../src/core/refresh/planner/may-send.ts"
 import type { LastResort } from "../../src/core/refresh/planner/resend-rules.ts"
@@ -13,7 +17,7 @@ import { apply, genesis } from "../../src/core/refresh/state/apply.ts"
 import type { Capability, ClusterState } from "../../src/core/refresh/types.ts"
 import type { ClusterStatus } from "../../src/core/ports/coordinator.ts"
 import { loginAnswer, providerSettings } from "../../cluster/simulate/story/login.ts"
-import { type MemberProgram, TODAY } from "../../cluster/simulate/world/member-program.ts"
+import { type MemberRelease, TODAY } from "../../cluster/simulate/world/member-release.ts"
 import type { MachineClock } from "../../cluster/simulate/world/member.ts"
 import type { SimulatedCoordinator } from "../../cluster/simulate/world/coordinator.ts"
 import {
@@ -51,7 +55,7 @@ export interface ClusterOptions {
    * The programs of the members. Each start of a member chooses one of them. @defaultValue only
    * today's program
    */
-  readonly programs?: readonly MemberProgram[]
+  readonly programs?: readonly MemberRelease[]
   /**
    * The name of each member's machine, in the order in which the members join. @defaultValue the
    * members do not report a machine
@@ -229,7 +233,7 @@ export class Cluster {
   /** A new login at this member, which is independent of earlier ones at the server. */
   async login(
     at: number,
-    terms?: LoginTerms,
+    refreshParameters?: RefreshParameters,
     targets?: readonly TokenTarget[],
   ): Promise<{ readonly refreshToken: string; readonly family: number }> {
     const minted = this.world.server.mint(this.nowMs)
@@ -237,7 +241,12 @@ export class Cluster {
     const coordinator = this.at(at)
     const login = async (): Promise<void> => {
       await coordinator.configure(this.settings(), null)
-      await coordinator.login({ tokens, issuedAtMs: EPOCH_MS + this.nowMs, terms, targets })
+      await coordinator.login({
+        tokens,
+        issuedAtMs: EPOCH_MS + this.nowMs,
+        terms: refreshParameters,
+        targets,
+      })
     }
     await this.finish(login())
     return minted

@@ -4,14 +4,14 @@
 
 import { expect, test } from "vitest"
 
-import { hasTerms } from "../../src/core/ports/crypto.ts"
-import { type MemberProgram, TODAY } from "../../cluster/simulate/world/member-program.ts"
+import { hasRefreshParameters } from "../../src/core/ports/crypto.ts"
+import { type MemberRelease, TODAY } from "../../cluster/simulate/world/member-release.ts"
 import { Cluster } from "../helpers/simulated-cluster.ts"
 
-const release = (version: string): MemberProgram => ({ ...TODAY, version })
+const release = (version: string): MemberRelease => ({ ...TODAY, version })
 
 /** Two members with 0.3.0 and a third one. The first one logs in. */
-async function loggedIn(third: MemberProgram | null, options = {}): Promise<Cluster> {
+async function loggedIn(third: MemberRelease | null, options = {}): Promise<Cluster> {
   const programs = [release("0.3.0")]
   const cluster = new Cluster({ policy: { type: "idempotent" }, programs, ...options })
   for (const at of [0, 1]) cluster.member(at).start()
@@ -30,7 +30,8 @@ async function loggedIn(third: MemberProgram | null, options = {}): Promise<Clus
   return cluster
 }
 
-const hasSecret = (cluster: Cluster): boolean => hasTerms(cluster.state(0).pair!.refreshBox)
+const hasSecret = (cluster: Cluster): boolean =>
+  hasRefreshParameters(cluster.state(0).pair!.refreshBox)
 
 test.each([
   ["has a secret", "runs 0.3.0", release("0.3.0")],

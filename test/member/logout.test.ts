@@ -2,12 +2,12 @@
 
 import { expect, test, vi } from "vitest"
 
-import { TODAY } from "../../cluster/simulate/world/member-program.ts"
+import { TODAY } from "../../cluster/simulate/world/member-release.ts"
 import type { LogoutNotice, Transport } from "../../src/core/ports/transport.ts"
 import type { Identity } from "../../src/core/ports/crypto.ts"
 import { Cluster, type ClusterOptions } from "../helpers/simulated-cluster.ts"
 import { CLUSTER } from "../../cluster/simulate/world/world.ts"
-import { releasedMembers } from "../released/member-program.ts"
+import { releasedMembers } from "../released/released-member.ts"
 
 const releases = await releasedMembers()
 

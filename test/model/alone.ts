@@ -1,7 +1,7 @@
 /** What a member in doubt or without a quorum may send again, refresh by itself, and use. */
 
 import { has, type Token } from "./log.ts"
-import { dropCourier, type Moment, useUpBudget } from "./moment.ts"
+import { dropRefreshWorker, type Moment, useUpBudget } from "./moment.ts"
 import type { Rules } from "./rules.ts"
 import { at, PROBLEM, idle, isDurable, PHASE, type State, UNKNOWN_RESENDS } from "./state.ts"
 
@@ -11,25 +11,25 @@ export function giveOrder(
   index: number,
   label: string,
   token: Token,
-  turn: number,
+  lock: number,
   also: ((to: State) => void) | null = null,
 ): void {
-  const key = moment.keyOf(index, token, turn)
+  const key = moment.keyOf(index, token, lock)
   const change = (to: State): void => {
     also?.(to)
     const member = at(to.members, index)
-    member.asked = member.asked.filter((each) => each !== turn)
-    member.courier = { ...idle(), phase: PHASE.ready, token, key, turn: turn || -1 }
+    member.asked = member.asked.filter((each) => each !== lock)
+    member.courier = { ...idle(), phase: PHASE.ready, token, key, turn: lock || -1 }
   }
   moment.addStep(label, change, also !== null)
 }
 
 /** True for the member's own turn, and for what it sent without one while no turn was open. */
-function isOwnTurn(moment: Moment, index: number): boolean {
-  const { holder, turn } = moment.viewOf(index)
+function isOwnLock(moment: Moment, index: number): boolean {
+  const { holder, turn: lock } = moment.viewOf(index)
   const recorded = moment.journalOf(index).turn
-  if (recorded > 0) return holder === index && recorded === turn
-  return recorded === -1 && (moment.rules.machine !== "own" || turn === 0)
+  if (recorded > 0) return holder === index && recorded === lock
+  return recorded === -1 && (moment.rules.machine !== "own" || lock === 0)
 }
 
 export function mayResend(moment: Moment, index: number): boolean {
@@ -38,7 +38,7 @@ export function mayResend(moment: Moment, index: number): boolean {
   const { dead, removed } = moment.viewOf(index)
   if (rules.resend === "never" || dead || has(removed, index)) return false
   if (resends === UNKNOWN_RESENDS) return false
-  if (!isOwnTurn(moment, index) || token !== moment.newestOf(index)) return false
+  if (!isOwnLock(moment, index) || token !== moment.newestOf(index)) return false
   if (!moment.isInDoubt(index, token)) return false
   const isOpen = moment.isInWindow(token)
   if (!isOpen && !rules.afterWindow) return false
@@ -50,11 +50,18 @@ export function resend(moment: Moment, index: number): void {
   // A member doesn't send again before it has met the others, because its disk may have been put
   // back and the doubt may have ended long ago.
   if (moment.member(index).stale !== null && waitsForOthers(moment.rules)) return
-  const { token, turn } = moment.journalOf(index)
+  const { token, turn: lock } = moment.journalOf(index)
   moment.addStep(`m${index} has token ${token} sent again`, (to) => {
-    dropCourier(to, index)
-    const key = moment.keyOf(index, token, Math.max(turn, 0))
-    at(to.members, index).courier = { ...idle(), phase: PHASE.ready, token, key, turn, again: 1 }
+    dropRefreshWorker(to, index)
+    const key = moment.keyOf(index, token, Math.max(lock, 0))
+    at(to.members, index).courier = {
+      ...idle(),
+      phase: PHASE.ready,
+      token,
+      key,
+      turn: lock,
+      again: 1,
+    }
   })
 }
 
@@ -77,9 +84,9 @@ export function refreshAlone(moment: Moment, index: number): void {
     giveOrder(moment, index, `m${index}, alone, has token ${token} sent`, token, 0)
   }
   if (moment.remaining("override") === 0) return
-  const usesTurn = holder && token === view.head && moment.journalOf(index).fenced !== view.turn
-  const turn = usesTurn ? view.turn : 0
-  giveOrder(moment, index, `the user lets m${index} spend token ${token}`, token, turn, (to) => {
+  const usesLock = holder && token === view.head && moment.journalOf(index).fenced !== view.turn
+  const lock = usesLock ? view.turn : 0
+  giveOrder(moment, index, `the user lets m${index} spend token ${token}`, token, lock, (to) => {
     useUpBudget(to, "override")
     if (!rules.checksAfterRisk) to.riskTaken = 1
   })

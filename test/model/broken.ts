@@ -38,7 +38,7 @@ export const BROKEN_CASES: readonly BrokenCase[] = [
     "a restarted holder uses its turn again",
     ["S1", 8],
     { machineCrash: 1 },
-    { foundTurn: "spent" },
+    { foundLock: "spent" },
   ),
   broken("the courier repeats a lost POST", ["S1", 6], { loss: 1 }, { repeats: true }),
   broken(

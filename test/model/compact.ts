@@ -42,7 +42,7 @@ export function compact(state: State, rules: Rules): void {
       if (forgets) member.saved--
     }
   }
-  const { head, turn } = state.base
+  const { head, turn: lock } = state.base
   let settled = state.log.length === 0 && state.delayed.length === 0
   members.forEach((member) => {
     const journal = rules.machine === "own" ? member.journal : at(members, 0).journal
@@ -50,9 +50,9 @@ export function compact(state: State, rules: Rules): void {
     if (journal.pair !== 0 && descends(state, head, journal.pair)) journal.pair = 0
     const past = journal.token !== head && descends(state, head, journal.token)
     if (journal.token !== 0 && past && !ready && rules.machine === "own") forget(journal)
-    if (journal.fenced !== 0 && journal.fenced !== turn && settled && !ready) journal.fenced = 0
+    if (journal.fenced !== 0 && journal.fenced !== lock && settled && !ready) journal.fenced = 0
     if (member.asked.length > 0) {
-      member.asked = member.asked.filter((turn) => !isOver(state, member, turn, rules))
+      member.asked = member.asked.filter((lock) => !isOver(state, member, lock, rules))
     }
     const recalled = member.image !== null || member.stale !== null
     if (journal.turn > 0 || journal.fenced !== 0 || ready || member.asked.length > 0 || recalled) {
@@ -61,9 +61,9 @@ export function compact(state: State, rules: Rules): void {
   })
   // If a trace is followed, all possible states must give a turn the same number.
   const follows = rules.connections === "unseen"
-  const nameless = settled && turn === 0 && rules.key === "generation" && !follows
-  if (nameless && state.base.lastTurn !== 0) {
-    state.base = { ...state.base, lastTurn: 0 }
+  const nameless = settled && lock === 0 && rules.key === "generation" && !follows
+  if (nameless && state.base.lastLock !== 0) {
+    state.base = { ...state.base, lastLock: 0 }
     for (const { journal } of members) journal.intent = 0
   }
 }

@@ -23,7 +23,7 @@ export class Dictionary {
    * The model's number of each committed turn and the token that it uses, by the index of the
    * entry.
    */
-  readonly #turns = new Map<number, { readonly turn: number; readonly token: Token }>()
+  readonly #locks = new Map<number, { readonly turn: number; readonly token: Token }>()
   /** The model's number of each turn, by the ID of its proposal. */
   readonly #asked = new Map<string, number>()
 
@@ -56,17 +56,17 @@ export class Dictionary {
   }
 
   turn(index: number): number {
-    return this.#turns.get(index)?.turn ?? UNKNOWN
+    return this.#locks.get(index)?.turn ?? UNKNOWN
   }
 
   /** Called when a member proposes this turn. */
-  asks(id: string, turn: number): void {
-    this.#asked.set(id, turn)
+  asks(id: string, lock: number): void {
+    this.#asked.set(id, lock)
   }
 
   /** Called when an entry took effect. */
   commit(index: number, entry: LogEntry, named: Entry): void {
-    if (named.type === "turn") this.#turns.set(index, named)
+    if (named.type === "turn") this.#locks.set(index, named)
     if (entry.type !== "result" && entry.type !== "login") return
     const { epoch, generation, lineage } = entry.pair
     this.#heads.set(`${epoch}.${generation}`, this.token(this.nameOf(lineage)))
@@ -92,11 +92,11 @@ export class Dictionary {
           replaces: entry.replaces === null ? 0 : this.turn(entry.replaces),
         }
       case "report": {
-        const turn = this.turn(entry.turn)
-        const token = this.#turns.get(entry.turn)?.token ?? UNKNOWN
-        if (entry.report.type === "in-doubt") return { type: "doubt", turn }
-        if (entry.report.type === "rejected") return { type: "rejected", turn, token }
-        return { type: "unspent", turn }
+        const lock = this.turn(entry.turn)
+        const token = this.#locks.get(entry.turn)?.token ?? UNKNOWN
+        if (entry.report.type === "in-doubt") return { type: "doubt", turn: lock }
+        if (entry.report.type === "rejected") return { type: "rejected", turn: lock, token }
+        return { type: "unspent", turn: lock }
       }
       case "result":
         return { type: "result", token: this.token(this.nameOf(entry.pair.lineage)) }

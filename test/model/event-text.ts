@@ -3,8 +3,8 @@
 import type { AttemptKey } from "../../src/core/refresh/types.ts"
 import type { TraceEvent } from "./events.ts"
 
-const attempt = ({ epoch, generation, turn, attempt: nth }: AttemptKey): string =>
-  `turn ${turn} (${epoch}.${generation}, attempt ${nth})`
+const attempt = ({ epoch, generation, turn: lock, attempt: nth }: AttemptKey): string =>
+  `turn ${lock} (${epoch}.${generation}, attempt ${nth})`
 
 export function describeEvent(event: TraceEvent): string {
   switch (event.type) {

@@ -41,7 +41,7 @@ function viewsOf(each: Case): readonly Found[] {
 function entriesOf({ view, lineages }: Found, members: number): readonly Entry[] {
   const upTo = (last: number): readonly number[] => Array.from({ length: last + 1 }, (_, n) => n)
   const tokens = upTo(lineages.parent.length - 1).slice(1)
-  const turns = upTo(view.lastTurn + 1).slice(1)
+  const locks = upTo(view.lastLock + 1).slice(1)
   const everyone = upTo(members - 1)
   const epochs = upTo(view.epoch + 1)
   const rivals = (token: number): boolean =>
@@ -55,18 +55,18 @@ function entriesOf({ view, lineages }: Found, members: number): readonly Entry[]
       .filter((token) => !rivals(token))
       .flatMap((token) =>
         everyone.flatMap((holder) =>
-          [0, ...turns].map((replaces): Entry => ({
+          [0, ...locks].map((replaces): Entry => ({
             type: "turn",
-            turn: view.lastTurn + 1,
+            turn: view.lastLock + 1,
             token,
             holder,
             replaces,
           })),
         ),
       ),
-    ...turns.map((turn): Entry => ({ type: "unspent", turn })),
-    ...turns.map((turn): Entry => ({ type: "doubt", turn })),
-    ...turns.map((turn): Entry => ({ type: "rejected", turn, token: view.head })),
+    ...locks.map((lock): Entry => ({ type: "unspent", turn: lock })),
+    ...locks.map((lock): Entry => ({ type: "doubt", turn: lock })),
+    ...locks.map((lock): Entry => ({ type: "rejected", turn: lock, token: view.head })),
     ...tokens
       .filter((token) => lineages.parent[token] !== 0)
       .map((token): Entry => ({ type: "result", token })),

@@ -72,7 +72,7 @@ export interface View {
   /** A bit for each holder that may have used this head and whose turn has ended. */
   readonly spenders: number
   /** The highest number of a turn so far. */
-  readonly lastTurn: number
+  readonly lastLock: number
   /** The API for which the newest turn on this head asks. Absent if there is only one API. */
   readonly api?: number
   /**
@@ -116,7 +116,7 @@ const maySent = ({ api, sentFor = 0 }: View): Pick<View, "sentFor"> =>
 export function accept(view: View, entry: Entry, lineages: Lineages, rules: Rules): View {
   switch (entry.type) {
     case "turn":
-      return acceptTurn(view, entry, rules)
+      return acceptLock(view, entry, rules)
     case "unspent":
       // If a second request wasn't sent, that says nothing about the first one.
       if (view.doubt) return view
@@ -162,19 +162,19 @@ export function accept(view: View, entry: Entry, lineages: Lineages, rules: Rule
 const generation = (lineages: Lineages, token: Token): number =>
   lineages.generation[token] as number
 
-function acceptTurn(view: View, entry: Extract<Entry, { type: "turn" }>, rules: Rules): View {
-  const { token, holder, replaces, turn } = entry
+function acceptLock(view: View, entry: Extract<Entry, { type: "turn" }>, rules: Rules): View {
+  const { token, holder, replaces, turn: lock } = entry
   if (view.head !== token || view.dead || has(view.removed, holder)) return view
   if (view.turn !== replaces || (rules.refusalCloses && view.refused)) return view
   if (replaces !== 0 && rules.takeover === "never") return view
   return {
     ...view,
-    turn,
+    turn: lock,
     holder,
     tookOver: replaces !== 0,
     doubt: false,
     spenders: replaces === 0 ? view.spenders : view.spenders | (1 << view.holder),
-    lastTurn: Math.max(view.lastTurn, turn),
+    lastLock: Math.max(view.lastLock, lock),
     ...(replaces === 0 ? {} : maySent(view)),
     ...(entry.api === undefined ? {} : { api: entry.api }),
   }

@@ -19,7 +19,7 @@ export function memberSteps(moment: Moment, index: number): void {
     return meetOthers(moment, index)
   }
   if (moment.isConnected(index)) catchUp(moment, index)
-  askForTurn(moment, index)
+  askForLock(moment, index)
   orderToSend(moment, index)
   judge(moment, index)
   report(moment, index)
@@ -90,8 +90,8 @@ function hasDescendant(moment: Moment, index: number): boolean {
 
 /** True if the member sent the head without a turn. No turn will then report the result. */
 function hasSentAlone(moment: Moment, index: number): boolean {
-  const { turn } = moment.journalOf(index)
-  return turn < 0 && moment.hasSent(index, moment.viewOf(index).head)
+  const { turn: lock } = moment.journalOf(index)
+  return lock < 0 && moment.hasSent(index, moment.viewOf(index).head)
 }
 
 /**
@@ -110,36 +110,36 @@ function isClean(moment: Moment, index: number): boolean {
  */
 function apisOf(moment: Moment, index: number): readonly (number | undefined)[] {
   const { apis, asks } = moment.rules
-  const { api = 0, sentFor = 0, turn } = moment.viewOf(index)
+  const { api = 0, sentFor = 0, turn: lock } = moment.viewOf(index)
   if (apis === 1) return [undefined]
-  const before = asks !== "in-takeovers" && sentFor !== 0 ? sentFor : turn === 0 ? 0 : api
+  const before = asks !== "in-takeovers" && sentFor !== 0 ? sentFor : lock === 0 ? 0 : api
   return asks === "anything" || before === 0 ? [1, 2] : [before]
 }
 
-function askForTurn(moment: Moment, index: number): void {
-  for (const api of apisOf(moment, index)) askForTurnFor(moment, index, api)
+function askForLock(moment: Moment, index: number): void {
+  for (const api of apisOf(moment, index)) askForLockFor(moment, index, api)
 }
 
-function askForTurnFor(moment: Moment, index: number, api: number | undefined): void {
+function askForLockFor(moment: Moment, index: number, api: number | undefined): void {
   const { rules, state } = moment
-  const { head, turn, holder, doubt, refused } = moment.viewOf(index)
+  const { head, turn: lock, holder, doubt, refused } = moment.viewOf(index)
   if (!moment.isConnected(index) || !moment.isMember(index) || refused) return
   if (!mayUseHead(moment, index) || hasDescendant(moment, index)) return
   if (rules.takeover !== "policy" && hasSentAlone(moment, index)) return
   const waiting = state.delayed.map((entry) => (entry.type === "turn" ? entry.turn : 0))
   const entry = {
     type: "turn",
-    turn: Math.max(moment.end.lastTurn, ...waiting) + 1,
+    turn: Math.max(moment.end.lastLock, ...waiting) + 1,
     token: head,
     holder: index,
-    replaces: turn,
+    replaces: lock,
     ...(api === undefined ? {} : { api }),
   } as const
   const ask = (to: State): void => {
     if (isIntentKept(rules)) moment.journalOf(index, to).intent = entry.turn
     at(to.members, index).asked = [...moment.member(index).asked, entry.turn]
   }
-  if (turn === 0) return moment.propose(`m${index}`, entry, ask)
+  if (lock === 0) return moment.propose(`m${index}`, entry, ask)
   const may =
     rules.takeover === "expiry" || (rules.takeover === "policy" && moment.isInWindow(head))
   // The holder itself may do this too if its first attempt is in doubt. It then sends again under a
@@ -165,7 +165,7 @@ function orderToSend(moment: Moment, index: number): void {
   const journal = moment.journalOf(index)
   if (view.tookOver && !moment.isInWindow(view.head)) return
   const label = `m${index} has token ${view.head} sent`
-  if (rules.foundTurn === "spent" && journal.answer <= 0 && !moment.isBusy(index)) {
+  if (rules.foundLock === "spent" && journal.answer <= 0 && !moment.isBusy(index)) {
     return giveOrder(moment, index, label, view.head, view.turn)
   }
   if (!asked.includes(view.turn) || journal.fenced === view.turn || !isClean(moment, index)) return
@@ -174,46 +174,46 @@ function orderToSend(moment: Moment, index: number): void {
 
 /** The member's own turn has no record. It is first fenced off, and then never used. */
 function judge(moment: Moment, index: number): void {
-  const { asked, courier } = moment.member(index)
-  const { holder, turn } = moment.viewOf(index)
+  const { asked, courier: worker } = moment.member(index)
+  const { holder, turn: lock } = moment.viewOf(index)
   const journal = moment.journalOf(index)
-  if (holder !== index || journal.turn === turn || journal.fenced === turn) return
+  if (holder !== index || journal.turn === lock || journal.fenced === lock) return
   if (moment.isSending(index)) return
   // A member whose own order is still being carried out may judge it too early only as often as the
   // bounds allow.
-  const isUnderWay = courier.phase === PHASE.ready && courier.slept === 0
-  const hurried = (asked.includes(turn) && !moment.isForOther(index)) || isUnderWay
+  const isUnderWay = worker.phase === PHASE.ready && worker.slept === 0
+  const hurried = (asked.includes(lock) && !moment.isForOther(index)) || isUnderWay
   const fence = (to: State): void => {
-    at(to.members, index).asked = asked.filter((each) => each !== turn)
-    moment.journalOf(index, to).fenced = turn
+    at(to.members, index).asked = asked.filter((each) => each !== lock)
+    moment.journalOf(index, to).fenced = lock
   }
-  if (isIntentKept(moment.rules) && journal.intent !== turn) {
-    return moment.addStep(`m${index} finds no intent of turn ${turn}`, (to) => {
+  if (isIntentKept(moment.rules) && journal.intent !== lock) {
+    return moment.addStep(`m${index} finds no intent of turn ${lock}`, (to) => {
       const { head: token } = moment.viewOf(index)
       Object.assign(moment.journalOf(index, to), {
-        turn,
+        turn: lock,
         token,
         answer: 0,
         resends: UNKNOWN_RESENDS,
       })
     })
   }
-  const label = `m${index} finds no record of turn ${turn}`
+  const label = `m${index} finds no record of turn ${lock}`
   if (hurried) moment.addLimitedStep("unspent", `${label} yet`, fence)
   else moment.addStep(label, fence)
 }
 
 function report(moment: Moment, index: number): void {
-  const { holder, turn, head, dead, doubt } = moment.viewOf(index)
+  const { holder, turn: lock, head, dead, doubt } = moment.viewOf(index)
   if (!moment.isConnected(index) || !moment.isMember(index)) return
   const journal = moment.journalOf(index)
-  const recorded = turn !== 0 && journal.turn === turn
-  const unspent = recorded ? journal.answer === REPLY.later : journal.fenced === turn
-  if (holder === index && turn !== 0 && unspent) {
-    moment.propose(`m${index}`, { type: "unspent", turn })
+  const recorded = lock !== 0 && journal.turn === lock
+  const unspent = recorded ? journal.answer === REPLY.later : journal.fenced === lock
+  if (holder === index && lock !== 0 && unspent) {
+    moment.propose(`m${index}`, { type: "unspent", turn: lock })
   }
   if (holder === index && recorded && !doubt && moment.isInDoubt(index, head)) {
-    moment.propose(`m${index}`, { type: "doubt", turn })
+    moment.propose(`m${index}`, { type: "doubt", turn: lock })
   }
   // A refusal that the member got without a turn is only remembered here. The token isn't sent
   // again.

@@ -1,7 +1,7 @@
 /**
  * One state in detail: what each member knows, which members can communicate, and how steps are
  * made from the state. It answers the questions that several rules ask. The rules themselves are in
- * `member.ts`, `courier.ts` and `users.ts`.
+ * `member.ts`, `refresh-worker.ts` and `users.ts`.
  */
 
 import type { Step } from "./checker.ts"
@@ -180,7 +180,7 @@ export class Moment {
   isBusy(index: number): boolean {
     const shared = this.rules.machine === "shared"
     return this.state.members.some(
-      ({ courier }, other) => (shared || other === index) && courier.phase !== PHASE.idle,
+      ({ courier: worker }, other) => (shared || other === index) && worker.phase !== PHASE.idle,
     )
   }
 
@@ -192,14 +192,14 @@ export class Moment {
     if (!this.rules.locks) return false
     const shared = this.rules.machine === "shared"
     return this.state.members.some(
-      ({ courier }, other) => (shared || other === index) && courier.phase >= PHASE.sent,
+      ({ courier: worker }, other) => (shared || other === index) && worker.phase >= PHASE.sent,
     )
   }
 
   /** True if the token may have been used, and no record here can tell. */
   isInDoubt(index: number, token: Token): boolean {
-    const { turn, token: recorded, answer } = this.journalOf(index)
-    return turn !== 0 && recorded === token && answer === 0 && !this.isSending(index)
+    const { turn: lock, token: recorded, answer } = this.journalOf(index)
+    return lock !== 0 && recorded === token && answer === 0 && !this.isSending(index)
   }
 
   /**
@@ -207,8 +207,8 @@ export class Moment {
    * ignored it.
    */
   hasSent(index: number, token: Token): boolean {
-    const { turn, token: recorded, answer } = this.journalOf(index)
-    return turn !== 0 && recorded === token && answer !== REPLY.later
+    const { turn: lock, token: recorded, answer } = this.journalOf(index)
+    return lock !== 0 && recorded === token && answer !== REPLY.later
   }
 
   isBelow(token: Token, ancestor: Token): boolean {
@@ -246,10 +246,10 @@ export class Moment {
     return (
       this.state.late.some((each) => each.token === token) ||
       this.state.members.some(
-        ({ courier }) =>
-          courier.token === token &&
+        ({ courier: worker }) =>
+          worker.token === token &&
           // An order that isn't too old may still lead to a request.
-          (courier.phase === PHASE.sent || courier.phase === PHASE.ready),
+          (worker.phase === PHASE.sent || worker.phase === PHASE.ready),
       )
     )
   }
@@ -258,10 +258,10 @@ export class Moment {
    * Returns the idempotency key. It depends on the request, so requests for different APIs have
    * different keys.
    */
-  keyOf(index: number, token: Token, turn: number): number {
+  keyOf(index: number, token: Token, lock: number): number {
     const view = this.viewOf(index)
-    const api = turn > 0 && view.turn === turn ? (view.api ?? 0) : 0
-    return (this.rules.key === "generation" ? token : 100 + turn) + 1_000 * api
+    const api = lock > 0 && view.turn === lock ? (view.api ?? 0) : 0
+    return (this.rules.key === "generation" ? token : 100 + lock) + 1_000 * api
   }
 
   /**
@@ -280,7 +280,7 @@ export function useUpBudget(to: State, event: LimitedEvent): void {
 }
 
 /** Removes the courier. The request that it sent may still arrive. */
-export function dropCourier(to: State, index: number): void {
+export function dropRefreshWorker(to: State, index: number): void {
   const member = at(to.members, index)
   const { phase, token, key } = member.courier
   if (phase === PHASE.sent) to.late.push({ token, key })

@@ -1,7 +1,7 @@
 /**
  * Translates between the model and production: views become cluster states, entries become log
  * entries, and the reverse. Constants stand for what the model leaves out (encrypted tokens,
- * lifetimes, causes). `lastTurn`, which production leaves out, isn't compared.
+ * lifetimes, causes). `lastLock`, which production leaves out, isn't compared.
  */
 
 import type { ReplayPolicy } from "../../src/core/oauth/types.ts"
@@ -18,7 +18,7 @@ import { type Entry, has, type Lineages, type Token, type View } from "./log.ts"
 import type { Policy } from "./rules.ts"
 import { at } from "./state.ts"
 
-export type Comparable = Omit<View, "lastTurn" | "members">
+export type Comparable = Omit<View, "lastLock" | "members">
 
 /** What production's rules return: the next view, or the reason why they ignore the entry. */
 export type RuleResult = Comparable | Refusal
@@ -47,11 +47,11 @@ const POLICIES: Readonly<Record<Policy, ReplayPolicy>> = {
 
 /** Returns the fields that both have, always in the same order. */
 export function comparable(view: Comparable): Comparable {
-  const { head, turn, holder, tookOver, doubt, dead, refused } = view
+  const { head, turn: lock, holder, tookOver, doubt, dead, refused } = view
   const { epoch, family, removed, spenders, suspects } = view
   return {
     head,
-    turn,
+    turn: lock,
     holder,
     tookOver,
     doubt,
@@ -156,10 +156,10 @@ export class Production {
 
   #entry(view: View, entry: Entry, epoch: number): LogEntry {
     const someone = this.#members.find((_, member) => !has(view.removed, member))?.id ?? ""
-    const report = (turn: number, told: Report): LogEntry => {
+    const report = (lock: number, told: Report): LogEntry => {
       // Only holders report. If the report is about a turn that isn't open, it doesn't matter who
       // held it.
-      return { type: "report", turn, holder: nameOf(Math.max(view.holder, 0)), report: told }
+      return { type: "report", turn: lock, holder: nameOf(Math.max(view.holder, 0)), report: told }
     }
     switch (entry.type) {
       case "turn": {
@@ -204,7 +204,7 @@ export class Production {
   }
 
   #view(state: ClusterState): Comparable {
-    const { pair, turn } = state
+    const { pair, turn: lock } = state
     const bits = (ids: readonly string[]): number =>
       this.#members.reduce(
         (sum, { id }, member) => (ids.includes(id) ? sum | (1 << member) : sum),
@@ -213,10 +213,10 @@ export class Production {
     const head = pair === null ? 0 : Number(pair.lineage.slice("token ".length))
     return {
       head,
-      turn: turn?.number ?? 0,
-      holder: turn === null ? -1 : this.#members.findIndex(({ id }) => id === turn.holder),
-      tookOver: (turn?.replaces ?? null) !== null,
-      doubt: (turn?.doubt ?? null) !== null,
+      turn: lock?.number ?? 0,
+      holder: lock === null ? -1 : this.#members.findIndex(({ id }) => id === lock.holder),
+      tookOver: (lock?.replaces ?? null) !== null,
+      doubt: (lock?.doubt ?? null) !== null,
       dead: state.dead !== null,
       refused: state.refused !== null,
       epoch: state.epoch,

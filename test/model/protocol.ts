@@ -4,7 +4,7 @@
  */
 
 import type { Model } from "./checker.ts"
-import { courierSteps, serverSteps } from "./courier.ts"
+import { refreshWorkerSteps, serverSteps } from "./refresh-worker.ts"
 import { has, type View, words } from "./log.ts"
 import { memberSteps } from "./member.ts"
 import { isTimed } from "./server.ts"
@@ -43,7 +43,7 @@ export function protocol(setting: Setting): Model<State> {
 export function allSteps(moment: Moment): Moment["steps"] {
   delayedSteps(moment)
   moment.state.members.forEach(({ up, stale }, index) => {
-    courierSteps(moment, index)
+    refreshWorkerSteps(moment, index)
     faultSteps(moment, index)
     if (up === 0) return
     memberSteps(moment, index)
@@ -101,10 +101,10 @@ function invariants(
 function isStill({ members, log, delayed, late }: State): boolean {
   if (log.length + delayed.length + late.length > 0) return false
   return members.every(
-    ({ up, isolated, courier, asked, stale }) =>
+    ({ up, isolated, courier: worker, asked, stale }) =>
       up === 1 &&
       isolated === 0 &&
-      courier.phase === PHASE.idle &&
+      worker.phase === PHASE.idle &&
       asked.length === 0 &&
       stale === null,
   )

@@ -40,6 +40,6 @@ export function describeState(setting: Setting, state: State): string {
   ].join("\n")
 }
 
-function memberInWords({ up, applied, saved, asked, journal, courier }: Member): object {
-  return { up, applied, saved, asked, journal, courier }
+function memberInWords({ up, applied, saved, asked, journal, courier: worker }: Member): object {
+  return { up, applied, saved, asked, journal, courier: worker }
 }

@@ -50,7 +50,7 @@ export interface Rules {
    */
   readonly refusesOldGo: boolean
   /** Whether a turn that is found after a restart is judged, or used as if it were new. */
-  readonly foundTurn: "judged" | "spent"
+  readonly foundLock: "judged" | "spent"
   /** True if the courier repeats a lost request by itself. */
   readonly repeats: boolean
   /**
@@ -167,7 +167,7 @@ export const SAFE: Rules = {
   locks: true,
   fences: true,
   refusesOldGo: true,
-  foundTurn: "judged",
+  foundLock: "judged",
   repeats: false,
   takeover: "never",
   resend: "gone",

@@ -42,17 +42,17 @@ function viewKey(view: View, to: Renaming): string {
     (view.tookOver ? 1 : 0) | (view.dead ? 2 : 0) | (view.refused ? 4 : 0) | (view.doubt ? 8 : 0)
   const told = view.api === undefined ? "" : `a${view.api}.${view.sentFor}`
   const holder = view.holder < 0 ? "" : to[view.holder]
-  return `${view.head}.${view.turn}.${holder}.${flags}.${view.epoch}.${view.family}.${bits(view.removed, to)}.${bits(view.spenders, to)}.${bits(view.suspects, to)}.${view.lastTurn}${told}`
+  return `${view.head}.${view.turn}.${holder}.${flags}.${view.epoch}.${view.family}.${bits(view.removed, to)}.${bits(view.spenders, to)}.${bits(view.suspects, to)}.${view.lastLock}${told}`
 }
 
 const journalKey = (journal: Journal): string =>
   `${journal.turn}.${journal.token}.${journal.answer}.${journal.resends}.${journal.pair}.${journal.fenced}.${journal.intent}.${journal.login}.${journal.loginEnds}`
 
 function memberKey(member: Member, to: Renaming): string {
-  const { courier, image, stale } = member
+  const { courier: worker, image, stale } = member
   const back = image === null ? "" : `i${journalKey(image.journal)}v${viewKey(image.view, to)}`
   const was = stale === null ? "" : `s${viewKey(stale, to)}`
-  return `${member.up}${member.isolated}${member.applied}.${member.saved}.${member.asked.join()}.${courier.phase}.${courier.token}.${courier.key}.${courier.turn}.${courier.answer}.${courier.slept}.${courier.again}.${journalKey(member.journal)}${back}${was}`
+  return `${member.up}${member.isolated}${member.applied}.${member.saved}.${member.asked.join()}.${worker.phase}.${worker.token}.${worker.key}.${worker.turn}.${worker.answer}.${worker.slept}.${worker.again}.${journalKey(member.journal)}${back}${was}`
 }
 
 function keyUnder(state: State, to: Renaming): string {

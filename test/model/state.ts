@@ -47,7 +47,7 @@ export const REPLY = { refused: -1, later: -2 } as const
  */
 export const PHASE = { idle: 0, ready: 1, sent: 2, answered: 3 } as const
 
-export interface Courier {
+export interface RefreshWorker {
   phase: number
   token: Token
   key: number
@@ -76,7 +76,7 @@ export interface Member {
   /** The turns that this process has proposed and not yet used. */
   asked: readonly number[]
   journal: Journal
-  courier: Courier
+  courier: RefreshWorker
   image: Image | null
   /**
    * The view to which the member's disk was put back, until the member meets the others. Otherwise
@@ -141,8 +141,8 @@ export function at<T>(list: readonly T[], index: number): T {
   return list[index] as T
 }
 
-const IDLE: Courier = { phase: 0, token: 0, key: 0, turn: 0, answer: 0, slept: 0, again: 0 }
-export const idle = (): Courier => ({ ...IDLE })
+const IDLE: RefreshWorker = { phase: 0, token: 0, key: 0, turn: 0, answer: 0, slept: 0, again: 0 }
+export const idle = (): RefreshWorker => ({ ...IDLE })
 
 const EMPTY: Journal = {
   turn: 0,
@@ -173,7 +173,7 @@ export function start(bounds: Bounds, apis: number = 1): State {
       removed: 0,
       members: (1 << bounds.members) - 1,
       spenders: 0,
-      lastTurn: 0,
+      lastLock: 0,
       ...(apis > 1 && { api: 0, sentFor: 0 }),
     },
     log: [],
@@ -252,7 +252,7 @@ export function isDurable(state: State, token: Token): boolean {
 
 /** True if the token's pair is committed, recorded, or on its way to a courier. */
 export function holds(state: State, token: Token): boolean {
-  const comes = ({ courier }: Member): boolean =>
-    courier.phase === PHASE.answered && courier.answer === token
+  const comes = ({ courier: worker }: Member): boolean =>
+    worker.phase === PHASE.answered && worker.answer === token
   return isDurable(state, token) || state.members.some(comes)
 }

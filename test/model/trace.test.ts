@@ -1,12 +1,12 @@
 import { afterEach, beforeAll, describe, expect, test, vi } from "vitest"
 
-import { OwnTurn } from "../../src/core/refresh/planner/own-turn.ts"
-import type { LogEntry, Turn } from "../../src/core/refresh/types.ts"
+import { OwnLock } from "../../src/core/refresh/planner/own-lock.ts"
+import type { LogEntry, RefreshLock } from "../../src/core/refresh/types.ts"
 import { RefreshSender } from "../../src/member/refresh/send.ts"
 import type { TraceEvent } from "./events.ts"
 import { follow, record, type Recorded } from "./runs.ts"
 
-type Adopt = (this: OwnTurn, turn: Turn | null, ours: boolean) => void
+type Adopt = (this: OwnLock, lock: RefreshLock | null, ours: boolean) => void
 type Event<T extends TraceEvent["type"]> = Extract<TraceEvent, { type: T }>
 
 // `fold.test.ts` compares the log's rules with the model, entry by entry. This file compares the
@@ -80,12 +80,12 @@ const FORGERIES: Readonly<
   },
   "a POST before the own turn was applied": (events) => {
     const { at, event } = find(events, "ordered")
-    const { at: turn } = find(
+    const { at: lock } = find(
       events,
       "applied",
       ({ member, index }) => member === event.member && index === event.key.turn,
     )
-    return inserted(events.toSpliced(at, 1), turn, event)
+    return inserted(events.toSpliced(at, 1), lock, event)
   },
   "a claim after the void": (events) => {
     const { at, event } = claimed(events)
@@ -123,17 +123,17 @@ const FORGERIES: Readonly<
   },
   "a turn is asked for although the journal holds the next pair": (events) => {
     const { at, event } = answered(events)
-    const turn = find(events, "proposed", ({ entry }) => entry.type === "turn").event.entry
-    return inserted(events, at + 1, reported(event.member, turn))
+    const lock = find(events, "proposed", ({ entry }) => entry.type === "turn").event.entry
+    return inserted(events, at + 1, reported(event.member, lock))
   },
   "a turn replaces an open one under strict": (events) => {
     const { at, event } = claimed(events)
-    const turn = find(events, "proposed", ({ entry }) => entry.type === "turn").event.entry
-    if (turn.type !== "turn") throw new Error("a turn that is none")
+    const lock = find(events, "proposed", ({ entry }) => entry.type === "turn").event.entry
+    if (lock.type !== "turn") throw new Error("a turn that is none")
     return inserted(
       events,
       at + 1,
-      reported(another(event.member), { ...turn, replaces: event.key.turn }),
+      reported(another(event.member), { ...lock, replaces: event.key.turn }),
     )
   },
   "an entry is left out by a member": (events) => {
@@ -199,9 +199,9 @@ describe("the model refuses runs of code with a seeded bug", () => {
     "the model finds a seeded bug: a turn that is found after a restart is used as if it were new",
     { tags: "long" },
     async () => {
-      const adopt = Reflect.get(OwnTurn.prototype, "adopt") as Adopt
-      vi.spyOn(OwnTurn.prototype, "adopt").mockImplementation(function (this: OwnTurn, turn) {
-        adopt.call(this, turn, true)
+      const adopt = Reflect.get(OwnLock.prototype, "adopt") as Adopt
+      vi.spyOn(OwnLock.prototype, "adopt").mockImplementation(function (this: OwnLock, lock) {
+        adopt.call(this, lock, true)
       })
 
       expect(await hunt(200)).toMatch(/has token \d+ sent/)

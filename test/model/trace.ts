@@ -198,20 +198,20 @@ export class Follower {
    * it wanted to ask, because the token then counts as sent.
    */
   #doubts(member: number, named: Extract<Entry, { type: "doubt" }>): void {
-    const { turn } = named
+    const { turn: lock } = named
     const next = this.#ways.states.filter((state) => {
       // Decide by the log alone. The report may come from an earlier process, while the next one
       // already runs and knows less.
       const view = foldTo(state, state.log.length, this.#setting.rules)
       const { journal } = at(state.members, member)
-      if (view.turn !== turn || view.holder !== member) return true
-      if (journal.turn === turn && journal.answer !== 0 && journal.answer !== REPLY.later)
+      if (view.turn !== lock || view.holder !== member) return true
+      if (journal.turn === lock && journal.answer !== 0 && journal.answer !== REPLY.later)
         return false
-      Object.assign(journal, { turn, token: view.head, answer: 0 })
+      Object.assign(journal, { turn: lock, token: view.head, answer: 0 })
       if (!state.delayed.some((each) => words(each) === words(named))) state.delayed.push(named)
       return true
     })
-    this.#ways.setStates(next, `m${member} has the answer of turn ${turn}, and calls it a doubt`)
+    this.#ways.setStates(next, `m${member} has the answer of turn ${lock}, and calls it a doubt`)
   }
 
   #asksFor(member: number, id: string, entry: Extract<Entry, { type: "turn" }>): void {
@@ -295,17 +295,17 @@ export class Follower {
 
   #order({ member, key, token }: Event<"ordered">): void {
     const name = `m${member} has token ${this.#words.token(token)} sent`
-    const turn = this.#words.turn(key.turn)
+    const lock = this.#words.turn(key.turn)
     this.#replies.delete(member)
     const going = (state: State): boolean => {
-      const { courier } = at(state.members, member)
-      return courier.phase === PHASE.ready && courier.turn === turn
+      const { courier: worker } = at(state.members, member)
+      return worker.phase === PHASE.ready && worker.turn === lock
     }
     const label = key.attempt > 1 ? `${name} again` : name
     // If the application died right after it gave the order, the model may already have made this
     // step.
     const next = [...this.#ways.states.filter(going), ...this.#ways.after([label], going)]
-    this.#ways.setStates(next, `no state has the step "${label}" under turn ${turn}`)
+    this.#ways.setStates(next, `no state has the step "${label}" under turn ${lock}`)
   }
 
   #row(event: Event<"row">): void {
@@ -333,16 +333,16 @@ export class Follower {
   }
 
   #voided({ member, key }: Event<"row">): void {
-    const turn = this.#words.turn(key.turn)
-    const label = `m${member} finds no record of turn ${turn}`
+    const lock = this.#words.turn(key.turn)
+    const label = `m${member} finds no record of turn ${lock}`
     // Fencing off a second request, or a turn that has ended, changes nothing that the model knows.
     const idle = (state: State): boolean => {
       const view = new Moment(this.#setting, state).viewOf(member)
-      return key.attempt > 1 || view.turn !== turn || view.holder !== member
+      return key.attempt > 1 || view.turn !== lock || view.holder !== member
     }
     // The row was written by an application that died at the same moment.
     if (this.#ways.states.every(({ members }) => at(members, member).up === 0)) {
-      return this.#ways.edit((state) => void (at(state.members, member).journal.fenced = turn))
+      return this.#ways.edit((state) => void (at(state.members, member).journal.fenced = lock))
     }
     this.#ways.stepUnless(idle, [label, `${label} yet`])
   }
@@ -382,13 +382,13 @@ export class Follower {
   }
 
   #ended({ member, end }: Event<"ended">): void {
-    const courier = `the courier of m${member}`
+    const worker = `the courier of m${member}`
     const lost = new RegExp(`^the request with token \\d+ of m${member} is lost$`)
     if (end === "replied") return
     if (end === "silent") {
       this.#replies.set(member, "silent")
       // It isn't known whether the request still arrives. A lost reply needs no step of its own.
-      const late = new RegExp(`^${courier} gives up, token \\d+ still on the way$`)
+      const late = new RegExp(`^${worker} gives up, token \\d+ still on the way$`)
       return this.#ways.step([lost, late, `the response to m${member} is lost`])
     }
     // The attempt was claimed, but then the disk failed before any byte was sent. So this doesn't
@@ -399,7 +399,7 @@ export class Follower {
       if (own.again === 1) journal.resends = 0
       else state.posts[own.token] = at(state.posts, own.token) - 1
     })
-    this.#ways.step([`${courier} cannot connect`, new RegExp(`^${courier} refuses`), lost])
+    this.#ways.step([`${worker} cannot connect`, new RegExp(`^${worker} refuses`), lost])
   }
 
   #answered({ row, member }: Event<"row">): void {

@@ -2,8 +2,8 @@
 
 import { has } from "./log.ts"
 import type { Moment } from "./moment.ts"
-import { dropCourier, useUpBudget } from "./moment.ts"
-import { crash } from "./courier.ts"
+import { dropRefreshWorker, useUpBudget } from "./moment.ts"
+import { crash } from "./refresh-worker.ts"
 import { issue } from "./server.ts"
 import { at, PHASE, type State } from "./state.ts"
 
@@ -55,12 +55,12 @@ function login(moment: Moment, index: number): void {
 
 /** Crashes, restarts, partitions, and disks that are put back. */
 export function faultSteps(moment: Moment, index: number): void {
-  const { up, isolated, courier, image } = moment.member(index)
+  const { up, isolated, courier: worker, image } = moment.member(index)
   const name = `m${index}`
   if (up === 1) {
     moment.addLimitedStep("appCrash", `the application of ${name} crashes`, (to) => {
       Object.assign(at(to.members, index), { up: 0, asked: [] })
-      if (moment.rules.sender === "application") dropCourier(to, index)
+      if (moment.rules.sender === "application") dropRefreshWorker(to, index)
     })
   } else {
     moment.addStep(`${name} restarts`, (to) => {
@@ -69,7 +69,7 @@ export function faultSteps(moment: Moment, index: number): void {
       if (moment.rules.restart === "knows-snapshot") member.applied = member.saved
     })
   }
-  if (courier.phase === PHASE.idle) crash(moment, index)
+  if (worker.phase === PHASE.idle) crash(moment, index)
   if (isolated === 1) {
     moment.addStep(`${name} is connected again`, (to) => void (at(to.members, index).isolated = 0))
   } else {
@@ -83,7 +83,7 @@ export function faultSteps(moment: Moment, index: number): void {
   // not of the refresh protocol.
   if (moment.bounds.voters === 1 << index) return
   // A backup that is made between the intent and the claim would have the first but not the second.
-  const busy = moment.member(index).asked.length > 0 || courier.phase !== PHASE.idle
+  const busy = moment.member(index).asked.length > 0 || worker.phase !== PHASE.idle
   if (busy && moment.rules.rollback === "intent-idle") return
   if (image === null) {
     moment.addLimitedStep("image", `an image of ${name}'s disk is taken`, (to) => {
@@ -92,7 +92,7 @@ export function faultSteps(moment: Moment, index: number): void {
     })
   } else {
     const back = (to: State): void => {
-      dropCourier(to, index)
+      dropRefreshWorker(to, index)
       const member = at(to.members, index)
       const { journal, view } = image
       Object.assign(member, { up: 0, asked: [], image: null, stale: view, journal: { ...journal } })

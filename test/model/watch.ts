@@ -8,8 +8,8 @@
  */
 
 import type { AppEntry, Write } from "../../src/core/raft/types.ts"
-import { OwnTurn } from "../../src/core/refresh/planner/own-turn.ts"
-import { NO_TURN, type LogEntry } from "../../src/core/refresh/types.ts"
+import { OwnLock } from "../../src/core/refresh/planner/own-lock.ts"
+import { NO_LOCK, type LogEntry } from "../../src/core/refresh/types.ts"
 import { type AppliedEntry, StateMachine } from "../../src/member/state/state-machine.ts"
 import type { WireMessage } from "../../src/core/ports/transport.ts"
 import type { Plan } from "../../cluster/simulate/story/plan.ts"
@@ -56,13 +56,13 @@ StateMachine.prototype.apply = function (raw): AppliedEntry | null {
  * row shows this.
  */
 let consented: () => void = () => {}
-const allow = Reflect.get(OwnTurn.prototype, "allow") as (this: OwnTurn) => boolean
-OwnTurn.prototype.allow = function (): boolean {
+const allow = Reflect.get(OwnLock.prototype, "allow") as (this: OwnLock) => boolean
+OwnLock.prototype.allow = function (): boolean {
   consented()
   return allow.call(this)
 }
 
-interface CourierRequest {
+interface RefreshWorkerRequest {
   /** The number of the order. It doesn't count if the lock was taken. */
   readonly order: number
   open: boolean
@@ -82,7 +82,7 @@ export class Recorder {
   readonly #plan: Plan
   readonly #world: () => World
   readonly #seen = new Set<string>()
-  readonly #trips = new Map<Sending, CourierRequest>()
+  readonly #trips = new Map<Sending, RefreshWorkerRequest>()
   /** The newest request of each member. */
   readonly #newest = new Map<number, Sending>()
   /** The newest request with each token. */
@@ -268,7 +268,7 @@ export class Recorder {
       this.#stop("a second request beside the first")
     this.#flush(member.at)
     this.#voids(member)
-    if (key.turn === NO_TURN) this.#stop("spent alone")
+    if (key.turn === NO_LOCK) this.#stop("spent alone")
     const order = this.events.length
     this.#trips.set(sending, {
       order,

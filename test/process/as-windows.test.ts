@@ -44,13 +44,13 @@ test.runIf(process.platform === "linux")(
     const host = one.start("run", "--json")
     await host.prints(/"event":"started"/)
     one.server.knobs.delayBeforeCommitMs = Infinity
-    const guest = one.start("token", "--force", "--json")
+    const ipcClient = one.start("token", "--force", "--json")
     await expect.poll(() => one.server.counters().posts).toBe(1)
     host.process.kill("SIGKILL")
     await host.ended
     one.server.knobs.delayBeforeCommitMs = 0
 
-    expect(objectOf((await guest.ended).stdout)).toMatchObject({ generation: 2 })
+    expect(objectOf((await ipcClient.ended).stdout)).toMatchObject({ generation: 2 })
     expect(existsSync(join(one.profile, "socket"))).toBe(false)
     expect(readdirSync(one.profile)).toEqual(expect.arrayContaining(["pipe", "pipe.secret"]))
     expect(one.server.counters()).toMatchObject({ refreshes: 1, tokensSentTwice: 0 })

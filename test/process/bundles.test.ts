@@ -12,7 +12,7 @@ import { beforeAll, beforeEach, describe, expect, test, vi } from "vitest"
 
 import packageJson from "../../package.json" with { type: "json" }
 import { lab } from "./cli/quorate.ts"
-import { archived, packaged } from "./courier/electron.ts"
+import { archived, packaged } from "./refresh-worker/electron.ts"
 import { application } from "./packed.ts"
 import { installed } from "./registry.ts"
 import { letAnswer, HOLD_ANSWERS } from "./session/programs.ts"

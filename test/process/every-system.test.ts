@@ -28,13 +28,13 @@ test("the packed package keeps a login on every system, even if its host is kill
   const host = one.start("run", "--json")
   await host.prints(/"event":"started"/)
   one.server.knobs.delayBeforeCommitMs = Infinity
-  const guest = one.start("token", "--force", "--json")
+  const ipcClient = one.start("token", "--force", "--json")
   await expect.poll(() => one.server.counters().posts).toBe(2)
   host.process.kill("SIGKILL")
   await host.ended
   one.server.knobs.delayBeforeCommitMs = 0
 
-  const { code, stderr, stdout } = await guest.ended
+  const { code, stderr, stdout } = await ipcClient.ended
   expect({ code, stderr }).toEqual({ code: 0, stderr: "" })
   expect(JSON.parse(stdout)).toMatchObject({ generation: 3 })
   expect(await one.json("status")).toMatchObject({ value: { stage: "ready", generation: 3 } })

@@ -71,7 +71,7 @@ function program(source: string): {
 test("a guest that runs while the package is updated can become the host", async () => {
   const profile = directory()
   const host = await open({ profile, provider: { issuer: "http://127.0.0.1:9", clientId: "c" } })
-  const guest = program(`
+  const ipcClient = program(`
     const session = await openSession({ profile: ${JSON.stringify(profile)} })
     console.log("open")
     process.stdin.once("data", () => setInterval(() => {
@@ -82,13 +82,13 @@ test("a guest that runs while the package is updated can become the host", async
       }
     }, 20))
   `)
-  expect(await guest.line()).toBe("open")
+  expect(await ipcClient.line()).toBe("open")
   renameSync(lib, join(packages, "before"))
   renameSync(join(packages, "next/dist/lib"), lib)
   await host.close()
-  guest.go()
+  ipcClient.go()
 
-  expect(await guest.line()).toBe("hosts")
+  expect(await ipcClient.line()).toBe("hosts")
 })
 
 test("a program that misses a part of its package reports that it must be restarted", async () => {

@@ -57,7 +57,7 @@ test.each(
     await one.loggedIn()
     const [first, second] = [commands[which], commands[which === "today" ? "before" : "today"]]
     const host = await started(one, first)
-    const guest = await started(one, second)
+    const ipcClient = await started(one, second)
 
     expect(await one.json("token", "--force")).toMatchObject({ code: 0, value: { generation: 2 } })
     expect(await one.json("status")).toMatchObject({ value: { stage: "ready", quorum: true } })
@@ -66,7 +66,7 @@ test.each(
     expect(await one.json("token", "--force")).toMatchObject({ code: 0, value: { generation: 3 } })
     one.command = first
     expect(await one.json("token", "--force")).toMatchObject({ code: 0, value: { generation: 4 } })
-    await stopped(guest)
+    await stopped(ipcClient)
     expect(one.server.counters()).toMatchObject({ refreshes: 3, tokensSentTwice: 0 })
   },
 )

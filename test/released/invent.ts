@@ -96,8 +96,8 @@ class Author {
 
   #result(): ResultEntry {
     const pair = this.#pair(false)
-    const turn = this.#mostly(this.#state.turn?.number ?? null, 1, null)
-    return signResult(pair, turn, CLUSTER, signer(this.#mostly(pair.by, this.#member())))
+    const lock = this.#mostly(this.#state.turn?.number ?? null, 1, null)
+    return signResult(pair, lock, CLUSTER, signer(this.#mostly(pair.by, this.#member())))
   }
 
   #report(): Report {
@@ -169,7 +169,7 @@ class Author {
   }
 
   #invent(): LogEntry {
-    const { turn, refused } = this.#state
+    const { turn: lock, refused } = this.#state
     const random = this.#random
     switch (below(random, 16)) {
       case 0:
@@ -212,8 +212,8 @@ class Author {
       case 13:
         return {
           type: "report",
-          turn: this.#mostly(turn?.number ?? 1, 1),
-          holder: this.#mostly(turn?.holder ?? this.#member(), this.#member()),
+          turn: this.#mostly(lock?.number ?? 1, 1),
+          holder: this.#mostly(lock?.holder ?? this.#member(), this.#member()),
           report: this.#report(),
         }
       default:
@@ -221,7 +221,7 @@ class Author {
           type: "turn",
           ...this.#about(),
           holder: this.#member(),
-          replaces: this.#mostly(turn?.number ?? null, null, 1),
+          replaces: this.#mostly(lock?.number ?? null, null, 1),
           atMs: below(random, 1_000),
           waitedMs: this.#mostly(this.#state.retry?.notBeforeMs ?? null, null, 5),
           consent: below(random, 5) === 0,

@@ -9,7 +9,7 @@ import { describe, expect, onTestFinished, test } from "vitest"
 import { memberGater } from "../../src/io/network/gater.ts"
 import { peerIdText, startNode } from "../../src/io/network/node.ts"
 import { p2pTransport } from "../../src/io/network/transport.ts"
-import type { PeerProgram, WireMessage } from "../../src/core/ports/transport.ts"
+import type { PeerRelease, WireMessage } from "../../src/core/ports/transport.ts"
 import { FrameDecoder } from "../../src/io/wire/frame.ts"
 import { optionsOf, type TestMember, testMember } from "../io/network/members.ts"
 import { MESSAGES } from "../io/wire/samples.ts"
@@ -73,7 +73,7 @@ describe.each(releases)("a member of $version", (release: Release) => {
     async (way) => {
       const [ours, theirs] = await Promise.all([testMember("a"), testMember("b")])
       const peer = await releasedPeer(release, theirs)
-      const programs: (PeerProgram | undefined)[] = []
+      const programs: (PeerRelease | undefined)[] = []
       const options = optionsOf(ours, [ours, theirs])
       const peers = way === "calls" ? [{ id: theirs.id, addresses: [] }] : options.peers
       const transport = p2pTransport({ ...options, peers, release: "9.0.0" })

@@ -11,7 +11,7 @@ import { recovered, type Survivor } from "../../src/core/refresh/state/recover.t
 import type { LogEntry, MemberInfo } from "../../src/core/refresh/types.ts"
 import { nodeCrypto } from "../../src/io/crypto/node-crypto.ts"
 import { parseTicket, type Ticket, ticketText } from "../../src/io/crypto/ticket.ts"
-import { parseGuestFrame, parseHostFrame } from "../../src/io/machine/guests/guest-protocol.ts"
+import { parseIpcClientFrame, parsePrimaryFrame } from "../../src/io/machine/ipc/ipc-protocol.ts"
 import { readEntry } from "../../src/member/state/signed-entries.ts"
 import type { Crypto } from "../../src/core/ports/crypto.ts"
 import { seededCrypto } from "../../cluster/simulate/world/crypto.ts"
@@ -90,8 +90,8 @@ export const SHARED: Readonly<Record<string, Format>> = {
   "join request": framed(parseJoinRequest),
   "join reply": framed(parseJoinReply),
   "code message": framed(parseCodeMessage),
-  "guest frame": framed(parseGuestFrame),
-  "host frame": framed(parseHostFrame),
+  "guest frame": framed(parseIpcClientFrame),
+  "host frame": framed(parsePrimaryFrame),
   ticket: format(
     (bytes) => parseTicket(text(bytes)),
     (value: Ticket) => Buffer.from(ticketText(value)),

@@ -7,11 +7,11 @@ import { LEVEL_MAX } from "../../src/core/refresh/state/levels.ts"
 import type { ClusterState, LogEntry } from "../../src/core/refresh/types.ts"
 import { memberKeyOf } from "../../src/io/crypto/member-key.ts"
 import {
-  type GuestFrame,
-  type HostFrame,
+  type IpcClientFrame,
+  type PrimaryFrame,
   LEVEL,
   PROTOCOL,
-} from "../../src/io/machine/guests/guest-protocol.ts"
+} from "../../src/io/machine/ipc/ipc-protocol.ts"
 import { packageVersion } from "../../src/io/machine/version.ts"
 import type { ClusterStatus, CurrentToken } from "../../src/core/ports/coordinator.ts"
 import { encodeEntry } from "../../src/io/wire/entries.ts"
@@ -180,7 +180,7 @@ const tokens = {
   refreshExpiresInSeconds: null,
   subject: "ada",
 }
-const terms = { parameters: [["resource", "https://notes.example"]] } as const
+const refreshParameters = { parameters: [["resource", "https://notes.example"]] } as const
 const newcomer = {
   key: KEY,
   name: "phone",
@@ -189,7 +189,7 @@ const newcomer = {
   addresses: AT,
 } as const
 
-const GUEST_FRAMES: readonly GuestFrame[] = [
+const CLIENT_FRAMES: readonly IpcClientFrame[] = [
   { type: "hello", protocol: PROTOCOL, version: VERSION, level: LEVEL },
   { type: "demand", epoch: 1, generation: 7, force: true },
   { type: "demand", epoch: 1, generation: 7, force: false, target: NOTES },
@@ -202,7 +202,10 @@ const GUEST_FRAMES: readonly GuestFrame[] = [
       { type: "look" },
       { type: "configure", settings: view.provider, clientSecret: "s" },
       { type: "login", login: { tokens, issuedAtMs: NOW_MS } },
-      { type: "login", login: { tokens, issuedAtMs: NOW_MS, terms, isOwn: true } },
+      {
+        type: "login",
+        login: { tokens, issuedAtMs: NOW_MS, terms: refreshParameters, isOwn: true },
+      },
       {
         type: "login",
         login: { tokens, issuedAtMs: NOW_MS, target: NOTES, targets: [NOTES, PHOTOS] },
@@ -221,11 +224,11 @@ const GUEST_FRAMES: readonly GuestFrame[] = [
       { type: "remove", member: `${KEY}.0`, holderIsGone: false },
       { type: "suspend" },
     ] as const
-  ).map((call, id): GuestFrame => ({ type: "request", id, call })),
+  ).map((call, id): IpcClientFrame => ({ type: "request", id, call })),
 ]
 
 const failure = { code: "NO_QUORUM", kind: "retryable", message: "too few", hint: null } as const
-const HOST_FRAMES: readonly HostFrame[] = [
+const PRIMARY_FRAMES: readonly PrimaryFrame[] = [
   { type: "welcome", protocol: PROTOCOL, version: VERSION, level: LEVEL, view },
   { type: "refused", failure },
   { type: "view", view: { token: null, status, provider: null } },
@@ -385,8 +388,8 @@ export const SAMPLES: Readonly<Record<string, readonly unknown[]>> = {
     type,
     text: "AAAA",
   })),
-  "guest frame": GUEST_FRAMES,
-  "host frame": HOST_FRAMES,
+  "guest frame": CLIENT_FRAMES,
+  "host frame": PRIMARY_FRAMES,
   ticket: [
     {
       inviter: KEY,

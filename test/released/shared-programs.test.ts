@@ -3,7 +3,7 @@
 
 import { expect, test } from "vitest"
 
-import { type MemberProgram, TODAY } from "../../cluster/simulate/world/member-program.ts"
+import { type MemberRelease, TODAY } from "../../cluster/simulate/world/member-release.ts"
 import type { Programs, SharedPrograms } from "../../src/core/ports/shared-programs.ts"
 import { keyOf } from "../../src/core/refresh/state/members.ts"
 import { ClientFiles, placeholderFor, revokeClient } from "../../packages/gateway/src/clients.ts"
@@ -11,12 +11,12 @@ import { placeholderId, placeholdersWith } from "../../src/io/machine/keys/place
 import { sharedPrograms } from "../../src/io/machine/keys/shared-programs.ts"
 import { directory } from "../session/profiles.ts"
 import { Cluster } from "../helpers/simulated-cluster.ts"
-import { releasedMembers } from "./member-program.ts"
+import { releasedMembers } from "./released-member.ts"
 
 const released = await releasedMembers()
 
 /** Returns today's program for a device whose gateway has these clients. */
-function withClients(clients: string, heard: Programs[] = []): MemberProgram {
+function withClients(clients: string, heard: Programs[] = []): MemberRelease {
   return {
     ...TODAY,
     coordinator: (options) => {
@@ -31,7 +31,7 @@ function withClients(clients: string, heard: Programs[] = []): MemberProgram {
 }
 
 /** Returns 0.4.0 for a device that has these keys, with which it makes placeholders. */
-function withKeys(keys: readonly string[]): MemberProgram {
+function withKeys(keys: readonly string[]): MemberRelease {
   const program = released.find(({ version }) => version === "0.4.0") ?? TODAY
   const programKeys = { known: () => keys, learn: () => {} }
   return {
@@ -44,7 +44,7 @@ const accepts = (clients: string, placeholder: string): boolean =>
   new ClientFiles(clients).clientWithSecret(placeholder) !== null
 
 /** Starts a cluster of devices with these programs, and logs in. */
-async function clusterOf(programs: readonly MemberProgram[]) {
+async function clusterOf(programs: readonly MemberRelease[]) {
   const next = [TODAY]
   const cluster = new Cluster({ programs: next })
   for (const [at, program] of programs.entries()) {
@@ -88,7 +88,7 @@ test("a revocation on another device travels through 0.5.0, whose list loses the
   const program = released.find(({ version }) => version === "0.5.0") ?? TODAY
   let heard: Programs = {}
   const programs: SharedPrograms = { known: () => heard, learn: (news) => (heard = news.programs) }
-  const old: MemberProgram = {
+  const old: MemberRelease = {
     ...program,
     coordinator: (options) => program.coordinator({ ...options, programs }),
   }

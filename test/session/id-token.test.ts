@@ -105,9 +105,9 @@ test("an expired ID token is never returned, and the server is asked only once f
 test("the status names the account and its server in every process, even after a refresh without an ID token", async () => {
   const { profile, server, session } = await loggedIn(-60)
   await session.getToken({ mode: "force" })
-  const guest = await open({ profile })
+  const ipcClient = await open({ profile })
 
-  for (const one of [session, guest]) {
+  for (const one of [session, ipcClient]) {
     expect(one.status()).toMatchObject({ account: "ada", server: server.issuer })
   }
 })

@@ -30,12 +30,12 @@ test(
     const as = await server()
     const { clientId, clientSecret } = as.clients.basic
     const provider = { issuer: as.issuer, clientId, clientSecret: clientSecret ?? "" }
-    const [host, guest, other] = [new Lines(), new Lines(), new Lines()]
+    const [host, ipcClient, other] = [new Lines(), new Lines(), new Lines()]
     const profile = directory()
     const session = await open({ profile, provider, log: host.log })
     const minted = await as.mint({ clientId })
     await session.login(readTokens({ ...minted }).tokens, Date.now())
-    const second = await open({ profile, log: guest.log })
+    const second = await open({ profile, log: ipcClient.log })
     const tokens = [minted.access_token, await forced(second)]
     const { code, ticket } = await session.invite({ code: true })
     const joined = directory()
@@ -50,7 +50,7 @@ test(
     await expect.poll(() => third.status().cause).toBe("removed")
     await session.logout()
     const isOver = (event: string): boolean => event.startsWith("stage relogin: cause=logged_out")
-    await expect.poll(() => [host, guest].every(({ events }) => events.some(isOver))).toBe(true)
+    await expect.poll(() => [host, ipcClient].every(({ events }) => events.some(isOver))).toBe(true)
 
     expect(host.events).toEqual(
       expect.arrayContaining([
@@ -65,14 +65,14 @@ test(
         expect.stringMatching(/^log entry remove: member=z6Mk/),
       ]),
     )
-    expect(guest.events).toEqual(
+    expect(ipcClient.events).toEqual(
       expect.arrayContaining([
         "connected to the primary process",
         expect.stringMatching(/^refresh granted: /),
       ]),
     )
     expect(other.events).toContain("this device was removed")
-    const log = [host, guest, other].flatMap(({ all }) => all).join("\n")
+    const log = [host, ipcClient, other].flatMap(({ all }) => all).join("\n")
     const key = readFileSync(join(profile, "key"))
     const secrets = [
       minted.refresh_token,

@@ -91,8 +91,8 @@ test.each<[string, Record<string, unknown>, Record<string, string>, number]>([
   const second = await session.getToken({ mode: "force" })
 
   // Another program of the same user gets the token through the profile's socket.
-  const guest = await open({ profile })
-  const third = await guest.getToken()
+  const ipcClient = await open({ profile })
+  const third = await ipcClient.getToken()
 
   expect([first, second, third].map(({ accessToken }) => accessToken.length)).toEqual([
     length,

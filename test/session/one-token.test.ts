@@ -3,7 +3,7 @@
 
 import { expect, onTestFinished, test } from "vitest"
 
-import { memoryEngine } from "../../cluster/simulate/world/engine.ts"
+import { memoryEngine } from "../../cluster/simulate/world/fleet-store.ts"
 import { OpenAccounts } from "../../src/fleet/accounts.ts"
 import { Fleet } from "../../src/fleet/fleet.ts"
 import type { Session } from "../../src/session/types.ts"

@@ -29,10 +29,14 @@ async function two(as: MockedServer): Promise<readonly [Session, Session]> {
 
 test("a caller who wants a longer lifetime than the server grants causes one refresh, and learns that the wish is unmet", async () => {
   const as = await serverOf(300)
-  const [host, guest] = await two(as)
+  const [host, ipcClient] = await two(as)
   const wish = { minTtlMs: 300_000 }
 
-  const tokens = [await host.getToken(wish), await host.getToken(wish), await guest.getToken(wish)]
+  const tokens = [
+    await host.getToken(wish),
+    await host.getToken(wish),
+    await ipcClient.getToken(wish),
+  ]
 
   expect(tokens.map(({ accessToken }) => accessToken)).toEqual(["at-1", "at-1", "at-1"])
   for (const token of tokens) {
@@ -44,9 +48,9 @@ test("a caller who wants a longer lifetime than the server grants causes one ref
 
 test("a token is used even if the server says that its lifetime is zero", async () => {
   const as = await serverOf(0)
-  const [host, guest] = await two(as)
+  const [host, ipcClient] = await two(as)
 
-  for (const session of [host, guest, host]) {
+  for (const session of [host, ipcClient, host]) {
     expect((await session.getToken()).accessToken).toBe("at-1")
   }
   expect(as.tokenRequests()).toHaveLength(1)
@@ -54,7 +58,7 @@ test("a token is used even if the server says that its lifetime is zero", async 
 
 test("callers who keep refusing their token or forcing a new one cause at most five refreshes a minute together", async () => {
   const as = await serverOf(3_600)
-  const [host, guest] = await two(as)
+  const [host, ipcClient] = await two(as)
   let { accessToken } = await host.getToken()
   const wishes: readonly (() => GetTokenOptions)[] = [
     () => ({ rejected: accessToken }),
@@ -62,7 +66,7 @@ test("callers who keep refusing their token or forcing a new one cause at most f
   ]
 
   for (let call = 0; call < 8; call += 1) {
-    const session = call % 2 === 0 ? host : guest
+    const session = call % 2 === 0 ? host : ipcClient
     await expect.poll(() => session.peekToken().accessToken).toBe(accessToken)
     const token = await session.getToken(wishes[call % 3 === 0 ? 1 : 0]?.())
     const isBeyond = call >= 4

@@ -5,9 +5,9 @@ import { expect, test } from "vitest"
 
 import { loginAnswer } from "../../cluster/simulate/story/login.ts"
 import { StoryRecord } from "../../cluster/simulate/story/record.ts"
-import { type MemberProgram, TODAY } from "../../cluster/simulate/world/member-program.ts"
+import { type MemberRelease, TODAY } from "../../cluster/simulate/world/member-release.ts"
 import { Cluster } from "../helpers/simulated-cluster.ts"
-import { releasedMembers } from "../released/member-program.ts"
+import { releasedMembers } from "../released/released-member.ts"
 
 const policy = { type: "grace", windowSeconds: 30, answers: "same" } as const
 const fastClock = { skewMs: 120_000, drift: 0, countsSleep: true }
@@ -16,7 +16,7 @@ const fastClock = { skewMs: 120_000, drift: 0, countsSleep: true }
  * The lock holder's clock is two minutes fast, and its response is unreadable. A minute later it
  * restarts with this program, and learns the right time from a peer.
  */
-async function correctedAfterTheWindow(program: MemberProgram) {
+async function correctedAfterTheWindow(program: MemberRelease) {
   const programs = [TODAY]
   const record = new StoryRecord({ policy, lastResort: "ask", fallback: "proof" })
   const cluster = new Cluster({
@@ -62,7 +62,7 @@ async function correctedAfterTheWindow(program: MemberProgram) {
 }
 
 const programs = [TODAY, ...(await releasedMembers())]
-const hasLimit = ({ version }: MemberProgram): boolean => ["0.1.0", "0.2.0"].includes(version)
+const hasLimit = ({ version }: MemberRelease): boolean => ["0.1.0", "0.2.0"].includes(version)
 
 test.each(programs.filter((program) => !hasLimit(program)))(
   "$version doesn't send again after the window when its clock is corrected",

@@ -3,9 +3,9 @@
 
 import { expect, test } from "vitest"
 
-import { TODAY } from "../../cluster/simulate/world/member-program.ts"
+import { TODAY } from "../../cluster/simulate/world/member-release.ts"
 import { Cluster } from "../helpers/simulated-cluster.ts"
-import { releasedMembers } from "../released/member-program.ts"
+import { releasedMembers } from "../released/released-member.ts"
 
 const MINUTE_MS = 60_000
 

@@ -7,7 +7,7 @@ import type { Rules } from "../../cluster/simulate/story/invariants.ts"
 import { StoryRecord, type Watched } from "../../cluster/simulate/story/record.ts"
 import { observerWith } from "../../cluster/simulate/story/tally.ts"
 import type { SendingEnd, SimulatedMember } from "../../cluster/simulate/world/watch.ts"
-import { NO_TURN } from "../../src/core/refresh/types.ts"
+import { NO_LOCK } from "../../src/core/refresh/types.ts"
 
 const LOST: SendingEnd = { type: "no-answer" }
 const answer = (status: number, refreshToken: string | null = null): SendingEnd => ({
@@ -30,11 +30,11 @@ function story(rules: Partial<Rules> = {}) {
   const record = new StoryRecord({ ...strict, ...rules }, observer)
   record.world = { members, scheduler: { nowMs: 0 }, coming: new Set() } as unknown as Watched
   record.newest = { epoch: 1, generation: 1 }
-  let turns = 0
+  let locks = 0
   const send = (at: number, end: SendingEnd, { generation = 1, hasLock = true } = {}): void => {
     const member = members[at]!
-    const turn = hasLock ? (turns += 1) : NO_TURN
-    const key = { epoch: 1, generation, parent: "p", turn, attempt: 1 }
+    const lock = hasLock ? (locks += 1) : NO_LOCK
+    const key = { epoch: 1, generation, parent: "p", turn: lock, attempt: 1 }
     const attempts = new Map([["row", { key, record: { type: "sending" } }]])
     Object.assign(member, { disk: { durable: () => ({ attempts }) } })
     const sending = { member, key, refreshToken: `canary-rt-${generation}` }

@@ -4,12 +4,12 @@
 import { expect, test } from "vitest"
 
 import type { Coverage } from "../../cluster/simulate/coverage.ts"
-import { mixedPrograms } from "../../cluster/simulate/programs.ts"
+import { mixedReleases } from "../../cluster/simulate/releases.ts"
 import { runSeeds } from "../../cluster/simulate/pool.ts"
 import { shrink } from "../../cluster/simulate/shrink.ts"
 import { unreached } from "../../cluster/simulate/story/reach.ts"
 import { runSeed } from "../../cluster/simulate/story/story.ts"
-import { TODAY } from "../../cluster/simulate/world/member-program.ts"
+import { TODAY } from "../../cluster/simulate/world/member-release.ts"
 
 const repeat = (seed: number, isMixed = false): string =>
   `npm run simulate -- --replay ${seed}${isMixed ? " --mixed" : ""}`
@@ -52,7 +52,7 @@ test(
 )
 
 test("clusters whose members switch between today's program and released ones keep every rule: 3 seeds", async () => {
-  const programs = await mixedPrograms()
+  const programs = await mixedReleases()
   for (const seed of [1, 2, 3]) {
     const { violations } = await runSeed(seed, undefined, programs)
     expect(violations, repeat(seed, true)).toEqual([])

@@ -15,7 +15,7 @@ import {
   neverBack,
   noAvoidableReplay,
   noFalseRelogin,
-  oneCourier,
+  oneRefreshWorker,
   reasonOf,
   recordedIsKept,
   refusedOnce,
@@ -35,14 +35,14 @@ const simple = (type: Exclude<ReplayPolicy["type"], "grace">): ReplayPolicy => (
 const PROOF = { lastResort: "ask", fallback: "proof" } as const
 
 function sentRequest(change: Partial<Sent> & { attempt?: number; turn?: number } = {}): Sent {
-  const { attempt = 1, turn = 7, ...rest } = change
+  const { attempt = 1, turn: lock = 7, ...rest } = change
   return {
     member: m0,
     by: "m0",
     risk: null,
     hasConsent: false,
     refreshToken: "canary-rt-1",
-    key: { epoch: 1, generation: 2, parent: "p", turn, attempt },
+    key: { epoch: 1, generation: 2, parent: "p", turn: lock, attempt },
     atMs: 0,
     aheadMs: 0,
     fate: "unknown",
@@ -224,11 +224,11 @@ const CASES: readonly (readonly [string, string | null, string | null])[] = [
   ["an older login", neverBack(m0, undefined, head(1, 1)), neverBack(m0, head(2, 0), head(1, 9))],
   [
     "a second courier beside the first",
-    oneCourier(sentRequest({ attempt: 2 }), [
+    oneRefreshWorker(sentRequest({ attempt: 2 }), [
       sentRequest({ over: false }),
       sentRequest({ member: m1, over: false }),
     ]),
-    oneCourier(sentRequest({ attempt: 3 }), [sentRequest({ over: false })]),
+    oneRefreshWorker(sentRequest({ attempt: 3 }), [sentRequest({ over: false })]),
   ],
   [
     "a login that a logout of an earlier one ended",

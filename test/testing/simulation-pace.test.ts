@@ -4,7 +4,7 @@
 import { describe, expect, test } from "vitest"
 
 import type { ReplayPolicy } from "../../src/core/oauth/types.ts"
-import { NO_TURN } from "../../src/core/refresh/types.ts"
+import { NO_LOCK } from "../../src/core/refresh/types.ts"
 import { Pace } from "../../cluster/simulate/story/pace.ts"
 import type { Sending, SendingEnd, SimulatedMember } from "../../cluster/simulate/world/watch.ts"
 
@@ -16,11 +16,11 @@ const THROTTLED: SendingEnd = {
   retryAfterSeconds: 20,
 }
 
-function sending(turn: number): Sending {
+function sending(lock: number): Sending {
   return {
     member,
     refreshToken: "canary-rt-1",
-    key: { epoch: 1, generation: 2, parent: "p", turn, attempt: 1 },
+    key: { epoch: 1, generation: 2, parent: "p", turn: lock, attempt: 1 },
   }
 }
 
@@ -31,7 +31,7 @@ describe("more than thirty requests within a minute are a storm", () => {
     return times.some((atMs, at) => pace.carries(request(at), atMs) !== null)
   }
   const alone = (count: number) => (at: number) => ({
-    ...sending(NO_TURN),
+    ...sending(NO_LOCK),
     member: others[at % count] ?? member,
   })
   const others = [1, 2, 3].map((at) => ({ at, id: `m${at}` }) as unknown as SimulatedMember)
@@ -49,13 +49,13 @@ describe("more than thirty requests within a minute are a storm", () => {
 
 describe("a later turn waits for the Retry-After of the earlier one", () => {
   const early = (
-    turn: number,
+    lock: number,
     atMs: number,
     { earlier = 7, policy = "strict" as "strict" | "reject" } = {},
   ): string | null => {
     const pace = new Pace({ type: policy } satisfies ReplayPolicy)
     pace.ends(sending(earlier), THROTTLED, 0)
-    return pace.leaves(sending(turn), atMs)
+    return pace.leaves(sending(lock), atMs)
   }
 
   test("the simulator reports a later turn that ignores Retry-After", () => {
@@ -75,7 +75,7 @@ describe("a later turn waits for the Retry-After of the earlier one", () => {
   test("the simulator does not apply a Retry-After to the turn that received it", () =>
     expect(early(7, 10_000)).toBe(null))
   test("the simulator does not apply a Retry-After that a lone member received to the others", () =>
-    expect(early(8, 10_000, { earlier: NO_TURN })).toBe(null))
+    expect(early(8, 10_000, { earlier: NO_LOCK })).toBe(null))
   test("the simulator does not apply the Retry-After of a turn to the member that replaces it", () =>
     expect(early(8, 10_000, { policy: "reject" })).toBe(null))
 

@@ -8,7 +8,7 @@ import type { DemoPicture } from "./picture.ts"
 const CAUSED_HERE: ReadonlySet<string> = new Set(["killed", "frozen", "cut", "asleep", "starting"])
 
 /** A turn that is shorter than this (ms) is an ordinary refresh, and not an event. */
-const LONG_TURN_MS = 1_500
+const LONG_LOCK_MS = 1_500
 
 type View = Parameters<ActivityLog["viewChanged"]>[0] &
   Pick<DemoPicture, "leader"> & {
@@ -19,13 +19,13 @@ type Standby = Pick<MemberReport, "fallbackRefreshes" | "standby">
 export class DemoActivityLog extends ActivityLog {
   readonly #standby = new Map<string, Standby>()
   #leader: string | null = null
-  #turn = { name: "", sinceMs: 0, isTold: false }
+  #lock = { name: "", sinceMs: 0, isTold: false }
 
   override viewChanged(view: View, atMs: number): void {
     const members = view.members.filter(({ state }) => !CAUSED_HERE.has(state))
     super.viewChanged({ ...view, members }, atMs)
     this.#lead(view, atMs)
-    this.#turns(view, atMs)
+    this.#locks(view, atMs)
   }
 
   memberChanged(who: string, now: Standby | null, atMs: number): void {
@@ -43,12 +43,12 @@ export class DemoActivityLog extends ActivityLog {
     this.addNews("leads", atMs, { who: leader, number: raft.term })
   }
 
-  #turns({ epoch, generation, holder: who }: View, atMs: number): void {
+  #locks({ epoch, generation, holder: who }: View, atMs: number): void {
     if (who === null) return
     const name = [who, epoch, generation].join()
-    if (name !== this.#turn.name) this.#turn = { name, sinceMs: atMs, isTold: false }
-    if (this.#turn.isTold || atMs - this.#turn.sinceMs < LONG_TURN_MS) return
-    this.#turn.isTold = true
+    if (name !== this.#lock.name) this.#lock = { name, sinceMs: atMs, isTold: false }
+    if (this.#lock.isTold || atMs - this.#lock.sinceMs < LONG_LOCK_MS) return
+    this.#lock.isTold = true
     this.addNews("turn", atMs, { who, number: generation })
   }
 }

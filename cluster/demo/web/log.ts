@@ -43,10 +43,10 @@ export class DashboardLog {
       .toSorted((a, b) => a.index - b.index || a.term - b.term)
       .slice(-LINES_MAX)
     this.#lines.clear()
-    const turns = new Turns()
+    const locks = new Turns()
     lines.forEach((line, at) => {
       const isOverwritten = lines[at + 1]?.index === line.index
-      const late = turns.isLate(line) || line.late
+      const late = locks.isLate(line) || line.late
       const held = this.#holders(line, found, isOverwritten)
       this.#lines.set(keyOf(line), { ...line, late, held })
     })

@@ -2,7 +2,7 @@
 
 import type { CoordinatorEvent } from "../../../src/core/ports/coordinator.ts"
 import { isOlder, type TokenVersion } from "../../../src/core/refresh/types.ts"
-import { isValid } from "../../../src/member/remote/guest.ts"
+import { isValid } from "../../../src/member/remote/ipc-client.ts"
 import { refreshTokenOf } from "../world/server.ts"
 import type { Sending } from "../world/watch.ts"
 import type { World } from "../world/world.ts"

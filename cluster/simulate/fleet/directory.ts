@@ -4,10 +4,10 @@
  */
 
 import type { Clock } from "../../../src/core/ports/clock.ts"
-import type { Courier } from "../../../src/core/ports/courier.ts"
+import type { RefreshWorker } from "../../../src/core/ports/refresh-worker.ts"
 import type { Crypto, Identity } from "../../../src/core/ports/crypto.ts"
 import { NO_ATTEMPT, type WorkerSlot } from "../../../src/fleet/member/worker-slots.ts"
-import { SimulatedCourier } from "../world/courier.ts"
+import { SimulatedRefreshWorker } from "../world/refresh-worker.ts"
 import { type MemoryDisk, memoryDisk } from "../world/storage.ts"
 import type { FleetProcess, FleetWorld } from "./world.ts"
 
@@ -30,7 +30,7 @@ export class Directory {
   readonly name: string
   readonly #world: FleetWorld
   readonly #options: DirectoryOptions
-  readonly #courier: SimulatedCourier<Directory>
+  readonly #worker: SimulatedRefreshWorker<Directory>
   #disk: MemoryDisk = memoryDisk()
   #opener: Opener | null = null
 
@@ -38,7 +38,7 @@ export class Directory {
     this.name = options.name
     this.#world = world
     this.#options = options
-    this.#courier = new SimulatedCourier<Directory>(world, {
+    this.#worker = new SimulatedRefreshWorker<Directory>(world, {
       ...options,
       member: this,
       courierSurvives: options.isKept,
@@ -55,7 +55,7 @@ export class Directory {
   }
 
   get carrying(): boolean {
-    return this.#courier.carrying
+    return this.#worker.carrying
   }
 
   wallMs(): number {
@@ -74,8 +74,8 @@ export class Directory {
   open(opener: Opener): WorkerSlot | null {
     if (this.#opener !== null) return null
     this.#opener = opener
-    const courier = this.#courier.of(opener.clock, opener.life)
-    return { courier, spool: this.#options.isKept ? this.name : null }
+    const worker = this.#worker.of(opener.clock, opener.life)
+    return { courier: worker, spool: this.#options.isKept ? this.name : null }
   }
 
   /**
@@ -92,16 +92,16 @@ export class Directory {
   letGo(): void {
     this.#opener = null
     if (this.#options.isKept) return
-    this.#courier.end(false)
+    this.#worker.end(false)
     this.#disk = memoryDisk()
   }
 
   /** Ends the courier too. */
   end(): void {
-    this.#courier.end(false)
+    this.#worker.end(false)
   }
 }
 
-function isEmpty(courier: Courier): boolean {
-  return courier.sends(NO_ATTEMPT) !== null && courier.kept().length === 0
+function isEmpty(worker: RefreshWorker): boolean {
+  return worker.sends(NO_ATTEMPT) !== null && worker.kept().length === 0
 }

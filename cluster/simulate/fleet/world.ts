@@ -14,11 +14,11 @@ import { atRest } from "../../../src/io/crypto/at-rest.ts"
 import { withinRecord } from "../../../src/io/crypto/fleet-key.ts"
 import { FleetLogin } from "../../../src/fleet/member/login.ts"
 import { type WorkerSlot, createSlots } from "../../../src/fleet/member/worker-slots.ts"
-import { TurnOrder } from "../../../src/fleet/member/turn-order.ts"
+import { LockOrder } from "../../../src/fleet/member/lock-order.ts"
 import { ServerClock } from "../../../src/member/time/server-clock.ts"
-import type { Engine } from "../../../src/core/ports/engine.ts"
+import type { FleetStore } from "../../../src/core/ports/fleet-store.ts"
 import { type MemberClock, memberClock, type Scheduler, virtualScheduler } from "../world/clock.ts"
-import { type EngineLeg, type MemoryEngine, memoryEngine } from "../world/engine.ts"
+import { type EngineLeg, type MemoryEngine, memoryEngine } from "../world/fleet-store.ts"
 import { namedIdentity, seededCrypto, simulatedIdentity } from "../world/crypto.ts"
 import { endpoint } from "../world/member.ts"
 import {
@@ -199,11 +199,11 @@ export class FleetProcess {
     const clock = (this.#clock = memberClock(this.#world.scheduler, {
       wallOffsetMs: WORLD_EPOCH_MS,
     }))
-    const engine = this.#engine(life)
-    const turnOrder = new TurnOrder(random)
+    const fleetStore = this.#store(life)
+    const lockOrder = new LockOrder(random)
     const opener = { clock, life, process: this }
     const login = (this.login = new FleetLogin({
-      engine,
+      engine: fleetStore,
       name: RECORD,
       records: atRest(FLEET_SECRET),
       identity: this.#identity,
@@ -221,20 +221,20 @@ export class FleetProcess {
       endpoint: () => endpoint,
       lives: new Map(),
       network: () => this.network,
-      turnOrder,
+      lockOrder,
       lastResort,
       idleLimitMs: 0,
       send: () => Promise.reject(new Error("nothing is revoked here")),
     }))
-    engine.watch(
+    fleetStore.watch(
       (_, record) => login.recordChanged(record),
       () => {
-        turnOrder.subscribed()
+        lockOrder.subscribed()
         login.recordChanged()
       },
     )
     // The simulated subscription starts at once.
-    turnOrder.subscribed()
+    lockOrder.subscribed()
     login.start().catch(() => {})
   }
 
@@ -283,8 +283,8 @@ export class FleetProcess {
    * Requests that have left this process still arrive after it has died. It receives nothing any
    * more.
    */
-  #engine(life: object): Engine {
-    const engine = this.#world.store.open()
+  #store(life: object): FleetStore {
+    const fleetStore = this.#world.store.open()
     const ask = <T>(work: () => Promise<T>): Promise<T> =>
       new Promise((resolve, reject) => {
         if (this.#life !== life) return
@@ -298,21 +298,23 @@ export class FleetProcess {
         )
       })
     return {
-      read: (name) => ask(() => engine.read(name)),
-      swap: (name, from, bytes, tell) => ask(() => engine.swap(name, from, bytes, tell)),
-      notify: (name) => ask(async () => engine.notify?.(name)),
+      read: (name) => ask(() => fleetStore.read(name)),
+      swap: (name, from, bytes, tell) => ask(() => fleetStore.swap(name, from, bytes, tell)),
+      notify: (name) => ask(async () => fleetStore.notify?.(name)),
       secure: (name, revision) =>
         ask(() =>
-          this.#options.isCareless === true ? Promise.resolve(true) : engine.secure(name, revision),
+          this.#options.isCareless === true
+            ? Promise.resolve(true)
+            : fleetStore.secure(name, revision),
         ),
-      life: () => ask(() => engine.life()),
-      signs: (noted) => ask(async () => engine.signs?.(noted) ?? null),
+      life: () => ask(() => fleetStore.life()),
+      signs: (noted) => ask(async () => fleetStore.signs?.(noted) ?? null),
       watch: (changed, again) =>
-        engine.watch(
+        fleetStore.watch(
           (name, record) => this.#life === life && this.reaches && changed(name, record),
           () => this.#life === life && this.reaches && again(),
         ),
-      close: () => engine.close(),
+      close: () => fleetStore.close(),
     }
   }
 }

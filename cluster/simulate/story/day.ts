@@ -139,10 +139,10 @@ export class Day {
     this.family = minted.family
     this.#note(`m${member.at} logs in with ${minted.refreshToken}`)
     const tokens = { ...loginAnswer(minted, this.#lifetimeSeconds), subject }
-    const terms = targets && { targets, terms: { parameters: [] } }
+    const refreshParameters = targets && { targets, terms: { parameters: [] } }
     const coordinator = this.at(member)
     await coordinator.configure(providerSettings(this.policy), null)
-    await coordinator.login({ tokens, issuedAtMs: member.wallMs(), ...terms })
+    await coordinator.login({ tokens, issuedAtMs: member.wallMs(), ...refreshParameters })
   }
 
   takeOver(member: SimulatedMember): Promise<void> {

@@ -10,7 +10,7 @@ import type { ReplayPolicy } from "../../../src/core/oauth/types.ts"
 import type { Fallback } from "../../../src/core/refresh/planner/may-send.ts"
 import type { LastResort } from "../../../src/core/refresh/planner/resend-rules.ts"
 import {
-  NO_TURN,
+  NO_LOCK,
   isOlder,
   type MemberId,
   type TokenVersion,
@@ -86,8 +86,8 @@ function byPolicy(now: Sent, before: readonly Sent[], rules: Rules): SendReason 
   const first = open[0]
   if (first === undefined) return before.length === 0 ? "first" : "again"
   const { policy, lastResort } = rules
-  const sameTurn = first.member === now.member && first.key.turn === now.key.turn
-  const again = sameTurn && now.key.attempt > first.key.attempt
+  const sameLock = first.member === now.member && first.key.turn === now.key.turn
+  const again = sameLock && now.key.attempt > first.key.attempt
   const second = open.length === 1 && again
   const sinceMs = now.atMs - first.atMs
   switch (policy.type) {
@@ -183,13 +183,13 @@ export function sentByItsRow(
  * A member sends nothing while its earlier courier waits for an answer, because that answer may
  * show that the refresh token is spent.
  */
-export function oneCourier(now: Sent, before: readonly Sent[]): string | null {
-  const isOfTurn = ({ key }: Sent): boolean => key.turn === now.key.turn
+export function oneRefreshWorker(now: Sent, before: readonly Sent[]): string | null {
+  const isOfLock = ({ key }: Sent): boolean => key.turn === now.key.turn
   // A courier that asks again listens for the answers to all its requests. The policy decides
   // whether it may ask again.
-  const isAgain = before.some((one) => isOfTurn(one) && one.key.attempt === now.key.attempt - 1)
+  const isAgain = before.some((one) => isOfLock(one) && one.key.attempt === now.key.attempt - 1)
   const out = before.find(
-    (one) => one.member === now.member && !one.over && !(isAgain && isOfTurn(one)),
+    (one) => one.member === now.member && !one.over && !(isAgain && isOfLock(one)),
   )
   return out === undefined
     ? null
@@ -232,11 +232,11 @@ export function noAvoidableReplay(
 }
 
 export function isAlone({ key }: Sending): boolean {
-  return key.turn === NO_TURN
+  return key.turn === NO_LOCK
 }
 
 /** Rule 8: no member sends a refresh token unless a quorum has that member's turn on disk. */
-export function ownCommittedTurn(
+export function ownCommittedLock(
   { member, key }: Sending,
   members: readonly SimulatedMember[],
   log: LogReader,

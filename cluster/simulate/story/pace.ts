@@ -4,7 +4,7 @@
  */
 
 import type { ReplayPolicy } from "../../../src/core/oauth/types.ts"
-import { NO_TURN } from "../../../src/core/refresh/types.ts"
+import { NO_LOCK } from "../../../src/core/refresh/types.ts"
 import { nameOf, printVersion } from "./invariants.ts"
 import type { Sending, SendingEnd, SimulatedMember } from "../world/watch.ts"
 
@@ -51,7 +51,7 @@ export class Pace {
 
   /** Called when a courier is told to send a request, whether or not that works. */
   carries({ key, member }: Sending, nowMs: number): string | null {
-    const by = key.turn === NO_TURN ? member : null
+    const by = key.turn === NO_LOCK ? member : null
     const before = (this.#begun.get(by) ?? []).filter((atMs) => nowMs - atMs < MINUTE_MS)
     const begun = [...before, nowMs]
     this.#begun.set(by, begun)
@@ -61,7 +61,7 @@ export class Pace {
   /** Called when a request has ended. The answer may say when to come back. */
   ends({ key, refreshToken }: Sending, end: SendingEnd, nowMs: number): void {
     if (end.type !== "answered" || end.retryAfterSeconds === null) return
-    if (key.turn === NO_TURN) return
+    if (key.turn === NO_LOCK) return
     const untilMs = nowMs + end.retryAfterSeconds * 1_000
     this.#asked.set(`${refreshToken} ${key.generation}`, { turn: key.turn, untilMs })
   }

@@ -136,11 +136,11 @@ export class People {
     this.#options.note(`${nameOf(member)} logs in with ${minted.refreshToken}`)
     this.#ask("login", async () => {
       await coordinator.configure(settings, null)
-      await coordinator.login({ tokens, issuedAtMs: member.wallMs(), ...this.#terms() })
+      await coordinator.login({ tokens, issuedAtMs: member.wallMs(), ...this.#refreshParameters() })
     })
   }
 
-  #terms(): Pick<LoginTokens, "targets" | "terms"> {
+  #refreshParameters(): Pick<LoginTokens, "targets" | "terms"> {
     const { targets } = this.#options
     return targets.length === 0 ? {} : { targets, terms: { parameters: [] } }
   }

@@ -1,6 +1,6 @@
 /** Remembers every refresh request of a story, and checks each against the earlier ones. */
 
-import { TODAY } from "../world/member-program.ts"
+import { TODAY } from "../world/member-release.ts"
 import type { Sending, SendingEnd, SimulatedMember } from "../world/watch.ts"
 import type { World } from "../world/world.ts"
 import type { Exceptions } from "./exceptions.ts"
@@ -8,7 +8,7 @@ import {
   claimedFirst,
   currentEpoch,
   nameOf,
-  oneCourier,
+  oneRefreshWorker,
   printVersion,
   reasonOf,
   refusedOnce,
@@ -73,7 +73,7 @@ export class Requests {
     const isOld = sending.member.program !== TODAY
     this.#options.complain(exceptions.unless(ended, () => (isOld ? "old version" : null)))
     this.#options.complain(sentByItsRow(now, before, reason))
-    this.#options.complain(oneCourier(now, before))
+    this.#options.complain(oneRefreshWorker(now, before))
     this.#options.complain(
       repeatsRequest(now, exceptions.respected(now, before), this.#options.rules),
     )

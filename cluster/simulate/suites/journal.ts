@@ -4,7 +4,7 @@
  */
 
 import type { AttemptKey } from "../../../src/core/refresh/types.ts"
-import type { Journal } from "../../../src/core/ports/courier.ts"
+import type { Journal } from "../../../src/core/ports/refresh-worker.ts"
 import { type TestRunner, thrownBy } from "./runner.ts"
 
 /** One journal under test. */

@@ -6,7 +6,7 @@
 import { invariant } from "../../../src/core/base/assert.ts"
 import { QuorateError } from "../../../src/core/base/errors.ts"
 import type { AttemptKey, TokenKey } from "../../../src/core/refresh/types.ts"
-import type { Journal, UptimeMoment } from "../../../src/core/ports/courier.ts"
+import type { Journal, UptimeMoment } from "../../../src/core/ports/refresh-worker.ts"
 import { copied, type DiskPort, type Handle, type MemoryAttempt, nameOf } from "./disk.ts"
 
 /**
@@ -38,9 +38,9 @@ export function memoryJournalOn(disk: DiskPort, handle: Handle): Journal {
       // take the token for unsent.
       return record.type === "settled" ? { type: "sending" } : copied(record)
     },
-    latest: (turn) => {
+    latest: (lock) => {
       disk.check(handle)
-      const first = { ...turn, attempt: 1 }
+      const first = { ...lock, attempt: 1 }
       const mine = rows().filter((row) => isOrFollows(row.key, first))
       return Math.max(0, ...mine.map(({ key }) => key.attempt))
     },

@@ -27,16 +27,16 @@ import type { ClusterCoordinatorOptions } from "../../../src/member/coordinator.
 import { type MemberClock, memberClock } from "./clock.ts"
 import { type DiskImage } from "./disk.ts"
 import type { SimulatedNetwork } from "./network.ts"
-import { type MemberProgram, TODAY } from "./member-program.ts"
+import { type MemberRelease, TODAY } from "./member-release.ts"
 import { pick } from "./pick.ts"
 import type { SimulatedCoordinator } from "./coordinator.ts"
-import { SimulatedCourier } from "./courier.ts"
+import { SimulatedRefreshWorker } from "./refresh-worker.ts"
 import { type RequestWorld, WORLD_EPOCH_MS } from "./request.ts"
 import {
   isOlderThanNote,
-  notedStorage,
+  withRestoreDetection,
   type StoreProgress,
-} from "../../../src/io/storage/noted-storage.ts"
+} from "../../../src/io/storage/restore-detection.ts"
 import { type MemoryDisk, memoryDisk, SimulatedCrash } from "./storage.ts"
 import type { SimulatedMember, WorldWatch } from "./watch.ts"
 
@@ -72,7 +72,7 @@ export interface ProfileWorld extends RequestWorld {
   readonly watch: WorldWatch
   readonly network: SimulatedNetwork
   /** Newest first. Each start of a member chooses one at random. */
-  readonly programs: readonly MemberProgram[]
+  readonly programs: readonly MemberRelease[]
 }
 
 /** The member's ID, and the cluster that it belongs to. */
@@ -98,7 +98,7 @@ export class Profile implements SimulatedMember {
   place = "home1"
   readonly #world: ProfileWorld
   readonly #options: ProfileOptions
-  readonly #courier: SimulatedCourier
+  readonly #worker: SimulatedRefreshWorker
   #enrolment: Enrolment
   /** Where the member was enrolled at first. A backup may be from that time. */
   #firstEnrolment: Enrolment
@@ -108,7 +108,7 @@ export class Profile implements SimulatedMember {
   #asleep = false
   /** Work that waits until the machine wakes up. */
   readonly #waking: (() => void)[] = []
-  #program: MemberProgram | null = null
+  #program: MemberRelease | null = null
   /**
    * How far the member's store had come, according to the notes that its machine keeps outside the
    * profile. There is one for each ID that the member ever had.
@@ -134,7 +134,7 @@ export class Profile implements SimulatedMember {
     }
     this.#firstEnrolment = this.#enrolment
     this.#skewMs = options.clock.skewMs
-    this.#courier = new SimulatedCourier(world, {
+    this.#worker = new SimulatedRefreshWorker(world, {
       ...options,
       member: this,
       place: () => this.place,
@@ -186,7 +186,7 @@ export class Profile implements SimulatedMember {
     return this.#host !== null
   }
 
-  get program(): MemberProgram | null {
+  get program(): MemberRelease | null {
     return this.#program
   }
 
@@ -203,7 +203,7 @@ export class Profile implements SimulatedMember {
   }
 
   get carrying(): boolean {
-    return this.#courier.carrying
+    return this.#worker.carrying
   }
 
   get clockErrorMs(): number {
@@ -266,7 +266,7 @@ export class Profile implements SimulatedMember {
         random,
         storage: this.#watched(storage, life),
         transport: this.#counted(this.#transport(program), life),
-        courier: this.#courier.of(clock, life),
+        courier: this.#worker.of(clock, life),
         endpoint: (settings) => {
           this.provider = settings
           return endpoint
@@ -293,7 +293,7 @@ export class Profile implements SimulatedMember {
     coordinator.start().catch(() => {})
   }
 
-  #clockFor(program: MemberProgram): MemberClock {
+  #clockFor(program: MemberRelease): MemberClock {
     const { drift, countsSleep } = this.#options.clock
     return memberClock(this.#world.scheduler, {
       wallOffsetMs: WORLD_EPOCH_MS + this.#skewMs,
@@ -316,7 +316,7 @@ export class Profile implements SimulatedMember {
     const noted = this.#notes.get(id)
     if (persisted === null) return { storage: disk, isRestored: false, isCurrent: false }
     return {
-      storage: notedStorage(disk, persisted, {
+      storage: withRestoreDetection(disk, persisted, {
         write: (progress) => this.#notes.set(id, { progress, bootedAtMs }).has(id),
         remove: () => void this.#notes.delete(id),
         later: (work) => work(),
@@ -337,7 +337,7 @@ export class Profile implements SimulatedMember {
     }
   }
 
-  #transport({ codec, level, version }: MemberProgram): Transport {
+  #transport({ codec, level, version }: MemberRelease): Transport {
     const program = { release: version, level }
     return this.#world.network.transport(this.id, { codec, program })
   }
@@ -346,7 +346,7 @@ export class Profile implements SimulatedMember {
    * If there is only one program, no random number is drawn, so that old seeds still tell the same
    * story. Otherwise devices are updated as time passes, and some go back to an old version.
    */
-  #drawProgram(): MemberProgram {
+  #drawProgram(): MemberRelease {
     const { programs, random, scheduler } = this.#world
     const [newest, ...others] = programs
     if (newest === undefined) throw new Error("there is no program to run")
@@ -365,17 +365,17 @@ export class Profile implements SimulatedMember {
     this.#life = null
     host.clock.stop()
     this.#world.network.crash(this.id)
-    if (!this.#options.courierSurvives) this.#courier.end(false)
+    if (!this.#options.courierSurvives) this.#worker.end(false)
     this.#world.watch.died(this)
   }
 
   crashCourier(): void {
-    this.#courier.crash()
+    this.#worker.crash()
   }
 
   crashMachine(): void {
     // End the courier first. Without power it can't give up the request that it has claimed.
-    this.#courier.end(false)
+    this.#worker.end(false)
     this.crash()
     this.#bootedAtMs = this.#world.scheduler.nowMs
     this.disk.crash()
@@ -422,7 +422,7 @@ export class Profile implements SimulatedMember {
   }
 
   dieInNextPost(die: () => void, afterMs: number): void {
-    this.#courier.dieInNextPost(die, afterMs)
+    this.#worker.dieInNextPost(die, afterMs)
   }
 
   /** If the disk kills its process, the application dies too. */

@@ -9,13 +9,13 @@ import { keyOf } from "../../../src/core/refresh/state/members.ts"
 import type { MemberId } from "../../../src/core/refresh/types.ts"
 import type {
   Introductions,
-  PeerProgram,
+  PeerRelease,
   Transport,
   TransportHandlers,
   WireMessage,
 } from "../../../src/core/ports/transport.ts"
 import type { Scheduler } from "./clock.ts"
-import { type MessageCodec, TODAYS_CODEC } from "./member-program.ts"
+import { type MessageCodec, TODAYS_CODEC } from "./member-release.ts"
 import { type Faults, FAULTLESS, type NetworkFaults, isFaultless, withFaults } from "./faults.ts"
 import { topology } from "./topology.ts"
 
@@ -49,7 +49,7 @@ export interface SimulatedTransportOptions {
    */
   readonly codec?: MessageCodec | undefined
   /** What this member tells the others about its program. */
-  readonly program?: PeerProgram | undefined
+  readonly program?: PeerRelease | undefined
 }
 
 export interface NetworkCounts {
@@ -62,7 +62,7 @@ export interface SimulatedNetwork {
   /**
    * Sets the machine that the member runs on. The member announces it at its next start.
    *
-   * @param bootMinute see `PeerProgram`.
+   * @param bootMinute see `PeerRelease`.
    * @defaultValue 0
    */
   house(id: MemberId, machine: string, bootMinute?: number | null): void
@@ -99,7 +99,7 @@ interface Node {
   readonly self: MemberId
   readonly clusterId: string
   readonly codec: MessageCodec
-  readonly program: PeerProgram | undefined
+  readonly program: PeerRelease | undefined
   /**
    * The members that may connect, by their key. As in the real transport, any incarnation of them
    * may.
@@ -171,7 +171,7 @@ class Network implements SimulatedNetwork {
   readonly #topology = topology()
   readonly #suspended = new Map<MemberId, (() => void)[]>()
   /** By the member's key. */
-  readonly #machines = new Map<string, Pick<PeerProgram, "bootMinute" | "machine">>()
+  readonly #machines = new Map<string, Pick<PeerRelease, "bootMinute" | "machine">>()
   /** When each member last started or woke up. */
   readonly #awakeSinceMs = new Map<MemberId, number>()
   #faults: Faults = FAULTLESS
@@ -431,7 +431,7 @@ class Network implements SimulatedNetwork {
     })
   }
 
-  #programOf({ codec, handlers, program, self }: Node): PeerProgram | undefined {
+  #programOf({ codec, handlers, program, self }: Node): PeerRelease | undefined {
     const { bootMinute, machine } = this.#machines.get(keyOf(self)) ?? {}
     // Released programs don't say more than the machine's name.
     const more = codec === TODAYS_CODEC ? { bootMinute, resends: handlers?.resends } : {}

@@ -65,7 +65,7 @@ export interface RequestWorld<M = SimulatedMember> {
 }
 
 /** What a request needs from its courier. */
-export interface RequestCourier<M = SimulatedMember> {
+export interface RequestRefreshWorker<M = SimulatedMember> {
   readonly sending: Sending<M>
   readonly claim: () => boolean
   readonly resolve: (exchange: Exchange) => void
@@ -82,21 +82,21 @@ export class SimulatedRequest<M = SimulatedMember> {
   /** The courier died, so nothing more is recorded. */
   died = false
   readonly #world: RequestWorld<M>
-  readonly #courier: RequestCourier<M>
+  readonly #worker: RequestRefreshWorker<M>
   readonly #startedAtMs: number
   #coming: string | null = null
   #open = true
   #left = false
 
-  constructor(world: RequestWorld<M>, courier: RequestCourier<M>) {
+  constructor(world: RequestWorld<M>, worker: RequestRefreshWorker<M>) {
     this.#world = world
-    this.#courier = courier
-    this.#startedAtMs = courier.wallMs()
+    this.#worker = worker
+    this.#startedAtMs = worker.wallMs()
     this.#after([1, 20], () => this.#connect())
   }
 
   get sending(): Sending<M> {
-    return this.#courier.sending
+    return this.#worker.sending
   }
 
   /** The courier no longer needs the answer. */
@@ -121,14 +121,14 @@ export class SimulatedRequest<M = SimulatedMember> {
     if (random() < route.refused) return this.#fail("connect", "ECONNREFUSED")
     let claimed = false
     try {
-      claimed = this.#courier.claim()
+      claimed = this.#worker.claim()
     } catch {
       // The journal failed, so the request isn't sent.
     }
     if (!this.#open) return
     if (!claimed) return this.#fail("claim", "REFUSED")
     this.#left = true
-    watch.leaves(this.#courier.sending)
+    watch.leaves(this.#worker.sending)
     this.#after([RESPONSE_TIMEOUT_MS, RESPONSE_TIMEOUT_MS], () => this.#fail("response", "TIMEOUT"))
     if (random() < route.requestLost) return
     const late = random() < route.late
@@ -138,7 +138,7 @@ export class SimulatedRequest<M = SimulatedMember> {
   /** The server handles the request even if no process waits for the answer any more. */
   #arrive(): void {
     const { server, scheduler, coming, watch, random } = this.#world
-    const { sending } = this.#courier
+    const { sending } = this.#worker
     const { api, place, refreshToken } = sending
     const answer = server.post(refreshToken, scheduler.nowMs, api, place)
     watch.judged(sending, answer.status, answer.isKept === true)
@@ -183,17 +183,17 @@ export class SimulatedRequest<M = SimulatedMember> {
     const { coming, watch } = this.#world
     this.#open = false
     if (this.#coming !== null) coming.delete(this.#coming)
-    watch.ends(this.#courier.sending, end)
-    this.#courier.over()
+    watch.ends(this.#worker.sending, end)
+    this.#worker.over()
     if (exchange === undefined) return
     this.#world.stir()
-    const finishedAtMs = this.#courier.wallMs()
-    this.#courier.resolve({ ...exchange, startedAtMs: this.#startedAtMs, finishedAtMs })
+    const finishedAtMs = this.#worker.wallMs()
+    this.#worker.resolve({ ...exchange, startedAtMs: this.#startedAtMs, finishedAtMs })
   }
 
   /** Waits on the courier's machine, which may sleep. */
   #after(range: readonly [number, number], then: () => void): void {
-    this.#inTransit(range, () => this.#courier.whenAwake(then))
+    this.#inTransit(range, () => this.#worker.whenAwake(then))
   }
 
   #inTransit([min, max]: readonly [number, number], then: () => void): void {

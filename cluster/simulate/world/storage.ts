@@ -7,7 +7,7 @@
  */
 
 import { QuorateError } from "../../../src/core/base/errors.ts"
-import type { Journal } from "../../../src/core/ports/courier.ts"
+import type { Journal } from "../../../src/core/ports/refresh-worker.ts"
 import type { Storage } from "../../../src/core/ports/storage.ts"
 import {
   copied,

@@ -8,7 +8,7 @@ import type { LogFields } from "../../../src/core/ports/log.ts"
 import type { WireMessage } from "../../../src/core/ports/transport.ts"
 import type { SavedLogin } from "../../../src/session/standby/types.ts"
 import type { DiskImage } from "./disk.ts"
-import type { MemberProgram } from "./member-program.ts"
+import type { MemberRelease } from "./member-release.ts"
 import type { SimulatedCoordinator } from "./coordinator.ts"
 import type { MemoryDisk } from "./storage.ts"
 
@@ -24,7 +24,7 @@ export interface SimulatedMember {
   readonly coordinator: SimulatedCoordinator | null
   readonly running: boolean
   /** The version of quorate that it runs, or last ran. Null if it has never run. */
-  readonly program: MemberProgram | null
+  readonly program: MemberRelease | null
   /** True once it has founded the cluster or been admitted. It can't be started before that. */
   readonly enrolled: boolean
   readonly asleep: boolean

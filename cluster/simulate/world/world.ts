@@ -18,7 +18,7 @@ import type { Crypto, Identity } from "../../../src/core/ports/crypto.ts"
 import { KEY_BYTES } from "../../../src/io/crypto/aead.ts"
 import { emptyLog, type FoundingMember, type MembersFile } from "../../../src/io/wire/members.ts"
 import { type Scheduler, virtualScheduler } from "./clock.ts"
-import { type MemberProgram, TODAY } from "./member-program.ts"
+import { type MemberRelease, TODAY } from "./member-release.ts"
 import { simulatedNetwork, type SimulatedNetwork } from "./network.ts"
 import { namedIdentity, seededCrypto, simulatedIdentity } from "./crypto.ts"
 import { type MachineClock, Profile, type ProfileWorld } from "./member.ts"
@@ -66,14 +66,14 @@ export interface WorldOptions {
    * The versions of quorate to run, newest first. A member picks one at random at each start.
    * @defaultValue only the current version
    */
-  readonly programs?: readonly MemberProgram[] | undefined
+  readonly programs?: readonly MemberRelease[] | undefined
 }
 
 export interface World {
   readonly scheduler: Scheduler
   readonly network: SimulatedNetwork
   readonly server: SimulatedServer
-  readonly programs: readonly MemberProgram[]
+  readonly programs: readonly MemberRelease[]
   /** The members, in order of creation. */
   readonly members: readonly SimulatedMember[]
   /** Everything that has a copy of the log: the members, and each storage witness so far. */
@@ -126,7 +126,7 @@ class Simulation implements World, ProfileWorld {
   readonly #founders: MembersFile
   readonly coming = new Set<string>()
   readonly lateMs: number
-  readonly programs: readonly MemberProgram[]
+  readonly programs: readonly MemberRelease[]
   #route: RouteFaults = NO_ROUTE_FAULTS
   #stirred = false
   #asking = 0
@@ -275,7 +275,7 @@ class Simulation implements World, ProfileWorld {
       this.#stirred = false
       rounds += 1
       invariant(rounds < SETTLING_ROUNDS_MAX, `promises never settle at ${this.scheduler.nowMs} ms`)
-      for (let turn = 0; turn < SETTLING_TURNS; turn += 1) await Promise.resolve()
+      for (let lock = 0; lock < SETTLING_TURNS; lock += 1) await Promise.resolve()
     } while (this.#stirred)
   }
 }

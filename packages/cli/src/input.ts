@@ -9,7 +9,7 @@ import { addAbortSignal } from "node:stream"
 import { attempt, codeOf, QuorateError } from "../../../src/core/base/errors.ts"
 import { parseClientSecret } from "../../../src/core/oauth/client-secret.ts"
 import { decodeText } from "../../../src/core/oauth/text.ts"
-import { closingAdvice } from "../../../src/io/machine/disk-modes.ts"
+import { permissionsHint } from "../../../src/io/machine/disk-modes.ts"
 import { namedDirectory } from "../../../src/io/machine/profile.ts"
 import { readWithin } from "../../../src/io/files/read-within.ts"
 import { usage } from "./failure.ts"
@@ -93,7 +93,7 @@ export function readFile(option: string, named: string, isSecret = false): strin
     const descriptor = openSync(path, "r")
     try {
       if (isSecret && isOpenByMistake(path, fstatSync(descriptor).mode))
-        throw usage(`${option}: ${path} is accessible to other users`, closingAdvice(path, "600"))
+        throw usage(`${option}: ${path} is accessible to other users`, permissionsHint(path, "600"))
       const bytes = readWithin(descriptor, BYTES_MAX)
       if (bytes === null) throw inputTooLong(option)
       return decodeText(bytes)

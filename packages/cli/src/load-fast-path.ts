@@ -14,8 +14,8 @@ import type * as FastPath from "./fast-path.ts"
 export const runPlainCommand: typeof FastPath.runPlainCommand = (command, stored) => {
   // A command that finds no host runs a whole member. That needs other functions than a guest, so
   // V8's code is kept for each of the two.
-  const isGuest = existsSync(profileDirectory(command.profile).socket)
-  const use = `${command.name}${isGuest ? "-guest" : ""}`
+  const isIpcClient = existsSync(profileDirectory(command.profile).socket)
+  const use = `${command.name}${isIpcClient ? "-guest" : ""}`
   const file = fileURLToPath(new URL("daily.cjs", import.meta.url))
   const script = runPackageScript(file, use, (path) => import(path)) as typeof FastPath
   return script.runPlainCommand(command, stored)

@@ -1,6 +1,6 @@
 /** Runs any command line. Each command is a file in `commands/`. */
 
-import { runProgram } from "./program.ts"
+import { runProgram } from "./command-line.ts"
 import { runCommand } from "./run-command.ts"
 
 /**

@@ -10,7 +10,7 @@ import { text } from "node:stream/consumers"
 import { type ErrorCode, QuorateError } from "../../../src/core/base/errors.ts"
 import { isJsonObject, parseJson } from "../../../src/core/oauth/json.ts"
 import { openLog } from "../../../src/io/machine/log.ts"
-import { ownCommand } from "../../../src/io/machine/own-program.ts"
+import { ownCommand } from "../../../src/io/machine/child-program.ts"
 import { readCachedToken } from "../../../src/session/profile/cached-token.ts"
 import type { TokenRequirement } from "../../../src/core/refresh/token-request.ts"
 import type { Token } from "../../../src/session/types.ts"
@@ -54,7 +54,7 @@ export async function tokenFromProcess(
  *
  * @returns its process ID.
  */
-export function startApart(args: readonly string[], input: string): number | undefined {
+export function spawnDetached(args: readonly string[], input: string): number | undefined {
   const [program, ...first] = ownCommand([...process.execArgv, ...FOR_WAITING])
   const child = spawn(program, [...first, ...args], {
     detached: true,

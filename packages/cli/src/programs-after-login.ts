@@ -23,7 +23,7 @@ import { onDisk } from "../../../src/session/profile/inspect.ts"
 import type { Session } from "../../../src/session/types.ts"
 import type { Context } from "./context.ts"
 import { printedFailure } from "./failure.ts"
-import { isKeptRunning, stopKeeping } from "./service/keep-running.ts"
+import { isKeptRunning, disableAutostart } from "./service/keep-running.ts"
 
 /**
  * The name of a file next to the gateway's clients. It has the number of the login for which the
@@ -59,7 +59,7 @@ export async function stopIfUnneeded(profile: string): Promise<void> {
   for (const login of logins) {
     const directory = openProfileDirectory(login)
     const isEmpty = givenBack(directory.gatewayClients) !== null && onDisk(directory).epoch === 0
-    if (isEmpty && isKeptRunning(login)) await stopKeeping(login)
+    if (isEmpty && isKeptRunning(login)) await disableAutostart(login)
   }
 }
 

@@ -6,7 +6,7 @@ import { join } from "node:path"
 import type { Command } from "commander"
 import { expect, test } from "vitest"
 
-import { commandLine } from "../src/program.ts"
+import { commandLine } from "../src/command-line.ts"
 import { Output } from "../src/terminal/output.ts"
 
 const ROOT = join(import.meta.dirname, "../../..")

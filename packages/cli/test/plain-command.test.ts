@@ -4,7 +4,7 @@ import { beforeEach, expect, test, vi } from "vitest"
 
 import { defaultProfileDirectory, loginsDirectory } from "../../../src/io/machine/profile.ts"
 import { plainCommand } from "../src/plain-command.ts"
-import { commandLine } from "../src/program.ts"
+import { commandLine } from "../src/command-line.ts"
 import { COMMANDS_WITH_LOGIN, Output } from "../src/terminal/output.ts"
 
 beforeEach(() => {

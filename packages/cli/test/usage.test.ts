@@ -1,7 +1,7 @@
 import { expect, test } from "vitest"
 
 import { Output } from "../src/terminal/output.ts"
-import { runProgram } from "../src/program.ts"
+import { runProgram } from "../src/command-line.ts"
 
 let printed = ""
 const stream = {

@@ -17,7 +17,7 @@ import {
   listenAt,
   refuseForeignSocket,
   socketName,
-} from "../../../src/io/machine/guests/socket-file.ts"
+} from "../../../src/io/machine/ipc/socket-file.ts"
 
 export type ListenAddress =
   | { readonly type: "tcp"; readonly host: string; readonly port: number }

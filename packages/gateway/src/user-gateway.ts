@@ -34,8 +34,8 @@ export async function gatewayAddress(): Promise<string> {
   if (recordedPort() !== null) return currentAddress()
   // Newer releases record the port when they adopt a program. The file of a program that 0.3.0 has
   // adopted names the default port.
-  const hasOldPrograms = userLogins().some((profile) => hasAdopted(clientsOf(profile)))
-  const port = hasOldPrograms ? DEFAULT_PORT : await freePort()
+  const hasOldReleases = userLogins().some((profile) => hasAdopted(clientsOf(profile)))
+  const port = hasOldReleases ? DEFAULT_PORT : await freePort()
   mkdirSync(gatewayFolder(), { recursive: true, mode: 0o700 })
   writeDurably(portFile(), String(port))
   return currentAddress()

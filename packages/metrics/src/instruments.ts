@@ -219,7 +219,7 @@ function counters(meter: Instruments, labels: Labels): Counters {
   const refreshes = meter.createCounter("quorate_refreshes_total", {
     description: "Refresh attempts by this member, by `outcome`.",
   })
-  const turnWait = meter.createHistogram("quorate_turn_wait_seconds", {
+  const lockWait = meter.createHistogram("quorate_turn_wait_seconds", {
     description: "How long this member waited for the refresh lock.",
     unit: "s",
     advice: { explicitBucketBoundaries: [0.005, 0.02, 0.1, 0.5, 2, 10] },
@@ -236,7 +236,7 @@ function counters(meter: Instruments, labels: Labels): Counters {
   return {
     attempt({ cause, durationMs, outcome, waitedMs }) {
       refreshes.add(1, { ...labels, outcome })
-      if (waitedMs !== null) turnWait.record(waitedMs / 1_000, labels)
+      if (waitedMs !== null) lockWait.record(waitedMs / 1_000, labels)
       if (outcome !== "granted") {
         failures.add(1, { ...labels, error_code: bounded(cause ?? "unknown", codes) })
       } else if (durationMs !== null) latency.record(durationMs / 1_000, labels)

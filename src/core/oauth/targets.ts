@@ -5,8 +5,13 @@
  */
 
 import type { Parsed } from "../base/loose-json.ts"
-import { loginTerms, resourceProblem, resourcesOf, type TermOptions } from "./login-terms.ts"
-import type { LoginTerms } from "./types.ts"
+import {
+  checkedRefreshParameters,
+  resourceProblem,
+  resourcesOf,
+  type TermOptions,
+} from "./refresh-parameters.ts"
+import type { RefreshParameters } from "./types.ts"
 
 /**
  * Identifies the API that a token is for, as its authorization server expects. At least one field
@@ -23,7 +28,7 @@ export interface TokenTarget {
   readonly scope?: string | undefined
 }
 
-type Parameters = LoginTerms["parameters"]
+type Parameters = RefreshParameters["parameters"]
 
 const NAMES = ["resource", "audience", "scope"] as const
 /** How many tokens fit into a log entry in addition to the first one. */
@@ -123,14 +128,14 @@ export interface TargetFacts {
  * because 0.1.0 can't refresh a login with terms. Without terms, a device with 0.1.0 could refresh
  * it, and the new pair would lack the tokens for the other targets.
  */
-export function termsAndTargets(
+export function parametersAndTargets(
   options: TargetOptions,
-): Parsed<TargetFacts & { readonly terms: LoginTerms | null }> {
-  const terms = loginTerms(options)
+): Parsed<TargetFacts & { readonly terms: RefreshParameters | null }> {
+  const refreshParameters = checkedRefreshParameters(options)
   const named = readTargets(options.targets ?? [])
-  if (!terms.ok) return terms
+  if (!refreshParameters.ok) return refreshParameters
   if (!named.ok) return named
-  const resources = resourcesOf(terms.value).map((resource) => ({ resource }))
+  const resources = resourcesOf(refreshParameters.value).map((resource) => ({ resource }))
   const [only, ...more] = resources
   const first = resources.length === 0 ? firstTarget(named.value) : more.length > 0 ? null : only
   const others = [...(more.length > 0 ? resources : []), ...named.value].filter(
@@ -138,7 +143,7 @@ export function termsAndTargets(
       !isSameTarget(one, first ?? null) && all.findIndex((two) => isSameTarget(one, two)) === at,
   )
   const own = resources.length === 0 ? parametersOf(first ?? null) : []
-  const parameters = [...own, ...(terms.value?.parameters ?? [])]
+  const parameters = [...own, ...(refreshParameters.value?.parameters ?? [])]
   const isPlain = parameters.length === 0 && others.length === 0
   return {
     ok: true,
@@ -161,12 +166,15 @@ export function parametersOf(target: TokenTarget | null): Parameters {
  * Returns the terms of a refresh for this target, which replace those of the login. A target with
  * only a scope is for the login's own API.
  */
-export function termsFor(terms: LoginTerms | null, target: TokenTarget | null): LoginTerms | null {
-  if (target === null) return terms
+export function parametersFor(
+  refreshParameters: RefreshParameters | null,
+  target: TokenTarget | null,
+): RefreshParameters | null {
+  if (target === null) return refreshParameters
   const isApi = target.resource !== undefined || target.audience !== undefined
   const replaced: readonly string[] = isApi ? NAMES : ["scope"]
-  const others = (terms?.parameters ?? []).filter(([name]) => !replaced.includes(name))
-  return { ...terms, parameters: [...parametersOf(target), ...others] }
+  const others = (refreshParameters?.parameters ?? []).filter(([name]) => !replaced.includes(name))
+  return { ...refreshParameters, parameters: [...parametersOf(target), ...others] }
 }
 
 /**
@@ -174,15 +182,15 @@ export function termsFor(terms: LoginTerms | null, target: TokenTarget | null): 
  * user to agree to each of them.
  */
 export function loginPageParameters(
-  login: TargetFacts & { readonly terms?: LoginTerms | undefined },
+  login: TargetFacts & { readonly terms?: RefreshParameters | undefined },
 ): {
   readonly resources: readonly string[]
   readonly parameters: Readonly<Record<string, string>>
 } {
-  const { target, targets = [], terms = null } = login
+  const { target, targets = [], terms: refreshParameters = null } = login
   const named = targets.flatMap(({ resource }) => (resource === undefined ? [] : [resource]))
   return {
-    resources: [...new Set([...resourcesOf(terms), ...named])],
+    resources: [...new Set([...resourcesOf(refreshParameters), ...named])],
     // Only one audience, because Auth0 accepts no more on its login page.
     parameters: target?.audience === undefined ? {} : { audience: target.audience },
   }

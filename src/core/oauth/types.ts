@@ -53,7 +53,7 @@ export interface ProviderSettings {
  * What every refresh of one login must send besides the refresh token. The terms are encrypted
  * together with that token, so a member that can't read them doesn't refresh.
  */
-export interface LoginTerms {
+export interface RefreshParameters {
   /**
    * In order. A name may occur more than once, as `resource` does for several APIs (RFC 8707 §2).
    */

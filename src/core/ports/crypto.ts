@@ -67,12 +67,16 @@ export interface Keyring {
   /**
    * Encrypts with the newest key for this purpose.
    *
-   * @param hasTerms true if the text is a refresh token together with its terms. The name of the
+   * @param hasRefreshParameters true if the text is a refresh token together with its terms. The name of the
    *   algorithm then says so. That keeps 0.1.0 from opening it: that release would send the whole
    *   text as the token.
    * @throws QuorateError `KEY_UNUSABLE` if there is no key.
    */
-  seal(plain: Uint8Array, context: EncryptionContext, hasTerms?: boolean): EncryptedToken
+  seal(
+    plain: Uint8Array,
+    context: EncryptionContext,
+    hasRefreshParameters?: boolean,
+  ): EncryptedToken
   /**
    * @throws QuorateError `KEY_UNUSABLE` if the key is missing or the token was encrypted with
    *   another context.
@@ -80,16 +84,16 @@ export interface Keyring {
   open(encrypted: EncryptedToken, context: EncryptionContext): Uint8Array
 }
 
-const WITH_TERMS = "+terms"
+const WITH_PARAMETERS = "+terms"
 
 /** The name of `algorithm` for a refresh token with or without terms. */
-export function algorithmFor(algorithm: string, hasTerms: boolean): string {
-  return hasTerms ? algorithm + WITH_TERMS : algorithm
+export function algorithmFor(algorithm: string, hasRefreshParameters: boolean): string {
+  return hasRefreshParameters ? algorithm + WITH_PARAMETERS : algorithm
 }
 
 /** True if the text is a refresh token together with its terms. */
-export function hasTerms({ algorithm }: EncryptedToken): boolean {
-  return algorithm.endsWith(WITH_TERMS)
+export function hasRefreshParameters({ algorithm }: EncryptedToken): boolean {
+  return algorithm.endsWith(WITH_PARAMETERS)
 }
 
 /**

@@ -3,7 +3,7 @@
  */
 
 import type { TokenTarget } from "../oauth/targets.ts"
-import type { Exchange, LoginTerms, Outcome, PreparedRequest } from "../oauth/types.ts"
+import type { Exchange, RefreshParameters, Outcome, PreparedRequest } from "../oauth/types.ts"
 
 export interface ExchangeOptions {
   /**
@@ -56,14 +56,14 @@ export interface TokenEndpoint {
   /**
    * Builds the refresh request. If only the issuer is known, finds out the endpoint first.
    *
-   * @param terms of the login and of the target. Absent or null if there are none.
+   * @param refreshParameters of the login and of the target. Absent or null if there are none.
    * @param target what the token is for. Absent or null for the login's first target. The
    *   idempotency key depends on the target, because different requests need different keys.
    * @throws QuorateError `DISCOVERY_FAILED` (retryable) if the metadata can't be fetched.
    */
   prepare(
     refreshToken: string,
-    terms?: LoginTerms | null,
+    refreshParameters?: RefreshParameters | null,
     target?: TokenTarget | null,
   ): Promise<PreparedRequest>
   /**
@@ -75,7 +75,10 @@ export interface TokenEndpoint {
    *   either.
    * @throws QuorateError `DISCOVERY_FAILED` (retryable) if the metadata can't be fetched.
    */
-  revoke?(refreshToken: string, terms?: LoginTerms | null): Promise<PreparedRequest | null>
+  revoke?(
+    refreshToken: string,
+    refreshParameters?: RefreshParameters | null,
+  ): Promise<PreparedRequest | null>
   /** Judges a recorded exchange. The result depends only on the record. Never rejects. */
   interpret(exchange: Exchange): Promise<Outcome>
 }

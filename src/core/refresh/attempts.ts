@@ -1,9 +1,9 @@
 /**
  * How one attempt to refresh is named, and what the refresh worker's journal says about it. The
- * worker is in `src/member/courier`.
+ * worker is in `src/member/refresh-worker`.
  */
 
-import type { Epoch, Generation, Lineage, TurnNumber } from "./types.ts"
+import type { Epoch, Generation, Lineage, LockNumber } from "./types.ts"
 
 /**
  * Names one request by its refresh token, its refresh lock and its attempt number under that lock.
@@ -16,8 +16,8 @@ export interface AttemptKey {
    * `parent`.
    */
   readonly parent: Lineage
-  /** {@link NO_TURN} if the request is sent without the refresh lock. */
-  readonly turn: TurnNumber
+  /** {@link NO_LOCK} if the request is sent without the refresh lock. */
+  readonly turn: LockNumber
   /** 1, or more if the replay policy or the user allows another request. */
   readonly attempt: number
 }
@@ -29,10 +29,10 @@ export interface AttemptKey {
 export type TokenKey = Pick<AttemptKey, "epoch" | "generation" | "parent">
 
 /** Names the requests that were sent under one refresh lock. */
-export type TurnKey = Omit<AttemptKey, "attempt">
+export type LockKey = Omit<AttemptKey, "attempt">
 
 /** Replaces the lock's number if a member sends a request without a quorum. */
-export const NO_TURN: TurnNumber = 0
+export const NO_LOCK: LockNumber = 0
 
 /** What the journal says about an attempt. */
 export type AttemptRecord =

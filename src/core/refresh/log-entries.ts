@@ -14,7 +14,7 @@ import type {
   MemberId,
   MemberInfo,
   TokenPair,
-  TurnNumber,
+  LockNumber,
 } from "./types.ts"
 
 /** The holder of the refresh lock reports that it got no new pair, and why. */
@@ -69,7 +69,7 @@ export type LogEntry =
       readonly generation: Generation
       readonly holder: MemberId
       /** The refresh lock that this one replaces. */
-      readonly replaces: TurnNumber | null
+      readonly replaces: LockNumber | null
       /** When the refresh lock was requested. */
       readonly atMs: number
       /**
@@ -87,13 +87,13 @@ export type LogEntry =
   | {
       readonly type: "result"
       readonly pair: TokenPair
-      readonly turn: TurnNumber | null
+      readonly turn: LockNumber | null
       readonly signature: Uint8Array
     }
   /** The refresh lock was released without a new pair, or its refresh is in doubt. */
   | {
       readonly type: "report"
-      readonly turn: TurnNumber
+      readonly turn: LockNumber
       readonly holder: MemberId
       readonly report: Report
     }

@@ -137,7 +137,7 @@ export interface TokenPair {
 
 /** The refresh lock and the signature of a `result`, without its pair. */
 export interface Proof {
-  readonly turn: TurnNumber | null
+  readonly turn: LockNumber | null
   readonly signature: Uint8Array
 }
 
@@ -145,14 +145,14 @@ export interface Proof {
  * The number of a refresh lock (a "turn"). It is the log index of the entry that acquired the lock,
  * so it is never used again.
  */
-export type TurnNumber = number
+export type LockNumber = number
 
 /**
  * The right to send the refresh token, which one member holds at a time. It has no timeout: it is
  * released when its holder reports the result.
  */
-export interface Turn {
-  readonly number: TurnNumber
+export interface RefreshLock {
+  readonly number: LockNumber
   readonly epoch: Epoch
   readonly generation: Generation
   readonly holder: MemberId
@@ -162,7 +162,7 @@ export interface Turn {
    */
   readonly proposal: string
   /** The refresh lock that this one has replaced. Null if there was none. */
-  readonly replaces: TurnNumber | null
+  readonly replaces: LockNumber | null
   /** Set once the holder has reported that it may have used the token and has no response. */
   readonly doubt: Doubt | null
 }
@@ -285,7 +285,7 @@ export interface ClusterState {
    * Proves the current pair to members that have no leader. Null for a login, which isn't signed.
    */
   readonly proof: Proof | null
-  readonly turn: Turn | null
+  readonly turn: RefreshLock | null
   /** The server has revoked the login of this version, so the user has to log in again. */
   readonly dead: {
     readonly epoch: Epoch

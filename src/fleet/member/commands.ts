@@ -32,8 +32,8 @@ export function fleetCommands(options: FleetCommandOptions): CommandTable {
       if (stateMachine.state.provider === null) throw noClient()
       return commands.login({ ...tokens, issuedAtMs: server.dateOf(tokens) })
     },
-    logout: ({ heir, refused }) =>
-      heir === undefined && refused !== true ? logout(false) : noDevices(),
+    logout: ({ heir: successor, refused }) =>
+      successor === undefined && refused !== true ? logout(false) : noDevices(),
     revoke: () => revokeLogin({ ...options, logout: () => logout(true) }),
     "take-over": ({ preview }) => {
       const self = isElsewhere() ? "" : FLEET_MEMBER

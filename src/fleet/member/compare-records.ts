@@ -73,9 +73,9 @@ export function knowsMore(one: FleetRecord, other: FleetRecord): boolean {
 }
 
 function rankOf({ claim, state }: FleetRecord): readonly number[] {
-  const { epoch, pair, turn } = state
-  const isOver = turn === null ? 1 : 0
-  const sends = turn?.doubt?.sends ?? 0
+  const { epoch, pair, turn: lock } = state
+  const isOver = lock === null ? 1 : 0
+  const sends = lock?.doubt?.sends ?? 0
   return [epoch, pair?.generation ?? 0, claim?.turn ?? 0, isOver, claim?.attempt ?? 0, sends]
 }
 

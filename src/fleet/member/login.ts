@@ -9,7 +9,7 @@ import { RESPONSE_TIMEOUT_MS } from "../../core/refresh/timings.ts"
 import type { TokenTarget } from "../../core/oauth/targets.ts"
 import type { ProviderSettings } from "../../core/oauth/types.ts"
 import type { QueueRank } from "../../core/refresh/planner/schedule.ts"
-import type { Instant, LogEntry, Turn, Demand } from "../../core/refresh/types.ts"
+import type { Instant, LogEntry, RefreshLock, Demand } from "../../core/refresh/types.ts"
 import type { Answer, Argument, CommandName } from "../../core/ports/commands.ts"
 import type {
   ClusterStatus,
@@ -17,7 +17,7 @@ import type {
   CoordinatorEvent,
   CurrentToken,
 } from "../../core/ports/coordinator.ts"
-import type { EngineRecord } from "../../core/ports/engine.ts"
+import type { StoreRecord } from "../../core/ports/fleet-store.ts"
 import type { TokenEndpoint } from "../../core/ports/token-endpoint.ts"
 import { type LoginOwner, LoginRunner } from "../../member/login-runner.ts"
 import { Proposals, type SharedLog } from "../../member/raft/proposals.ts"
@@ -25,7 +25,7 @@ import { plannerOf } from "../../member/refresh/earliest.ts"
 import { endpointOfCluster } from "../../member/refresh/send.ts"
 import { StateMachine } from "../../member/state/state-machine.ts"
 import type { StageInput } from "../../member/status-changes.ts"
-import { ClaimedCourier } from "./claimed-courier.ts"
+import { ClaimedRefreshWorker } from "./claimed-worker.ts"
 import { fleetCommands } from "./commands.ts"
 import { OtherSenders } from "./other-senders.ts"
 import { FLEET_MEMBER } from "./compare-records.ts"
@@ -33,7 +33,7 @@ import { ReadAgain } from "./read-again.ts"
 import { isOpen, RecordLog, type RecordLogHandlers } from "./record-log.ts"
 import { fleetStatus, stageInputOf } from "./status.ts"
 import { pause, within } from "../../core/base/wait.ts"
-import { LoginOrder } from "./turn-order.ts"
+import { LoginOrder } from "./lock-order.ts"
 import type { FleetLoginOptions } from "./types.ts"
 
 /**
@@ -57,13 +57,13 @@ export class FleetLogin implements Coordinator, LoginOwner {
   readonly #log: RecordLog
   readonly #login: LoginRunner
   readonly #proposals: Proposals
-  readonly #courier: ClaimedCourier
+  readonly #worker: ClaimedRefreshWorker
   readonly #elsewhere: OtherSenders
   readonly #order: LoginOrder
   readonly #commands: ReturnType<typeof fleetCommands>
   readonly #readAgain: ReadAgain
   #sequence = 0
-  #isAskingForTurn = false
+  #isAskingForLock = false
   #isReached = false
   #readsLeft = 0
   #trouble: unknown = null
@@ -83,13 +83,13 @@ export class FleetLogin implements Coordinator, LoginOwner {
     }))
     const read = (): Promise<void> => this.#read()
     const order = (this.#order = new LoginOrder({ ...options, log: record, read }))
-    this.#courier = new ClaimedCourier(options.slots, name, record, elsewhere)
+    this.#worker = new ClaimedRefreshWorker(options.slots, name, record, elsewhere)
     this.#readAgain = new ReadAgain(clock, (why) => {
       // Another process gives notice of its refresh, and the notice is rarely lost. So this read
       // can wait until those of other logins are done.
       const look = async (): Promise<void> => void (this.#waitsForOther() && (await this.#read()))
       const isUrgent = why === "now" || why === "away"
-      const done = isUrgent ? this.#read() : options.turnOrder.oneAfterTheOther(look)
+      const done = isUrgent ? this.#read() : options.lockOrder.oneAfterTheOther(look)
       void done.then(() => this.#login.decide({ type: "wake" }))
     })
     const rank = (): QueueRank => order.rank(stateMachine.state.pair)
@@ -97,7 +97,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
       ...parts,
       lastResort: options.lastResort ?? (() => this.hasEachRequest),
       fallback: "proof",
-      elsewhereUntil: (turn: Turn) => elsewhere.until(turn),
+      elsewhereUntil: (lock: RefreshLock) => elsewhere.until(lock),
       queueRank: rank,
     } as const
     const endpoint = endpointOfCluster(stateMachine, options.endpoint)
@@ -106,7 +106,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
     this.#login = new LoginRunner({
       ...parts,
       carryOver: { isPending: false },
-      courier: this.#courier,
+      courier: this.#worker,
       endpoint,
       owner: this,
       planner: plannerOf(planning, stateMachine),
@@ -136,17 +136,17 @@ export class FleetLogin implements Coordinator, LoginOwner {
       ...this.#options,
       stateMachine: this.#stateMachine,
       readyToSend: () => this.#readyToSend(),
-      spool: () => this.#courier.spool,
+      spool: () => this.#worker.spool,
     }
     return new RecordLog(options, this.#recordHandlers())
   }
 
   #recordHandlers(): RecordLogHandlers {
-    const { log, turnOrder } = this.#options
+    const { log, lockOrder } = this.#options
     return {
       followed: (state, ours) => this.#login.followed(state, ours),
       applied: (id, entry, verdict) => {
-        if (entry.type === "turn") turnOrder.turnRequested(verdict.type === "ignored")
+        if (entry.type === "turn") lockOrder.lockRequested(verdict.type === "ignored")
         if (verdict.type === "applied") this.#stateMachine.noteLogout(id, entry)
         this.#login.applied({ entry, verdict }, true)
         this.#proposals.applied(id, verdict)
@@ -167,8 +167,8 @@ export class FleetLogin implements Coordinator, LoginOwner {
     return fleetCommands({
       endpoint,
       isElsewhere: () => {
-        const { turn } = this.#stateMachine.state
-        return turn !== null && this.#elsewhere.until(turn) > clock.nowMs()
+        const { turn: lock } = this.#stateMachine.state
+        return lock !== null && this.#elsewhere.until(lock) > clock.nowMs()
       },
       isReached: () => this.#isReached,
       login: this.#login,
@@ -266,7 +266,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
   /**
    * Called when a process has changed the record, or when notices from the store were interrupted.
    */
-  recordChanged(record: EngineRecord | null = null): void {
+  recordChanged(record: StoreRecord | null = null): void {
     this.#readsLeft = READS_WHILE_FAILING
     if (record === null) this.#readAgain.now()
     else void this.#log.receiveRecord(record).catch(() => this.#readAgain.now())
@@ -280,7 +280,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
     const { claim } = this.#log
     const { state } = this.#stateMachine
     const isUnderWay = claim !== null && isOpen(claim, state)
-    const isOver = this.#hasStopped || this.#courier.isUnsent
+    const isOver = this.#hasStopped || this.#worker.isUnsent
     return isUnderWay && !isOver && !this.#elsewhere.has(claim.turn)
   }
 
@@ -289,9 +289,9 @@ export class FleetLogin implements Coordinator, LoginOwner {
    * can have a response, so this one may send again by itself.
    */
   get hasEachRequest(): boolean {
-    const { turn } = this.#stateMachine.state
-    const isKnown = turn?.replaces === null && !this.#log.isPutBack
-    return isKnown && this.#login.sender.sentAgoMs(turn) !== null
+    const { turn: lock } = this.#stateMachine.state
+    const isKnown = lock?.replaces === null && !this.#log.isPutBack
+    return isKnown && this.#login.sender.sentAgoMs(lock) !== null
   }
 
   /**
@@ -317,16 +317,16 @@ export class FleetLogin implements Coordinator, LoginOwner {
     this.#hasStopped = true
     this.#log.close()
     this.#readAgain.stop()
-    this.#courier.leave()
+    this.#worker.leave()
   }
 
   async #propose(id: string, entry: LogEntry): Promise<void> {
     if (entry.type !== "turn") return this.#log.propose(id, entry)
-    this.#isAskingForTurn = true
+    this.#isAskingForLock = true
     const isFree = entry.consent || (await this.#order.letOthersAsk(entry))
     if (isFree) await this.#log.propose(id, entry)
     else this.#recordHandlers().ended(id, "refused")
-    this.#isAskingForTurn = false
+    this.#isAskingForLock = false
     this.#changed()
   }
 
@@ -336,8 +336,8 @@ export class FleetLogin implements Coordinator, LoginOwner {
    */
   async #readyToSend(): Promise<void> {
     await this.#login.sender.prepared()
-    await this.#courier.takeSlot(this.#stateMachine.state.pair)
-    if (this.#hasStopped) this.#courier.leave()
+    await this.#worker.takeSlot(this.#stateMachine.state.pair)
+    if (this.#hasStopped) this.#worker.leave()
   }
 
   now(): Instant {
@@ -378,10 +378,10 @@ export class FleetLogin implements Coordinator, LoginOwner {
    * on a busy machine, the questions of all processes would delay the refresh that they ask for.
    */
   #waitsForOther(): boolean {
-    const { turn } = this.#stateMachine.state
+    const { turn: lock } = this.#stateMachine.state
     const { needsRefresh } = this.#login.planner
     const { isAwaited } = this.#order
-    return isAwaited && needsRefresh && turn !== null && !this.isBusy
+    return isAwaited && needsRefresh && lock !== null && !this.isBusy
   }
 
   /** Called after each change of the state, no matter which process made it. */
@@ -394,7 +394,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
       this.#readAgain.somethingChanged()
       this.#login.forgetHistory()
     }
-    if (!this.#isSending && !this.#isAskingForTurn) this.#courier.leave()
+    if (!this.#isSending && !this.#isAskingForLock) this.#worker.leave()
     this.#login.updateStage()
   }
 
@@ -437,7 +437,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
     const isHolder = isInDoubt && this.#isReached && attempt(() => this.hasEachRequest) === true
     return {
       at: this.now(),
-      courier: this.#courier.kind,
+      courier: this.#worker.kind,
       holderResends: isHolder ? lastResort !== "ask" : undefined,
       hasStopped: this.#hasStopped && this.#closing === null,
       host: claimant.host,

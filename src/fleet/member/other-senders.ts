@@ -5,7 +5,7 @@
 
 import { UNKNOWN_SENDS } from "../../core/refresh/planner/resend-rules.ts"
 import { REQUEST_LIFE_MS } from "../../core/refresh/timings.ts"
-import type { Turn, TurnNumber } from "../../core/refresh/types.ts"
+import type { RefreshLock, LockNumber } from "../../core/refresh/types.ts"
 import type { Claim } from "../../io/wire/fleet-record.ts"
 import type { FleetParts } from "./types.ts"
 import { isOpen, type RecordLog } from "./record-log.ts"
@@ -29,9 +29,9 @@ export class OtherSenders {
    * Returns true if another process made the newest attempt of that turn, and this process can't
    * read its journal.
    */
-  has(turn: TurnNumber): boolean {
+  has(lock: LockNumber): boolean {
     const { claim } = this.#options.log
-    return claim?.turn === turn && !this.#isOurs(claim)
+    return claim?.turn === lock && !this.#isOurs(claim)
   }
 
   /**
@@ -39,14 +39,14 @@ export class OtherSenders {
    * if no other process is. Only the process that has sent the token several times may go on with
    * it.
    */
-  until(turn: Turn): number {
+  until(lock: RefreshLock): number {
     const { clock, log, server, stateMachine } = this.#options
     const { claim } = log
     if (claim === null || this.#isOurs(claim)) return -Infinity
-    if (claim.turn === turn.number && (turn.doubt?.sends ?? 0) > UNKNOWN_SENDS) return Infinity
-    if (!isOpen(claim, { ...stateMachine.state, turn })) return -Infinity
+    if (claim.turn === lock.number && (lock.doubt?.sends ?? 0) > UNKNOWN_SENDS) return Infinity
+    if (!isOpen(claim, { ...stateMachine.state, turn: lock })) return -Infinity
     // The process sends again, and its server may be out of reach for hours.
-    if (turn.doubt !== null) return Infinity
+    if (lock.doubt !== null) return Infinity
     const name = `${claim.turn}.${claim.attempt}`
     if (this.#attempt?.name !== name) {
       const ageMs = Math.max(server.nowMs() - claim.atMs, 0)

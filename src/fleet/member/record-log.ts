@@ -12,7 +12,7 @@ import { pause, within } from "../../core/base/wait.ts"
 import type { ProposalEnd } from "../../core/raft/types.ts"
 import { loggedSends, UNKNOWN_SENDS } from "../../core/refresh/planner/resend-rules.ts"
 import type { ApplyResult, ClusterState, EntryOf, LogEntry } from "../../core/refresh/types.ts"
-import type { EngineRecord } from "../../core/ports/engine.ts"
+import type { StoreRecord } from "../../core/ports/fleet-store.ts"
 import {
   type Claim,
   decodeFleetRecord,
@@ -36,7 +36,7 @@ export type Claimant = Pick<Claim, "host" | "run">
 
 interface RecordLogOptions extends Pick<
   FleetLoginOptions,
-  "engine" | "name" | "records" | "clock" | "claimant" | "lives" | "server" | "turnOrder"
+  "engine" | "name" | "records" | "clock" | "claimant" | "lives" | "server" | "lockOrder"
 > {
   /** The spool from which this process would send now. See {@link Claim}. */
   readonly spool: () => string | null
@@ -84,7 +84,7 @@ export class RecordLog {
   #lastWork: Promise<unknown> = Promise.resolve()
   #reading: Promise<void> | null = null
   /** The proposal for the turn that this process asked for last. */
-  #proposedTurn: string | null = null
+  #proposedLock: string | null = null
   #closed = false
   /** True while it is unknown whether there is a login, because another process may know it. */
   isAskingOthers = false
@@ -121,11 +121,11 @@ export class RecordLog {
    * process seems to know it.
    */
   async askOthers(): Promise<void> {
-    const { clock, engine, name } = this.#options
-    if (engine.notify === undefined) return
+    const { clock, engine: store, name } = this.#options
+    if (store.notify === undefined) return
     this.isAskingOthers = true
     const untilMs = clock.nowMs() + PUT_BACK_MS
-    const asked = engine.notify(name).catch((error: unknown) => this.#handlers.failed(error))
+    const asked = store.notify(name).catch((error: unknown) => this.#handlers.failed(error))
     await within(clock, PUT_BACK_MS, asked)
     while (this.isMissing && clock.nowMs() < untilMs) await pause(clock, 20)
     this.isAskingOthers = false
@@ -145,7 +145,7 @@ export class RecordLog {
   }
 
   /** Takes a record that the store sent along with a notice. It may be late. */
-  receiveRecord(record: EngineRecord): Promise<void> {
+  receiveRecord(record: StoreRecord): Promise<void> {
     return this.#afterLastWork(() => this.#readStore(record))
   }
 
@@ -159,7 +159,7 @@ export class RecordLog {
       for (let isFresh = false, isOver = false; !isOver; isFresh = true) {
         // Only logins and turns note the store's life (`store-life.ts`).
         let life: string | null = null
-        if (entry.type === "turn") life = await this.#lifeWhenTurnAllowed()
+        if (entry.type === "turn") life = await this.#lifeWhenLockAllowed()
         if (entry.type === "login") life = await this.#options.engine.life()
         const from = this.#record.life
         isOver = await this.#afterLastWork(() => {
@@ -177,9 +177,9 @@ export class RecordLog {
 
   /** Returns true if the turn can still be taken, as far as this process knows. */
   canBeTaken({ epoch, generation, replaces }: EntryOf<"turn">): boolean {
-    const { pair, turn } = this.#record.state
+    const { pair, turn: lock } = this.#record.state
     const isCurrent = pair?.epoch === epoch && pair.generation === generation
-    return isCurrent && (turn?.number ?? null) === replaces
+    return isCurrent && (lock?.number ?? null) === replaces
   }
 
   /**
@@ -188,12 +188,12 @@ export class RecordLog {
    *
    * @returns why the request must not be sent, or null if it may be sent.
    */
-  async secure(turn: number, attempt: number): Promise<string | null> {
+  async secure(lock: number, attempt: number): Promise<string | null> {
     try {
-      if (attempt > 1) await this.#lifeWhenTurnAllowed()
+      if (attempt > 1) await this.#lifeWhenLockAllowed()
       // `within` returns null if there was no time, and that must not look like a permission.
       const securing = this.#afterLastWork(async () => ({
-        refusal: await this.#secure(turn, attempt),
+        refusal: await this.#secure(lock, attempt),
       }))
       const secured = await within(this.#options.clock, SECURE_MS, securing)
       return secured === null ? "store_unsecured" : secured.refusal
@@ -212,12 +212,12 @@ export class RecordLog {
     return done
   }
 
-  async #secure(turn: number, attempt: number): Promise<string | null> {
-    const { engine, name } = this.#options
+  async #secure(lock: number, attempt: number): Promise<string | null> {
+    const { engine: store, name } = this.#options
     for (let tries = 0; tries < SECURE_TRIES; tries += 1) {
-      if (!(await this.#isClaimed(turn, attempt))) return "claimed_elsewhere"
+      if (!(await this.#isClaimed(lock, attempt))) return "claimed_elsewhere"
       if (typeof this.#revision !== "string") return "store_unsecured"
-      if (await engine.secure(name, this.#revision)) return null
+      if (await store.secure(name, this.#revision)) return null
       const before = this.#revision
       await this.#readStore()
       // No other process has changed the record, so the store itself can't keep it safely now.
@@ -230,11 +230,11 @@ export class RecordLog {
    * The first attempt is claimed together with its turn. Each later attempt is claimed separately,
    * after the outcome of the previous one is known.
    */
-  async #isClaimed(turn: number, attempt: number): Promise<boolean> {
+  async #isClaimed(lock: number, attempt: number): Promise<boolean> {
     const { run } = this.#options.claimant
     for (;;) {
       const { claim, state } = this.#record
-      if (claim === null || claim.turn !== turn || state.turn?.number !== turn) return false
+      if (claim === null || claim.turn !== lock || state.turn?.number !== lock) return false
       if (claim.attempt === attempt && claim.run === run) return true
       // If the journal is here, it has shown that the claimed attempt is over, or wasn't sent.
       const { spool } = claim
@@ -243,20 +243,20 @@ export class RecordLog {
       const next = {
         ...this.#record,
         index: this.#record.index + 1,
-        claim: this.#newClaim(turn, attempt),
+        claim: this.#newClaim(lock, attempt),
       }
       if (await this.#swap(next, false)) continue
       await this.#readStore()
     }
   }
 
-  #newClaim(turn: number, attempt: number): Claim {
+  #newClaim(lock: number, attempt: number): Claim {
     const { claimant, server, spool } = this.#options
-    return { ...claimant, spool: spool(), turn, attempt, atMs: server.nowMs() }
+    return { ...claimant, spool: spool(), turn: lock, attempt, atMs: server.nowMs() }
   }
 
   /** Waits until a turn may be taken, and returns the store's life at that time. */
-  async #lifeWhenTurnAllowed(): Promise<string | null> {
+  async #lifeWhenLockAllowed(): Promise<string | null> {
     const { clock } = this.#options
     for (;;) {
       const { fromMs, life } = await currentLife(this.#options, this.#record.life)
@@ -277,8 +277,8 @@ export class RecordLog {
     life: string | null,
     isFresh: boolean,
   ): Promise<boolean> {
-    const isTurn = entry.type === "turn"
-    if (isTurn) this.#proposedTurn = id
+    const isLock = entry.type === "turn"
+    if (isLock) this.#proposedLock = id
     if (!this.isRead) await this.#readStore()
     if (this.#closed) {
       this.#handlers.ended(id, "refused")
@@ -289,7 +289,7 @@ export class RecordLog {
     const nowMs = Math.floor(this.#options.server.nowMs())
     // Turns are numbered by time, because a turn that the store has forgotten must not have a
     // higher number than a later one.
-    const index = Math.max(before.index + 1, isTurn ? nowMs : 0)
+    const index = Math.max(before.index + 1, isLock ? nowMs : 0)
     const preview = this.#options.stateMachine.preview(id, index, entry)
     const { text, verdict } = preview
     const state = isLogin
@@ -298,16 +298,16 @@ export class RecordLog {
     // This process may only know an old state, and another process may have gone on.
     if (verdict.type === "ignored" && !isFresh) return this.#readAgain()
     if (verdict.type === "ignored") return this.#reportApplied(id, entry, verdict)
-    const claim = isTurn ? this.#newClaim(index, 1) : before.claim
+    const claim = isLock ? this.#newClaim(index, 1) : before.claim
     const next = {
       index,
-      life: isTurn || isLogin ? life : before.life,
+      life: isLock || isLogin ? life : before.life,
       claim,
       state: withFewerLines(state),
     }
     try {
       // Other processes are always notified when a turn ends, and rarely when it starts.
-      const tell = !isTurn || this.#options.turnOrder.isContested
+      const tell = !isLock || this.#options.lockOrder.isContested
       if (await this.#swap(next, tell)) return this.#reportApplied(id, entry, verdict)
     } catch {
       await this.#readStore()
@@ -331,9 +331,9 @@ export class RecordLog {
 
   /** Writes the record, unless another process was faster. */
   async #swap(next: FleetRecord, tell: boolean): Promise<boolean> {
-    const { engine, name, records, stateMachine } = this.#options
+    const { engine: store, name, records, stateMachine } = this.#options
     const bytes = records.seal(encodeFleetRecord(next), name)
-    const revision = await engine.swap(name, this.#revision ?? null, bytes, tell)
+    const revision = await store.swap(name, this.#revision ?? null, bytes, tell)
     if (revision === null) return false
     this.#revision = revision
     this.#record = next
@@ -342,10 +342,10 @@ export class RecordLog {
   }
 
   /** Reads the store's record, or puts back what the store has forgotten. */
-  async #readStore(notice: EngineRecord | null = null): Promise<void> {
-    const { engine, name, stateMachine } = this.#options
+  async #readStore(notice: StoreRecord | null = null): Promise<void> {
+    const { engine: store, name, stateMachine } = this.#options
     for (let isNotice = notice !== null; ; isNotice = false) {
-      const stored = isNotice ? notice : await engine.read(name)
+      const stored = isNotice ? notice : await store.read(name)
       const revision = stored?.revision ?? null
       const known = this.#record
       if (revision === this.#revision && revision !== null) return this.#handlers.reached()
@@ -357,7 +357,7 @@ export class RecordLog {
         this.#record = { ...theirs, state }
         stateMachine.replaceState(state)
         this.#handlers.reached()
-        const ours = this.#proposedTurn !== null && state.turn?.proposal === this.#proposedTurn
+        const ours = this.#proposedLock !== null && state.turn?.proposal === this.#proposedLock
         return this.#handlers.followed(state, ours)
       }
       // The notice is probably late, and the store has forgotten nothing.
@@ -405,9 +405,9 @@ export class RecordLog {
 }
 
 /** Returns true while the outcome of the newest attempt is unknown. */
-export function isOpen(claim: Claim, { turn }: ClusterState): boolean {
-  if (turn === null || turn.number !== claim.turn) return false
-  if (turn.doubt === null) return true
-  const { sends } = turn.doubt
+export function isOpen(claim: Claim, { turn: lock }: ClusterState): boolean {
+  if (lock === null || lock.number !== claim.turn) return false
+  if (lock.doubt === null) return true
+  const { sends } = lock.doubt
   return sends !== UNKNOWN_SENDS && sends < loggedSends(claim.attempt)
 }

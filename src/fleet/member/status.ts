@@ -6,7 +6,7 @@
 import { isQuorateError } from "../../core/base/errors.ts"
 import type { LastResort } from "../../core/refresh/planner/resend-rules.ts"
 import type { ClusterStatus, CurrentToken } from "../../core/ports/coordinator.ts"
-import type { Courier } from "../../core/ports/courier.ts"
+import type { RefreshWorker } from "../../core/ports/refresh-worker.ts"
 import { loginStage, loginStatus, type LoginView, resendMs } from "../../member/status.ts"
 import type { StageInput, StageSince } from "../../member/status-changes.ts"
 import { FLEET_MEMBER } from "./compare-records.ts"
@@ -18,7 +18,7 @@ const AWAY: Readonly<Record<string, string>> = {
 }
 
 interface FleetView extends LoginView {
-  readonly courier: Courier["kind"]
+  readonly courier: RefreshWorker["kind"]
   readonly hasStopped: boolean
   /** The name of the machine that this process runs on. */
   readonly host: string
@@ -50,11 +50,11 @@ export function fleetStatus(
   since: StageSince,
   token: CurrentToken | null,
 ): ClusterStatus {
-  const { at, courier, host, isReached, lastResort, planner, stateMachine } = view
-  const { failures, provider, turn } = stateMachine.state
+  const { at, courier: worker, host, isReached, lastResort, planner, stateMachine } = view
+  const { failures, provider, turn: lock } = stateMachine.state
   const isWanted = planner.needsRefresh || failures > 0
   const usualMs = isWanted ? (planner.heldUntil(at) ?? planner.nextWakeAt) : null
-  const nextMs = turn?.doubt == null ? usualMs : resendMs(view, () => true, lastResort)
+  const nextMs = lock?.doubt == null ? usualMs : resendMs(view, () => true, lastResort)
   const login = loginStatus(view, since, token, provider?.settings ?? null, nextMs)
   return {
     ...login,
@@ -63,7 +63,7 @@ export function fleetStatus(
     leaderSeenAt: null,
     suspects: [],
     role: "leader",
-    courier,
+    courier: worker,
     members: [
       {
         id: FLEET_MEMBER,

@@ -1,6 +1,6 @@
 /**
  * Decides when a turn may be taken after the store may have been restored, or may have forgotten
- * its last writes. A new `life` of the store shows that, or its signs do (`core/ports/engine.ts`).
+ * its last writes. A new `life` of the store shows that, or its signs do (`core/ports/fleet-store.ts`).
  * After the wait, a record in the store notes those signs, so that no other process waits for them
  * again.
  *
@@ -32,10 +32,10 @@ export async function currentLife(
   options: StoreLifeOptions,
   recordedLife: string | null,
 ): Promise<{ readonly life: string | null; readonly fromMs: number }> {
-  const { engine, lives } = options
+  const { engine: store, lives } = options
   const [first] = lives
   const noted = first?.[1] === -Infinity ? first[0] : null
-  const [life, signs = null] = await Promise.all([engine.life(), engine.signs?.(noted)])
+  const [life, signs = null] = await Promise.all([store.life(), store.signs?.(noted)])
   const isSame = recordedLife === null || recordedLife === life
   // The record was missing, and perhaps a turn was lost with it.
   if (recordedLife?.startsWith(LOST_PREFIX) === true)
@@ -46,10 +46,10 @@ export async function currentLife(
 
 /** @param isSame the login's record notes the present life. */
 async function waitUntilMs(options: StoreLifeOptions, isSame: boolean): Promise<number> {
-  const { clock, engine, lives } = options
-  const note = await engine.read(SIGNS_RECORD)
+  const { clock, engine: store, lives } = options
+  const note = await store.read(SIGNS_RECORD)
   const noted = note === null ? null : Buffer.from(note.bytes).toString()
-  const signs = await engine.signs?.(noted)
+  const signs = await store.signs?.(noted)
   if (signs == null) return -Infinity
   // Releases before 0.3.0 note no signs.
   const isNew = noted === null ? !isSame : signs.isNew
@@ -57,7 +57,7 @@ async function waitUntilMs(options: StoreLifeOptions, isSame: boolean): Promise<
   if (waitsUntilMs > clock.nowMs()) return waitsUntilMs
   if (signs.text !== noted) {
     const revision = note?.revision ?? null
-    const written = await engine.swap(SIGNS_RECORD, revision, Buffer.from(signs.text), false)
+    const written = await store.swap(SIGNS_RECORD, revision, Buffer.from(signs.text), false)
     // Another process was faster, and may have seen a later life.
     if (written === null) return waitUntilMs(options, isSame)
   }

@@ -6,10 +6,10 @@
 
 import { expiresAtMs } from "../../core/refresh/status/status.ts"
 import type { TokenKey, TokenPair } from "../../core/refresh/types.ts"
-import type { Courier } from "../../core/ports/courier.ts"
+import type { RefreshWorker } from "../../core/ports/refresh-worker.ts"
 
 export interface WorkerSlot {
-  readonly courier: Courier
+  readonly courier: RefreshWorker
   /**
    * Names the directory with the journal, for the process that opens it next. Null if the journal
    * ends with the process.
@@ -18,7 +18,7 @@ export interface WorkerSlot {
 }
 
 export interface WorkerSlots {
-  readonly kind: Courier["kind"]
+  readonly kind: RefreshWorker["kind"]
   readonly opened: readonly WorkerSlot[]
   /** Waits for a free slot, or for a certain one. */
   take(pair: TokenPair | null, wanted: WorkerSlot | null): Promise<WorkerSlot>
@@ -39,7 +39,7 @@ export interface WorkerSlots {
 
 interface SlotsOptions {
   /** The kind of a slot that isn't open yet. */
-  readonly kind: Courier["kind"]
+  readonly kind: RefreshWorker["kind"]
   /** How many requests this process sends at once, at most. */
   readonly most: number
   /**

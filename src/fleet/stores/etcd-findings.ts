@@ -1,6 +1,6 @@
 /** Checks what the state of etcd means for a login. */
 
-import type { EngineFinding } from "../../core/ports/engine.ts"
+import type { StoreFinding } from "../../core/ports/fleet-store.ts"
 import { findingsOf, type Verdict } from "./finding.ts"
 
 interface EtcdState {
@@ -24,7 +24,7 @@ interface EtcdState {
  */
 const WRITES_MAX = 10_000
 
-export function etcdFindings(state: EtcdState): readonly EngineFinding[] {
+export function etcdFindings(state: EtcdState): readonly StoreFinding[] {
   return findingsOf({
     access: access(state),
     replicas: replication(state),

@@ -8,11 +8,11 @@ import { randomBytes } from "node:crypto"
 
 import type {
   Changed,
-  Engine,
-  EngineFinding,
-  EngineRecord,
+  FleetStore,
+  StoreFinding,
+  StoreRecord,
   StoreSigns,
-} from "../../core/ports/engine.ts"
+} from "../../core/ports/fleet-store.ts"
 import { nullIfWithheld, invalidOption } from "./errors.ts"
 import {
   EtcdGateway,
@@ -26,7 +26,7 @@ import { labelOf, readStoreUrl, SCHEMES } from "./store-url.ts"
 import { Store } from "./store.ts"
 import type { ChangeConnection } from "./subscription.ts"
 
-interface EtcdEngineOptions {
+interface EtcdFleetStoreOptions {
   /** The first part of all keys. @defaultValue "quorate" */
   readonly prefix?: string | undefined
 }
@@ -61,7 +61,7 @@ const HINTS: Readonly<Record<number, string>> = {
  * @param store the URLs of the members of one cluster, separated by commas. @throws QuorateError
  *   `INVALID_OPTIONS`
  */
-export function etcdEngine(store: string, options: EtcdEngineOptions = {}): Engine {
+export function etcdFleetStore(store: string, options: EtcdFleetStoreOptions = {}): FleetStore {
   if (typeof store !== "string") throw invalidOption("etcd must be a URL")
   const [, scheme = ""] = /^\s*(\w+:\/\/)/.exec(store) ?? []
   const urls = store
@@ -72,10 +72,10 @@ export function etcdEngine(store: string, options: EtcdEngineOptions = {}): Engi
   const isAnonymous = urls.every(
     ({ params, username }) => username === undefined && !params.has("cert"),
   )
-  return new EtcdEngine(new EtcdGateway(urls), label, options.prefix ?? "quorate", isAnonymous)
+  return new EtcdFleetStore(new EtcdGateway(urls), label, options.prefix ?? "quorate", isAnonymous)
 }
 
-class EtcdEngine extends Store implements Engine {
+class EtcdFleetStore extends Store implements FleetStore {
   readonly #gateway: EtcdGateway
   readonly #prefix: string
   /** True if requests carry neither a user nor a certificate. */
@@ -98,7 +98,7 @@ class EtcdEngine extends Store implements Engine {
     this.#prefix = prefix
   }
 
-  async read(name: string): Promise<EngineRecord | null> {
+  async read(name: string): Promise<StoreRecord | null> {
     const { change, record } = this.#keys(name)
     const answer = await this.#ask("kv/txn", {
       success: [change, record].map((key) => ({ request_range: { key } })),
@@ -174,7 +174,7 @@ class EtcdEngine extends Store implements Engine {
     return { run, text: isNew || noted === null ? `${run} ${ahead}` : noted, isNew }
   }
 
-  async inspect(): Promise<readonly EngineFinding[]> {
+  async inspect(): Promise<readonly StoreFinding[]> {
     const key = this.#keys("").change
     const [status, members] = await Promise.all([
       nullIfWithheld(this.#ask("maintenance/status", {})),

@@ -1,6 +1,6 @@
 /** Checks what the settings of PostgreSQL mean for a login. */
 
-import type { EngineFinding } from "../../core/ports/engine.ts"
+import type { StoreFinding } from "../../core/ports/fleet-store.ts"
 import { findingsOf, type Verdict } from "./finding.ts"
 import type { Row } from "./postgres-pool.ts"
 
@@ -19,7 +19,7 @@ export function postgresFindings(
   row: Row,
   hasNotices: boolean,
   isWhole: boolean | null,
-): readonly EngineFinding[] {
+): readonly StoreFinding[] {
   return findingsOf({
     durability: durability(row),
     replicas: standbys(row),

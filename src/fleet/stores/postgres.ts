@@ -8,11 +8,11 @@ import { randomBytes } from "node:crypto"
 import { codeOf } from "../../core/base/errors.ts"
 import type {
   Changed,
-  Engine,
-  EngineFinding,
-  EngineRecord,
+  FleetStore,
+  StoreFinding,
+  StoreRecord,
   StoreSigns,
-} from "../../core/ports/engine.ts"
+} from "../../core/ports/fleet-store.ts"
 import { nullIfWithheld, refusalError } from "./errors.ts"
 import { listen, type Listening, NOTIFY, pollUsed } from "./postgres-listen.ts"
 import {
@@ -27,7 +27,7 @@ import { READ_LIFE, type Table, tableOf } from "./postgres-table.ts"
 import { Store } from "./store.ts"
 import type { ChangeConnection } from "./subscription.ts"
 
-export interface PostgresEngineOptions {
+export interface PostgresFleetStoreOptions {
   /** The first part of the table's name, and the name of the channel. @defaultValue "quorate" */
   readonly prefix?: string | undefined
   /**
@@ -56,17 +56,17 @@ const HINTS: Readonly<Record<string, string>> = {
 const SAFE_MAX = 64
 
 /** @throws QuorateError `INVALID_OPTIONS` */
-export function postgresEngine(
+export function postgresFleetStore(
   store: string | PostgresPool,
-  options: PostgresEngineOptions = {},
-): Engine {
+  options: PostgresFleetStoreOptions = {},
+): FleetStore {
   const table = tableOf(options.prefix ?? "quorate")
   const access = postgresAccess(store, "postgres")
   const direct = options.listen === undefined ? access : postgresAccess(options.listen, "listen")
-  return new PostgresEngine(table, access, direct)
+  return new PostgresFleetStore(table, access, direct)
 }
 
-class PostgresEngine extends Store implements Engine {
+class PostgresFleetStore extends Store implements FleetStore {
   readonly #table: Table
   readonly #access: PostgresAccess
   readonly #direct: PostgresAccess
@@ -96,7 +96,7 @@ class PostgresEngine extends Store implements Engine {
     this.#direct = direct
   }
 
-  async read(name: string): Promise<EngineRecord | null> {
+  async read(name: string): Promise<StoreRecord | null> {
     const { rows } = await this.#ask(this.#table.read, [name])
     const [row] = rows
     const { record, revision, told } = row ?? {}
@@ -152,7 +152,7 @@ class PostgresEngine extends Store implements Engine {
     return { run: text, text, isNew: text !== noted && !(isSameCopy && whole === true) }
   }
 
-  async inspect(): Promise<readonly EngineFinding[]> {
+  async inspect(): Promise<readonly StoreFinding[]> {
     const [row = {}] = (await this.#ask(READ_SETTINGS, [])).rows
     const { whole = null } = (await nullIfWithheld(this.#ask(this.#table.signs, [])))?.rows[0] ?? {}
     const line = await this.#hear(() => undefined)

@@ -3,7 +3,7 @@
  * servers don't show their configuration.
  */
 
-import type { EngineFinding } from "../../core/ports/engine.ts"
+import type { StoreFinding } from "../../core/ports/fleet-store.ts"
 import { findingsOf, type Verdict } from "./finding.ts"
 
 export interface Replication {
@@ -16,10 +16,7 @@ export interface Replication {
 }
 
 /** @param info null if the server doesn't tell. */
-export function redisFindings(
-  info: string | null,
-  replicas: Replication,
-): readonly EngineFinding[] {
+export function redisFindings(info: string | null, replicas: Replication): readonly StoreFinding[] {
   if (info === null) return findingsOf({ replicas: unknownReplicas(replicas) })
   const settings = new Map(
     [...info.matchAll(/^(\w+):(.*?)\r?$/gm)].map(([, name = "", value = ""]) => [name, value]),

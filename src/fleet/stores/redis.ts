@@ -8,11 +8,11 @@ import { randomBytes } from "node:crypto"
 
 import type {
   Changed,
-  Engine,
-  EngineFinding,
-  EngineRecord,
+  FleetStore,
+  StoreFinding,
+  StoreRecord,
   StoreSigns,
-} from "../../core/ports/engine.ts"
+} from "../../core/ports/fleet-store.ts"
 import { nullIfWithheld, invalidOption } from "./errors.ts"
 import { redisConnection, type UseRedis } from "./redis-connection.ts"
 import {
@@ -30,7 +30,7 @@ import { withDeadline } from "./retry.ts"
 import { Store } from "./store.ts"
 import type { ChangeConnection } from "./subscription.ts"
 
-export interface RedisEngineOptions {
+export interface RedisFleetStoreOptions {
   /** The first part of all keys, and the name of the channel. @defaultValue "quorate" */
   readonly prefix?: string | undefined
   /**
@@ -113,16 +113,19 @@ const TEMPORARY_ERRORS = new Set([
   "UNBLOCKED",
 ])
 /** @throws QuorateError `INVALID_OPTIONS` */
-export function redisEngine(store: string | RedisClient, options: RedisEngineOptions = {}): Engine {
+export function redisFleetStore(
+  store: string | RedisClient,
+  options: RedisFleetStoreOptions = {},
+): FleetStore {
   const { prefix = "quorate", replicas } = options
   if (replicas !== undefined && !(Number.isInteger(replicas) && replicas >= 0)) {
     throw invalidOption("replicas must be a whole number, 0 or more")
   }
   const dialer = typeof store === "string" ? dialerOfUrl(store) : dialerOfClient(store)
-  return new RedisEngine(dialer, prefix, replicas ?? null)
+  return new RedisFleetStore(dialer, prefix, replicas ?? null)
 }
 
-class RedisEngine extends Store implements Engine {
+class RedisFleetStore extends Store implements FleetStore {
   readonly #dialer: RedisDialer
   readonly #prefix: string
   readonly #replicas: number | null
@@ -161,7 +164,7 @@ class RedisEngine extends Store implements Engine {
     this.#replication = redisConnection(dial, this.closed)
   }
 
-  async read(name: string): Promise<EngineRecord | null> {
+  async read(name: string): Promise<StoreRecord | null> {
     const fields = await this.#runScript(READ, name)
     const [revision, record] = fields as readonly (string | null)[]
     return typeof revision === "string" && typeof record === "string"
@@ -227,7 +230,7 @@ class RedisEngine extends Store implements Engine {
     return run === null ? null : { run, text: run, isNew: run !== noted }
   }
 
-  inspect(): Promise<readonly EngineFinding[]> {
+  inspect(): Promise<readonly StoreFinding[]> {
     return this.#ask(this.#records, async (link) => {
       const info = await nullIfRefused(link.call("INFO"))
       const most = Number(await link.call("HGET", this.#key(REPLICAS), "most"))
@@ -299,7 +302,7 @@ class RedisEngine extends Store implements Engine {
   }
 }
 
-function recordOf(revision: string, base64: string): EngineRecord {
+function recordOf(revision: string, base64: string): StoreRecord {
   return { revision, bytes: new Uint8Array(Buffer.from(base64, "base64")) }
 }
 

@@ -4,7 +4,7 @@
  */
 
 import { isQuorateError } from "../../core/base/errors.ts"
-import type { Changed } from "../../core/ports/engine.ts"
+import type { Changed } from "../../core/ports/fleet-store.ts"
 import { isUntrusted, refusalError, unreachableError } from "./errors.ts"
 import { retry } from "./retry.ts"
 import { Subscription, type SubscriptionOptions } from "./subscription.ts"

@@ -4,7 +4,7 @@
  * rest.
  */
 
-import type { Changed, EngineRecord } from "../../core/ports/engine.ts"
+import type { Changed, StoreRecord } from "../../core/ports/fleet-store.ts"
 import { retryPauseMs } from "../../core/base/random.ts"
 import { withDeadline } from "./retry.ts"
 
@@ -128,7 +128,7 @@ export class Subscription {
     this.#retry = setTimeout(() => void this.#begin(), ms).unref()
   }
 
-  #reportChange(name: string, record: EngineRecord | null): void {
+  #reportChange(name: string, record: StoreRecord | null): void {
     this.#lastHeardAtMs = this.#lastUseAtMs = performance.now()
     for (const { changed } of this.#watchers) changed(name, record)
   }

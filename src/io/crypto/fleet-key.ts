@@ -8,7 +8,7 @@
 import { hkdfSync } from "node:crypto"
 
 import type { AtRest, Crypto, Identity, Keyring } from "../../core/ports/crypto.ts"
-import { algorithmFor, hasTerms } from "../../core/ports/crypto.ts"
+import { algorithmFor, hasRefreshParameters } from "../../core/ports/crypto.ts"
 import { KEY_BYTES, keyUnusable } from "./aead.ts"
 import { atRest } from "./at-rest.ts"
 import { identityFrom } from "./identity.ts"
@@ -96,13 +96,14 @@ const WITHIN_RECORD: Keyring = {
   wrap: () => {
     throw keyUnusable("a fleet doesn't share keys with devices")
   },
-  seal: (plain, _, withTerms = false) => ({
-    algorithm: algorithmFor(ALGORITHM, withTerms),
+  seal: (plain, _, withRefreshParameters = false) => ({
+    algorithm: algorithmFor(ALGORITHM, withRefreshParameters),
     key: RECORD_KEYS,
     bytes: plain.slice(),
   }),
   open: (encrypted) => {
-    if (encrypted.algorithm === algorithmFor(ALGORITHM, hasTerms(encrypted))) return encrypted.bytes
+    if (encrypted.algorithm === algorithmFor(ALGORITHM, hasRefreshParameters(encrypted)))
+      return encrypted.bytes
     throw keyUnusable("a fleet's record has a format that this version doesn't know")
   },
 }

@@ -10,7 +10,7 @@ import { invariant } from "../../core/base/assert.ts"
 import {
   algorithmFor,
   type EncryptionContext,
-  hasTerms,
+  hasRefreshParameters,
   type KeyPurpose,
   type Keyring,
 } from "../../core/ports/crypto.ts"
@@ -57,19 +57,19 @@ export function keyring(): Keyring {
           : keyOf(number, purpose)
       return sealToEither(publicKey, wrapped, context)
     },
-    seal: (plain, context, withTerms = false) => {
+    seal: (plain, context, withRefreshParameters = false) => {
       const own = keys[keyPurpose(context)]
       const number = Math.max(0, ...own.keys())
       const key = own.get(number)
       if (key === undefined)
         throw keyUnusable(`this device has no key to encrypt a token (${context.purpose})`)
-      const algorithm = algorithmFor(ALGORITHM, withTerms)
+      const algorithm = algorithmFor(ALGORITHM, withRefreshParameters)
       const bytes = aeadSeal(key, plain, tokenPlace(algorithm, number, context))
       return { algorithm, key: number, bytes }
     },
     open: (encrypted, context) => {
       const { algorithm } = encrypted
-      if (algorithm !== algorithmFor(ALGORITHM, hasTerms(encrypted)))
+      if (algorithm !== algorithmFor(ALGORITHM, hasRefreshParameters(encrypted)))
         throw keyUnusable(
           `an encrypted token (${context.purpose}) has an algorithm that this version doesn't know`,
         )

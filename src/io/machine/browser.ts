@@ -3,7 +3,7 @@
 import { spawn } from "node:child_process"
 import { once } from "node:events"
 
-import { isWindows, systemProgram } from "./windows/access.ts"
+import { isWindows, systemTool } from "./windows/access.ts"
 
 /** Browsers that run in a terminal, where the command prints its own output. */
 const OF_TERMINALS = /(?:^|\/)(?:w3m|lynx|e?links2?|www-browser)(?:[\s:]|$)/
@@ -47,6 +47,6 @@ export async function openBrowser(url: string): Promise<void> {
 
 function systemCommand(): readonly [string, ...string[]] {
   // `start` would give the URL to a shell.
-  if (isWindows()) return [systemProgram("rundll32"), "url.dll,FileProtocolHandler"]
+  if (isWindows()) return [systemTool("rundll32"), "url.dll,FileProtocolHandler"]
   return [process.platform === "darwin" ? "open" : "xdg-open"]
 }

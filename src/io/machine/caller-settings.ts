@@ -10,7 +10,7 @@ import { isDeepStrictEqual } from "node:util"
 import { reasonOf } from "../../core/refresh/status/describe.ts"
 import type { Reason } from "../../core/refresh/status/texts.ts"
 import type { AttemptEvent } from "../../core/ports/coordinator.ts"
-import { pickVariables } from "./program-environment.ts"
+import { pickVariables } from "./child-environment.ts"
 
 /** The values of those of {@link NETWORK_VARIABLES} that are set. */
 export type NetworkSettings = Readonly<Record<string, string>>

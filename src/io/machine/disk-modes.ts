@@ -10,7 +10,7 @@ import { attempt } from "../../core/base/errors.ts"
 import { shellWord } from "../../core/base/typed.ts"
 
 /** Tells the user how to close a file or directory that other users can open. */
-export function closingAdvice(path: string, mode: "600" | "700"): string {
+export function permissionsHint(path: string, mode: "600" | "700"): string {
   return keepsModes(mode === "700" ? path : dirname(path))
     ? `Run: chmod ${mode} ${shellWord(path)}`
     : "This file system has no permissions, so `chmod` has no effect. " +

@@ -26,7 +26,7 @@ import { attempt } from "../../core/base/errors.ts"
 import { homeDirectory } from "./home.ts"
 import { refuseOthers } from "./profile.ts"
 import { isInside } from "./shared-folder.ts"
-import { runTool } from "./system-program.ts"
+import { runTool } from "./system-tool.ts"
 
 /** A longer file can't be a list of addresses. */
 const BYTES_MAX = 4_096

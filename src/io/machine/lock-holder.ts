@@ -6,7 +6,7 @@
 import { readdirSync, readlinkSync } from "node:fs"
 
 import { attempt } from "../../core/base/errors.ts"
-import { runTool } from "./system-program.ts"
+import { runTool } from "./system-tool.ts"
 
 /**
  * Returns the process IDs of this user's other processes that have `path` open. Linux says this in

@@ -8,7 +8,7 @@
  */
 
 import { externalAddresses } from "./interfaces.ts"
-import { listenTo, untilInputEnds } from "./system-program.ts"
+import { listenTo, untilInputEnds } from "./system-tool.ts"
 
 const PROGRAMS: Partial<Record<NodeJS.Platform, string>> = {
   linux: "ip monitor address",

@@ -7,7 +7,7 @@ import { dirname, isAbsolute, join, resolve } from "node:path"
 
 import { attempt, codeOf, QuorateError } from "../../core/base/errors.ts"
 import { closeToGroup } from "../files/close-to-group.ts"
-import { closingAdvice } from "./disk-modes.ts"
+import { permissionsHint } from "./disk-modes.ts"
 import { networkFileSystem } from "./file-system.ts"
 import { homeDirectory, neededHome } from "./home.ts"
 import { pipeOf, pipeSecret } from "./windows/pipe.ts"
@@ -231,7 +231,7 @@ export function refuseOthers(
   const { keychainFile, keyFile, stateDb } = profileDirectory(path)
   const isOurs = [keychainFile, keyFile, stateDb].some((file) => existsSync(file))
   const hint = isOurs
-    ? closingAdvice(path, "700")
+    ? permissionsHint(path, "700")
     : `Choose a directory that only quorate uses, such as ${join(path, "quorate")}`
   throw profileUnusable(path, "is accessible to other users", hint)
 }

@@ -17,7 +17,7 @@ import {
   networkFileSystem,
 } from "./file-system.ts"
 import { homeDirectory } from "./home.ts"
-import { runTool } from "./system-program.ts"
+import { runTool } from "./system-tool.ts"
 
 export interface SharedFolder {
   /**

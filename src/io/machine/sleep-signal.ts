@@ -12,7 +12,7 @@
 import { existsSync } from "node:fs"
 
 import { attempt } from "../../core/base/errors.ts"
-import { type Listener, listenTo, untilInputEnds } from "./system-program.ts"
+import { type Listener, listenTo, untilInputEnds } from "./system-tool.ts"
 import { isWsl } from "./system-names.ts"
 
 export interface SleepWatcher {
@@ -53,7 +53,7 @@ const RETRY_MS = { min: 1_000, max: 60_000 }
  * Where this is false, only an application can know that the machine will sleep, and has to call
  * `suspend()`.
  */
-export function isToldBeforeSleep(): boolean {
+export function receivesSleepNotifications(): boolean {
   return process.platform === "linux" && !isWsl()
 }
 

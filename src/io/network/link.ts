@@ -9,7 +9,7 @@ import type { Connection, Stream } from "@libp2p/interface"
 import { defined } from "../../core/base/defined.ts"
 import { keyOf } from "../../core/refresh/state/members.ts"
 import type { MemberId, ResultEntry } from "../../core/refresh/types.ts"
-import type { PeerProgram, WireMessage } from "../../core/ports/transport.ts"
+import type { PeerRelease, WireMessage } from "../../core/ports/transport.ts"
 import { FrameError } from "../wire/errors.ts"
 import { encodeFrame, frameOf } from "../wire/frame.ts"
 import {
@@ -35,7 +35,7 @@ import { after } from "./timer.ts"
  */
 export const PROTOCOLS: readonly [string, string] = ["/quorate/2", "/quorate/1"]
 /** The only release that knows just `/quorate/1`. Its hello doesn't contain a release. */
-const FIRST_PROGRAM: PeerProgram = { release: "0.1.0", level: 0 }
+const FIRST_RELEASE: PeerRelease = { release: "0.1.0", level: 0 }
 
 // The timeouts for the hello and for answers hold for a fast path. `Link.slackMs` is added to them.
 
@@ -132,7 +132,7 @@ export class Link {
   /** True if the peer connects members that can't reach each other. */
   relays = false
   /** The release and features of the peer's program, from its hello. */
-  program: PeerProgram = FIRST_PROGRAM
+  program: PeerRelease = FIRST_RELEASE
   readonly connection: Connection
   /** About two round trips, in ms. Measured by the handshake, and again by each ping. */
   slackMs: number
@@ -140,7 +140,7 @@ export class Link {
   #hello: Greeting
   readonly #handlers: LinkHandlers
   readonly #framed: FramedStream
-  /** True if the peer is {@link FIRST_PROGRAM}. */
+  /** True if the peer is {@link FIRST_RELEASE}. */
   readonly #isFirstRelease: boolean
   /** True from the moment when both hellos were accepted until the link ends. */
   ready = false
@@ -275,7 +275,7 @@ export class Link {
   #receive(value: unknown): void {
     if (this.member === "") {
       return this.#readHello(
-        this.#isFirstRelease ? { ...parseHello(value), ...FIRST_PROGRAM } : readGreeting(value),
+        this.#isFirstRelease ? { ...parseHello(value), ...FIRST_RELEASE } : readGreeting(value),
       )
     }
     const message = this.#isFirstRelease ? parseLinkMessage(value) : readLinkMessage(value)

@@ -1,7 +1,7 @@
 /** Revokes a login that no device uses any more, at its authorization server (RFC 7009). */
 
 import { isRevoked } from "../../core/oauth/answers/revocation.ts"
-import type { LoginTerms, ProviderSettings } from "../../core/oauth/types.ts"
+import type { RefreshParameters, ProviderSettings } from "../../core/oauth/types.ts"
 import { sendExchange } from "./exchange.ts"
 import { tokenEndpoint } from "./token-endpoint.ts"
 
@@ -14,10 +14,10 @@ const TIMEOUT_MS = 20_000
 export async function revoke(
   provider: { readonly settings: ProviderSettings; readonly clientSecret: string | null },
   refreshToken: string,
-  terms?: LoginTerms,
+  refreshParameters?: RefreshParameters,
 ): Promise<boolean> {
   try {
-    const request = await tokenEndpoint(provider).revoke(refreshToken, terms)
+    const request = await tokenEndpoint(provider).revoke(refreshToken, refreshParameters)
     if (request === null) return false
     return isRevoked(await sendExchange(request, { claim: () => true, timeoutMs: TIMEOUT_MS }))
   } catch {

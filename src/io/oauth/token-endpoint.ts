@@ -36,7 +36,7 @@ import { keyOfTarget, type TokenTarget } from "../../core/oauth/targets.ts"
 import type {
   ClientKey,
   Exchange,
-  LoginTerms,
+  RefreshParameters,
   PreparedRequest,
   ProviderSettings,
 } from "../../core/oauth/types.ts"
@@ -87,12 +87,13 @@ export function tokenEndpoint(options: TokenEndpointOptions): Required<TokenEndp
   let scope = knownProduct?.repeatsScope === undefined ? null : ownScope
   let isScopeNamed = false
   return {
-    prepare: (refreshToken, terms = null, target = null) => {
-      const parameters = withScope(terms?.parameters ?? [], scope)
+    prepare: (refreshToken, refreshParameters = null, target = null) => {
+      const parameters = withScope(refreshParameters?.parameters ?? [], scope)
       isScopeNamed = parameters.some(([name]) => name === "scope")
-      return prepareRefresh(context, refreshToken, { ...terms, parameters }, target)
+      return prepareRefresh(context, refreshToken, { ...refreshParameters, parameters }, target)
     },
-    revoke: (refreshToken, terms) => prepareRevocation(context, refreshToken, terms),
+    revoke: (refreshToken, refreshParameters) =>
+      prepareRevocation(context, refreshToken, refreshParameters),
     async interpret(exchange) {
       const plain = decompressed(exchange)
       const judged = context.bound.judge(
@@ -163,7 +164,7 @@ function secretOrThrow(secret: string | null): string {
 async function prepareRefresh(
   context: Context,
   refreshToken: string,
-  { clientKey, dpopKey, idempotencySecret, parameters }: LoginTerms,
+  { clientKey, dpopKey, idempotencySecret, parameters }: RefreshParameters,
   target: TokenTarget | null,
 ): Promise<PreparedRequest> {
   const { clientSecret, settings } = context
@@ -204,15 +205,15 @@ async function prepareRefresh(
 
 /** Adds a scope to the parameters, unless the login already has one for its refreshes. */
 function withScope(
-  parameters: LoginTerms["parameters"],
+  parameters: RefreshParameters["parameters"],
   scope: string | null,
-): LoginTerms["parameters"] {
+): RefreshParameters["parameters"] {
   const isNamed = parameters.some(([name]) => name === "scope")
   return scope === null || isNamed ? parameters : [...parameters, ["scope", scope]]
 }
 
 /** Returns the parameters in the form that oauth4webapi takes. */
-export function formOf(parameters: LoginTerms["parameters"]): URLSearchParams {
+export function formOf(parameters: RefreshParameters["parameters"]): URLSearchParams {
   const form = new URLSearchParams()
   for (const [name, value] of parameters) form.append(name, value)
   return form
@@ -221,7 +222,7 @@ export function formOf(parameters: LoginTerms["parameters"]): URLSearchParams {
 async function prepareRevocation(
   context: Context,
   refreshToken: string,
-  terms: LoginTerms | null = null,
+  refreshParameters: RefreshParameters | null = null,
 ): Promise<PreparedRequest | null> {
   const { clientSecret, endpoints, settings } = context
   const own = endpoints?.revocation
@@ -233,7 +234,7 @@ async function prepareRevocation(
       ? await context.metadata.get(issuer)
       : { server: { issuer, revocation_endpoint: own }, revocationEndpoint: own }
   if (url === null) return null
-  const { clientKey, dpopKey } = terms ?? {}
+  const { clientKey, dpopKey } = refreshParameters ?? {}
   const authentication = authenticationOf(settings, clientSecret, server, clientKey)
   const build = (token: string, proof?: string): Promise<PreparedRequest> =>
     requestBuiltBy((transport) =>

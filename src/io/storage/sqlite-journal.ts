@@ -6,7 +6,7 @@
 
 import { invariant } from "../../core/base/assert.ts"
 import type { AttemptKey, AttemptRecord } from "../../core/refresh/types.ts"
-import type { Journal, UptimeMoment } from "../../core/ports/courier.ts"
+import type { Journal, UptimeMoment } from "../../core/ports/refresh-worker.ts"
 import { DamageError } from "./sqlite-errors.ts"
 import { memoryStore, openStoreFile, type StoreFile, type StoreFormat } from "./sqlite-file.ts"
 import { bytesIn, integerIn, type Row, textIn } from "./sqlite-rows.ts"
@@ -95,14 +95,14 @@ function journalIn(file: StoreFile, nowMs: () => number): Journal {
       }),
     intends: (parent, proposal) => count(INTENTS, parent, proposal) > 0,
     sends: ({ epoch, generation, parent }) => count(SENDS, epoch, generation, parent),
-    latest: ({ epoch, generation, parent, turn }) =>
+    latest: ({ epoch, generation, parent, turn: lock }) =>
       count(
         `SELECT COALESCE(MAX(attempt), 0) AS n FROM attempt
          WHERE epoch = ? AND generation = ? AND parent = ? AND turn = ?`,
         epoch,
         generation,
         parent,
-        turn,
+        lock,
       ),
     claim: (key, at) => insert(CLAIM, key, at),
     claimedAt: (key) => read(key, momentIn),

@@ -10,7 +10,7 @@ import type { Entry, HardState, Index, Persisted, Snapshot } from "../../core/ra
 import { LEVEL_MAX, RELEASES } from "../../core/refresh/state/levels.ts"
 import type { BlobName, Storage, StoreWrite } from "../../core/ports/storage.ts"
 import { checkPersisted, checkWrite, type LogView } from "./check.ts"
-import { afterOpening, readPrograms, writePrograms } from "./programs.ts"
+import { afterOpening, readPrograms, writePrograms } from "./old-release-use.ts"
 import { DamageError, storeFenced } from "./sqlite-errors.ts"
 import {
   openStoreFile,

@@ -25,7 +25,7 @@ import type {
   Report,
   ResultEntry,
   TokenPair,
-  Turn,
+  RefreshLock,
 } from "../../core/refresh/types.ts"
 import { pack, unpack } from "./pack.ts"
 import {
@@ -208,7 +208,7 @@ function entryAt(level: number): z.ZodType<LogEntry> {
   return level < 2 ? entry1 : entry2
 }
 
-const turn: z.ZodType<Turn> = z.strictObject({
+const lock: z.ZodType<RefreshLock> = z.strictObject({
   number: count,
   epoch: count,
   generation: count,
@@ -252,7 +252,7 @@ const stateFields = {
   epoch: count,
   pair: pair.nullable(),
   proof: z.strictObject({ turn: count.nullable(), signature }).nullable(),
-  turn: turn.nullable(),
+  turn: lock.nullable(),
   dead: z.strictObject({ epoch: count, generation: count, cause, atMs: millis }).nullable(),
   retry: z.strictObject({ notBeforeMs: millis, delayMs: retryDelay, cause }).nullable(),
   misconfigured: z.strictObject({ cause, atMs: millis }).nullable(),

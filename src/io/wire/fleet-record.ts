@@ -5,7 +5,7 @@
  */
 
 import * as z from "zod"
-import type { ClusterState, TurnNumber } from "../../core/refresh/types.ts"
+import type { ClusterState, LockNumber } from "../../core/refresh/types.ts"
 import { decodeState, encodeState } from "./entries.ts"
 import { pack, unpack } from "./pack.ts"
 import { bytes, check, count, id, millis, SNAPSHOT_BYTES_MAX } from "./schemas.ts"
@@ -15,7 +15,7 @@ import { bytes, check, count, id, millis, SNAPSHOT_BYTES_MAX } from "./schemas.t
  * claim stays when the turn has ended.
  */
 export interface Claim {
-  readonly turn: TurnNumber
+  readonly turn: LockNumber
   /** 1 for the first attempt. Higher if the token was sent again. */
   readonly attempt: number
   /** A random name, which a process chooses each time it starts. */

@@ -112,10 +112,10 @@ export class CarryOver {
     const { stateMachine, self, server } = this.#options
     if (!isFull(stateMachine.state, self)) return null
     const { epoch, pair: currentPair } = stateMachine.state
-    const { pair, turn, epoch: oldEpoch } = oldCluster.state
+    const { pair, turn: lock, epoch: oldEpoch } = oldCluster.state
     if (pair === null)
       return oldEpoch > epoch && currentPair !== null ? { type: "logout", epoch } : null
-    const holder = turn === null ? null : this.#currentIdOf(turn.holder)
+    const holder = lock === null ? null : this.#currentIdOf(lock.holder)
     const mayBeSpent = holder !== null && pair.lineage === currentPair?.lineage
     if (oldCluster.token === null || !(mayBeSpent || isOlder(versionOf(stateMachine.state), pair)))
       return null

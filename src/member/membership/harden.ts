@@ -1,6 +1,6 @@
 /**
  * Raises the level of the log so that members vouch for each other (`quorate harden`): from then on
- * a malicious witness can add neither a device nor keys of its own (`src/member/state/vouched.ts`).
+ * a malicious witness can add neither a device nor keys of its own (`src/member/state/roster-check.ts`).
  * The user decides this, because programs that can't read the level are locked out on every device.
  */
 

@@ -49,8 +49,8 @@ export class GracefulLeave {
     const { self, stateMachine } = this.#options
     this.#sleeps = true
     await this.#until(() => {
-      const { turn } = stateMachine.state
-      return turn?.holder !== self || turn.doubt !== null
+      const { turn: lock } = stateMachine.state
+      return lock?.holder !== self || lock.doubt !== null
     }, FINISH_REFRESH_MS)
   }
 
@@ -168,8 +168,8 @@ export class GracefulLeave {
    */
   async leave(): Promise<void> {
     const { isRemoved, peers, proposals, runner, self, stateMachine, trust } = this.#options
-    const { members, turn } = stateMachine.state
-    if (turn?.holder === self) throw refreshStillOpen(turn.doubt !== null)
+    const { members, turn: lock } = stateMachine.state
+    if (lock?.holder === self) throw refreshStillOpen(lock.doubt !== null)
     const { voters } = runner.status.config
     const isLast = voters.length === 1 && voters[0] === self && peers.connected().length === 0
     if (isLast) throw lastVoter(members.length === 1)

@@ -8,7 +8,7 @@
 import { attempt } from "../../core/base/errors.ts"
 import { meaningOfStatus } from "../../core/oauth/answers/http-status.ts"
 import { allowsTakeover } from "../../core/oauth/policy.ts"
-import { NO_TURN, type TokenVersion } from "../../core/refresh/types.ts"
+import { NO_LOCK, type TokenVersion } from "../../core/refresh/types.ts"
 import type { LogParts } from "../raft/replicated-log.ts"
 import type { MemberContext } from "../types.ts"
 import type { CarryOver } from "./carry-over.ts"
@@ -146,7 +146,7 @@ export class OldDisk {
     // The mark comes last. If the process is killed before that, the next one finds the same signs.
     if (parent !== undefined)
       for (const attempt of [1, 2])
-        journal?.claim({ epoch, generation, parent, turn: NO_TURN, attempt })
+        journal?.claim({ epoch, generation, parent, turn: NO_LOCK, attempt })
     const newest = this.#newestInJournal({ epoch, generation })
     writeMark(storage, { type: "restored", token: newest })
     this.#token = newest

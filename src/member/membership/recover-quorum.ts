@@ -50,7 +50,7 @@ async function previewOf(options: QuorumRecoveryOptions): Promise<RecoverPreview
   if (isRemoved()) throw removed()
   const { survey, waitsToRejoin } = rejoin
   const answers = await survey.ask()
-  const { members, turn } = stateMachine.state
+  const { members, turn: lock } = stateMachine.state
   const { voters } = runner.status.config
   const own: Survivor = { id: self, ...survey.position }
   const others = [...answers].map(([id, response]) => {
@@ -75,7 +75,7 @@ async function previewOf(options: QuorumRecoveryOptions): Promise<RecoverPreview
         : isFull(self)
           ? "possible"
           : "incapable"
-  const holder = turn?.holder ?? null
+  const holder = lock?.holder ?? null
   const furthest = type === "elsewhere" && caller !== undefined ? caller : best.id
   return { type, survivors, best: furthest, holder: holder === self ? null : holder }
 }

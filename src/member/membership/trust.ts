@@ -16,7 +16,7 @@ import { shortId } from "../../core/ports/log.ts"
 import { termLimit } from "../raft/runner.ts"
 import { levelOfImage } from "../../io/wire/entries.ts"
 import { savedClient, isPossible, stateIn } from "../state/snapshot-check.ts"
-import { isVouchedFor, keysOfMembers } from "../state/vouched.ts"
+import { isRosterConfirmed, keysOfMembers } from "../state/roster-check.ts"
 import { UnknownPeers, type UnknownPeersOptions } from "./unknown-peers.ts"
 import type { LogParts } from "../raft/replicated-log.ts"
 import type { MemberContext } from "../types.ts"
@@ -170,16 +170,16 @@ export class Trust {
     if (sentState === null || !isPossible(sentState, viewHere, crypto)) return "impossible"
     // A state that no known member vouches for isn't necessarily false. This member may have been
     // away for so long that it knows none of the members that vouch.
-    return isBelieved || this.#isVouchedFor(sentState) ? null : "unproven"
+    return isBelieved || this.#isRosterConfirmed(sentState) ? null : "unproven"
   }
 
-  #isVouchedFor(sentState: ClusterState): boolean {
+  #isRosterConfirmed(sentState: ClusterState): boolean {
     const { addressBook, crypto, level = 1, self, stateMachine } = this.#options
     const { state } = stateMachine
     if (Math.max(level, levelOf(state)) < 2) return true
     const knownKeys = this.#isAdmissionPending ? addressBook.contactKeys() : keysOfMembers(state)
     const reader = { ...knownKeys, full: new Set([...knownKeys.full, keyOf(self)]) }
-    return levelOf(sentState) >= 2 && isVouchedFor(reader, sentState, crypto)
+    return levelOf(sentState) >= 2 && isRosterConfirmed(reader, sentState, crypto)
   }
 
   #askForLeader(): void {

@@ -10,7 +10,7 @@ import { deviceOf, isStorageWitness, keyOf, wasRemoved } from "../../core/refres
 import type { ClusterState, MemberId, MemberInfo } from "../../core/refresh/types.ts"
 import type { PeerAddress, Transport } from "../../core/ports/transport.ts"
 import type { Contact } from "../../io/wire/admission.ts"
-import type { KnownKeys } from "../state/vouched.ts"
+import type { KnownKeys } from "../state/roster-check.ts"
 
 /** How many named members to keep: as many as may vote, and a few that are gone. */
 const NAMED_MAX = 16

@@ -29,9 +29,9 @@ export class HolderProbe {
   /** Called after each batch of inputs. */
   update(): void {
     const { clock, peers, stateMachine, transport } = this.#options
-    const { turn } = stateMachine.state
+    const { turn: lock } = stateMachine.state
     // An in-doubt refresh can last for days, and an idle cluster sends nothing.
-    if (turn === null || turn.doubt !== null || !peers.isConnected(turn.holder)) return this.stop()
+    if (lock === null || lock.doubt !== null || !peers.isConnected(lock.holder)) return this.stop()
     if (this.#probes >= PROBES_MAX) return
     this.#cancel ??= clock.timer(clock.nowMs() + PROBE_EVERY_MS, () => {
       this.#cancel = null

@@ -21,7 +21,7 @@ import type {
 import type { Clock } from "../../core/ports/clock.ts"
 import type { MemberStatus } from "../../core/ports/coordinator.ts"
 import type { Storage } from "../../core/ports/storage.ts"
-import type { PeerProgram } from "../../core/ports/transport.ts"
+import type { PeerRelease } from "../../core/ports/transport.ts"
 
 interface PeerRecord {
   connected: boolean
@@ -41,7 +41,7 @@ interface StoredPeers {
   readonly seen: Readonly<Record<MemberId, number>>
   readonly acknowledged: Readonly<Record<MemberId, Acknowledged>>
   /** Absent if 0.1.0 wrote it. */
-  readonly programs?: Readonly<Record<MemberId, PeerProgram>>
+  readonly programs?: Readonly<Record<MemberId, PeerRelease>>
   /** Absent if a release before 0.6.0 wrote it. */
   readonly voted?: readonly MemberId[]
 }
@@ -71,7 +71,7 @@ export class Peers {
   /**
    * The program that each member ran when it last connected, also in earlier runs of this member.
    */
-  readonly #programs: Record<MemberId, PeerProgram>
+  readonly #programs: Record<MemberId, PeerRelease>
   /** The members that this one has seen as voters, also in earlier runs. */
   readonly #voted: Set<MemberId>
   #hasNews = false
@@ -135,7 +135,7 @@ export class Peers {
   }
 
   /** Remembers which quorate a member runs, as it said when it connected. */
-  rememberProgram(id: MemberId, program: PeerProgram): void {
+  rememberProgram(id: MemberId, program: PeerRelease): void {
     if (isDeepStrictEqual(this.#programs[id], program)) return
     this.#programs[id] = program
     this.#hasNews = true
@@ -163,7 +163,7 @@ export class Peers {
   }
 
   /** Returns what the member said about its program and its machine. */
-  programOf(id: MemberId): Partial<PeerProgram> {
+  programOf(id: MemberId): Partial<PeerRelease> {
     return this.#programs[id] ?? {}
   }
 
@@ -187,7 +187,7 @@ export class Peers {
    * Returns true if the member's profile was recently used by a program that can read less of the
    * log than the member's current one.
    */
-  #hasOlderProgram(id: MemberId): boolean {
+  #hasOlderRelease(id: MemberId): boolean {
     const { level = 0, oldest = level } = this.#programs[id] ?? {}
     return (id === this.#self ? this.#oldestLevel() : oldest) < level
   }
@@ -339,7 +339,7 @@ export class Peers {
         self,
         ...defined({ invitedBy, turnedAway, release, knowsOnly }),
         ...(this.#noRoute.has(keyOf(id)) && !this.isConnected(id) ? { noRoute: true } : {}),
-        ...(this.#hasOlderProgram(id) ? { olderProgram: true } : {}),
+        ...(this.#hasOlderRelease(id) ? { olderProgram: true } : {}),
       }
     })
   }

@@ -15,7 +15,7 @@ import type { Peers } from "./peers.ts"
 import type { Proposer } from "./proposals.ts"
 import type { RaftRunner } from "./runner.ts"
 import { PreviousTokens, type PreviousTokensOptions } from "../state/previous-tokens.ts"
-import { isVouchedBy, keysOfMembers } from "../state/vouched.ts"
+import { isConfirmedBy, keysOfMembers } from "../state/roster-check.ts"
 import { readAuditLine } from "../../io/wire/signed.ts"
 
 export interface SnapshotsOptions
@@ -63,7 +63,7 @@ export class Snapshots {
       const { learners, voters } = runner.status.config
       const ids = stateMachine.state.members.map(({ id }) => id)
       peers.save([...new Set([...ids, ...voters, ...learners])])
-      if (this.#hasNewRoster) this.#vouchForChanges()
+      if (this.#hasNewRoster) this.#confirmChanges()
       if (!this.#currentPairChanged) return
       this.#currentPairChanged = false
       listener.pairSettled()
@@ -110,12 +110,12 @@ export class Snapshots {
    * Proposes an entry whose signature vouches for what this member has changed. The next refresh
    * would do so too, but may be hours away.
    */
-  #vouchForChanges(): void {
+  #confirmChanges(): void {
     const { crypto, proposer, self, stateMachine } = this.#options
     const { state } = stateMachine
     this.#hasNewRoster = false
     const author = readAuditLine(state.ledger.lines.at(-1)?.text ?? "")?.by
-    if (author !== self || isVouchedBy(keysOfMembers(state).full, state, crypto)) return
+    if (author !== self || isConfirmedBy(keysOfMembers(state).full, state, crypto)) return
     const entry = { type: "level", level: levelOf(state) } as const
     proposer.propose(proposer.name(entry), entry)
   }
@@ -135,7 +135,7 @@ export class Snapshots {
     if (runner.isClosed || wasRemoved(state, self)) return false
     if (applied <= snapshotIndex && !isForced) return true
     this.#isPostponed =
-      !isFull(state, self) && !isVouchedBy(keysOfMembers(state).full, state, crypto)
+      !isFull(state, self) && !isConfirmedBy(keysOfMembers(state).full, state, crypto)
     if (this.#isPostponed) return false
     runner.input({ type: "compact", index: applied, data: stateMachine.snapshot() })
     return !runner.isClosed

@@ -99,7 +99,11 @@ export class FinalResults {
   async #read(untilMs: number): Promise<readonly ResultEntry[]> {
     const { clock, stateMachine } = this.#options
     const { pair } = stateMachine.state
-    while (pair !== null && !this.#journalReader.isCourierIdle(pair) && clock.nowMs() < untilMs)
+    while (
+      pair !== null &&
+      !this.#journalReader.isRefreshWorkerIdle(pair) &&
+      clock.nowMs() < untilMs
+    )
       await pause(clock, LOOK_MS)
     return (await this.#journalReader.read()).results
   }

@@ -12,14 +12,14 @@ import { isRevoked } from "../../core/oauth/answers/revocation.ts"
 import type { CauseCode } from "../../core/oauth/types.ts"
 import { allowsTakeover } from "../../core/oauth/policy.ts"
 import {
-  NO_TURN,
+  NO_LOCK,
   type AttemptKey,
   isOlder,
   type Lineage,
   type ResultEntry,
   type TokenPair,
 } from "../../core/refresh/types.ts"
-import type { RecordedAnswer } from "../../core/ports/courier.ts"
+import type { RecordedAnswer } from "../../core/ports/refresh-worker.ts"
 import type { TokenEndpoint } from "../../core/ports/token-endpoint.ts"
 import {
   isOtherAccount,
@@ -44,25 +44,25 @@ const REVOCATION_TIMEOUT_MS = 30_000
  * may not have the pair in that response yet.
  */
 export function journalCleanup(options: JournalCleanupOptions): () => boolean {
-  const { courier, stateMachine } = options
+  const { courier: worker, stateMachine } = options
   const revoking = new Set<string>()
   return () => {
     const { epoch, pair } = stateMachine.state
     const generation = pair?.generation ?? 0
     let hasAnswer = false
-    for (const kept of courier.kept()) {
+    for (const kept of worker.kept()) {
       const { key } = kept
       // A server that kept its refresh token in one response may have replaced it in a later one.
       // Then only the later one is valid.
       const isOfHead = key.parent === pair?.lineage && key.generation >= generation - 1
       const isHistory = isOlder(key, { epoch, generation }) && !isOfHead
       if (!isHistory) hasAnswer ||= isOfHead
-      else if (pair !== null && isBesides(key, pair) && courier.latest(key) > 1) continue
+      else if (pair !== null && isBesides(key, pair) && worker.latest(key) > 1) continue
       // After a new login nothing is revoked, because some servers would also revoke the new login
       // of the same account.
       else if (key.epoch < epoch && pair === null && stateMachine.hasRevokedLogin)
         void revokeUnused(kept, revoking, options)
-      else courier.forgetAnswer(key)
+      else worker.forgetAnswer(key)
     }
     return hasAnswer
   }
@@ -75,7 +75,7 @@ export function journalCleanup(options: JournalCleanupOptions): () => boolean {
 async function revokeUnused(
   { key, exchange }: RecordedAnswer,
   revoking: Set<string>,
-  { courier, endpoint: current, send }: JournalCleanupOptions,
+  { courier: worker, endpoint: current, send }: JournalCleanupOptions,
 ): Promise<void> {
   const endpoint = current()
   if (endpoint?.revoke === undefined || revoking.has(key.parent)) return
@@ -88,7 +88,7 @@ async function revokeUnused(
       request === null
         ? null
         : await send(request, { claim: () => true, timeoutMs: REVOCATION_TIMEOUT_MS })
-    if (answer === null || isRevoked(answer)) courier.forgetAnswer(key)
+    if (answer === null || isRevoked(answer)) worker.forgetAnswer(key)
   } catch {
     // The server's metadata can't be read, or the store failed. The next clean-up tries again.
   } finally {
@@ -129,8 +129,8 @@ export class JournalReader {
    * True if no refresh worker of this profile is sending this pair's refresh token. If there is a
    * response, it is in the journal.
    */
-  isCourierIdle(pair: TokenPair): boolean {
-    return this.#options.courier.sends(attemptKey(pair, NO_TURN, 1)) !== null
+  isRefreshWorkerIdle(pair: TokenPair): boolean {
+    return this.#options.courier.sends(attemptKey(pair, NO_LOCK, 1)) !== null
   }
 
   /**
@@ -138,7 +138,7 @@ export class JournalReader {
    * the rejections among them. The log may never have received them.
    */
   async read(): Promise<FoundInJournal> {
-    const { courier, stateMachine } = this.#options
+    const { courier: worker, stateMachine } = this.#options
     const { pair: currentPair, provider } = stateMachine.state
     const endpoint = this.#options.endpoint()
     const results: ResultEntry[] = []
@@ -147,7 +147,7 @@ export class JournalReader {
     const isOpen = stateMachine.token !== null
     if (currentPair === null || endpoint === null || !isOpen) return { results, refused }
     // If there are several responses for one refresh token, the newest counts.
-    const answers = courier.kept().toSorted(newestFirst)
+    const answers = worker.kept().toSorted(newestFirst)
     // The journal doesn't tell whether a response's refresh lock had replaced another one. If the
     // replay policy allows that, assume that it had.
     const replaced = allowsTakeover(provider)
@@ -177,7 +177,7 @@ export class JournalReader {
       }
       // Only the last response tells which pair is the newest. Using any other pair would get the
       // login revoked.
-      const isComplete = tail === null && this.isCourierIdle(from)
+      const isComplete = tail === null && this.isRefreshWorkerIdle(from)
       const newer = isComplete ? await this.#newerThan(from, answers, endpoint) : null
       if (newer === null) continue
       results.push(newer)

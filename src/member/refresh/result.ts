@@ -22,16 +22,16 @@ import { REQUEST_LIFE_MS } from "../../core/refresh/timings.ts"
 import type { PlannerOptions } from "../../core/refresh/planner/types.ts"
 import { refusalsOf } from "../../core/refresh/refusal-cause.ts"
 import {
-  NO_TURN,
+  NO_LOCK,
   type AttemptKey,
   type Report,
   type ReportEntry,
   type ResultEntry,
   type TokenPair,
-  type Turn,
+  type RefreshLock,
 } from "../../core/refresh/types.ts"
-import type { RecordedAnswer } from "../../core/ports/courier.ts"
-import { hasTerms } from "../../core/ports/crypto.ts"
+import type { RecordedAnswer } from "../../core/ports/refresh-worker.ts"
+import { hasRefreshParameters } from "../../core/ports/crypto.ts"
 import type { KeptLoginNotes } from "../../core/ports/login-notes.ts"
 import type { SharedPrograms } from "../../core/ports/shared-programs.ts"
 import { fitTokens, keptIdToken, nextFacts } from "../state/access-box.ts"
@@ -62,7 +62,7 @@ export interface SenderOptions extends Pick<
 > {
   readonly endpoint: CurrentEndpoint
   readonly stateMachine: StateMachine
-  readonly targets: Pick<Targets, "maySend" | "ofTurn">
+  readonly targets: Pick<Targets, "maySend" | "ofLock">
   /** Once the member has stopped or logged out, not even a prepared request is sent. */
   readonly member?: { readonly isOver?: boolean; readonly isLoggedOut?: () => boolean }
   readonly programs?: SharedPrograms | undefined
@@ -81,11 +81,11 @@ export interface SenderOptions extends Pick<
  * Names an attempt in the journal by the refresh token that it sends (`parent`), its refresh lock
  * and its number.
  */
-export const attemptKey = (pair: TokenPair, turn: number, attempt: number): AttemptKey => ({
+export const attemptKey = (pair: TokenPair, lock: number, attempt: number): AttemptKey => ({
   epoch: pair.epoch,
   generation: pair.generation,
   parent: pair.lineage,
-  turn,
+  turn: lock,
   attempt,
 })
 
@@ -116,25 +116,25 @@ export class ResultBuilder {
    * The recorded responses to the requests under this refresh lock. The first one is the one that
    * counts.
    */
-  answersOf({ parent, turn }: AttemptKey): readonly Exchange[] {
+  answersOf({ parent, turn: lock }: AttemptKey): readonly Exchange[] {
     return this.#options.courier
       .kept()
-      .filter(({ key }) => key.parent === parent && key.turn === turn)
+      .filter(({ key }) => key.parent === parent && key.turn === lock)
       .toSorted(newestFirst)
       .map(({ exchange }) => exchange)
   }
 
   /** The recorded response to exactly this attempt. */
-  answerOf({ parent, turn, attempt }: AttemptKey): Exchange | null {
+  answerOf({ parent, turn: lock, attempt }: AttemptKey): Exchange | null {
     const keptRecord = this.#options.courier
       .kept()
-      .find(({ key }) => key.parent === parent && key.turn === turn && key.attempt === attempt)
+      .find(({ key }) => key.parent === parent && key.turn === lock && key.attempt === attempt)
     return keptRecord?.exchange ?? null
   }
 
   /** Returns the log entry for an attempt under a refresh lock. */
   async entryOf(
-    turn: Turn,
+    lock: RefreshLock,
     currentPair: TokenPair,
     timed: TimedExchange,
     attempt: number,
@@ -143,16 +143,16 @@ export class ResultBuilder {
     const { exchange } = timed
     const sent = { sends: this.sendsOf(attempt), sentAtMs: this.sentAtMs(timed) }
     if (endpoint === null) {
-      return this.doubt(turn, "no_provider", { ...sent, spent: true })
+      return this.doubt(lock, "no_provider", { ...sent, spent: true })
     }
     const outcome = await endpoint.interpret(exchange)
-    if (outcome.type !== "granted") return this.reportOf(turn, outcome, sent)
+    if (outcome.type !== "granted") return this.reportOf(lock, outcome, sent)
     return this.granted(
-      turn,
+      lock,
       currentPair,
       timed,
       outcome,
-      attemptKey(currentPair, turn.number, attempt),
+      attemptKey(currentPair, lock.number, attempt),
     )
   }
 
@@ -162,10 +162,10 @@ export class ResultBuilder {
    * member may have sent the token.
    */
   sendsOf(attempt: number): number {
-    const { courier, stateMachine } = this.#options
-    const { pair, spenders, turn } = stateMachine.state
-    const recorded = pair && courier.sends(attemptKey(pair, NO_TURN, 1))
-    const isKnown = spenders.length === 0 && turn?.doubt?.sends !== UNKNOWN_SENDS
+    const { courier: worker, stateMachine } = this.#options
+    const { pair, spenders, turn: lock } = stateMachine.state
+    const recorded = pair && worker.sends(attemptKey(pair, NO_LOCK, 1))
+    const isKnown = spenders.length === 0 && lock?.doubt?.sends !== UNKNOWN_SENDS
     return isKnown && (recorded ?? attempt) >= attempt
       ? loggedSends(attempt)
       : Math.min(attempt, UNKNOWN_SENDS)
@@ -176,7 +176,7 @@ export class ResultBuilder {
    * for it.
    */
   granted(
-    turn: Turn,
+    lock: RefreshLock,
     currentPair: TokenPair,
     timed: TimedExchange,
     { tokens }: Extract<Outcome, { type: "granted" }>,
@@ -185,17 +185,21 @@ export class ResultBuilder {
     if (isOtherAccount(currentPair, tokens)) {
       const sends = this.sendsOf(key.attempt)
       const details = { spent: true, sends, sentAtMs: this.sentAtMs(timed) }
-      return this.doubt(turn, "wrong_identity", details)
+      return this.doubt(lock, "wrong_identity", details)
     }
-    return this.result(currentPair, timed, tokens, key, turn.replaces !== null)
+    return this.result(currentPair, timed, tokens, key, lock.replaces !== null)
   }
 
   /** Returns the report for a response without tokens. */
-  reportOf(turn: Turn, outcome: Exclude<Outcome, { type: "granted" }>, sent: Sent): ReportEntry {
-    const isForOther = (this.#options.targets.ofTurn(turn.number) ?? null) !== null
+  reportOf(
+    lock: RefreshLock,
+    outcome: Exclude<Outcome, { type: "granted" }>,
+    sent: Sent,
+  ): ReportEntry {
+    const isForOther = (this.#options.targets.ofLock(lock.number) ?? null) !== null
     const refusal = isForOther ? targetRefusal(outcome) : null
     const reported = refusal === null ? outcome : ({ type: "unspent", cause: refusal } as const)
-    return this.report(turn, this.#reportFrom(reported, sent))
+    return this.report(lock, this.#reportFrom(reported, sent))
   }
 
   #reportFrom(outcome: Exclude<Outcome, { type: "granted" }>, sent: Sent): Report {
@@ -250,15 +254,15 @@ export class ResultBuilder {
    * the rejection of the second request counts for both.
    */
   #isHarmlessRefusal(outcome: Outcome): boolean {
-    const { provider, turn } = this.#options.stateMachine.state
+    const { provider, turn: lock } = this.#options.stateMachine.state
     const isRefusal = outcome.type === "retry-later" && outcome.refusal !== undefined
     const isHarmless = allowsTakeover(provider)
-    return isRefusal && isHarmless && turn?.doubt == null
+    return isRefusal && isHarmless && lock?.doubt == null
   }
 
   /** Reports that the refresh token may have been used. With `spent`, it certainly was. */
-  doubt(turn: Turn, cause: string, details: DoubtDetails): ReportEntry {
-    return this.report(turn, this.#doubt(cause, details))
+  doubt(lock: RefreshLock, cause: string, details: DoubtDetails): ReportEntry {
+    return this.report(lock, this.#doubt(cause, details))
   }
 
   #doubt(cause: string, details: DoubtDetails): Report {
@@ -266,9 +270,9 @@ export class ResultBuilder {
     return { type: "in-doubt", cause, spent, atMs: this.#options.server.nowMs(), sentAtMs, sends }
   }
 
-  report(turn: Turn, reported: Report): ReportEntry {
+  report(lock: RefreshLock, reported: Report): ReportEntry {
     const report = loggedReport(this.#withRefusals(reported))
-    return { type: "report", turn: turn.number, holder: this.#options.self, report }
+    return { type: "report", turn: lock.number, holder: this.#options.self, report }
   }
 
   /**
@@ -318,7 +322,7 @@ export class ResultBuilder {
       before: currentPair,
       box,
       tokens,
-      target: this.#options.targets.ofTurn(key.turn),
+      target: this.#options.targets.ofLock(key.turn),
       issuedAtMs,
     })
     const pair = encryptTokenPair(clusterId, stateMachine.keyring, crypto, {
@@ -340,8 +344,8 @@ export class ResultBuilder {
       resent: key.attempt > 1 || replaced,
       by: self,
     })
-    const turn = key.turn === NO_TURN ? null : key.turn
-    return signResult(pair, turn, clusterId, identity)
+    const lock = key.turn === NO_LOCK ? null : key.turn
+    return signResult(pair, lock, clusterId, identity)
   }
 
   /**
@@ -349,7 +353,7 @@ export class ResultBuilder {
    * decrypted only if the server has kept it.
    */
   #nextSecret(currentPair: TokenPair, refreshToken: string | null): RefreshSecret {
-    if (refreshToken !== null && !hasTerms(currentPair.refreshBox))
+    if (refreshToken !== null && !hasRefreshParameters(currentPair.refreshBox))
       return { refreshToken, terms: null }
     const current = this.#options.stateMachine.refreshSecret(currentPair)
     return { ...current, refreshToken: refreshToken ?? current.refreshToken }

@@ -15,7 +15,7 @@ import {
   type LogEntry,
   type TokenPair,
   type TokenVersion,
-  type Turn,
+  type RefreshLock,
 } from "../../core/refresh/types.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import type { AttemptEvent } from "../../core/ports/coordinator.ts"
@@ -70,7 +70,7 @@ export class EffectRunner {
   readonly #events: AttemptEvents
   /** The planner's key for each proposal in progress, by the proposal's name. */
   readonly #proposals = new Map<string, string>()
-  #isWaitingForCourier = false
+  #isWaitingForRefreshWorker = false
   #pausedUntilMs = -Infinity
 
   constructor(options: EffectRunnerOptions) {
@@ -83,23 +83,23 @@ export class EffectRunner {
     logPlannerEffect(this.#options.log, effect)
     switch (effect.type) {
       case "propose":
-        if (effect.entry.type === "turn") return this.#takeTurn(effect.key, effect.entry)
+        if (effect.entry.type === "turn") return this.#takeLock(effect.key, effect.entry)
         return this.#propose(effect.key, effect.entry)
       case "send":
         if (effect.to !== self) transport.send(effect.to, effect.message)
         return
       case "spend": {
-        const { consent, turn } = effect
-        const work = (): Promise<AttemptResult> => sender.send(turn, this.#permission(consent))
-        return void this.#attempt(turn, work, this.#events.attemptBegins(turn))
+        const { consent, turn: lock } = effect
+        const work = (): Promise<AttemptResult> => sender.send(lock, this.#permission(consent))
+        return void this.#attempt(lock, work, this.#events.attemptBegins(lock))
           .then(() => sender.wasSentTwice)
           .then((isTwice) => (isTwice ? this.offerFoundPairs() : undefined))
       }
       case "judge": {
-        const { cause, turn } = effect
+        const { cause, turn: lock } = effect
         // An attempt that was not sent was already reported.
-        const ended = cause === null ? this.#events.earlierAttemptFound(turn) : () => {}
-        return void this.#attempt(turn, () => sender.checkJournal(turn, cause ?? undefined), ended)
+        const ended = cause === null ? this.#events.earlierAttemptFound(lock) : () => {}
+        return void this.#attempt(lock, () => sender.checkJournal(lock, cause ?? undefined), ended)
       }
       case "spend-offline":
         return void this.#sendOffline(effect.pair, effect.consent)
@@ -156,11 +156,12 @@ export class EffectRunner {
   async offerFoundPairs(): Promise<void> {
     const { journalReader, sender, stateMachine } = this.#options
     try {
-      const { pair, turn } = stateMachine.state
-      if (pair !== null && !journalReader.isCourierIdle(pair)) this.#waitForCourier(BUSY_CHECK_MS)
+      const { pair, turn: lock } = stateMachine.state
+      if (pair !== null && !journalReader.isRefreshWorkerIdle(pair))
+        this.#waitForRefreshWorker(BUSY_CHECK_MS)
       // An earlier run stopped in the middle of a refresh: its caller will probably ask again in a
       // moment.
-      else if (turn !== null && turn.doubt === null) sender.prepareCourier()
+      else if (lock !== null && lock.doubt === null) sender.prepareRefreshWorker()
       const { results, refused } = await journalReader.read()
       if (results.length > 0) this.#decide({ type: "found-pairs", results })
       for (const refusal of refused) this.#decide({ type: "refused", ...refusal })
@@ -182,16 +183,16 @@ export class EffectRunner {
   }
 
   /** Only one check runs at a time. */
-  #waitForCourier(ms: number): void {
-    if (this.#isWaitingForCourier) return
-    this.#isWaitingForCourier = true
+  #waitForRefreshWorker(ms: number): void {
+    if (this.#isWaitingForRefreshWorker) return
+    this.#isWaitingForRefreshWorker = true
     const { clock, journalReader, stateMachine } = this.#options
     clock.timer(clock.nowMs() + ms, () => {
-      this.#isWaitingForCourier = false
+      this.#isWaitingForRefreshWorker = false
       try {
         const { pair } = stateMachine.state
-        if (pair === null || journalReader.isCourierIdle(pair)) void this.offerFoundPairs()
-        else this.#waitForCourier(Math.min(2 * ms, BUSY_CHECK_MS_MAX))
+        if (pair === null || journalReader.isRefreshWorkerIdle(pair)) void this.offerFoundPairs()
+        else this.#waitForRefreshWorker(Math.min(2 * ms, BUSY_CHECK_MS_MAX))
       } catch (error) {
         this.#fail(error)
       }
@@ -208,7 +209,7 @@ export class EffectRunner {
       const { pair } = stateMachine.state
       // Check the lock before the records. A refresh worker that exits in between has written its
       // response by then.
-      const quiet = pair !== null && journalReader.isCourierIdle(pair)
+      const quiet = pair !== null && journalReader.isRefreshWorkerIdle(pair)
       const { results } = await journalReader.read()
       const follows = results.some((result) => result.pair.parent === pair?.lineage)
       if (quiet && !follows && stateMachine.state.pair === pair) return this.#propose(key, entry)
@@ -231,11 +232,11 @@ export class EffectRunner {
     }
   }
 
-  #takeTurn(key: string, entry: EntryOf<"turn">): void {
+  #takeLock(key: string, entry: EntryOf<"turn">): void {
     const { sender, stateMachine, targets } = this.#options
     if (this.#isPaused) return this.#decide({ type: "proposal-ended", key, result: "refused" })
     const target = targets.choose(entry.replaces)
-    this.#events.turnRequested(entry)
+    this.#events.lockRequested(entry)
     sender.connect()
     this.#propose(key, entry, (id) => sender.recordProposal(id), targets.suffix(target))
     // Prepares the request while the others persist the refresh lock.
@@ -260,18 +261,18 @@ export class EffectRunner {
   }
 
   async #attempt(
-    turn: Turn,
+    lock: RefreshLock,
     work: () => Promise<AttemptResult>,
     ended: (end: AttemptEnd) => void,
   ): Promise<void> {
     const { forgetHistory, sender, stateMachine } = this.#options
     try {
       const entry = await this.#whenNotBusy(work)
-      const { number } = turn
+      const { number } = lock
       if (entry === "busy") return this.#decide({ type: "busy", turn: number })
       if (!isWithdrawn(entry)) ended(attemptEnd(entry))
-      if (entry.type === "unsent") return this.#decide({ ...entry, turn })
-      const sentAgoMs = entry.type === "report" ? sender.sentAgoMs(turn) : null
+      if (entry.type === "unsent") return this.#decide({ ...entry, turn: lock })
+      const sentAgoMs = entry.type === "report" ? sender.sentAgoMs(lock) : null
       const { retryAfterMs } = sender
       this.#decide({ type: "outcome", turn: number, entry, retryAfterMs, sentAgoMs })
       // The response came after a logout, so its tokens may have to be revoked.
@@ -320,7 +321,7 @@ export type AttemptEnd = Pick<AttemptEvent, "outcome" | "cause">
 class AttemptEvents {
   readonly #clock: Clock
   readonly #tell: (event: AttemptEvent) => void
-  #requestedTurn: (TokenVersion & { readonly atMs: number }) | null = null
+  #requestedLock: (TokenVersion & { readonly atMs: number }) | null = null
 
   constructor(clock: Clock, tell: (event: AttemptEvent) => void) {
     this.#clock = clock
@@ -328,19 +329,19 @@ class AttemptEvents {
   }
 
   /** A refresh lock for this version was asked for. If it is asked for again, the wait goes on. */
-  turnRequested({ epoch, generation }: TokenVersion): void {
-    if (this.#requestedTurn !== null && isSameVersion(this.#requestedTurn, { epoch, generation }))
+  lockRequested({ epoch, generation }: TokenVersion): void {
+    if (this.#requestedLock !== null && isSameVersion(this.#requestedLock, { epoch, generation }))
       return
-    this.#requestedTurn = { epoch, generation, atMs: this.#clock.nowMs() }
+    this.#requestedLock = { epoch, generation, atMs: this.#clock.nowMs() }
   }
 
   /** An attempt begins. @returns the function to call when it has finished. */
   attemptBegins({ epoch, generation }: TokenVersion): (end: AttemptEnd) => void {
     const beganMs = this.#clock.nowMs()
-    const asked = this.#requestedTurn
+    const asked = this.#requestedLock
     const waited = asked !== null && isSameVersion(asked, { epoch, generation })
     const waitedMs = waited ? beganMs - asked.atMs : null
-    if (waited) this.#requestedTurn = null
+    if (waited) this.#requestedLock = null
     return (end) => {
       const durationMs = this.#clock.nowMs() - beganMs
       this.#tell({ type: "attempt", ...end, epoch, generation, durationMs, waitedMs })

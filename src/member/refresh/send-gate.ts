@@ -6,7 +6,7 @@
 
 import { invariant } from "../../core/base/assert.ts"
 import type { CauseCode, Outcome } from "../../core/oauth/types.ts"
-import type { RecordedAnswer, RefreshRequest } from "../../core/ports/courier.ts"
+import type { RecordedAnswer, RefreshRequest } from "../../core/ports/refresh-worker.ts"
 import type { TokenEndpoint } from "../../core/ports/token-endpoint.ts"
 import {
   type JournalState,
@@ -15,7 +15,7 @@ import {
   type SendVerdict,
 } from "../../core/refresh/planner/may-send.ts"
 import { loggedSends, UNKNOWN_SENDS } from "../../core/refresh/planner/resend-rules.ts"
-import { NO_TURN, type TokenPair, type Turn } from "../../core/refresh/types.ts"
+import { NO_LOCK, type TokenPair, type RefreshLock } from "../../core/refresh/types.ts"
 import type { Inquiry } from "./peer-check.ts"
 import { attemptKey, causeOfPreparing, newestFirst, type SenderOptions } from "./result.ts"
 
@@ -28,7 +28,7 @@ export interface Permission {
 export interface Attempt<Result> extends Permission {
   readonly pair: TokenPair
   /** The refresh lock. Null for a local fallback. */
-  readonly turn: Turn | null
+  readonly turn: RefreshLock | null
   readonly endpoint: TokenEndpoint
   readonly isSameRequest: boolean
   prepare(): Promise<RefreshRequest>
@@ -69,7 +69,7 @@ export async function sendIfAllowed<Result>(
   options: SenderOptions,
   attempt: Attempt<Result>,
 ): Promise<Result> {
-  const { courier, member, peerCheck } = options
+  const { courier: worker, member, peerCheck } = options
   const { pair } = attempt
   let history = NOTHING_SENT
   let inquiry: Inquiry | null = null
@@ -77,7 +77,7 @@ export async function sendIfAllowed<Result>(
   for (;;) {
     // A member that has stopped may have closed its journal.
     const sends: number | null =
-      member?.isOver === true ? history.sends : courier.sends(attemptKey(pair, NO_TURN, 1))
+      member?.isOver === true ? history.sends : worker.sends(attemptKey(pair, NO_LOCK, 1))
     if (sends !== history.sends) {
       history = await readHistory(options, attempt, sends)
       continue
@@ -120,12 +120,12 @@ function stateOf<Result>(
 ): SendState {
   const { fallback = "proof", hasStandby, peerCheck, planner, stateMachine } = options
   const { dead, provider } = stateMachine.state
-  const { hasConsent, isSameRequest, pair, turn } = attempt
+  const { hasConsent, isSameRequest, pair, turn: refreshLock } = attempt
   return {
     policy: provider?.settings.replayPolicy.type ?? null,
     fallback,
-    hasStandby: turn === null && hasStandby?.() === true,
-    lock: turn === null ? "none" : turn.doubt === null ? "held" : "resend",
+    hasStandby: refreshLock === null && hasStandby?.() === true,
+    lock: refreshLock === null ? "none" : refreshLock.doubt === null ? "held" : "resend",
     hasConsent,
     hasLeader: planner?.hasLeader === true,
     isCurrent: isCurrent(options, attempt),
@@ -133,34 +133,35 @@ function stateOf<Result>(
     isPaused: attempt.isPaused(),
     isSameRequest,
     journal: journalState(options, attempt, history),
-    peers: peerCheck?.knowledge(pair, turn !== null, inquiry) ?? "nothing-newer",
+    peers: peerCheck?.knowledge(pair, refreshLock !== null, inquiry) ?? "nothing-newer",
   }
 }
 
 /** Without the lock, the pair may be ahead of the log. */
 function isCurrent(
   { member, stateMachine }: SenderOptions,
-  { pair, turn }: Pick<Attempt<unknown>, "pair" | "turn">,
+  { pair, turn: refreshLock }: Pick<Attempt<unknown>, "pair" | "turn">,
 ): boolean {
   const { pair: logged, turn: open } = stateMachine.state
   if (member?.isOver === true || logged?.epoch !== pair.epoch) return false
   if (member?.isLoggedOut?.() === true) return false
-  if (turn !== null) return logged === pair && open?.number === turn.number
+  if (refreshLock !== null) return logged === pair && open?.number === refreshLock.number
   return logged.generation === pair.generation
     ? logged.lineage === pair.lineage
     : logged.generation < pair.generation
 }
 
 function journalState(
-  { courier, oldDisk }: SenderOptions,
-  { pair, turn }: Pick<Attempt<unknown>, "pair" | "turn">,
+  { courier: worker, oldDisk }: SenderOptions,
+  { pair, turn: refreshLock }: Pick<Attempt<unknown>, "pair" | "turn">,
   { granted, rejected, sends, unknownOutcomes }: History,
 ): JournalState {
   // A restored journal lacks requests that the log counts, or has the two placeholder attempts that
   // `OldDisk.mark` adds.
-  const logged = turn?.doubt?.sends ?? 0
+  const logged = refreshLock?.doubt?.sends ?? 0
   const lacksRequests = logged > UNKNOWN_SENDS && loggedSends(sends ?? 0) < logged
-  const hasPlaceholders = turn?.doubt != null && courier.latest(attemptKey(pair, NO_TURN, 1)) > 1
+  const hasPlaceholders =
+    refreshLock?.doubt != null && worker.latest(attemptKey(pair, NO_LOCK, 1)) > 1
   return {
     isBusy: sends === null,
     response: granted?.outcome.type ?? rejected?.outcome.type ?? null,
@@ -170,13 +171,13 @@ function journalState(
 }
 
 async function readHistory(
-  { courier }: SenderOptions,
+  { courier: worker }: SenderOptions,
   { endpoint, pair }: Pick<Attempt<unknown>, "endpoint" | "pair">,
   sends: number | null,
 ): Promise<History> {
   let history: History = { ...NOTHING_SENT, sends, unknownOutcomes: sends ?? 0 }
   if (sends === null) return history
-  const answers = courier.kept(
+  const answers = worker.kept(
     ({ generation, parent }) => parent === pair.lineage && generation === pair.generation,
   )
   // If several responses have tokens, only the newest may be valid.

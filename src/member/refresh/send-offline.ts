@@ -4,7 +4,7 @@
  */
 
 import { attempt } from "../../core/base/errors.ts"
-import type { RefreshRequest } from "../../core/ports/courier.ts"
+import type { RefreshRequest } from "../../core/ports/refresh-worker.ts"
 import type { TokenEndpoint } from "../../core/ports/token-endpoint.ts"
 import type { Outcome } from "../../core/oauth/types.ts"
 import type { OfflineEnd } from "../../core/refresh/planner/offline.ts"
@@ -12,7 +12,7 @@ import { SENT_BEFORE } from "../../core/refresh/planner/resend-rules.ts"
 import {
   type AttemptKey,
   isSameVersion,
-  NO_TURN,
+  NO_LOCK,
   type ResultEntry,
   type TokenPair,
   type TokenVersion,
@@ -66,13 +66,14 @@ export class OfflineSender {
       // Without the lock, every request is for the login's first API.
       isSameRequest: true,
       prepare: () => {
-        const { refreshToken, terms } = this.#options.stateMachine.refreshSecret(pair)
-        return endpoint.prepare(refreshToken, terms)
+        const { refreshToken, terms: refreshParameters } =
+          this.#options.stateMachine.refreshSecret(pair)
+        return endpoint.prepare(refreshToken, refreshParameters)
       },
       send: async (request, { sends }) => {
         this.#sending = pair
         try {
-          return await this.#sendWithCourier(pair, endpoint, request, sends !== 0)
+          return await this.#sendWithRefreshWorker(pair, endpoint, request, sends !== 0)
         } finally {
           this.#sending = null
         }
@@ -83,12 +84,12 @@ export class OfflineSender {
 
   /** True if this member has sent the pair's refresh token without the lock, and has no result. */
   isSending(version: TokenVersion): boolean {
-    const { courier, self, stateMachine } = this.#options
+    const { courier: worker, self, stateMachine } = this.#options
     if (this.#sending !== null) return isSameVersion(this.#sending, version)
-    const { pair, turn } = stateMachine.state
-    if (pair === null || !isSameVersion(pair, version) || turn?.holder === self) return false
+    const { pair, turn: lock } = stateMachine.state
+    if (pair === null || !isSameVersion(pair, version) || lock?.holder === self) return false
     // A refresh worker of an earlier run may still wait for the response.
-    return attempt(() => courier.sends(attemptKey(pair, NO_TURN, 1)) === null) === true
+    return attempt(() => worker.sends(attemptKey(pair, NO_LOCK, 1)) === null) === true
   }
 
   #refused(pair: TokenPair, refusal: Refusal, { sends }: History): OfflineResult {
@@ -115,16 +116,16 @@ export class OfflineSender {
     }
   }
 
-  async #sendWithCourier(
+  async #sendWithRefreshWorker(
     pair: TokenPair,
     endpoint: TokenEndpoint,
     request: RefreshRequest,
     isRepeated: boolean,
   ): Promise<OfflineResult> {
-    const { courier, server } = this.#options
-    const key = attemptKey(pair, NO_TURN, courier.latest(attemptKey(pair, NO_TURN, 1)) + 1)
+    const { courier: worker, server } = this.#options
+    const key = attemptKey(pair, NO_LOCK, worker.latest(attemptKey(pair, NO_LOCK, 1)) + 1)
     const startedAt = server.read()
-    const carried = await courier.send(key, request)
+    const carried = await worker.send(key, request)
     let exchange = null
     if (carried.type === "answered") exchange = carried.exchange
     else {

@@ -4,7 +4,7 @@
  * be sent, and result.ts turns the response into a log entry.
  */
 
-import { isSameTarget, termsFor, type TokenTarget } from "../../core/oauth/targets.ts"
+import { isSameTarget, parametersFor, type TokenTarget } from "../../core/oauth/targets.ts"
 import type {
   CauseCode,
   Exchange,
@@ -19,9 +19,9 @@ import {
   type ClusterState,
   type LogEntry,
   type TokenPair,
-  type Turn,
+  type RefreshLock,
 } from "../../core/refresh/types.ts"
-import type { RefreshRequest, SendResult } from "../../core/ports/courier.ts"
+import type { RefreshRequest, SendResult } from "../../core/ports/refresh-worker.ts"
 import type { TokenEndpoint } from "../../core/ports/token-endpoint.ts"
 import { type AttemptResult, attemptKey, type ResultBuilder, type SenderOptions } from "./result.ts"
 import {
@@ -69,11 +69,11 @@ export class RefreshSender {
   }
 
   /** Starts a refresh worker ahead of time. Sends nothing. */
-  prepareCourier(): void {
-    const { courier, stateMachine, self } = this.#options
-    const { pair, turn } = stateMachine.state
-    const isOpen = turn === null || turn.holder === self
-    if (pair !== null && isOpen && isFull(stateMachine.state, self)) courier.standBy()
+  prepareRefreshWorker(): void {
+    const { courier: worker, stateMachine, self } = this.#options
+    const { pair, turn: lock } = stateMachine.state
+    const isOpen = lock === null || lock.holder === self
+    if (pair !== null && isOpen && isFull(stateMachine.state, self)) worker.standBy()
   }
 
   /**
@@ -81,9 +81,9 @@ export class RefreshSender {
    * connection is made while the disk is written.
    */
   connect(): void {
-    const { courier, endpoint } = this.#options
+    const { courier: worker, endpoint } = this.#options
     if (this.#lastRequest !== null && this.#lastRequest.of === endpoint())
-      courier.dial(this.#lastRequest.url)
+      worker.dial(this.#lastRequest.url)
   }
 
   /**
@@ -120,15 +120,15 @@ export class RefreshSender {
    * the request may be from an earlier run.
    */
   stateChanged(): void {
-    const { courier, self, stateMachine } = this.#options
-    const { epoch, pair, turn } = stateMachine.state
-    if (pair !== null && turn?.holder === self)
-      this.#newestRequest = attemptKey(pair, turn.number, 1)
+    const { courier: worker, self, stateMachine } = this.#options
+    const { epoch, pair, turn: lock } = stateMachine.state
+    if (pair !== null && lock?.holder === self)
+      this.#newestRequest = attemptKey(pair, lock.number, 1)
     const request = this.#newestRequest
     if (request === null || request.epoch === epoch) return
     this.#newestRequest = null
-    const isBusy = courier.sends(request) === null
-    if (isBusy) courier.fence?.({ ...request, attempt: Math.max(courier.latest(request), 1) })
+    const isBusy = worker.sends(request) === null
+    if (isBusy) worker.fence?.({ ...request, attempt: Math.max(worker.latest(request), 1) })
   }
 
   /**
@@ -147,8 +147,8 @@ export class RefreshSender {
     return this.#retryAfterMs
   }
 
-  /** See `Courier.sentAgoMs`. */
-  sentAgoMs({ number, generation }: Turn): number | null {
+  /** See `RefreshWorker.sentAgoMs`. */
+  sentAgoMs({ number, generation }: RefreshLock): number | null {
     const { pair } = this.#options.stateMachine.state
     if (pair === null || pair.generation !== generation) return null
     return this.#options.courier.sentAgoMs?.(attemptKey(pair, number, 1)) ?? null
@@ -173,9 +173,10 @@ export class RefreshSender {
     pair: TokenPair,
     target: TokenTarget | null,
   ): Promise<RefreshRequest> {
-    const { refreshToken, terms } = this.#options.stateMachine.refreshSecret(pair)
+    const { refreshToken, terms: refreshParameters } =
+      this.#options.stateMachine.refreshSecret(pair)
     const prepare = (): Promise<PreparedRequest> =>
-      endpoint.prepare(refreshToken, termsFor(terms, target), target)
+      endpoint.prepare(refreshToken, parametersFor(refreshParameters, target), target)
     const request = await prepare()
     const isDialled = this.#lastRequest?.of === endpoint
     this.#lastRequest = { of: endpoint, url: request.url }
@@ -194,19 +195,19 @@ export class RefreshSender {
    * Sends the current pair's refresh token under a refresh lock that this member holds and has
    * applied. Sends it again if the refresh is in doubt.
    */
-  async send(turn: Turn, permission: Permission): Promise<AttemptResult> {
+  async send(lock: RefreshLock, permission: Permission): Promise<AttemptResult> {
     const { stateMachine, targets } = this.#options
     const { pair } = stateMachine.state
     const endpoint = this.#options.endpoint()
     this.#retryAfterMs = null
-    if (pair === null || pair.generation !== turn.generation || endpoint === null)
-      return this.checkJournal(turn, TOO_LATE)
-    const target = targets.ofTurn(turn.number)
+    if (pair === null || pair.generation !== lock.generation || endpoint === null)
+      return this.checkJournal(lock, TOO_LATE)
+    const target = targets.ofLock(lock.number)
     return sendIfAllowed(this.#options, {
       ...permission,
       endpoint,
       pair,
-      turn,
+      turn: lock,
       isSameRequest: target !== undefined && targets.maySend(target),
       prepare: () => {
         const prepared = this.#preparedFor(pair, target ?? null)
@@ -214,15 +215,20 @@ export class RefreshSender {
         return prepared ?? this.#prepare(endpoint, pair, target ?? null)
       },
       send: (request) => {
-        const attempt = turn.doubt === null ? 1 : this.#newestAttempt(pair, turn) + 1
-        return this.#sendWithCourier(turn, pair, attemptKey(pair, turn.number, attempt), request)
+        const attempt = lock.doubt === null ? 1 : this.#newestAttempt(pair, lock) + 1
+        return this.#sendWithRefreshWorker(
+          lock,
+          pair,
+          attemptKey(pair, lock.number, attempt),
+          request,
+        )
       },
-      refuse: (refusal, history) => this.#refused(turn, pair, refusal, history),
+      refuse: (refusal, history) => this.#refused(lock, pair, refusal, history),
     })
   }
 
   #refused(
-    turn: Turn,
+    lock: RefreshLock,
     pair: TokenPair,
     refusal: Refusal,
     { unknownOutcomes }: History,
@@ -232,19 +238,19 @@ export class RefreshSender {
     switch (refusal.type) {
       case "already-granted": {
         const { exchange, key, outcome } = refusal.response
-        return builder.granted(turn, pair, { exchange, startedAt: null }, outcome, key)
+        return builder.granted(lock, pair, { exchange, startedAt: null }, outcome, key)
       }
       case "already-rejected": {
         const { exchange, key, outcome } = refusal.response
         const sentAtMs = builder.sentAtMs({ exchange, startedAt: null })
-        return builder.reportOf(turn, outcome, { sends: builder.sendsOf(key.attempt), sentAtMs })
+        return builder.reportOf(lock, outcome, { sends: builder.sendsOf(key.attempt), sentAtMs })
       }
       case "maybe-spent": {
         // A single lost request may be repeated by the replay policy. For any other history, the
         // count leaves the decision to the user.
-        const isSingle = turn.doubt === null && unknownOutcomes === 1 && !oldDisk?.holds(pair)
-        const sends = isSingle ? 1 : Math.max(UNKNOWN_SENDS, (turn.doubt?.sends ?? 0) + 1)
-        return builder.doubt(turn, SENT_BEFORE, { sends })
+        const isSingle = lock.doubt === null && unknownOutcomes === 1 && !oldDisk?.holds(pair)
+        const sends = isSingle ? 1 : Math.max(UNKNOWN_SENDS, (lock.doubt?.sends ?? 0) + 1)
+        return builder.doubt(lock, SENT_BEFORE, { sends })
       }
       case "worker-busy":
         return "busy"
@@ -257,39 +263,39 @@ export class RefreshSender {
       case "superseded":
       case "needs-lock":
       case "different-request":
-        return member?.isOver === true || targets.ofTurn(turn.number) === undefined
+        return member?.isOver === true || targets.ofLock(lock.number) === undefined
           ? { type: "unsent", cause: TOO_LATE }
-          : this.checkJournal(turn, TOO_LATE)
+          : this.checkJournal(lock, TOO_LATE)
     }
   }
 
-  async #sendWithCourier(
-    turn: Turn,
+  async #sendWithRefreshWorker(
+    lock: RefreshLock,
     currentPair: TokenPair,
     key: AttemptKey,
     request: RefreshRequest,
   ): Promise<AttemptResult> {
-    const { courier, server } = this.#options
+    const { courier: worker, server } = this.#options
     const startedAt = server.read()
     // The refresh worker may have sent the token a second time.
     const attempt = (): number =>
       request.second === undefined
         ? key.attempt
-        : Math.max(key.attempt, this.#newestAttempt(currentPair, turn))
+        : Math.max(key.attempt, this.#newestAttempt(currentPair, lock))
     const entryOf = (exchange: Exchange): Promise<AttemptResult> =>
-      this.#resultBuilder.entryOf(turn, currentPair, { exchange, startedAt }, attempt())
+      this.#resultBuilder.entryOf(lock, currentPair, { exchange, startedAt }, attempt())
     const result = await new Promise<SendResult>((resolve, reject) => {
       // The log gets the response while the refresh worker still records it. The response is lost
       // only if both fail.
       const received = (exchange: Exchange): void => resolve({ type: "answered", exchange })
-      const ended = courier.send(key, request, received)
+      const ended = worker.send(key, request, received)
       ended.then(resolve, reject)
       if (request.second?.hearsBoth === true)
         this.#wasSentTwice = ended.then(() => attempt() > key.attempt).catch(() => false)
     })
     switch (result.type) {
       case "answered":
-        if (turn.doubt !== null && attempt() === key.attempt)
+        if (lock.doubt !== null && attempt() === key.attempt)
           await this.#noteRetryAfter(result.exchange)
         return entryOf(result.exchange)
       case "unsent":
@@ -299,7 +305,7 @@ export class RefreshSender {
         // and sending the token again would revoke it.
         const [answer] = this.#resultBuilder.answersOf(key)
         if (answer !== undefined) return entryOf(answer)
-        return this.#resultBuilder.doubt(turn, result.cause, {
+        return this.#resultBuilder.doubt(lock, result.cause, {
           sends: this.#resultBuilder.sendsOf(attempt()),
         })
       }
@@ -311,40 +317,40 @@ export class RefreshSender {
     if (outcome?.type === "retry-later" && !outcome.maybeSpent) this.#retryAfterMs = outcome.delayMs
   }
 
-  #newestAttempt(currentPair: TokenPair, turn: Turn): number {
-    return this.#options.courier.latest(attemptKey(currentPair, turn.number, 1))
+  #newestAttempt(currentPair: TokenPair, lock: RefreshLock): number {
+    return this.#options.courier.latest(attemptKey(currentPair, lock.number, 1))
   }
 
   /**
    * Finds out from the journal what happened under this member's refresh lock. If there is no
    * record, the first attempt is blocked, so that no refresh worker can make it later.
    */
-  async checkJournal(turn: Turn, cause: CauseCode = FOUND_UNSENT): Promise<AttemptResult> {
-    const { courier, stateMachine } = this.#options
+  async checkJournal(lock: RefreshLock, cause: CauseCode = FOUND_UNSENT): Promise<AttemptResult> {
+    const { courier: worker, stateMachine } = this.#options
     const currentPair = stateMachine.state.pair
-    if (currentPair === null || currentPair.generation !== turn.generation) {
+    if (currentPair === null || currentPair.generation !== lock.generation) {
       return { type: "unsent", cause: TOO_LATE }
     }
     // Begins with the newest attempt. If that one wasn't sent, it says nothing about the one before
     // it.
     for (
-      let attempt = Math.max(1, this.#newestAttempt(currentPair, turn));
+      let attempt = Math.max(1, this.#newestAttempt(currentPair, lock));
       attempt >= 1;
       attempt -= 1
     ) {
-      const key = attemptKey(currentPair, turn.number, attempt)
-      const judgement = courier.judge(key, turn.proposal)
+      const key = attemptKey(currentPair, lock.number, attempt)
+      const judgement = worker.judge(key, lock.proposal)
       if (judgement.type === "busy") return "busy"
       const { type } = judgement.record
       if (type === "sending" || type === "answered")
-        return this.#resultOfEarlierAttempt(turn, currentPair, key, type === "answered")
+        return this.#resultOfEarlierAttempt(lock, currentPair, key, type === "answered")
     }
-    return this.#resultBuilder.report(turn, { type: "unspent", cause })
+    return this.#resultBuilder.report(lock, { type: "unspent", cause })
   }
 
   /** The newest attempt may have been sent. An earlier one may still have brought a pair. */
   async #resultOfEarlierAttempt(
-    turn: Turn,
+    lock: RefreshLock,
     currentPair: TokenPair,
     key: AttemptKey,
     isAnswered: boolean,
@@ -352,13 +358,13 @@ export class RefreshSender {
     const [exchange] = this.#resultBuilder.answersOf(key)
     if (exchange === undefined) {
       const cause = isAnswered ? "record_unreadable" : "courier_died"
-      return this.#resultBuilder.doubt(turn, cause, {
+      return this.#resultBuilder.doubt(lock, cause, {
         spent: isAnswered,
         sends: this.#resultBuilder.sendsOf(key.attempt),
       })
     }
     return this.#resultBuilder.entryOf(
-      turn,
+      lock,
       currentPair,
       { exchange, startedAt: null },
       key.attempt,

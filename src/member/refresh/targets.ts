@@ -17,14 +17,14 @@ import type { PlannerInput } from "../../core/refresh/planner/types.ts"
 import { isFull } from "../../core/refresh/state/members.ts"
 import type { SignedEntry } from "../../core/refresh/state/apply-signed.ts"
 import {
-  NO_TURN,
+  NO_LOCK,
   type Generation,
   type LogEntry,
   type MemberId,
   type TokenPair,
   type TokenVersion,
-  type Turn,
-  type TurnNumber,
+  type RefreshLock,
+  type LockNumber,
   type Demand,
 } from "../../core/refresh/types.ts"
 import {
@@ -68,7 +68,7 @@ interface WantedToken extends TokenVersion {
 const HASH_CHARACTERS = 11
 const TARGET_IN_PROPOSAL = new RegExp(`\\.\\d+\\.([\\w-]{${HASH_CHARACTERS}})$`)
 /** How many refresh locks are remembered. */
-const TURNS_MAX = 64
+const LOCKS_MAX = 64
 /**
  * If less than this share of its lifetime is left, the first token is fetched before one for
  * another target, because older versions of quorate know only the first one.
@@ -78,17 +78,17 @@ const FIRST_SHARE = 0.4
 export class Targets {
   readonly #options: TargetsOptions
   /** The proposal of each refresh lock in the log, by its number. */
-  readonly #turns = new Map<TurnNumber, string>()
+  readonly #locks = new Map<LockNumber, string>()
   #wantedTokens: readonly WantedToken[] = []
   #refused: readonly RefusedTarget[] = []
   #missed: TokenTarget | null = null
   /** The refresh lock that was held when this member last looked. */
-  #openTurn: Turn | null = null
+  #openLock: RefreshLock | null = null
   /**
    * A refresh lock that was released before its holder reported whether it had sent the refresh
    * token.
    */
-  #lostTurn: Turn | null = null
+  #lostLock: RefreshLock | null = null
   #epoch = 0
 
   constructor(options: TargetsOptions) {
@@ -110,10 +110,10 @@ export class Targets {
     if (entry.type === "app" && read?.entry.type === "turn") this.#opened(entry.index, entry.id)
   }
 
-  #opened(number: TurnNumber, proposal: string): void {
-    this.#turns.set(number, proposal)
-    const [oldest = 0] = this.#turns.keys()
-    if (this.#turns.size > TURNS_MAX) this.#turns.delete(oldest)
+  #opened(number: LockNumber, proposal: string): void {
+    this.#locks.set(number, proposal)
+    const [oldest = 0] = this.#locks.keys()
+    if (this.#locks.size > LOCKS_MAX) this.#locks.delete(oldest)
   }
 
   /** Returns the end of the name of a proposal for the refresh lock. */
@@ -129,8 +129,8 @@ export class Targets {
    * Returns the target of the request under a refresh lock. Null if it had none, because the lock
    * was for the login's first token. Undefined if that isn't known any more.
    */
-  ofTurn(number: TurnNumber): TokenTarget | null | undefined {
-    return number === NO_TURN ? null : this.#named(this.#turns.get(number))
+  ofLock(number: LockNumber): TokenTarget | null | undefined {
+    return number === NO_LOCK ? null : this.#named(this.#locks.get(number))
   }
 
   #named(proposal: string | undefined): TokenTarget | null | undefined {
@@ -185,7 +185,7 @@ export class Targets {
     this.stateChanged()
     if (entry.type === "report") {
       const cause = refusalIn(entry.report.cause)
-      const target = cause === null ? null : this.ofTurn(entry.turn)
+      const target = cause === null ? null : this.ofLock(entry.turn)
       if (cause !== null && target != null) this.#refuse(target, cause)
     }
     if (entry.type === "result" && entry.turn !== null) this.#checkForTarget(entry.pair, entry.turn)
@@ -199,19 +199,19 @@ export class Targets {
    * sent. The member that sends it next repeats the same request.
    */
   stateChanged(): void {
-    const { spenders, turn } = this.#options.stateMachine.state
-    const before = this.#openTurn
-    this.#openTurn = turn
-    if (turn !== null) this.#opened(turn.number, turn.proposal)
-    if (this.#lostTurnOfPair() !== null || before?.number === turn?.number || spenders.length === 0)
+    const { spenders, turn: lock } = this.#options.stateMachine.state
+    const before = this.#openLock
+    this.#openLock = lock
+    if (lock !== null) this.#opened(lock.number, lock.proposal)
+    if (this.#lostLockOfPair() !== null || before?.number === lock?.number || spenders.length === 0)
       return
-    this.#lostTurn = before
+    this.#lostLock = before
   }
 
   /** Returns the lost refresh lock of the current pair. */
-  #lostTurnOfPair(): Turn | null {
+  #lostLockOfPair(): RefreshLock | null {
     const { pair } = this.#options.stateMachine.state
-    const lost = this.#lostTurn
+    const lost = this.#lostLock
     return lost?.epoch === pair?.epoch && lost?.generation === pair?.generation ? lost : null
   }
 
@@ -220,7 +220,7 @@ export class Targets {
    * request for a theft.
    */
   maySend(target: TokenTarget | null): boolean {
-    const lost = this.#lostTurnOfPair()
+    const lost = this.#lostLockOfPair()
     return lost === null || isSameTarget(this.#named(lost.proposal) ?? null, target)
   }
 
@@ -230,8 +230,8 @@ export class Targets {
    * ignores the target, or the token is too long to be shared. Only the first one goes away by
    * itself.
    */
-  #checkForTarget(pair: TokenPair, turn: TurnNumber): void {
-    const target = this.ofTurn(turn)
+  #checkForTarget(pair: TokenPair, lock: LockNumber): void {
+    const target = this.ofLock(lock)
     const box = this.#options.stateMachine.accessBox(pair)
     if (target == null || box === null) return
     const isNew = (token: Pick<OtherToken, "since">): boolean => token.since === pair.generation
@@ -280,10 +280,10 @@ export class Targets {
    * The target of the next refresh lock. If the refresh token may have been sent, the target stays
    * the same, whatever callers need here.
    */
-  choose(replaces: TurnNumber | null): TokenTarget | null {
+  choose(replaces: LockNumber | null): TokenTarget | null {
     const repeated =
-      this.#lostTurnOfPair()?.proposal ??
-      (replaces === null ? undefined : this.#turns.get(replaces))
+      this.#lostLockOfPair()?.proposal ??
+      (replaces === null ? undefined : this.#locks.get(replaces))
     if (repeated !== undefined) return this.#named(repeated) ?? null
     const token = this.#token()
     if (token === null || this.#options.member.planner.need?.isForOther !== true) return null

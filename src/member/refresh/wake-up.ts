@@ -12,7 +12,7 @@ export interface WakeUpTimerOptions {
   readonly clock: Clock
   readonly wake: () => void
   /** Called before a wake-up that is some time away, because that is usually the next refresh. */
-  readonly prepareCourier: () => void
+  readonly prepareRefreshWorker: () => void
 }
 
 /**
@@ -20,7 +20,7 @@ export interface WakeUpTimerOptions {
  */
 export function wakeUpTimer({
   clock,
-  prepareCourier,
+  prepareRefreshWorker,
   wake,
 }: WakeUpTimerOptions): (at: number | null) => void {
   let cancel = (): void => {}
@@ -31,7 +31,7 @@ export function wakeUpTimer({
     const soonAt = at - PREPARE_BEFORE_MS
     if (soonAt <= clock.nowMs()) return arm()
     cancel = clock.timer(soonAt, () => {
-      prepareCourier()
+      prepareRefreshWorker()
       arm()
     })
   }

@@ -8,7 +8,7 @@ import { Announcer } from "../../core/base/announcer.ts"
 import { QuorateError } from "../../core/base/errors.ts"
 import type { ProviderSettings } from "../../core/oauth/types.ts"
 import { isOlder, type Demand } from "../../core/refresh/types.ts"
-import { memberEvent } from "../../io/machine/guests/guest-fields.ts"
+import { memberEvent } from "../../io/machine/ipc/fields.ts"
 import { STATUS_ZERO } from "../../io/wire/status-fields.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import type {
@@ -25,7 +25,7 @@ import {
   statusFromGateway,
   tokenFromGateway,
 } from "./gateway-connection.ts"
-import { isValid, sameToken, statusNow } from "./guest.ts"
+import { isValid, sameToken, statusNow } from "./ipc-client.ts"
 
 export interface GatewayDependencies {
   readonly address: GatewayAddress

@@ -18,7 +18,7 @@ import type {
   CurrentToken,
 } from "../../core/ports/coordinator.ts"
 import type { BorrowedToken } from "../../io/wire/options/other-tool-token.ts"
-import { isValid } from "./guest.ts"
+import { isValid } from "./ipc-client.ts"
 
 /**
  * Null if there is no login. "unreadable" if the file can't be read now. "elsewhere" if its tokens

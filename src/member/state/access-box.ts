@@ -183,12 +183,12 @@ function isOther(value: unknown): value is OtherToken {
 
 /** The facts of a new login. */
 export function newFacts(
-  { isOwn, request, target, targets, terms, tokens }: LoginTokens,
+  { isOwn, request, target, targets, terms: refreshParameters, tokens }: LoginTokens,
   programs?: Programs,
 ): LoginFacts {
   const account = accountOf(tokens.idToken) ?? undefined
   const { serverFields } = tokens
-  const dpopKey = terms?.dpopKey
+  const dpopKey = refreshParameters?.dpopKey
   return { isOwn, dpopKey, account, target, targets, serverFields, request, programs }
 }
 

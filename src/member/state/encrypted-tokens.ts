@@ -3,7 +3,7 @@
  * separately. Version, expiry and scope stay readable.
  */
 
-import type { LoginTerms } from "../../core/oauth/types.ts"
+import type { RefreshParameters } from "../../core/oauth/types.ts"
 import type { MemberId, TokenPair } from "../../core/refresh/types.ts"
 import { ASSUMED_LIFETIME_SECONDS } from "../../core/oauth/answers/lifetime.ts"
 import type { Crypto, Keyring } from "../../core/ports/crypto.ts"
@@ -16,7 +16,7 @@ export interface TokenPairContent extends BoxContent {
   readonly generation: number
   readonly parent: string | null
   readonly refreshToken: string
-  readonly terms: LoginTerms | null
+  readonly terms: RefreshParameters | null
   readonly issuedAtMs: number
   readonly resent: boolean
   readonly by: MemberId

@@ -20,10 +20,10 @@ const GIVEN_MAX = 8
  * @param box of the current pair.
  */
 export function isKnownLogin(
-  { pair, turn }: ClusterState,
+  { pair, turn: lock }: ClusterState,
   box: AccessBox | null,
   lineage: Lineage,
-  { isOwn = false, target, targets, terms, tokens }: LoginTokens,
+  { isOwn = false, target, targets, terms: refreshParameters, tokens }: LoginTokens,
 ): boolean {
   // The response to a login that quorate itself made is always new, even if the server repeats its
   // refresh token in it.
@@ -35,8 +35,9 @@ export function isKnownLogin(
   if (tokens.accessToken !== "" && tokens.accessToken !== box?.accessToken) return false
   // The same tokens may be given again with other terms, but not while their refresh token may be
   // on its way to the server.
-  const hasTerms = terms !== undefined || target !== undefined || targets !== undefined
-  return turn !== null || !hasTerms
+  const hasRefreshParameters =
+    refreshParameters !== undefined || target !== undefined || targets !== undefined
+  return lock !== null || !hasRefreshParameters
 }
 
 /**
@@ -44,12 +45,12 @@ export function isKnownLogin(
  * may be spent, and its own.
  */
 export function givenTokens(
-  { pair, turn }: ClusterState,
+  { pair, turn: lock }: ClusterState,
   box: AccessBox | null,
   lineage: Lineage,
   { isOwn = false }: LoginTokens,
 ): readonly Lineage[] {
-  const isUnspent = (one: Lineage): boolean => one === pair?.lineage && turn === null
+  const isUnspent = (one: Lineage): boolean => one === pair?.lineage && lock === null
   const spent = (box?.given ?? []).filter((one) => !isUnspent(one) && one !== lineage)
   return (isOwn ? spent : [...spent, lineage]).slice(-GIVEN_MAX)
 }

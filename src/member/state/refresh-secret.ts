@@ -7,16 +7,20 @@
 
 import { objectOf, parseJson } from "../../core/oauth/json.ts"
 import { isClientKey, isSigningKey } from "../../core/oauth/signing-key.ts"
-import type { LoginTerms } from "../../core/oauth/types.ts"
+import type { RefreshParameters } from "../../core/oauth/types.ts"
 import type { EncryptedToken } from "../../core/refresh/types.ts"
 import { keyUnusable } from "../../io/crypto/aead.ts"
 import type { MemberStatus } from "../../core/ports/coordinator.ts"
-import { type EncryptionContext, hasTerms, type Keyring } from "../../core/ports/crypto.ts"
+import {
+  type EncryptionContext,
+  hasRefreshParameters,
+  type Keyring,
+} from "../../core/ports/crypto.ts"
 
 export interface RefreshSecret {
   readonly refreshToken: string
   /** Null if the refresh token is enough. */
-  readonly terms: LoginTerms | null
+  readonly terms: RefreshParameters | null
 }
 
 /** The first release that reads `idempotencySecret`. */
@@ -32,8 +36,10 @@ export function readsSecrets({ olderProgram, release = "", self }: MemberStatus)
 }
 
 /** The text that is encrypted. */
-export function refreshText({ refreshToken, terms }: RefreshSecret): string {
-  return terms === null ? refreshToken : JSON.stringify({ refreshToken, terms })
+export function refreshText({ refreshToken, terms: refreshParameters }: RefreshSecret): string {
+  return refreshParameters === null
+    ? refreshToken
+    : JSON.stringify({ refreshToken, terms: refreshParameters })
 }
 
 export function sealRefresh(
@@ -54,9 +60,10 @@ export function openRefresh(
   context: EncryptionContext,
 ): RefreshSecret {
   const text = Buffer.from(keyring.open(encrypted, context)).toString("utf8")
-  if (!hasTerms(encrypted)) return { refreshToken: text, terms: null }
-  const { refreshToken, terms, ...rest } = objectOf(parseJson(text))
-  const { clientKey, dpopKey, idempotencySecret, parameters, ...others } = objectOf(terms)
+  if (!hasRefreshParameters(encrypted)) return { refreshToken: text, terms: null }
+  const { refreshToken, terms: refreshParameters, ...rest } = objectOf(parseJson(text))
+  const { clientKey, dpopKey, idempotencySecret, parameters, ...others } =
+    objectOf(refreshParameters)
   const isWhole =
     typeof refreshToken === "string" &&
     isParameters(parameters) &&
@@ -64,11 +71,11 @@ export function openRefresh(
     (clientKey === undefined || isClientKey(clientKey)) &&
     ["string", "undefined"].includes(typeof idempotencySecret) &&
     Object.keys({ ...rest, ...others }).length === 0
-  if (isWhole) return { refreshToken, terms: terms as LoginTerms }
+  if (isWhole) return { refreshToken, terms: refreshParameters as RefreshParameters }
   throw keyUnusable("the login has parameters that this version does not support", "update quorate")
 }
 
-function isParameters(value: unknown): value is LoginTerms["parameters"] {
+function isParameters(value: unknown): value is RefreshParameters["parameters"] {
   const isPair = (one: unknown): boolean =>
     Array.isArray(one) && one.length === 2 && one.every((text) => typeof text === "string")
   return Array.isArray(value) && value.every(isPair)

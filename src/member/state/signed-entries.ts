@@ -70,20 +70,20 @@ export function readEntry(
 /** Signs a token pair, as the member that received it or hands it in again. */
 export function signResult(
   pair: ResultEntry["pair"],
-  turn: ResultEntry["turn"],
+  lock: ResultEntry["turn"],
   clusterId: string,
   identity: Identity,
 ): ResultEntry {
-  const statement = Buffer.from(resultStatement(clusterId, pair, turn), "utf8")
-  return { type: "result", pair, turn, signature: identity.sign(statement) }
+  const statement = Buffer.from(resultStatement(clusterId, pair, lock), "utf8")
+  return { type: "result", pair, turn: lock, signature: identity.sign(statement) }
 }
 
 /** Returns true if the member that the pair names has signed it. */
 export function isResult(
-  { pair, signature, turn }: ResultEntry,
+  { pair, signature, turn: lock }: ResultEntry,
   clusterId: string,
   crypto: Crypto,
 ): boolean {
-  const statement = Buffer.from(resultStatement(clusterId, pair, turn), "utf8")
+  const statement = Buffer.from(resultStatement(clusterId, pair, lock), "utf8")
   return crypto.verify(keyOf(pair.by), statement, signature)
 }

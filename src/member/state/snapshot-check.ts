@@ -4,7 +4,7 @@
  * server in it, and the next device would send the refresh token there. Whether the sender is
  * followed afterwards is decided by membership/trust.ts.
  *
- * `vouched.ts` verifies the members and keys that are new to the reader.
+ * `roster-check.ts` verifies the members and keys that are new to the reader.
  */
 
 import { attempt } from "../../core/base/errors.ts"

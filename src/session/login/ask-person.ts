@@ -54,7 +54,7 @@ export function askPerson(
   options: LoginOptions & RequestedAccess,
   turn: () => Promise<void>,
 ): Promise<LoginResponse> {
-  const { openBrowser: open, progress, terms } = options
+  const { openBrowser: open, progress, terms: refreshParameters } = options
   const { parameters: own, resources } = loginPageParameters(options)
   const parameters = { ...own, ...options.parameters }
   if (redirect === null) {
@@ -64,13 +64,13 @@ export function askPerson(
       progress?.(
         withSentence({ type: "code", ...code, expiresAt: Date.now() + expiresInSeconds * 1_000 }),
       )
-    return deviceLogin(server, show, { parameters, resources, terms })
+    return deviceLogin(server, show, { parameters, resources, terms: refreshParameters })
   }
   return browserLogin(server, {
     redirect,
     parameters,
     resources,
-    terms,
+    terms: refreshParameters,
     async show(url) {
       progress?.(
         withSentence({ type: "page", url, redirectUri: redirect.uri, scope: server.scope }),

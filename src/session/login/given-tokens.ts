@@ -7,7 +7,7 @@ import { type QuorateError, quote, usageError } from "../../core/base/errors.ts"
 import { withLifetime, readTokenImport } from "../../core/oauth/import.ts"
 import { fieldsOf } from "../../core/oauth/json.ts"
 import type { KnownServer } from "../../core/oauth/servers/known-server.ts"
-import { termsAndTargets, nameOfTarget, type TargetOptions } from "../../core/oauth/targets.ts"
+import { parametersAndTargets, nameOfTarget, type TargetOptions } from "../../core/oauth/targets.ts"
 import { serverOfSettings } from "../../core/oauth/servers/find.ts"
 import type { ProviderSettings, TokenResponse } from "../../core/oauth/types.ts"
 import { readClientKey } from "../../io/oauth/client-key.ts"
@@ -80,15 +80,15 @@ export type RequestedAccess = Pick<LoginTokens, "terms" | "target" | "targets">
  */
 export function requestedAccess(options: TargetOptions): RequestedAccess {
   const { clientKey, dpop = false } = options
-  const login = termsAndTargets(options)
+  const login = parametersAndTargets(options)
   if (!login.ok) throw usageError("INVALID_OPTIONS", login.problem)
-  const { terms, ...facts } = login.value
+  const { terms: refreshParameters, ...facts } = login.value
   const keys = {
     ...(dpop !== false && { dpopKey: dpop === true ? newSigningKey() : checkSigningKey(dpop) }),
     ...(clientKey !== undefined && { clientKey: readClientKey(clientKey) }),
   }
-  const isPlain = terms === null && Object.keys(keys).length === 0
-  return isPlain ? facts : { ...facts, terms: { parameters: [], ...terms, ...keys } }
+  const isPlain = refreshParameters === null && Object.keys(keys).length === 0
+  return isPlain ? facts : { ...facts, terms: { parameters: [], ...refreshParameters, ...keys } }
 }
 
 /**

@@ -6,7 +6,7 @@
 import { isQuorateError, type QuorateError, retryableError } from "../../core/base/errors.ts"
 import { defined } from "../../core/base/defined.ts"
 import { loginRequest, repeatedParameters } from "../../core/oauth/login-request.ts"
-import type { TermOptions } from "../../core/oauth/login-terms.ts"
+import type { TermOptions } from "../../core/oauth/refresh-parameters.ts"
 import { scopeWith } from "../../core/oauth/targets.ts"
 import type { ReplayPolicy } from "../../core/oauth/types.ts"
 import { serverOfSettings } from "../../core/oauth/servers/find.ts"
@@ -102,19 +102,22 @@ export async function logInStandby(
   let created: CurrentToken | null = null
   const token = await authorize(options, dependencies, async (ended) => {
     const shared = await fallback.standbyTemplate()
-    const { provider, request, target, targets, terms } = shared
+    const { provider, request, target, targets, terms: loginParameters } = shared
     refuseSecondLogin(serverOfSettings(provider.settings))
     const found = await serverOf(provider, ended)
     if (shared.isLoggedOut === true) await endEarlierLogin(dependencies.coordinator, ended)
     const scope = standbyScope(shared, found.scope)
-    const ownTerms = terms && {
-      parameters: terms.parameters,
-      ...defined({ clientKey: terms.clientKey, dpopKey: terms.dpopKey && newSigningKey() }),
+    const ownParameters = loginParameters && {
+      parameters: loginParameters.parameters,
+      ...defined({
+        clientKey: loginParameters.clientKey,
+        dpopKey: loginParameters.dpopKey && newSigningKey(),
+      }),
     }
     return {
       provider,
       server: { ...found, scope: scopeWith(scope, [target ?? {}, ...(targets ?? [])]) },
-      asks: defined({ target, targets, terms: ownTerms ?? undefined }),
+      asks: defined({ target, targets, terms: ownParameters ?? undefined }),
       parameters: request ? repeatedParameters(request, options.parameters) : options.parameters,
       store: async (login) => (created = await fallback.createStandby(login, shared)),
       revokesUnused: revokesOneGrant(provider.settings),

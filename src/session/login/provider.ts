@@ -68,12 +68,12 @@ export function firstSettings(
   members: readonly MemberStatus[],
   policy: ReplayPolicy | undefined = policyOf(serverOfSettings(own.settings)),
 ): ProviderSettings {
-  if (hasOldProgram(members) || own.isPolicyOpen !== true || policy === undefined)
+  if (hasOldRelease(members) || own.isPolicyOpen !== true || policy === undefined)
     return own.settings
   return { ...own.settings, replayPolicy: policy }
 }
 
-export function hasOldProgram(members: readonly MemberStatus[]): boolean {
+export function hasOldRelease(members: readonly MemberStatus[]): boolean {
   return members.some(({ release }) => release === "0.1.0")
 }
 

@@ -9,7 +9,7 @@ import { join, resolve } from "node:path"
 import { attempt } from "../../core/base/errors.ts"
 import { loadPart } from "../../core/base/late.ts"
 import { PACING } from "../../core/raft/pacing.ts"
-import { DetachedCourier } from "../../member/courier/detached.ts"
+import { DetachedRefreshWorker } from "../../member/refresh-worker/detached.ts"
 import { publicKeyOf } from "../../io/crypto/member-key.ts"
 import { nodeCrypto } from "../../io/crypto/node-crypto.ts"
 import { connectEarly } from "../../io/oauth/early-connection.ts"
@@ -19,10 +19,10 @@ import { tokenEndpoint } from "../../io/oauth/token-endpoint.ts"
 import { writeDurably } from "../../io/files/change-file.ts"
 import { systemClock } from "../../io/machine/clock.ts"
 import { machineLock } from "../../io/machine/lock.ts"
-import { programBeside } from "../../io/machine/own-program.ts"
+import { programBeside } from "../../io/machine/child-program.ts"
 import { MOVING_LOGIN, RELEASED_LOGIN } from "../../io/machine/profile.ts"
 import { sharedPrograms } from "../../io/machine/keys/shared-programs.ts"
-import { isToldBeforeSleep } from "../../io/machine/sleep-signal.ts"
+import { receivesSleepNotifications } from "../../io/machine/sleep-signal.ts"
 import { keyOf } from "../../core/refresh/state/members.ts"
 import { currentNetwork } from "../../io/machine/network-name.ts"
 import { packageVersion } from "../../io/machine/version.ts"
@@ -64,7 +64,7 @@ export interface BuildMemberOptions {
   readonly makeTicket?: MakeTicket | undefined
   readonly memberPort?: MemberPort | undefined
   readonly log: Log | null
-  /** See `OlderPrograms.level`. */
+  /** See `OldReleases.level`. */
   readonly oldestLevel: () => number
   /** The result of {@link loadWitnessStorage}. Absent if the profile has no storage witness. */
   readonly witness?: typeof WitnessStoragePart | undefined
@@ -194,7 +194,7 @@ export function buildMember(
   const { self, founders, contacts, incarnation, level } = genesis
   const committer = programBeside(import.meta.url, "committer") ?? ""
   const journal = sqliteJournal(directory.courierDb)
-  const courier = new DetachedCourier({
+  const worker = new DetachedRefreshWorker({
     files: {
       journal: directory.courierDb,
       lock: directory.courierLock,
@@ -228,7 +228,7 @@ export function buildMember(
     network: () => currentNetwork(founders.clusterId),
     random: Math.random,
     transport: network(profile, storage, genesis, options, notedPort),
-    courier,
+    courier: worker,
     ...aboutProvider(profile, storage),
     crypto: nodeCrypto,
     identity,
@@ -243,7 +243,7 @@ export function buildMember(
     refreshesMax: Number(process.env["QUORATE_REFRESHES_PER_MINUTE"]) || undefined,
     isShortLived: options.isShortLived,
     // A command exits long before the machine sleeps, so it can always hand over.
-    handsOver: options.isShortLived || isToldBeforeSleep(),
+    handsOver: options.isShortLived || receivesSleepNotifications(),
     makeTicket: options.makeTicket,
     handOut: (login) => handOut(profile, login),
     programs: sharedPrograms(directory.gatewayClients, keyOf(self)),

@@ -1,7 +1,7 @@
 /**
  * The coordinator that a session keeps while the processes that run the member come and go. It
  * passes everything on to the current primary process's coordinator. Between two primary processes
- * it returns the last token, and remembers what callers wait for. `host-election.ts` finds the
+ * it returns the last token, and remembers what callers wait for. `primary-election.ts` finds the
  * primary process.
  */
 
@@ -11,7 +11,7 @@ import { isSameTarget, type TokenTarget } from "../../core/oauth/targets.ts"
 import type { ProviderSettings } from "../../core/oauth/types.ts"
 import { isOlder, type Demand } from "../../core/refresh/types.ts"
 import { STATUS_ZERO } from "../../io/wire/status-fields.ts"
-import { sameToken, statusNow } from "../../member/remote/guest.ts"
+import { sameToken, statusNow } from "../../member/remote/ipc-client.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import type { Answer, Argument, CommandName } from "../../core/ports/commands.ts"
 import {
@@ -23,7 +23,7 @@ import {
 } from "../../core/ports/coordinator.ts"
 
 /** How long a command waits for a primary process, in ms. */
-const WAIT_FOR_HOST_MS = 30_000
+const WAIT_FOR_PRIMARY_MS = 30_000
 /** Forget requests for a token after this time. Callers wait 30 s by default and then ask again. */
 const FORGET_DEMAND_MS = 60_000
 
@@ -56,7 +56,7 @@ export class FailoverCoordinator extends Announcer<CoordinatorEvent> implements 
    * The stage under the last primary process, and when it began. The new primary only knows how
    * long it has been in this stage itself.
    */
-  #stageOfLastHost: Pick<ClusterStatus, "stage" | "since"> | null = null
+  #stageOfLastPrimary: Pick<ClusterStatus, "stage" | "since"> | null = null
   #provider: ProviderSettings | null = null
   #trouble = "host_lost"
   /** The latest request for each target. */
@@ -82,7 +82,7 @@ export class FailoverCoordinator extends Announcer<CoordinatorEvent> implements 
     if (this.#closed) return
     this.#current = coordinator
     this.#mayBeBehind = true
-    this.#stageOfLastHost = this.#lastReported
+    this.#stageOfLastPrimary = this.#lastReported
     this.#unsubscribe = coordinator.subscribe((event) => this.#passOn(event))
     const token = this.token()
     this.#passOn({ type: "token", token })
@@ -163,7 +163,7 @@ export class FailoverCoordinator extends Announcer<CoordinatorEvent> implements 
     try {
       return await coordinator.run(command, argument)
     } catch (error) {
-      const goOn = ASK_NEXT_HOST[command]
+      const goOn = ASK_NEXT_PRIMARY[command]
       if (goOn === undefined || this.#isCurrent(coordinator)) throw error
       return goOn(await this.#currentOrNext(), argument, error)
     }
@@ -181,7 +181,7 @@ export class FailoverCoordinator extends Announcer<CoordinatorEvent> implements 
     const current = this.#current?.status() ?? null
     return this.#withFirstSince(
       current === null
-        ? this.#statusWithoutHost(this.#trouble)
+        ? this.#statusWithoutPrimary(this.#trouble)
         : this.#atLeastLastReported(current),
     )
   }
@@ -195,7 +195,7 @@ export class FailoverCoordinator extends Announcer<CoordinatorEvent> implements 
   }
 
   /** The last primary process's status, with its times recalculated for now. */
-  #statusWithoutHost(trouble: string): ClusterStatus {
+  #statusWithoutPrimary(trouble: string): ClusterStatus {
     return statusNow({ status: this.#status, token: this.#token }, this.#clock, trouble)
   }
 
@@ -208,7 +208,7 @@ export class FailoverCoordinator extends Announcer<CoordinatorEvent> implements 
    */
   #atLeastLastReported(status: ClusterStatus): ClusterStatus {
     if (this.#current === null || !this.#isBehind(this.#current, status)) return status
-    const { cause, epoch, expiresAt, generation, since, stage } = this.#statusWithoutHost(
+    const { cause, epoch, expiresAt, generation, since, stage } = this.#statusWithoutPrimary(
       status.cause ?? "starting",
     )
     return { ...status, cause, epoch, expiresAt, generation, since, stage }
@@ -223,8 +223,8 @@ export class FailoverCoordinator extends Announcer<CoordinatorEvent> implements 
   /** If the stage continues under the next primary process, its start time stays. */
   #withFirstSince(status: ClusterStatus): ClusterStatus {
     const { stage } = status
-    if (this.#stageOfLastHost?.stage !== stage) this.#stageOfLastHost = null
-    const since = Math.min(status.since, this.#stageOfLastHost?.since ?? Infinity)
+    if (this.#stageOfLastPrimary?.stage !== stage) this.#stageOfLastPrimary = null
+    const since = Math.min(status.since, this.#stageOfLastPrimary?.since ?? Infinity)
     this.#lastReported = { stage, since }
     return { ...status, since }
   }
@@ -250,10 +250,10 @@ export class FailoverCoordinator extends Announcer<CoordinatorEvent> implements 
         settle: (coordinator) => (finish(), resolve(coordinator)),
         fail: (error) => (finish(), reject(error)),
       }
-      const cancel = this.#clock.timer(this.#clock.nowMs() + WAIT_FOR_HOST_MS, () => {
+      const cancel = this.#clock.timer(this.#clock.nowMs() + WAIT_FOR_PRIMARY_MS, () => {
         const message =
           "the profile has had no primary process for " +
-          `${WAIT_FOR_HOST_MS / 1_000} s (${this.#trouble})`
+          `${WAIT_FOR_PRIMARY_MS / 1_000} s (${this.#trouble})`
         waiter.fail(new QuorateError("TIMEOUT", "retryable", message))
       })
       this.#waiters.add(waiter)
@@ -285,7 +285,7 @@ export class FailoverCoordinator extends Announcer<CoordinatorEvent> implements 
  * command may or may not have been carried out. Commands without an entry here fail: if the user
  * accepted a risk once, the command must not run twice.
  */
-const ASK_NEXT_HOST: {
+const ASK_NEXT_PRIMARY: {
   readonly [C in CommandName]?: (
     next: Coordinator,
     argument: Argument<C>,

@@ -23,7 +23,7 @@ import type { Coordinator } from "../../core/ports/coordinator.ts"
 import type { AtRest } from "../../core/ports/crypto.ts"
 import type { KeyOptions } from "../../core/ports/key-holder.ts"
 import { sqliteView } from "../../io/storage/sqlite.ts"
-import { startCourierAhead } from "../../member/courier/start-process.ts"
+import { startRefreshWorkerAhead } from "../../member/refresh-worker/start-process.ts"
 import type { SessionOptions } from "../../io/wire/options/session.ts"
 import {
   checkProfileOption,
@@ -50,9 +50,9 @@ import { ProfileStandbyStore } from "../standby/store.ts"
 import type { ServedInvitation } from "../device-types.ts"
 import type { Session } from "../types.ts"
 import { offerSecret } from "./client-secret.ts"
-import type { HostOptions, hostProfile } from "./host.ts"
-import { HostElection } from "./host-election.ts"
-import { yieldToOldPrograms } from "./old-programs.ts"
+import type { PrimaryOptions, hostProfile } from "./primary.ts"
+import { PrimaryElection } from "./primary-election.ts"
+import { yieldToOldReleases } from "./old-releases.ts"
 
 export { hostLock, setUp } from "../profile/profile.ts"
 
@@ -125,8 +125,8 @@ async function open(
   try {
     const sealed = await keepAliveDuring(keyOf(false))
     const record = recordOf(directory, sealed)
-    if (election.role === null) shared.useSavedToken(tokenWithoutHost(directory, sealed))
-    yieldToOldPrograms(shared, record.provider)
+    if (election.role === null) shared.useSavedToken(tokenWithoutPrimary(directory, sealed))
+    yieldToOldReleases(shared, record.provider)
     logTaken(log, record.provider)
     const wanted = wantedProvider(options)
     if (wanted !== null) {
@@ -146,7 +146,7 @@ async function open(
       provider: record.provider,
       refreshesWithoutQuorum: () =>
         refreshesWithoutQuorum(options.fallback, shared.provider()?.replayPolicy),
-      ...(wanted !== null && { mayMend: offerSecret(shared, wanted) }),
+      ...(wanted !== null && { canRecoverFrom: offerSecret(shared, wanted) }),
       invite: async (given) => {
         const { openInvitation } = await loadPart(import("../invite/invite.ts"))
         const admit: Admit = (newcomer) => shared.run("admit", { newcomer })
@@ -165,11 +165,12 @@ async function open(
   }
 }
 
-interface Joining extends Omit<HostOptions, "reopen">, Pick<Opening, "patienceMs" | "refreshes"> {}
+interface Joining
+  extends Omit<PrimaryOptions, "reopen">, Pick<Opening, "patienceMs" | "refreshes"> {}
 
-function newElection({ patienceMs, refreshes, ...hosting }: Joining): HostElection {
-  const { directory, isShortLived, keyOf, log } = hosting
-  return new HostElection({
+function newElection({ patienceMs, refreshes, ...becomingPrimary }: Joining): PrimaryElection {
+  const { directory, isShortLived, keyOf, log } = becomingPrimary
+  return new PrimaryElection({
     directory,
     clock: systemClock,
     random: Math.random,
@@ -178,8 +179,8 @@ function newElection({ patienceMs, refreshes, ...hosting }: Joining): HostElecti
     log,
     host: async (lock, reopen) => {
       try {
-        const host = await loadHost(refreshes, directory, keyOf)
-        return await host({ ...hosting, reopen }, lock)
+        const primary = await loadPrimary(refreshes, directory, keyOf)
+        return await primary({ ...becomingPrimary, reopen }, lock)
       } catch (error) {
         lock.close()
         throw error
@@ -268,16 +269,16 @@ function recordOf(directory: ProfileDirectory, key: AtRest): ProfileRecord {
  *
  * @param refreshes if null, the refresh worker starts only if the stored token has expired.
  */
-async function loadHost(
+async function loadPrimary(
   refreshes: boolean | null,
   directory: ProfileDirectory,
   keyOf: (create: boolean) => Promise<AtRest>,
 ): Promise<typeof hostProfile> {
-  const loading = loadPart(import("./host.ts"))
-  if (refreshes === true) startCourierAhead()
+  const loading = loadPart(import("./primary.ts"))
+  if (refreshes === true) startRefreshWorkerAhead()
   else if (refreshes === null && hasRecord(directory)) {
     const token = keptToken(directory, await keyOf(false))
-    if (token !== null && token.endsAtUptimeMs <= systemClock.uptimeMs()) startCourierAhead()
+    if (token !== null && token.endsAtUptimeMs <= systemClock.uptimeMs()) startRefreshWorkerAhead()
   }
   return (await loading).hostProfile
 }
@@ -286,7 +287,7 @@ async function loadHost(
  * Returns the saved token. Null if there is none, or if only a primary process can tell whether it
  * is still valid.
  */
-function tokenWithoutHost(directory: ProfileDirectory, key: AtRest): KeptToken | null {
+function tokenWithoutPrimary(directory: ProfileDirectory, key: AtRest): KeptToken | null {
   const kept = keptToken(directory, key)
   return isOfThisBoot(kept, systemClock) ? kept : null
 }

@@ -3,7 +3,7 @@
  * votes and entries that the other members rely on, and refresh tokens that it has already sent.
  * `member/membership/rejoin.ts` decides what to do about it.
  *
- * The member keeps a note of its progress outside the profile (`io/storage/noted-storage.ts`). A
+ * The member keeps a note of its progress outside the profile (`io/storage/restore-detection.ts`). A
  * restored backup knows less than the note says, and a copy lies at another path. If the note is
  * missing, or was restored together with the profile, the other members report what they remember.
  */
@@ -22,9 +22,9 @@ import { birthOf, markOfBirth, marksOfPlace } from "../../io/machine/store-locat
 import type { Storage } from "../../core/ports/storage.ts"
 import {
   isOlderThanNote,
-  notedStorage,
+  withRestoreDetection,
   type StoreProgress,
-} from "../../io/storage/noted-storage.ts"
+} from "../../io/storage/restore-detection.ts"
 import { blobText } from "../profile/blob-text.ts"
 import { newestPair, savedLog } from "../profile/inspect.ts"
 
@@ -101,7 +101,7 @@ export function checkedStore(
   const isCurrent = boot !== null && noted?.boot === boot
   // A backup goes back to its old path, so a current note about another path is proof of a move.
   const wasRenamed = isCurrent && !isOfOriginal && noted?.file !== file
-  const noting = notedStorage(storage, persisted, {
+  const noting = withRestoreDetection(storage, persisted, {
     write(progress, isDurable) {
       // A store whose disk has failed can't be read any more. This also runs after such an error,
       // and must not throw then, because no caller could catch it.

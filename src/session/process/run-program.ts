@@ -14,8 +14,8 @@ import { isAbsolute, resolve } from "node:path"
 import { getCallSites } from "node:util"
 
 import { attempt } from "../../core/base/errors.ts"
-import { AS_COURIER, registerProgram } from "../../member/courier/start-process.ts"
-import { isElectron, isSingleExecutable, pathOf } from "../../io/machine/own-program.ts"
+import { AS_REFRESH_WORKER, registerProgram } from "../../member/refresh-worker/start-process.ts"
+import { isElectron, isSingleExecutable, pathOf } from "../../io/machine/child-program.ts"
 
 /** The fields that Electron adds to `process`. */
 interface ElectronProcess {
@@ -48,7 +48,7 @@ export function runProgram(): Promise<never> | undefined {
   if (args !== null) registerProgram(args)
   // Links and file names also reach the command line, so only an argument that matches exactly
   // counts.
-  return process.argv.includes(AS_COURIER) ? beCourier() : undefined
+  return process.argv.includes(AS_REFRESH_WORKER) ? runRefreshWorker() : undefined
 }
 
 /**
@@ -85,14 +85,14 @@ function electronArguments(caller: string): readonly string[] | null {
   return application === undefined ? null : [...sandbox, resolve(application)]
 }
 
-async function beCourier(): Promise<never> {
+async function runRefreshWorker(): Promise<never> {
   // Keeps the process waiting. Otherwise Electron would continue and open the application.
   setInterval(() => {}, NEVER_MS)
   // Exit silently, because Electron would show an error to the user.
   const fail = (): never => process.exit(1)
   process.on("uncaughtException", fail).on("unhandledRejection", fail)
   process.umask(0o077)
-  const { runWorker } = await import("../../member/courier/worker.ts")
+  const { runWorker } = await import("../../member/refresh-worker/worker.ts")
   runWorker(new Socket({ fd: 3 }), commitHere)
   return new Promise<never>(() => {})
 }

@@ -43,18 +43,18 @@ let prepared: Promise<void> | null = null
 
 /** Loads what a primary process needs and runs it once. Further calls do nothing. */
 export function prepare(): Promise<void> {
-  return (prepared ??= loadHostCode().then(() => (existsSync(STAGE) ? warmUp() : undefined)))
+  return (prepared ??= loadPrimaryCode().then(() => (existsSync(STAGE) ? warmUp() : undefined)))
 }
 
 /**
  * Loads the code in pieces. Loading it all at once would block the application three times as long.
  */
-async function loadHostCode(): Promise<void> {
+async function loadPrimaryCode(): Promise<void> {
   await import("../../io/wire/options/session.ts")
   await pause(PAUSE_FOR_APPLICATION_MS)
   await import("../../member/coordinator.ts")
   await pause(PAUSE_FOR_APPLICATION_MS)
-  await import("./host.ts")
+  await import("./primary.ts")
   await pause(PAUSE_FOR_APPLICATION_MS)
 }
 
@@ -67,17 +67,17 @@ export async function warmUp(): Promise<void> {
   try {
     for (const name of readdirSync(STAGE))
       if (isLeftBehind(name)) await removeDirectory(`${STAGE}/${name}`)
-    const host = await openUnlogged({ profile, provider: PROVIDER, key: "file" })
+    const primary = await openUnlogged({ profile, provider: PROVIDER, key: "file" })
     await pause(PAUSE_FOR_APPLICATION_MS)
-    await host.login(TOKENS, Date.now())
+    await primary.login(TOKENS, Date.now())
     await pause(PAUSE_FOR_APPLICATION_MS)
-    await host.close()
+    await primary.close()
     await pause(PAUSE_FOR_APPLICATION_MS)
     // A second primary process reads what the first one wrote, and serves an IPC client.
     const next = await openUnlogged({ profile })
     await pause(PAUSE_FOR_APPLICATION_MS)
-    const guest = await openUnlogged({ profile })
-    await guest.close()
+    const ipcClient = await openUnlogged({ profile })
+    await ipcClient.close()
     await next.close()
   } finally {
     await removeDirectory(profile)

@@ -23,7 +23,7 @@ import {
   tokenFor,
 } from "../../core/ports/coordinator.ts"
 import { clusterFacts } from "../../core/standby/cluster-state.ts"
-import { sameToken } from "../../member/remote/guest.ts"
+import { sameToken } from "../../member/remote/ipc-client.ts"
 import { isOpen, OpenDemands } from "./demands.ts"
 import { IdleUse } from "./idle-use.ts"
 import { type RunningStandby, StandbyLogin, type StandbyOptions } from "./login.ts"

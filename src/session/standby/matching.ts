@@ -65,7 +65,7 @@ export function accessOf({
   subject,
   target,
   targets = [],
-  terms,
+  terms: refreshParameters,
 }: SavedLogin): string | null {
   if (subject === null) return null
   const parameters = Object.entries(request === undefined ? {} : accessParameters(request))
@@ -73,8 +73,8 @@ export function accessOf({
     subject,
     apiScopesIn(scope).toSorted(),
     [target ?? {}, ...targets].map(keyOfTarget),
-    terms?.parameters ?? [],
-    terms?.dpopKey !== undefined,
+    refreshParameters?.parameters ?? [],
+    refreshParameters?.dpopKey !== undefined,
     // Without parameters the text is the one that 0.6.0 has stored.
     ...parameters.map((pair) => JSON.stringify(pair)).toSorted(),
   ])

@@ -18,13 +18,13 @@ export async function revokeBoth(
   if (login === null || login === "unreadable")
     return (await shared.run("revoke", {})) && login === null
   const { provider, refreshToken } = login
-  const terms = login.terms ?? undefined
+  const refreshParameters = login.terms ?? undefined
   try {
-    return await shared.run("revoke", { standby: { refreshToken, terms } })
+    return await shared.run("revoke", { standby: { refreshToken, terms: refreshParameters } })
   } catch (error) {
     // The member may not have kept the token, so this process tries once.
     const { revoke } = await loadPart(import("../../io/oauth/revoke.ts"))
-    const isRevoked = revoke(provider, refreshToken, terms)
+    const isRevoked = revoke(provider, refreshToken, refreshParameters)
     const isOlderHost = isQuorateError(error) && error.code === "HOST_BUSY"
     if (isOlderHost) return (await shared.run("revoke", {})) && isRevoked
     await isRevoked

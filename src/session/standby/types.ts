@@ -4,7 +4,7 @@
  * cluster of one member. These types describe what is stored about it, and how it is reached.
  */
 
-import type { LoginTerms } from "../../core/oauth/types.ts"
+import type { RefreshParameters } from "../../core/oauth/types.ts"
 import type { LoginTokens } from "../../core/ports/commands.ts"
 import type { Coordinator } from "../../core/ports/coordinator.ts"
 import type { Epoch, Generation, MemberId } from "../../core/refresh/types.ts"
@@ -68,7 +68,7 @@ export interface SavedLogin extends Pick<LoginTokens, "request" | "target" | "ta
   /** The audiences of the access token. Empty if it isn't a JWT. */
   readonly audiences: readonly string[]
   readonly refreshToken: string
-  readonly terms: LoginTerms | null
+  readonly terms: RefreshParameters | null
   readonly provider: KnownProvider
   /** True if the server has rejected the refresh token permanently. */
   readonly isRejected: boolean

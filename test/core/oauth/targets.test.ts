@@ -1,9 +1,9 @@
 import { expect, test } from "vitest"
 import {
   keyOfTarget,
-  termsAndTargets,
+  parametersAndTargets,
   readTargets,
-  termsFor,
+  parametersFor,
   type TokenTarget,
 } from "../../../src/core/oauth/targets.ts"
 import { refusalIn, targetRefusal } from "../../../src/core/oauth/answers/refused-target.ts"
@@ -12,7 +12,9 @@ const A = { resource: "https://a.example" }
 const B = { resource: "https://b.example" }
 
 test("the first API that a login names is that of its first token, and the others may be asked for", () => {
-  const { value } = termsAndTargets({ targets: [A, B, { scope: "read" }] }) as { value: unknown }
+  const { value } = parametersAndTargets({ targets: [A, B, { scope: "read" }] }) as {
+    value: unknown
+  }
 
   expect(value).toEqual({
     terms: { parameters: [["resource", A.resource]] },
@@ -22,27 +24,27 @@ test("the first API that a login names is that of its first token, and the other
 })
 
 test("a login that names scopes alone keeps them all in its first token, and has terms that 0.1.0 cannot refresh", () => {
-  expect(termsAndTargets({ targets: [{ scope: "write read" }] })).toEqual({
+  expect(parametersAndTargets({ targets: [{ scope: "write read" }] })).toEqual({
     ok: true,
     value: { terms: { parameters: [] }, targets: [{ scope: "read write" }] },
   })
-  expect(termsAndTargets({})).toEqual({ ok: true, value: { terms: null } })
+  expect(parametersAndTargets({})).toEqual({ ok: true, value: { terms: null } })
 })
 
 test("a refresh for another API keeps the login's other terms, and one for a scope the API, too", () => {
-  const terms = {
+  const refreshParameters = {
     parameters: [
       ["resource", A.resource],
       ["tenant", "t"],
     ],
   } as const
 
-  expect(termsFor(terms, null)).toBe(terms)
-  expect(termsFor(terms, B)?.parameters).toEqual([
+  expect(parametersFor(refreshParameters, null)).toBe(refreshParameters)
+  expect(parametersFor(refreshParameters, B)?.parameters).toEqual([
     ["resource", B.resource],
     ["tenant", "t"],
   ])
-  expect(termsFor(terms, { scope: "read" })?.parameters).toEqual([
+  expect(parametersFor(refreshParameters, { scope: "read" })?.parameters).toEqual([
     ["scope", "read"],
     ["resource", A.resource],
     ["tenant", "t"],

@@ -16,7 +16,7 @@ import type {
   MemberInfo,
   Refusal,
   TokenPair,
-  Turn,
+  RefreshLock,
 } from "../../../src/core/refresh/types.ts"
 
 const bytes = new Uint8Array([1])
@@ -107,7 +107,7 @@ export const DOUBT: Extract<ReportOf, { type: "in-doubt" }> = {
 }
 
 /** A turn of member `a` in doubt: its first request got no answer. */
-export function turnInDoubt(changes: Partial<Doubt> = {}): Turn {
+export function lockInDoubt(changes: Partial<Doubt> = {}): RefreshLock {
   const doubt: Doubt = {
     cause: "TIMEOUT",
     spent: false,

@@ -1,11 +1,11 @@
 import { expect, test } from "vitest"
 
-import type { Courier } from "../../../src/core/ports/courier.ts"
+import type { RefreshWorker } from "../../../src/core/ports/refresh-worker.ts"
 import { createSlots, type WorkerSlot } from "../../../src/fleet/member/worker-slots.ts"
 import { OtherSenders } from "../../../src/fleet/member/other-senders.ts"
 
 function slot(spool: string): WorkerSlot {
-  return { spool, courier: { sends: () => 0 } as unknown as Courier }
+  return { spool, courier: { sends: () => 0 } as unknown as RefreshWorker }
 }
 
 test("a further request waits for the slot that has the journal of the earlier ones", async () => {
@@ -26,7 +26,7 @@ test("a further request waits for the slot that has the journal of the earlier o
 
 test("a slot is kept while a further request waits for its busy courier", async () => {
   let sends: number | null = 0
-  const busy = { spool: "a", courier: { sends: () => sends } as unknown as Courier }
+  const busy = { spool: "a", courier: { sends: () => sends } as unknown as RefreshWorker }
   const options = { kind: "process", most: 2, open: () => busy, takeOver: () => null } as const
   const slots = createSlots(options)
   slots.leave(await slots.take(null, null))

@@ -6,10 +6,10 @@ import { etcdFindings } from "../../../src/fleet/stores/etcd-findings.ts"
 import { listen } from "../../../src/fleet/stores/postgres-listen.ts"
 import type { PostgresClient } from "../../../src/fleet/stores/postgres-pool.ts"
 import { postgresFindings } from "../../../src/fleet/stores/postgres-findings.ts"
-import { postgresEngine } from "../../../src/fleet/stores/postgres.ts"
+import { postgresFleetStore } from "../../../src/fleet/stores/postgres.ts"
 import { redisFindings } from "../../../src/fleet/stores/redis-findings.ts"
 import { nodeIn, replyCode } from "../../../src/fleet/stores/redis-link.ts"
-import { redisEngine } from "../../../src/fleet/stores/redis.ts"
+import { redisFleetStore } from "../../../src/fleet/stores/redis.ts"
 import { readStoreUrl } from "../../../src/fleet/stores/store-url.ts"
 
 test("an etcd that still has its first write after many others is reported as never compacted", () => {
@@ -85,17 +85,17 @@ test.each([
 
 test("a value that a store's client can't use is refused, and the hint says what to use instead", () => {
   const several = "postgres://one:5432,two:5432/app"
-  expect(() => postgresEngine(several)).toThrow(
+  expect(() => postgresFleetStore(several)).toThrow(
     expect.objectContaining({ hint: expect.stringContaining("one host") }),
   )
   const cluster = { slots: [], sendCommand: () => {}, duplicate: () => {}, on: () => {} }
-  expect(() => redisEngine(cluster as never)).toThrow(
+  expect(() => redisFleetStore(cluster as never)).toThrow(
     expect.objectContaining({ hint: expect.stringContaining("one of its nodes") }),
   )
   // This client's `sendCommand` takes other arguments than that of a client for a single server.
   const { slots: _, ...client } = cluster
   const sentinel = { ...client, getMasterNode: () => undefined }
-  expect(() => redisEngine(sentinel as never)).toThrow(
+  expect(() => redisFleetStore(sentinel as never)).toThrow(
     expect.objectContaining({ hint: expect.stringContaining("redis+sentinel://") }),
   )
 })

@@ -5,23 +5,26 @@ import { execFileSync } from "node:child_process"
 import { Pool } from "pg"
 import { expect, test } from "vitest"
 
-import { etcdEngine } from "../../../src/fleet/stores/etcd.ts"
-import { postgresEngine } from "../../../src/fleet/stores/postgres.ts"
-import { redisEngine } from "../../../src/fleet/stores/redis.ts"
+import { etcdFleetStore } from "../../../src/fleet/stores/etcd.ts"
+import { postgresFleetStore } from "../../../src/fleet/stores/postgres.ts"
+import { redisFleetStore } from "../../../src/fleet/stores/redis.ts"
 
 const SECRET = "secret-horse"
 
 test.each([
-  ["no URL", () => redisEngine(`ada:${SECRET}@host`)],
-  ["another store's URL", () => postgresEngine(`redis://:${SECRET}@host`)],
-  ["a port out of range", () => etcdEngine(`http://ada:${SECRET}@host:99999`)],
-  ["a lone %", () => redisEngine(`redis://:${SECRET}%@host`)],
-  ["a database with a name", () => redisEngine(`redis://:${SECRET}@host/sessions`)],
-  ["a missing file", () => etcdEngine(`https://ada:${SECRET}@host?cacert=/nowhere`)],
-  ["something else", () => redisEngine({} as never)],
-  ["a fraction of a replica", () => redisEngine("redis://host", { replicas: 0.5 })],
-  ["a prefix that names no table", () => postgresEngine("postgres://host/a", { prefix: 'a"; --' })],
-  ["a pool of one", () => postgresEngine(new Pool({ max: 1 }))],
+  ["no URL", () => redisFleetStore(`ada:${SECRET}@host`)],
+  ["another store's URL", () => postgresFleetStore(`redis://:${SECRET}@host`)],
+  ["a port out of range", () => etcdFleetStore(`http://ada:${SECRET}@host:99999`)],
+  ["a lone %", () => redisFleetStore(`redis://:${SECRET}%@host`)],
+  ["a database with a name", () => redisFleetStore(`redis://:${SECRET}@host/sessions`)],
+  ["a missing file", () => etcdFleetStore(`https://ada:${SECRET}@host?cacert=/nowhere`)],
+  ["something else", () => redisFleetStore({} as never)],
+  ["a fraction of a replica", () => redisFleetStore("redis://host", { replicas: 0.5 })],
+  [
+    "a prefix that names no table",
+    () => postgresFleetStore("postgres://host/a", { prefix: 'a"; --' }),
+  ],
+  ["a pool of one", () => postgresFleetStore(new Pool({ max: 1 }))],
 ])("a store given as %s is refused at once, and the error contains no password", (_, open) => {
   let error: unknown
   try {
@@ -41,9 +44,9 @@ test.each(["#", "/", "?"])(
     for (const start of ["long", "12"]) {
       const password = `${start}${character}${SECRET}`
       const opened = [
-        () => redisEngine(`redis://ada:${password}@127.0.0.1:1/0`),
-        () => redisEngine(`redis+sentinel://ada:${password}@127.0.0.1:1,127.0.0.1:2/name`),
-        () => postgresEngine(`postgres://ada:${password}@127.0.0.1:1/app`),
+        () => redisFleetStore(`redis://ada:${password}@127.0.0.1:1/0`),
+        () => redisFleetStore(`redis+sentinel://ada:${password}@127.0.0.1:1,127.0.0.1:2/name`),
+        () => postgresFleetStore(`postgres://ada:${password}@127.0.0.1:1/app`),
       ]
       for (const open of opened)
         expect(open).toThrow(expect.objectContaining({ hint: expect.stringContaining(escape) }))
@@ -52,20 +55,22 @@ test.each(["#", "/", "?"])(
 )
 
 test("a store's URL may have an @ in the path of a file", () => {
-  expect(() => redisEngine("redis://127.0.0.1:1/0?cacert=/nowhere@all/ca.pem")).toThrow("nowhere")
-  expect(() => redisEngine("unix:///run/a@b/redis.sock")).not.toThrow()
+  expect(() => redisFleetStore("redis://127.0.0.1:1/0?cacert=/nowhere@all/ca.pem")).toThrow(
+    "nowhere",
+  )
+  expect(() => redisFleetStore("unix:///run/a@b/redis.sock")).not.toThrow()
 })
 
 test("if a store's package is not installed, the error says what to install", () => {
   const source = new URL("../../../src/fleet/stores", import.meta.url).href
   const program = `
     const { registerHooks } = await import("node:module")
-    const { redisEngine } = await import("${source}/redis.ts")
-    const { postgresEngine } = await import("${source}/postgres.ts")
+    const { redisFleetStore } = await import("${source}/redis.ts")
+    const { postgresFleetStore } = await import("${source}/postgres.ts")
     registerHooks({ resolve(name) {
       throw Object.assign(new Error("Cannot find package '" + name + "'"), { code: "ERR_MODULE_NOT_FOUND" })
     } })
-    const engines = [redisEngine("redis://127.0.0.1:1"), postgresEngine("postgres://127.0.0.1:1/a")]
+    const engines = [redisFleetStore("redis://127.0.0.1:1"), postgresFleetStore("postgres://127.0.0.1:1/a")]
     const errors = await Promise.all(engines.map((one) => one.read("a").catch((error) => error)))
     console.log(JSON.stringify(errors.map(({ code, hint }) => [code, hint])))`
   const args = ["--conditions=quorate-source", "--input-type=module", "--eval", program]

@@ -7,8 +7,8 @@ import { setTimeout as sleep } from "node:timers/promises"
 
 import { expect, test } from "vitest"
 
-import type { Engine } from "../../../src/core/ports/engine.ts"
-import { engineSuite } from "../../../cluster/simulate/suites/engine.ts"
+import type { FleetStore } from "../../../src/core/ports/fleet-store.ts"
+import { engineSuite } from "../../../cluster/simulate/suites/fleet-store.ts"
 import type { Daemon } from "../../../cluster/stores/daemon.ts"
 import { startProxy } from "../../../cluster/proxy.ts"
 
@@ -23,21 +23,21 @@ export interface RealStore extends Daemon {
  *
  * @param open opens the connection of one process. `prefix` is different for each test.
  */
-export function realEngineSuite(
+export function realStoreSuite(
   server: () => RealStore,
-  open: (port: number, prefix: string) => Engine,
+  open: (port: number, prefix: string) => FleetStore,
 ): void {
   let tests = 0
   engineSuite({ test, expect }, async () => {
     const way = await startProxy({ target: { port: server().port } })
-    const engines: Engine[] = []
+    const engines: FleetStore[] = []
     tests += 1
     const prefix = `test${tests}`
     return {
       open() {
-        const engine = open(way.port, prefix)
-        engines.push(engine)
-        return engine
+        const store = open(way.port, prefix)
+        engines.push(store)
+        return store
       },
       async restart() {
         await server().stop("SIGINT")
@@ -46,7 +46,7 @@ export function realEngineSuite(
       loseAnswer: () => way.loseResponse(),
       until,
       async destroy() {
-        await Promise.all(engines.map((engine) => engine.close()))
+        await Promise.all(engines.map((store) => store.close()))
         await way.close()
       },
     }

@@ -4,7 +4,7 @@ import { join } from "node:path"
 
 import { expect, onTestFinished, test } from "vitest"
 
-import { closingAdvice } from "../../../src/io/machine/disk-modes.ts"
+import { permissionsHint } from "../../../src/io/machine/disk-modes.ts"
 import { makeDirectory } from "../storage/directory.ts"
 
 /**
@@ -25,9 +25,9 @@ test("a file that is open to others is closed with `chmod`, where that has an ef
   const directory = makeDirectory()
   onTestFinished(() => fs.rmSync(directory, { recursive: true }))
 
-  expect(closingAdvice(join(directory, "key"), "600")).toBe(`Run: chmod 600 ${directory}/key`)
-  expect(closingAdvice(directory, "700")).toBe(`Run: chmod 700 ${directory}`)
+  expect(permissionsHint(join(directory, "key"), "600")).toBe(`Run: chmod 600 ${directory}/key`)
+  expect(permissionsHint(directory, "700")).toBe(`Run: chmod 700 ${directory}`)
   withoutPermissions()
-  expect(closingAdvice(directory, "700")).toContain("Use another disk")
+  expect(permissionsHint(directory, "700")).toContain("Use another disk")
   expect(fs.readdirSync(directory)).toEqual([])
 })

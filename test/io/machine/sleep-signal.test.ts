@@ -2,7 +2,7 @@ import os from "node:os"
 
 import { expect, test } from "vitest"
 
-import { isToldBeforeSleep } from "../../../src/io/machine/sleep-signal.ts"
+import { receivesSleepNotifications } from "../../../src/io/machine/sleep-signal.ts"
 import { pretend } from "../../helpers/portable.ts"
 import { replaceIn } from "./imitated.ts"
 
@@ -15,5 +15,5 @@ test.each<[NodeJS.Platform, string, boolean]>([
   pretend(system)
   replaceIn(os, { release: () => kernel })
 
-  expect(isToldBeforeSleep()).toBe(hears)
+  expect(receivesSleepNotifications()).toBe(hears)
 })

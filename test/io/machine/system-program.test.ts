@@ -4,7 +4,7 @@ import { once } from "node:events"
 import { expect, onTestFinished, test } from "vitest"
 
 import { attempt } from "../../../src/core/base/errors.ts"
-import { untilInputEnds } from "../../../src/io/machine/system-program.ts"
+import { untilInputEnds } from "../../../src/io/machine/system-tool.ts"
 import { isPosix } from "../../helpers/portable.ts"
 
 test.runIf(isPosix).each([

@@ -27,8 +27,8 @@ async function assertionTo(
     settings: settingsOf({ issuer, clientId: "app" }, settings),
     clientSecret: null,
   })
-  const terms = { parameters: [], clientKey: readClientKey(PEM) }
-  const { body } = await endpoint.prepare("rt", terms)
+  const refreshParameters = { parameters: [], clientKey: readClientKey(PEM) }
+  const { body } = await endpoint.prepare("rt", refreshParameters)
   return new URLSearchParams(body).get("client_assertion") ?? ""
 }
 

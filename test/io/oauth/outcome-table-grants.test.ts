@@ -129,8 +129,8 @@ test("a recorded 200 yields the same pair when another process reads it later", 
   const { exchange, outcome } = await refreshOnce(holder, minted.refresh_token)
 
   await server.setOffline(true)
-  const heir = tokenEndpoint({ settings, clientSecret: null })
-  const late = await heir.interpret(decodeExchange(encodeExchange(exchange)))
+  const successor = tokenEndpoint({ settings, clientSecret: null })
+  const late = await successor.interpret(decodeExchange(encodeExchange(exchange)))
 
   expect(late).toEqual(outcome)
   expect(late).toMatchObject({ type: "granted", tokens: { subject: "ada" } })

@@ -4,7 +4,7 @@
  */
 
 import { afterEach, describe, expect, test } from "vitest"
-import type { LoginTerms, ProviderSettings } from "../../../src/core/oauth/types.ts"
+import type { RefreshParameters, ProviderSettings } from "../../../src/core/oauth/types.ts"
 import { tokenEndpoint } from "../../../src/io/oauth/token-endpoint.ts"
 import { mockedServer, TOKENS } from "../../helpers/mocked-server.ts"
 import { refreshOnce, settingsOf, startServer, stopAll } from "./attempts.ts"
@@ -105,8 +105,11 @@ describe("a refresh at a real server", () => {
     expect(again.outcome).toMatchObject({ type: "granted" })
     expect(server.counters()).toMatchObject({ refreshes: 1, replays: 1, familiesRevoked: 0 })
     const keyOf = async (token: string, secret?: string): Promise<string | undefined> => {
-      const terms = { parameters: [], idempotencySecret: secret }
-      const request = await tokenEndpoint({ settings, clientSecret: null }).prepare(token, terms)
+      const refreshParameters = { parameters: [], idempotencySecret: secret }
+      const request = await tokenEndpoint({ settings, clientSecret: null }).prepare(
+        token,
+        refreshParameters,
+      )
       return Object.fromEntries(request.headers)["idempotency-key"]
     }
     expect(await keyOf("A")).toBe(await keyOf("A"))
@@ -184,8 +187,10 @@ test("Entra ID gets the scope from the first refresh on, and that of the login b
     { tokenEndpoint: "https://login.microsoftonline.com/common/oauth2/v2.0/token", scope: "a" },
   )
   const endpoint = tokenEndpoint({ settings, clientSecret: null })
-  const scopeOf = async (...terms: readonly LoginTerms[]): Promise<string | null> =>
-    new URLSearchParams((await endpoint.prepare("RT", ...terms)).body).get("scope")
+  const scopeOf = async (
+    ...refreshParameters: readonly RefreshParameters[]
+  ): Promise<string | null> =>
+    new URLSearchParams((await endpoint.prepare("RT", ...refreshParameters)).body).get("scope")
 
   expect(await scopeOf()).toBe("a")
   expect(await scopeOf({ parameters: [["scope", "b"]] })).toBe("b")

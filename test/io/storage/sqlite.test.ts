@@ -194,8 +194,8 @@ test("attempts that never leave do not fill the disk while a server is away", ()
   const path = join(testDirectory(), "courier.db")
   const journal = sqliteJournal(path)
 
-  for (let turn = 1; turn <= 400; turn += 1)
-    journal.void({ epoch: 1, generation: 1, parent: "p".repeat(64), turn, attempt: 1 })
+  for (let lock = 1; lock <= 400; lock += 1)
+    journal.void({ epoch: 1, generation: 1, parent: "p".repeat(64), turn: lock, attempt: 1 })
 
   expect(statSync(`${path}-wal`).size).toBeLessThan(1_200_000)
   journal.close()
@@ -237,9 +237,9 @@ const DAY_MS = 24 * 60 * 60 * 1000
 
 test("the journal forgets settled attempts after a day, and never one that may have sent a token", () => {
   const path = join(testDirectory(), "courier.db")
-  const key = (turn: number) => ({ epoch: 1, generation: 1, parent: "p", turn, attempt: 1 })
+  const key = (lock: number) => ({ epoch: 1, generation: 1, parent: "p", turn: lock, attempt: 1 })
   const first = sqliteJournal(path, () => 1_000)
-  for (const turn of [1, 2, 3]) first.claim(key(turn))
+  for (const lock of [1, 2, 3]) first.claim(key(lock))
   first.answer(key(2), Uint8Array.of(2))
   first.settle(key(3))
   first.void(key(4))
@@ -250,7 +250,7 @@ test("the journal forgets settled attempts after a day, and never one that may h
   nextDay.close()
   const later = sqliteJournal(path, () => 1_001 + DAY_MS)
 
-  expect([1, 2, 3, 4].map((turn) => later.read(key(turn)).type)).toEqual([
+  expect([1, 2, 3, 4].map((lock) => later.read(key(lock)).type)).toEqual([
     "sending",
     "answered",
     "none",

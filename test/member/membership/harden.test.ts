@@ -5,12 +5,12 @@
 import { expect, test } from "vitest"
 
 import { levelOf } from "../../../src/core/refresh/state/levels.ts"
-import type { PeerProgram, WireMessage } from "../../../src/core/ports/transport.ts"
+import type { PeerRelease, WireMessage } from "../../../src/core/ports/transport.ts"
 import { loadHybridKeys } from "../../../cluster/simulate/world/crypto.ts"
 import { unsignedEntry } from "../../../src/io/wire/signed.ts"
 import { Cluster } from "../../helpers/simulated-cluster.ts"
 
-const OLD: PeerProgram = { release: "0.1.0", level: 0 }
+const OLD: PeerRelease = { release: "0.1.0", level: 0 }
 
 /**
  * From now on the member runs another program, which sends nothing. @returns the messages that it
@@ -19,7 +19,7 @@ const OLD: PeerProgram = { release: "0.1.0", level: 0 }
 async function runs(
   cluster: Cluster,
   at: number,
-  program: PeerProgram,
+  program: PeerRelease,
 ): Promise<readonly WireMessage[]> {
   cluster.member(at).crash()
   const heard: WireMessage[] = []

@@ -5,7 +5,7 @@ import { expect, test } from "vitest"
 
 import type { Capability } from "../../../src/core/refresh/types.ts"
 import type { Introductions } from "../../../src/core/ports/transport.ts"
-import { type MemberProgram, TODAY } from "../../../cluster/simulate/world/member-program.ts"
+import { type MemberRelease, TODAY } from "../../../cluster/simulate/world/member-release.ts"
 import { Cluster } from "../../helpers/simulated-cluster.ts"
 
 const MINUTE_MS = 60_000
@@ -110,7 +110,7 @@ test("a device that is away and knows only one of the others is named, so that t
 type Admissions = ReturnType<Introductions["admissions"]>
 
 /** Members that change the proof of who admitted them. */
-const showing = (change: (admissions: Admissions) => Admissions): MemberProgram => ({
+const showing = (change: (admissions: Admissions) => Admissions): MemberRelease => ({
   ...TODAY,
   coordinator: ({ transport, ...options }) =>
     TODAY.coordinator({

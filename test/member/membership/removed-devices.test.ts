@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest"
 
-import { TODAY } from "../../../cluster/simulate/world/member-program.ts"
+import { TODAY } from "../../../cluster/simulate/world/member-release.ts"
 import type { TransportHandlers } from "../../../src/core/ports/transport.ts"
 import { Cluster } from "../../helpers/simulated-cluster.ts"
 

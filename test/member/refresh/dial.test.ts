@@ -10,7 +10,7 @@ import { RefreshSender } from "../../../src/member/refresh/send.ts"
 
 function member(): {
   readonly events: string[]
-  readonly askForTurn: () => Promise<void>
+  readonly askForLock: () => Promise<void>
   readonly moveTo: (url: string) => void
 } {
   const events: string[] = []
@@ -34,7 +34,7 @@ function member(): {
   } as unknown as EffectRunnerOptions)
   return {
     events,
-    askForTurn: async () => {
+    askForLock: async () => {
       const entry = { type: "turn", epoch: 1, generation: 1 }
       effectRunner.perform({ type: "propose", key: "turn", entry } as unknown as PlannerEffect)
       // The request is prepared in the meantime.
@@ -46,20 +46,20 @@ function member(): {
 }
 
 test("from the second refresh on a member connects to the server once, before it has its turn", async () => {
-  const { askForTurn, events } = member()
+  const { askForLock, events } = member()
 
-  await askForTurn()
-  await askForTurn()
+  await askForLock()
+  await askForLock()
 
   expect(events).toEqual(["propose", "dial one", "dial one", "propose"])
 })
 
 test("a member opens no connection to a token endpoint that it no longer uses", async () => {
-  const { askForTurn, events, moveTo } = member()
-  await askForTurn()
+  const { askForLock, events, moveTo } = member()
+  await askForLock()
 
   moveTo("another")
-  await askForTurn()
+  await askForLock()
 
   expect(events).toEqual(["propose", "dial one", "propose", "dial another"])
 })

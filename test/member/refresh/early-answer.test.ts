@@ -13,16 +13,16 @@ test("a courier's answer that cannot be read fails the attempt, and does not cra
   const note = (reason: unknown): void => void unhandled.push(reason)
   process.on("unhandledRejection", note)
   onTestFinished(() => void process.off("unhandledRejection", note))
-  const turn = { number: 5, epoch: 1, generation: 1, doubt: null }
+  const lock = { number: 5, epoch: 1, generation: 1, doubt: null }
   const pair = { epoch: 1, generation: 1, lineage: "parent" }
   const options = {
     stateMachine: {
-      state: { pair, turn },
+      state: { pair, turn: lock },
       refreshSecret: () => ({ refreshToken: "token", terms: null }),
     },
     endpoint: () => ({ prepare: () => Promise.resolve({}) }),
     server: { read: () => null },
-    targets: { maySend: () => true, ofTurn: () => null },
+    targets: { maySend: () => true, ofLock: () => null },
     courier: {
       dial: () => {},
       sends: () => 0,
@@ -38,7 +38,7 @@ test("a courier's answer that cannot be read fails the attempt, and does not cra
   const resultBuilder = {
     entryOf: () => Promise.reject(new Error("no key")),
   } as unknown as ResultBuilder
-  const attempt = new RefreshSender(options, resultBuilder).send(turn as never, {
+  const attempt = new RefreshSender(options, resultBuilder).send(lock as never, {
     hasConsent: false,
     isPaused: () => false,
   })

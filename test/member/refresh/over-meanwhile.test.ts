@@ -5,14 +5,14 @@ import { OfflineSender } from "../../../src/member/refresh/send-offline.ts"
 import { RefreshSender } from "../../../src/member/refresh/send.ts"
 
 test("a member that is closed, removed or restored while its request is being prepared sends nothing", async () => {
-  const turn = { number: 5, epoch: 1, generation: 1, doubt: null }
+  const lock = { number: 5, epoch: 1, generation: 1, doubt: null }
   const pair = { epoch: 1, generation: 1, lineage: "parent" }
   const member = { isOver: false }
   const sent: unknown[] = []
   const options = {
     member,
     stateMachine: {
-      state: { pair, turn, provider: null },
+      state: { pair, turn: lock, provider: null },
       refreshSecret: () => ({ refreshToken: "token", terms: null }),
     },
     endpoint: () => ({
@@ -22,7 +22,7 @@ test("a member that is closed, removed or restored while its request is being pr
       },
     }),
     server: { read: () => null },
-    targets: { maySend: () => true, ofTurn: () => null },
+    targets: { maySend: () => true, ofLock: () => null },
     courier: {
       dial: () => {},
       latest: () => 0,
@@ -35,7 +35,7 @@ test("a member that is closed, removed or restored while its request is being pr
   } as unknown as SenderOptions
   const resultBuilder = {} as ResultBuilder
 
-  const underTurn = await new RefreshSender(options, resultBuilder).send(turn as never, {
+  const underLock = await new RefreshSender(options, resultBuilder).send(lock as never, {
     hasConsent: false,
     isPaused: () => false,
   })
@@ -45,7 +45,7 @@ test("a member that is closed, removed or restored while its request is being pr
     isPaused: () => false,
   })
 
-  expect(underTurn).toEqual({ type: "unsent", cause: "too_late" })
+  expect(underLock).toEqual({ type: "unsent", cause: "too_late" })
   expect(alone.end?.type).toBe("unsent")
   expect(sent).toEqual([])
 })

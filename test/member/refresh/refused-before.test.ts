@@ -3,24 +3,24 @@
 
 import { expect, test } from "vitest"
 
-import { NO_TURN, type AttemptKey } from "../../../src/core/refresh/types.ts"
+import { NO_LOCK, type AttemptKey } from "../../../src/core/refresh/types.ts"
 import { ResultBuilder, type SenderOptions } from "../../../src/member/refresh/result.ts"
 import { RefreshSender } from "../../../src/member/refresh/send.ts"
 
 test("a turn in doubt sends nothing more after a refusal of its token that came without a turn", async () => {
   const pair = { epoch: 1, generation: 6, lineage: "parent" }
-  const turn = { number: 26, epoch: 1, generation: 6, holder: "a.1", doubt: { sends: 1 } }
+  const lock = { number: 26, epoch: 1, generation: 6, holder: "a.1", doubt: { sends: 1 } }
   const key: AttemptKey = { epoch: 1, generation: 6, parent: "parent", turn: 26, attempt: 1 }
   // The server's answer to the turn's own request can't be read.
   const kept = [
-    { key: { ...key, turn: NO_TURN }, exchange: "refusal" },
+    { key: { ...key, turn: NO_LOCK }, exchange: "refusal" },
     { key, exchange: "garbage" },
   ]
   const sent: unknown[] = []
   const options = {
     self: "a.1",
     stateMachine: {
-      state: { pair, turn, provider: null, spenders: [] },
+      state: { pair, turn: lock, provider: null, spenders: [] },
       refreshSecret: () => ({ refreshToken: "token", terms: null }),
     },
     endpoint: () => ({
@@ -32,7 +32,7 @@ test("a turn in doubt sends nothing more after a refusal of its token that came 
             : { type: "in-doubt", cause: "bad_response", spent: true },
         ),
     }),
-    targets: { maySend: () => true, ofTurn: () => null },
+    targets: { maySend: () => true, ofLock: () => null },
     server: { read: () => null, nowMs: () => 7, fromWall: () => 7 },
     courier: {
       dial: () => {},
@@ -47,7 +47,7 @@ test("a turn in doubt sends nothing more after a refusal of its token that came 
   } as unknown as SenderOptions
 
   const sender = new RefreshSender(options, new ResultBuilder(options))
-  const end = await sender.send(turn as never, { hasConsent: true, isPaused: () => false })
+  const end = await sender.send(lock as never, { hasConsent: true, isPaused: () => false })
 
   expect(end).toMatchObject({ report: { type: "rejected", cause: "invalid_grant" } })
   expect(sent).toEqual([])

@@ -20,8 +20,8 @@ const dpopKey = newSigningKey()
 
 test.each([TERMS, { ...TERMS, dpopKey, idempotencySecret: "s" }])(
   "a login with terms has another algorithm's name: %#",
-  (terms) => {
-    const secret = { refreshToken: "RT1", terms }
+  (refreshParameters) => {
+    const secret = { refreshToken: "RT1", terms: refreshParameters }
     const sealed = sealRefresh(keyring, secret, CONTEXT)
 
     expect(sealed.algorithm).toBe("A256GCM+terms")

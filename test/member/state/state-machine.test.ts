@@ -83,7 +83,7 @@ const settings = {
   scope: null,
   replayPolicy: { type: "strict" },
 } as const
-const TURN: LogEntry = {
+const LOCK: LogEntry = {
   type: "turn",
   epoch: 1,
   generation: 1,
@@ -102,7 +102,7 @@ const REPORT: LogEntry = {
 const PROVIDER: LogEntry = { type: "provider", settings, secretBox: null }
 const LOGIN: LogEntry = { type: "login", pair: pair(1, TOKENS) }
 const RESULT = result(pair(2, TOKENS))
-const LOG = [keys(), PROVIDER, LOGIN, TURN, REPORT, RESULT] as const
+const LOG = [keys(), PROVIDER, LOGIN, LOCK, REPORT, RESULT] as const
 
 const raw = (index: number, data: Uint8Array): Parameters<StateMachine["apply"]>[0] => ({
   type: "app",
@@ -141,7 +141,7 @@ function stateMachine(...entries: readonly LogEntry[]): StateMachine {
 let before: StateMachine
 
 beforeEach(() => {
-  before = stateMachine(keys(), PROVIDER, LOGIN, TURN)
+  before = stateMachine(keys(), PROVIDER, LOGIN, LOCK)
 })
 
 test("applying a whole log yields the newest pair, which permitted members can open", () => {

@@ -17,7 +17,7 @@ const LIFE = 2 * MINUTE
  * no event that would run them.
  */
 async function settled(): Promise<void> {
-  for (let turn = 0; turn < 24; turn += 1) await Promise.resolve()
+  for (let lock = 0; lock < 24; lock += 1) await Promise.resolve()
 }
 
 /**

@@ -25,7 +25,7 @@ function copyFolder(from: string, to: string): void {
   chmodSync(to, 0o700)
 }
 
-async function startHost(one: Lab, ...at: readonly string[]): Promise<Running> {
+async function startPrimary(one: Lab, ...at: readonly string[]): Promise<Running> {
   const host = one.start("run", "--json", ...at)
   await host.prints(/"event":"started"/)
   return host
@@ -43,7 +43,7 @@ test.each(["its note", "the other device"])(
     const backup = join(one.directory, "backup")
     await kill(desk.host)
     copyFolder(profile, backup)
-    const later = await startHost(one, ...desk.at)
+    const later = await startPrimary(one, ...desk.at)
     for (const generation of [2, 3])
       expect((await one.json("token", "--force", ...desk.at)).value).toMatchObject({ generation })
     await expect
@@ -56,7 +56,7 @@ test.each(["its note", "the other device"])(
 
     expect((await one.run("token", "--force", "--timeout", "5", ...desk.at)).code).not.toBe(0)
     expect(one.server.counters()).toMatchObject({ posts: 2, ...UNHARMED })
-    await startHost(one, ...desk.at)
+    await startPrimary(one, ...desk.at)
     expect((await one.json("recover", "--yes", ...phone.at)).value).toMatchObject({
       recovered: true,
     })
@@ -76,18 +76,18 @@ test.each(["SIGTERM", "SIGKILL"] as const)(
   async (signal) => {
     const one = await lab()
     await one.loggedIn()
-    const first = await startHost(one)
+    const first = await startPrimary(one)
     const phone = ["--profile", join(one.directory, "phone")]
     const { value } = await one.json("invite")
     await one.run("join", String(value["ticket"]), "--name", "phone", ...phone)
-    await startHost(one, ...phone)
+    await startPrimary(one, ...phone)
     first.process.kill(signal)
     await first.ended
     const copy = join(one.directory, "copy")
     copyFolder(one.profile, copy)
 
-    await startHost(one)
-    await startHost(one, "--profile", copy)
+    await startPrimary(one)
+    await startPrimary(one, "--profile", copy)
 
     await expect
       .poll(async () => (await one.json("status")).value, { timeout: 200_000, interval: 1_000 })
@@ -108,13 +108,13 @@ test.each(["its profile", "its home folder, with the notes about the profile,"])
     const notes = join(one.directory, "notes")
     copyFolder(one.profile, backup)
     copyFolder(NOTES, notes)
-    const first = await startHost(one)
+    const first = await startPrimary(one)
     const others: (readonly string[])[] = []
     for (const name of ["phone", "desk"]) {
       const at = ["--profile", join(one.directory, name)]
       const { value } = await one.json("invite")
       await one.run("join", String(value["ticket"]), "--name", name, ...at)
-      await startHost(one, ...at)
+      await startPrimary(one, ...at)
       others.push(at)
     }
     expect((await one.json("token", "--force")).value).toMatchObject({ generation: 2 })
@@ -141,18 +141,18 @@ test(
     await one.loggedIn()
     const backup = join(one.directory, "backup")
     copyFolder(one.profile, backup)
-    const first = await startHost(one)
+    const first = await startPrimary(one)
     const phone = ["--profile", join(one.directory, "phone")]
     const { value } = await one.json("invite")
     await one.run("join", String(value["ticket"]), "--name", "phone", ...phone)
-    await startHost(one, ...phone)
+    await startPrimary(one, ...phone)
     expect((await one.json("token", "--force")).value).toMatchObject({ generation: 2 })
     await expect
       .poll(async () => (await one.json("token", ...phone)).value)
       .toMatchObject({ generation: 2 })
     await kill(first)
     copyFolder(backup, one.profile)
-    await startHost(one)
+    await startPrimary(one)
 
     expect((await one.json("recover", "--yes", ...phone)).value).toMatchObject({ recovered: true })
 

@@ -6,7 +6,7 @@ import { promisify } from "node:util"
 import { expect, test } from "vitest"
 
 import { moduleUrl } from "../children.ts"
-import { hostAndGuests, startServer } from "./programs.ts"
+import { primaryAndIpcClients, startServer } from "./programs.ts"
 
 /**
  * Runs a program to its end. @throws if its exit code is not 0, with that as `code`. 13 means that
@@ -28,11 +28,11 @@ test(
   { tags: "long" },
   async () => {
     const at = await startServer()
-    const { host } = await hostAndGuests(at, 0)
+    const { host: primary } = await primaryAndIpcClients(at, 0)
     const forgetful = `${open(at.profile)} console.log((await session.getToken()).generation)`
 
     expect(await run(forgetful)).toBe("1")
-    await host.close()
+    await primary.close()
     expect(await run(forgetful)).toBe("1")
   },
 )
@@ -42,7 +42,7 @@ test(
   { tags: "long" },
   async () => {
     const at = await startServer()
-    const { host } = await hostAndGuests(at, 0)
+    const { host: primary } = await primaryAndIpcClients(at, 0)
     await at.server.setOffline(true)
     const waiting = `${open(at.profile)}
     const wait = session.getToken({ mode: "force", timeoutMs: 1500 })
@@ -50,7 +50,7 @@ test(
   `
 
     expect(await run(waiting)).toBe("TIMEOUT")
-    await host.close()
+    await primary.close()
     expect(await run(waiting)).toBe("TIMEOUT")
   },
 )

@@ -7,7 +7,7 @@ import { promisify } from "node:util"
 import { expect, test } from "vitest"
 
 import { moduleUrl } from "../children.ts"
-import { hostAndGuests, startServer } from "./programs.ts"
+import { primaryAndIpcClients, startServer } from "./programs.ts"
 
 /** When the process ends, this prints the URLs of all modules that it has loaded. */
 const LISTING = `
@@ -36,7 +36,7 @@ function packagesOf(urls: readonly string[]): readonly string[] {
 // may.
 test("a guest loads neither zod nor libp2p nor an OAuth library", { retry: 3 }, async () => {
   const at = await startServer()
-  await hostAndGuests(at, 0)
+  await primaryAndIpcClients(at, 0)
 
   const urls = await modulesOf(`
     import { openSession } from ${moduleUrl("src/index.ts")}
@@ -56,7 +56,7 @@ test(
   { tags: "long" },
   async () => {
     const at = await startServer()
-    await hostAndGuests(at, 0)
+    await primaryAndIpcClients(at, 0)
 
     const urls = await modulesOf(`
     import { openSession } from ${moduleUrl("src/index.ts")}
@@ -74,9 +74,9 @@ test(
 
 test("reading the cached token loads no package, and needs no host", async () => {
   const at = await startServer()
-  const { host } = await hostAndGuests(at, 0)
-  await host.token({ mode: "force" })
-  await host.close()
+  const { host: primary } = await primaryAndIpcClients(at, 0)
+  await primary.token({ mode: "force" })
+  await primary.close()
 
   const urls = await modulesOf(`
     import { readCachedToken } from ${moduleUrl("src/session/profile/cached-token.ts")}
@@ -108,7 +108,7 @@ test(
 
 test("a courier loads only msgpackr, and neither undici nor a schema", async () => {
   const urls = await modulesOf(`
-    await import(${moduleUrl("src/member/courier/worker.ts")})
+    await import(${moduleUrl("src/member/refresh-worker/worker.ts")})
     if (process.moduleLoadList.some((name) => name.includes("undici"))) throw new Error("undici")
   `)
 
@@ -144,8 +144,8 @@ test(
   { tags: "long" },
   async () => {
     const at = await startServer()
-    const { host } = await hostAndGuests(at, 0)
-    await host.close()
+    const { host: primary } = await primaryAndIpcClients(at, 0)
+    await primary.close()
     const opened = (generation: number, then = ""): Promise<readonly string[]> =>
       modulesOf(`
       import { openSession } from ${moduleUrl("src/index.ts")}

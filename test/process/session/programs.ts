@@ -178,17 +178,17 @@ export function letAnswer({ knobs }: AuthorizationServer): void {
 }
 
 /** Starts a host that is logged in, and `count` guests of it. */
-export async function hostAndGuests(
+export async function primaryAndIpcClients(
   { server, profile, provider }: ServerAndProfile,
   count: number,
   within: readonly string[] = [],
 ): Promise<{ readonly host: Program; readonly guests: readonly Program[] }> {
-  const host = program(within)
-  await host.open(profile, provider)
-  await host.login(server)
-  const guests = Array.from({ length: count }, () => program())
-  await Promise.all(guests.map((guest) => guest.open(profile)))
-  return { host, guests }
+  const primary = program(within)
+  await primary.open(profile, provider)
+  await primary.login(server)
+  const ipcClients = Array.from({ length: count }, () => program())
+  await Promise.all(ipcClients.map((ipcClient) => ipcClient.open(profile)))
+  return { host: primary, guests: ipcClients }
 }
 
 /**
@@ -203,7 +203,7 @@ export function stateOf({ process: { pid } }: Program): string {
 }
 
 /** How many processes have been the host of this profile so far. */
-export function hostsSoFar(profile: string): number {
+export function primariesSoFar(profile: string): number {
   const db = new DatabaseSync(join(profile, "state.db"), { readOnly: true })
   try {
     return Number(db.prepare("SELECT number FROM fence").get()?.["number"])

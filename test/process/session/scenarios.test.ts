@@ -6,7 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises"
 import { expect, test, vi } from "vitest"
 
 import { lab } from "../cli/quorate.ts"
-import { hostAndGuests, letAnswer, program, startServer, HOLD_ANSWERS } from "./programs.ts"
+import { primaryAndIpcClients, letAnswer, program, startServer, HOLD_ANSWERS } from "./programs.ts"
 
 const CLIS = 24
 
@@ -40,8 +40,8 @@ test(
   { tags: "long" },
   async () => {
     const at = await startServer()
-    const { host, guests } = await hostAndGuests(at, 2)
-    const [stopped, awake] = guests
+    const { host: primary, guests: ipcClients } = await primaryAndIpcClients(at, 2)
+    const [stopped, awake] = ipcClients
     stopped?.signal("SIGSTOP")
     for (const generation of [2, 3, 4]) {
       expect((await awake?.token({ mode: "force" }))?.generation).toBe(generation)
@@ -54,7 +54,7 @@ test(
     // The same happens to a guest that becomes the host with its old memory.
     stopped?.signal("SIGSTOP")
     expect((await awake?.token({ mode: "force" }))?.generation).toBe(5)
-    await Promise.all([host.kill(), awake?.kill()])
+    await Promise.all([primary.kill(), awake?.kill()])
     stopped?.signal("SIGCONT")
     // The fifth token is still in the guest's socket. If the guest asks for a new one before it has
     // read that, it gets the fifth.
@@ -69,12 +69,12 @@ test(
   { tags: "long" },
   async () => {
     const at = await startServer(HOLD_ANSWERS)
-    const { host, guests } = await hostAndGuests(at, 1)
-    const { accessToken } = await host.token()
-    const forced = host.token({ mode: "force" })
+    const { host: primary, guests: ipcClients } = await primaryAndIpcClients(at, 1)
+    const { accessToken } = await primary.token()
+    const forced = primary.token({ mode: "force" })
     await vi.waitFor(() => expect(at.server.counters().inFlight).toBe(1))
     const newcomer = program()
-    const rejected = guests[0]?.token({ rejected: accessToken })
+    const rejected = ipcClients[0]?.token({ rejected: accessToken })
     await newcomer.open(at.profile)
 
     const late = newcomer.token({ rejected: accessToken })
@@ -91,8 +91,8 @@ test(
   { tags: "long" },
   async () => {
     const at = await startServer(HOLD_ANSWERS)
-    const { guests } = await hostAndGuests(at, 2)
-    const [impatient, patient] = guests
+    const { guests: ipcClients } = await primaryAndIpcClients(at, 2)
+    const [impatient, patient] = ipcClients
     const asked = impatient?.token({ mode: "force" })
     void asked?.catch(() => {})
     await vi.waitFor(() => expect(at.server.counters().inFlight).toBe(1))
@@ -111,12 +111,12 @@ test(
   { tags: "long" },
   async () => {
     const at = await startServer()
-    const { host, guests } = await hostAndGuests(at, 2)
-    const old = await host.token()
+    const { host: primary, guests: ipcClients } = await primaryAndIpcClients(at, 2)
+    const old = await primary.token()
 
-    await guests[0]?.login(at.server)
+    await ipcClients[0]?.login(at.server)
 
-    const everybody = [host, ...guests]
+    const everybody = [primary, ...ipcClients]
     await vi.waitFor(async () => {
       const tokens = await Promise.all(everybody.map((one) => one.token()))
       expect(tokens.map(({ epoch }) => epoch)).toEqual([2, 2, 2])

@@ -14,8 +14,8 @@ import { openSession } from "../../../src/session/process/open-profile.ts"
 import {
   AS_JOB,
   letAnswer,
-  hostAndGuests,
-  hostsSoFar,
+  primaryAndIpcClients,
+  primariesSoFar,
   program,
   startServer,
   HOLD_ANSWERS,
@@ -28,7 +28,7 @@ test("if eight processes open a new profile at the same time, exactly one become
 
   await Promise.all(programs.map((one) => one.open(profile, provider)))
 
-  expect(hostsSoFar(profile)).toBe(1)
+  expect(primariesSoFar(profile)).toBe(1)
   expect(statSync(join(profile, "socket")).mode & 0o777).toBe(0o600)
   await programs[3]?.login(server)
   const tokens = await Promise.all(programs.map((one) => one.token()))
@@ -40,9 +40,9 @@ test(
   { tags: "long" },
   async () => {
     const at = await startServer()
-    const { host, guests } = await hostAndGuests(at, 4)
+    const { host: primary, guests: ipcClients } = await primaryAndIpcClients(at, 4)
 
-    const all = [host, ...guests]
+    const all = [primary, ...ipcClients]
     const tokens = await Promise.all(all.map((one) => one.token({ mode: "force" })))
 
     expect(new Set(tokens.map(({ generation }) => generation))).toEqual(new Set([2]))
@@ -52,24 +52,26 @@ test(
 
 test("when the host is killed, a guest takes its place, and no token is sent twice", async () => {
   const at = await startServer()
-  const { host, guests } = await hostAndGuests(at, 3)
-  expect((await guests[0]!.token({ mode: "force" })).generation).toBe(2)
+  const { host: primary, guests: ipcClients } = await primaryAndIpcClients(at, 3)
+  expect((await ipcClients[0]!.token({ mode: "force" })).generation).toBe(2)
   await vi.waitFor(async () => {
-    const heard = await Promise.all(guests.map((guest) => guest.generations()))
+    const heard = await Promise.all(ipcClients.map((ipcClient) => ipcClient.generations()))
     expect(heard.map((generations) => generations.at(-1))).toEqual([2, 2, 2])
     // As long as the host has not closed its record, a courier that is still running would start a
     // host of its own.
     expect(attempts(join(at.profile, "courier.db")).map(({ phase }) => phase)).toEqual(["settled"])
   })
 
-  await host.kill()
-  const tokens = await Promise.all(guests.map((guest) => guest.token({ mode: "force" })))
+  await primary.kill()
+  const tokens = await Promise.all(
+    ipcClients.map((ipcClient) => ipcClient.token({ mode: "force" })),
+  )
 
   expect(tokens.map(({ generation }) => generation)).toEqual([3, 3, 3])
-  expect(hostsSoFar(at.profile)).toBe(2)
+  expect(primariesSoFar(at.profile)).toBe(2)
   expect(at.server.counters()).toMatchObject({ posts: 2, refreshes: 2, tokensSentTwice: 0 })
   // Subscriptions continue with the next host, so each guest has heard of each token exactly once.
-  const heard = await Promise.all(guests.map((guest) => guest.generations()))
+  const heard = await Promise.all(ipcClients.map((ipcClient) => ipcClient.generations()))
   for (const generations of heard) expect(generations.filter((n) => n > 1)).toEqual([2, 3])
 })
 
@@ -78,14 +80,14 @@ test(
   { tags: "long" },
   async () => {
     const at = await startServer()
-    const { host, guests } = await hostAndGuests(at, 3)
+    const { host: primary, guests: ipcClients } = await primaryAndIpcClients(at, 3)
     await at.server.setOffline(true)
-    const waiting = guests.map((guest) => guest.token({ mode: "force" }))
+    const waiting = ipcClients.map((ipcClient) => ipcClient.token({ mode: "force" }))
     await vi.waitFor(async () => {
-      expect((await host.status()).nextAttemptAt).not.toBe(null)
+      expect((await primary.status()).nextAttemptAt).not.toBe(null)
     })
 
-    await host.kill()
+    await primary.kill()
     await sleep(300)
     await at.server.setOffline(false)
 
@@ -100,18 +102,18 @@ test(
   { tags: "long" },
   async () => {
     const at = await startServer()
-    const { host, guests } = await hostAndGuests(at, 3)
-    let victims = [host, ...guests]
+    const { host: primary, guests: ipcClients } = await primaryAndIpcClients(at, 3)
+    let victims = [primary, ...ipcClients]
 
     for (let generation = 2; generation <= 4; generation += 1) {
-      const before = hostsSoFar(at.profile)
+      const before = primariesSoFar(at.profile)
       // The test does not know which process is the host. So it kills one after the other until the
       // profile has a new host.
       for (const victim of [...victims].slice(0, -1)) {
         await victim.kill()
         victims = victims.filter((one) => one !== victim)
         await sleep(200)
-        if (hostsSoFar(at.profile) > before) break
+        if (primariesSoFar(at.profile) > before) break
       }
       const tokens = await Promise.all(victims.map((one) => one.token({ mode: "force" })))
       expect(new Set(tokens.map((token) => token.generation)).size).toBe(1)
@@ -125,13 +127,15 @@ test(
 
 test("a host that closes is replaced by a guest", { tags: "long" }, async () => {
   const at = await startServer()
-  const { host, guests } = await hostAndGuests(at, 2)
+  const { host: primary, guests: ipcClients } = await primaryAndIpcClients(at, 2)
 
-  await host.close()
-  const tokens = await Promise.all(guests.map((guest) => guest.token({ mode: "force" })))
+  await primary.close()
+  const tokens = await Promise.all(
+    ipcClients.map((ipcClient) => ipcClient.token({ mode: "force" })),
+  )
 
   expect(tokens.map(({ generation }) => generation)).toEqual([2, 2])
-  expect(hostsSoFar(at.profile)).toBe(2)
+  expect(primariesSoFar(at.profile)).toBe(2)
   expect(at.server.counters()).toMatchObject({ posts: 1, tokensSentTwice: 0 })
 })
 
@@ -140,11 +144,11 @@ test(
   { tags: "long" },
   async () => {
     const at = await startServer(HOLD_ANSWERS)
-    const { host, guests } = await hostAndGuests(at, 2)
-    const waiting = guests.map((guest) => guest.token({ mode: "force" }))
+    const { host: primary, guests: ipcClients } = await primaryAndIpcClients(at, 2)
+    const waiting = ipcClients.map((ipcClient) => ipcClient.token({ mode: "force" }))
     await vi.waitFor(() => expect(at.server.counters().inFlight).toBe(1))
 
-    await host.close()
+    await primary.close()
     letAnswer(at.server)
 
     const tokens = await Promise.all(waiting)
@@ -155,11 +159,11 @@ test(
 
 test("if the host is killed during a refresh, its guests still get the answer", async () => {
   const at = await startServer(HOLD_ANSWERS)
-  const { host, guests } = await hostAndGuests(at, 2)
-  const waiting = guests.map((guest) => guest.token({ mode: "force" }))
+  const { host: primary, guests: ipcClients } = await primaryAndIpcClients(at, 2)
+  const waiting = ipcClients.map((ipcClient) => ipcClient.token({ mode: "force" }))
   await vi.waitFor(() => expect(at.server.counters().inFlight).toBe(1))
 
-  await host.kill()
+  await primary.kill()
   letAnswer(at.server)
 
   const tokens = await Promise.all(waiting)
@@ -172,12 +176,14 @@ test(
   { tags: "long" },
   async () => {
     const at = await startServer()
-    const { host, guests } = await hostAndGuests(at, 2)
+    const { host: primary, guests: ipcClients } = await primaryAndIpcClients(at, 2)
     const newcomer = program()
-    host.signal("SIGSTOP")
+    primary.signal("SIGSTOP")
 
     const opening = newcomer.open(at.profile)
-    const refused = guests.map((guest) => guest.token({ mode: "force", timeoutMs: 3_000 }))
+    const refused = ipcClients.map((ipcClient) =>
+      ipcClient.token({ mode: "force", timeoutMs: 3_000 }),
+    )
 
     for (const result of await Promise.allSettled(refused)) {
       expect(result).toMatchObject({ status: "rejected", reason: { code: "TIMEOUT" } })
@@ -185,19 +191,19 @@ test(
     await opening
     // Callers still get the current token, even in a new process, and the status says why there is
     // no newer one.
-    for (const one of [guests[0]!, newcomer]) {
+    for (const one of [ipcClients[0]!, newcomer]) {
       expect((await one.token()).generation).toBe(1)
       expect(await one.status()).toMatchObject({ stage: "ready", cause: "host_silent" })
     }
-    expect(hostsSoFar(at.profile)).toBe(1)
+    expect(primariesSoFar(at.profile)).toBe(1)
     expect(at.server.counters().posts).toBe(0)
 
-    host.signal("SIGCONT")
-    const all = [...guests, newcomer]
+    primary.signal("SIGCONT")
+    const all = [...ipcClients, newcomer]
     const tokens = await Promise.all(all.map((one) => one.token({ mode: "force" })))
 
     expect(tokens.every(({ generation }) => generation >= 2)).toBe(true)
-    expect(hostsSoFar(at.profile)).toBe(1)
+    expect(primariesSoFar(at.profile)).toBe(1)
     expect(at.server.counters().tokensSentTwice).toBe(0)
   },
 )
@@ -223,22 +229,24 @@ test(
   { tags: "long" },
   async () => {
     const at = await startServer()
-    const { host, guests } = await hostAndGuests(at, 2, AS_JOB)
+    const { host: primary, guests: ipcClients } = await primaryAndIpcClients(at, 2, AS_JOB)
 
-    host.signal("SIGTSTP")
-    const tokens = await Promise.all(guests.map((guest) => guest.token({ mode: "force" })))
+    primary.signal("SIGTSTP")
+    const tokens = await Promise.all(
+      ipcClients.map((ipcClient) => ipcClient.token({ mode: "force" })),
+    )
 
     expect(tokens.map(({ generation }) => generation)).toEqual([2, 2])
-    await vi.waitFor(() => expect(stateOf(host)).toBe("T"))
-    expect(hostsSoFar(at.profile)).toBe(2)
-    host.signal("SIGCONT")
-    await vi.waitFor(async () => expect((await host.status()).cause).toBe(null))
-    expect((await host.token()).generation).toBe(2)
-    expect((await host.token({ mode: "force" })).generation).toBe(3)
-    expect(hostsSoFar(at.profile)).toBe(2)
+    await vi.waitFor(() => expect(stateOf(primary)).toBe("T"))
+    expect(primariesSoFar(at.profile)).toBe(2)
+    primary.signal("SIGCONT")
+    await vi.waitFor(async () => expect((await primary.status()).cause).toBe(null))
+    expect((await primary.token()).generation).toBe(2)
+    expect((await primary.token({ mode: "force" })).generation).toBe(3)
+    expect(primariesSoFar(at.profile)).toBe(2)
     // The process is now a guest, so it stops at once, although it was the host before.
-    host.signal("SIGTSTP")
-    await vi.waitFor(() => expect(stateOf(host)).toBe("T"))
+    primary.signal("SIGTSTP")
+    await vi.waitFor(() => expect(stateOf(primary)).toBe("T"))
     expect(at.server.counters()).toMatchObject({ refreshes: 2, tokensSentTwice: 0 })
   },
 )
@@ -248,15 +256,15 @@ test(
   { tags: "long" },
   async () => {
     const at = await startServer()
-    const { host } = await hostAndGuests(at, 0, AS_JOB)
+    const { host: primary } = await primaryAndIpcClients(at, 0, AS_JOB)
 
     for (const generation of [2, 3]) {
-      host.signal("SIGTSTP")
-      await vi.waitFor(() => expect(stateOf(host)).toBe("T"))
-      host.signal("SIGCONT")
-      expect((await host.token({ mode: "force" })).generation).toBe(generation)
+      primary.signal("SIGTSTP")
+      await vi.waitFor(() => expect(stateOf(primary)).toBe("T"))
+      primary.signal("SIGCONT")
+      expect((await primary.token({ mode: "force" })).generation).toBe(generation)
     }
-    expect(hostsSoFar(at.profile)).toBe(3)
+    expect(primariesSoFar(at.profile)).toBe(3)
   },
 )
 
@@ -265,7 +273,7 @@ test(
   { tags: "long" },
   async () => {
     const at = await startServer()
-    await hostAndGuests(at, 0)
+    await primaryAndIpcClients(at, 0)
     const other = program()
 
     const opening = other.open(at.profile, { ...at.provider, clientId: "another" })

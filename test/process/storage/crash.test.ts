@@ -25,7 +25,7 @@ afterEach(() => rmSync(directory, { recursive: true, force: true }))
  * also compacts its log, unless the size of its files is limited. The limit is in units of 512
  * bytes.
  */
-function writingHost(fileBlocks?: number): Child {
+function writingPrimary(fileBlocks?: number): Child {
   return child(
     `
     import { writeSync } from "node:fs"
@@ -71,7 +71,7 @@ test(
   { tags: "long" },
   async () => {
     for (let round = 0; round < 5; round += 1) {
-      const host = writingHost()
+      const host = writingPrimary()
       const first = await host.line()
       await sleep(20 * round)
       host.process.kill("SIGKILL")
@@ -125,7 +125,7 @@ test(
 )
 
 test("the newest blob of a killed host can be read before another process becomes host", async () => {
-  const host = writingHost()
+  const host = writingPrimary()
   for (let n = 0; n < 8; n += 1) await host.line()
   await host.kill()
 
@@ -138,7 +138,7 @@ test("the newest blob of a killed host can be read before another process become
 })
 
 test("a reader of the store is not disturbed by another process that keeps writing", async () => {
-  const host = writingHost()
+  const host = writingPrimary()
   for (let n = 0; n < 8; n += 1) await host.line()
   const view = sqliteView(path)
 
@@ -151,7 +151,7 @@ test("a reader of the store is not disturbed by another process that keeps writi
 // A real write error during COMMIT. The kernel refuses to let the WAL grow (EFBIG), as it does on a
 // full or failing disk.
 test("a write that the kernel refuses is reported, stops the storage, and loses nothing", async () => {
-  const host = writingHost(200)
+  const host = writingPrimary(200)
 
   const lines = await host.rest()
 
@@ -163,7 +163,7 @@ test("a write that the kernel refuses is reported, stops the storage, and loses 
 
 test("of several couriers that claim one attempt at once exactly one may send it", async () => {
   const file = JSON.stringify(join(directory, "courier.db"))
-  const couriers = Array.from({ length: 5 }, () =>
+  const workers = Array.from({ length: 5 }, () =>
     child(`
       import { sqliteJournal } from ${moduleUrl("src/io/storage/sqlite-journal.ts")}
       const journal = sqliteJournal(${file})
@@ -171,7 +171,7 @@ test("of several couriers that claim one attempt at once exactly one may send it
     `),
   )
 
-  const claims = await Promise.all(couriers.map((courier) => courier.line()))
+  const claims = await Promise.all(workers.map((worker) => worker.line()))
 
   expect(claims.filter((claimed) => claimed === "true")).toHaveLength(1)
   expect(claims.filter((claimed) => claimed === "false")).toHaveLength(4)

@@ -5,7 +5,7 @@ import { expect, test, vi } from "vitest"
 
 import type { ClusterStatus, CoordinatorEvent } from "../../../src/core/ports/coordinator.ts"
 import { firstSettings } from "../../../src/session/login/provider.ts"
-import { yieldToOldPrograms } from "../../../src/session/process/old-programs.ts"
+import { yieldToOldReleases } from "../../../src/session/process/old-releases.ts"
 import { mockedServer, TOKENS } from "../../helpers/mocked-server.ts"
 import { codeOf } from "../calls.ts"
 import { directory, open } from "../profiles.ts"
@@ -46,7 +46,7 @@ test("when a device with 0.1.0 joins, a known replay policy is withdrawn, but a 
         return () => {}
       },
     }
-    yieldToOldPrograms(coordinator as never, GOOGLE)
+    yieldToOldReleases(coordinator as never, GOOGLE)
   }
 
   meets("reject")
@@ -62,7 +62,7 @@ test("a known replay policy that cannot be withdrawn without a quorum is withdra
   const stop = vi.fn<() => void>()
   const subscribe = vi.fn<(listener: (event: CoordinatorEvent) => void) => () => void>(() => stop)
   const agreed = { ...GOOGLE.settings, replayPolicy: { type: "multi-use" } }
-  yieldToOldPrograms({ provider: () => agreed, run, subscribe } as never, GOOGLE)
+  yieldToOldReleases({ provider: () => agreed, run, subscribe } as never, GOOGLE)
   const changeStatus = async (): Promise<void> => {
     subscribe.mock.lastCall?.[0]({ type: "status", status: { members: [old] } as never })
     await new Promise(setImmediate)

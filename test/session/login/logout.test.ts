@@ -19,12 +19,12 @@ test('a logout with revoke "own" ends a login that this library made, even after
   const as = await mockedServer(() => [200, { ...TOKENS, refresh_token: `rt${(made += 1)}` }])
   const profile = directory()
   const host = await app(as, profile)
-  const guest = await app(as, profile)
-  await inBrowser(guest)
+  const ipcClient = await app(as, profile)
+  await inBrowser(ipcClient)
   await host.getToken({ mode: "force" })
-  await expect.poll(() => guest.status().generation).toBe(2)
+  await expect.poll(() => ipcClient.status().generation).toBe(2)
 
-  expect(await guest.logout({ revoke: "own" })).toEqual({ revoked: true })
+  expect(await ipcClient.logout({ revoke: "own" })).toEqual({ revoked: true })
 
   // The host may still find the token in the courier's record and revoke it again, which does no
   // harm.

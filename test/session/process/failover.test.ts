@@ -4,7 +4,7 @@
 import { expect, test } from "vitest"
 
 import type { ProviderSettings } from "../../../src/core/oauth/types.ts"
-import { statusNow } from "../../../src/member/remote/guest.ts"
+import { statusNow } from "../../../src/member/remote/ipc-client.ts"
 import { SETTLED } from "../../../packages/cli/test/samples.ts"
 import type { LoginTokens } from "../../../src/core/ports/commands.ts"
 import type { CoordinatorEvent, CurrentToken } from "../../../src/core/ports/coordinator.ts"
@@ -293,10 +293,10 @@ test("closing a session ends its requests that are waiting for a host, and gives
 test("a stage keeps its start time if it continues with the next host", () => {
   const { scheduler, failover, nowMs } = setting()
   const sinceOf = (told: FakeMember["told"]): number => {
-    const host = member(tokenOf(1, nowMs))
-    host.told = told
+    const primary = member(tokenOf(1, nowMs))
+    primary.told = told
     failover.disconnect()
-    failover.connect(host)
+    failover.connect(primary)
     return failover.status().since
   }
   const connecting = { stage: "connecting", cause: "http_503" } as const

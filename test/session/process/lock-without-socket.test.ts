@@ -5,7 +5,7 @@ import type { Clock } from "../../../src/core/ports/clock.ts"
 import { systemClock } from "../../../src/io/machine/clock.ts"
 import { machineLock } from "../../../src/io/machine/lock.ts"
 import { openProfileDirectory } from "../../../src/io/machine/profile.ts"
-import { HostElection } from "../../../src/session/process/host-election.ts"
+import { PrimaryElection } from "../../../src/session/process/primary-election.ts"
 import { loggedIn, server } from "../profiles.ts"
 
 test("a process looks less and less often for a lock owner that has no socket", async () => {
@@ -27,7 +27,7 @@ test("a process looks less and less often for a lock owner that has no socket", 
       return () => clearImmediate(immediate)
     },
   }
-  const election = new HostElection({
+  const election = new PrimaryElection({
     directory,
     clock,
     random: seededRandom(1),

@@ -6,7 +6,7 @@ import { PassThrough } from "node:stream"
 import { beforeAll, expect, test } from "vitest"
 import { auditJson, auditText } from "../../../packages/cli/src/commands/repair/audit.ts"
 import { Output } from "../../../packages/cli/src/terminal/output.ts"
-import { runProgram } from "../../../packages/cli/src/program.ts"
+import { runProgram } from "../../../packages/cli/src/command-line.ts"
 import { applySigned } from "../../../src/core/refresh/state/apply-signed.ts"
 import { genesis } from "../../../src/core/refresh/state/apply.ts"
 import { newestPosition } from "../../../src/core/refresh/state/audit-log.ts"
@@ -62,7 +62,7 @@ const pairOf = (name: string, generation: number): LogEntry => {
   if (generation === 1) return { type: "login", pair }
   return { type: "result", pair, turn: 1, signature: new Uint8Array(64) }
 }
-const turnOf = (name: string, generation: number): LogEntry => ({
+const lockOf = (name: string, generation: number): LogEntry => ({
   type: "turn",
   epoch: 1,
   generation,
@@ -83,9 +83,9 @@ beforeAll(() => {
   const phone = { type: "admit", member: memberOf("phone"), wraps: [], replaces: null, atMs: 1 }
   told = withEntry(START, "laptop", pairOf("laptop", 1))
   told = withEntry(told, "desktop", phone as LogEntry)
-  told = withEntry(told, "laptop", turnOf("laptop", 1))
+  told = withEntry(told, "laptop", lockOf("laptop", 1))
   told = withEntry(told, "laptop", pairOf("laptop", 2))
-  told = withEntry(told, "desktop", turnOf("desktop", 2))
+  told = withEntry(told, "desktop", lockOf("desktop", 2))
   const known = newestPosition(told.ledger)
   told = withEntry(told, "desktop", pairOf("desktop", 3))
   const remove = { type: "remove", member: idOf("phone"), holderIsGone: false } as const
@@ -209,7 +209,7 @@ test("the audit detects that the beginning of the record is missing", () => {
 test("the audit does not claim that the record is complete before its hash chain begins", () => {
   let state = told
   for (let generation = 4; generation < 80; generation += 1) {
-    state = withEntry(state, "laptop", turnOf("laptop", generation - 1))
+    state = withEntry(state, "laptop", lockOf("laptop", generation - 1))
     state = withEntry(state, "laptop", pairOf("laptop", generation))
   }
   const { older } = state.ledger

@@ -34,19 +34,19 @@ test(
   async () => {
     const { as, desk, laptop } = await twoDevices()
     const host = await cutOff(desk, laptop)
-    const guest = await open({ profile: laptop.profile })
+    const ipcClient = await open({ profile: laptop.profile })
     const tokens: SessionEvent[] = []
     host.subscribe((event) => event.type === "token" && tokens.push(event))
     const shared = await host.getToken()
 
     // The host waits, while the user logs in with another process.
     const waiting = host.getToken({ rejected: shared.accessToken })
-    await inBrowser(guest, { standby: true })
+    await inBrowser(ipcClient, { standby: true })
     const first = await waiting
-    expect(await guest.getToken({ rejected: shared.accessToken })).toMatchObject({
+    expect(await ipcClient.getToken({ rejected: shared.accessToken })).toMatchObject({
       accessToken: first.accessToken,
     })
-    const second = await guest.getToken({ mode: "force" })
+    const second = await ipcClient.getToken({ mode: "force" })
 
     expect([first, second]).toMatchObject([
       { epoch: 1, generation: 2 },
@@ -66,12 +66,12 @@ test(
 
     const voter = await open({ profile: desk.profile })
     await expect
-      .poll(() => [host.status().standby, guest.status().standby])
+      .poll(() => [host.status().standby, ipcClient.status().standby])
       .toEqual(["ready", "ready"])
 
     const { accessToken } = await voter.getToken()
     expect(await host.getToken()).toMatchObject({ accessToken, epoch: 1, generation: 4 })
-    expect(await guest.getToken()).toMatchObject({ accessToken, epoch: 1, generation: 4 })
+    expect(await ipcClient.getToken()).toMatchObject({ accessToken, epoch: 1, generation: 4 })
     expect(tokens).toMatchObject([2, 3, 4].map((generation) => ({ token: { generation } })))
     expect(as.counters()).toMatchObject({ tokensSentTwice: 0, familiesRevoked: 0 })
   },
@@ -103,10 +103,10 @@ test(
   async () => {
     const { as, desk, laptop } = await twoDevices()
     const host = await cutOff(desk, laptop)
-    const guest = await open({ profile: laptop.profile })
-    await guest.logout()
+    const ipcClient = await open({ profile: laptop.profile })
+    await ipcClient.logout()
 
-    const token = await inBrowser(guest, { standby: true })
+    const token = await inBrowser(ipcClient, { standby: true })
 
     const { accessToken } = token
     expect(await isAccepted(as, token)).toBe(true)
@@ -114,7 +114,7 @@ test(
     expect(await host.getToken()).toMatchObject({ accessToken })
     await expect.poll(() => readCachedToken(laptop.profile)).toMatchObject({ accessToken })
 
-    expect(await guest.logout({ revoke: "own" })).toEqual({ revoked: true })
+    expect(await ipcClient.logout({ revoke: "own" })).toEqual({ revoked: true })
 
     expect([await isAccepted(as, token), await readCachedToken(laptop.profile)]).toEqual([
       false,

@@ -31,7 +31,7 @@ test.each<[string, ClusterStatus["standby"], CoordinatorEvent | null, string]>([
     force: false,
     status: () => status,
     best: () => null,
-    mayMend: () => false,
+    canRecoverFrom: () => false,
     refreshesWithoutQuorum: () => false,
   })
 

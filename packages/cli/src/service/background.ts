@@ -7,7 +7,7 @@ import { existsSync } from "node:fs"
 
 import { removeDraft } from "../../../../src/io/files/name-draft.ts"
 import { isFreeWithin } from "../../../../src/io/machine/lock.ts"
-import { startApart } from "../own-process.ts"
+import { spawnDetached } from "../own-process.ts"
 import { isRunning, lockPath, requestStop } from "./stop-file.ts"
 
 /**
@@ -17,7 +17,7 @@ import { isRunning, lockPath, requestStop } from "./stop-file.ts"
 const ENDING_MS = 5_000
 
 export function startBackground(profile: string): void {
-  startApart(["run", "--background", "--profile", profile], "")
+  spawnDetached(["run", "--background", "--profile", profile], "")
 }
 
 export function runsInBackground(profile: string): boolean {

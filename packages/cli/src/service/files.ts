@@ -11,7 +11,7 @@ import { join } from "node:path"
 import { AGENT } from "../exit.ts"
 import { attempt } from "../../../../src/core/base/errors.ts"
 import { userName } from "../../../../src/io/machine/system-names.ts"
-import { ownSid, systemProgram } from "../../../../src/io/machine/windows/access.ts"
+import { ownSid, systemTool } from "../../../../src/io/machine/windows/access.ts"
 
 export interface Service {
   /** Different for each profile. */
@@ -220,7 +220,7 @@ ${environment}  </dict>
  */
 function windowsTask(name: string, words: readonly string[]): Service {
   const path = join(homedir(), "AppData", "Local", `${name}-task.xml`)
-  const schtasks = systemProgram("schtasks")
+  const schtasks = systemTool("schtasks")
   const { USERDOMAIN: domain = ".", USERNAME: account = "" } = process.env
   // Over SSH the domain is `WORKGROUP`, in which the Task Scheduler finds no user.
   const user = attempt(ownSid) ?? `${domain}\\${account}`
@@ -253,7 +253,7 @@ function windowsTask(name: string, words: readonly string[]): Service {
   </Settings>
   <Actions>
     <Exec>
-      <Command>${xmlText(systemProgram("conhost"))}</Command>
+      <Command>${xmlText(systemTool("conhost"))}</Command>
       <Arguments>--headless ${xmlText(args)}</Arguments>
     </Exec>
   </Actions>
@@ -273,7 +273,7 @@ function windowsTask(name: string, words: readonly string[]): Service {
     ],
     // `schtasks /Query` answers in the system's language, so it can't be parsed.
     status: [
-      systemProgram("WindowsPowerShell\\v1.0\\powershell"),
+      systemTool("WindowsPowerShell\\v1.0\\powershell"),
       "-NoProfile",
       "-NonInteractive",
       "-Command",

@@ -8,7 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises"
 
 import { shellWord } from "../../../../src/core/base/typed.ts"
 import { commandFor } from "../../../gateway/src/user-logins.ts"
-import { connectToHost } from "../../../../src/io/machine/guests/guest-socket.ts"
+import { connectToPrimary } from "../../../../src/io/machine/ipc/client-socket.ts"
 import { isFreeWithin } from "../../../../src/io/machine/lock.ts"
 import { openProfileDirectory } from "../../../../src/io/machine/profile.ts"
 import { endBackground, runsInBackground, startBackground } from "./background.ts"
@@ -59,14 +59,14 @@ export async function keepRunning(
 /** Waits until the member answers, but no longer than half a minute. */
 async function started(profile: string, signal: AbortSignal): Promise<void> {
   const endsAtMs = performance.now() + STARTING_MS
-  while (!(await isHosted(profile)) && performance.now() < endsAtMs)
+  while (!(await hasPrimary(profile)) && performance.now() < endsAtMs)
     await sleep(100, undefined, { signal })
 }
 
 /** Whether any process runs the member now: the service, an application, or a short command. */
-export async function isHosted(profile: string): Promise<boolean> {
+export async function hasPrimary(profile: string): Promise<boolean> {
   const { hostSecret, socket } = openProfileDirectory(profile)
-  const contact = await connectToHost(socket, GREETING_MS, undefined, hostSecret)
+  const contact = await connectToPrimary(socket, GREETING_MS, undefined, hostSecret)
   if (contact.type === "link") contact.link.close()
   return contact.type !== "absent"
 }
@@ -86,7 +86,7 @@ export async function whileStopped<T>(context: Context, work: () => Promise<T>):
   const service = serviceState(profile).running
   if (service) stopService(profile)
   else if (!(await endBackground(profile))) return work()
-  await waitForHostEnd(profile)
+  await waitForPrimaryEnd(profile)
   try {
     return await work()
   } finally {
@@ -98,13 +98,13 @@ export async function whileStopped<T>(context: Context, work: () => Promise<T>):
 }
 
 /** Stops the member for good. It no longer starts with the machine. */
-export async function stopKeeping(profile: string): Promise<void> {
+export async function disableAutostart(profile: string): Promise<void> {
   const wasService = uninstallService(profile)
-  if ((await endBackground(profile)) || wasService) await waitForHostEnd(profile)
+  if ((await endBackground(profile)) || wasService) await waitForPrimaryEnd(profile)
 }
 
 /** Waits until the host has released everything. Its lock comes last. */
-async function waitForHostEnd(profile: string): Promise<void> {
+async function waitForPrimaryEnd(profile: string): Promise<void> {
   await isFreeWithin(openProfileDirectory(profile).hostLock, STARTING_MS)
 }
 

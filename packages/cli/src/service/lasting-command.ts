@@ -8,7 +8,7 @@ import { realpathSync } from "node:fs"
 import { basename, delimiter, isAbsolute, join } from "node:path"
 
 import { attempt } from "../../../../src/core/base/errors.ts"
-import { ownCommand } from "../../../../src/io/machine/own-program.ts"
+import { ownCommand } from "../../../../src/io/machine/child-program.ts"
 
 /** The beginning of a path up to its last folder that is named after a version or revision. */
 const VERSION_FOLDER = /^(?:.*[\\/][^\\/]*\d+\.\d+\.\d+[^\\/]*|\/snap\/[^/]+\/\d+)(?=[\\/])/

@@ -8,7 +8,7 @@ import { existsSync, mkdirSync, readFileSync, rmdirSync, rmSync, writeFileSync }
 import { dirname, isAbsolute } from "node:path"
 
 import { attempt, codeOf } from "../../../../src/core/base/errors.ts"
-import { ownCommand } from "../../../../src/io/machine/own-program.ts"
+import { ownCommand } from "../../../../src/io/machine/child-program.ts"
 import { defaultProfileDirectory, systemSpelling } from "../../../../src/io/machine/profile.ts"
 import { FOR_WAITING } from "../own-process.ts"
 import { type Call, commandIn, type Service, serviceOf } from "./files.ts"

@@ -134,7 +134,7 @@ function rowsOf(
   status: ClusterStatus,
   { key, nowMs }: StatusLook,
 ): readonly (readonly [label: string, text: string | null])[] {
-  const { cause, courier, distrusted, holder, lostScope, members } = status
+  const { cause, courier: worker, distrusted, holder, lostScope, members } = status
   const { inDoubtSince, nextAttemptAt, outdated, since } = status
   const { detail, silent } = describeStage(status)
   const isLooking = cause === "no_quorum" && nowMs - since < LOOKING_MS
@@ -171,7 +171,7 @@ function rowsOf(
     ),
     ["no route", localNetworkText(status)],
     ["too old", outdated === undefined ? null : updateText(status)],
-    ["worker", courier === "inline" ? INLINE : null],
+    ["worker", worker === "inline" ? INLINE : null],
     ["key", key],
   ]
 }

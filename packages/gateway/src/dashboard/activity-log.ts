@@ -24,7 +24,7 @@ const REFRESHES_MAX = 24
 /** If the quorum is missing for less than this (ms), that is only an election, and not an event. */
 const LONG_ELECTION_MS = 5_000
 
-interface Turn {
+interface RefreshLock {
   readonly who: string
   readonly epoch: number
   readonly generation: number
@@ -33,7 +33,7 @@ interface Turn {
 
 export class ActivityLog {
   #before: ClusterView | null = null
-  #turn: Turn | null = null
+  #turn: RefreshLock | null = null
   #noQuorum: { readonly sinceMs: number; isTold: boolean } | null = null
   /** The state that the user was told last. */
   #state: "ready" | "revoked" | "stage" = "ready"

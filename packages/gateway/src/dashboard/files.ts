@@ -7,7 +7,7 @@
 import { readFileSync } from "node:fs"
 import { stripTypeScriptTypes } from "node:module"
 
-import { isQuorateExecutable } from "../../../../src/io/machine/own-program.ts"
+import { isQuorateExecutable } from "../../../../src/io/machine/child-program.ts"
 
 interface PageFile {
   readonly body: string

@@ -185,9 +185,9 @@ test("a dashboard's visitor can log in only with the gateway's own secret, and o
 test("the dashboard shows what happened before its gateway started, if another process runs the member", async () => {
   const { profile, session } = await loggedIn(await server())
   await session.getToken({ mode: "force" })
-  const guest = await open({ profile })
+  const ipcClient = await open({ profile })
   const stateDb = join(profile, "state.db")
-  const one = await inFrontOf(guest, { stateDb })
+  const one = await inFrontOf(ipcClient, { stateDb })
 
   const { frames } = await watch(one, (await enter(one, one.secret)) ?? "")
   await session.getToken({ mode: "force" })

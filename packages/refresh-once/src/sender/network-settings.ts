@@ -2,7 +2,7 @@
 
 import net from "node:net"
 
-import { certificateOptions } from "../../../../src/io/machine/program-environment.ts"
+import { certificateOptions } from "../../../../src/io/machine/child-environment.ts"
 import type { Network } from "./main.ts"
 
 export async function networkSettings(url: string): Promise<Network> {

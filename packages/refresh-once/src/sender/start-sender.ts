@@ -6,7 +6,7 @@ import type { Socket } from "node:net"
 import { basename, delimiter, isAbsolute, join } from "node:path"
 
 import { hasFlag } from "../../../../src/io/http/proxy.ts"
-import { certificateOptions } from "../../../../src/io/machine/program-environment.ts"
+import { certificateOptions } from "../../../../src/io/machine/child-environment.ts"
 import type { FileLock } from "../folder/file-lock.ts"
 import { readFileText } from "../folder/record.ts"
 import { parseJson } from "../shared/fields.ts"

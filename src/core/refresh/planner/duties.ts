@@ -36,7 +36,10 @@ export function planFoundPair({ output, uncommitted }: PlannerParts, view: Plann
  * The server rejected the current refresh token, and this member is one of those that may have used
  * it before. If this member didn't use it, it says so in the log.
  */
-export function planVouch({ options, output, uncommitted }: PlannerParts, view: PlannerView): void {
+export function planUnusedDeclaration(
+  { options, output, uncommitted }: PlannerParts,
+  view: PlannerView,
+): void {
   const { refused, pair, epoch } = view.state
   if (refused === null || pair === null || !view.isCaughtUp) return
   if (!refused.suspects.includes(options.self) || uncommitted.successorOf(pair) !== null) return

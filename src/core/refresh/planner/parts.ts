@@ -1,8 +1,8 @@
 /** What the planner remembers between steps. Its rules in this folder share these parts. */
 
-import type { Turn } from "../types.ts"
+import type { RefreshLock } from "../types.ts"
 import type { OfflineRefresh } from "./offline.ts"
-import type { OwnTurn } from "./own-turn.ts"
+import type { OwnLock } from "./own-lock.ts"
 import type { RetryTimes } from "./retry-times.ts"
 import type { RefreshNeeds } from "./schedule.ts"
 import type { StepOutput } from "./step-output.ts"
@@ -14,7 +14,7 @@ export interface PlannerParts {
   readonly options: PlannerOptions
   readonly output: StepOutput
   readonly needs: RefreshNeeds
-  readonly own: OwnTurn
+  readonly own: OwnLock
   readonly offline: OfflineRefresh
   readonly uncommitted: UncommittedPairs
   readonly pairInUse: PairInUse
@@ -23,6 +23,6 @@ export interface PlannerParts {
 }
 
 /** Until when another process of this member handles the refresh lock. See `PlannerOptions`. */
-export function handledElsewhereUntil({ options }: PlannerParts, turn: Turn | null): number {
-  return (turn && options.elsewhereUntil?.(turn)) ?? -Infinity
+export function handledElsewhereUntil({ options }: PlannerParts, lock: RefreshLock | null): number {
+  return (lock && options.elsewhereUntil?.(lock)) ?? -Infinity
 }

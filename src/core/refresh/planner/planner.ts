@@ -21,15 +21,15 @@ import {
   type TokenPair,
   type TokenVersion,
 } from "../types.ts"
-import { planFoundPair, planHybridKey, planKeys, planVouch } from "./duties.ts"
+import { planFoundPair, planHybridKey, planKeys, planUnusedDeclaration } from "./duties.ts"
 import { OfflineRefresh } from "./offline.ts"
-import { OwnTurn } from "./own-turn.ts"
+import { OwnLock } from "./own-lock.ts"
 import { handledElsewhereUntil, type PlannerParts } from "./parts.ts"
-import { TurnRequests } from "./request-turn.ts"
-import type { DatedTurn } from "./resend-rules.ts"
+import { LockRequests } from "./request-lock.ts"
+import type { DatedLock } from "./resend-rules.ts"
 import { RetryTimes } from "./retry-times.ts"
 import { queueRankOf, type RefreshNeed, RefreshNeeds } from "./schedule.ts"
-import { planOffline, planOwnTurn } from "./sending.ts"
+import { planOffline, planOwnLock } from "./sending.ts"
 import { type PlannerView, StepOutput } from "./step-output.ts"
 import { Takeover } from "./takeover.ts"
 import type { PlannerEffect, PlannerInput, PlannerOptions } from "./types.ts"
@@ -42,7 +42,7 @@ export class RefreshPlanner {
   readonly #self: MemberId
   readonly #parts: PlannerParts
   readonly #takeover: Takeover
-  readonly #turnRequests: TurnRequests
+  readonly #lockRequests: LockRequests
   #state: ClusterState
   #leader: MemberId | null = null
   #isCaughtUp = false
@@ -53,7 +53,7 @@ export class RefreshPlanner {
     this.#parts = {
       options,
       consent: new UnusedConsent(random),
-      own: new OwnTurn(options.self, random),
+      own: new OwnLock(options.self, random),
       offline: new OfflineRefresh(random, now),
       output: new StepOutput(random),
       retryTimes: new RetryTimes(options.self, now, options),
@@ -62,7 +62,7 @@ export class RefreshPlanner {
       pairInUse: new PairInUse(),
     }
     this.#takeover = new Takeover(this.#parts)
-    this.#turnRequests = new TurnRequests(this.#parts)
+    this.#lockRequests = new LockRequests(this.#parts)
     this.#state = state
     this.#adopt(false, now)
   }
@@ -135,7 +135,7 @@ export class RefreshPlanner {
    * The log's state, with the dates of the current refresh lock corrected by this member's time.
    * See `retry-times.ts`.
    */
-  stateWithOwnDates(at: Instant): ClusterState & { readonly turn: DatedTurn | null } {
+  stateWithOwnDates(at: Instant): ClusterState & { readonly turn: DatedLock | null } {
     return { ...this.#state, turn: this.#parts.retryTimes.turn(this.#state, at) }
   }
 
@@ -220,7 +220,7 @@ export class RefreshPlanner {
     if ((leader === null) !== (this.#leader === null))
       this.#parts.offline.leaderChanged(leader !== null, at)
     this.#leader = leader
-    this.#turnRequests.leaderChanged()
+    this.#lockRequests.leaderChanged()
   }
 
   #applied(input: Extract<PlannerInput, { type: "applied" }>, at: Instant): void {
@@ -230,7 +230,7 @@ export class RefreshPlanner {
       return
     }
     if (input.entry.type === "turn") {
-      this.#turnRequests.turnTaken()
+      this.#lockRequests.lockTaken()
       this.#adopt(input.ours, at.now)
     }
   }
@@ -244,8 +244,8 @@ export class RefreshPlanner {
 
   #adopt(ours: boolean, now: number): void {
     const { needs, own } = this.#parts
-    const { turn } = this.#state
-    own.adopt(handledElsewhereUntil(this.#parts, turn) > now ? null : turn, ours)
+    const { turn: lock } = this.#state
+    own.adopt(handledElsewhereUntil(this.#parts, lock) > now ? null : lock, ours)
     if (ours) needs.forcedAttemptMade()
     this.#takeover.lockChanged()
   }
@@ -256,7 +256,7 @@ export class RefreshPlanner {
     output.proposals.clear()
     this.#takeover.withdraw()
     needs.currentPairChanged(pair)
-    this.#turnRequests.currentPairChanged()
+    this.#lockRequests.currentPairChanged()
     uncommitted.prune(this.#state)
   }
 
@@ -273,14 +273,14 @@ export class RefreshPlanner {
     const { needs, offline, output, pairInUse, uncommitted } = this.#parts
     switch (message.type) {
       case "demand": {
-        const { pair, turn } = this.#state
-        if (turn?.holder === this.#self && pair !== null && !isOlder(message, pair))
+        const { pair, turn: lock } = this.#state
+        if (lock?.holder === this.#self && pair !== null && !isOlder(message, pair))
           needs.want(pair, false)
-        if (this.#leader === this.#self) this.#turnRequests.onDemand(from, message, this.#view(at))
+        if (this.#leader === this.#self) this.#lockRequests.onDemand(from, message, this.#view(at))
         return
       }
       case "offer":
-        if (from === this.#leader) this.#turnRequests.turnOffered(message)
+        if (from === this.#leader) this.#lockRequests.lockOffered(message)
         return
       case "ask": {
         const answer = pairInUse.answerTo(this.#state, message, uncommitted)
@@ -313,13 +313,13 @@ export class RefreshPlanner {
     planKeys(parts, view)
     planHybridKey(parts, view)
     this.#takeover.planRetry(view)
-    planOwnTurn(parts, view)
+    planOwnLock(parts, view)
     planFoundPair(parts, view)
-    planVouch(parts, view)
+    planUnusedDeclaration(parts, view)
     const rank = options.queueRank?.() ?? queueRankOf(this.#self, this.#leader, this.#state.members)
     output.wakeAt(needs.plan(this.uncommittedPair ?? this.#state.pair, at, rank))
     planOffline(parts, view)
-    this.#turnRequests.plan(view, this.#takeover.isWaitingForLock)
+    this.#lockRequests.plan(view, this.#takeover.isWaitingForLock)
   }
 
   /**

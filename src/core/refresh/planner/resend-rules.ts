@@ -10,14 +10,14 @@ import { ORDER_LIFE_MS, REQUEST_LIFE_MS, SETTLE_MS } from "../timings.ts"
 import { allowsTakeover } from "../../oauth/policy.ts"
 import { askedPauseMs } from "../asked-pause.ts"
 import { expiresAtMs } from "../status/status.ts"
-import type { ClusterState, Doubt, MemberId, TokenPair, Turn } from "../types.ts"
+import type { ClusterState, Doubt, MemberId, TokenPair, RefreshLock } from "../types.ts"
 
 /**
  * What the lock holder of an in-doubt refresh does with the policy `strict`, just before the login
  * would be lost anyway. `resend` sends the refresh token once more, and `ask` leaves the decision
  * to the user. A function chooses between them: it returns true to send.
  */
-export type LastResort = "resend" | "ask" | ((turn: Turn) => boolean)
+export type LastResort = "resend" | "ask" | ((lock: RefreshLock) => boolean)
 
 /**
  * If the grace window is at least this long (ms), the holder waits until its first request can't
@@ -72,7 +72,7 @@ export function loggedSends(requests: number): number {
  *
  * @defaultValue the first one
  */
-export type DatedTurn = Turn & { readonly givenUpMs?: number | undefined }
+export type DatedLock = RefreshLock & { readonly givenUpMs?: number | undefined }
 
 /**
  * Returns when the lock holder of an in-doubt refresh may send the refresh token again, epoch ms.
@@ -95,12 +95,12 @@ export type DatedTurn = Turn & { readonly givenUpMs?: number | undefined }
  */
 export function resendFromMs(
   policy: ReplayPolicy,
-  turn: DatedTurn,
+  lock: DatedLock,
   currentPair: TokenPair,
   lastResort: LastResort,
   nowMs: number,
 ): number | null {
-  const { doubt } = turn
+  const { doubt } = lock
   if (doubt === null || isHistoryUnknown(doubt)) return null
   const endsMs = expiresAtMs(currentPair)
   const isFirst = doubt.sends < UNKNOWN_SENDS
@@ -108,20 +108,20 @@ export function resendFromMs(
     case "grace":
     case "strict": {
       const window =
-        policy.type === "grace" ? resendWindow(policy.windowSeconds, turn, doubt) : null
+        policy.type === "grace" ? resendWindow(policy.windowSeconds, lock, doubt) : null
       if (window !== null && nowMs < window.untilMs) return window.fromMs
       // After the window, the server treats a second use as a `strict` server does.
-      if (lastResort === "ask" || (lastResort !== "resend" && !lastResort(turn))) return null
+      if (lastResort === "ask" || (lastResort !== "resend" && !lastResort(lock))) return null
       return isFirst
         ? Math.max(doubt.sinceMs + REQUEST_LIFE_MS, endsMs - LAST_RESORT_MARGIN_MS)
-        : Math.max(nextSendMs(turn, doubt), endsMs)
+        : Math.max(nextSendMs(lock, doubt), endsMs)
     }
     case "confirm":
       // There is no window, and callers still get the old access token, so wait until the earlier
       // requests can't arrive any more. Consider a holder that sends again after ten seconds and
       // uses the new pair. If the first request arrives after that, the server revokes the login.
       // (The model in `test/model` finds this in 13 steps.)
-      return isFirst ? firstRequestGoneAtMs(doubt) : nextSendMs(turn, doubt)
+      return isFirst ? firstRequestGoneAtMs(doubt) : nextSendMs(lock, doubt)
     case "multi-use":
     case "reject":
     case "idempotent":
@@ -138,7 +138,7 @@ function isHistoryUnknown({ cause, sends }: Doubt): boolean {
  * The backoff before each further request is a quarter of the time for which the server has failed.
  * So the login is back soon after the server is.
  */
-function nextSendMs({ givenUpMs }: DatedTurn, { cause, sinceMs }: Doubt): number {
+function nextSendMs({ givenUpMs }: DatedLock, { cause, sinceMs }: Doubt): number {
   const lastMs = givenUpMs ?? sinceMs
   const pauseMs = Math.min((lastMs - sinceMs) / 4, LONGEST_PAUSE_MS)
   return lastMs + Math.max(REQUEST_LIFE_MS, pauseMs, askedPauseMs(cause) ?? 0)
@@ -150,14 +150,14 @@ function nextSendMs({ givenUpMs }: DatedTurn, { cause, sinceMs }: Doubt): number
  */
 function resendWindow(
   windowSeconds: number,
-  turn: DatedTurn,
+  lock: DatedLock,
   doubt: Doubt,
 ): { readonly fromMs: number; readonly untilMs: number } | null {
   if (doubt.sentAtMs === null) return null
   const untilMs = doubt.sentAtMs + usableWindowMs(windowSeconds)
   const isLong = windowSeconds * 1_000 - WINDOW_MARGIN_MS_MIN >= LONG_WINDOW_MS
   const secondMs = isLong ? firstRequestGoneAtMs(doubt) : doubt.sinceMs + earlySendMs(windowSeconds)
-  const fromMs = doubt.sends < UNKNOWN_SENDS ? secondMs : nextSendMs(turn, doubt)
+  const fromMs = doubt.sends < UNKNOWN_SENDS ? secondMs : nextSendMs(lock, doubt)
   return fromMs < untilMs ? { fromMs, untilMs } : null
 }
 
@@ -237,9 +237,9 @@ function firstRequestGoneAtMs({ sinceMs, sentAtMs }: Doubt): number {
  * @param openSinceMs when this member first saw the current refresh lock.
  */
 export function replaceableAtMs(state: ClusterState, openSinceMs: number): number | null {
-  const { provider, turn } = state
-  if (turn === null || !allowsTakeover(provider)) return null
-  const { doubt } = turn
+  const { provider, turn: lock } = state
+  if (lock === null || !allowsTakeover(provider)) return null
+  const { doubt } = lock
   if (provider?.settings.replayPolicy.type !== "reject")
     return doubt?.sinceMs ?? openSinceMs + HOLDER_SILENT_MS
   // The response to one resend is enough to find out whether the refresh token was used. So only if
@@ -265,14 +265,14 @@ export function nextResendMs(
   wallMs: number,
   holderResends?: boolean,
 ): number | null {
-  const { pair, provider, turn } = state
-  if (pair === null || provider === null || turn === null) return null
+  const { pair, provider, turn: lock } = state
+  if (pair === null || provider === null || lock === null) return null
   const takeoverMs = replaceableAtMs(state, wallMs)
-  if (takeoverMs !== null || !isThere(turn.holder)) return takeoverMs
+  if (takeoverMs !== null || !isThere(lock.holder)) return takeoverMs
   const policy = provider.settings.replayPolicy
   if (holderResends !== undefined)
-    return resendFromMs(policy, turn, pair, holderResends ? "resend" : "ask", wallMs)
-  const resendMs = resendFromMs(policy, turn, pair, lastResort, wallMs)
+    return resendFromMs(policy, lock, pair, holderResends ? "resend" : "ask", wallMs)
+  const resendMs = resendFromMs(policy, lock, pair, lastResort, wallMs)
   // The holder would have sent by now. Perhaps it is gone, or leaves the decision to its user.
   return resendMs === null || resendMs + REQUEST_LIFE_MS < wallMs ? null : resendMs
 }

@@ -14,10 +14,10 @@ import { refusalIn } from "../../oauth/answers/refused-target.ts"
 import type { CauseCode } from "../../oauth/types.ts"
 import { askedPauseMs, wholePauseMs } from "../asked-pause.ts"
 import { refusalsOf } from "../refusal-cause.ts"
-import type { ClusterState, Instant, MemberId, TurnNumber } from "../types.ts"
+import type { ClusterState, Instant, MemberId, LockNumber } from "../types.ts"
 import { HOUR_MS, refusedUntilMs } from "./refusals.ts"
-import { answersMs } from "../state/refresh-limit.ts"
-import { type DatedTurn, quietUntilMs, replaceableAtMs } from "./resend-rules.ts"
+import { attemptEndTimes } from "../state/refresh-limit.ts"
+import { type DatedLock, quietUntilMs, replaceableAtMs } from "./resend-rules.ts"
 import type { PlannerOptions } from "./types.ts"
 
 /**
@@ -32,14 +32,14 @@ export const FOUND_UNSENT: CauseCode = "found_unsent"
  */
 interface HeardTimes {
   readonly pairMs: number
-  readonly turnMs: number
+  readonly lockMs: number
   readonly doubtMs: number
   readonly failureMs: number
 }
 
 const heardAt = (now: number): HeardTimes => ({
   pairMs: now,
-  turnMs: now,
+  lockMs: now,
   doubtMs: now,
   failureMs: now,
 })
@@ -52,7 +52,7 @@ export class RetryTimes {
   #heard: HeardTimes
   #holdUntilMs = -Infinity
   /** When the first request under this member's own refresh lock left, by the machine's uptime. */
-  #sent: { readonly turn: TurnNumber; readonly uptimeMs: number } | null = null
+  #sent: { readonly turn: LockNumber; readonly uptimeMs: number } | null = null
 
   constructor(
     self: MemberId,
@@ -73,11 +73,11 @@ export class RetryTimes {
   /** Called when an entry of the log took effect. */
   applied(before: ClusterState, after: ClusterState, at: Instant): void {
     const { now } = at
-    const openMs = now - this.#heard.turnMs
+    const openMs = now - this.#heard.lockMs
     const wasInDoubt = before.turn?.doubt != null && before.turn.number === after.turn?.number
     this.#heard = {
       pairMs: before.pair === after.pair ? this.#heard.pairMs : now,
-      turnMs: before.turn?.number === after.turn?.number ? this.#heard.turnMs : now,
+      lockMs: before.turn?.number === after.turn?.number ? this.#heard.lockMs : now,
       doubtMs: wasInDoubt ? this.#heard.doubtMs : now,
       failureMs: after.failures > before.failures ? now : this.#heard.failureMs,
     }
@@ -165,8 +165,8 @@ export class RetryTimes {
     return at.now + (quietUntilMs({ ...state, resentAtMs }) - at.wall)
   }
 
-  sent(turn: TurnNumber, agoMs: number, { now, uptime = now }: Instant): void {
-    this.#sent = { turn, uptimeMs: uptime - agoMs }
+  sent(lock: LockNumber, agoMs: number, { now, uptime = now }: Instant): void {
+    this.#sent = { turn: lock, uptimeMs: uptime - agoMs }
   }
 
   /**
@@ -179,23 +179,23 @@ export class RetryTimes {
    * be open again. Or the time that it has guessed moves an hour ahead. Then a request that has
    * just left seems to be lost.
    */
-  turn({ ledger, turn }: ClusterState, at: Instant): DatedTurn | null {
-    if (turn === null || turn.doubt === null) return turn
+  turn({ ledger, turn: lock }: ClusterState, at: Instant): DatedLock | null {
+    if (lock === null || lock.doubt === null) return lock
     const { doubtMs, failureMs } = this.#heard
     const { now, uptime = now, wall } = at
-    const sent = this.#sent?.turn === turn.number ? this.#sent : null
+    const sent = this.#sent?.turn === lock.number ? this.#sent : null
     const doubt = {
-      ...turn.doubt,
-      sinceMs: correctedTime(turn.doubt.sinceMs, doubtMs, at),
+      ...lock.doubt,
+      sinceMs: correctedTime(lock.doubt.sinceMs, doubtMs, at),
       sentAtMs: sent && wall - (uptime - sent.uptimeMs),
     }
-    const reportedMs = answersMs(ledger).at(-1) ?? turn.doubt.sinceMs
-    return { ...turn, doubt, givenUpMs: correctedTime(reportedMs, failureMs, at) }
+    const reportedMs = attemptEndTimes(ledger).at(-1) ?? lock.doubt.sinceMs
+    return { ...lock, doubt, givenUpMs: correctedTime(reportedMs, failureMs, at) }
   }
 
   /** When the current refresh lock may be replaced. Infinity if it never may. */
   replaceableFrom(state: ClusterState, at: Instant): number {
-    const openSinceMs = at.wall - (at.now - this.#heard.turnMs)
+    const openSinceMs = at.wall - (at.now - this.#heard.lockMs)
     const fromMs = replaceableAtMs({ ...state, turn: this.turn(state, at) }, openSinceMs)
     return fromMs === null ? Infinity : at.now + (fromMs - at.wall)
   }

@@ -1,15 +1,15 @@
 /**
  * Gathers the facts for the two ways in which a member sends the refresh token, and turns their
- * decisions into effects: under its own refresh lock (`own-turn.ts`), and without the log
+ * decisions into effects: under its own refresh lock (`own-lock.ts`), and without the log
  * (`offline.ts`).
  */
 
 import { allowsTakeover } from "../../oauth/policy.ts"
-import { NO_TURN } from "../types.ts"
+import { NO_LOCK } from "../types.ts"
 import { handledElsewhereUntil, type PlannerParts } from "./parts.ts"
 import type { PlannerView } from "./step-output.ts"
 
-export function planOwnTurn(parts: PlannerParts, view: PlannerView): void {
+export function planOwnLock(parts: PlannerParts, view: PlannerView): void {
   const { consent, needs, offline, options, output, own, retryTimes, uncommitted } = parts
   const { at, isCaughtUp, leader, state } = view
   const { pair: currentPair, provider } = state
@@ -21,7 +21,7 @@ export function planOwnTurn(parts: PlannerParts, view: PlannerView): void {
   // The process that had the refresh lock was silent for too long, or this process has taken over
   // its journal.
   own.adopt(state.turn, false)
-  const turn = retryTimes.turn(state, at)
+  const lock = retryTimes.turn(state, at)
   const policy = provider?.settings.replayPolicy ?? null
   const { lastResort, fallback } = options
   const heard = isCaughtUp && leader !== null
@@ -30,7 +30,7 @@ export function planOwnTurn(parts: PlannerParts, view: PlannerView): void {
   const mayRetry = alone && fallback !== "never" && isCaughtUp
   const refused = currentPair === null ? null : offline.refusalOf(currentPair.lineage)
   const context = { policy, currentPair, lastResort, wanted, heard, mayRetry, refused }
-  const step = own.next(turn, context, at)
+  const step = own.next(lock, context, at)
   switch (step?.type) {
     case undefined:
       return
@@ -72,7 +72,7 @@ export function planOffline(parts: PlannerParts, view: PlannerView): void {
       return planOffline(parts, view)
     }
     case "spend":
-      consent.attemptBegins(NO_TURN, step.consent)
+      consent.attemptBegins(NO_LOCK, step.consent)
       return output.add({ type: "spend-offline", pair: step.pair, consent: step.consent })
     case "wait":
       output.laterMs = step.laterMs ?? Infinity

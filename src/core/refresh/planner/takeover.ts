@@ -64,10 +64,10 @@ export class Takeover {
    * Repeats a takeover that has not used the token. It never replaces another member's refresh
    * lock.
    */
-  planRetry({ at, leader, state: { turn } }: PlannerView): void {
+  planRetry({ at, leader, state: { turn: lock } }: PlannerView): void {
     const { consent, offline, options, output, own } = this.#parts
-    const ownTurn = turn?.holder === options.self ? turn.number : null
-    const retryAtMs = consent.retryAtMs(ownTurn, at)
+    const ownLock = lock?.holder === options.self ? lock.number : null
+    const retryAtMs = consent.retryAtMs(ownLock, at)
     if (retryAtMs === null) return
     if (retryAtMs > at.now) output.wakeAt(retryAtMs)
     else if (!own.allow() && consent.wasLocal && leader === null) offline.allow()

@@ -5,7 +5,7 @@
  */
 
 import type { Random } from "../../base/random.ts"
-import { type Instant, NO_TURN, type TurnNumber } from "../types.ts"
+import { type Instant, NO_LOCK, type LockNumber } from "../types.ts"
 import { HOUR_MS } from "./refusals.ts"
 import { backoffMs } from "./retry-times.ts"
 
@@ -20,8 +20,8 @@ interface Consent {
   failures: number
   phase:
     | { readonly type: "given" }
-    | { readonly type: "in-use"; readonly turn: TurnNumber }
-    | { readonly type: "kept"; readonly turn: TurnNumber; readonly retryAtMs: number }
+    | { readonly type: "in-use"; readonly turn: LockNumber }
+    | { readonly type: "kept"; readonly turn: LockNumber; readonly retryAtMs: number }
 }
 
 export class UnusedConsent {
@@ -34,7 +34,7 @@ export class UnusedConsent {
 
   /** True if the last attempt was made without the refresh lock. */
   get wasLocal(): boolean {
-    return this.#consent?.phase.type === "kept" && this.#consent.phase.turn === NO_TURN
+    return this.#consent?.phase.type === "kept" && this.#consent.phase.turn === NO_LOCK
   }
 
   given(at: Instant): void {
@@ -47,9 +47,9 @@ export class UnusedConsent {
   }
 
   /** An attempt without the consent cancels it, because that attempt may use the token. */
-  attemptBegins(turn: TurnNumber, hasConsent: boolean): void {
+  attemptBegins(lock: LockNumber, hasConsent: boolean): void {
     if (!hasConsent) this.withdraw()
-    else if (this.#consent !== null) this.#consent.phase = { type: "in-use", turn }
+    else if (this.#consent !== null) this.#consent.phase = { type: "in-use", turn: lock }
   }
 
   /**
@@ -75,11 +75,11 @@ export class UnusedConsent {
    * When the consent applies again, on the monotonic clock. Null if none is kept. A new refresh
    * lock needs no delay, because the log grants it only after the backoff.
    */
-  retryAtMs(ownTurn: TurnNumber | null, at: Instant): number | null {
+  retryAtMs(ownLock: LockNumber | null, at: Instant): number | null {
     const consent = this.#consent
     if (consent?.phase.type !== "kept") return null
-    const { retryAtMs, turn } = consent.phase
-    const delayMs = ownTurn === null || ownTurn === turn ? Math.max(retryAtMs - at.now, 0) : 0
+    const { retryAtMs, turn: lock } = consent.phase
+    const delayMs = ownLock === null || ownLock === lock ? Math.max(retryAtMs - at.now, 0) : 0
     return at.wall + delayMs <= consent.givenMs + consent.validForMs ? at.now + delayMs : null
   }
 }

@@ -22,7 +22,7 @@ import {
   type Refusal,
   type Report,
   type TokenPair,
-  type Turn,
+  type RefreshLock,
 } from "../types.ts"
 import { emptyAuditLog } from "./audit-log.ts"
 import { applyHybridKey, applyKeys } from "./token-keys.ts"
@@ -113,7 +113,7 @@ function nextState(
     case "logout":
       return applyLogout(state, entry.epoch)
     case "turn":
-      return applyTurn(state, entry, context)
+      return applyLock(state, entry, context)
     case "result":
       return applyResult(state, entry, context.signed)
     case "report":
@@ -127,7 +127,7 @@ function nextState(
     case "hybrid-key":
       return applyHybridKey(state, entry)
     case "vouch":
-      return applyVouch(state, entry)
+      return applyUnusedDeclaration(state, entry)
     case "inherit":
       return applyInherit(state, entry, context)
     case "level":
@@ -174,7 +174,7 @@ function applyLogout(state: ClusterState, epoch: Epoch): ClusterState | Refusal 
   return withCurrentPair(state, null, null, epoch + 1)
 }
 
-function applyTurn(
+function applyLock(
   state: ClusterState,
   entry: EntryOf<"turn">,
   { index, proposal = "" }: ApplyContext,
@@ -199,7 +199,7 @@ function applyTurn(
   } else if (entry.replaces !== null) {
     return "not-this-turn"
   }
-  const turn: Turn = {
+  const lock: RefreshLock = {
     number: index,
     epoch: entry.epoch,
     generation: entry.generation,
@@ -210,7 +210,7 @@ function applyTurn(
   }
   const spenders = open === null ? state.spenders : withSpender(state.spenders, open.holder)
   const { atMs: askedAtMs } = entry
-  const next = { ...state, turn, spenders, askedAtMs, retry: null }
+  const next = { ...state, turn: lock, spenders, askedAtMs, retry: null }
   if (state.misconfigured === null) return next
   // The user insists on another attempt, so forget that the server has rejected the client.
   return { ...next, misconfigured: null, failures: 0, lastFailure: null }
@@ -250,15 +250,15 @@ function applyResult(
 }
 
 function applyReport(state: ClusterState, entry: EntryOf<"report">): ClusterState | Refusal {
-  const { turn } = state
-  if (turn === null || turn.number !== entry.turn) return "not-this-turn"
-  if (turn.holder !== entry.holder) return "not-the-holder"
-  return applyReportToTurn(state, turn, entry.report)
+  const { turn: lock } = state
+  if (lock === null || lock.number !== entry.turn) return "not-this-turn"
+  if (lock.holder !== entry.holder) return "not-the-holder"
+  return applyReportToLock(state, lock, entry.report)
 }
 
-function applyReportToTurn(
+function applyReportToLock(
   state: ClusterState,
-  turn: Turn,
+  lock: RefreshLock,
   report: Report,
 ): ClusterState | Refusal {
   const { cause } = report
@@ -267,7 +267,7 @@ function applyReportToTurn(
   // Only a response can change an in-doubt state. If a second request wasn't sent, that says
   // nothing about the first one.
   const isAnswer = report.type === "in-doubt" || report.type === "rejected"
-  if (turn.doubt !== null && !isAnswer) return "not-allowed"
+  if (lock.doubt !== null && !isAnswer) return "not-allowed"
   switch (report.type) {
     case "unspent":
       return closed
@@ -283,10 +283,10 @@ function applyReportToTurn(
       // refresh.
       return {
         ...failed,
-        turn: { ...turn, doubt: doubtOf(turn, report) },
+        turn: { ...lock, doubt: doubtOf(lock, report) },
       }
     case "rejected": {
-      return withRefusal(closed, otherPossibleSpenders(state, turn), cause, report.atMs)
+      return withRefusal(closed, otherPossibleSpenders(state, lock), cause, report.atMs)
     }
   }
 }
@@ -300,9 +300,9 @@ function applyReportToTurn(
  * without the log. With the other policies, a second use would have revoked the login. So only
  * earlier holders count, whose pair may still be on its way to the log.
  */
-function otherPossibleSpenders(state: ClusterState, turn: Turn): readonly MemberId[] {
+function otherPossibleSpenders(state: ClusterState, lock: RefreshLock): readonly MemberId[] {
   const others = (ids: readonly MemberId[]): readonly MemberId[] =>
-    ids.filter((id) => id !== turn.holder)
+    ids.filter((id) => id !== lock.holder)
   if (state.provider?.settings.replayPolicy.type !== "reject") return others(state.spenders)
   const full = state.members.filter(({ capability }) => capability === "full").map(({ id }) => id)
   return others([...new Set([...full, ...state.spenders])])
@@ -324,7 +324,10 @@ function withRefusal(
   return { ...state, refused: null, dead }
 }
 
-function applyVouch(state: ClusterState, entry: EntryOf<"vouch">): ClusterState | Refusal {
+function applyUnusedDeclaration(
+  state: ClusterState,
+  entry: EntryOf<"vouch">,
+): ClusterState | Refusal {
   const { refused, pair } = state
   if (refused === null || pair === null) return "not-allowed"
   if (entry.epoch !== state.epoch) return "wrong-epoch"
@@ -357,11 +360,11 @@ function applyInherit(
   if (!isNewer && !isSpent) return "wrong-generation"
   const next = isNewer ? withCurrentPair(state, pair, { turn: null, signature }, pair.epoch) : state
   const { generation } = pair
-  const turn = { number: index, epoch: pair.epoch, generation, proposal: "", replaces: null }
+  const lock = { number: index, epoch: pair.epoch, generation, proposal: "", replaces: null }
   return {
     ...next,
     resumedFrom: { epoch: pair.epoch, generation },
-    turn: holder === null ? null : { ...turn, holder, doubt: unknownDoubt("left_behind", atMs) },
+    turn: holder === null ? null : { ...lock, holder, doubt: unknownDoubt("left_behind", atMs) },
   }
 }
 
@@ -369,9 +372,9 @@ function applyInherit(
  * Returns the in-doubt state after a report. A second report about the same refresh lock updates
  * the number of requests, but keeps the times of the first one.
  */
-function doubtOf(turn: Turn, reported: Extract<Report, { type: "in-doubt" }>): Doubt {
+function doubtOf(lock: RefreshLock, reported: Extract<Report, { type: "in-doubt" }>): Doubt {
   const { cause, spent, atMs, sentAtMs, sends } = reported
-  const before = turn.doubt
+  const before = lock.doubt
   if (before === null) return { cause, spent, sinceMs: atMs, sentAtMs, sends }
   return {
     ...before,

@@ -24,13 +24,13 @@ export function isRefusedUnused(
     "dead" | "epoch" | "ledger" | "misconfigured" | "pair" | "spenders" | "turn"
   >,
 ): boolean {
-  const { dead, epoch, ledger, misconfigured, pair, spenders, turn } = state
+  const { dead, epoch, ledger, misconfigured, pair, spenders, turn: lock } = state
   if (dead === null && misconfigured === null) return false
-  if (pair === null || pair.generation !== 1 || turn !== null || spenders.length > 0) return false
+  if (pair === null || pair.generation !== 1 || lock !== null || spenders.length > 0) return false
   const lines = ledger.lines.map(({ text }) => JSON.parse(text) as readonly unknown[])
   const login = lines.findLastIndex(([what, of]) => what === "login" && of === epoch)
   if (login === -1) return false
   const since = lines.slice(login + 1).map(([what]) => what)
-  const turns = since.filter((what) => what === "turn").length
-  return !since.includes("in-doubt") && since.filter((what) => REPORTS.has(what)).length === turns
+  const locks = since.filter((what) => what === "turn").length
+  return !since.includes("in-doubt") && since.filter((what) => REPORTS.has(what)).length === locks
 }

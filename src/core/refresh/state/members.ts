@@ -4,7 +4,15 @@
  */
 
 import type { CauseCode } from "../../oauth/types.ts"
-import type { ClusterState, Doubt, EntryOf, MemberId, MemberInfo, Refusal, Turn } from "../types.ts"
+import type {
+  ClusterState,
+  Doubt,
+  EntryOf,
+  MemberId,
+  MemberInfo,
+  Refusal,
+  RefreshLock,
+} from "../types.ts"
 import { allowsTakeover } from "../../oauth/policy.ts"
 import { withNextKeys, withoutWraps, withWraps } from "./token-keys.ts"
 
@@ -124,12 +132,12 @@ function withNewId(
 ): ClusterState {
   const renamed = (ids: readonly MemberId[]): readonly MemberId[] =>
     ids.map((one) => (one === former ? id : one))
-  const { refused, turn } = state
+  const { refused, turn: lock } = state
   const doubt = unknownDoubt("rolled_back", atMs)
-  const held: Turn | null =
-    turn?.holder === former
-      ? { ...turn, holder: id, doubt: { ...doubt, ...turn.doubt, sends: 2 } }
-      : turn
+  const held: RefreshLock | null =
+    lock?.holder === former
+      ? { ...lock, holder: id, doubt: { ...doubt, ...lock.doubt, sends: 2 } }
+      : lock
   return {
     ...state,
     turn: held,
@@ -150,8 +158,8 @@ export function unknownDoubt(cause: CauseCode, atMs: number): Doubt {
  * True if removing this member is risky, because it holds the refresh lock. After the removal it
  * may send the same refresh token as another member.
  */
-export function removalRisks({ turn, provider }: ClusterState, id: MemberId): boolean {
-  return turn?.holder === id && !allowsTakeover(provider)
+export function removalRisks({ turn: lock, provider }: ClusterState, id: MemberId): boolean {
+  return lock?.holder === id && !allowsTakeover(provider)
 }
 
 /** True if no other member may refresh, admit members or make keys. */

@@ -32,8 +32,8 @@ export function nextRecovery(before: number, random: Random): number {
 const AWAITS_LOGIN_PREFIX = "recovery "
 
 /** Returns true if the user chose a new login at a recovery and hasn't logged in yet. */
-export function awaitsLogin({ turn }: Pick<ClusterState, "turn">): boolean {
-  return turn?.proposal.startsWith(AWAITS_LOGIN_PREFIX) === true
+export function awaitsLogin({ turn: lock }: Pick<ClusterState, "turn">): boolean {
+  return lock?.proposal.startsWith(AWAITS_LOGIN_PREFIX) === true
 }
 
 /** Returns a member's ID in the recovered cluster. */
@@ -66,18 +66,18 @@ export interface Survivor {
 /** Returns the state of the recovered cluster. It keeps the login and its tokens. */
 export function recovered(state: ClusterState, survivor: Survivor): ClusterState {
   const { atMs, incarnation, isRestored, self, wraps } = survivor
-  const { epoch, members, pair, provider, refused, spenders, turn } = state
+  const { epoch, members, pair, provider, refused, spenders, turn: lock } = state
   const named = (id: MemberId): MemberId => idAfterRecovery(id, incarnation)
   // The other members may have used the refresh token. Unless a second use is harmless, they are
   // suspects, so a rejection doesn't prove that the login is no longer valid.
   const isHarmless = allowsTakeover(provider)
   const others = members.filter(({ capability, id }) => capability === "full" && id !== self)
   const suspects = isHarmless ? [] : others.map(({ id }) => id)
-  const isKnown = turn?.holder === self && !isRestored
+  const isKnown = lock?.holder === self && !isRestored
   // A restored member may have used the refresh token itself.
   const lostMember = others[0]?.id ?? (isRestored ? self : undefined)
-  const isHeld = survivor.awaitsLogin === true && turn === null && !isHarmless
-  const doubt = { ...unknownDoubt("left_behind", atMs), ...turn?.doubt, sends: 2 }
+  const isHeld = survivor.awaitsLogin === true && lock === null && !isHarmless
+  const doubt = { ...unknownDoubt("left_behind", atMs), ...lock?.doubt, sends: 2 }
   return {
     ...state,
     incarnation,
@@ -100,7 +100,7 @@ export function recovered(state: ClusterState, survivor: Survivor): ClusterState
             replaces: null,
             doubt,
           }
-        : turn && { ...turn, holder: named(turn.holder), doubt: isKnown ? turn.doubt : doubt },
+        : lock && { ...lock, holder: named(lock.holder), doubt: isKnown ? lock.doubt : doubt },
     spenders: [...new Set([...spenders, ...suspects])].map(named),
     refused: refused && { ...refused, suspects: refused.suspects.map(named) },
   }

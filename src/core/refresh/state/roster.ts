@@ -5,7 +5,7 @@
  *
  * This protects against a witness that leads and sends a snapshot, which no member signs. With the
  * roster, the reader knows that the witness has added neither a device nor a key. The check is in
- * `src/member/state/vouched.ts`.
+ * `src/member/state/roster-check.ts`.
  */
 
 import { formatReplayPolicy } from "../../oauth/policy.ts"

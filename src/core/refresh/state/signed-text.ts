@@ -3,7 +3,7 @@
  * form. The signature is made in `src/io/crypto`.
  */
 
-import type { EncryptedToken, TokenPair, TurnNumber } from "../types.ts"
+import type { EncryptedToken, TokenPair, LockNumber } from "../types.ts"
 
 export const hex = (bytes: Uint8Array): string =>
   Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("")
@@ -21,7 +21,7 @@ const encrypted = (value: EncryptedToken): string =>
 export function resultStatement(
   clusterId: string,
   pair: TokenPair,
-  turn: TurnNumber | null,
+  lock: LockNumber | null,
 ): string {
   return [
     "quorate result 1",
@@ -30,7 +30,7 @@ export function resultStatement(
     pair.generation,
     pair.lineage,
     pair.parent ?? "-",
-    turn ?? "-",
+    lock ?? "-",
     encrypted(pair.accessBox),
     encrypted(pair.refreshBox),
     pair.issuedAtMs,

@@ -58,7 +58,7 @@ export function outlookOf(view: OutlookView): Outlook | null {
   if (others.length === 0) return none("alone")
   if (there.length === 0) return none("away")
   if (candidates.length === 0) return none("reader")
-  const obstacle = turnObstacle(view, there)
+  const obstacle = lockObstacle(view, there)
   if (obstacle !== null) return none(obstacle)
   const staying = candidates.filter(({ stays }) => stays)
   if (staying.length === 0) return none("command")
@@ -115,14 +115,14 @@ function configAfter(view: OutlookView): Config {
 }
 
 /** The holder of the refresh lock may have the only token that still works. */
-function turnObstacle(
+function lockObstacle(
   { self, state }: OutlookView,
   there: readonly MemberPresence[],
 ): OutlookCause | null {
-  const { provider, refused, turn } = state
+  const { provider, refused, turn: lock } = state
   if (refused !== null) return "in_doubt"
-  if (turn === null) return null
-  if (turn.holder === self && turn.doubt === null) return "refreshing"
+  if (lock === null) return null
+  if (lock.holder === self && lock.doubt === null) return "refreshing"
   if (allowsTakeover(provider)) return null
-  return turn.doubt === null && there.some(({ id }) => id === turn.holder) ? null : "in_doubt"
+  return lock.doubt === null && there.some(({ id }) => id === lock.holder) ? null : "in_doubt"
 }

@@ -60,7 +60,7 @@ export interface StageView {
   /** Why this member's last refresh without a quorum failed. Null if none has failed. */
   readonly trouble: StageCause
   /** Since when this member has seen the current refresh lock, in ms since 1970. */
-  readonly turnSinceMs: number
+  readonly lockSinceMs: number
   /** No attempt is made before this time, in ms since 1970. Null if nothing delays the next one. */
   readonly heldUntilMs: number | null
   /**
@@ -147,7 +147,7 @@ export function deriveStage(given: StageView): StageOf {
   const lastFailure = shownCause(given.state.lastFailure)
   const view = { ...given, state: { ...given.state, lastFailure } }
   const { state, wallMs } = view
-  const { pair, turn } = state
+  const { pair, turn: lock } = state
   if (view.removed === true) return stageNow("relogin", "removed")
   const ended = endedLogin(view)
   if (ended !== null) return ended
@@ -160,8 +160,8 @@ export function deriveStage(given: StageView): StageOf {
   }
   if (view.isWitness === true && !view.stopped) return stageNow("ready", hiddenProblem(view))
   if (wallMs >= endsMs) return stageWithoutToken(view, endsMs)
-  const isTurnOpen = turn !== null && turn.doubt === null && !view.stopped
-  return isTurnOpen
+  const isLockOpen = lock !== null && lock.doubt === null && !view.stopped
+  return isLockOpen
     ? { stage: "refreshing", cause: state.lastFailure, untilMs: endsMs }
     : { stage: "ready", cause: hiddenProblem(view), untilMs: endsMs, isEnding: !canRenew(view) }
 }
@@ -245,19 +245,19 @@ const ANSWERS: ReadonlySet<CauseCode> = new Set([
 
 function stageWithoutToken(view: StageView, endsMs: number): StageOf {
   const { state, stopped, quorum } = view
-  const { turn } = state
+  const { turn: lock } = state
   if (stopped) return stageNow("connecting", stopCause(view))
   if (state.refused !== null) return stageWhileWaiting(view, "spent_elsewhere", endsMs)
   if (awaitsLogin(state)) return stageNow("relogin", "login_awaited")
-  if (turn !== null && turn.doubt !== null)
-    return stageWhileWaiting(view, doubtCause(turn.doubt), endsMs)
+  if (lock !== null && lock.doubt !== null)
+    return stageWhileWaiting(view, doubtCause(lock.doubt), endsMs)
   if (state.misconfigured !== null) return stageAfterRefusal(state.misconfigured.cause, state.pair)
   if (!quorum && view.gotImpossibleState === true) return stageNow("connecting", "false_state")
   if (!quorum && view.trouble !== null) return stageNow("connecting", view.trouble)
   if (!quorum && view.hasOutdated === true) return stageNow("connecting", "outdated_member")
   if (!quorum) return stageNow("connecting", view.causeWithoutQuorum ?? "no_quorum")
   if (state.dead !== null) return stageNow("connecting", "starting")
-  if (turn !== null) return stageDuringTurn(view, turn.holder, Math.max(view.turnSinceMs, endsMs))
+  if (lock !== null) return stageDuringLock(view, lock.holder, Math.max(view.lockSinceMs, endsMs))
   const { heldUntilMs, needsRefresh, reachable } = view
   if (state.lastFailure !== null) return stageDuringRetries(view, null)
   if (!needsRefresh && view.lacksAccessToken === true)
@@ -300,7 +300,7 @@ function stageWhileWaiting<Code extends CauseCode>(
  * A member holds the refresh lock. Its holder may be slow, or asleep with the only right to
  * refresh.
  */
-function stageDuringTurn(view: StageView, holder: MemberId, sinceMs: number): StageOf {
+function stageDuringLock(view: StageView, holder: MemberId, sinceMs: number): StageOf {
   const silentMs = sinceMs + SILENT_MS
   if (view.wallMs < silentMs) return stageDuringRetries(view, silentMs)
   if (view.reachable(holder)) return stageNow("connecting", view.state.lastFailure ?? "slow_answer")

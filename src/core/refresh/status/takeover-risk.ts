@@ -40,7 +40,7 @@ export function previewTakeOver(
   quorum: boolean,
   hasPrevious = false,
 ): TakeOverPreview {
-  const { pair, dead, turn, provider } = state
+  const { pair, dead, turn: lock, provider } = state
   if (pair === null) return { type: "hopeless" }
   if (dead !== null) {
     // Another attempt may help. A server may accept the token later, and older releases treated
@@ -49,10 +49,10 @@ export function previewTakeOver(
     return { type: "risky", because: "refused", holder: hasPrevious ? pair.by : null }
   }
   if (allowsTakeover(provider)) return { type: "safe" }
-  if (turn === null) {
+  if (lock === null) {
     return quorum ? { type: "safe" } : { type: "risky", because: "no_quorum", holder: null }
   }
-  if (turn.doubt !== null) return { type: "risky", because: "in_doubt", holder: turn.holder }
-  if (turn.holder === self) return { type: "safe" }
-  return { type: "risky", because: "open_turn", holder: turn.holder }
+  if (lock.doubt !== null) return { type: "risky", because: "in_doubt", holder: lock.holder }
+  if (lock.holder === self) return { type: "safe" }
+  return { type: "risky", because: "open_turn", holder: lock.holder }
 }

@@ -8,7 +8,7 @@ import { randomBytes } from "node:crypto"
 import { closeSync, constants, fstatSync, openSync, readSync, writeFileSync } from "node:fs"
 
 import { codeOf, isQuorateError, QuorateError } from "../../../core/base/errors.ts"
-import { closingAdvice } from "../disk-modes.ts"
+import { permissionsHint } from "../disk-modes.ts"
 import { makeNameDurable, renameUnlessExists } from "../../files/name-draft.ts"
 
 const KEY_BYTES = 32
@@ -81,7 +81,7 @@ function checkKeyFile(path: string, descriptor: number, bytes: number): void {
       path,
       "is accessible to other users",
       undefined,
-      closingAdvice(path, "600"),
+      permissionsHint(path, "600"),
     )
 }
 

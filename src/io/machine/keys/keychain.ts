@@ -19,8 +19,8 @@ import type { PersonOptions } from "../../../core/ports/key-holder.ts"
 import { homeDirectory } from "../home.ts"
 import { isWindows } from "../windows/access.ts"
 import { answerWithin, soundsLocked, waitLimitMs } from "./key-wait.ts"
-import { asNode, currentExecutable, isElectron, programBeside } from "../own-program.ts"
-import { pickVariables } from "../program-environment.ts"
+import { asNode, currentExecutable, isElectron, programBeside } from "../child-program.ts"
+import { pickVariables } from "../child-environment.ts"
 
 /** What the program answers, with exit code 1, if the keychain doesn't have the key. */
 export const NOT_FOUND = "credentials not found in native keychain"

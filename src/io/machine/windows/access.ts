@@ -10,7 +10,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 
 import { attempt } from "../../../core/base/errors.ts"
-import { runTool } from "../system-program.ts"
+import { runTool } from "../system-tool.ts"
 
 export const isWindows = (): boolean => process.platform === "win32"
 
@@ -18,7 +18,7 @@ export const isWindows = (): boolean => process.platform === "win32"
  * Returns the whole path of a system program, because Windows looks for a bare name in the working
  * directory first.
  */
-export function systemProgram(name: string): string {
+export function systemTool(name: string): string {
   return `${process.env["SystemRoot"] ?? "C:\\Windows"}\\System32\\${name}.exe`
 }
 
@@ -30,7 +30,7 @@ export function systemProgram(name: string): string {
 export function closeToOthers(folder: string): void {
   attempt(() => {
     const rights = [ownSid(), SYSTEM_SID].map((sid) => `*${sid}:(OI)(CI)F`)
-    runTool(systemProgram("icacls"), [folder, "/inheritance:r", "/grant:r", ...rights])
+    runTool(systemTool("icacls"), [folder, "/inheritance:r", "/grant:r", ...rights])
   })
 }
 
@@ -42,7 +42,7 @@ export function otherReaders(folder: string): readonly string[] | null {
   const file = join(tmpdir(), `quorate-${randomBytes(6).toString("hex")}.acl`)
   try {
     const own = ownSid()
-    runTool(systemProgram("icacls"), [folder, "/save", file])
+    runTool(systemTool("icacls"), [folder, "/save", file])
     // The text is in UTF-16. Apart from the folder's name it is all ASCII.
     const text = readFileSync(file, "latin1").replaceAll("\0", "")
     const readers = readersIn(text).filter((sid) => sid !== own && !TRUSTED.test(sid))
@@ -75,7 +75,7 @@ const GROUPS: Readonly<Record<string, string>> = {
 
 /** Returns the security identifier of this process's user. Throws if the system doesn't say. */
 export function ownSid(): string {
-  const answer = runTool(systemProgram("whoami"), ["/user", "/fo", "csv", "/nh"])
+  const answer = runTool(systemTool("whoami"), ["/user", "/fo", "csv", "/nh"])
   const sid = /"(S-1-[\d-]+)"\s*$/.exec(answer)?.[1]
   if (sid === undefined) throw new Error("whoami printed no SID")
   return sid

@@ -21,7 +21,7 @@ import {
 import { usageError } from "../../../core/base/errors.ts"
 import { withServerTime } from "../id-token-time.ts"
 import { isEntra } from "../issuer.ts"
-import { exchangeParameters, resourcesOf } from "../../../core/oauth/login-terms.ts"
+import { exchangeParameters, resourcesOf } from "../../../core/oauth/refresh-parameters.ts"
 import type { Redirect } from "../../../core/ports/redirect.ts"
 import {
   type LoginExtras,
@@ -80,8 +80,8 @@ export async function browserLogin(
     repeatMs = REPEAT_MS,
     redirect,
     show,
-    terms = null,
-    resources = resourcesOf(terms),
+    terms: refreshParameters = null,
+    resources = resourcesOf(refreshParameters),
   }: BrowserLoginOptions,
 ): Promise<LoginResponse> {
   const { authentication, client, request, server } = at
@@ -110,7 +110,11 @@ export async function browserLogin(
         checked,
         redirect.uri,
         verifier ?? nopkce,
-        { ...request, additionalParameters: formOf(exchangeParameters(terms)), signal: ended },
+        {
+          ...request,
+          additionalParameters: formOf(exchangeParameters(refreshParameters)),
+          signal: ended,
+        },
       )
       const own = await serverOf(server, answer)
       // If there is no ID token that repeats the nonce, PKCE alone proves that the response belongs

@@ -13,9 +13,9 @@ import {
 } from "oauth4webapi"
 import { isQuorateError, type QuorateError, refusedError } from "../../../core/base/errors.ts"
 import { parseBody } from "../../../core/oauth/json.ts"
-import { exchangeParameters, resourcesOf } from "../../../core/oauth/login-terms.ts"
+import { exchangeParameters, resourcesOf } from "../../../core/oauth/refresh-parameters.ts"
 import { secondsOf } from "../../../core/oauth/answers/lifetime.ts"
-import type { LoginTerms } from "../../../core/oauth/types.ts"
+import type { RefreshParameters } from "../../../core/oauth/types.ts"
 import {
   codeExpired,
   EXCHANGE_MS,
@@ -65,7 +65,11 @@ const STILL_WAITING: ReadonlySet<string> = new Set(["authorization_pending", "sl
 export async function deviceLogin(
   at: LoginServer,
   show: (code: DeviceCode) => void,
-  { parameters = {}, terms = null, resources = resourcesOf(terms) }: LoginExtras = {},
+  {
+    parameters = {},
+    terms: refreshParameters = null,
+    resources = resourcesOf(refreshParameters),
+  }: LoginExtras = {},
 ): Promise<LoginResponse> {
   const { authentication, client, request, server } = at
   const { signal } = request
@@ -84,7 +88,7 @@ export async function deviceLogin(
     completeUrl: code.verification_uri_complete ?? null,
     expiresInSeconds: code.expires_in,
   })
-  return poll(at, code, { intervalSeconds, terms })
+  return poll(at, code, { intervalSeconds, terms: refreshParameters })
 }
 
 /**
@@ -109,8 +113,8 @@ async function poll(
   code: DeviceAuthorizationResponse,
   {
     intervalSeconds,
-    terms,
-  }: { readonly intervalSeconds: number; readonly terms: LoginTerms | null },
+    terms: refreshParameters,
+  }: { readonly intervalSeconds: number; readonly terms: RefreshParameters | null },
 ): Promise<LoginResponse> {
   const { signal } = at.request
   const endsAtMs = performance.now() + code.expires_in * 1_000
@@ -119,7 +123,7 @@ async function poll(
   while (performance.now() < endsAtMs) {
     await loginStep(signal, () => longPause(seconds * 1_000, { signal }))
     const answer = await loginStep(signal, () =>
-      askForTokens(at, code.device_code, { isRepeated, terms }),
+      askForTokens(at, code.device_code, { isRepeated, terms: refreshParameters }),
     )
     if (typeof answer !== "string") return answer
     // Ask less often if the server wants that, and also if the connection failed.
@@ -147,7 +151,10 @@ function expiresTooEarly(lifeSeconds: number, intervalSeconds: number): QuorateE
 async function askForTokens(
   at: LoginServer,
   deviceCode: string,
-  { isRepeated, terms }: { readonly isRepeated: boolean; readonly terms: LoginTerms | null },
+  {
+    isRepeated,
+    terms: refreshParameters,
+  }: { readonly isRepeated: boolean; readonly terms: RefreshParameters | null },
 ): Promise<LoginResponse | string> {
   const issuedAtMs = Date.now()
   const { authentication, client, request, server } = at
@@ -158,7 +165,7 @@ async function askForTokens(
     const signal = AbortSignal.timeout(EXCHANGE_MS)
     const whole = {
       ...request,
-      additionalParameters: formOf(exchangeParameters(terms)),
+      additionalParameters: formOf(exchangeParameters(refreshParameters)),
       signal,
     }
     answer = await deviceCodeGrantRequest(server, client, authentication, deviceCode, whole)

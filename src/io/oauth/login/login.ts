@@ -31,7 +31,7 @@ import { claimsOf } from "../../../core/oauth/answers/lifetime.ts"
 import type { Endpoints, KnownServer } from "../../../core/oauth/servers/known-server.ts"
 import { findServer } from "../../../core/oauth/servers/find.ts"
 import { isLoopback } from "../../../core/oauth/loopback.ts"
-import type { LoginTerms, ProviderSettings } from "../../../core/oauth/types.ts"
+import type { RefreshParameters, ProviderSettings } from "../../../core/oauth/types.ts"
 import { send, boundSender, bodyOf } from "./request.ts"
 import { discover, errorCodeFor, hintForErrorCode } from "../metadata.ts"
 import { offsetBy } from "../probe.ts"
@@ -62,7 +62,7 @@ export interface LoginServer {
 export interface LoginExtras {
   /** Parameters that are only for the server's login page, such as `login_hint`. */
   readonly parameters?: Readonly<Record<string, string>> | undefined
-  readonly terms?: LoginTerms | null | undefined
+  readonly terms?: RefreshParameters | null | undefined
   /** The APIs for which tokens may be needed later. @defaultValue those in `terms` */
   readonly resources?: readonly string[] | undefined
 }
@@ -166,8 +166,11 @@ export function safeEndpoint(server: AuthorizationServer, field: keyof typeof OT
  * Returns the same server for a login that has its own keys. The client then authenticates with
  * `clientKey`, and the tokens are bound to `dpopKey`.
  */
-export function withKeys(at: LoginServer, terms: LoginTerms | undefined): LoginServer {
-  const { clientKey, dpopKey } = terms ?? {}
+export function withKeys(
+  at: LoginServer,
+  refreshParameters: RefreshParameters | undefined,
+): LoginServer {
+  const { clientKey, dpopKey } = refreshParameters ?? {}
   return {
     ...at,
     ...(clientKey && { authentication: privateKeyJwt(clientKey) }),

@@ -16,7 +16,7 @@ import { expiresAtMs } from "../../../../src/core/refresh/status/status.ts"
 import type { Doubt, LogEntry } from "../../../../src/core/refresh/types.ts"
 import {
   DOUBT,
-  turnInDoubt,
+  lockInDoubt,
   LOGIN,
   pair,
   provider,
@@ -38,7 +38,7 @@ const from = (
   changes: Partial<Doubt> = {},
   lastResort: "ask" | "resend" = "ask",
   nowMs = 0,
-): number | null => resendFromMs(policy, turnInDoubt(changes), HEAD, lastResort, nowMs)
+): number | null => resendFromMs(policy, lockInDoubt(changes), HEAD, lastResort, nowMs)
 
 describe("the holder of a turn in doubt sends a second request", () => {
   test("under strict the holder sends a second request only as the last resort, just before the token ends", () => {
@@ -91,7 +91,7 @@ describe("the holder of a turn in doubt sends a second request", () => {
     (policy) => {
       expect(from(policy, { sends: UNKNOWN_SENDS }, "resend")).toBeNull()
       expect(from(policy, { sends: 4, cause: SENT_BEFORE }, "resend")).toBeNull()
-      expect(resendFromMs(policy, { ...turnInDoubt(), doubt: null }, HEAD, "resend", 0)).toBeNull()
+      expect(resendFromMs(policy, { ...lockInDoubt(), doubt: null }, HEAD, "resend", 0)).toBeNull()
     },
   )
 
@@ -99,8 +99,8 @@ describe("the holder of a turn in doubt sends a second request", () => {
   test("under strict a holder that has all its requests in its journal goes on after the access token has ended", () => {
     const policy = { type: "strict" } as const
     const next = (givenUpMs: number, changes: Partial<Doubt> = {}): number | null => {
-      const turn = { ...turnInDoubt({ sends: 3, ...changes }), givenUpMs }
-      return resendFromMs(policy, turn, HEAD, "resend", 0)
+      const lock = { ...lockInDoubt({ sends: 3, ...changes }), givenUpMs }
+      return resendFromMs(policy, lock, HEAD, "resend", 0)
     }
 
     expect(next(2_000)).toBe(ENDS)
@@ -120,7 +120,7 @@ describe("the holder of a turn in doubt sends a second request", () => {
     lastResort: "ask" | "resend" = "ask",
     nowMs = 0,
   ): number | null =>
-    resendFromMs(policy, { ...turnInDoubt({ sends: 3 }), givenUpMs }, HEAD, lastResort, nowMs)
+    resendFromMs(policy, { ...lockInDoubt({ sends: 3 }), givenUpMs }, HEAD, lastResort, nowMs)
 
   test("under confirm the holder goes on as soon as its earlier requests can no longer arrive", () => {
     expect(further({ type: "confirm" }, 2_000)).toBe(2_000 + REQUEST_LIFE_MS)

@@ -1,14 +1,14 @@
 import { expect, test } from "vitest"
 
 import { UnusedConsent } from "../../../../src/core/refresh/planner/unused-consent.ts"
-import { NO_TURN } from "../../../../src/core/refresh/types.ts"
+import { NO_LOCK } from "../../../../src/core/refresh/types.ts"
 
 const at = (ms: number) => ({ now: ms, wall: ms })
 
 function inUse(): UnusedConsent {
   const consent = new UnusedConsent(() => 0)
   consent.given(at(0))
-  consent.attemptBegins(NO_TURN, true)
+  consent.attemptBegins(NO_LOCK, true)
   return consent
 }
 
@@ -18,7 +18,7 @@ test("a consent is kept until the server's Retry-After has passed", () => {
 
   expect(consent.wasLocal).toBe(true)
   expect(consent.retryAtMs(null, at(0))).toBe(600_000)
-  expect(consent.retryAtMs(NO_TURN, at(0))).toBe(600_000)
+  expect(consent.retryAtMs(NO_LOCK, at(0))).toBe(600_000)
 })
 
 test("a consent expires after two minutes if the server is unreachable", () => {

@@ -34,7 +34,7 @@ function viewOf(of: ClusterState, changes: Partial<StageView> = {}): StageView {
     needsRefresh: false,
     stopped: false,
     trouble: null,
-    turnSinceMs: ENDS,
+    lockSinceMs: ENDS,
     heldUntilMs: null,
     mayResend: false,
     reachable: () => true,
@@ -231,7 +231,7 @@ describe("the stage after the token has ended", () => {
 
   test("an attempt is silent for fifteen seconds, counted from its start", () => {
     const open = state(LOGIN, turn())
-    const late = { turnSinceMs: ENDS + 3_600_000 }
+    const late = { lockSinceMs: ENDS + 3_600_000 }
 
     expect(stage(open, { wallMs: ENDS + 14_999 })).toBe("refreshing")
     expect(stage(open, { wallMs: ENDS + 15_000 })).toBe("connecting slow_answer")
@@ -362,7 +362,7 @@ describe("the stage in any situation", () => {
     settled: fc.boolean(),
     needsRefresh: fc.boolean(),
     stopped: fc.boolean(),
-    turnSinceMs: fc.integer({ min: ENDS - 600_000, max: ENDS + 9_000_000 }),
+    lockSinceMs: fc.integer({ min: ENDS - 600_000, max: ENDS + 9_000_000 }),
     heldUntilMs: fc.constantFrom(null, ENDS + 60_000),
     mayResend: fc.boolean(),
   })

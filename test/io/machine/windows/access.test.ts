@@ -9,7 +9,7 @@ import { expect, test } from "vitest"
 import {
   closeToOthers,
   otherReaders,
-  systemProgram,
+  systemTool,
 } from "../../../../src/io/machine/windows/access.ts"
 import { replaceIn } from "../imitated.ts"
 
@@ -24,7 +24,7 @@ function windows(list: string): readonly string[][] {
   const calls: string[][] = []
   answer((program, args) => {
     calls.push([program, ...args])
-    if (program === systemProgram("whoami")) return `"desk\\jürgen","${OWN}"\r\n`
+    if (program === systemTool("whoami")) return `"desk\\jürgen","${OWN}"\r\n`
     if (args[1] === "/save") writeFileSync(args[2]!, `quorate\r\n${list}\r\n`, "utf16le")
     return "processed file: ..."
   })
@@ -37,7 +37,7 @@ test("a new profile directory on Windows is closed to all but its user and the s
   closeToOthers("D:\\quorate")
 
   expect(calls.at(-1)).toEqual([
-    systemProgram("icacls"),
+    systemTool("icacls"),
     "D:\\quorate",
     "/inheritance:r",
     "/grant:r",

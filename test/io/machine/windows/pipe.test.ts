@@ -14,18 +14,18 @@ import {
   failureToSend,
   PROOF_BYTES,
   PROTOCOL,
-} from "../../../../src/io/machine/guests/guest-protocol.ts"
-import { connectToHost } from "../../../../src/io/machine/guests/guest-socket.ts"
-import { serveProfile } from "../../../../src/io/machine/guests/host-socket.ts"
+} from "../../../../src/io/machine/ipc/ipc-protocol.ts"
+import { connectToPrimary } from "../../../../src/io/machine/ipc/client-socket.ts"
+import { serveProfile } from "../../../../src/io/machine/ipc/primary-socket.ts"
 import { machineLock } from "../../../../src/io/machine/lock.ts"
 import { pipeOf, pipeSecret } from "../../../../src/io/machine/windows/pipe.ts"
 import { openProfileDirectory, type ProfileDirectory } from "../../../../src/io/machine/profile.ts"
-import { HostElection } from "../../../../src/session/process/host-election.ts"
+import { PrimaryElection } from "../../../../src/session/process/primary-election.ts"
 import { encodeFrame, FrameDecoder } from "../../../../src/io/wire/frame.ts"
 import { isPosix } from "../../../helpers/portable.ts"
 import { testDirectory } from "../../storage/directory.ts"
 import { FakeMember } from "../fake-member.ts"
-import { rawConnection, TOKEN } from "../guests.ts"
+import { rawConnection, TOKEN } from "../ipc-helpers.ts"
 
 /** A profile whose processes look for their host in the same way as on Windows. */
 function profile(): ProfileDirectory {
@@ -77,10 +77,10 @@ const WELCOME = { type: "welcome", protocol: PROTOCOL, version: "0.1.0", view: F
 /**
  * Takes part in the election of the profile's host, as each of its processes does when it starts.
  */
-function election(place: ProfileDirectory, patienceMs = 200): HostElection {
+function election(place: ProfileDirectory, patienceMs = 200): PrimaryElection {
   const member = new FakeMember()
   member.current = TOKEN
-  const started = new HostElection({
+  const started = new PrimaryElection({
     directory: place,
     clock: systemClock,
     random: Math.random,
@@ -104,7 +104,7 @@ test.runIf(isPosix)(
     const place = profile()
     await hosted(place)
 
-    const contact = await connectToHost(place.socket, 2_000, undefined, place.hostSecret)
+    const contact = await connectToPrimary(place.socket, 2_000, undefined, place.hostSecret)
     const old = await rawConnection(place.socket)
     old.write(encodeFrame({ type: "hello", protocol: PROTOCOL, version: "0.1.0" }))
 
@@ -123,7 +123,7 @@ test.runIf(isPosix).each([
   const place = profile()
   const heard = await stranger(place.socket, answer)
 
-  const contact = await connectToHost(place.socket, 2_000, undefined, place.hostSecret)
+  const contact = await connectToPrimary(place.socket, 2_000, undefined, place.hostSecret)
 
   expect(contact).toEqual({ type: "stranger" })
   expect(new FrameDecoder().push(Buffer.concat(heard))).toEqual([

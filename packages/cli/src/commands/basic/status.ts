@@ -13,7 +13,7 @@ import type { Output } from "../../terminal/output.ts"
 import { statusLine, type StatusLook, statusText } from "../../terminal/status-text.ts"
 import { storeStatusText, storeWarnings } from "../../terminal/store-status.ts"
 import { clockText, untilText } from "../../terminal/text.ts"
-import { isHosted } from "../../service/keep-running.ts"
+import { hasPrimary } from "../../service/keep-running.ts"
 import { brokenServiceText, REPAIR_SERVICE } from "../../service/system.ts"
 import { thisDevice } from "../../terminal/this-device.ts"
 import { isProfile, keepSession, waitForClusterState, withSession } from "../../with-session.ts"
@@ -31,7 +31,7 @@ export async function status(context: Context, options: StatusOptions): Promise<
     return keepSession(context, (session) => watch(session, context), true)
   }
   // Ask before this command opens the login itself.
-  const runsOn = store !== undefined || !isProfile(profile) || (await isHosted(profile))
+  const runsOn = store !== undefined || !isProfile(profile) || (await hasPrimary(profile))
   await withSession(context, async (session) => {
     await waitForClusterState(session, signal)
     const now = session.status()

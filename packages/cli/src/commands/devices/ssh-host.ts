@@ -17,11 +17,11 @@ import { pipeline } from "node:stream/promises"
 import { promisify } from "node:util"
 
 import { codeOf } from "../../../../../src/core/base/errors.ts"
-import { isQuorateExecutable } from "../../../../../src/io/machine/own-program.ts"
+import { isQuorateExecutable } from "../../../../../src/io/machine/child-program.ts"
 import { loginsDirectory } from "../../../../../src/io/machine/profile.ts"
 import type { Context } from "../../context.ts"
 import { usage } from "../../failure.ts"
-import { platformOf } from "./program-platform.ts"
+import { platformOf } from "./executable-platform.ts"
 
 // Commands for `sh` on the other machine. The user's own shell there gets them in single quotes.
 // Every shell passes such a text on unchanged, as long as it contains no single quotes, backslashes

@@ -204,7 +204,7 @@ async function logIn(
     })
     return { before, token, status: session.status() }
   })
-  const old = hasTerms(options) ? withoutTerms(status) : []
+  const old = hasRefreshParameters(options) ? withoutRefreshParameters(status) : []
   const { account } = status
   const about =
     options.standby === true
@@ -224,7 +224,7 @@ const DPOP_IGNORED =
   "the server ignored --dpop: its tokens aren't bound to a key, so anyone who has one can use it"
 
 /** True if a refresh of this login may need more than the refresh token. */
-const hasTerms = ({
+const hasRefreshParameters = ({
   clientKey,
   dpop = false,
   refreshParameters = {},
@@ -246,7 +246,7 @@ function targetIn(text: string): TokenTarget {
  * Names the devices that run 0.1.0. They can't refresh this login, because they don't know that a
  * refresh may need more than the refresh token.
  */
-function withoutTerms({ members }: ClusterStatus): readonly string[] {
+function withoutRefreshParameters({ members }: ClusterStatus): readonly string[] {
   const old = members.filter(({ release }) => release === "0.1.0").map(({ name }) => name)
   if (old.length === 0) return []
   return [

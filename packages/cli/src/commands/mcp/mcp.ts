@@ -11,7 +11,7 @@ import { loginFolderFor, type LoginFolder } from "../../../../mcp/src/login-fold
 import { SharedLogin } from "../../../../mcp/src/shared-login.ts"
 import type { Context } from "../../context.ts"
 import { mcpCommand, type McpCommandOptions, remoteOf } from "../../mcp-arguments.ts"
-import { startApart, tokenFromProcess } from "../../own-process.ts"
+import { spawnDetached, tokenFromProcess } from "../../own-process.ts"
 
 export async function bridgeTo(
   { output, signal }: Context,
@@ -58,7 +58,7 @@ export function loginAt(
     // These options may contain a client's secret, so they don't go into the arguments.
     startLogin: (wanted) => {
       const { directory } = folder
-      return startApart(
+      return spawnDetached(
         ["mcp", "login", "-"],
         `${JSON.stringify({ ...login, ...wanted, directory })}\n`,
       )

@@ -66,7 +66,7 @@ export function auditText({ broken, last, lines, names }: Audit, paint: Painter)
     line.number === null ? "-" : String(line.number),
     momentText(line.atMs),
     nameOf(line.by),
-    deedText(line, nameOf),
+    describeEntry(line, nameOf),
   ])
   const table = tableText([["LINE", "WHEN", "WHO", "WHAT"], ...rows], paint)
   const first = firstOf(lines, last)
@@ -88,7 +88,7 @@ function firstOf(lines: Audit["lines"], last: Audit["last"]): number {
   return lines.find(({ number }) => number !== null)?.number ?? last.number + 1
 }
 
-function deedText(line: AuditLine, nameOf: (id: string) => string): string {
+function describeEntry(line: AuditLine, nameOf: (id: string) => string): string {
   const { epoch, generation, member, what } = line
   const whom = member === null ? "" : nameOf(member)
   switch (what) {

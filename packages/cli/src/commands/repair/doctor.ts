@@ -8,7 +8,7 @@ import type { Context } from "../../context.ts"
 import { orAborted } from "../../../../../src/session/keep-alive.ts"
 import { type Check, printChecks } from "../../doctor/check.ts"
 import { checkDisk } from "../../doctor/disk.ts"
-import { checkHost, checkService } from "../../doctor/host.ts"
+import { checkPrimary, checkService } from "../../doctor/primary.ts"
 import { checkLifetimes, checkMembers } from "../../doctor/login.ts"
 import { checkServer } from "../../doctor/server.ts"
 import { checkStore } from "../../terminal/store-status.ts"
@@ -21,17 +21,17 @@ async function findings(context: Context): Promise<readonly Check[]> {
   if (context.store !== undefined) return checkStore(context.store)
   const { checks, directory, inspected } = await checkDisk(context.profile)
   if (directory === null) return checks
-  const host = await checkHost(directory)
-  if (inspected === null) return [...checks, host.check]
+  const primary = await checkPrimary(directory)
+  if (inspected === null) return [...checks, primary.check]
   const { lifetimes, provider } = inspected
   const [programs, server, members] = await Promise.all([
     programStates(context.profile),
     provider === null ? [] : checkServer(provider),
-    host.answers ? checkMembers(context) : [],
+    primary.answers ? checkMembers(context) : [],
   ])
   return [
     ...checks,
-    host.check,
+    primary.check,
     ...checkService(context.profile),
     ...server,
     ...checkLifetimes(lifetimes),

@@ -19,7 +19,7 @@ import { savedProfile } from "../../../../../src/session/profile/profile.ts"
 import { openKey } from "../../../../../src/session/profile/settings.ts"
 import type { ClusterStatus, MemberStatus, Session } from "../../../../../src/session/types.ts"
 import type { Context } from "../../context.ts"
-import { startApart } from "../../own-process.ts"
+import { spawnDetached } from "../../own-process.ts"
 import { reachableAddresses, reachOf } from "../../terminal/reach.ts"
 import { FIND_DEVICES_MS, waitForClusterState, withSession } from "../../with-session.ts"
 import { isStorageWitness } from "../../../../../src/core/refresh/state/members.ts"
@@ -92,7 +92,7 @@ export async function findDevices(
     // The device that was found may know others that joined later.
     await waitForClusterState(session, signal, FIND_DEVICES_MS)
     if (await waitUntil(session, signal, PAUSE_MS, isConnectedToAll)) return
-    startApart(["up", "--background", "--profile", profile], "")
+    spawnDetached(["up", "--background", "--profile", profile], "")
     if (!isConnectedToOthers(session.status())) return
     const names = namesOf(missingDevices(session.status()))
     output.note(

@@ -29,7 +29,7 @@ import type { Context } from "../../context.ts"
 import { finishEarlierMoves } from "../gateway/program.ts"
 import { REVOCATION_FAILED } from "../login/logout.ts"
 import { removeTokenFiles, WRITTEN_TOKENS } from "../../token-file.ts"
-import { isHosted, isKeptRunning, stopKeeping } from "../../service/keep-running.ts"
+import { hasPrimary, isKeptRunning, disableAutostart } from "../../service/keep-running.ts"
 import {
   FIND_DEVICES_MS,
   requireProfile,
@@ -51,7 +51,7 @@ export async function reset(
 ): Promise<void> {
   const { output, profile } = context
   requireProfile(profile)
-  if ((await isHosted(profile)) && !isKeptRunning(profile))
+  if ((await hasPrimary(profile)) && !isKeptRunning(profile))
     throw retryableError(
       "HOST_BUSY",
       `a program uses ${profile}`,
@@ -181,7 +181,7 @@ export async function resetProfile(
   { profile, signal }: Pick<Context, "profile" | "signal">,
   epoch: number | null = null,
 ): Promise<void> {
-  await stopKeeping(profile)
+  await disableAutostart(profile)
   const directory = openProfileDirectory(profile)
   const host = hostLock(directory)
   try {

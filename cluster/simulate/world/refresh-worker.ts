@@ -1,0 +1,271 @@
+/**
+ * The courier of one simulated profile, and the machine's lock that it holds. Decides what is left
+ * of a request when the courier, its application or both die. The request itself is in
+ * `request.ts`.
+ */
+
+import { between } from "../../../src/core/base/random.ts"
+import type { Exchange } from "../../../src/core/oauth/types.ts"
+import type { AttemptKey } from "../../../src/core/refresh/types.ts"
+import { InlineRefreshWorker } from "../../../src/member/refresh-worker/inline.ts"
+import { bringsTokens } from "../../../src/member/refresh-worker/send-request.ts"
+import type { Clock } from "../../../src/core/ports/clock.ts"
+import type { RefreshWorker, Journal } from "../../../src/core/ports/refresh-worker.ts"
+import type { Crypto, Identity } from "../../../src/core/ports/crypto.ts"
+import type { MachineLock } from "../../../src/core/ports/machine-lock.ts"
+import type { SendExchange } from "../../../src/core/ports/token-endpoint.ts"
+import { type RequestWorld, SimulatedRequest } from "./request.ts"
+import { SimulatedCrash } from "./storage.ts"
+import type { Sending, SimulatedMember } from "./watch.ts"
+
+/** The member that the courier belongs to. */
+export type Carried = Pick<SimulatedMember, "crash" | "running" | "wallMs">
+
+export interface SimulatedRefreshWorkerOptions<M extends Carried = SimulatedMember> {
+  readonly member: M
+  readonly crypto: Crypto
+  readonly identity: Identity
+  /** The network that its requests leave from. @defaultValue one that no server refuses */
+  readonly place?: () => string
+  /** True if the application can die without its courier. */
+  readonly courierSurvives: boolean
+  /** Opens the journal again, for a process of its own. */
+  readonly journal: () => Journal
+  /** Returns true if the application that this object stands for still runs. */
+  readonly lives: (life: object) => boolean
+  /** Runs the work now, or when the machine wakes up. */
+  readonly whenAwake: (work: () => void) => void
+  /** Does the disk work of a process. If the disk kills the process, calls `die`. */
+  readonly dying: <T>(work: () => T, die: () => void) => T
+}
+
+/** The time from an answer until it is recorded, in ms. The log may get the answer first. */
+const RECORDING_MS = [0, 3] as const
+
+export class SimulatedRefreshWorker<M extends Carried = SimulatedMember> {
+  readonly #world: RequestWorld<M>
+  readonly #options: SimulatedRefreshWorkerOptions<M>
+  readonly #lock = new SimulatedLock()
+  /**
+   * The requests in progress. There are several if the courier sent the token again and waits for
+   * both answers.
+   */
+  readonly #underWay = new Set<SimulatedRequest<M>>()
+  /** The requests of the newest order, by the number of their attempt. */
+  readonly #trips = new Map<number, SimulatedRequest<M>>()
+  /** Stands for the courier's process. The orders that it has taken end with it. */
+  #run = {}
+  #nextPost: { readonly die: () => void; readonly afterMs: number } | null = null
+
+  constructor(world: RequestWorld<M>, options: SimulatedRefreshWorkerOptions<M>) {
+    this.#world = world
+    this.#options = options
+  }
+
+  get carrying(): boolean {
+    return this.#underWay.size > 0
+  }
+
+  dieInNextPost(die: () => void, afterMs: number): void {
+    this.#nextPost = { die, afterMs }
+  }
+
+  /**
+   * The courier dies during a request. If it isn't a process of its own, the application dies too.
+   */
+  crash(): void {
+    const { courierSurvives, member } = this.#options
+    if (!this.carrying && this.#trips.size === 0) return
+    if (courierSurvives) this.end(member.running)
+    else member.crash()
+  }
+
+  end(applicationLives: boolean): void {
+    this.#run = {}
+    // When a process dies, the machine's lock is released.
+    if (!applicationLives) this.#lock.holder = null
+    for (const trip of this.#trips.values()) trip.died = true
+    for (const trip of this.#underWay) trip.die(applicationLives)
+    this.#underWay.clear()
+    this.#trips.clear()
+  }
+
+  /** Returns the courier for the application that `life` stands for. */
+  of(clock: Clock, life: object): RefreshWorker {
+    const { courierSurvives, crypto, identity, lives, member, place } = this.#options
+    let next: Sending<M> | null = null
+    let run = this.#run
+    const takeNext = (): Sending<M> | null => {
+      const sending = next
+      if (sending === null || run !== this.#run) return null
+      const { key } = sending
+      next = { ...sending, key: { ...key, attempt: key.attempt + 1 } }
+      this.#world.watch.carries(sending)
+      return sending
+    }
+    let lost = false
+    let received: (exchange: Exchange) => void = () => {}
+    const inner = new InlineRefreshWorker({
+      journal: this.#journal(() => {
+        lost = true
+        this.#world.watch.diedRecording?.()
+      }),
+      lock: this.#lock.handle(),
+      send: this.#send(takeNext, (exchange) => received(exchange)),
+      dial: () => ({ close: () => {} }),
+      crypto,
+      identity,
+      clock: { ...clock, timer: (atMs, fire) => this.#timer(atMs - clock.nowMs(), fire) },
+    })
+    const stirred = <T>(work: () => T): T => {
+      // A dead application can't do anything any more.
+      if (!lives(life)) throw new SimulatedCrash("another life")
+      this.#world.stir()
+      return work()
+    }
+    return {
+      kind: courierSurvives ? "process" : "inline",
+      standBy: () => inner.standBy(),
+      dial: (url) => inner.dial(url),
+      send: async (key, request, hear = () => {}) => {
+        if (!lives(life)) throw new SimulatedCrash("another life")
+        received = hear
+        const [refreshToken = "", api = null] = request.body.split(" ")
+        next = { member, key, refreshToken, api, place: place?.() ?? "" }
+        run = this.#run
+        lost = false
+        this.#trips.clear()
+        const result = await stirred(() => inner.send(key, request, hear))
+        // The courier died while it recorded the answer. Its application sees the pipe close, and
+        // gets no answer.
+        return lost ? { type: "in-doubt", cause: "courier_died" } : result
+      },
+      intend: (parent, proposal) => inner.intend(parent, proposal),
+      judge: (key, proposal) => stirred(() => inner.judge(key, proposal)),
+      sends: (token) => {
+        this.#world.stir()
+        return inner.sends(token)
+      },
+      fence: (key) => inner.fence?.(key),
+      latest: (refreshLock) => inner.latest(refreshLock),
+      sentAgoMs: (refreshLock) => inner.sentAgoMs?.(refreshLock) ?? null,
+      kept: (isWanted) => stirred(() => inner.kept(isWanted)),
+      forgetAnswer: (key) => inner.forgetAnswer(key),
+      close: () => inner.close(),
+    }
+  }
+
+  /**
+   * The courier writes through a journal handle of its own, so that only the courier fails if it
+   * dies or its disk fails.
+   */
+  #journal(lose: () => void): Journal {
+    const { courierSurvives, dying, journal, member } = this.#options
+    const hosts = journal()
+    let workers = hosts
+    const asPrimary = <T>(work: () => T): T => dying(work, () => member.crash())
+    return {
+      ...hosts,
+      claim: (key, at) => {
+        // While no request is in progress, it is the host that writes a claim, to block a later
+        // attempt. A fault in this write ends the application.
+        if (!this.carrying) return asPrimary(() => hosts.claim(key, at))
+        return dying(
+          () => {
+            workers = journal()
+            return workers.claim(key, at)
+          },
+          () => this.crash(),
+        )
+      },
+      answer: (key: AttemptKey, sealed) => {
+        const trip = this.#trips.get(key.attempt)
+        if (trip === undefined || trip.died) throw new SimulatedCrash("the courier died")
+        dying(
+          () => workers.answer(key, sealed),
+          () => (courierSurvives ? lose() : member.crash()),
+        )
+        this.#world.watch.recorded(trip.sending, trip.answer ?? { type: "no-answer" })
+      },
+      intend: (parent, proposal) => asPrimary(() => hosts.intend(parent, proposal)),
+      void: (key) => asPrimary(() => hosts.void(key)),
+      settle: (key) => asPrimary(() => hosts.settle(key)),
+    }
+  }
+
+  /**
+   * These timers continue without the application. They also fire after the courier has died. It
+   * sends nothing then, but its order must end, as it does when a real courier's pipe closes.
+   */
+  #timer(ms: number, fire: () => void): () => void {
+    const { scheduler } = this.#world
+    const ring = (): void => {
+      fire()
+      this.#world.stir()
+    }
+    return scheduler.schedule(scheduler.nowMs + ms, () => this.#options.whenAwake(ring))
+  }
+
+  #send(takeNext: () => Sending<M> | null, received: (exchange: Exchange) => void): SendExchange {
+    const { member, whenAwake } = this.#options
+    return (_, { claim, signal }) =>
+      new Promise((resolve, reject) => {
+        const sending = takeNext()
+        if (sending === null) return reject(new Error("nothing to carry"))
+        const trip = new SimulatedRequest(this.#world, {
+          sending,
+          claim,
+          resolve: (exchange) => {
+            if (exchange.failure?.phase === "connect" || exchange.failure?.phase === "claim")
+              return resolve(exchange)
+            // The answer is recorded a moment later. By then the log may have it already.
+            const { random, scheduler } = this.#world
+            const isShort = random() >= this.#world.route().long
+            if (isShort && (this.#trips.size === 1 || bringsTokens(exchange))) received(exchange)
+            const waitMs = between(random, ...RECORDING_MS)
+            scheduler.schedule(scheduler.nowMs + waitMs, () =>
+              whenAwake(() => {
+                this.#world.stir()
+                resolve(exchange)
+              }),
+            )
+          },
+          whenAwake,
+          wallMs: () => member.wallMs(),
+          over: () => {
+            this.#underWay.delete(trip)
+          },
+        })
+        this.#underWay.add(trip)
+        this.#trips.set(sending.key.attempt, trip)
+        signal?.addEventListener("abort", () => trip.giveUp())
+        if (this.#nextPost === null) return
+        const { die, afterMs } = this.#nextPost
+        this.#nextPost = null
+        const { scheduler } = this.#world
+        scheduler.schedule(scheduler.nowMs + afterMs, () => {
+          if (this.#underWay.has(trip)) die()
+        })
+      })
+  }
+}
+
+/** A lock of the machine. It is released when its holder dies. */
+class SimulatedLock {
+  holder: object | null = null
+
+  handle(): MachineLock {
+    const own = {}
+    return {
+      tryAcquire: () => {
+        if (this.holder !== null && this.holder !== own) return false
+        this.holder = own
+        return true
+      },
+      release: () => {
+        if (this.holder === own) this.holder = null
+      },
+      close: () => {},
+    }
+  }
+}

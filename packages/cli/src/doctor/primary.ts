@@ -1,0 +1,85 @@
+/**
+ * Finds the process that hosts the member. Tries its socket first. If no process answers there,
+ * tries to take the host's lock for a moment, which fails if a process holds it.
+ */
+
+import { existsSync } from "node:fs"
+
+import { connectToPrimary } from "../../../../src/io/machine/ipc/client-socket.ts"
+import { machineLock } from "../../../../src/io/machine/lock.ts"
+import { processesWith } from "../../../../src/io/machine/lock-holder.ts"
+import type { ProfileDirectory } from "../../../../src/io/machine/profile.ts"
+import { brokenServiceText, REPAIR_SERVICE } from "../service/system.ts"
+import { type Check, check, faultFrom } from "./check.ts"
+
+const NAME = "host"
+const GREETING_MS = 3_000
+const SUSPENDED = "it may be suspended or still starting. Resume it or stop it"
+const STRANGER = "it is another user's program, or runs quorate 0.1.0. Update it or stop it"
+
+export interface Primary {
+  readonly check: Check
+  /** True if a session can be opened without a long wait. */
+  readonly answers: boolean
+}
+
+export async function checkPrimary(directory: ProfileDirectory): Promise<Primary> {
+  const found = await primaryCheck(directory)
+  return { check: found, answers: found.result === "ok" }
+}
+
+/** Returns nothing unless a service is installed and can't start. */
+export function checkService(profile: string): readonly Check[] {
+  const broken = brokenServiceText(profile)
+  return broken === null ? [] : [check("fault", "service", broken, REPAIR_SERVICE)]
+}
+
+async function primaryCheck(directory: ProfileDirectory): Promise<Check> {
+  const { hostSecret, socket } = directory
+  const contact = await connectToPrimary(socket, GREETING_MS, undefined, hostSecret)
+  const who = processText(directory.hostLock)
+  switch (contact.type) {
+    case "link":
+      contact.link.close()
+      return check("ok", NAME, `${who} runs the login and responds`)
+    case "silent":
+      return check("fault", NAME, `${who} runs the login but doesn't respond`, SUSPENDED)
+    case "stranger": {
+      const detail = `${who} listens on this profile's socket but doesn't prove that it is yours`
+      return check("fault", NAME, detail, STRANGER)
+    }
+    case "refused":
+      return faultFrom(NAME, contact.error)
+    case "absent":
+      return lockCheck(directory, who)
+    default:
+      return contact satisfies never
+  }
+}
+
+function lockCheck({ hostLock }: ProfileDirectory, who: string): Check {
+  const free = check(
+    "ok",
+    NAME,
+    "no process runs the login now. Commands and applications start it when they need it",
+    "to keep it running: quorate up",
+  )
+  if (!existsSync(hostLock)) return free
+  try {
+    const lock = machineLock(hostLock)
+    try {
+      if (lock.tryAcquire()) return free
+    } finally {
+      lock.close()
+    }
+    return check("warn", NAME, `${who} has locked the profile but doesn't respond`, SUSPENDED)
+  } catch (error) {
+    return faultFrom(NAME, error)
+  }
+}
+
+export function processText(hostLock: string): string {
+  const pids = processesWith(hostLock)
+  if (pids.length === 0) return "a process"
+  return pids.length === 1 ? `process ${pids.join()}` : `one of the processes ${pids.join(", ")}`
+}

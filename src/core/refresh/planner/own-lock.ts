@@ -1,0 +1,212 @@
+/**
+ * Plans the next step while this member holds the refresh lock. The member can send the refresh
+ * token, look up in the refresh worker's journal what an earlier run did with it, report the
+ * outcome, or send the token again if the replay policy allows that.
+ */
+
+import type { Random } from "../../base/random.ts"
+import type { CauseCode, ReplayPolicy } from "../../oauth/types.ts"
+import type {
+  Instant,
+  MemberId,
+  ReportEntry,
+  ResultEntry,
+  TokenPair,
+  RefreshLock,
+  LockNumber,
+} from "../types.ts"
+import { type DatedLock, type LastResort, resendFromMs } from "./resend-rules.ts"
+import { REQUEST_LIFE_MS } from "../timings.ts"
+import { backoffMs } from "./retry-times.ts"
+import type { PlannerEffect } from "./types.ts"
+
+export type OwnStep =
+  | Extract<PlannerEffect, { type: "spend" | "judge" }>
+  /** Propose this report until the log shows it. */
+  | { readonly type: "report"; readonly turn: RefreshLock; readonly entry: ReportEntry }
+  | { readonly type: "wait"; readonly untilMs: number }
+  | null
+
+type Phase =
+  /** This run has asked for the refresh lock, and nothing was sent yet. */
+  | { readonly type: "fresh" }
+  /** Another run may have sent a request. From then on, the journal can tell. */
+  | { readonly type: "found"; readonly fromMs: number }
+  /** A request or a look-up in the journal is in progress, or it has brought a new pair. */
+  | { readonly type: "working" }
+  /** The log knows the outcome of the last request. */
+  | { readonly type: "reported" }
+  /** The first request didn't leave, and the log doesn't know that yet. */
+  | { readonly type: "unsent"; readonly cause: CauseCode; readonly againMs: number }
+  /** This report is proposed until the log shows it. */
+  | { readonly type: "reporting"; readonly entry: ReportEntry }
+
+/** What the next step of an in-doubt refresh depends on. */
+export interface OwnContext {
+  readonly policy: ReplayPolicy | null
+  readonly currentPair: TokenPair | null
+  readonly lastResort: LastResort
+  /** True if the login is in use. For an unused login, a second request isn't worth the risk. */
+  readonly wanted: boolean
+  /** True if this run has the newest entries of the log and hears a leader. */
+  readonly heard: boolean
+  /**
+   * True if this member may use its refresh lock again while no leader is heard, as long as nothing
+   * was sent.
+   */
+  readonly mayRetry: boolean
+  /**
+   * Why the server rejected the refresh token when this member sent it without the log. Null if it
+   * didn't.
+   */
+  readonly refused: CauseCode | null
+}
+
+/** If the refresh worker is still busy, look again after this time. */
+const BUSY_CHECK_MS = 250
+/** If a further request couldn't be sent, try again after this time and the usual backoff. */
+const RESEND_RETRY_MS = 5_000
+
+export class OwnLock {
+  readonly #self: MemberId
+  readonly #random: Random
+  #number: LockNumber | null = null
+  #phase: Phase = { type: "reported" }
+  #resendAfterMs = -Infinity
+  #isAllowedOnce = false
+  #failures = 0
+
+  constructor(self: MemberId, random: Random) {
+    this.#self = self
+    this.#random = random
+  }
+
+  /**
+   * Only a refresh lock that this run asked for may be used at once. Under any other lock, an
+   * earlier run may already have sent the refresh token.
+   */
+  adopt(lock: RefreshLock | null, ours: boolean): void {
+    const mine = lock !== null && lock.holder === this.#self
+    if (!mine) this.#number = null
+    else if (this.#number !== lock.number) {
+      this.#number = lock.number
+      this.#phase = ours ? { type: "fresh" } : { type: "found", fromMs: -Infinity }
+      this.#isAllowedOnce = false
+      this.#failures = 0
+    }
+  }
+
+  /**
+   * The user accepts what sending the refresh token again may cost. Returns false if this member
+   * doesn't hold the refresh lock.
+   */
+  allow(): boolean {
+    if (this.#number !== null) this.#isAllowedOnce = true
+    return this.#number !== null
+  }
+
+  busy(lock: LockNumber, at: Instant): void {
+    if (this.#number === lock) this.#phase = { type: "found", fromMs: at.now + BUSY_CHECK_MS }
+  }
+
+  /**
+   * A request wasn't sent. It was the first one under the refresh lock, or a resend for an in-doubt
+   * refresh.
+   */
+  unsent(lock: RefreshLock, cause: CauseCode, at: Instant): void {
+    if (this.#number !== lock.number) return
+    this.#failures += 1
+    const againMs = at.now + backoffMs(this.#failures, this.#random)
+    if (lock.doubt === null) this.#phase = { type: "unsent", cause, againMs }
+    else {
+      this.#phase = { type: "reported" }
+      this.#resendAfterMs = againMs + RESEND_RETRY_MS
+    }
+  }
+
+  /** The planner itself proposes a pair that was received. Any other outcome must be reported. */
+  outcome(lock: LockNumber, entry: ResultEntry | ReportEntry): void {
+    if (this.#number !== lock) return
+    // The pair is here, so the refresh is no longer in doubt, even if the log still says so.
+    // Sending the old refresh token again would revoke the new pair.
+    this.#phase = entry.type === "result" ? { type: "working" } : { type: "reporting", entry }
+  }
+
+  /** Returns the next step for the current refresh lock. The caller performs it at once. */
+  next(lock: DatedLock | null, context: OwnContext, at: Instant): OwnStep {
+    if (lock === null || lock.number !== this.#number) return null
+    const phase = this.#phase
+    switch (phase.type) {
+      case "fresh":
+        return this.#send(lock)
+      case "found":
+        if (phase.fromMs > at.now) return { type: "wait", untilMs: phase.fromMs }
+        return this.#judge(lock)
+      case "unsent":
+        // Once a leader is heard, the log is told that nothing was sent, and any member may try.
+        // Until then only this member can.
+        if (context.heard || !context.mayRetry) return this.#judge(lock, phase.cause)
+        if (phase.againMs > at.now && !this.#isAllowedOnce)
+          return { type: "wait", untilMs: phase.againMs }
+        return context.wanted ? this.#send(lock) : null
+      case "reporting":
+        if (!isInLog(phase.entry, lock)) return { type: "report", turn: lock, entry: phase.entry }
+        this.#phase = { type: "reported" }
+        return this.#resend(lock, context, at)
+      case "reported":
+        return this.#resend(lock, context, at)
+      case "working":
+        return null
+    }
+  }
+
+  #send(lock: RefreshLock): OwnStep {
+    const consent = this.#isAllowedOnce
+    this.#isAllowedOnce = false
+    this.#phase = { type: "working" }
+    return { type: "spend", turn: lock, consent }
+  }
+
+  #judge(lock: RefreshLock, cause: CauseCode | null = null): OwnStep {
+    this.#phase = { type: "working" }
+    return { type: "judge", turn: lock, cause }
+  }
+
+  /**
+   * Reports the rejection that this member got when it sent the refresh token without the log.
+   * Sending the token again would only be rejected again.
+   */
+  #refuse(lock: RefreshLock, cause: CauseCode, at: Instant): OwnStep {
+    const report = { type: "rejected", cause, atMs: at.wall } as const
+    const entry: ReportEntry = { type: "report", turn: lock.number, holder: lock.holder, report }
+    this.#phase = { type: "reporting", entry }
+    return { type: "report", turn: lock, entry }
+  }
+
+  #resend(lock: DatedLock, context: OwnContext, at: Instant): OwnStep {
+    const { policy, currentPair, lastResort, wanted, heard, refused } = context
+    if (this.#isAllowedOnce) return this.#send(lock)
+    // Only the newest state of the log justifies the risk of a second request. The state on a
+    // restored disk may be older.
+    if (policy === null || currentPair === null || !wanted || !heard) return null
+    const againMs = resendFromMs(policy, lock, currentPair, lastResort, at.wall)
+    if (againMs === null) return null
+    const fromMs = Math.max(at.now + (againMs - at.wall), this.#resendAfterMs)
+    if (fromMs > at.now) return { type: "wait", untilMs: fromMs }
+    if (refused !== null) return this.#refuse(lock, refused, at)
+    // Whatever the log says afterwards, the next request waits until this one can't arrive any
+    // more.
+    this.#resendAfterMs = at.now + REQUEST_LIFE_MS
+    return this.#send(lock)
+  }
+}
+
+/**
+ * True if the log already has this in-doubt state, or has one that this report can't resolve. In
+ * the second case this disk knows less than the log, as a restored backup does: its journal doesn't
+ * mention the first request.
+ */
+function isInLog({ report }: ReportEntry, { doubt }: RefreshLock): boolean {
+  if (doubt === null || report.type === "rejected") return false
+  return report.type !== "in-doubt" || doubt.sends >= report.sends
+}

@@ -1,0 +1,120 @@
+/**
+ * How quorate starts its own programs, such as the courier, as separate processes: finds their
+ * files and builds the arguments. Also knows when that isn't possible: in an application's bundle
+ * or single executable, and in the Mac App Store's sandbox.
+ */
+
+import { existsSync, readFileSync } from "node:fs"
+import { basename, dirname, isAbsolute, join, resolve } from "node:path"
+import { fileURLToPath } from "node:url"
+import { getCallSites } from "node:util"
+
+import { attempt } from "../../core/base/errors.ts"
+
+/**
+ * True in an Electron application of the Mac App Store. Its executable has its own sandbox, and
+ * can't be started from inside a sandbox.
+ */
+export const isMacStore = (): boolean => "mas" in process && process.mas === true
+
+export const isElectron = (): boolean => process.versions["electron"] !== undefined
+
+/** `scripts/executable.ts` defines this constant when it builds the `quorate` executable. */
+declare const QUORATE_EXECUTABLE: true | undefined
+
+/**
+ * Whether this process is the `quorate` executable, which contains Node and all of quorate's
+ * programs.
+ */
+export const isQuorateExecutable = (): boolean => typeof QUORATE_EXECUTABLE !== "undefined"
+
+/**
+ * `quorate --quorate-program=NAME` runs one of quorate's other programs instead of a command. Only
+ * the executable has this option.
+ */
+export const PROGRAM_OPTION = "--quorate-program="
+
+/**
+ * The executable with which this process starts others. An upgrade of Node may have deleted its
+ * file since. The link through which this process was started then leads to the new one.
+ */
+export function currentExecutable(): string {
+  const { argv0, execPath } = process
+  return existsSync(execPath) || !isAbsolute(argv0) ? execPath : argv0
+}
+
+/**
+ * The program and first arguments that start this `quorate` command again.
+ *
+ * @param flags - options for Node. The executable has its own inside and takes none on its command
+ *   line.
+ */
+export function ownCommand(flags: readonly string[]): readonly [string, ...string[]] {
+  const [, script = ""] = process.argv
+  const executable = currentExecutable()
+  return isQuorateExecutable() ? [executable] : [executable, ...flags, script]
+}
+
+/** Whether this executable contains its program and can't run another file. */
+export const isSingleExecutable = (): boolean =>
+  process.getBuiltinModule("node:sea")?.isSea() ?? false
+
+/**
+ * Whether this executable can run another program's file. Node can, and so can Electron, also
+ * inside an editor. Any other executable may be an application that was packed together with Node.
+ * Started again, it would open a second window.
+ */
+export const canStartChildPrograms = (): boolean =>
+  !isSingleExecutable() &&
+  !("pkg" in process) &&
+  (isElectron() || /^node(?:js)?[\d.-]*(?:\.exe)?$/i.test(basename(process.execPath)))
+
+/**
+ * The first argument with which this executable runs the program `name`. Normally that is the path
+ * of a file next to `base`: TypeScript in a checkout, JavaScript in the package. Returns null if
+ * there is no such program.
+ */
+export function programBeside(base: string | undefined, name: string): string | null {
+  if (isQuorateExecutable()) return `${PROGRAM_OPTION}${name}`
+  if (base === undefined || !base.startsWith("file:")) return null
+  if (isMacStore() || isSingleExecutable() || !isInPackage()) return null
+  const extensions = base.endsWith(".ts") ? ["ts"] : ["cjs", "js"]
+  const paths = extensions.map((extension) => fileURLToPath(new URL(`${name}.${extension}`, base)))
+  return paths.find((path) => existsSync(path)) ?? null
+}
+
+/**
+ * Whether this code runs from the files of the package. A bundle doesn't, and there are two reasons
+ * not to start a file next to it. First, that file can be another program with the same name.
+ * Second, webpack replaces `import.meta.url` by a path of the machine that built the bundle. On
+ * this machine another user could have put a program there.
+ */
+function isInPackage(): boolean {
+  const [here] = getCallSites(1, { sourceMap: false })
+  const file = pathOf(here?.scriptName ?? "")
+  // A built file lies two folders below `package.json`, and this source three.
+  const names = ["../..", "../../.."].map((up) =>
+    attempt<unknown>(
+      () => JSON.parse(readFileSync(join(dirname(file), up, "package.json"), "utf8")).name,
+    ),
+  )
+  return file === pathOf(import.meta.url) && names.includes("quorate")
+}
+
+/**
+ * V8 names an ES module by its URL, and a CommonJS file by its path, which on Windows may have
+ * either kind of slashes.
+ */
+export function pathOf(file: string): string {
+  return file.startsWith("file:") ? fileURLToPath(file) : resolve(file)
+}
+
+/**
+ * Returns the arguments with which this executable runs a file as Node does. Electron can do that
+ * if its fuse `runAsNode` is on. If the fuse is off, Electron would open the application a second
+ * time. The two last arguments prevent that: Electron then starts as its own relauncher, finds that
+ * an argument is missing, and ends. When Electron runs as Node, it ignores both.
+ */
+export function asNode(args: readonly string[]): readonly string[] {
+  return isElectron() ? [...args, "--type=relauncher", "--no-sandbox"] : args
+}

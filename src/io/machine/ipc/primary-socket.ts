@@ -1,0 +1,358 @@
+/**
+ * The host's side of the profile's socket. It serves the member to the other processes of this
+ * profile. This file decides how many guests may connect, and how much each one may ask for. The
+ * coordinator answers.
+ *
+ * A guest can only break its own connection. An idle connection causes no traffic and needs no
+ * timer.
+ */
+
+import { rmSync } from "node:fs"
+import { createServer, type Server, type Socket } from "node:net"
+
+import { codeOf, QuorateError } from "../../../core/base/errors.ts"
+import type { Coordinator, CoordinatorEvent } from "../../../core/ports/coordinator.ts"
+import { CallerSettings } from "../caller-settings.ts"
+import { isCommandProcess } from "../../http/proxy.ts"
+import { encodeFrame, FrameDecoder } from "../../wire/frame.ts"
+import {
+  type CallResult,
+  failureToSend,
+  type Greeting,
+  CLIENT_FRAME_BYTES_MAX,
+  type IpcCall,
+  type IpcClientFrame,
+  type Hello,
+  type PrimaryFrame,
+  type PrimaryView,
+  NOTHING,
+  parseIpcClientFrame,
+  ownGreeting,
+  resultOf,
+  versionProblem,
+} from "./ipc-protocol.ts"
+import { nextPrimaries } from "./next-primaries.ts"
+import { answerToChallenge, renamePipe } from "../windows/pipe.ts"
+import type { ProfileDirectory } from "../profile.ts"
+import { listenAt, type SocketName, socketName } from "./socket-file.ts"
+
+/** How many guests may be connected. Any further one is refused with `HOST_BUSY`. */
+export const CLIENTS_MAX = 128
+/** How many requests of one guest may wait for a response. */
+export const REQUESTS_MAX = 16
+/** A connection without a greeting is closed after this time, in ms. */
+const HELLO_MS = 5_000
+/**
+ * A guest that doesn't read is disconnected before this many bytes wait for it. It comes back and
+ * gets the newest view.
+ */
+const UNREAD_BYTES_MAX = 1_048_576
+/**
+ * Changes other than new tokens are sent after this time, in ms. If thirty guests woke up at once
+ * to read that a refresh has begun, they would take the processor from the host and the courier,
+ * which need it for that refresh. Most refreshes take less time, so guests only get the new token.
+ */
+const NEWS_MS = 100
+
+export interface IpcServer {
+  /** How many guests have been welcomed and are still connected. */
+  readonly guests: number
+  /** Removes the socket and ends every connection. Has no effect if it is already closed. */
+  close(): Promise<void>
+}
+
+/**
+ * Serves `coordinator` to the other processes of a profile until closed. The socket has mode 0600,
+ * and on Windows it is a named pipe. The caller holds the profile's lock, so an existing socket
+ * belongs to a dead host and is replaced.
+ *
+ * Never keeps the process alive by itself.
+ *
+ * @param ready guests that come earlier wait for this promise. If it fails, this call fails too.
+ * @param old is called for each guest of 0.1.0.
+ * @throws QuorateError `STORE_UNUSABLE` that names the path, if it can't listen there.
+ */
+export async function serveProfile(
+  directory: PrimaryPlace,
+  coordinator: Coordinator,
+  ready: Promise<void>,
+  old: () => void,
+): Promise<IpcServer> {
+  // `ready` may fail before it is awaited below, which would otherwise count as an unhandled error.
+  ready.catch(() => {})
+  const primary = new PrimaryServer(coordinator, old, directory.hostSecret)
+  const server = createServer((socket) => {
+    const gone = (): void => void socket.destroy()
+    socket.on("error", gone)
+    ready.then(() => primary.connected(socket), gone)
+  })
+  const name = await listenAsPrimary(server, directory)
+  server.unref()
+  // This event comes if a connection was closed before it was accepted. The server continues.
+  server.on("error", () => {})
+  const close = async (): Promise<void> => {
+    const closed = new Promise<unknown>((resolve) => server.close(resolve))
+    primary.close()
+    await closed
+    // Release the name only now, because closing the server removes the socket by this name.
+    name.release()
+  }
+  try {
+    await ready
+  } catch (error) {
+    await close()
+    throw error
+  }
+  return {
+    get guests() {
+      return primary.guests
+    },
+    close,
+  }
+}
+
+/** Where guests look for the host, and the secret that it proves to know if they ask. */
+type PrimaryPlace = Pick<ProfileDirectory, "hostSecret" | "path" | "socket">
+
+async function listenAsPrimary(server: Server, directory: PrimaryPlace): Promise<SocketName> {
+  const { hostSecret, path, socket } = directory
+  let name: SocketName | null = null
+  try {
+    // A pipe ends together with its host. If there is still a pipe with this name, it belongs to
+    // another program.
+    if (hostSecret === null) rmSync(socket, { force: true })
+    name = socketName(socket)
+    await listenAt(server, name.path)
+    return name
+  } catch (error) {
+    name?.release()
+    if (hostSecret !== null && codeOf(error) === "EADDRINUSE") {
+      // Another user has taken the name of the profile's pipe, so the pipe gets a new one.
+      renamePipe(path)
+      return listenAsPrimary(server, directory)
+    }
+    const message = `cannot listen at ${socket}`
+    throw new QuorateError("STORE_UNUSABLE", "store", message, { cause: error })
+  }
+}
+
+/** One for all profiles of this process, because they share its environment. */
+let callerSettings: CallerSettings | null = null
+
+class PrimaryServer {
+  /** Null in an application, whose environment is its own. */
+  readonly #settings = isCommandProcess()
+    ? (callerSettings ??= new CallerSettings(process.env))
+    : null
+  readonly #coordinator: Coordinator
+  readonly #onOldIpcClient: () => void
+  readonly #secret: Uint8Array | null
+  readonly #greeting: Greeting = ownGreeting()
+  readonly #connections = new Set<Connection>()
+  readonly #successors = nextPrimaries<Connection>((to, isHeir) =>
+    to.send({ type: "heir", isHeir }),
+  )
+  readonly #unsubscribe: () => void
+  /** Events that guests get together with the next view. */
+  #news: PrimaryFrame[] = []
+  #newsTimer: NodeJS.Timeout | undefined
+  #pushing = false
+
+  constructor(coordinator: Coordinator, old: () => void, secret: Uint8Array | null) {
+    this.#coordinator = coordinator
+    this.#onOldIpcClient = old
+    this.#secret = secret
+    this.#unsubscribe = coordinator.subscribe((event) => this.#onEvent(event))
+  }
+
+  get guests(): number {
+    let ipcClients = 0
+    for (const { welcomed } of this.#connections) if (welcomed) ipcClients += 1
+    return ipcClients
+  }
+
+  connected(socket: Socket): void {
+    const connection = new Connection(socket, {
+      frame: (frame) => this.#frame(connection, frame),
+      closed: () => {
+        this.#connections.delete(connection)
+        this.#successors.ipcClientLeft(connection)
+      },
+    })
+    if (this.#connections.size >= CLIENTS_MAX) {
+      const message = `the profile's primary process already serves ${CLIENTS_MAX} processes`
+      connection.refuse(new QuorateError("HOST_BUSY", "retryable", message))
+      return
+    }
+    this.#connections.add(connection)
+  }
+
+  close(): void {
+    this.#unsubscribe()
+    this.#sendNews()
+    for (const connection of this.#connections) connection.close()
+  }
+
+  #view(): PrimaryView {
+    return {
+      token: this.#coordinator.token(),
+      status: this.#coordinator.status(),
+      provider: this.#coordinator.provider(),
+    }
+  }
+
+  #onEvent(event: CoordinatorEvent): void {
+    // A guest that allows a single attempt waits for the one with its own settings.
+    if (event.type === "attempt" && this.#settings?.attempted(event) === true) return
+    if (event.type === "member" || event.type === "attempt") this.#news.push(event)
+    // A commit causes several events at once. Guests get one view, after the last of them.
+    if (this.#pushing) return
+    if (event.type !== "token") {
+      this.#newsTimer ??= setTimeout(() => this.#sendNews(), NEWS_MS).unref()
+      return
+    }
+    this.#pushing = true
+    queueMicrotask(() => this.#sendNews())
+  }
+
+  /**
+   * Sends everything new to each guest in one write. Thirty guests that wake up twice would delay
+   * each other.
+   */
+  #sendNews(): void {
+    clearTimeout(this.#newsTimer)
+    if (this.#newsTimer === undefined && !this.#pushing) return
+    this.#newsTimer = undefined
+    this.#pushing = false
+    const news = this.#news
+    this.#news = []
+    if (this.guests === 0) return
+    // A guest that hears of a member looks at its status, so that must be up to date by then.
+    const frames = [
+      ...news.filter(({ type }) => type !== "member"),
+      { type: "view", view: this.#view() } as const,
+      ...news.filter(({ type }) => type === "member"),
+    ].map(encodeFrame)
+    const bytes = Buffer.concat(frames)
+    for (const connection of this.#connections) if (connection.welcomed) connection.write(bytes)
+  }
+
+  #frame(from: Connection, frame: IpcClientFrame): void {
+    if (frame.type === "hello") return this.#hello(from, frame)
+    if (!from.welcomed) return from.close()
+    switch (frame.type) {
+      case "demand":
+        return this.#coordinator.demand(frame)
+      case "used":
+        return this.#coordinator.used(frame.target)
+      case "resume":
+        return this.#coordinator.resume()
+      case "settings":
+        if (this.#settings?.offer(frame.settings) === true) this.#coordinator.hurry?.()
+        return
+      case "stays":
+        return this.#successors.ipcClientStays(from)
+      case "request":
+        return void this.#answer(from, frame.id, frame.call)
+      default:
+        return frame satisfies never
+    }
+  }
+
+  #hello(from: Connection, { challenge, ...greeting }: Hello): void {
+    if (from.welcomed) return from.close()
+    const isAsked = this.#secret !== null && challenge !== undefined
+    const proof = isAsked ? { proof: answerToChallenge(this.#secret, challenge) } : {}
+    const problem = versionProblem(this.#greeting, greeting)
+    if (problem !== null) return from.refuse(problem, proof)
+    from.welcomed = true
+    from.send({ type: "welcome", ...this.#greeting, view: this.#view(), ...proof })
+    if (greeting.level === 0) this.#onOldIpcClient()
+  }
+
+  async #answer(to: Connection, id: number, call: IpcCall): Promise<void> {
+    to.waiting += 1
+    try {
+      if (to.waiting > REQUESTS_MAX) {
+        const message = `more than ${REQUESTS_MAX} requests from one process are pending`
+        throw new QuorateError("HOST_BUSY", "retryable", message)
+      }
+      const result = await this.#perform(call)
+      to.send({ type: "answer", id, ...result, view: this.#view() })
+    } catch (error) {
+      to.send({ type: "failed", id, failure: failureToSend(error) })
+    } finally {
+      to.waiting -= 1
+    }
+  }
+
+  async #perform(call: IpcCall): Promise<CallResult> {
+    const { type, ...argument } = call
+    if (type === "look") return NOTHING
+    if (type !== "suspend") return resultOf(type, await this.#coordinator.run(type, argument))
+    await this.#coordinator.suspend()
+    return NOTHING
+  }
+}
+
+interface ConnectionHandlers {
+  readonly frame: (frame: IpcClientFrame) => void
+  readonly closed: () => void
+}
+
+class Connection {
+  readonly #socket: Socket
+  readonly #decoder = new FrameDecoder(CLIENT_FRAME_BYTES_MAX)
+  welcomed = false
+  waiting = 0
+
+  constructor(socket: Socket, handlers: ConnectionHandlers) {
+    this.#socket = socket
+    socket.unref()
+    const deadline = setTimeout(() => {
+      if (!this.welcomed) socket.destroy()
+    }, HELLO_MS).unref()
+    socket.on("data", (chunk) => this.#take(chunk, handlers))
+    // The event `close` follows, and handles the rest.
+    socket.on("error", () => {})
+    socket.on("close", () => {
+      clearTimeout(deadline)
+      handlers.closed()
+    })
+  }
+
+  send(frame: PrimaryFrame): void {
+    this.write(encodeFrame(frame))
+  }
+
+  write(bytes: Uint8Array): void {
+    if (!this.#socket.writable) return
+    if (this.#socket.writableLength + bytes.length > UNREAD_BYTES_MAX) return this.close()
+    this.#socket.write(bytes)
+  }
+
+  refuse(error: QuorateError, proof: { readonly proof?: Uint8Array } = {}): void {
+    this.send({ type: "refused", failure: failureToSend(error), ...proof })
+    this.#socket.destroySoon()
+  }
+
+  close(): void {
+    this.#socket.destroy()
+  }
+
+  /** Whatever a guest sends, the worst result is the end of its own connection. */
+  #take(chunk: Uint8Array, handlers: ConnectionHandlers): void {
+    try {
+      for (const value of this.#decoder.push(chunk)) {
+        // The guest was refused, and the reason is still being sent. Ignore what the guest sends
+        // now.
+        if (!this.#socket.writable) return
+        const frame = parseIpcClientFrame(value)
+        if (frame !== null) handlers.frame(frame)
+        else if (!this.welcomed) return this.close()
+      }
+    } catch {
+      this.close()
+    }
+  }
+}

@@ -1,0 +1,317 @@
+/**
+ * The primary process's side of the refresh worker process. It starts the worker when a refresh is
+ * likely, instructs it to send, reads its response, and keeps it for the next order. Where no such
+ * process can be started, the primary sends the request itself (`inline.ts`), but never after an
+ * order was given.
+ *
+ * The refresh worker takes the machine's lock itself, so that the lock stays taken when the primary
+ * process dies.
+ */
+
+import { within } from "../../core/base/wait.ts"
+import type { Exchange } from "../../core/oauth/types.ts"
+import type { AttemptKey, TokenKey } from "../../core/refresh/types.ts"
+import type {
+  RefreshWorker,
+  Judgement,
+  RefreshRequest,
+  SendResult,
+} from "../../core/ports/refresh-worker.ts"
+import type { Log } from "../../core/ports/log.ts"
+import { InlineRefreshWorker, type InlineRefreshWorkerOptions } from "./inline.ts"
+import {
+  frameOfPipe,
+  type FromRefreshWorker,
+  PipeReader,
+  type ToRefreshWorker,
+  type RefreshWorkerSetup,
+} from "./pipe-messages.ts"
+import { refreshWorkerArguments, startDetached, takeStarted } from "./start-process.ts"
+import type { ChildProcess } from "node:child_process"
+import type { Socket } from "node:net"
+import { proxyOf } from "../../io/http/proxy.ts"
+import type { SendOrder } from "./send-request.ts"
+
+export interface DetachedRefreshWorkerOptions extends InlineRefreshWorkerOptions {
+  readonly files: Pick<RefreshWorkerSetup, "journal" | "lock" | "hostLock">
+  readonly committer: readonly string[]
+  /**
+   * The arguments that start the refresh worker. Null if it can't be started.
+   *
+   * @defaultValue how this application can start it
+   */
+  readonly program?: readonly string[] | null | undefined
+  /** This process writes the log, because no process reads a refresh worker's streams. */
+  readonly log?: Log | null | undefined
+}
+
+/** An unused refresh worker stays for this long, in ms. */
+const IDLE_MS = 60_000
+/**
+ * Wait this long until a new refresh worker is ready, in ms. A start takes about 50 ms. An
+ * executable that isn't Node, such as a hardened Electron, never says that it is ready.
+ */
+const READY_TIMEOUT_MS = 5_000
+/** After a failed start, no other start is tried for this long, in ms. */
+const RETRY_START_AFTER_MS = 600_000
+/**
+ * When the refresh worker's pipe has closed, wait at most this long for its process to exit, in ms.
+ * That frees its lock.
+ */
+const ENDING_MS = 2_000
+
+/**
+ * Sends from a separate process, which survives this one. Sends from this process if no other one
+ * can be started.
+ */
+export class DetachedRefreshWorker extends InlineRefreshWorker {
+  readonly #options: DetachedRefreshWorkerOptions
+  readonly #program: readonly string[] | null
+  /** The process that was started last. It waits for an order or carries one out. */
+  #newestProcess: RefreshWorkerProcess | null = null
+  /**
+   * Until when no start is tried. Null if no start has failed since a refresh worker last did its
+   * work.
+   */
+  #failedUntilMs: number | null = null
+  #isSending = false
+
+  constructor(options: DetachedRefreshWorkerOptions) {
+    super(options)
+    this.#options = options
+    this.#program = options.program === undefined ? refreshWorkerArguments() : options.program
+  }
+
+  override get kind(): RefreshWorker["kind"] {
+    return this.#program === null || this.#failedUntilMs !== null ? "inline" : "process"
+  }
+
+  override standBy(): void {
+    this.#start()
+  }
+
+  override dial(url: string): void {
+    const worker = this.#start()
+    if (worker === null) super.dial(url)
+    else worker.dial(url)
+  }
+
+  override async send(
+    key: AttemptKey,
+    request: RefreshRequest,
+    received: (exchange: Exchange) => void = () => {},
+  ): Promise<SendResult> {
+    if (this.#isSending) return { type: "unsent", cause: "courier_busy" }
+    this.#isSending = true
+    let answer: Exchange | null = null
+    const keep = (exchange: Exchange): void => received((answer = exchange))
+    try {
+      const worker = await this.#ready()
+      if (worker === null) return await super.send(key, request, keep)
+      const order = { key, request, atMs: this.#options.clock.uptimeMs() }
+      const refreshWorkerAnswer = await worker.send(order, keep)
+      if (refreshWorkerAnswer !== null) this.#failedUntilMs = null
+      // A refresh worker exits if it got no response from the server, although its pipe may still
+      // be open.
+      if (refreshWorkerAnswer?.type !== "answered") this.#newestProcess = null
+      if (refreshWorkerAnswer?.type === "unsent")
+        return { type: "unsent", cause: refreshWorkerAnswer.cause }
+      if (refreshWorkerAnswer === null) return await this.#lost(key, worker)
+      return answer === null ? this.#found(key) : { type: "answered", exchange: answer }
+    } catch {
+      // The journal failed. When it can be read again, its row will show whether a byte was sent.
+      return { type: "in-doubt", cause: "journal_failed" }
+    } finally {
+      this.#isSending = false
+    }
+  }
+
+  override judge(key: AttemptKey, proposal: string): Judgement {
+    // The refresh worker takes the lock a moment after the order. Until then, the lock alone would
+    // not show that a request is in progress.
+    return this.#isSending ? { type: "busy" } : super.judge(key, proposal)
+  }
+
+  override sends(token: TokenKey): number | null {
+    return this.#isSending ? null : super.sends(token)
+  }
+
+  override close(): void {
+    this.#newestProcess?.leave()
+    super.close()
+  }
+
+  /** Returns the waiting process or a new one. Null if none can be started. */
+  #start(): RefreshWorkerProcess | null {
+    if (this.#newestProcess?.isOver === true) this.#newestProcess = null
+    const mayStart = this.#options.clock.nowMs() >= (this.#failedUntilMs ?? -Infinity)
+    if (this.#newestProcess === null && this.#program !== null && mayStart) {
+      const { files, identity, committer } = this.#options
+      const { encryptionKey } = identity
+      const setup: RefreshWorkerSetup = {
+        type: "warm",
+        ...files,
+        encryptionKey,
+        idleMs: IDLE_MS,
+        committer,
+      }
+      this.#newestProcess = RefreshWorkerProcess.start(this.#program, setup)
+      this.#options.log?.debug?.("starting a refresh worker")
+      if (this.#newestProcess === null) this.#failed()
+    }
+    return this.#newestProcess
+  }
+
+  async #ready(): Promise<RefreshWorkerProcess | null> {
+    // A waiting refresh worker may have exited at this very moment, and a starting one may have
+    // been killed. So a second one may be started.
+    for (let tries = 0; tries < 2; tries += 1) {
+      const worker = this.#start()
+      if (worker === null) return null
+      const isReady = await within(this.#options.clock, READY_TIMEOUT_MS, worker.ready)
+      if (isReady === true && !worker.isOver) return worker
+      this.#newestProcess = null
+      worker.abandon()
+      // The process runs, but isn't a refresh worker.
+      if (isReady === null) break
+    }
+    this.#failed()
+    return null
+  }
+
+  #failed(): void {
+    this.#failedUntilMs = this.#options.clock.nowMs() + RETRY_START_AFTER_MS
+    this.#options.log?.info("cannot start a refresh worker; sending from this process")
+  }
+
+  #found(key: AttemptKey): SendResult {
+    const { parent, turn: refreshLock, attempt } = key
+    const keptAnswer = this.kept().find(
+      ({ key: row }) =>
+        row.parent === parent && row.turn === refreshLock && row.attempt === attempt,
+    )
+    if (keptAnswer === undefined) return { type: "in-doubt", cause: "record_unreadable" }
+    return { type: "answered", exchange: keptAnswer.exchange }
+  }
+
+  /**
+   * The refresh worker exited without a response. When its process is gone, and its lock with it,
+   * the journal's row shows how far it came.
+   */
+  async #lost(key: AttemptKey, worker: RefreshWorkerProcess): Promise<SendResult> {
+    const { clock, journal, lock, log } = this.#options
+    log?.info("the refresh worker exited without a response")
+    const isGone = await within(clock, ENDING_MS, worker.exited)
+    if (isGone === null || !lock.tryAcquire()) return { type: "in-doubt", cause: "courier_died" }
+    try {
+      const { type } = journal.read(key)
+      if (type === "answered") return this.#found(key)
+      if (type === "sending") return { type: "in-doubt", cause: "courier_died" }
+      return { type: "unsent", cause: "courier_died" }
+    } finally {
+      lock.release()
+    }
+  }
+}
+
+// One refresh worker process, seen from the primary process's end of the pipe. It does not
+// interpret the responses.
+
+/** The refresh worker's response to an order. Null if the process exited without one. */
+export type RefreshWorkerAnswer = Exclude<FromRefreshWorker, { type: "ready" | "received" }> | null
+
+export class RefreshWorkerProcess {
+  /** False if the process exited before it was ready. */
+  readonly ready: Promise<boolean>
+  readonly exited: Promise<true>
+  readonly #child: ChildProcess
+  readonly #pipe: Socket
+  #resolveAnswer: (heard: RefreshWorkerAnswer) => void = () => {}
+  #receive: (exchange: Exchange) => void = () => {}
+  #isReady = false
+  #isOver = false
+
+  /** Returns null if the system starts no process. */
+  static start(program: readonly string[], setup: RefreshWorkerSetup): RefreshWorkerProcess | null {
+    try {
+      const child = takeStarted() ?? startDetached(program, true)
+      const pipe = child.stdio[3] as Socket | null
+      return pipe === null ? null : new RefreshWorkerProcess(child, pipe, setup)
+    } catch {
+      return null
+    }
+  }
+
+  private constructor(child: ChildProcess, pipe: Socket, setup: RefreshWorkerSetup) {
+    this.#child = child
+    this.#pipe = pipe
+    this.exited = new Promise((resolve) => child.once("exit", () => resolve(true)))
+    let isReady: (is: boolean) => void = () => {}
+    this.ready = new Promise((resolve) => (isReady = resolve))
+    const over = (): void => {
+      this.#isOver = true
+      isReady(false)
+      this.#resolveAnswer(null)
+    }
+    const reader = new PipeReader<FromRefreshWorker>()
+    pipe.on("error", over).on("close", over)
+    pipe.on("data", (chunk) => {
+      try {
+        for (const message of reader.push(chunk)) {
+          if (message.type === "ready") isReady((this.#isReady = true))
+          else if (message.type === "received") this.#receive(message.exchange)
+          else this.#resolveAnswer(message)
+        }
+      } catch {
+        pipe.destroy()
+      }
+    })
+    // Neither the process nor its pipe keeps the primary process alive. Callers that wait for a
+    // token do.
+    pipe.unref()
+    this.#send(setup)
+  }
+
+  get isReady(): boolean {
+    return this.#isReady
+  }
+
+  get isOver(): boolean {
+    return this.#isOver
+  }
+
+  dial(url: string): void {
+    this.#send({ type: "dial", url, proxy: proxyOf(url) })
+  }
+
+  /** @param received is called with the response before its record is on the disk. */
+  send(
+    order: SendOrder,
+    received: (exchange: Exchange) => void = () => {},
+  ): Promise<RefreshWorkerAnswer> {
+    if (this.#isOver) return Promise.resolve(null)
+    return new Promise((resolve) => {
+      this.#resolveAnswer = resolve
+      this.#receive = received
+      this.#send({ type: "go", proxy: proxyOf(order.request.url), ...order })
+    })
+  }
+
+  /**
+   * Closes the pipe. A refresh worker without an order then exits, and one with an order carries it
+   * out.
+   */
+  leave(): void {
+    this.#pipe.end()
+  }
+
+  /** Kills a process that never became a refresh worker and has no order. */
+  abandon(): void {
+    this.#pipe.destroy()
+    this.#child.kill("SIGKILL")
+  }
+
+  #send(message: ToRefreshWorker): void {
+    this.#pipe.write(frameOfPipe(message))
+  }
+}

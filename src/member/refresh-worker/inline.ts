@@ -1,0 +1,188 @@
+/**
+ * Sends the refresh request from the primary process itself, where no refresh worker process can be
+ * started. The lock, the claim and the record are the same, but the response is lost if the primary
+ * is killed before it comes. Makes no decisions about tokens: it sends once, keeps the response
+ * encrypted for the member, and tells whether an attempt was made.
+ *
+ * A request has these steps: take the lock, connect, persist the claim, send the first byte,
+ * receive the response, persist the record, release the lock. An attempt without a row has
+ * therefore sent no byte, and a row `answered` survives whatever happens to the process afterwards.
+ */
+
+import { attempt } from "../../core/base/errors.ts"
+import type { Exchange } from "../../core/oauth/types.ts"
+import type { AttemptKey, Lineage, TokenKey, LockKey } from "../../core/refresh/types.ts"
+import type { Clock } from "../../core/ports/clock.ts"
+import type {
+  RefreshWorker,
+  Journal,
+  Judgement,
+  RecordedAnswer,
+  RefreshRequest,
+  SendResult,
+} from "../../core/ports/refresh-worker.ts"
+import type { Crypto, Identity } from "../../core/ports/crypto.ts"
+import type { MachineLock } from "../../core/ports/machine-lock.ts"
+import type { ConnectionAhead, DialAhead, SendExchange } from "../../core/ports/token-endpoint.ts"
+import { decodeExchange } from "../../io/wire/exchange.ts"
+import {
+  agoMs,
+  type AnsweredRequest,
+  answersOf,
+  currentMoment,
+  recordContext,
+  sendRequest,
+} from "./send-request.ts"
+
+export interface InlineRefreshWorkerOptions {
+  readonly journal: Journal
+  readonly lock: MachineLock
+  readonly send: SendExchange
+  readonly dial: DialAhead
+  readonly crypto: Crypto
+  readonly identity: Identity
+  readonly clock: Clock
+}
+
+/** Sends from this process. */
+export class InlineRefreshWorker implements RefreshWorker {
+  readonly #options: InlineRefreshWorkerOptions
+  #isSending = false
+  #ahead: ConnectionAhead | undefined
+
+  constructor(options: InlineRefreshWorkerOptions) {
+    this.#options = options
+  }
+
+  get kind(): RefreshWorker["kind"] {
+    return "inline"
+  }
+
+  standBy(): void {}
+
+  dial(url: string): void {
+    this.#ahead?.close()
+    this.#ahead = this.#options.dial(url)
+  }
+
+  async send(
+    key: AttemptKey,
+    request: RefreshRequest,
+    received: (exchange: Exchange) => void = () => {},
+  ): Promise<SendResult> {
+    if (!this.#acquire()) return { type: "unsent", cause: "courier_busy" }
+    this.#isSending = true
+    try {
+      return await this.#sendLocked(key, request, received)
+    } catch {
+      // The journal failed. When it can be read again, its row will show whether a byte was sent.
+      return { type: "in-doubt", cause: "journal_failed" }
+    } finally {
+      this.#isSending = false
+      this.#options.lock.release()
+    }
+  }
+
+  intend(parent: Lineage, proposal: string): void {
+    this.#options.journal.intend(parent, proposal)
+  }
+
+  judge(key: AttemptKey, proposal: string): Judgement {
+    const { journal, lock } = this.#options
+    if (!this.#acquire()) return { type: "busy" }
+    try {
+      // A restored backup doesn't know what this machine has sent since. Without the note of the
+      // intended attempt, a missing row proves nothing, so the attempt counts as sent.
+      if (key.attempt === 1 && !journal.intends(key.parent, proposal)) journal.claim(key)
+      // Void the row first. A refresh worker that wakes up late must find the void row before any
+      // member concludes that the worker never sent.
+      const fenced = journal.void(key)
+      return { type: "judged", record: fenced ? { type: "none" } : journal.read(key) }
+    } finally {
+      lock.release()
+    }
+  }
+
+  sends(token: TokenKey): number | null {
+    const { journal, lock } = this.#options
+    if (!this.#acquire()) return null
+    try {
+      return journal.sends(token)
+    } finally {
+      lock.release()
+    }
+  }
+
+  fence(key: AttemptKey): void {
+    // This doesn't need the lock, which the refresh worker holds. The row that is written first
+    // counts, and a later attempt's row blocks the earlier ones.
+    this.#options.journal.void({ ...key, attempt: key.attempt + 2 })
+  }
+
+  latest(refreshLock: LockKey): number {
+    return this.#options.journal.latest(refreshLock)
+  }
+
+  sentAgoMs(refreshLock: LockKey): number | null {
+    const { clock, journal } = this.#options
+    const claimed = journal.claimedAt?.({ ...refreshLock, attempt: 1 }) ?? null
+    return claimed === null ? null : agoMs(claimed, currentMoment(clock))
+  }
+
+  kept(isWanted: (key: AttemptKey) => boolean = () => true): readonly RecordedAnswer[] {
+    const answers = this.#options.journal.answered().filter(({ key }) => isWanted(key))
+    return answers.flatMap(({ key, sealed }) => {
+      const exchange = this.#open(key, sealed)
+      return exchange === null ? [] : [{ key, exchange }]
+    })
+  }
+
+  forgetAnswer(key: AttemptKey): void {
+    this.#options.journal.settle(key)
+  }
+
+  close(): void {
+    this.#ahead?.close()
+    this.#options.journal.close()
+    this.#options.lock.close()
+  }
+
+  #acquire(): boolean {
+    return !this.#isSending && this.#options.lock.tryAcquire()
+  }
+
+  async #sendLocked(
+    key: AttemptKey,
+    request: RefreshRequest,
+    received: (exchange: Exchange) => void,
+  ): Promise<SendResult> {
+    const { clock, identity } = this.#options
+    const ahead = this.#ahead
+    this.#ahead = undefined
+    const options = { ...this.#options, encryptionKey: identity.encryptionKey }
+    const sent = await sendRequest(options, { key, request, atMs: clock.uptimeMs() }, ahead)
+    if (sent.type === "unsent") return sent
+    for await (const answer of answersOf(sent)) {
+      this.#record(answer)
+      if (sent.others !== undefined) received(sent.exchange)
+    }
+    return { type: "answered", exchange: sent.exchange }
+  }
+
+  #record(sent: AnsweredRequest): void {
+    try {
+      sent.record(this.#options.journal)
+    } catch {
+      // The record can't be written to the disk. A pair that was received is never thrown away,
+      // because the log may still accept it.
+    }
+  }
+
+  /**
+   * Returns null for a row that this identity can't open. The row stays, and the others are read
+   * anyway.
+   */
+  #open(key: AttemptKey, sealed: Uint8Array): Exchange | null {
+    return attempt(() => decodeExchange(this.#options.identity.open(sealed, recordContext(key))))
+  }
+}

@@ -1,0 +1,81 @@
+/**
+ * The messages between the primary process and the refresh worker process that it started, over the
+ * one pipe between them.
+ */
+
+import type { Exchange } from "../../core/oauth/types.ts"
+import type { AttemptKey } from "../../core/refresh/types.ts"
+import type { RefreshRequest } from "../../core/ports/refresh-worker.ts"
+import { encodeFrame, FrameDecoder } from "../../io/wire/frame.ts"
+
+/** Tells the refresh worker where it works and for whom. Nothing in it is secret. */
+export interface RefreshWorkerSetup {
+  readonly type: "warm"
+  readonly journal: string
+  readonly lock: string
+  /** The lock that the profile's primary process holds. */
+  readonly hostLock: string
+  /** The member's public key, for which responses are encrypted. */
+  readonly encryptionKey: Uint8Array
+  /** A refresh worker without an order exits after this time, in ms. */
+  readonly idleMs: number
+  /**
+   * The arguments of a Node process that opens the profile and commits recorded responses if it has
+   * no primary process. The first one is its program. An application that is the refresh worker
+   * (`runProgram`) needs only the others. Empty if there is no such program.
+   */
+  readonly committer: readonly string[]
+}
+
+export type ToRefreshWorker =
+  | RefreshWorkerSetup
+  /** Connect to this URL, but send nothing. */
+  | { readonly type: "dial"; readonly url: string; readonly proxy?: string | null | undefined }
+  /**
+   * Send the request. `atMs` is when the order was given, by the machine's uptime. `proxy` comes
+   * with the order, because it may contain a password, which other programs could read in the
+   * refresh worker's environment.
+   */
+  | {
+      readonly type: "go"
+      readonly key: AttemptKey
+      readonly request: RefreshRequest
+      readonly atMs: number
+      readonly proxy?: string | null | undefined
+      /**
+       * Set by primary processes that run 0.2.0. The refresh worker then sends the request only
+       * when the refresh lock is `granted`.
+       */
+      readonly waits?: boolean | undefined
+    }
+  | { readonly type: "granted" | "withdrawn" }
+
+export type FromRefreshWorker =
+  | { readonly type: "ready" }
+  /** No byte was sent, and none will be in this attempt. */
+  | { readonly type: "unsent"; readonly cause: string }
+  /**
+   * The response, before its record is on the disk. Not sent if the response is longer than a
+   * frame.
+   */
+  | { readonly type: "received"; readonly exchange: Exchange }
+  /** The record is on the disk and the lock is free. No other response is expected. */
+  | { readonly type: "answered" }
+
+export function frameOfPipe(message: ToRefreshWorker | FromRefreshWorker): Uint8Array {
+  return encodeFrame(message)
+}
+
+/**
+ * Splits the pipe's bytes into messages. Both ends have the same release, unless the package was
+ * replaced under a running primary process. Then the primary process starts the refresh worker of
+ * the next release. So fields of these messages are added, and never changed or removed.
+ */
+export class PipeReader<T extends ToRefreshWorker | FromRefreshWorker> {
+  readonly #decoder = new FrameDecoder()
+
+  /** @throws FrameError */
+  push(chunk: Uint8Array): readonly T[] {
+    return this.#decoder.push(chunk) as T[]
+  }
+}

@@ -1,0 +1,142 @@
+/**
+ * Starts processes that outlive this one. Such a process has a session of its own, gets no stream
+ * from its parent, and only those environment variables that a connection to the server needs. This
+ * file also decides what runs as the refresh worker: a file that Node runs, the application itself
+ * (`session/process/run-program.ts`), or text that Node reads from its stdin. The text is for
+ * bundles, which have no such file beside them. It is never written to a file, so no other program
+ * can change it and nothing is left behind.
+ */
+
+import type { ChildProcess } from "node:child_process"
+import type { Socket } from "node:net"
+import { fileURLToPath } from "node:url"
+import {
+  asNode,
+  currentExecutable,
+  isElectron,
+  isMacStore,
+  programBeside,
+  canStartChildPrograms,
+} from "../../io/machine/child-program.ts"
+import { pickVariables, backgroundEnvironment } from "../../io/machine/child-environment.ts"
+import { programText } from "./program-text.ts"
+
+/**
+ * The variables that an application also gets when it runs as the refresh worker. Electron finds
+ * its own settings with them before it runs the application's code.
+ */
+const PASSED_TO_APPLICATION = ["HOME", "XDG_CONFIG_HOME"] as const
+/** With this argument an application that calls `runProgram` is the refresh worker. */
+export const AS_REFRESH_WORKER = "--quorate-program=courier"
+
+/** With this argument Node runs what it reads from its stdin. */
+const FROM_STDIN = "-"
+
+/**
+ * Shared by all copies of this package in a process, because a bundle may have its own copy. The
+ * name isn't `quorate.program`, because an editor's extension with quorate 0.2.0 may have
+ * registered the editor's main file under that name.
+ */
+const REGISTERED = Symbol.for("quorate.program.main")
+
+/** Notes how this application is started: the arguments before {@link AS_REFRESH_WORKER}. */
+export function registerProgram(args: readonly string[]): void {
+  Reflect.set(globalThis, REGISTERED, args)
+}
+
+/**
+ * Returns the arguments that start the refresh worker. Null if this application can't start it. In
+ * Electron the application itself comes first, because a fuse may keep Electron from running
+ * anything else.
+ */
+export function refreshWorkerArguments(): readonly string[] | null {
+  if (isMacStore()) return null
+  const file = programBeside(import.meta.url, "program")
+  const own = Reflect.get(globalThis, REGISTERED) as readonly string[] | undefined
+  if (own !== undefined && (file === null || isElectron())) return [...own, AS_REFRESH_WORKER]
+  if (file !== null) return [file]
+  return programText !== "" && canStartChildPrograms() ? [FROM_STDIN] : null
+}
+
+/** Returns the environment for a process that we start. */
+export function environmentOf(
+  env: NodeJS.ProcessEnv,
+  flags: readonly string[],
+  electronAsNode: boolean,
+): Readonly<Record<string, string>> {
+  return { ...checkoutCache(import.meta.url), ...backgroundEnvironment(env, flags, electronAsNode) }
+}
+
+/**
+ * A cache for compiled code. In a checkout, Node strips the types from each file that it loads,
+ * which takes longer than the rest of a start.
+ */
+function checkoutCache(base: string | undefined): Readonly<Record<string, string>> {
+  if (base?.endsWith(".ts") !== true) return {}
+  // The cache is in this checkout, which only its owner can write. In a cache that all users share,
+  // any of them could replace the code.
+  return {
+    NODE_COMPILE_CACHE: fileURLToPath(new URL("../../../node_modules/.cache/quorate", base)),
+  }
+}
+
+/**
+ * Starts this executable detached from this process, as Node or as a refresh worker. Its descriptor
+ * 3 is a pipe where `pipe` is true.
+ */
+export function startDetached(args: readonly string[], pipe: boolean = false): ChildProcess {
+  const isNode = !args.includes(AS_REFRESH_WORKER)
+  const isText = args[0] === FROM_STDIN
+  // Loaded late, because the refresh worker also loads this file but seldom starts a process, and
+  // callers wait for the worker's own start.
+  const { spawn } = process.getBuiltinModule("node:child_process")
+  const child = spawn(currentExecutable(), isNode ? asNode(args) : args, {
+    detached: true,
+    windowsHide: true,
+    cwd: "/",
+    env: {
+      ...environmentOf(process.env, process.execArgv, isNode && isElectron()),
+      ...(isNode ? {} : pickVariables(process.env, PASSED_TO_APPLICATION)),
+    },
+    // Overlapped, because on Windows a pending read would hold up every write of a normal "pipe".
+    stdio: [isText ? "pipe" : "ignore", "ignore", "ignore", pipe ? "overlapped" : "ignore"],
+  })
+  child.unref()
+  if (isText) {
+    const stdin = child.stdin as Socket
+    // The refresh worker gets no order before it has read all of it.
+    stdin.on("error", () => {}).end(programText)
+    stdin.unref()
+  }
+  // A failed start doesn't have to be handled here, because callers check what the process does.
+  return child.on("error", () => {})
+}
+
+// Starts the refresh worker's process before its primary process is ready to use it. Both take
+// about the same time, and a caller waits for both. `RefreshWorkerProcess` takes the process over. If it
+// doesn't, the process exits after ten seconds, or together with this one.
+
+let waiting: ChildProcess | null = null
+
+/** Call this if a refresh will follow as soon as this process is the profile's primary. */
+export function startRefreshWorkerAhead(): void {
+  const program = refreshWorkerArguments()
+  if (program === null || waiting !== null) return
+  try {
+    waiting = startDetached(program, true)
+  } catch {
+    // The primary process tries again. If no process can be started, it sends the request itself.
+    return
+  }
+  const pipe = waiting.stdio[3] as Socket | null
+  pipe?.on("error", () => {})
+  pipe?.unref()
+}
+
+/** Returns the process that was started ahead. Null if there is none, or if it has exited. */
+export function takeStarted(): ChildProcess | null {
+  const started = waiting
+  waiting = null
+  const isOver = started === null || started.exitCode !== null || started.signalCode !== null
+  return isOver ? null : started
+}

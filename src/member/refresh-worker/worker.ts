@@ -1,0 +1,314 @@
+/**
+ * The refresh worker process: waits for an order, sends the request, records the response, waits
+ * for the next order, and exits when none comes. This file decides when the worker rejects an
+ * order, and what it does with a response when the primary process has exited. It cannot decrypt
+ * recorded responses and reads no token.
+ *
+ * Loads as little as it can: when a refresh was not foreseen, a caller waits for this process to
+ * start.
+ */
+
+import { existsSync } from "node:fs"
+import type { Socket } from "node:net"
+import { setImmediate as nextLoopPass, setTimeout as pause } from "node:timers/promises"
+import { InvariantError } from "../../core/base/assert.ts"
+import { ORDER_TAKEN_MS } from "../../core/refresh/timings.ts"
+import type { Exchange } from "../../core/oauth/types.ts"
+import type { AttemptKey } from "../../core/refresh/types.ts"
+import { sealerTo } from "../../io/crypto/sealed-to.ts"
+import { connectEarly } from "../../io/oauth/early-connection.ts"
+import { sendExchange } from "../../io/oauth/exchange.ts"
+import { systemClock } from "../../io/machine/clock.ts"
+import { machineLock } from "../../io/machine/lock.ts"
+import type { Journal } from "../../core/ports/refresh-worker.ts"
+import type { MachineLock } from "../../core/ports/machine-lock.ts"
+import type { ConnectionAhead } from "../../core/ports/token-endpoint.ts"
+import { sqliteJournal } from "../../io/storage/sqlite-journal.ts"
+import {
+  frameOfPipe,
+  type FromRefreshWorker,
+  PipeReader,
+  type ToRefreshWorker,
+  type RefreshWorkerSetup,
+} from "./pipe-messages.ts"
+import {
+  type AnsweredRequest,
+  answersOf,
+  bringsTokens,
+  type SendOrder,
+  sendRequest,
+  type SentRequest,
+} from "./send-request.ts"
+import { startDetached } from "./start-process.ts"
+
+/**
+ * Wait this long for the lock, in ms, because a process that judges a record holds it for a moment.
+ */
+const LOCK_MS = 250
+/**
+ * Wait this long for the first message, in ms. A primary process sends it immediately. Another
+ * program at the end of the pipe never does.
+ */
+const FIRST_MESSAGE_MS = 10_000
+/** An order from a 0.2.0 primary process waits this long for its refresh lock, in ms. */
+const GRANT_MS = 2_000
+/**
+ * A record that can't be written is tried again after this time, in ms. The backoff doubles each
+ * time, up to a limit.
+ */
+const WRITE_RETRY_MS = 250
+const WRITE_RETRY_MS_MAX = 5_000
+
+interface RefreshWorkerFiles {
+  readonly setup: RefreshWorkerSetup
+  journal: Journal
+  readonly lock: MachineLock
+}
+
+/** Commits recorded responses, given the arguments of the committer (`RefreshWorkerSetup`). */
+export type Commit = (committer: readonly string[]) => Promise<void> | void
+
+/** Serves the primary process at the other end of the pipe, then exits. */
+export function runWorker(pipe: Socket, commit: Commit = startCommitter): void {
+  new RefreshWorkerLoop(pipe, commit).start()
+}
+
+function startCommitter(committer: readonly string[]): void {
+  if (committer[0] !== "") startDetached(committer)
+}
+
+class RefreshWorkerLoop {
+  readonly #pipe: Socket
+  readonly #commit: Commit
+  readonly #reader = new PipeReader<ToRefreshWorker>()
+  #files: RefreshWorkerFiles | null = null
+  #idle: NodeJS.Timeout | undefined
+  #ahead: ConnectionAhead | undefined
+  #isSending = false
+  #isAlone = false
+  /** Ends an order's wait for its refresh lock. */
+  #grant: (isGranted: boolean) => void = () => {}
+  #isLeaving = false
+  /** The attempt that last got a response. */
+  #last: AttemptKey | null = null
+
+  constructor(pipe: Socket, commit: Commit) {
+    this.#pipe = pipe
+    this.#commit = commit
+  }
+
+  start(): void {
+    for (const signal of ["SIGINT", "SIGHUP", "SIGQUIT", "SIGPIPE"] as const) {
+      process.on(signal, () => {})
+    }
+    // A shutdown of the machine doesn't have to wait for a refresh worker without an order.
+    process.on("SIGTERM", () => {
+      if (this.#isLeaving) process.exit(0)
+      this.#leaveUnlessSending()
+    })
+    this.#pipe.on("data", (chunk) => {
+      try {
+        for (const order of this.#reader.push(chunk)) this.#receive(order)
+      } catch {
+        // The journal can't be used, or the pipe's bytes aren't messages. The primary process sees
+        // the pipe close, and sends the request itself.
+        this.#leaveUnlessSending()
+      }
+    })
+    const over = (): void => {
+      this.#isAlone = true
+      this.#grant(false)
+      this.#leaveUnlessSending()
+    }
+    this.#pipe.on("error", over).on("end", over).on("close", over)
+    this.#idle = setTimeout(over, FIRST_MESSAGE_MS).unref()
+  }
+
+  #leaveUnlessSending(): void {
+    if (this.#isSending || this.#isLeaving) return
+    this.#isLeaving = true
+    void this.#commitRecord().finally(() => process.exit(0))
+  }
+
+  /**
+   * Gets the record committed if the profile has no primary process. Otherwise the record, and
+   * other members with it, would wait until a process opens the profile. If a short command has
+   * refreshed, committed the record and exited, there is nothing left to do.
+   */
+  async #commitRecord(): Promise<void> {
+    if (this.#files === null || this.#last === null) return
+    const { committer, hostLock, journal } = this.#files.setup
+    try {
+      const lock = machineLock(hostLock)
+      const isNobodyThere = lock.tryAcquire()
+      lock.close()
+      if (!isNobodyThere || committer.length === 0 || !isRecorded(journal, this.#last)) return
+      await this.#commit(committer)
+    } catch {
+      // The record is kept. The next process that opens the profile commits it.
+    }
+  }
+
+  #receive(message: ToRefreshWorker): void {
+    switch (message.type) {
+      case "warm":
+        return this.#setUp(message)
+      case "dial":
+        this.#ahead?.close()
+        this.#ahead = connectEarly(message.url, message.proxy)
+        return
+      case "go":
+        if (this.#files === null || this.#isSending) return
+        this.#isSending = true
+        clearTimeout(this.#idle)
+        void this.#handle(
+          this.#files,
+          message,
+          message.waits === true ? this.#waitForMachineLock() : undefined,
+        )
+        return
+      case "granted":
+      case "withdrawn":
+        return this.#grant(message.type === "granted")
+    }
+  }
+
+  #setUp(setup: RefreshWorkerSetup): void {
+    const journal = sqliteJournal(setup.journal)
+    this.#files = { setup, journal, lock: machineLock(setup.lock) }
+    this.#leaveWhenIdle(setup)
+    this.#write({ type: "ready" })
+  }
+
+  /**
+   * A primary process that runs 0.2.0 gives its order before it has the refresh lock. Resolves with
+   * true if it got the refresh lock.
+   */
+  #waitForMachineLock(): Promise<boolean> {
+    return new Promise((resolve) => {
+      this.#grant = resolve
+      setTimeout(() => resolve(false), GRANT_MS)
+    })
+  }
+
+  #leaveWhenIdle({ idleMs }: RefreshWorkerSetup): void {
+    clearTimeout(this.#idle)
+    this.#idle = setTimeout(() => this.#leaveUnlessSending(), idleMs).unref()
+  }
+
+  async #handle(
+    files: RefreshWorkerFiles,
+    order: SendOrder,
+    refreshLock?: Promise<boolean>,
+  ): Promise<void> {
+    const isRefused = (await refreshLock) === false
+    const sent: SentRequest = isRefused
+      ? { type: "unsent", cause: "not_claimed" }
+      : await this.#send(files, order)
+    if (sent.type === "unsent") {
+      files.lock.release()
+      // The process exits, because the journal may have failed. Then only another process can use
+      // it.
+      this.#pipe.end(frameOfPipe(sent), () => process.exit(0))
+      return
+    }
+    // The primary process proposes the log entry while the disk writes the record.
+    this.#reportExchange(sent.exchange)
+    for await (const answer of answersOf(sent)) {
+      await recordAnswer(files, answer)
+      if (answer === sent || bringsTokens(answer.exchange)) this.#last = answer.key
+    }
+    // Free the lock before the primary process is notified, because the next refresh must not find
+    // it taken.
+    files.lock.release()
+    this.#write({ type: "answered" })
+    this.#isSending = false
+    if (this.#isAlone) this.#leaveUnlessSending()
+    else this.#leaveWhenIdle(files.setup)
+  }
+
+  async #send(
+    { setup, journal, lock }: RefreshWorkerFiles,
+    order: SendOrder,
+  ): Promise<SentRequest> {
+    const ahead = this.#ahead
+    this.#ahead = undefined
+    const late = systemClock.uptimeMs() - order.atMs > ORDER_TAKEN_MS
+    if (late || (await this.#isAbandoned())) return { type: "unsent", cause: "not_claimed" }
+    try {
+      const until = performance.now() + LOCK_MS
+      while (!lock.tryAcquire()) {
+        if (performance.now() >= until) return { type: "unsent", cause: "courier_busy" }
+        await pause(5)
+      }
+      const { encryptionKey } = setup
+      const parts = { journal, send: sendExchange, crypto: { sealerTo }, encryptionKey }
+      return await sendRequest({ ...parts, clock: systemClock }, order, ahead)
+    } catch {
+      // This only throws before the first byte. A claim that fails ends the exchange, and nothing
+      // after it throws.
+      return { type: "unsent", cause: "journal_failed" }
+    }
+  }
+
+  /**
+   * Resolves with true if the primary process has exited. If this process was stopped for a while,
+   * another primary may have started, which doesn't know about the order and sends the request
+   * itself. The pipe reports its end one iteration of the event loop after its last message.
+   */
+  async #isAbandoned(): Promise<boolean> {
+    await nextLoopPass()
+    await nextLoopPass()
+    return this.#isAlone
+  }
+
+  #reportExchange(exchange: Exchange): void {
+    try {
+      this.#write({ type: "received", exchange })
+    } catch {
+      // The exchange is too long for a frame, so the primary process reads the record.
+    }
+  }
+
+  #write(message: FromRefreshWorker): void {
+    this.#pipe.write(frameOfPipe(message))
+  }
+}
+
+/**
+ * Writes the record, retrying for as long as the write fails, because the response exists nowhere
+ * else. Keeps the lock meanwhile, which shows other processes that the response may still come.
+ * Exits if the journal's file is gone.
+ */
+async function recordAnswer(files: RefreshWorkerFiles, sent: AnsweredRequest): Promise<void> {
+  const path = files.setup.journal
+  for (let waitMs = WRITE_RETRY_MS; ; waitMs = Math.min(2 * waitMs, WRITE_RETRY_MS_MAX)) {
+    try {
+      return sent.record(files.journal)
+    } catch (error) {
+      if (error instanceof InvariantError) process.exit(0)
+    }
+    await pause(waitMs)
+    try {
+      files.journal.close()
+      // Opening it would create a new journal in a profile that was deleted.
+      if (!existsSync(path)) process.exit(0)
+      // A journal that failed once stays unusable.
+      files.journal = sqliteJournal(path)
+    } catch {
+      // The next pass of the loop fails in the same way, and waits.
+    }
+  }
+}
+
+/**
+ * Opens the journal again, because the handle that recorded the response may have failed before.
+ */
+function isRecorded(path: string, key: AttemptKey): boolean {
+  const journal = sqliteJournal(path)
+  try {
+    return journal.read(key).type === "answered"
+  } finally {
+    journal.close()
+  }
+}

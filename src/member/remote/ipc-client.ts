@@ -1,0 +1,238 @@
+/**
+ * The coordinator of an IPC client (a "guest"): a process that uses a profile through its primary
+ * process (the "host"). It passes commands on to the primary process's member, and keeps the token
+ * and status that the primary sends. It never sees a refresh token, except in a login that it
+ * starts itself.
+ */
+
+import { expiryDateMs } from "../../core/base/expiry.ts"
+import { Announcer } from "../../core/base/announcer.ts"
+import type { TokenTarget } from "../../core/oauth/targets.ts"
+import type { ProviderSettings } from "../../core/oauth/types.ts"
+import {
+  answerIn,
+  callOf,
+  type IpcNotice,
+  type PrimaryView,
+} from "../../io/machine/ipc/ipc-protocol.ts"
+import type { IpcLink } from "../../io/machine/ipc/client-socket.ts"
+import type { Clock } from "../../core/ports/clock.ts"
+import type { Answer, Argument, CommandName } from "../../core/ports/commands.ts"
+import type {
+  ClusterStatus,
+  Coordinator,
+  CoordinatorEvent,
+  CurrentToken,
+} from "../../core/ports/coordinator.ts"
+import { type Demand, isSameVersion } from "../../core/refresh/types.ts"
+
+export interface IpcClientOptions {
+  readonly link: IpcLink
+  readonly clock: Clock
+  /**
+   * Called once when the primary process has exited, before pending requests fail. Never called
+   * after `close`.
+   */
+  readonly lost: () => void
+  /** Tells long-running processes whether they will be the next primary process. */
+  readonly heir: (isHeir: boolean) => void
+}
+
+/** Longer than the primary process itself waits for a quorum. */
+const REQUEST_MS = 35_000
+/**
+ * An IPC client that reads the status asks the primary process for a newer one after this time, in
+ * ms. The primary sends important changes by itself. If thirty IPC clients asked at once, they
+ * would delay the refresh that they wait for.
+ */
+const ASK_STATUS_AFTER_MS = 250
+/** Tell the primary process after this time, in ms, that a caller uses the token. */
+const USED_AFTER_MS = 100
+const STATUS_TIMEOUT_MS = 30_000
+const SUSPEND_MS = 5_000
+/**
+ * A primary process responds within a millisecond. If there is no response after this time, in ms,
+ * it is asleep or stuck.
+ */
+const SILENT_AFTER_MS = 2_000
+
+export class IpcClient extends Announcer<CoordinatorEvent> implements Coordinator {
+  readonly #options: IpcClientOptions
+  #view: PrimaryView
+  #cancelAsking: (() => void) | null = null
+  /** The uses of a token that the primary process doesn't know yet. */
+  readonly #uses: IpcNotice[] = []
+  #closed = false
+
+  constructor(options: IpcClientOptions) {
+    super()
+    this.#options = options
+    this.#view = options.link.view
+    options.link.attach({
+      view: (view) => this.#viewChanged(view),
+      event: (event) => this.emit(event),
+      heir: options.heir,
+      closed: () => this.#primaryLost(),
+    })
+  }
+
+  start(): Promise<void> {
+    return Promise.resolve()
+  }
+
+  token(): CurrentToken | null {
+    return this.#view.token
+  }
+
+  demand({ epoch, force, generation, target }: Demand): void {
+    const named = target === undefined ? {} : { target }
+    this.#options.link.note({ type: "demand", epoch, generation, force, ...named })
+    // A demand has no response. This request has one, and shows whether the primary process is
+    // alive.
+    this.#askForStatus()
+  }
+
+  /**
+   * Tells the primary process later, because other IPC clients may still be waiting for the same
+   * token.
+   */
+  used(target?: TokenTarget): void {
+    const { clock } = this.#options
+    const note = { type: "used", ...(target === undefined ? {} : { target }) } as const
+    if (this.#uses.push(note) > 1) return
+    clock.timer(clock.nowMs() + USED_AFTER_MS, () => this.#sendUses())
+  }
+
+  #sendUses(): void {
+    for (const note of this.#uses.splice(0)) this.#options.link.note(note)
+  }
+
+  provider(): ProviderSettings | null {
+    return this.#view.provider
+  }
+
+  async run<C extends CommandName>(command: C, argument: Argument<C>): Promise<Answer<C>> {
+    const { link } = this.#options
+    return answerIn(command, await link.call(callOf(command, argument), REQUEST_MS))
+  }
+
+  async suspend(): Promise<void> {
+    await this.#options.link.call({ type: "suspend" }, SUSPEND_MS).catch(() => {})
+  }
+
+  resume(): void {
+    this.#options.link.note({ type: "resume" })
+  }
+
+  status(): ClusterStatus {
+    this.#askForStatus()
+    return this.#knownStatus()
+  }
+
+  #knownStatus(): ClusterStatus {
+    const since = this.#options.link.waitingSinceMs
+    const silent = since !== null && performance.now() - since > SILENT_AFTER_MS
+    return statusNow(this.#view, this.#options.clock, silent ? "host_silent" : null)
+  }
+
+  close(): Promise<void> {
+    this.#closed = true
+    this.#primaryAnswered()
+    this.#sendUses()
+    this.#options.link.close()
+    return Promise.resolve()
+  }
+
+  /** Asks for changes that the primary process doesn't send by itself, such as another leader. */
+  #askForStatus(): void {
+    const { clock, link } = this.#options
+    if (this.#closed || link.waitingSinceMs !== null) return
+    this.#cancelAsking ??= clock.timer(clock.nowMs() + ASK_STATUS_AFTER_MS, () => {
+      this.#cancelAsking = null
+      link.call({ type: "look" }, STATUS_TIMEOUT_MS).catch(() => {
+        // No caller waits for this response. `closed` reports a primary process that has exited.
+      })
+    })
+  }
+
+  #primaryAnswered(): void {
+    this.#cancelAsking?.()
+    this.#cancelAsking = null
+  }
+
+  #viewChanged(view: PrimaryView): void {
+    this.#primaryAnswered()
+    const before = this.#view
+    this.#view = view
+    if (!sameToken(before.token, view.token)) {
+      this.emit({ type: "token", token: view.token })
+    }
+    const { stage, cause } = before.status
+    if (stage !== view.status.stage || cause !== view.status.cause) {
+      this.emit({ type: "status", status: this.#knownStatus() })
+    }
+  }
+
+  #primaryLost(): void {
+    if (this.#closed) return
+    this.#closed = true
+    this.#primaryAnswered()
+    this.#options.lost()
+  }
+}
+
+/** Returns true if callers would get the same token from both. */
+export function sameToken(a: CurrentToken | null, b: CurrentToken | null): boolean {
+  if (a === null || b === null) return a === b
+  if (a.refused?.length !== b.refused?.length) return false
+  return a.accessToken === b.accessToken && isSameVersion(a, b)
+}
+
+/**
+ * Returns true if the token hasn't expired. It compares the uptime, because the wall clock may be
+ * changed.
+ */
+export function isValid(token: CurrentToken | null, clock: Clock): boolean {
+  return token !== null && clock.uptimeMs() < token.endsAtUptimeMs
+}
+
+/**
+ * Corrects an older status to what is true now. An expired token isn't ready. While the primary
+ * process doesn't respond (`trouble` says why), it is unknown whether there is a quorum or a new
+ * login.
+ */
+export function statusNow(
+  { status, token }: { readonly status: ClusterStatus; readonly token: CurrentToken | null },
+  clock: Clock,
+  trouble: string | null,
+): ClusterStatus {
+  const valid = isValid(token, clock)
+  const told = valid && token !== null ? withExpiryOf(token, status, clock) : status
+  const { stage, cause, expiresAt: expiresAtMs, since: sinceMs } = told
+  const known =
+    trouble === null
+      ? told
+      : { ...told, quorum: false, leader: null, nextAttemptAt: null, ifClosed: undefined }
+  if (trouble !== null) {
+    if (valid) return { ...known, stage: stage === "refreshing" ? stage : "ready", cause: trouble }
+    const usable = stage === "ready" || stage === "refreshing"
+    const since = usable ? Math.max(sinceMs, expiresAtMs ?? sinceMs) : sinceMs
+    return { ...known, stage: "connecting", cause: trouble, since }
+  }
+  // A primary process that runs 0.1.0 reports a refresh although it waits until somebody uses the
+  // expired token.
+  if (stage === "refreshing" && cause === "idle") return { ...known, stage: "ready", cause: null }
+  // A cause didn't matter while the token was valid. Now it is the reason why there is no token,
+  // except for a witness, which needs none.
+  const isAtRest = valid || stage !== "ready" || cause === null
+  if (isAtRest || told.members.some((one) => one.self && one.capability === "witness")) return known
+  return { ...known, stage: "connecting", since: expiresAtMs ?? clock.wallMs() }
+}
+
+/** The wall clock may have been set since the status was sent. */
+function withExpiryOf(token: CurrentToken, status: ClusterStatus, clock: Clock): ClusterStatus {
+  if (status.expiresAt === null) return status
+  const { endsAtUptimeMs } = token
+  const expiresAt = expiryDateMs({ expiresAtMs: status.expiresAt, endsAtUptimeMs }, clock)
+  return expiresAt === status.expiresAt ? status : { ...status, expiresAt }
+}

@@ -1,0 +1,164 @@
+/**
+ * Makes this process the primary process of a profile. Decides the order in which the profile's
+ * files are opened and closed. `build-member.ts` puts the member together. This file is only loaded
+ * once the lock is held, because it brings the schemas and, for a member with peers, the network.
+ * IPC clients need neither.
+ */
+
+import { systemClock } from "../../io/machine/clock.ts"
+import { serveProfile } from "../../io/machine/ipc/primary-socket.ts"
+import { machineLock } from "../../io/machine/lock.ts"
+import type { ProfileDirectory } from "../../io/machine/profile.ts"
+import { onNetworkChange } from "../../io/machine/network-change.ts"
+import { beforeSleep } from "../../io/machine/sleep-signal.ts"
+import { MemberPort } from "../../io/network/member-port.ts"
+import type { Coordinator } from "../../core/ports/coordinator.ts"
+import type { AtRest } from "../../core/ports/crypto.ts"
+import type { Log } from "../../core/ports/log.ts"
+import type { MachineLock } from "../../core/ports/machine-lock.ts"
+import type { Storage } from "../../core/ports/storage.ts"
+import { sqliteStorage } from "../../io/storage/sqlite.ts"
+import { parseSessionOptions, type SessionOptions } from "../../io/wire/options/session.ts"
+import { PrimaryTickets } from "../invite/primary-tickets.ts"
+import { updateTokenCache, updateTokenCacheSoon } from "../profile/cached-token.ts"
+import { openProfile, type Profile, wantedSettings } from "../profile/profile.ts"
+import { buildMember, loadWitnessStorage } from "./build-member.ts"
+import type { PrimaryMember } from "./primary-election.ts"
+import { lastAnswer } from "./last-answer.ts"
+import { OldReleases } from "./old-releases.ts"
+import { learnTimeAfterBoot } from "./time-after-boot.ts"
+
+/**
+ * Only watch for sleep and network changes after the primary process has run this long (ms). Most
+ * commands finish sooner.
+ */
+const STAYING_MS = 2_000
+
+export interface PrimaryOptions {
+  readonly directory: ProfileDirectory
+  readonly options: SessionOptions
+  /** Returns the profile's key. `create` makes one if there is none. */
+  readonly keyOf: (create: boolean) => Promise<AtRest>
+  /** Called when the member has to be built again. */
+  readonly reopen: () => void
+  /**
+   * True if this process exits soon, so that other processes must not hand it a ticket or the vote.
+   */
+  readonly isShortLived: boolean
+  readonly log: Log | null
+}
+
+/**
+ * Opens the store, starts the member and serves the IPC clients. The caller holds `lock`. It is
+ * released at the end of `close`, or if this function throws.
+ *
+ * @throws QuorateError like `openSession`.
+ */
+export async function hostProfile(
+  { directory, isShortLived, keyOf, log, options, reopen }: PrimaryOptions,
+  lock: MachineLock,
+): Promise<PrimaryMember> {
+  try {
+    const settings = parseSessionOptions(options)
+    const sealed = await keyOf(settings.provider !== null)
+    const storage = sqliteStorage(directory.stateDb)
+    try {
+      const profile = openProfile(directory, storage, sealed, wantedSettings(settings))
+      await learnTimeAfterBoot({ directory, atRest: sealed, storage, log })
+      const witnessUrl = settings.cluster.witnessStorage ?? storage.readBlob("witness-url")
+      const witness = witnessUrl === null ? undefined : await loadWitnessStorage()
+      const memberPort = new MemberPort()
+      const left = isShortLived ? null : new PrimaryTickets(directory, sealed, memberPort)
+      const older = new OldReleases(storage)
+      const coordinator = buildMember(profile, storage, {
+        oldestLevel: () => older.level(),
+        settings,
+        isShortLived,
+        log,
+        reopen,
+        memberPort,
+        witness,
+        makeTicket: left === null ? undefined : (...about) => left.make(...about),
+      })
+      const hosted = await serve(coordinator, storage, profile, lock, older)
+      return { coordinator, memberPort, close: () => (left?.close(), hosted.close()) }
+    } catch (error) {
+      storage.close()
+      throw error
+    }
+  } catch (error) {
+    lock.close()
+    throw error
+  }
+}
+
+async function serve(
+  coordinator: Coordinator,
+  storage: Storage,
+  profile: Profile,
+  lock: MachineLock,
+  older: OldReleases,
+): Promise<PrimaryMember> {
+  try {
+    // A hardened member needs this key to decrypt its tokens, so load it before callers see the
+    // member.
+    if (coordinator.status().hardened === true) await profile.identity.hybridKey()
+    // IPC clients can already connect while the member writes its first vote.
+    const started = coordinator.start()
+    const ipcClients = await serveProfile(profile.directory, coordinator, started, () =>
+      older.seen(),
+    )
+    updateTokenCacheSoon(coordinator, storage, profile.atRest)
+    const stay = followMachine(coordinator)
+    return {
+      coordinator,
+      close: async () => {
+        stay()
+        const courierLock = (): MachineLock => machineLock(profile.directory.courierLock)
+        // Run every step, even if an earlier one fails. If the member went on without its lock, it
+        // would serve IPC clients beside the next primary process. If the lock stayed taken, no
+        // process could become the primary while this application runs.
+        await inTurn([
+          () => lastAnswer({ coordinator, clock: systemClock, lock: courierLock }),
+          () => updateTokenCache(coordinator, storage, profile.atRest),
+          () => ipcClients.close(),
+          () => coordinator.close(),
+          () => lock.close(),
+        ])
+      },
+    }
+  } catch (error) {
+    await coordinator.close()
+    throw error
+  }
+}
+
+/**
+ * Runs all steps and ignores their errors, because a closing session has no caller who could fix a
+ * disk.
+ */
+async function inTurn(steps: readonly (() => unknown)[]): Promise<void> {
+  for (const step of steps) {
+    try {
+      await step()
+    } catch {
+      // The member has already reported that its store failed. Readers keep using the older view.
+    }
+  }
+}
+
+/**
+ * Suspends the member before the machine sleeps, and wakes it afterwards.
+ *
+ * @returns a function that stops this.
+ */
+function followMachine(coordinator: Coordinator): () => void {
+  const wake = (): void => coordinator.resume()
+  let ends = [
+    systemClock.timer(systemClock.nowMs() + STAYING_MS, () => {
+      // After a change of network the member's connections are as dead as after sleep.
+      ends = [beforeSleep({ sleep: () => coordinator.suspend(), wake }), onNetworkChange(wake)]
+    }),
+  ]
+  return () => ends.forEach((end) => end())
+}

@@ -1,0 +1,330 @@
+import { describe, expect, test } from "vitest"
+
+import { genesis } from "../../../../src/core/refresh/state/apply.ts"
+import type { LogEntry, ReportEntry, ResultEntry } from "../../../../src/core/refresh/types.ts"
+import {
+  DOUBT,
+  lockInDoubt,
+  LOGIN,
+  MEMBERS,
+  provider,
+  REJECTED,
+  report,
+  result,
+  state,
+  turn,
+  UNSPENT,
+} from "../fixtures.ts"
+import {
+  memberAlone,
+  ASKS_PEERS,
+  Bench,
+  offlineEnded,
+  KEYS,
+  LOGGED_IN,
+  resultOfB,
+  MULTI,
+  spendEffect,
+  STRICT,
+  typesOf,
+  WALL,
+  withoutType,
+} from "./bench.ts"
+
+describe("a member's own turn", () => {
+  test("a committed turn is sent once by the process that proposed it", () => {
+    const bench = new Bench("b", LOGGED_IN)
+
+    expect(typesOf(bench.commit(turn("b"), true))).toEqual(["spend"])
+    expect(bench.step({ type: "wake" })).toEqual([])
+  })
+
+  test("a turn that an earlier process proposed is judged, and never sent", () => {
+    const applied = new Bench("b", LOGGED_IN)
+    const restored = new Bench("b", genesis("cluster", MEMBERS))
+    const opened = new Bench("b", state(KEYS, LOGIN, turn("b")), null)
+
+    expect(typesOf(applied.commit(turn("b"), false))).toEqual(["judge"])
+    expect(
+      typesOf(restored.step({ type: "restored", state: state(KEYS, LOGIN, turn("b")) })),
+    ).toEqual(["judge"])
+    expect(typesOf(opened.step({ type: "wake" }))).toEqual(["judge"])
+  })
+
+  test("another member's turn is neither sent nor judged", () => {
+    expect(new Bench("b", LOGGED_IN).commit(turn("c"))).toEqual([])
+  })
+
+  // The member's courier may still be sending the request. Under `reject` a second turn would then
+  // use up the only resend that is allowed.
+  test("a member replaces its own turn if it is in doubt, and not because it is silent", () => {
+    const bench = new Bench("b", MULTI)
+    bench.commit(turn("b"), true)
+    bench.demand()
+    bench.now = 100_000
+
+    expect(bench.step({ type: "wake" })).toEqual([])
+    expect(bench.planner.nextWakeAt).toBeNull()
+    bench.commit(report(bench.open, { ...DOUBT, atMs: WALL + bench.now }, "b"))
+    bench.now += 1_000
+    expect(bench.step({ type: "wake" })).toMatchObject([
+      { type: "propose", entry: { holder: "b", replaces: bench.open } },
+    ])
+  })
+
+  test("a turn whose courier is at work is judged again after a moment", () => {
+    const bench = new Bench("b", LOGGED_IN)
+    bench.commit(turn("b"), false)
+
+    expect(bench.step({ type: "busy", turn: bench.open })).toEqual([])
+    expect(bench.planner.nextWakeAt).toBe(250)
+    bench.now = 250
+    expect(typesOf(bench.step({ type: "wake" }))).toEqual(["judge"])
+  })
+
+  test("the outcome of a turn is proposed again if the log refused the proposal", () => {
+    const bench = new Bench("b", LOGGED_IN)
+    bench.commit(turn("b"), true)
+    const entry = result(2, { by: "b" }) as ResultEntry
+    const key = "kept 1.2"
+
+    expect(bench.step({ type: "outcome", turn: bench.open, entry })).toEqual([
+      { type: "propose", key, entry },
+    ])
+    expect(bench.step({ type: "proposal-ended", key, result: "refused" })).toEqual([])
+    bench.now = 300
+    expect(bench.step({ type: "wake" })).toEqual([{ type: "propose", key, entry }])
+    expect(bench.commit(entry)).toEqual([])
+  })
+
+  test("a turn in doubt is reported once, and then waits for its record", () => {
+    const bench = new Bench("b", LOGGED_IN)
+    bench.commit(turn("b"), true)
+    const entry = report(bench.open, DOUBT, "b") as
+      | ResultEntry
+      | Extract<LogEntry, { type: "report" }>
+
+    expect(typesOf(bench.step({ type: "outcome", turn: bench.open, entry }))).toEqual(["propose"])
+    bench.commit(entry)
+    bench.step({ type: "proposal-ended", key: `turn ${bench.open}`, result: "committed" })
+    expect(bench.step({ type: "wake" })).toEqual([])
+    expect(bench.demand(true)).toEqual([])
+  })
+
+  test("a turn that ended before its pair arrived does not cost the pair", () => {
+    const bench = new Bench("b", LOGGED_IN)
+    bench.commit(turn("b"), true)
+    const number = bench.open
+    bench.commit({ type: "remove", member: "c", holderIsGone: true })
+    bench.commit(report(number, UNSPENT, "b"))
+
+    const entry = result(2, { by: "b" }) as ResultEntry
+
+    expect(bench.step({ type: "outcome", turn: number, entry }).map(({ type }) => type)).toEqual([
+      "propose",
+    ])
+  })
+})
+
+describe("a member's own turn whose request did not leave", () => {
+  const unsent = (policy: Parameters<typeof provider>[0], fallback: "proof" | "never"): Bench => {
+    const bench = new Bench("b", state(KEYS, provider(policy), LOGIN), "a", { fallback })
+    bench.step({ type: "caught-up" })
+    bench.demand()
+    bench.commit(turn("b"), true)
+    bench.step({ type: "leader", leader: null })
+    const own = { ...lockInDoubt(), number: bench.open, holder: "b", doubt: null }
+    bench.step({ type: "unsent", turn: own, cause: "ECONNREFUSED" })
+    bench.now = 1_000
+    return bench
+  }
+
+  test.each(["strict", "idempotent", "confirm"] as const)(
+    "an unsent turn is sent again without a leader under %s, where no other member can take it over yet",
+    (type) => {
+      expect(withoutType(unsent({ type }, "proof").step({ type: "wake" }), "send")).toMatchObject([
+        { type: "spend", consent: false },
+      ])
+    },
+  )
+
+  test.each(["multi-use", "reject"] as const)(
+    "an unsent turn is judged, not sent again, under %s",
+    (type) => {
+      const bench = new Bench("b", state(KEYS, provider({ type }), LOGIN, turn("b")))
+      bench.step({ type: "caught-up" })
+      bench.step({ type: "leader", leader: null })
+      const own = { ...lockInDoubt(), number: 4, holder: "b", doubt: null }
+
+      expect(typesOf(bench.step({ type: "unsent", turn: own, cause: "x" }))).toEqual(["judge"])
+    },
+  )
+
+  test("an unsent turn is judged if the provider is unknown", () => {
+    const bench = new Bench("b", state(KEYS, LOGIN, turn("b")))
+    bench.step({ type: "caught-up" })
+    bench.step({ type: "leader", leader: null })
+    const own = { ...lockInDoubt(), number: 3, holder: "b", doubt: null }
+
+    expect(typesOf(bench.step({ type: "unsent", turn: own, cause: "x" }))).toEqual(["judge"])
+  })
+
+  test("an unsent turn is reported with its number", () => {
+    const bench = unsent({ type: "strict" }, "proof")
+    bench.step({ type: "leader", leader: "c" })
+    const entry = report(bench.open, UNSPENT, "b") as ReportEntry
+
+    expect(bench.step({ type: "outcome", turn: bench.open, entry })).toEqual([
+      { type: "propose", key: `turn ${bench.open}`, entry },
+    ])
+  })
+
+  test("an unsent turn is judged once a leader is heard", () => {
+    const bench = unsent({ type: "strict" }, "proof")
+
+    expect(bench.step({ type: "leader", leader: "c" })).toMatchObject([
+      { type: "judge", cause: "ECONNREFUSED" },
+    ])
+  })
+
+  test("an unsent turn is not sent again if the application forbids refreshes without a quorum", () => {
+    expect(
+      typesOf(withoutType(unsent({ type: "strict" }, "never").step({ type: "wake" }), "send")),
+    ).toEqual([])
+  })
+})
+
+describe("the user's consent", () => {
+  test("the user's consent allows one refresh without a leader, under any policy", () => {
+    const bench = memberAlone(STRICT)
+
+    expect(bench.step({ type: "consent" })).toEqual([...ASKS_PEERS, spendEffect(1, true)])
+    bench.step(offlineEnded(1))
+    bench.now = 600_000
+    expect(typesOf(withoutType(bench.step({ type: "wake" }), "send"))).toEqual([])
+  })
+
+  test("the user's consent replaces another member's open turn, under any policy", () => {
+    const bench = new Bench("b", state(KEYS, provider({ type: "strict" }), LOGIN, turn("c")))
+
+    expect(bench.step({ type: "consent" })).toEqual([
+      { type: "propose", key: "take 1.1.4!", entry: turn("b", 1, 4, true) },
+    ])
+    expect(bench.commit(turn("b", 1, 4, true), true)).toMatchObject([
+      { type: "spend", consent: true },
+    ])
+  })
+
+  // Once the request was sent, and sent again when its answer was lost. The user had accepted the
+  // risk of the first request only.
+  test("the user's consent allows one request: its turn is not sent again if it is in doubt", () => {
+    for (const consent of [true, false]) {
+      const bench = new Bench("b", STRICT)
+      bench.step({ type: "consent" })
+      bench.commit(turn("b", 1, null, consent), true)
+      const told = report(bench.open, DOUBT, "b") as ReportEntry
+      bench.step({ type: "outcome", turn: bench.open, entry: told })
+
+      expect(bench.commit(told)).toEqual([])
+      bench.now = 400_000
+      expect(bench.step({ type: "wake" })).toEqual([])
+    }
+  })
+
+  test("the user's consent does not resend a refused token, or one whose successor is in the journal", () => {
+    const bench = new Bench("b", state(KEYS, provider({ type: "strict" }), LOGIN, turn("c")))
+    bench.step({ type: "found-pairs", results: [resultOfB(2)] })
+    const refused = { cause: "invalid_grant", atMs: 1, suspects: ["c"] }
+
+    expect(bench.step({ type: "consent" })).toEqual([])
+    expect(new Bench("b", { ...STRICT, refused }).step({ type: "consent" })).toEqual([])
+  })
+
+  test("the user's consent opens a turn although Retry-After has not passed", () => {
+    const told = {
+      type: "retry-later",
+      cause: "http_429",
+      notBeforeMs: WALL + 90_000,
+      delayMs: 90_000,
+    } as const
+    const bench = new Bench("b", state(KEYS, LOGIN, turn("c"), report(3, told, "c")))
+
+    expect(bench.demand()).toEqual([])
+    expect(bench.step({ type: "consent" })).toEqual([
+      {
+        type: "propose",
+        key: "take 1.1.-!",
+        entry: turn("b", 1, null, true, told.notBeforeMs),
+      },
+    ])
+  })
+
+  test("the user's consent resends the member's own turn in doubt at once", () => {
+    const bench = new Bench("b", STRICT)
+    bench.commit(turn("b"), true)
+    bench.commit(report(bench.open, DOUBT, "b"))
+    const entry = report(bench.open, DOUBT, "b") as ReportEntry
+    bench.step({ type: "outcome", turn: bench.open, entry })
+
+    expect(bench.step({ type: "consent" })).toMatchObject([{ type: "spend", consent: true }])
+    expect(bench.step({ type: "consent" })).toEqual([])
+  })
+
+  test("the user's consent ends with the pair that it was given for", () => {
+    const bench = new Bench("b", STRICT)
+    bench.step({ type: "consent" })
+    bench.commit(result(2))
+
+    expect(bench.demand()).toEqual([{ type: "propose", key: "take 1.2.-", entry: turn("b", 2) }])
+  })
+
+  test("the user's consent after a final verdict sends the refresh token once, without a turn", () => {
+    const dead = state(KEYS, LOGIN, turn(), report(3, REJECTED))
+    const bench = new Bench("b", dead)
+
+    const sent = [{ type: "spend-offline", pair: dead.pair, consent: true }]
+    expect(bench.step({ type: "consent" })).toEqual(sent)
+    expect(bench.step({ type: "wake" })).toEqual([])
+  })
+
+  test("the user's consent has no effect without a login, or on a member that may not refresh", () => {
+    expect(new Bench("d", STRICT).step({ type: "consent" })).toEqual([])
+    expect(new Bench("b", { ...STRICT, pair: null }).step({ type: "consent" })).toEqual([])
+  })
+})
+
+describe("a refused refresh token", () => {
+  const refused = { ...MULTI, refused: { cause: "invalid_grant", atMs: 1, suspects: ["b"] } }
+  const vouch = { type: "vouch", member: "b", epoch: 1, generation: 1 } as const
+
+  test("a member that may have used a refused token declares that it has no newer pair, once it has caught up", () => {
+    const bench = new Bench("b", refused)
+
+    expect(bench.step({ type: "wake" })).toEqual([])
+    expect(bench.step({ type: "caught-up" })).toEqual([
+      { type: "vouch", key: "vouch 1.1", entry: vouch },
+    ])
+    expect(bench.step({ type: "wake" })).toEqual([])
+    bench.step({ type: "proposal-ended", key: "vouch 1.1", result: "refused" })
+    bench.now = 300
+    expect(typesOf(bench.step({ type: "wake" }))).toEqual(["vouch"])
+  })
+
+  test("a member that has the successor of a refused token proposes it instead of denying it", () => {
+    const bench = new Bench("b", refused)
+    bench.step({ type: "found-pairs", results: [resultOfB(2)] })
+    bench.step({ type: "proposal-ended", key: "kept 1.2", result: "refused" })
+
+    expect(bench.step({ type: "caught-up" })).toEqual([])
+  })
+
+  test("a member that cannot have used a refused token, or has no leader, declares nothing", () => {
+    for (const [self, of, leader] of [
+      ["c", refused, "a"],
+      ["b", refused, null],
+      ["b", MULTI, "a"],
+    ] as const) {
+      expect(new Bench(self, of, leader).step({ type: "caught-up" })).toEqual([])
+    }
+  })
+})

@@ -1,0 +1,267 @@
+// The profile's socket: how a host copes with a guest that misbehaves, and what each side learns
+// about the other's version.
+
+import { once } from "node:events"
+import { chmodSync } from "node:fs"
+import { join } from "node:path"
+
+import { expect, onTestFinished, test, vi } from "vitest"
+
+import { connectToPrimary } from "../../../src/io/machine/ipc/client-socket.ts"
+import { callProblem, LEVEL, PROTOCOL } from "../../../src/io/machine/ipc/ipc-protocol.ts"
+import { CLIENTS_MAX, REQUESTS_MAX } from "../../../src/io/machine/ipc/primary-socket.ts"
+import type { CoordinatorEvent } from "../../../src/core/ports/coordinator.ts"
+import { encodeFrame } from "../../../src/io/wire/frame.ts"
+import { testDirectory } from "../storage/directory.ts"
+import { EXAMPLES } from "./command-examples.ts"
+import {
+  messagesUntilClosed,
+  linkTo,
+  EMPTY_ANSWER,
+  rawConnection,
+  serveMember,
+  TOKEN,
+} from "./ipc-helpers.ts"
+import { isPosix } from "../../helpers/portable.ts"
+import { createServer } from "../../helpers/tcp.ts"
+
+test("a guest with too many unanswered requests gets an error, and the others are still answered", async () => {
+  const { path, member } = await serveMember()
+  const link = await linkTo(path)
+  const other = await linkTo(path)
+  member.stuck = true
+  const stuck = Array.from({ length: REQUESTS_MAX }, () => link.call({ type: "logout" }, 300))
+  const settled = Promise.allSettled(stuck)
+
+  await expect(link.call({ type: "look" }, 1_000)).rejects.toMatchObject({ code: "HOST_BUSY" })
+  expect(await other.call({ type: "look" }, 1_000)).toEqual(EMPTY_ANSWER)
+  await settled
+})
+
+test("a guest beyond the limit is turned away with an explanation", async () => {
+  const { path, server } = await serveMember()
+  await Promise.all(Array.from({ length: CLIENTS_MAX }, () => linkTo(path)))
+  expect(server.guests).toBe(CLIENTS_MAX)
+
+  const contact = await connectToPrimary(path, 2_000)
+
+  expect(contact).toMatchObject({ type: "refused", error: { code: "HOST_BUSY" } })
+})
+
+test.each([
+  ["bytes of another protocol", Buffer.from("GET / HTTP/1.1\r\n\r\n")],
+  ["a length beyond the cap", Buffer.from([0x7f, 0xff, 0xff, 0xff])],
+  ["an empty frame", Buffer.from([0, 0, 0, 0])],
+  ["a frame of no known type", encodeFrame({ type: "dance" })],
+  ["no map at all", encodeFrame([1, 2, 3])],
+  [
+    "a demand before the greeting",
+    encodeFrame({ type: "demand", epoch: 1, generation: 1, force: false }),
+  ],
+  ["a greeting without a version", encodeFrame({ type: "hello", protocol: PROTOCOL })],
+])("%s from a guest ends only its own connection", async (_name, bytes) => {
+  const { path, member } = await serveMember()
+  const link = await linkTo(path)
+  const socket = await rawConnection(path)
+  const words = messagesUntilClosed(socket)
+
+  socket.write(bytes)
+
+  expect(await words).toEqual([])
+  expect(await link.call({ type: "look" }, 1_000)).toEqual(EMPTY_ANSWER)
+  expect(member.heard).toEqual([])
+})
+
+test.each([
+  ["a negative generation", { type: "demand", epoch: 1, generation: -1, force: false }],
+  ["a fraction for an id", { type: "request", id: 0.5, call: { type: "look" } }],
+  ["a call nobody knows", { type: "request", id: 1, call: { type: "steal" } }],
+  ["a login without tokens", { type: "request", id: 1, call: { type: "login", login: {} } }],
+  ["a second greeting", { type: "hello", protocol: PROTOCOL, version: "1" }],
+])("%s from a guest after its hello ends the connection", async (_name, frame) => {
+  const { path, member } = await serveMember()
+  const socket = await rawConnection(path)
+  socket.write(encodeFrame({ type: "hello", protocol: PROTOCOL, version: "1" }))
+  const words = messagesUntilClosed(socket)
+
+  socket.write(encodeFrame(frame))
+
+  expect(await words).toMatchObject([{ type: "welcome" }])
+  expect(member.heard).toEqual([])
+})
+
+test.runIf(isPosix)("unknown fields in the messages of a newer guest are ignored", async () => {
+  const { path, member } = await serveMember()
+  const socket = await rawConnection(path)
+  socket.write(encodeFrame({ type: "hello", protocol: PROTOCOL, version: "9", level: 99, more: 1 }))
+  socket.write(encodeFrame({ type: "unheard-of", about: [1] }))
+  socket.write(encodeFrame({ type: "used" }))
+  await vi.waitFor(() => expect(member.heard).toEqual(["used"]))
+
+  const newer = join(testDirectory(), "socket")
+  const primary = createServer((ipcClient) => {
+    const view = { token: null, status: member.status(), provider: null }
+    const welcome = { type: "welcome", protocol: PROTOCOL, version: "9", level: 99, view }
+    ipcClient.write(encodeFrame({ type: "unheard-of" }))
+    ipcClient.write(encodeFrame(welcome))
+    ipcClient.write(encodeFrame({ type: "unheard-of" }))
+    ipcClient.write(encodeFrame({ type: "view", view: { ...view, token: TOKEN } }))
+  }).listen(newer)
+  onTestFinished(() => void primary.close())
+  await once(primary, "listening")
+  chmodSync(newer, 0o600)
+  const contact = await connectToPrimary(newer, 2_000)
+  if (contact.type !== "link") throw new Error(contact.type)
+  const view = new Promise((resolve) => {
+    const closed = (): void => resolve("closed")
+    contact.link.attach({ view: resolve, event: () => {}, heir: () => {}, closed })
+  })
+
+  expect(await view).toMatchObject({ token: TOKEN })
+  contact.link.close()
+})
+
+test("a command that is unknown to an older host fails, and the error says which program to update", () => {
+  const primary = { protocol: PROTOCOL, version: "0.1.0", level: 0 }
+
+  expect(callProblem({ type: "look" }, primary)).toBeNull()
+  expect(callProblem({ type: "logout" }, { ...primary, level: -1 })).toMatchObject({
+    code: "HOST_BUSY",
+    message: expect.stringContaining("0.1.0") as string,
+    hint: "Update the program that runs the primary process, or stop it.",
+  })
+})
+
+test("a login whose refreshes need parameters is not given to a host that would lose them", () => {
+  const [{ argument }, primary] = [
+    EXAMPLES.login,
+    { protocol: PROTOCOL, version: "0.1.0", level: 0 },
+  ]
+  const refreshParameters = { parameters: [["resource", "https://api.example/"]] } as const
+  const login = { ...argument.login, after: undefined }
+
+  expect(callProblem({ type: "login", login }, primary)).toBeNull()
+  const withRefreshParameters = {
+    type: "login",
+    login: { ...login, terms: refreshParameters },
+  } as const
+  expect(callProblem(withRefreshParameters, primary)).toMatchObject({ code: "HOST_BUSY" })
+  expect(callProblem(withRefreshParameters, { ...primary, level: LEVEL })).toBeNull()
+})
+
+test("a login that may only follow a named one is not given to a host that would take it at any time", () => {
+  const primary = { protocol: PROTOCOL, version: "0.2.0", level: 4 }
+  const call = { type: "login", ...EXAMPLES.login.argument } as const
+
+  expect(callProblem(call, primary)).toMatchObject({ code: "HOST_BUSY" })
+  expect(callProblem(call, { ...primary, level: LEVEL })).toBeNull()
+})
+
+test("an older host is not asked to keep a client's secret while other settings change", () => {
+  const primary = { protocol: PROTOCOL, version: "0.1.0", level: 0 }
+  const { settings } = EXAMPLES.configure.argument
+  const change = { type: "configure", settings, clientSecret: null } as const
+  const secret = { ...settings, clientAuthentication: "client_secret_post" } as const
+
+  expect(
+    callProblem({ ...change, settings: { ...settings, clientAuthentication: "none" } }, primary),
+  ).toBeNull()
+  expect(callProblem({ ...change, settings: secret }, primary)).toMatchObject({ code: "HOST_BUSY" })
+})
+
+test("a guest of another protocol version is told whether to update the host or itself", async () => {
+  const { path } = await serveMember()
+  const sentences: string[] = []
+  for (const protocol of [PROTOCOL + 1, PROTOCOL - 1]) {
+    const socket = await rawConnection(path)
+    const words = messagesUntilClosed(socket)
+    // A newer guest may send further messages right after its greeting. It must still receive the
+    // host's reason.
+    socket.write(encodeFrame({ type: "hello", protocol, version: "9.9.9" }))
+    socket.write(encodeFrame({ type: "unheard-of" }))
+    const [refusal] = (await words) as {
+      type: string
+      failure: { message: string; hint: string }
+    }[]
+    expect(refusal).toMatchObject({ type: "refused", failure: { code: "HOST_BUSY" } })
+    expect(refusal?.failure.message).toContain("9.9.9")
+    sentences.push(refusal?.failure.hint ?? "")
+  }
+
+  expect(sentences[0]).toMatch(/program that runs the primary process/)
+  expect(sentences[1]).toBe("Update this program.")
+})
+
+test.runIf(isPosix)("a guest reads the version of a host of another version", async () => {
+  const path = join(testDirectory(), "socket")
+  const primary = createServer((socket) => {
+    socket.write(
+      encodeFrame({ type: "welcome", protocol: PROTOCOL + 1, version: "2.0.0", view: 7 }),
+    )
+  }).listen(path)
+  onTestFinished(() => void primary.close())
+  await once(primary, "listening")
+  chmodSync(path, 0o600)
+
+  const contact = await connectToPrimary(path, 2_000)
+
+  expect(contact).toMatchObject({
+    type: "refused",
+    error: { code: "HOST_BUSY", hint: "Update this program." },
+  })
+})
+
+test.runIf(isPosix)(
+  "a host that accepts connections and says nothing is reported as silent, not as absent",
+  async () => {
+    const path = join(testDirectory(), "socket")
+    const primary = createServer((socket) => void socket.resume()).listen(path)
+    onTestFinished(() => void primary.close())
+    await once(primary, "listening")
+    chmodSync(path, 0o600)
+
+    expect(await connectToPrimary(path, 100)).toEqual({ type: "silent" })
+  },
+)
+
+test("a guest that does not read its messages is disconnected, and the member continues", async () => {
+  const { path, member, server } = await serveMember()
+  const socket = await rawConnection(path)
+  socket.write(encodeFrame({ type: "hello", protocol: PROTOCOL, version: "1" }))
+  await vi.waitFor(() => expect(server.guests).toBe(1))
+  socket.pause()
+
+  for (let n = 1; n <= 60 && server.guests > 0; n += 1) {
+    member.current = { ...TOKEN, accessToken: "x".repeat(60_000), generation: n }
+    const event: CoordinatorEvent = { type: "token", token: member.current }
+    member.tell(event)
+    await new Promise((resolve) => void setImmediate(resolve))
+  }
+
+  expect(server.guests).toBe(0)
+})
+
+test.runIf(isPosix)(
+  "a guest does not connect to a socket that other users can open, unless its host has just restricted it",
+  async () => {
+    const path = join(testDirectory(), "socket")
+    let connections = 0
+    const primary = createServer((socket) => {
+      connections += 1
+      socket.destroy()
+    }).listen(path)
+    onTestFinished(() => void primary.close())
+    await once(primary, "listening")
+    chmodSync(path, 0o660)
+
+    expect(await connectToPrimary(path, 100)).toMatchObject({
+      type: "refused",
+      error: { code: "STORE_UNUSABLE", message: `${path} is accessible to other users` },
+    })
+    expect(connections).toBe(0)
+    const later = connectToPrimary(path, 2_000)
+    chmodSync(path, 0o600)
+    expect(await later).toEqual({ type: "absent" })
+    expect(connections).toBe(1)
+  },
+)

@@ -1,0 +1,218 @@
+import { createHash } from "node:crypto"
+
+import { expect, onTestFinished, test, vi } from "vitest"
+
+import type { Exchange } from "../../../src/core/oauth/types.ts"
+import { InlineRefreshWorker } from "../../../src/member/refresh-worker/inline.ts"
+import { identityFrom } from "../../../src/io/crypto/identity.ts"
+import { nodeCrypto } from "../../../src/io/crypto/node-crypto.ts"
+import type { RefreshWorker } from "../../../src/core/ports/refresh-worker.ts"
+import type { MachineLock } from "../../../src/core/ports/machine-lock.ts"
+import type { DialAhead, SendExchange } from "../../../src/core/ports/token-endpoint.ts"
+import { memberClock, virtualScheduler } from "../../../cluster/simulate/world/clock.ts"
+import { type MemoryDisk, memoryDisk } from "../../../cluster/simulate/world/storage.ts"
+
+const KEY = { epoch: 1, generation: 3, parent: "p", turn: 9, attempt: 1 }
+const REQUEST = { url: "https://as.example", headers: [], body: "secret" }
+const identity = identityFrom(createHash("sha512").update("courier").digest())
+const scheduler = virtualScheduler()
+const clock = memberClock(scheduler)
+
+const ANSWER: Exchange = {
+  startedAtMs: 1,
+  finishedAtMs: 2,
+  connected: true,
+  bodySent: true,
+  response: { status: 200, headers: [], body: Uint8Array.of(1), complete: true },
+  failure: null,
+}
+
+function freeLock(): MachineLock {
+  let held = false
+  return {
+    tryAcquire: () => !held && (held = true),
+    release: () => void (held = false),
+    close: () => {},
+  }
+}
+
+function courier(
+  send: SendExchange,
+  disk: MemoryDisk = memoryDisk(),
+  dial: DialAhead = () => ({ close: () => {} }),
+): RefreshWorker {
+  const journal = disk.openJournal()
+  return new InlineRefreshWorker({
+    journal,
+    lock: freeLock(),
+    send,
+    dial,
+    crypto: nodeCrypto,
+    identity,
+    clock,
+  })
+}
+
+const answers: SendExchange = async (_, { claim }) =>
+  claim() ? ANSWER : { ...ANSWER, response: null, failure: { phase: "claim", code: "REFUSED" } }
+
+test("the courier stores an answer before it reports it, and the next run can read it", async () => {
+  const disk = memoryDisk()
+
+  expect(await courier(answers, disk).send(KEY, REQUEST)).toEqual({
+    type: "answered",
+    exchange: ANSWER,
+  })
+
+  expect(courier(answers, disk).kept()).toEqual([{ key: KEY, exchange: ANSWER }])
+})
+
+test("an answer that the courier stores is encrypted", async () => {
+  const disk = memoryDisk()
+  const body = Buffer.from('{"refresh_token":"canary"}')
+  const exchange = { ...ANSWER, response: { ...ANSWER.response, body } } as Exchange
+  await courier(async (_, { claim }) => (claim(), exchange), disk).send(KEY, REQUEST)
+
+  const rows = JSON.stringify([...disk.image().attempts.values()], (_, value: unknown) =>
+    value instanceof Uint8Array ? Buffer.from(value).toString("latin1") : value,
+  )
+
+  expect(rows).not.toContain("canary")
+})
+
+test("the courier sends the same attempt only once", async () => {
+  const one = courier(answers)
+  await one.send(KEY, REQUEST)
+
+  expect(await one.send(KEY, REQUEST)).toMatchObject({ type: "unsent" })
+})
+
+test("a voided attempt is never sent, however late its courier wakes", async () => {
+  const disk = memoryDisk()
+  courier(answers, disk).intend(KEY.parent, "run.1")
+
+  expect(courier(answers, disk).judge(KEY, "run.1")).toEqual({
+    type: "judged",
+    record: { type: "none" },
+  })
+
+  expect(await courier(answers, disk).send(KEY, REQUEST)).toMatchObject({ type: "unsent" })
+})
+
+test("an attempt that a restored disk does not know counts as sent, and is not sent again", async () => {
+  const disk = memoryDisk()
+  const backup = disk.image()
+  const one = courier(answers, disk)
+  one.intend(KEY.parent, "run.1")
+  await one.send(KEY, REQUEST)
+  disk.restore(backup)
+  const restored = courier(answers, disk)
+
+  expect(restored.judge(KEY, "run.1")).toEqual({ type: "judged", record: { type: "sending" } })
+  expect(await restored.send(KEY, REQUEST)).toMatchObject({ type: "unsent" })
+})
+
+test("a token counts as sent once per claim, and the count is unknown while a courier works", async () => {
+  let arrive: (exchange: Exchange) => void = () => {}
+  const one = courier((_, { claim }) => {
+    claim()
+    return new Promise((resolve) => (arrive = resolve))
+  })
+  expect(one.sends(KEY)).toBe(0)
+
+  const carried = one.send(KEY, REQUEST)
+
+  expect(one.sends(KEY)).toBeNull()
+  arrive(ANSWER)
+  await carried
+  expect(one.sends(KEY)).toBe(1)
+})
+
+test("an attempt is not judged while its answer may still come", async () => {
+  let arrive: (exchange: Exchange) => void = () => {}
+  const one = courier((_, { claim }) => {
+    claim()
+    return new Promise((resolve) => (arrive = resolve))
+  })
+
+  const carried = one.send(KEY, REQUEST)
+
+  expect(one.judge(KEY, "run.1")).toEqual({ type: "busy" })
+  arrive(ANSWER)
+  expect(await carried).toMatchObject({ type: "answered" })
+  expect(one.judge(KEY, "run.1")).toMatchObject({ type: "judged", record: { type: "answered" } })
+})
+
+test("a courier whose machine slept while it connected does not send", async () => {
+  const one = courier(async (request, options) => {
+    clock.sleep()
+    scheduler.runFor(16_000)
+    clock.wake()
+    return answers(request, options)
+  })
+
+  expect(await one.send(KEY, REQUEST)).toMatchObject({ type: "unsent" })
+})
+
+test("a courier sends although the wall clock was set while it connected", async () => {
+  const one = courier(async (request, options) => {
+    clock.jumpWall(4 * 3_600_000)
+    return answers(request, options)
+  })
+
+  expect(await one.send(KEY, REQUEST)).toMatchObject({ type: "answered" })
+})
+
+test("a pair is returned although the courier's record of it could not be written", async () => {
+  const disk = memoryDisk()
+  const one = courier(answers, disk)
+  disk.plan(2, { type: "disk-full" })
+
+  expect(await one.send(KEY, REQUEST)).toEqual({ type: "answered", exchange: ANSWER })
+})
+
+test("the courier decrypts only the answers that are wanted", async () => {
+  const disk = memoryDisk()
+  const other = { ...KEY, parent: "other" }
+  await courier(answers, disk).send(KEY, REQUEST)
+  await courier(answers, disk).send(other, REQUEST)
+  const opened = vi.spyOn(identity, "open")
+  onTestFinished(() => opened.mockRestore())
+
+  const kept = courier(answers, disk).kept(({ parent }) => parent === "other")
+
+  expect(kept).toEqual([{ key: other, exchange: ANSWER }])
+  expect(opened).toHaveBeenCalledTimes(1)
+})
+
+test("the courier ignores a record that another identity encrypted, and still counts it as sent", async () => {
+  const disk = memoryDisk()
+  const journal = disk.openJournal()
+  journal.claim(KEY)
+  journal.answer(KEY, Uint8Array.of(1, 2, 3))
+
+  expect(courier(answers, disk).kept()).toEqual([])
+  expect(courier(answers, disk).latest(KEY)).toBe(1)
+})
+
+test("a connection made ahead serves only the newest request, and closes with the courier", async () => {
+  const closed: string[] = []
+  const used: unknown[] = []
+  const dial: DialAhead = (url) => ({ close: () => void closed.push(url) })
+  const send: SendExchange = (request, options) => {
+    used.push(options.ahead)
+    return answers(request, options)
+  }
+  const one = courier(send, memoryDisk(), dial)
+  one.dial("first")
+  one.dial("second")
+  expect(closed).toEqual(["first"])
+
+  await one.send(KEY, REQUEST)
+  await one.send({ ...KEY, attempt: KEY.attempt + 1 }, REQUEST)
+  expect(used).toEqual([expect.anything(), undefined])
+
+  one.dial("third")
+  one.close()
+  expect(closed).toEqual(["first", "third"])
+})

@@ -1,0 +1,41 @@
+import { expect, onTestFinished, test } from "vitest"
+
+import {
+  refreshWorkerArguments,
+  environmentOf,
+} from "../../../src/member/refresh-worker/start-process.ts"
+import { programBeside } from "../../../src/io/machine/child-program.ts"
+
+test("a courier's environment has what certificates and the keychain need, and nothing that could be a secret or start a program", () => {
+  const env = {
+    HOME: "/nowhere",
+    API_TOKEN: "secret",
+    LD_PRELOAD: "./x.so",
+    NODE_OPTIONS: "--require ./spy.cjs --use-system-ca --inspect",
+    SSL_CERT_FILE: "/etc/ours.pem",
+    DBUS_SESSION_BUS_ADDRESS: "unix:path=/run/user/1/bus",
+  }
+
+  const { NODE_COMPILE_CACHE: cache, ...passed } = environmentOf(env, ["--use-openssl-ca"], false)
+
+  expect(cache).toMatch(/node_modules.\.cache/)
+  expect(passed).toEqual({
+    SSL_CERT_FILE: "/etc/ours.pem",
+    DBUS_SESSION_BUS_ADDRESS: "unix:path=/run/user/1/bus",
+    NODE_OPTIONS: "--use-system-ca --use-openssl-ca",
+  })
+})
+
+test("a courier that Electron's executable runs is started as Node", () => {
+  expect(environmentOf({}, [], true)).toMatchObject({ ELECTRON_RUN_AS_NODE: "1" })
+  expect(environmentOf({}, [], false)).not.toHaveProperty("ELECTRON_RUN_AS_NODE")
+})
+
+test("an application of the Mac App Store starts no process, which its sandbox would not let live", () => {
+  expect(refreshWorkerArguments()).toHaveLength(1)
+  Object.assign(process, { mas: true })
+  onTestFinished(() => void Reflect.deleteProperty(process, "mas"))
+
+  expect(refreshWorkerArguments()).toBeNull()
+  expect(programBeside(import.meta.url, "start.test")).toBeNull()
+})

@@ -1,0 +1,117 @@
+// A guest runs the commands of the cluster through the process that hosts the member.
+
+import { Socket } from "node:net"
+import { setImmediate as nextLoopPass } from "node:timers/promises"
+
+import { expect, onTestFinished, test, vi } from "vitest"
+
+import { systemClock } from "../../../src/io/machine/clock.ts"
+import { IpcClient } from "../../../src/member/remote/ipc-client.ts"
+import type { CommandName } from "../../../src/core/ports/commands.ts"
+import type { Coordinator } from "../../../src/core/ports/coordinator.ts"
+import { EXAMPLES } from "../../io/machine/command-examples.ts"
+import type { FakeMember } from "../../io/machine/fake-member.ts"
+import { linkTo, serveMember, TOKEN } from "../../io/machine/ipc-helpers.ts"
+
+async function guest(): Promise<{
+  readonly coordinator: Coordinator
+  readonly member: FakeMember
+}> {
+  const { path, member } = await serveMember()
+  const link = await linkTo(path)
+  const coordinator = new IpcClient({ link, clock: systemClock, lost: () => {}, heir: () => {} })
+  onTestFinished(() => coordinator.close())
+  return { coordinator, member }
+}
+
+test.each(Object.keys(EXAMPLES) as CommandName[])(
+  "a guest's command %s reaches the host's member with its argument, and the answer returns",
+  async (command) => {
+    const { coordinator, member } = await guest()
+    const run = vi.spyOn(member, "run")
+    const { answer, argument } = EXAMPLES[command]
+
+    expect(await coordinator.run(command, argument)).toEqual(answer)
+    expect(run.mock.calls).toEqual([[command, argument]])
+  },
+)
+
+test("a guest accepts a missing answer to leave-ticket, and reports it as a defect for any other command", async () => {
+  const { coordinator, member } = await guest()
+  vi.spyOn(member, "run").mockResolvedValue(null)
+
+  expect(await coordinator.run("leave-ticket", { lifetimeMs: 1_000 })).toBeNull()
+  await expect(coordinator.run("revoke", {})).rejects.toMatchObject({ code: "INTERNAL" })
+})
+
+async function until(holds: () => boolean): Promise<void> {
+  while (!holds()) await nextLoopPass()
+}
+
+// Thirty guests that wait for one refresh share the processor with the host and its courier.
+test("until a guest has the token of a short refresh, it sends one message and gets one", async () => {
+  const { coordinator, member } = await guest()
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] })
+  onTestFinished(() => void vi.useRealTimers())
+  const written = vi.spyOn(Socket.prototype, "write")
+  onTestFinished(() => written.mockRestore())
+  const demand = { epoch: 1, generation: 0, force: false }
+
+  coordinator.demand(demand)
+  await until(() => member.heard.length > 0)
+  member.told = { stage: "refreshing" }
+  member.tell({ type: "status", status: member.status() })
+  vi.advanceTimersByTime(90)
+  member.told = {}
+  member.current = TOKEN
+  member.tell({ type: "token", token: TOKEN })
+  member.tell({ type: "status", status: member.status() })
+  await until(() => coordinator.token() !== null)
+  coordinator.used()
+
+  expect(written).toHaveBeenCalledTimes(2)
+  vi.advanceTimersByTime(1_000)
+  await until(() => member.heard.includes("used"))
+  expect(written).toHaveBeenCalledTimes(3)
+  expect(member.heard).toEqual(["demand 1.0", "used"])
+})
+
+test("a guest that has just got a new status does not ask for it", async () => {
+  const { coordinator, member } = await guest()
+  const stages: string[] = []
+  coordinator.subscribe((event) => event.type === "status" && stages.push(event.status.stage))
+  const timer = vi.spyOn(systemClock, "timer")
+  onTestFinished(() => timer.mockRestore())
+
+  member.told = { stage: "refreshing" }
+  member.tell({ type: "status", status: member.status() })
+
+  await until(() => stages.length > 0)
+  expect(stages).toEqual(["refreshing"])
+  expect(timer).not.toHaveBeenCalled()
+})
+
+// Its fallback to the standby login depends on it, because the stage may stay the same.
+test("a guest that hears of a lost member already has the status without that member", async () => {
+  const { coordinator, member } = await guest()
+  const quorums: boolean[] = []
+  coordinator.subscribe(
+    ({ type }) => type === "member" && quorums.push(coordinator.status().quorum),
+  )
+
+  member.told = { quorum: false }
+  member.tell({ type: "member", id: "m.2", connected: false })
+
+  await until(() => quorums.length > 0)
+  expect(quorums).toEqual([false])
+})
+
+test("a guest that closes tells the host that its token was used", async () => {
+  const { coordinator, member } = await guest()
+
+  coordinator.used()
+  await coordinator.close()
+
+  await until(() => member.heard.length > 0)
+  expect(member.heard).toEqual(["used"])
+})

@@ -1,0 +1,406 @@
+// The courier's process alone, with the test as its host: when it refuses an order, how long it
+// waits, and what it records.
+
+import { createHash } from "node:crypto"
+import { once } from "node:events"
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs"
+import { createServer } from "node:http"
+import type { AddressInfo, Socket } from "node:net"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
+import { DatabaseSync } from "node:sqlite"
+import { setTimeout as sleep } from "node:timers/promises"
+import { pathToFileURL } from "node:url"
+import { expect, onTestFinished, test, vi } from "vitest"
+import { refreshWorkersOf } from "../../../cluster/processes.ts"
+import { programOf } from "../../../cluster/programs.ts"
+import {
+  RefreshWorkerProcess,
+  DetachedRefreshWorker,
+} from "../../../src/member/refresh-worker/detached.ts"
+import {
+  frameOfPipe,
+  type FromRefreshWorker,
+  PipeReader,
+  type RefreshWorkerSetup,
+} from "../../../src/member/refresh-worker/pipe-messages.ts"
+import {
+  startRefreshWorkerAhead,
+  startDetached,
+} from "../../../src/member/refresh-worker/start-process.ts"
+import type { SendOrder } from "../../../src/member/refresh-worker/send-request.ts"
+import { identityFrom } from "../../../src/io/crypto/identity.ts"
+import { nodeCrypto } from "../../../src/io/crypto/node-crypto.ts"
+import { connectEarly } from "../../../src/io/oauth/early-connection.ts"
+import { sendExchange } from "../../../src/io/oauth/exchange.ts"
+import { systemClock } from "../../../src/io/machine/clock.ts"
+import { machineLock } from "../../../src/io/machine/lock.ts"
+import { profileDirectory, type ProfileDirectory } from "../../../src/io/machine/profile.ts"
+import type { RefreshWorker } from "../../../src/core/ports/refresh-worker.ts"
+import { sqliteJournal } from "../../../src/io/storage/sqlite-journal.ts"
+
+const PROGRAM = programOf("src/member/refresh-worker/program.ts")
+const KEY = { epoch: 1, generation: 3, parent: "p", turn: 9, attempt: 1 }
+const identity = identityFrom(createHash("sha512").update("courier").digest())
+
+interface Endpoint {
+  readonly url: string
+  posts: number
+  /** Called when a request has arrived, before it is answered. */
+  arrived: () => void
+}
+
+async function tokenEndpoint(): Promise<Endpoint> {
+  const server = createServer((_, response) => {
+    at.posts += 1
+    at.arrived()
+    response.end('{"access_token":"a"}')
+  })
+  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve))
+  onTestFinished(() => void server.close())
+  const { port } = server.address() as AddressInfo
+  const at: Endpoint = { url: `http://127.0.0.1:${port}`, posts: 0, arrived: () => {} }
+  return at
+}
+
+function newProfile(): ProfileDirectory {
+  const path = mkdtempSync(join(tmpdir(), "quorate-courier-"))
+  onTestFinished(() => rmSync(path, { recursive: true, force: true }))
+  return profileDirectory(path)
+}
+
+const filesOf = (
+  at: ProfileDirectory,
+): Pick<RefreshWorkerSetup, "journal" | "lock" | "hostLock"> => ({
+  journal: at.courierDb,
+  lock: at.courierLock,
+  hostLock: at.hostLock,
+})
+
+async function startWarmRefreshWorker(
+  at: ProfileDirectory,
+  idleMs = 60_000,
+): Promise<RefreshWorkerProcess> {
+  const { encryptionKey } = identity
+  const warm: RefreshWorkerSetup = {
+    type: "warm",
+    ...filesOf(at),
+    encryptionKey,
+    idleMs,
+    committer: [],
+  }
+  const started = RefreshWorkerProcess.start([PROGRAM], warm)!
+  onTestFinished(() => started.abandon())
+  expect(await started.ready).toBe(true)
+  return started
+}
+
+const orderTo = ({ url }: Endpoint, agoMs = 0): SendOrder => ({
+  key: KEY,
+  request: { url, headers: [], body: "secret" },
+  atMs: systemClock.uptimeMs() - agoMs,
+})
+
+/** The host's side, with the program that the test chooses. */
+function courier(at: ProfileDirectory, program: string | null): RefreshWorker {
+  const primary = new DetachedRefreshWorker({
+    files: filesOf(at),
+    committer: [],
+    program: program === null ? null : [program],
+    journal: sqliteJournal(at.courierDb),
+    lock: machineLock(at.courierLock),
+    send: sendExchange,
+    dial: connectEarly,
+    crypto: nodeCrypto,
+    identity,
+    clock: systemClock,
+  })
+  onTestFinished(() => primary.close())
+  return primary
+}
+
+test("a courier sends one request per order, and records the encrypted answer before it reports it", async () => {
+  const [at, server] = [newProfile(), await tokenEndpoint()]
+  const started = await startWarmRefreshWorker(at)
+
+  expect(await started.send(orderTo(server))).toEqual({ type: "answered" })
+
+  const primary = courier(at, null)
+  expect(primary.kept()).toMatchObject([{ key: KEY, exchange: { response: { status: 200 } } }])
+  expect(primary.sends(KEY)).toBe(1)
+  expect(server.posts).toBe(1)
+})
+
+// This happened when the host was killed right after it had started a courier, and the profile was
+// removed. The courier made a new directory in its place.
+test("a courier does not recreate a profile that was deleted", async () => {
+  const at = newProfile()
+  rmSync(at.path, { recursive: true })
+  const { encryptionKey } = identity
+  const warm: RefreshWorkerSetup = {
+    type: "warm",
+    ...filesOf(at),
+    encryptionKey,
+    idleMs: 1,
+    committer: [],
+  }
+
+  const started = RefreshWorkerProcess.start([PROGRAM], warm)
+
+  expect(await started?.ready).toBe(false)
+  expect(existsSync(at.path)).toBe(false)
+})
+
+test(
+  "a courier sends the next request too, holds no lock meanwhile, and ends when no order comes",
+  { tags: "long" },
+  async () => {
+    const [at, server] = [newProfile(), await tokenEndpoint()]
+    const started = await startWarmRefreshWorker(at, 5_000)
+    const lock = machineLock(at.courierLock)
+    onTestFinished(() => lock.close())
+
+    await started.send(orderTo(server))
+    expect(lock.tryAcquire()).toBe(true)
+    lock.release()
+    const next = { ...orderTo(server), key: { ...KEY, turn: 11 } }
+    expect(await started.send(next)).toEqual({ type: "answered" })
+
+    expect(started.isOver).toBe(false)
+    expect(server.posts).toBe(2)
+    expect(await started.exited).toBe(true)
+    expect(await started.send(orderTo(server))).toBeNull()
+  },
+)
+
+test("a courier that was started ahead of its host is taken over by the host, once", async () => {
+  const at = newProfile()
+  const before = refreshWorkersOf(process.pid).map(({ pid }) => pid)
+  startRefreshWorkerAhead()
+  startRefreshWorkerAhead()
+  const started = refreshWorkersOf(process.pid).filter(({ pid }) => !before.includes(pid))
+
+  await startWarmRefreshWorker(at)
+  const taken = refreshWorkersOf(process.pid).filter(({ pid }) => !before.includes(pid))
+  await startWarmRefreshWorker(at)
+
+  expect(started).toHaveLength(1)
+  expect(taken.map(({ pid }) => pid)).toEqual(started.map(({ pid }) => pid))
+  expect(refreshWorkersOf(process.pid)).toHaveLength(before.length + 2)
+})
+
+// This happened with a courier whose journal had failed once. It kept running, because it got an
+// order every minute, but sent nothing.
+test("a courier that could not send is replaced by another process", async () => {
+  const [at, server] = [newProfile(), await tokenEndpoint()]
+  const primary = courier(at, PROGRAM)
+  const { key, request } = orderTo(server)
+  expect(await primary.send(key, request)).toMatchObject({ type: "answered" })
+  const [first] = refreshWorkersOf(process.pid).slice(-1)
+
+  const again = await primary.send(key, request)
+  expect(again).toEqual({ type: "unsent", cause: "CLAIM_REFUSED" })
+  const next = await primary.send({ ...key, turn: 11 }, request)
+  expect(next).toMatchObject({ type: "answered" })
+
+  const [second] = refreshWorkersOf(process.pid).slice(-1)
+  expect(second?.pid).not.toBe(first?.pid)
+  expect(server.posts).toBe(2)
+})
+
+test("a courier refuses an order that is older than 5 s", async () => {
+  const [at, server] = [newProfile(), await tokenEndpoint()]
+  const started = await startWarmRefreshWorker(at)
+
+  expect(await started.send(orderTo(server, 5_200))).toEqual({
+    type: "unsent",
+    cause: "not_claimed",
+  })
+
+  expect(server.posts).toBe(0)
+})
+
+test("a courier refuses the order of a host that has ended", async () => {
+  const [at, server] = [newProfile(), await tokenEndpoint()]
+  const started = await startWarmRefreshWorker(at)
+  const [refreshWorkerProcess] = refreshWorkersOf(process.pid).slice(-1)
+  process.kill(refreshWorkerProcess!.pid, "SIGSTOP")
+  void started.send(orderTo(server))
+  started.leave()
+  await sleep(50)
+
+  process.kill(refreshWorkerProcess!.pid, "SIGCONT")
+  await started.exited
+
+  expect(courier(at, null).sends(KEY)).toBe(0)
+  expect(server.posts).toBe(0)
+})
+
+test("a courier refuses an order while another process holds the courier's lock", async () => {
+  const [at, server] = [newProfile(), await tokenEndpoint()]
+  const started = await startWarmRefreshWorker(at)
+  const other = machineLock(at.courierLock)
+  onTestFinished(() => other.close())
+  expect(other.tryAcquire()).toBe(true)
+
+  expect(await started.send(orderTo(server))).toEqual({ type: "unsent", cause: "courier_busy" })
+
+  expect(server.posts).toBe(0)
+})
+
+test("a courier refuses an attempt that was recorded as void", async () => {
+  const [at, server] = [newProfile(), await tokenEndpoint()]
+  const journal = sqliteJournal(at.courierDb)
+  onTestFinished(() => journal.close())
+  const started = await startWarmRefreshWorker(at)
+  journal.void(KEY)
+
+  expect(await started.send(orderTo(server))).toEqual({ type: "unsent", cause: "CLAIM_REFUSED" })
+
+  expect(server.posts).toBe(0)
+})
+
+/**
+ * A host with 0.2.0 whose package was replaced while it ran. It gives its order before it has the
+ * turn.
+ */
+async function oldPrimary(
+  at: ProfileDirectory,
+  server: Endpoint,
+): Promise<{ readonly heard: string[]; readonly pipe: Socket; readonly exit: Promise<unknown> }> {
+  const child = startDetached([PROGRAM], true)
+  onTestFinished(() => void child.kill("SIGKILL"))
+  const [heard, exit, pipe] = [[] as string[], once(child, "exit"), child.stdio[3] as Socket]
+  const reader = new PipeReader<FromRefreshWorker>()
+  pipe.on("data", (chunk) => heard.push(...reader.push(chunk).map(({ type }) => type)))
+  const { encryptionKey } = identity
+  const warm = {
+    type: "warm",
+    ...filesOf(at),
+    encryptionKey,
+    idleMs: 60_000,
+    committer: [],
+  } as const
+  pipe.write(frameOfPipe(warm))
+  await vi.waitFor(() => expect(heard).toEqual(["ready"]))
+  pipe.write(frameOfPipe({ type: "go", ...orderTo(server), waits: true }))
+  await sleep(50)
+  expect(server.posts).toBe(0)
+  return { heard, pipe, exit }
+}
+
+test("a courier that got its order before the turn sends when its host gets the turn", async () => {
+  const [at, server] = [newProfile(), await tokenEndpoint()]
+  const { heard, pipe } = await oldPrimary(at, server)
+
+  pipe.write(frameOfPipe({ type: "granted" }))
+
+  await vi.waitFor(() => expect(heard).toEqual(["ready", "received", "answered"]))
+  expect(server.posts).toBe(1)
+})
+
+test.for(["is refused its turn", "gets no answer", "loses its host"])(
+  "a courier that got its order before the turn and %s sends nothing, and the turn is not in doubt",
+  async (fate) => {
+    const [at, server] = [newProfile(), await tokenEndpoint()]
+    const { exit, pipe } = await oldPrimary(at, server)
+
+    if (fate === "loses its host") pipe.end()
+    else if (fate === "is refused its turn") pipe.write(frameOfPipe({ type: "withdrawn" }))
+    await exit
+
+    expect(courier(at, null).sends(KEY)).toBe(0)
+    expect(server.posts).toBe(0)
+  },
+)
+
+test("an unused courier ends after its time limit, and at once when its host ends", async () => {
+  const at = newProfile()
+  const idle = await startWarmRefreshWorker(at, 300)
+  // This is longer than the test may take.
+  const left = await startWarmRefreshWorker(at, 600_000)
+
+  left.leave()
+  await left.exited
+  await idle.exited
+
+  // The pipe closes a moment after the process has ended.
+  await expect.poll(() => idle.isOver).toBe(true)
+})
+
+test(
+  "a courier holds its lock until the answer is recorded, and retries a record that cannot be written",
+  { tags: "long" },
+  async () => {
+    const [at, server] = [newProfile(), await tokenEndpoint()]
+    const started = await startWarmRefreshWorker(at)
+    const lock = machineLock(at.courierLock)
+    const writer = new DatabaseSync(at.courierDb)
+    onTestFinished(() => (lock.close(), writer.close()))
+    // From the moment when the request reaches the server, no other process can write. This lasts
+    // longer than the journal waits.
+    server.arrived = () => writer.exec("BEGIN IMMEDIATE")
+
+    const heard = started.send(orderTo(server))
+    await vi.waitFor(() => expect(server.posts).toBe(1))
+    await sleep(2_700)
+    expect(lock.tryAcquire()).toBe(false)
+    writer.exec("ROLLBACK")
+
+    expect(await heard).toEqual({ type: "answered" })
+    expect(lock.tryAcquire()).toBe(true)
+    expect(courier(at, null).kept().length).toBe(1)
+  },
+)
+
+test("a host does not judge an attempt while a courier works on it", async () => {
+  const [at, server] = [newProfile(), await tokenEndpoint()]
+  const primary = courier(at, PROGRAM)
+  let judged: unknown = null
+  server.arrived = () => void (judged = primary.judge(KEY, "run.1"))
+
+  const carried = primary.send(KEY, orderTo(server).request)
+  expect(primary.sends(KEY)).toBeNull()
+
+  expect(await carried).toMatchObject({ type: "answered", exchange: { response: { status: 200 } } })
+  expect(judged).toEqual({ type: "busy" })
+  expect(primary.sends(KEY)).toBe(1)
+})
+
+test("a host without a working courier program sends the request itself, and reports that", async () => {
+  const [at, server] = [newProfile(), await tokenEndpoint()]
+  const missing = courier(at, null)
+  expect(missing.kind).toBe("inline")
+  expect(await missing.send(KEY, orderTo(server).request)).toMatchObject({ type: "answered" })
+
+  const broken = courier(at, "/dev/null")
+  expect(broken.kind).toBe("process")
+  const next = { ...KEY, turn: KEY.turn + 1 }
+
+  expect(await broken.send(next, orderTo(server).request)).toMatchObject({ type: "answered" })
+  expect(broken.kind).toBe("inline")
+  // By then the host tries again to start a courier, without knowing whether that works.
+  const later = vi.spyOn(systemClock, "nowMs").mockReturnValue(systemClock.nowMs() + 3_600_000)
+  onTestFinished(() => later.mockRestore())
+  expect(broken.kind).toBe("inline")
+  expect(server.posts).toBe(2)
+})
+
+// A host that sends requests itself loses the answer if it is killed. So one courier that died must
+// not make the host do that for ten minutes.
+test("a courier that dies while it starts is replaced by another", async () => {
+  const [at, server] = [newProfile(), await tokenEndpoint()]
+  const mark = join(at.path, "started")
+  const program = join(at.path, "program.mjs")
+  writeFileSync(
+    program,
+    `import { existsSync, writeFileSync } from "node:fs"
+    if (existsSync(${JSON.stringify(mark)})) await import(${JSON.stringify(pathToFileURL(PROGRAM).href)})
+    else writeFileSync(${JSON.stringify(mark)}, "")`,
+  )
+  const one = courier(at, program)
+
+  expect(await one.send(KEY, orderTo(server).request)).toMatchObject({ type: "answered" })
+
+  expect(one.kind).toBe("process")
+})

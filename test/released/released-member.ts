@@ -1,0 +1,91 @@
+/**
+ * Runs the member of a released version in the simulator, next to today's. Its options and methods
+ * have the names of that release.
+ */
+
+import type { ClusterCoordinatorOptions } from "../../src/member/coordinator.ts"
+import type { RefreshWorker } from "../../src/core/ports/refresh-worker.ts"
+import { type Crypto, hasRefreshParameters, type Keyring } from "../../src/core/ports/crypto.ts"
+import type { WireMessage } from "../../src/core/ports/transport.ts"
+import { frameOf } from "../../src/io/wire/frame.ts"
+import type { MemberRelease } from "../../cluster/simulate/world/member-release.ts"
+import type { SimulatedCoordinator } from "../../cluster/simulate/world/coordinator.ts"
+import { programOf, VERSIONS } from "./releases.ts"
+import type { Demand } from "../../src/core/refresh/types.ts"
+
+/** Returns the members of all releases, oldest first. */
+export async function releasedMembers(): Promise<readonly MemberRelease[]> {
+  return Promise.all(VERSIONS.map(memberOf))
+}
+
+async function memberOf(version: string): Promise<MemberRelease> {
+  const { clusterCoordinator, LEVEL_MAX, SHARED } = await programOf(version)
+  const { read, write } = SHARED["message"]!
+  const { read: readOpen } = SHARED["link message of /quorate/2"] ?? {}
+  return {
+    version,
+    // 0.1.0 has no levels.
+    level: LEVEL_MAX ?? 0,
+    // Later releases ignore fields and messages that they don't know.
+    codec: {
+      encode: write,
+      decode: (bytes) => (readOpen ? readOpen(frameOf(bytes)) : read(bytes)) as WireMessage | null,
+    },
+    // The release has all methods that a simulated coordinator needs, except `run`.
+    coordinator: (options) => {
+      const coordinator = clusterCoordinator(
+        LEVEL_MAX === undefined ? optionsOf010(options) : options,
+      ) as SimulatedCoordinator
+      return WITH_SEPARATE_PARAMETERS.includes(version)
+        ? withObjectDemand(coordinator)
+        : coordinator
+    },
+  }
+}
+
+const WITH_SEPARATE_PARAMETERS = ["0.1.0", "0.2.0", "0.3.0"]
+
+/**
+ * In releases up to 0.3.0, `demand` has separate parameters instead of an object, also in their own
+ * calls.
+ */
+function withObjectDemand(coordinator: SimulatedCoordinator): SimulatedCoordinator {
+  const released = coordinator.demand.bind(coordinator) as (...parts: readonly unknown[]) => void
+  const demand = (first: Demand | number, ...rest: readonly unknown[]): void => {
+    if (typeof first === "number") return released(first, ...rest)
+    released(first.epoch, first.generation, first.force, first.target)
+  }
+  return Object.assign(coordinator, { demand })
+}
+
+/** 0.1.0 had other names for some options and for some methods of its courier. */
+function optionsOf010(options: ClusterCoordinatorOptions): ClusterCoordinatorOptions {
+  const { courier: worker, crypto, isShortLived, reopen } = options
+  const renamed = { isBrief: isShortLived, reborn: reopen, courier: refreshWorkerOf010(worker) }
+  return { ...options, ...renamed, crypto: { ...crypto, keyring: () => keyringOf010(crypto) } }
+}
+
+/**
+ * Its keyring only decrypts under the one name that it knows, and refuses a refresh token with
+ * terms.
+ */
+function keyringOf010(crypto: Crypto): Keyring {
+  const today = crypto.keyring()
+  return {
+    ...today,
+    open(encrypted, context) {
+      if (hasRefreshParameters(encrypted))
+        throw new Error("an algorithm this version does not know")
+      return today.open(encrypted, context)
+    },
+  }
+}
+
+function refreshWorkerOf010(worker: RefreshWorker): RefreshWorker {
+  const renamed = {
+    carrier: worker.kind,
+    carry: worker.send.bind(worker),
+    settle: worker.forgetAnswer.bind(worker),
+  }
+  return Object.assign(Object.create(worker) as RefreshWorker, renamed)
+}
