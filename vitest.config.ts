@@ -18,9 +18,9 @@ if (tooOldNode() !== null) {
  * Searches and simulations: their hot loops would run half as fast under coverage, and measure
  * nothing that matters.
  */
-const SEARCHES = ["test/sim/**", "test/model/**", "test/core/raft/fuzz.test.ts"]
+const SEARCHES = ["test/simulations/**", "test/model/**", "test/core/raft/fuzz.test.ts"]
 const UNIT = ["test/**/*.test.ts", "packages/*/test/**/*.test.ts"]
-const NOT_UNIT = ["test/core/**", "test/process/**", "test/desktop/**", ...SEARCHES]
+const NOT_UNIT = ["test/core/**", "test/process/**", "test/external/**", ...SEARCHES]
 /**
  * Files that replace a module or the timers get a process of their own. In a shared one, fake
  * timers would also capture the timers of work that an earlier file has left running.
@@ -126,8 +126,8 @@ const config: ViteUserConfig = defineConfig({
         extends: true,
         test: {
           // They need programs of a desktop, which `scripts/test.ts` looks for.
-          name: "desktop",
-          include: ["test/desktop/**/*.test.ts"],
+          name: "external",
+          include: ["test/external/**/*.test.ts"],
         },
       },
     ],

@@ -5,10 +5,10 @@
  */
 
 import { parseTokenImport } from "../src/core/oauth/import.ts"
-import { Member } from "../cluster/demo/child.ts"
-import { createProfiles } from "../cluster/demo/founding.ts"
+import { Member } from "../cluster/harness/child.ts"
+import { createProfiles } from "../cluster/harness/founding.ts"
 import { freePorts } from "../cluster/free-port.ts"
-import { loopback } from "../cluster/demo/links.ts"
+import { loopback } from "../cluster/harness/links.ts"
 import { Authority } from "./authority.ts"
 
 /** How long any step of a measurement may take, in ms. */

@@ -7,7 +7,7 @@ import { setTimeout as pause } from "node:timers/promises"
 
 import { freePort } from "../cluster/free-port.ts"
 import { type Daemon, daemon } from "../cluster/stores/daemon.ts"
-import { isThere } from "../test/desktop/programs.ts"
+import { isThere } from "../test/external/programs.ts"
 import { print } from "./table.ts"
 import { packetsOf } from "./traffic.ts"
 

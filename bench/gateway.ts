@@ -12,7 +12,7 @@ import { join } from "node:path"
 import { WebSocket } from "ws"
 
 import { secretOf } from "../packages/gateway/src/clients.ts"
-import { machineMs } from "../cluster/demo/protocol.ts"
+import { machineMs } from "../cluster/harness/protocol.ts"
 import { type CrowdProcess, withCrowd } from "./crowd.ts"
 import { buildPackage, PACKAGE } from "./package.ts"
 import { head, type Line, medianOf, print, row, short } from "./table.ts"

@@ -7,9 +7,9 @@
 import { dirname, join } from "node:path"
 import { setTimeout as pause } from "node:timers/promises"
 
-import { machineMs } from "../cluster/demo/protocol.ts"
+import { machineMs } from "../cluster/harness/protocol.ts"
 import { type RedisServer, redisServer } from "../cluster/stores/redis-server.ts"
-import { isThere } from "../test/desktop/programs.ts"
+import { isThere } from "../test/external/programs.ts"
 import { type Crowd, withCrowd } from "./crowd.ts"
 import { PolledLock } from "./rivals/polled-lock.ts"
 import { LOCK_MS, RedisLock } from "./rivals/redis-lock.ts"

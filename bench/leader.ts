@@ -6,8 +6,8 @@
 
 import { setTimeout as pause } from "node:timers/promises"
 
-import type { Member } from "../cluster/demo/child.ts"
-import type { Answers } from "../cluster/demo/protocol.ts"
+import type { Member } from "../cluster/harness/child.ts"
+import type { Answers } from "../cluster/harness/protocol.ts"
 import { type Devices, PATIENCE_MS, withDevices } from "./devices.ts"
 import { etcdFailovers } from "./etcd.ts"
 import { becomesQuiet, leaderOf } from "./quiet.ts"

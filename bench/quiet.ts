@@ -5,8 +5,8 @@
 
 import { setTimeout as pause } from "node:timers/promises"
 
-import type { Member } from "../cluster/demo/child.ts"
-import type { RaftActivity } from "../cluster/demo/protocol.ts"
+import type { Member } from "../cluster/harness/child.ts"
+import type { RaftActivity } from "../cluster/harness/protocol.ts"
 import { PATIENCE_MS } from "./devices.ts"
 
 const LOOK_MS = 250

@@ -8,9 +8,9 @@
 import { dirname, join } from "node:path"
 import { setTimeout as pause } from "node:timers/promises"
 
-import { isThere } from "../test/desktop/programs.ts"
+import { isThere } from "../test/external/programs.ts"
 import { type RedisServer, redisServer } from "../cluster/stores/redis-server.ts"
-import { machineMs } from "../cluster/demo/protocol.ts"
+import { machineMs } from "../cluster/harness/protocol.ts"
 import { ClientWithoutCluster } from "./bare.ts"
 import { type CrowdProcess, type Crowd, withCrowd } from "./crowd.ts"
 import { Broker } from "./rivals/broker.ts"

@@ -7,7 +7,7 @@
 
 import { setTimeout as pause } from "node:timers/promises"
 
-import { machineMs } from "../cluster/demo/protocol.ts"
+import { machineMs } from "../cluster/harness/protocol.ts"
 import { withCrowd } from "./crowd.ts"
 import { print } from "./table.ts"
 

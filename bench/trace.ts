@@ -8,7 +8,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 
-import { isThere } from "../test/desktop/programs.ts"
+import { isThere } from "../test/external/programs.ts"
 import { type Line, medianOf, print, short } from "./table.ts"
 import type { TracedRefresh } from "./trace-program.ts"
 

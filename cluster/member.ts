@@ -16,7 +16,7 @@ import {
   type Opening,
   type Request,
   type MemberReport,
-} from "./demo/protocol.ts"
+} from "./harness/protocol.ts"
 import { ownClient } from "./own-client.ts"
 import { ownGateway } from "./own-gateway.ts"
 import { raftActivity, raftTerm } from "./raft-activity.ts"

@@ -5,7 +5,7 @@
 
 import type { Input } from "../src/core/raft/types.ts"
 import { RaftRunner } from "../src/member/raft/runner.ts"
-import type { RaftActivity } from "./demo/protocol.ts"
+import type { RaftActivity } from "./harness/protocol.ts"
 
 let messages = 0
 let timers = 0

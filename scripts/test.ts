@@ -9,7 +9,7 @@ import { existsSync, mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 
-import { unableHere } from "../test/desktop/programs.ts"
+import { unableHere } from "../test/external/programs.ts"
 import { installOthers } from "../test/process/registry.ts"
 import { type Counted, counted } from "./test-report.ts"
 
@@ -132,10 +132,10 @@ function long(): readonly Part[] {
   return [
     tests("The long searches", false, "--project", "search", ...tagged),
     tests(
-      "The tests of a desktop",
+      "The tests with external programs",
       false,
       "--project",
-      "desktop",
+      "external",
       ...NOT_THOROUGH,
       ...excluded,
       "--maxWorkers=1",

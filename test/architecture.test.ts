@@ -5,7 +5,7 @@ import { basename, join, posix, sep } from "node:path"
 
 import { describe, expect, test } from "vitest"
 
-import { NEEDED } from "./desktop/programs.ts"
+import { NEEDED } from "./external/programs.ts"
 
 const ROOT = join(import.meta.dirname, "..")
 

@@ -13,7 +13,7 @@ import { join } from "node:path"
 import { text } from "node:stream/consumers"
 
 import { openProfileDirectory, type ProfileDirectory } from "../../src/io/machine/profile.ts"
-import { attempts } from "../demo/journals.ts"
+import { attempts } from "../harness/journals.ts"
 import { Account } from "../nemesis/account.ts"
 import { programOf } from "../programs.ts"
 

@@ -5,8 +5,8 @@
 
 import type { AuthorizationServer } from "../authorization-server/start.ts"
 import { endProcess, servantsOf } from "../processes.ts"
-import type { Member } from "./child.ts"
-import { attempts } from "./journals.ts"
+import type { Member } from "../harness/child.ts"
+import { attempts } from "../harness/journals.ts"
 import { leaderOf, requestCount, type Scene, SOON_MS, tokenOf } from "./scenes.ts"
 
 /**

@@ -5,7 +5,7 @@
 
 import { describeStage } from "../../src/index.ts"
 import type { AuthorizationServer } from "../authorization-server/start.ts"
-import type { Member } from "./child.ts"
+import type { Member } from "../harness/child.ts"
 import { leaderOf, requestCount, type Scene, SOON_MS, tokenOf } from "./scenes.ts"
 
 /**

@@ -3,7 +3,7 @@
  * and the totals.
  */
 
-import type { Member } from "./child.ts"
+import type { Member } from "../harness/child.ts"
 import type { Story } from "./story.ts"
 import type { World } from "./world.ts"
 

@@ -1,6 +1,6 @@
 /** Lays out the members as a table of text. */
 
-import type { MemberReport } from "./protocol.ts"
+import type { MemberReport } from "../harness/protocol.ts"
 
 export interface Row {
   readonly name: string

@@ -12,10 +12,10 @@ import type { TokenResponse } from "../../src/core/oauth/types.ts"
 import { openProfileDirectory, type ProfileDirectory } from "../../src/io/machine/profile.ts"
 import { keyOf } from "../../src/core/refresh/state/members.ts"
 import type { Account, Counts } from "./account.ts"
-import { Member, RefusalError } from "./child.ts"
-import { countSent, type Sent } from "./journals.ts"
-import { type Links, startLinks } from "./links.ts"
-import type { Answers } from "./protocol.ts"
+import { Member, RefusalError } from "../harness/child.ts"
+import { countSent, type Sent } from "../harness/journals.ts"
+import { type Links, startLinks } from "../harness/links.ts"
+import type { Answers } from "../harness/protocol.ts"
 
 export const NAMES: readonly string[] = ["laptop", "desktop", "devbox"]
 /** How often a member checks its own state, for the table. */

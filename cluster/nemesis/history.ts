@@ -5,7 +5,7 @@
 
 import { createHash } from "node:crypto"
 
-import type { MemberReport } from "../demo/protocol.ts"
+import type { MemberReport } from "../harness/protocol.ts"
 import type { Account, Family } from "./account.ts"
 
 /**

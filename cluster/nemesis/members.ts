@@ -1,7 +1,7 @@
 /** What the devices of a run share: a profile for each device, and a proxy between every two. */
 
-import { createProfiles } from "../demo/founding.ts"
-import { startLinks } from "../demo/links.ts"
+import { createProfiles } from "../harness/founding.ts"
+import { startLinks } from "../harness/links.ts"
 import { mountDisk } from "./disk.ts"
 import type { Ground, WorldOptions } from "./world.ts"
 

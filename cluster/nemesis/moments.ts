@@ -4,7 +4,7 @@
  * runs after the round, when everything is known.
  */
 
-import type { MemberReport } from "../demo/protocol.ts"
+import type { MemberReport } from "../harness/protocol.ts"
 import type { Family, Served } from "./account.ts"
 import type { Sighting } from "./history.ts"
 import type { Step } from "./plan.ts"

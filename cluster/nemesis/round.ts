@@ -4,8 +4,8 @@
  * when a fault could cost the login without any mistake of quorate.
  */
 
-import { RefusalError } from "../demo/child.ts"
-import type { Link } from "../demo/links.ts"
+import { RefusalError } from "../harness/child.ts"
+import type { Link } from "../harness/links.ts"
 import { Aim } from "./aim.ts"
 import { type Made, make, targetsOf } from "./faults.ts"
 import { type Facts, type Hit, stepAt } from "./moments.ts"

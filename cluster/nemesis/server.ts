@@ -7,7 +7,7 @@ import { createHash } from "node:crypto"
 
 import { startAuthorizationServer } from "../authorization-server/start.ts"
 import type { AuthorizationServerCounters } from "../authorization-server/start.ts"
-import { machineMs } from "../demo/protocol.ts"
+import { machineMs } from "../harness/protocol.ts"
 import type { Hashes, Knobs, ServerEvent, ServerQuestion } from "./account.ts"
 
 const server = await startAuthorizationServer({

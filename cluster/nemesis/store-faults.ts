@@ -8,7 +8,7 @@ import { existsSync, mkdirSync } from "node:fs"
 import { rm } from "node:fs/promises"
 import { join } from "node:path"
 
-import type { Link } from "../demo/links.ts"
+import type { Link } from "../harness/links.ts"
 import { startProxy } from "../proxy.ts"
 import type { Disk } from "./disk.ts"
 import type { StoreFault } from "./plan.ts"

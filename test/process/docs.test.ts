@@ -24,7 +24,7 @@ import { promisify } from "node:util"
 import { beforeAll, expect, onTestFinished, test } from "vitest"
 
 import { programOf } from "../../cluster/programs.ts"
-import { isThere } from "../desktop/programs.ts"
+import { isThere } from "../external/programs.ts"
 import { type Block, blocks, PAGES, ROOT } from "../helpers/docs.ts"
 import { redisServer } from "../../cluster/stores/redis-server.ts"
 import { selfSigned } from "../../packages/gateway/test/certificate.ts"
@@ -62,7 +62,7 @@ function withTestPlaces(text: string, one: Lab, port: number, store: string): st
 
 /**
  * These commands need the built packages of the executable or a second machine. They are tested in
- * `executable.test.ts` and `test/desktop/ssh.test.ts`.
+ * `executable.test.ts` and `test/external/ssh.test.ts`.
  */
 const ELSEWHERE = /\.tar\.gz|invite --ssh/
 const examplesOf = (path: string): readonly Block[] =>

@@ -1,5 +1,5 @@
 // Three devices that join one after the other, as real processes. The simulator tries the same with
-// every order and pause, in test/sim/second-device.test.ts and test/sim/joining.test.ts.
+// every order and pause, in test/simulations/second-device.test.ts and test/simulations/joining.test.ts.
 
 import { join } from "node:path"
 

@@ -5,8 +5,8 @@ import { readFileSync, writeFileSync } from "node:fs"
 
 import { expect, onTestFinished, test, vi } from "vitest"
 
-import { createProfiles } from "../../cluster/demo/founding.ts"
-import { loopback } from "../../cluster/demo/links.ts"
+import { createProfiles } from "../../cluster/harness/founding.ts"
+import { loopback } from "../../cluster/harness/links.ts"
 import { freePorts } from "../../cluster/free-port.ts"
 import type { Session } from "../../src/index.ts"
 import { publicKeyOf } from "../../src/io/crypto/member-key.ts"

@@ -1,7 +1,7 @@
 /** The demonstration's activity log also has elections, long refreshes and the local fallback. */
 
 import { ActivityLog } from "../../../packages/gateway/src/dashboard/activity-log.ts"
-import type { MemberReport } from "../protocol.ts"
+import type { MemberReport } from "../../harness/protocol.ts"
 import type { DemoPicture } from "./picture.ts"
 
 /** The user causes these states here, and the story lists them with their reason. */

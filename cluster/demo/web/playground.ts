@@ -8,7 +8,7 @@ import { setTimeout as pause } from "node:timers/promises"
 import { QuorateError } from "../../../src/core/base/errors.ts"
 import type { AuthorizationServer } from "../../authorization-server/start.ts"
 import type { Account } from "../account.ts"
-import type { Member } from "../child.ts"
+import type { Member } from "../../harness/child.ts"
 import { World } from "../world.ts"
 import type { Harm, Order } from "./picture.ts"
 

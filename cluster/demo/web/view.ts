@@ -6,8 +6,8 @@ import type { Member as Shown } from "../../../packages/gateway/src/dashboard/pa
 import type { ActivityLog } from "../../../packages/gateway/src/dashboard/activity-log.ts"
 import type { DashboardLog } from "./log.ts"
 import { stageTextsOf } from "../../../packages/gateway/src/dashboard/content.ts"
-import type { Member } from "../child.ts"
-import type { MemberReport } from "../protocol.ts"
+import type { Member } from "../../harness/child.ts"
+import type { MemberReport } from "../../harness/protocol.ts"
 import type { DemoPicture, Fallback, Raft } from "./picture.ts"
 import type { Playground } from "./playground.ts"
 

@@ -6,7 +6,7 @@
 import { setTimeout as pause } from "node:timers/promises"
 
 import type { Daemon } from "../../stores/daemon.ts"
-import type { FleetStore } from "../../demo/protocol.ts"
+import type { FleetStore } from "../../harness/protocol.ts"
 import { Patience } from "../patience.ts"
 
 /** A running server of a store. */

@@ -1,5 +1,5 @@
 // Where a profile keeps its key if the keychain is missing or doesn't answer. The tests with a real
-// keychain are in test/desktop.
+// keychain are in test/external.
 
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"

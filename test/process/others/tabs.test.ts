@@ -20,7 +20,7 @@ import {
   startGrant,
 } from "../../../packages/refresh-once/test/contract.ts"
 import { type Caller, compare, perform } from "../../../packages/refresh-once/test/differential.ts"
-import { isThere } from "../../desktop/programs.ts"
+import { isThere } from "../../external/programs.ts"
 import {
   type Browser,
   type BrowserName,

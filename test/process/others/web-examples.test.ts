@@ -11,8 +11,8 @@ import { text } from "node:stream/consumers"
 import { expect, onTestFinished, test } from "vitest"
 
 import { ROOT } from "../../../cluster/programs.ts"
-import { chromium, type Tab } from "../../desktop/chromium.ts"
-import { isThere } from "../../desktop/programs.ts"
+import { chromium, type Tab } from "../../external/chromium.ts"
+import { isThere } from "../../external/programs.ts"
 
 /** Runs a copy of the example, so that nothing is installed into the checkout. */
 function start(path: string, ...packages: string[]): ChildProcessByStdio<null, Readable, null> {

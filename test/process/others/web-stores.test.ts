@@ -20,7 +20,7 @@ import {
   HELD_MS,
   startGrant,
 } from "../../../packages/refresh-once/test/contract.ts"
-import { isThere } from "../../desktop/programs.ts"
+import { isThere } from "../../external/programs.ts"
 
 type Store = RefreshOnceOptions["store"]
 

@@ -7,7 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises"
 
 import { expect, onTestFinished, test, vi } from "vitest"
 
-import { attempts } from "../../../cluster/demo/journals.ts"
+import { attempts } from "../../../cluster/harness/journals.ts"
 import { machineLock } from "../../../src/io/machine/lock.ts"
 import { openProfileDirectory } from "../../../src/io/machine/profile.ts"
 import { openSession } from "../../../src/session/process/open-profile.ts"

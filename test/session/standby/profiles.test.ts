@@ -1,5 +1,5 @@
 // The standby login with real files, sockets and keys, at a real authorization server. The switching
-// rules are tested in virtual time, in test/sim/standby.test.ts.
+// rules are tested in virtual time, in test/simulations/standby.test.ts.
 
 import { cpSync, existsSync, readdirSync, rmSync } from "node:fs"
 import { join } from "node:path"

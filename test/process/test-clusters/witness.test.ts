@@ -6,9 +6,9 @@ import { join } from "node:path"
 
 import { expect, onTestFinished, test, vi } from "vitest"
 
-import { Member } from "../../../cluster/demo/child.ts"
-import { createProfiles } from "../../../cluster/demo/founding.ts"
-import { loopback } from "../../../cluster/demo/links.ts"
+import { Member } from "../../../cluster/harness/child.ts"
+import { createProfiles } from "../../../cluster/harness/founding.ts"
+import { loopback } from "../../../cluster/harness/links.ts"
 import { freePorts } from "../../../cluster/free-port.ts"
 import { readTokens } from "../../../src/core/oauth/answers/tokens.ts"
 import { sqliteView } from "../../../src/io/storage/sqlite.ts"

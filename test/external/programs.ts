@@ -74,7 +74,7 @@ export function unableHere(): readonly Unable[] {
   return Object.entries(NEEDED).flatMap(([tests, programs]) => {
     const missing = Object.entries(programs).filter(([program]) => !isThere(program))
     const packages = [...new Set(missing.map(([, name]) => name))]
-    return packages.length === 0 ? [] : [{ tests: `test/desktop/${tests}.test.ts`, packages }]
+    return packages.length === 0 ? [] : [{ tests: `test/external/${tests}.test.ts`, packages }]
   })
 }
 

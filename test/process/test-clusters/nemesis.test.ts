@@ -16,7 +16,7 @@ import { fileURLToPath } from "node:url"
 import { expect, onTestFinished, test } from "vitest"
 
 import { processesRunning } from "../../../cluster/processes.ts"
-import { isThere } from "../../desktop/programs.ts"
+import { isThere } from "../../external/programs.ts"
 import { filesLeft } from "./left.ts"
 
 const NEMESIS = fileURLToPath(new URL("../../../cluster/nemesis.ts", import.meta.url))

@@ -5,7 +5,7 @@ import { createHash } from "node:crypto"
 
 import { describe, expect, test } from "vitest"
 
-import type { MemberReport } from "../../cluster/demo/protocol.ts"
+import type { MemberReport } from "../../cluster/harness/protocol.ts"
 import type { Family, Served } from "../../cluster/nemesis/account.ts"
 import { History, type Sighting, tokensIn } from "../../cluster/nemesis/history.ts"
 import { type Facts, stepAt } from "../../cluster/nemesis/moments.ts"
