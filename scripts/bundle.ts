@@ -27,6 +27,7 @@ import packageJson from "../package.json" with { type: "json" }
 import { WRAPPER } from "../src/io/machine/compiled-code.ts"
 import { ROOT } from "../cluster/programs.ts"
 import { withSenderProgram } from "./sender-program.ts"
+import { importedFile } from "./subpath-imports.ts"
 import { singleProcessLocks } from "./single-process-locks.ts"
 
 export interface Bundle {
@@ -263,8 +264,8 @@ async function fastPath(bundle: Bundle, library: Metafile) {
   const lateFiles: Plugin = {
     name: "late-files",
     setup(make) {
-      make.onResolve({ filter: /^\./ }, ({ kind, path, resolveDir }) => {
-        const source = relative(ROOT, join(resolveDir, path)).replaceAll("\\", "/")
+      make.onResolve({ filter: /^[.#]/ }, ({ importer, kind, path }) => {
+        const source = importedFile(relative(ROOT, importer).replaceAll("\\", "/"), path) ?? path
         if (kind !== "dynamic-import" || IN_FAST_PATH.includes(source)) return null
         const file = files.get(source)
         if (file === undefined) throw new Error(`${source} has no file of its own`)

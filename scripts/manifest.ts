@@ -14,13 +14,13 @@ const WHOLE = "dist/checkout/package.json"
 if (process.env["npm_lifecycle_event"] === "postpack") {
   if (existsSync(WHOLE)) renameSync(WHOLE, FILE)
 } else {
-  const { allowScripts, ...rest } = JSON.parse(readFileSync(FILE, "utf8")) as Partial<
+  const { allowScripts, imports, ...rest } = JSON.parse(readFileSync(FILE, "utf8")) as Partial<
     typeof packageJson
   >
   const { prepare, ...scripts } = rest.scripts ?? {}
   // If an earlier `npm pack` was interrupted, the shortened file is still here, and the complete
   // one is safe.
-  if ((allowScripts ?? prepare) !== undefined) {
+  if ((allowScripts ?? imports ?? prepare) !== undefined) {
     mkdirSync("dist/checkout", { recursive: true })
     cpSync(FILE, WHOLE, { preserveTimestamps: true })
     writeFileSync(FILE, `${JSON.stringify({ ...rest, scripts }, null, 2)}\n`)

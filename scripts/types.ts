@@ -5,10 +5,11 @@
 
 import { execFileSync } from "node:child_process"
 import { copyFileSync, globSync, readFileSync, rmSync, writeFileSync } from "node:fs"
-import { dirname, join } from "node:path"
+import { dirname, join, posix } from "node:path"
 
 import packageJson from "../package.json" with { type: "json" }
 import { ROOT } from "../cluster/programs.ts"
+import { importedFile } from "./subpath-imports.ts"
 import { moduleTypes } from "./token-file.ts"
 
 /**
@@ -24,6 +25,7 @@ export function makeTypes(): void {
   // `npm run check` checks the types. Without that, writing them takes a third of the time.
   const args = [tsc, "--noCheck", "-p", join(ROOT, "tsconfig.package.json")]
   execFileSync(process.execPath, args, { stdio: "inherit" })
+  makeImportsRelative()
   copyFileSync(join(ROOT, "node_modules/prom-client/index.d.ts"), PROM_CLIENT)
   const registry = readFileSync(REGISTRY, "utf8")
   writeFileSync(REGISTRY, registry.replace('from "prom-client"', 'from "./prom-client.ts"'))
@@ -34,6 +36,19 @@ export function makeTypes(): void {
   for (const [name, text] of Object.entries(modules))
     for (const ending of ["d.ts", "d.cts"])
       writeFileSync(join(ROOT, `dist/types/${name}.${ending}`), text)
+}
+
+/** The subpath imports lead to the source, which the package doesn't contain. */
+function makeImportsRelative(): void {
+  const cwd = join(ROOT, "dist/types")
+  for (const found of globSync("packages/**/*.d.ts", { cwd })) {
+    const path = found.replaceAll("\\", "/")
+    const text = readFileSync(join(cwd, path), "utf8").replaceAll(
+      /(?<=\bfrom "|\bimport\(")#[^"]+/g,
+      (specifier) => posix.relative(posix.dirname(path), importedFile(path, specifier) ?? ""),
+    )
+    writeFileSync(join(cwd, path), text)
+  }
 }
 
 /** Returns the files of the package's entries, and all files that they import. */

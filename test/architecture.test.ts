@@ -1,10 +1,11 @@
 /** Checks the layering of the source, where each dependency is used, and how secrets are handled. */
 
 import { globSync, readdirSync, readFileSync } from "node:fs"
-import { basename, join, posix, sep } from "node:path"
+import { basename, join, sep } from "node:path"
 
 import { describe, expect, test } from "vitest"
 
+import { importedFile } from "../scripts/subpath-imports.ts"
 import { NEEDED } from "./external/programs.ts"
 
 const ROOT = join(import.meta.dirname, "..")
@@ -103,7 +104,8 @@ function problemsOf(path: string, text: string): readonly string[] {
 
 function importProblem(path: string, target: string, complain: (what: string) => void): void {
   const folder = folderOf(path)
-  if (!target.startsWith(".")) {
+  const file = importedFile(path, target)
+  if (file === null) {
     if (target.startsWith("node:")) {
       if (folder === "core") complain(`imports ${target}`)
       return
@@ -112,7 +114,6 @@ function importProblem(path: string, target: string, complain: (what: string) =>
     if (home !== folder) complain(`imports ${target}, which lives in ${home ?? "no folder"}`)
     return
   }
-  const file = posix.join(posix.dirname(path), target)
   const to = folderOf(file)
   if (folder === "core" && to === "core") {
     const [from = "", into = ""] = [path, file].map((each) => each.split("/")[2])
@@ -300,6 +301,7 @@ describe("the layering check", () => {
       'import "../../session/process/open-profile.ts"',
       "up or across into session",
     ],
+    ["src/io/storage/x.ts", 'import "#api/open"', "up or across into session"],
     ["src/session/x.ts", 'import { createLibp2p } from "libp2p"', "lives in io/network"],
     ["src/io/crypto/x.ts", 'import left from "left-pad"', "lives in no folder"],
     ["src/session/x.ts", 'import("../../packages/cli/src/main.ts")', "into packages/cli"],

@@ -1,9 +1,11 @@
 /** Checks the shape of the import graph. Imports of types count like all others. */
 
 import { globSync, readFileSync } from "node:fs"
-import { join, posix, sep } from "node:path"
+import { join, sep } from "node:path"
 
 import { describe, expect, test } from "vitest"
+
+import { importedFile } from "../scripts/subpath-imports.ts"
 
 type Graph = ReadonlyMap<string, readonly string[]>
 
@@ -14,8 +16,8 @@ const CLI_INTERNALS_MAX = 55
 
 /** The files that a file imports: statically, for their types, or with `import()`. */
 function importsOf(path: string, text: string): readonly string[] {
-  const found = text.matchAll(/\b(?:from|import\(?)\s*"(\.[^"]+)"/g)
-  return [...found].map(([, target = ""]) => posix.join(posix.dirname(path), target))
+  const found = text.matchAll(/\b(?:from|import\(?)\s*"([.#][^"]+)"/g)
+  return [...found].flatMap(([, target = ""]) => importedFile(path, target) ?? [])
 }
 
 /** The files that `start` imports, directly or not, and `start` itself. */
@@ -68,7 +70,7 @@ test("no import cycle has more than five files", () => {
 test("the list of the internals that the CLI may import only shrinks", () => {
   const config = readFileSync(join(ROOT, ".oxlintrc.json"), "utf8")
   const [, list = ""] = /This list may only shrink\.([^\]]+)/.exec(config) ?? []
-  const allowed = [...list.matchAll(/"!\*\*\/(.+)"/g)].map(([, path = ""]) => path)
+  const allowed = [...list.matchAll(/"!#internal\/(.+)"/g)].map(([, path = ""]) => `src/${path}.ts`)
   const imported = new Set([...graphOf("packages/cli/src").values()].flat())
 
   expect(allowed).not.toEqual([])

@@ -5,9 +5,10 @@
  */
 
 import { readFileSync } from "node:fs"
-import { join, posix } from "node:path"
+import { join } from "node:path"
 
 import { ROOT } from "../../cluster/programs.ts"
+import { importedFile } from "../subpath-imports.ts"
 
 export interface Declaration {
   readonly file: string
@@ -27,7 +28,7 @@ export interface Member {
 const COMMENT = String.raw`(?:^ *\/\*\*((?:(?!\*\/)[^])*)\*\/\n)?`
 
 const read = (file: string): string => readFileSync(join(ROOT, file), "utf8")
-const resolve = (file: string, from: string): string => posix.join(posix.dirname(file), from)
+const resolve = (file: string, from: string): string => importedFile(file, from) ?? from
 
 /** The files from which `file` exports everything. */
 function starExportsOf(file: string): readonly string[] {
@@ -65,7 +66,7 @@ function findDeclarations(name: string, file: string): readonly Declaration[] {
   )
   const own = [...source.matchAll(declared)]
   if (own.length > 0) return own.map(([, comment = "", text = ""]) => ({ file, text, comment }))
-  for (const [, names = "", from = ""] of source.matchAll(/\{([^{}]*)\} from "(\.[^"]+)"/g)) {
+  for (const [, names = "", from = ""] of source.matchAll(/\{([^{}]*)\} from "([.#][^"]+)"/g)) {
     const found = new RegExp(String.raw`(?:(\w+) as )?\b${name}\b`).exec(names)
     if (found !== null) return findDeclarations(found[1] ?? name, resolve(file, from))
   }

@@ -3,16 +3,11 @@
  * 3.
  */
 
-import { RejectedTokens } from "../../../src/io/http/rejected-tokens.ts"
-import {
-  assumeRole,
-  refusesLogin,
-  type Role,
-  type RoleCredentials,
-} from "../../../src/io/oauth/sts.ts"
-import type { Session } from "../../../src/session/types.ts"
+import { RejectedTokens } from "#http/rejected-tokens"
+import { assumeRole, refusesLogin, type Role, type RoleCredentials } from "#internal/io/oauth/sts"
+import type { Session } from "#api/types"
 
-export type { Role, RoleCredentials } from "../../../src/io/oauth/sts.ts"
+export type { Role, RoleCredentials } from "#internal/io/oauth/sts"
 
 /**
  * Returns a provider to pass as an AWS client's `credentials` option. The client calls it again

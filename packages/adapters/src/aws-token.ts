@@ -4,8 +4,8 @@
  * until five minutes before the token expires, even after the service has refused it.
  */
 
-import { RejectedTokens } from "../../../src/io/http/rejected-tokens.ts"
-import type { Session } from "../../../src/session/types.ts"
+import { RejectedTokens } from "#http/rejected-tokens"
+import type { Session } from "#api/types"
 import { plainToken } from "./plain-token.ts"
 
 /**

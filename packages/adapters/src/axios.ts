@@ -18,10 +18,10 @@ import {
   requestHeaders,
   type TokenToSend,
   wantsProof,
-} from "../../../src/io/http/fetch.ts"
-import { RejectedTokens } from "../../../src/io/http/rejected-tokens.ts"
-import { oldPackageError, quote, usageError } from "../../../src/core/base/errors.ts"
-import type { Session } from "../../../src/session/types.ts"
+} from "#http/fetch"
+import { RejectedTokens } from "#http/rejected-tokens"
+import { oldPackageError, quote, usageError } from "#base/errors"
+import type { Session } from "#api/types"
 
 export interface AttachOptions {
   /**

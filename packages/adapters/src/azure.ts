@@ -4,7 +4,7 @@
  * this file always contains the session's newest token.
  */
 
-import type { Session } from "../../../src/session/types.ts"
+import type { Session } from "#api/types"
 import { GivenTokens } from "./given-tokens.ts"
 import { plainToken } from "./plain-token.ts"
 

@@ -3,8 +3,8 @@
  * a library may also call servers that must not get the token.
  */
 
-import { IS_ORIGIN_CHECKED } from "../../../src/io/http/origins.ts"
-import type { Session } from "../../../src/session/types.ts"
+import { IS_ORIGIN_CHECKED } from "#http/origins"
+import type { Session } from "#api/types"
 
 /**
  * Returns a `fetch` that adds the session's token, for any library that accepts one.

@@ -6,7 +6,7 @@
 
 import { AsyncLocalStorage } from "node:async_hooks"
 
-import { RejectedTokens, type TokenOptions } from "../../../src/io/http/rejected-tokens.ts"
+import { RejectedTokens, type TokenOptions } from "#http/rejected-tokens"
 
 type Wait = Pick<TokenOptions, "signal">
 

@@ -6,10 +6,10 @@
 
 import { AuthClient } from "google-auth-library"
 
-import { oldPackageError } from "../../../src/core/base/errors.ts"
-import { authorizationOf, isReadOnce } from "../../../src/io/http/fetch.ts"
-import { RejectedTokens } from "../../../src/io/http/rejected-tokens.ts"
-import type { Session, Token } from "../../../src/session/types.ts"
+import { oldPackageError } from "#base/errors"
+import { authorizationOf, isReadOnce } from "#http/fetch"
+import { RejectedTokens } from "#http/rejected-tokens"
+import type { Session, Token } from "#api/types"
 import { plainToken } from "./plain-token.ts"
 
 type Options = Parameters<AuthClient["request"]>[0]

@@ -1,6 +1,6 @@
 /** An `AuthProvider` for the MCP SDK 2 (`@modelcontextprotocol/client`). */
 
-import type { Session } from "../../../src/session/types.ts"
+import type { Session } from "#api/types"
 import { GivenTokens } from "./given-tokens.ts"
 import { plainToken } from "./plain-token.ts"
 

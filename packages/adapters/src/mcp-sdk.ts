@@ -6,11 +6,11 @@
 
 import type { OAuthClientProvider } from "@modelcontextprotocol/sdk/client/auth.js"
 
-import { RejectedTokens } from "../../../src/io/http/rejected-tokens.ts"
-import { isQuorateError } from "../../../src/core/base/errors.ts"
-import { readTokens } from "../../../src/core/oauth/answers/tokens.ts"
-import type { TokenResponse } from "../../../src/core/oauth/types.ts"
-import type { Session, Token } from "../../../src/session/types.ts"
+import { RejectedTokens } from "#http/rejected-tokens"
+import { isQuorateError } from "#base/errors"
+import { readTokens } from "#oauth/answers/tokens"
+import type { TokenResponse } from "#oauth/types"
+import type { Session, Token } from "#api/types"
 import { plainToken } from "./plain-token.ts"
 
 type OAuthTokens = NonNullable<Awaited<ReturnType<OAuthClientProvider["tokens"]>>>

@@ -3,8 +3,8 @@
  * bound to a key, because every API would refuse it without a proof.
  */
 
-import { isBound, type TokenToSend } from "../../../src/io/http/fetch.ts"
-import { usageError } from "../../../src/core/base/errors.ts"
+import { isBound, type TokenToSend } from "#http/fetch"
+import { usageError } from "#base/errors"
 
 /**
  * Returns the token unchanged.

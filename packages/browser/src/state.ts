@@ -3,9 +3,9 @@
  * throws if a gateway could not have sent the JSON.
  */
 
-import type { StageStatus } from "../../../src/core/refresh/status/describe.ts"
-import { tokenFromJson } from "../../../src/plugin/gateway-client.ts"
-import { isOlder, type TokenVersion } from "../../../src/plugin/tokens.ts"
+import type { StageStatus } from "#api/describe"
+import { tokenFromJson } from "#plugin/gateway-client"
+import { isOlder, type TokenVersion } from "#plugin/tokens"
 import {
   fields,
   finite,
@@ -16,7 +16,7 @@ import {
   orNull,
   shape,
   text,
-} from "../../../src/io/wire/shape.ts"
+} from "#internal/io/wire/shape"
 
 /**
  * An access token. It has the same shape as the `Token` of `quorate`, so the adapters accept it.

@@ -5,8 +5,8 @@
  * lock from it.
  */
 
-import { between } from "../../../src/core/base/random.ts"
-import { type Demand, isOlder } from "../../../src/plugin/tokens.ts"
+import { between } from "#base/random"
+import { type Demand, isOlder } from "#plugin/tokens"
 import type { GatewayLink } from "./gateway-connection.ts"
 import type { State } from "./state.ts"
 

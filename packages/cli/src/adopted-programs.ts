@@ -1,14 +1,14 @@
 /** Finds out whether adopted programs reach their gateway, for `status` and `doctor`. */
 
-import { shellWord } from "../../../src/core/base/typed.ts"
+import { shellWord } from "#base/typed"
 import { adoptedPrograms, givenBack } from "../../gateway/src/adopted.ts"
 import type { GatewayIdentity } from "../../gateway/src/gateway-proof.ts"
 import { gatewaysIn } from "../../gateway/src/other-ports.ts"
 import { askGateway, currentAddress, strangerText } from "../../gateway/src/user-gateway.ts"
 import { commandFor } from "../../gateway/src/user-logins.ts"
-import { openProfileDirectory } from "../../../src/io/machine/profile.ts"
-import type { ClusterStatus } from "../../../src/session/types.ts"
-import type { JsonObject } from "../../../src/session/json.ts"
+import { openProfileDirectory } from "#internal/io/machine/profile"
+import type { ClusterStatus } from "#api/types"
+import type { JsonObject } from "#internal/session/json"
 import { type Check, check } from "./doctor/check.ts"
 
 interface ProgramState {

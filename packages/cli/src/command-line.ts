@@ -11,8 +11,8 @@ import {
   defaultProfileDirectory,
   loginDirectory,
   namedDirectory,
-} from "../../../src/io/machine/profile.ts"
-import { packageVersion } from "../../../src/io/machine/version.ts"
+} from "#internal/io/machine/profile"
+import { packageVersion } from "#internal/io/machine/version"
 import type { Context } from "./context.ts"
 import { usage } from "./failure.ts"
 import { mcpCommand } from "./mcp-arguments.ts"

@@ -1,7 +1,7 @@
 /** What every command gets: the profile, the output, and the signal that ends the command early. */
 
-import type { FleetSessionOptions } from "../../../src/fleet/types.ts"
-import type { StoredLogin } from "../../../src/session/profile/cached-token.ts"
+import type { FleetSessionOptions } from "#internal/fleet/types"
+import type { StoredLogin } from "#internal/session/profile/cached-token"
 import type { Output } from "./terminal/output.ts"
 
 export interface Context {

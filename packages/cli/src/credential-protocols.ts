@@ -7,11 +7,11 @@
  * client.authentication.k8s.io. AWS: "Sourcing credentials with an external process".
  */
 
-import { readWithin } from "../../../src/io/files/read-within.ts"
-import { isLoopback } from "../../../src/core/oauth/loopback.ts"
-import type { StoredLogin } from "../../../src/session/profile/cached-token.ts"
-import type { IdToken, Token } from "../../../src/session/types.ts"
-import { type JsonValue, unixSeconds } from "../../../src/session/json.ts"
+import { readWithin } from "#files/read-within"
+import { isLoopback } from "#oauth/loopback"
+import type { StoredLogin } from "#internal/session/profile/cached-token"
+import type { IdToken, Token } from "#api/types"
+import { type JsonValue, unixSeconds } from "#internal/session/json"
 import type { Output } from "./terminal/output.ts"
 
 /**
@@ -122,8 +122,8 @@ function execCredential({ accessToken, expiresAt }: Credential): Answer {
 }
 
 async function awsProcess(roleArn: string, token: Credential): Promise<Answer | null> {
-  const { assumeRole } = await import("../../../src/io/oauth/sts.ts")
-  const { followProxyVariables } = await import("../../../src/io/http/proxy.ts")
+  const { assumeRole } = await import("#internal/io/oauth/sts")
+  const { followProxyVariables } = await import("#http/proxy")
   // The script that started the command may have its own copy of `proxy.ts`. The copy that is
   // loaded here has to read the variables too.
   followProxyVariables()

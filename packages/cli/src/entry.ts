@@ -6,7 +6,7 @@
  * the time.
  */
 
-import { tooOldNode } from "../../../src/io/machine/node-version.ts"
+import { tooOldNode } from "#internal/io/machine/node-version"
 
 // Other users can read the arguments of a process. A ticket or token among them gives access to the
 // login, so such arguments are overwritten before anything else is loaded. Other arguments stay,

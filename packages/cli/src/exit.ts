@@ -3,7 +3,7 @@
  * them.
  */
 
-import { type ErrorKind, isQuorateError } from "../../../src/core/base/errors.ts"
+import { type ErrorKind, isQuorateError } from "#base/errors"
 
 /**
  * The signals after which a command finishes properly. SIGHUP means that the terminal was closed;

@@ -6,15 +6,8 @@
 import { realpathSync } from "node:fs"
 import { relative } from "node:path"
 
-import {
-  attempt,
-  codeOf,
-  isQuorateError,
-  quote,
-  QuorateError,
-  usageError,
-} from "../../../src/core/base/errors.ts"
-import { shellWord } from "../../../src/core/base/typed.ts"
+import { attempt, codeOf, isQuorateError, quote, QuorateError, usageError } from "#base/errors"
+import { shellWord } from "#base/typed"
 import { forCommand } from "../../gateway/src/command-words.ts"
 import { Interrupted } from "./exit.ts"
 import { loginIn } from "./nearby-login.ts"

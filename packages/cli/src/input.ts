@@ -6,12 +6,12 @@
 import { accessSync, closeSync, constants, fstatSync, openSync } from "node:fs"
 import { addAbortSignal } from "node:stream"
 
-import { attempt, codeOf, QuorateError } from "../../../src/core/base/errors.ts"
-import { parseClientSecret } from "../../../src/core/oauth/client-secret.ts"
-import { decodeText } from "../../../src/core/oauth/text.ts"
-import { permissionsHint } from "../../../src/io/machine/disk-modes.ts"
-import { namedDirectory } from "../../../src/io/machine/profile.ts"
-import { readWithin } from "../../../src/io/files/read-within.ts"
+import { attempt, codeOf, QuorateError } from "#base/errors"
+import { parseClientSecret } from "#oauth/client-secret"
+import { decodeText } from "#oauth/text"
+import { permissionsHint } from "#internal/io/machine/disk-modes"
+import { namedDirectory } from "#internal/io/machine/profile"
+import { readWithin } from "#files/read-within"
 import { usage } from "./failure.ts"
 
 /**

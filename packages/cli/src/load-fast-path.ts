@@ -7,8 +7,8 @@
 import { existsSync } from "node:fs"
 import { fileURLToPath } from "node:url"
 
-import { runPackageScript } from "../../../src/io/machine/compiled-code.ts"
-import { profileDirectory } from "../../../src/io/machine/profile.ts"
+import { runPackageScript } from "#internal/io/machine/compiled-code"
+import { profileDirectory } from "#internal/io/machine/profile"
 import type * as FastPath from "./fast-path.ts"
 
 export const runPlainCommand: typeof FastPath.runPlainCommand = (command, stored) => {

@@ -4,10 +4,10 @@
  * arguments are accepted without effect, and which are refused with an alternative.
  */
 
-import { shellWord } from "../../../src/core/base/typed.ts"
-import { isJsonObject, parseJson } from "../../../src/core/oauth/json.ts"
-import { isLoopback } from "../../../src/core/oauth/loopback.ts"
-import type { ClientAuthentication } from "../../../src/core/oauth/types.ts"
+import { shellWord } from "#base/typed"
+import { isJsonObject, parseJson } from "#oauth/json"
+import { isLoopback } from "#oauth/loopback"
+import type { ClientAuthentication } from "#oauth/types"
 import type { RemoteLoginOptions } from "../../mcp/src/log-in.ts"
 import type { OwnClient } from "../../mcp/src/login-folder.ts"
 import type { RedirectChoice } from "../../mcp/src/redirect-ports.ts"

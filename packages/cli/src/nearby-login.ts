@@ -6,7 +6,7 @@
 import { existsSync, readdirSync } from "node:fs"
 import { join } from "node:path"
 
-import { attempt } from "../../../src/core/base/errors.ts"
+import { attempt } from "#base/errors"
 
 /** Every profile that was set up has this file. */
 const STATE = "state.db"

@@ -7,13 +7,13 @@ import { spawn } from "node:child_process"
 import { once } from "node:events"
 import { text } from "node:stream/consumers"
 
-import { type ErrorCode, QuorateError } from "../../../src/core/base/errors.ts"
-import { isJsonObject, parseJson } from "../../../src/core/oauth/json.ts"
-import { openLog } from "../../../src/io/machine/log.ts"
-import { ownCommand } from "../../../src/io/machine/child-program.ts"
-import { readCachedToken } from "../../../src/session/profile/cached-token.ts"
-import type { TokenRequirement } from "../../../src/core/refresh/token-request.ts"
-import type { Token } from "../../../src/session/types.ts"
+import { type ErrorCode, QuorateError } from "#base/errors"
+import { isJsonObject, parseJson } from "#oauth/json"
+import { openLog } from "#internal/io/machine/log"
+import { ownCommand } from "#internal/io/machine/child-program"
+import { readCachedToken } from "#internal/session/profile/cached-token"
+import type { TokenRequirement } from "#internal/core/refresh/token-request"
+import type { Token } from "#api/types"
 
 /** Gets a token from `quorate token`. @throws QuorateError the error that the command printed. */
 export async function tokenFromProcess(

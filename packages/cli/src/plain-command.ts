@@ -8,7 +8,7 @@ import {
   defaultProfileDirectory,
   loginDirectory,
   namedDirectory,
-} from "../../../src/io/machine/profile.ts"
+} from "#internal/io/machine/profile"
 import type { CredentialOptions } from "./commands/basic/credential.ts"
 import type { TokenOptions } from "./commands/basic/token.ts"
 

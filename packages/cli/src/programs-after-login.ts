@@ -7,7 +7,7 @@
 import { readFileSync, realpathSync } from "node:fs"
 import { join } from "node:path"
 
-import { attempt } from "../../../src/core/base/errors.ts"
+import { attempt } from "#base/errors"
 import {
   adoptedPrograms,
   expireProgramTokens,
@@ -17,10 +17,10 @@ import {
 } from "../../gateway/src/adopted.ts"
 import { hasPrograms } from "../../gateway/src/user-gateway.ts"
 import { userLogins } from "../../gateway/src/user-logins.ts"
-import { writeDurably } from "../../../src/io/files/change-file.ts"
-import { openProfileDirectory } from "../../../src/io/machine/profile.ts"
-import { onDisk } from "../../../src/session/profile/inspect.ts"
-import type { Session } from "../../../src/session/types.ts"
+import { writeDurably } from "#files/change-file"
+import { openProfileDirectory } from "#internal/io/machine/profile"
+import { onDisk } from "#internal/session/profile/inspect"
+import type { Session } from "#api/types"
 import type { Context } from "./context.ts"
 import { printedFailure } from "./failure.ts"
 import { isKeptRunning, disableAutostart } from "./service/keep-running.ts"

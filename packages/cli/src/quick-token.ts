@@ -4,10 +4,10 @@
  * everything else.
  */
 
-import { isBound } from "../../../src/io/http/fetch.ts"
-import { openLog } from "../../../src/io/machine/log.ts"
-import { cachedToken, type StoredLogin } from "../../../src/session/profile/cached-token.ts"
-import { tokenFits } from "../../../src/session/token-match.ts"
+import { isBound } from "#http/fetch"
+import { openLog } from "#internal/io/machine/log"
+import { cachedToken, type StoredLogin } from "#internal/session/profile/cached-token"
+import { tokenFits } from "#internal/session/token-match"
 import {
   type Answer,
   type Ask,

@@ -5,9 +5,9 @@
 
 import { closeSync, openSync } from "node:fs"
 
-import { attempt } from "../../../src/core/base/errors.ts"
-import { restartNeeded } from "../../../src/core/base/late.ts"
-import { followProxyVariables } from "../../../src/io/http/proxy.ts"
+import { attempt } from "#base/errors"
+import { restartNeeded } from "#base/late"
+import { followProxyVariables } from "#http/proxy"
 import { ENDING_SIGNALS, type EndingSignal, exitCodeOf, Interrupted } from "./exit.ts"
 import { tooManyFiles } from "./failure.ts"
 import { Output } from "./terminal/output.ts"
@@ -28,9 +28,7 @@ export async function runCommand(
   const end = (name: EndingSignal): void => {
     // Other files, such as the gateway's certificate, are looked at whenever they are needed.
     if (name === "SIGHUP" && isService)
-      return void import("../../../src/io/http/authorities.ts").then((file) =>
-        file.readAuthorities(),
-      )
+      return void import("#http/authorities").then((file) => file.readAuthorities())
     const reason = new Interrupted(name)
     if (signal.aborted) process.exit(exitCodeOf(reason))
     controller.abort(reason)

@@ -3,9 +3,9 @@
  * token on the disk, `quorate token` doesn't need its own code either.
  */
 
-import { attempt } from "../../../src/core/base/errors.ts"
-import { askOnce } from "../../../src/io/machine/keys/profile-key.ts"
-import { readStoredLogin } from "../../../src/session/profile/cached-token.ts"
+import { attempt } from "#base/errors"
+import { askOnce } from "#internal/io/machine/keys/profile-key"
+import { readStoredLogin } from "#internal/session/profile/cached-token"
 import { plainCommand } from "./plain-command.ts"
 import { quickToken } from "./quick-token.ts"
 import { directStreams } from "./terminal/direct-streams.ts"

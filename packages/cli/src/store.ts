@@ -4,9 +4,9 @@
  * from an argument.
  */
 
-import { isFleetKey } from "../../../src/io/machine/keys/fleet-secret.ts"
-import { storeKindOf } from "../../../src/fleet/stores/store-url.ts"
-import type { FleetSessionOptions } from "../../../src/fleet/types.ts"
+import { isFleetKey } from "#internal/io/machine/keys/fleet-secret"
+import { storeKindOf } from "#internal/fleet/stores/store-url"
+import type { FleetSessionOptions } from "#internal/fleet/types"
 import { usage } from "./failure.ts"
 import { readFile } from "./input.ts"
 

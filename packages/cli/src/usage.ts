@@ -5,7 +5,7 @@
 
 import type { Command, CommanderError } from "commander"
 
-import type { QuorateError } from "../../../src/core/base/errors.ts"
+import type { QuorateError } from "#base/errors"
 import { usage } from "./failure.ts"
 
 /** Turns commander's `error` into one that says what to do next. */

@@ -3,15 +3,15 @@
  * running member.
  */
 
-import { retryableError } from "../../../src/core/base/errors.ts"
+import { retryableError } from "#base/errors"
 import {
   cachedToken,
   readStoredLogin,
   type StoredLogin,
-} from "../../../src/session/profile/cached-token.ts"
-import { targetOf } from "../../../src/session/check-options.ts"
-import { tokenFits } from "../../../src/session/token-match.ts"
-import type { GetTokenOptions, IdToken, Token } from "../../../src/session/types.ts"
+} from "#internal/session/profile/cached-token"
+import { targetOf } from "#internal/session/check-options"
+import { tokenFits } from "#internal/session/token-match"
+import type { GetTokenOptions, IdToken, Token } from "#api/types"
 import type { Context } from "./context.ts"
 import { requireLogin, withSession } from "./with-session.ts"
 

@@ -6,19 +6,19 @@
 import { statSync } from "node:fs"
 import { basename, dirname } from "node:path"
 
-import { attempt, loginError } from "../../../src/core/base/errors.ts"
+import { attempt, loginError } from "#base/errors"
 import {
   loginsDirectory,
   openProfileDirectory,
   refuseWindowsShare,
-} from "../../../src/io/machine/profile.ts"
-import { sharedFolder } from "../../../src/io/machine/shared-folder.ts"
-import { notInitialized } from "../../../src/session/profile/settings.ts"
-import type { ClusterStatus, Session } from "../../../src/session/types.ts"
-import { isComplete, isReady, waitUntil } from "../../../src/session/wait-for-status.ts"
-import type { ClusterOptions } from "../../../src/io/wire/options/session.ts"
+} from "#internal/io/machine/profile"
+import { sharedFolder } from "#internal/io/machine/shared-folder"
+import { notInitialized } from "#internal/session/profile/settings"
+import type { ClusterStatus, Session } from "#api/types"
+import { isComplete, isReady, waitUntil } from "#internal/session/wait-for-status"
+import type { ClusterOptions } from "#internal/io/wire/options/session"
 import type { Context } from "./context.ts"
-import { orAborted } from "../../../src/session/keep-alive.ts"
+import { orAborted } from "#internal/session/keep-alive"
 import { closeAfterAnswer, printWaits } from "./terminal/waiting.ts"
 
 /**
@@ -93,7 +93,7 @@ export async function keepSession<T>(
     requireProfile(profile)
     // The warning is for users at a terminal, and for the log of a service.
     if (stays || process.stderr.isTTY) warnOfCopies(output, openProfileDirectory(profile).path)
-    const { openSession } = await import("../../../src/session/process/open-profile.ts")
+    const { openSession } = await import("#internal/session/process/open-profile")
     session = await openSession(
       { profile, cluster, signal },
       !stays,
@@ -103,7 +103,7 @@ export async function keepSession<T>(
       stored?.key,
     )
   } else {
-    const { openFleetSession } = await import("../../../src/fleet/open.ts")
+    const { openFleetSession } = await import("#internal/fleet/open")
     session = await orAborted(openFleetSession(store), signal)
   }
   try {
@@ -148,7 +148,7 @@ export async function waitForWholeState(
   { profile, signal }: Context,
   patienceMs: number,
 ): Promise<boolean> {
-  const { onDisk } = await import("../../../src/session/profile/inspect.ts")
+  const { onDisk } = await import("#internal/session/profile/inspect")
   const saved = onDisk(openProfileDirectory(profile))
   await waitForClusterState(session, signal, patienceMs)
   return waitUntil(session, signal, patienceMs, (now) => isComplete(now, saved))

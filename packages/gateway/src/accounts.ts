@@ -4,10 +4,10 @@
  * an unused account stays open, because an open account takes memory and receives each new token.
  */
 
-import { systemClock } from "../../../src/io/machine/clock.ts"
+import { systemClock } from "#internal/io/machine/clock"
 import { accountMetrics } from "../../metrics/src/accounts.ts"
 import type { SessionMetrics } from "../../metrics/src/prometheus.ts"
-import type { Session } from "../../../src/session/types.ts"
+import type { Session } from "#api/types"
 import type { Permit } from "./access.ts"
 import type { Closing } from "./client-limits.ts"
 import { Feed } from "./events.ts"

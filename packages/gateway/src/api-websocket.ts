@@ -8,7 +8,7 @@ import type { IncomingMessage } from "node:http"
 import type { Socket } from "node:net"
 import type { Duplex } from "node:stream"
 
-import { headersOf, forwardedHeaders } from "../../../src/io/http/headers.ts"
+import { headersOf, forwardedHeaders } from "#http/headers"
 import { apiProtocols, type Permit, SUBPROTOCOL } from "./access.ts"
 import type { AccountService } from "./accounts.ts"
 import { OF_THE_HOST, type Upstream } from "./proxy.ts"

@@ -6,9 +6,9 @@
 
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:http"
 
-import { attempt } from "../../../src/core/base/errors.ts"
-import { etagOf } from "../../../src/plugin/status.ts"
-import type { Token } from "../../../src/session/types.ts"
+import { attempt } from "#base/errors"
+import { etagOf } from "#plugin/status"
+import type { Token } from "#api/types"
 import { admit, type Guarded, isProblem } from "./access.ts"
 import type { AccountServices } from "./accounts.ts"
 import type { Closing } from "./client-limits.ts"

@@ -7,7 +7,7 @@ import { randomBytes, timingSafeEqual } from "node:crypto"
 import { existsSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 
-import { attempt, usageError } from "../../../src/core/base/errors.ts"
+import { attempt, usageError } from "#base/errors"
 import {
   derivedFrom,
   digestOf,
@@ -15,7 +15,7 @@ import {
   placeholderId,
   placeholdersWith,
   placeholderWith,
-} from "../../../src/plugin/placeholders.ts"
+} from "#plugin/placeholders"
 import {
   ADOPTED,
   ENTRIES_MAX,
@@ -29,8 +29,8 @@ import {
   revokePlaceholder,
   sharedRevocations,
   writeOnce,
-} from "../../../src/plugin/programs.ts"
-import { isWindows } from "../../../src/io/machine/windows/access.ts"
+} from "#plugin/programs"
+import { isWindows } from "#internal/io/machine/windows/access"
 
 /** The name of the client that is made at the first start. */
 export const DEFAULT_CLIENT = "default"

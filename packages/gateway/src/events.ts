@@ -6,9 +6,9 @@
 
 import type { Socket } from "node:net"
 
-import type { Session, SessionEvent, Token } from "../../../src/session/types.ts"
-import type { JsonObject } from "../../../src/core/oauth/json.ts"
-import { etagOf, statusJson } from "../../../src/plugin/status.ts"
+import type { Session, SessionEvent, Token } from "#api/types"
+import type { JsonObject } from "#oauth/json"
+import { etagOf, statusJson } from "#plugin/status"
 import type { Permit } from "./access.ts"
 import type { Tokens } from "./tokens.ts"
 

@@ -9,15 +9,11 @@ import type { AddressInfo, Server } from "node:net"
 import { connect } from "node:net"
 import { createSecureContext } from "node:tls"
 
-import { attempt, codeOf, QuorateError, usageError } from "../../../src/core/base/errors.ts"
-import { isLoopback } from "../../../src/core/oauth/loopback.ts"
-import { fileVersion } from "../../../src/io/files/file-version.ts"
-import { readWithin } from "../../../src/io/files/read-within.ts"
-import {
-  listenAt,
-  refuseForeignSocket,
-  socketName,
-} from "../../../src/io/machine/ipc/socket-file.ts"
+import { attempt, codeOf, QuorateError, usageError } from "#base/errors"
+import { isLoopback } from "#oauth/loopback"
+import { fileVersion } from "#files/file-version"
+import { readWithin } from "#files/read-within"
+import { listenAt, refuseForeignSocket, socketName } from "#internal/io/machine/ipc/socket-file"
 
 export type ListenAddress =
   | { readonly type: "tcp"; readonly host: string; readonly port: number }

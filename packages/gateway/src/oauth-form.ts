@@ -4,8 +4,8 @@
  * those.
  */
 
-import { attempt } from "../../../src/core/base/errors.ts"
-import { isJsonObject, parseForm, parseJson } from "../../../src/core/oauth/json.ts"
+import { attempt } from "#base/errors"
+import { isJsonObject, parseForm, parseJson } from "#oauth/json"
 
 export type OAuthForm = Readonly<Record<string, unknown>>
 

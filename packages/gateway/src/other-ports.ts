@@ -7,8 +7,8 @@
 import type { Server } from "node:http"
 import { createServer, type Server as TcpServer } from "node:net"
 
-import { attempt } from "../../../src/core/base/errors.ts"
-import { readWithin } from "../../../src/io/files/read-within.ts"
+import { attempt } from "#base/errors"
+import { readWithin } from "#files/read-within"
 import type { Successors } from "./gateway-proof.ts"
 import { happens } from "./listen-address.ts"
 

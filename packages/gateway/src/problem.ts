@@ -3,7 +3,7 @@
  * a value that a client sent.
  */
 
-import { type ErrorCode, type ErrorKind, isQuorateError } from "../../../src/core/base/errors.ts"
+import { type ErrorCode, type ErrorKind, isQuorateError } from "#base/errors"
 import { forCommand } from "./command-words.ts"
 
 /** The codes that only the gateway has. All others come from the library. */

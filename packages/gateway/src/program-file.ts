@@ -13,10 +13,10 @@ import {
   plainName,
   parseJson,
   pointedAt,
-} from "../../../src/core/oauth/json.ts"
-import { matchDate } from "../../../src/core/oauth/dates.ts"
-import { savedNames } from "../../../src/core/oauth/saved-tokens.ts"
-import { changeFile } from "../../../src/io/files/change-file.ts"
+} from "#oauth/json"
+import { matchDate } from "#oauth/dates"
+import { savedNames } from "#oauth/saved-tokens"
+import { changeFile } from "#files/change-file"
 import {
   documentOf,
   escaped,
@@ -27,7 +27,7 @@ import {
   withValue,
 } from "./moves/documents.ts"
 import { readProgramFile } from "./moves/files.ts"
-import { isPlaceholder } from "../../../src/plugin/placeholders.ts"
+import { isPlaceholder } from "#plugin/placeholders"
 
 /** A login in a program's file. */
 export interface FileLogin {

@@ -7,8 +7,8 @@
 import { on } from "node:events"
 import type { IncomingMessage } from "node:http"
 
-import { isJsonObject, type JsonObject, parseJson } from "../../../src/core/oauth/json.ts"
-import { readTarget, type TokenTarget } from "../../../src/core/oauth/targets.ts"
+import { isJsonObject, type JsonObject, parseJson } from "#oauth/json"
+import { readTarget, type TokenTarget } from "#oauth/targets"
 import { problem, RequestProblem } from "./problem.ts"
 
 /**

@@ -3,8 +3,8 @@
  * `audience` when it refreshes. The login itself is never narrowed.
  */
 
-import type { TokenTarget } from "../../../src/core/oauth/targets.ts"
-import type { LoginFacts } from "../../../src/plugin/handover.ts"
+import type { TokenTarget } from "#oauth/targets"
+import type { LoginFacts } from "#plugin/handover"
 import type { OAuthForm } from "./oauth-form.ts"
 
 /** Scopes that say what the server's response contains, not what an API allows. */

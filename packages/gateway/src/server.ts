@@ -12,14 +12,14 @@ import {
   type ServerOptions,
   type ServerResponse,
 } from "node:http"
-import { needsLoginFirst } from "../../../src/plugin/tokens.ts"
+import { needsLoginFirst } from "#plugin/tokens"
 import { createServer as createTlsServer } from "node:https"
 
 import { getRequestListener } from "@hono/node-server"
 
-import { openLog } from "../../../src/io/machine/log.ts"
+import { openLog } from "#internal/io/machine/log"
 import { sessionMetrics } from "../../metrics/src/prometheus.ts"
-import type { Session } from "../../../src/session/types.ts"
+import type { Session } from "#api/types"
 import { AccountServices, type AccountSource, serviceOf } from "./accounts.ts"
 import { type Guarded, opensWebSocket } from "./access.ts"
 import { answerFromCache } from "./cached-token.ts"

@@ -7,13 +7,13 @@
  * certain. In all other cases it tells the program to ask again later.
  */
 
-import { isQuorateError } from "../../../src/core/base/errors.ts"
-import { keyOfTarget } from "../../../src/core/oauth/targets.ts"
-import { isBound } from "../../../src/io/http/fetch.ts"
-import { orAborted } from "../../../src/session/keep-alive.ts"
-import type { JsonObject } from "../../../src/core/oauth/json.ts"
-import { loginFactsOf } from "../../../src/plugin/handover.ts"
-import type { Token } from "../../../src/session/types.ts"
+import { isQuorateError } from "#base/errors"
+import { keyOfTarget } from "#oauth/targets"
+import { isBound } from "#http/fetch"
+import { orAborted } from "#internal/session/keep-alive"
+import type { JsonObject } from "#oauth/json"
+import { loginFactsOf } from "#plugin/handover"
+import type { Token } from "#api/types"
 import type { Permit } from "./access.ts"
 import type { AccountService } from "./accounts.ts"
 import { finishCutOffMoves } from "./adopted.ts"

@@ -4,16 +4,16 @@
  * by the machine's clock, every client would ask again at once when that clock is changed.
  */
 
-import { isQuorateError } from "../../../src/core/base/errors.ts"
-import { expiryDateMs } from "../../../src/core/base/expiry.ts"
-import { within } from "../../../src/core/base/wait.ts"
-import { keyOfTarget, type TokenTarget } from "../../../src/core/oauth/targets.ts"
-import type { Clock } from "../../../src/core/ports/clock.ts"
-import { orAborted } from "../../../src/session/keep-alive.ts"
-import type { Session, Token } from "../../../src/session/types.ts"
-import type { JsonObject } from "../../../src/core/oauth/json.ts"
-import { etagOf, tokenJson } from "../../../src/plugin/status.ts"
-import { isOlder } from "../../../src/plugin/tokens.ts"
+import { isQuorateError } from "#base/errors"
+import { expiryDateMs } from "#base/expiry"
+import { within } from "#base/wait"
+import { keyOfTarget, type TokenTarget } from "#oauth/targets"
+import type { Clock } from "#internal/core/ports/clock"
+import { orAborted } from "#internal/session/keep-alive"
+import type { Session, Token } from "#api/types"
+import type { JsonObject } from "#oauth/json"
+import { etagOf, tokenJson } from "#plugin/status"
+import { isOlder } from "#plugin/tokens"
 
 /** True if `If-None-Match` names the token. A proxy may have turned the tag into a weak one. */
 export function isKnown(ifNoneMatch: string, token: Token): boolean {

@@ -5,7 +5,7 @@
 
 import { realpathSync } from "node:fs"
 
-import { isPlaceholder } from "../../../src/plugin/placeholders.ts"
+import { isPlaceholder } from "#plugin/placeholders"
 import { type Client, ClientFiles, type Clients, type KeyPurpose } from "./clients.ts"
 import { clientsOf, userLogins } from "./user-logins.ts"
 

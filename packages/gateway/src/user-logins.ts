@@ -8,14 +8,14 @@ import { hash } from "node:crypto"
 import { existsSync, mkdirSync, readdirSync, readFileSync, realpathSync } from "node:fs"
 import { basename, dirname, isAbsolute, join } from "node:path"
 
-import { attempt } from "../../../src/core/base/errors.ts"
-import { shellWord } from "../../../src/core/base/typed.ts"
-import { writeDurably } from "../../../src/io/files/change-file.ts"
+import { attempt } from "#base/errors"
+import { shellWord } from "#base/typed"
+import { writeDurably } from "#files/change-file"
 import {
   defaultProfileDirectory,
   loginsDirectory,
   profileDirectory,
-} from "../../../src/io/machine/profile.ts"
+} from "#internal/io/machine/profile"
 
 /**
  * The folder with the records about this user's gateway: `$XDG_STATE_HOME/quorate-gateway`, or its

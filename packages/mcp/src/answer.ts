@@ -7,7 +7,7 @@ import type { IncomingMessage } from "node:http"
 
 import { createParser } from "eventsource-parser"
 
-import { attempt } from "../../../src/core/base/errors.ts"
+import { attempt } from "#base/errors"
 import {
   errorAnswer,
   type Message,

@@ -6,7 +6,7 @@
 import { EventEmitter, once } from "node:events"
 import type { Readable, Writable } from "node:stream"
 
-import { isQuorateError } from "../../../src/core/base/errors.ts"
+import { isQuorateError } from "#base/errors"
 import { type IsIgnored, nameOfTool, refuseHidden, withoutTools } from "./hidden-tools.ts"
 import type { HttpClient } from "./http-client.ts"
 import {

@@ -2,20 +2,15 @@
  * Finds out where a remote MCP server wants its callers to log in, in any version of the protocol.
  */
 
-import {
-  isQuorateError,
-  quote,
-  retryableError,
-  refusedError,
-} from "../../../src/core/base/errors.ts"
-import { discover, type ServerMetadata } from "../../../src/io/oauth/metadata.ts"
+import { isQuorateError, quote, retryableError, refusedError } from "#base/errors"
+import { discover, type ServerMetadata } from "#internal/io/oauth/metadata"
 import {
   type Challenge,
   protectedResource,
   type ProtectedResource,
   readChallenge,
-} from "../../../src/io/oauth/protected-resource.ts"
-import type { ProviderOptions } from "../../../src/session/types.ts"
+} from "#internal/io/oauth/protected-resource"
+import type { ProviderOptions } from "#api/types"
 import { type TokenSource, HttpClient, type HttpRequest } from "./http-client.ts"
 import { ownMessage, RemoteError } from "./message.ts"
 import { RemoteServer } from "./remote-server.ts"

@@ -12,14 +12,14 @@ import {
   type QuorateError,
   retryableError,
   usageError,
-} from "../../../src/core/base/errors.ts"
-import type { ProviderSettings } from "../../../src/core/oauth/types.ts"
-import { openProfileDirectory, type ProfileDirectory } from "../../../src/io/machine/profile.ts"
-import { openSession } from "../../../src/session/open.ts"
-import type { Session, Token } from "../../../src/session/types.ts"
-import { inspectProfile } from "../../../src/plugin/inspect.ts"
-import { openKey } from "../../../src/plugin/profile-key.ts"
-import { isAnotherConnected } from "../../../src/plugin/wait.ts"
+} from "#base/errors"
+import type { ProviderSettings } from "#oauth/types"
+import { openProfileDirectory, type ProfileDirectory } from "#internal/io/machine/profile"
+import { openSession } from "#api/open"
+import type { Session, Token } from "#api/types"
+import { inspectProfile } from "#plugin/inspect"
+import { openKey } from "#plugin/profile-key"
+import { isAnotherConnected } from "#plugin/wait"
 import type { FoundLogin } from "./find-login.ts"
 import type { LoginFolder } from "./login-folder.ts"
 import { nameOfLogin, type RedirectChoice } from "./redirect-ports.ts"

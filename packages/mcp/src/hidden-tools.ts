@@ -3,7 +3,7 @@
  * to them are refused.
  */
 
-import { isJsonObject } from "../../../src/core/oauth/json.ts"
+import { isJsonObject } from "#oauth/json"
 import { answerLostError, messagesIn } from "./answer.ts"
 import { type Message, ownMessage, RemoteError } from "./message.ts"
 import { findAnswer, type ServerAnswer } from "./remote-session.ts"

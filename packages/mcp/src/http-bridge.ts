@@ -8,7 +8,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http"
 import { pipeline } from "node:stream/promises"
 
-import { type Header, forwardedHeaders } from "../../../src/io/http/headers.ts"
+import { type Header, forwardedHeaders } from "#http/headers"
 import { answerLostError, lostEvent, type PassedStream, passEvents, readText } from "./answer.ts"
 import { errorText } from "./bridge.ts"
 import { type EarlyStream, openEarly } from "./early-stream.ts"

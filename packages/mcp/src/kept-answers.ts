@@ -5,7 +5,7 @@
  * requests wait.
  */
 
-import { isJsonObject, type JsonObject } from "../../../src/core/oauth/json.ts"
+import { isJsonObject, type JsonObject } from "#oauth/json"
 import { setTimeout as pause } from "node:timers/promises"
 
 import type { HttpClient } from "./http-client.ts"

@@ -4,13 +4,13 @@
  * it asks for, and what happens to the earlier login.
  */
 
-import { isQuorateError } from "../../../src/core/base/errors.ts"
-import type { KeyLocation } from "../../../src/core/base/key-location.ts"
-import { machineLock } from "../../../src/io/machine/lock.ts"
-import { type KeepAccessToken, loginOrKeepAccessToken } from "../../../src/plugin/handover.ts"
-import { openSession } from "../../../src/session/open.ts"
-import { wasAdmitted } from "../../../src/plugin/inspect.ts"
-import type { ClusterStatus, LoginOptions, LoginStep } from "../../../src/session/types.ts"
+import { isQuorateError } from "#base/errors"
+import type { KeyLocation } from "#base/key-location"
+import { machineLock } from "#internal/io/machine/lock"
+import { type KeepAccessToken, loginOrKeepAccessToken } from "#plugin/handover"
+import { openSession } from "#api/open"
+import { wasAdmitted } from "#plugin/inspect"
+import type { ClusterStatus, LoginOptions, LoginStep } from "#api/types"
 import { findLogin, type FoundLogin, type ServerHints } from "./find-login.ts"
 import { finishJoin } from "./finish-join.ts"
 import {

@@ -8,12 +8,12 @@ import { hash, randomBytes } from "node:crypto"
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { dirname, join } from "node:path"
 
-import { attempt } from "../../../src/core/base/errors.ts"
-import { isJsonObject, type JsonObject, parseJson } from "../../../src/core/oauth/json.ts"
-import type { ClientAuthentication } from "../../../src/core/oauth/types.ts"
-import { fileVersion } from "../../../src/io/files/file-version.ts"
-import { replaceFile } from "../../../src/io/files/name-draft.ts"
-import { defaultProfileDirectory } from "../../../src/io/machine/profile.ts"
+import { attempt } from "#base/errors"
+import { isJsonObject, type JsonObject, parseJson } from "#oauth/json"
+import type { ClientAuthentication } from "#oauth/types"
+import { fileVersion } from "#files/file-version"
+import { replaceFile } from "#files/name-draft"
+import { defaultProfileDirectory } from "#internal/io/machine/profile"
 import type { RedirectChoice } from "./redirect-ports.ts"
 
 /** A client that the user registered. */

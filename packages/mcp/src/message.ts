@@ -3,7 +3,7 @@
  * on. The text stays unchanged, so that parts of a newer protocol are not lost.
  */
 
-import { isJsonObject, type JsonObject, parseJson } from "../../../src/core/oauth/json.ts"
+import { isJsonObject, type JsonObject, parseJson } from "#oauth/json"
 
 /** The longest message in either direction, in characters. */
 export const MESSAGE_MAX: number = 64 * 1_024 * 1_024

@@ -4,9 +4,9 @@
  * longer accepts that client, another one is registered.
  */
 
-import { isRegistered, registerClient } from "../../../src/io/oauth/registration.ts"
-import { canShowBrowser } from "../../../src/io/machine/browser.ts"
-import { hostName } from "../../../src/io/machine/system-names.ts"
+import { isRegistered, registerClient } from "#internal/io/oauth/registration"
+import { canShowBrowser } from "#internal/io/machine/browser"
+import { hostName } from "#internal/io/machine/system-names"
 import type { FoundLogin } from "./find-login.ts"
 import type { RemoteLoginOptions } from "./log-in.ts"
 import type { OwnClient, LoginFolder } from "./login-folder.ts"

@@ -5,7 +5,7 @@
 
 import type { IncomingMessage } from "node:http"
 
-import { longPause } from "../../../src/io/http/long-pause.ts"
+import { longPause } from "#http/long-pause"
 import {
   readEvents,
   isOldStream,
@@ -15,7 +15,7 @@ import {
   refusalReason,
   StreamPosition,
 } from "./answer.ts"
-import { isJsonObject } from "../../../src/core/oauth/json.ts"
+import { isJsonObject } from "#oauth/json"
 import type { HttpClient, HttpRequest } from "./http-client.ts"
 import {
   isAnswerTo,

@@ -4,7 +4,7 @@
  * arguments have a header.
  */
 
-import { isJsonObject, type JsonObject } from "../../../src/core/oauth/json.ts"
+import { isJsonObject, type JsonObject } from "#oauth/json"
 import { type Message, versionIn } from "./message.ts"
 
 /** The field of the parameters that becomes the header `Mcp-Name`. */

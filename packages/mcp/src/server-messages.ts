@@ -3,7 +3,7 @@
  * come on a separate event stream, which this file opens again whenever it ends.
  */
 
-import { longPause } from "../../../src/io/http/long-pause.ts"
+import { longPause } from "#http/long-pause"
 import { readEvents, StreamPosition } from "./answer.ts"
 import { type Message, RemoteError } from "./message.ts"
 import type { ServerAnswer, RemoteSession } from "./remote-session.ts"

@@ -5,18 +5,13 @@
  */
 
 import { setTimeout as pause } from "node:timers/promises"
-import {
-  attempt,
-  isQuorateError,
-  type QuorateError,
-  loginError,
-} from "../../../src/core/base/errors.ts"
-import { watchFollowed } from "../../../src/io/files/followed-file.ts"
-import { openLog } from "../../../src/io/machine/log.ts"
-import { orAborted } from "../../../src/session/keep-alive.ts"
-import { readCachedToken } from "../../../src/plugin/cached-token.ts"
-import type { TokenRequirement } from "../../../src/plugin/tokens.ts"
-import type { Token } from "../../../src/session/types.ts"
+import { attempt, isQuorateError, type QuorateError, loginError } from "#base/errors"
+import { watchFollowed } from "#files/followed-file"
+import { openLog } from "#internal/io/machine/log"
+import { orAborted } from "#internal/session/keep-alive"
+import { readCachedToken } from "#plugin/cached-token"
+import type { TokenRequirement } from "#plugin/tokens"
+import type { Token } from "#api/types"
 import type { Asking, TokenSource } from "./http-client.ts"
 import { RemoteError } from "./message.ts"
 import type { LoginProgress, LoginFolder } from "./login-folder.ts"
@@ -143,7 +138,7 @@ export class SharedLogin implements TokenSource {
   }
 
   async #askForMore(refused: Token | null, header: string, asking: Asking): Promise<Token | null> {
-    const { readChallenge } = await import("../../../src/io/oauth/protected-resource.ts")
+    const { readChallenge } = await import("#internal/io/oauth/protected-resource")
     const { scope } = await readChallenge(header)
     if (refused === null || scope === null || asking.method !== "POST") return null
     const askedAt = this.#requestedAt.get(scope) ?? -Infinity

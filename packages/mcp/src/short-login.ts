@@ -6,10 +6,10 @@
 
 import { hash } from "node:crypto"
 
-import type { TokenResponse } from "../../../src/core/oauth/types.ts"
-import { openProfileDirectory } from "../../../src/io/machine/profile.ts"
-import { type AtRest, openKey } from "../../../src/plugin/profile-key.ts"
-import type { Token } from "../../../src/session/types.ts"
+import type { TokenResponse } from "#oauth/types"
+import { openProfileDirectory } from "#internal/io/machine/profile"
+import { type AtRest, openKey } from "#plugin/profile-key"
+import type { Token } from "#api/types"
 import type { LoginFolder } from "./login-folder.ts"
 
 const FILE = "token.json"

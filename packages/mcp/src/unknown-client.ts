@@ -1,7 +1,7 @@
 /** Tells a client that the server has forgotten from other refusals. */
 
-import type { QuorateError } from "../../../src/core/base/errors.ts"
-import { kindOfCode } from "../../../src/core/oauth/servers/refusals.ts"
+import type { QuorateError } from "#base/errors"
+import { kindOfCode } from "#oauth/servers/refusals"
 
 /**
  * True if the server says that it doesn't know the client any more, so a new one is needed. A proxy

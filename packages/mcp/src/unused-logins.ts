@@ -5,13 +5,13 @@
 
 import { rmSync } from "node:fs"
 
-import { retryableError } from "../../../src/core/base/errors.ts"
-import { isFreeWithin } from "../../../src/io/machine/lock.ts"
-import { openProfileDirectory, profileDirectory } from "../../../src/io/machine/profile.ts"
-import { openSession } from "../../../src/session/open.ts"
-import type { ClusterStatus, Session } from "../../../src/session/types.ts"
-import { onDisk } from "../../../src/plugin/inspect.ts"
-import { isAnotherConnected, isComplete, isReady, waitUntil } from "../../../src/plugin/wait.ts"
+import { retryableError } from "#base/errors"
+import { isFreeWithin } from "#internal/io/machine/lock"
+import { openProfileDirectory, profileDirectory } from "#internal/io/machine/profile"
+import { openSession } from "#api/open"
+import type { ClusterStatus, Session } from "#api/types"
+import { onDisk } from "#plugin/inspect"
+import { isAnotherConnected, isComplete, isReady, waitUntil } from "#plugin/wait"
 import type { LoginFolder } from "./login-folder.ts"
 
 /**

@@ -3,7 +3,7 @@
  * with, never the account itself, because there may be thousands of accounts.
  */
 
-import type { ClusterStatus } from "../../../src/session/types.ts"
+import type { ClusterStatus } from "#api/types"
 import { instrument, type Instruments, type MeteredSession } from "./instruments.ts"
 import { type AnyRegistry, instrumentsOf } from "./registry.ts"
 

@@ -1,6 +1,6 @@
 /** Counts the time without a quorum and the refreshes of the local fallback, without a timer. */
 
-import type { ClusterStatus } from "../../../src/session/types.ts"
+import type { ClusterStatus } from "#api/types"
 
 export interface FallbackCounters {
   readonly addSeconds: (seconds: number) => void

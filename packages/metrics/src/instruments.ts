@@ -7,10 +7,10 @@
  * counts it more than once.
  */
 
-import { usageError } from "../../../src/core/base/errors.ts"
-import { isCauseCode } from "../../../src/core/oauth/cause.ts"
-import { isOlder, type TokenVersion } from "../../../src/plugin/tokens.ts"
-import type { AttemptEvent, ClusterStatus, Stage } from "../../../src/session/types.ts"
+import { usageError } from "#base/errors"
+import { isCauseCode } from "#oauth/cause"
+import { isOlder, type TokenVersion } from "#plugin/tokens"
+import type { AttemptEvent, ClusterStatus, Stage } from "#api/types"
 import { fallbackMeter } from "./fallback.ts"
 
 /** The parts of a session that the metrics use. */

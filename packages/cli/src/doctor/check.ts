@@ -1,8 +1,8 @@
 /** The findings of `quorate doctor`, and how each is printed. */
 
-import { inLine } from "../../../../src/core/base/errors.ts"
+import { inLine } from "#base/errors"
 import { printedFailure } from "../failure.ts"
-import type { JsonObject } from "../../../../src/session/json.ts"
+import type { JsonObject } from "#internal/session/json"
 import type { Output } from "../terminal/output.ts"
 import type { Painter } from "../terminal/text.ts"
 

@@ -7,18 +7,18 @@ import { randomBytes } from "node:crypto"
 import { closeSync, fsyncSync, openSync, realpathSync, unlinkSync, writeSync } from "node:fs"
 import { join } from "node:path"
 
-import { codeOf, storeError } from "../../../../src/core/base/errors.ts"
-import { keychainAsks } from "../../../../src/io/machine/keys/keychain.ts"
-import { keyLocation } from "../../../../src/io/machine/keys/profile-key.ts"
+import { codeOf, storeError } from "#base/errors"
+import { keychainAsks } from "#internal/io/machine/keys/keychain"
+import { keyLocation } from "#internal/io/machine/keys/profile-key"
 import {
   openProfileDirectory,
   type ProfileDirectory,
   sharedFolderError,
-} from "../../../../src/io/machine/profile.ts"
-import { fileSystemType, sharedFolder } from "../../../../src/io/machine/shared-folder.ts"
-import { otherReaders } from "../../../../src/io/machine/windows/access.ts"
-import { type ProfileFacts, inspectProfile } from "../../../../src/session/profile/inspect.ts"
-import { notInitialized, openKey } from "../../../../src/session/profile/settings.ts"
+} from "#internal/io/machine/profile"
+import { fileSystemType, sharedFolder } from "#internal/io/machine/shared-folder"
+import { otherReaders } from "#internal/io/machine/windows/access"
+import { type ProfileFacts, inspectProfile } from "#internal/session/profile/inspect"
+import { notInitialized, openKey } from "#internal/session/profile/settings"
 import { keyText } from "../terminal/key-text.ts"
 import { isProfile } from "../with-session.ts"
 import { type Check, check, faultFrom } from "./check.ts"

@@ -3,11 +3,11 @@
  * generation that each device has.
  */
 
-import { isStorageWitness } from "../../../../src/core/refresh/state/members.ts"
-import { HYBRID_MEMBERS_MAX } from "../../../../src/core/refresh/state/token-keys.ts"
-import { describeStage } from "../../../../src/core/refresh/status/describe.ts"
-import type { ProfileFacts } from "../../../../src/session/profile/inspect.ts"
-import type { ClusterStatus, MemberStatus } from "../../../../src/session/types.ts"
+import { isStorageWitness } from "#internal/core/refresh/state/members"
+import { HYBRID_MEMBERS_MAX } from "#internal/core/refresh/state/token-keys"
+import { describeStage } from "#api/describe"
+import type { ProfileFacts } from "#internal/session/profile/inspect"
+import type { ClusterStatus, MemberStatus } from "#api/types"
 import { givenBackText } from "../adopted-programs.ts"
 import type { Context } from "../context.ts"
 import { fallbackAdviceOf } from "../terminal/fallback-advice.ts"

@@ -5,10 +5,10 @@
 
 import { existsSync } from "node:fs"
 
-import { connectToPrimary } from "../../../../src/io/machine/ipc/client-socket.ts"
-import { machineLock } from "../../../../src/io/machine/lock.ts"
-import { processesWith } from "../../../../src/io/machine/lock-holder.ts"
-import type { ProfileDirectory } from "../../../../src/io/machine/profile.ts"
+import { connectToPrimary } from "#internal/io/machine/ipc/client-socket"
+import { machineLock } from "#internal/io/machine/lock"
+import { processesWith } from "#internal/io/machine/lock-holder"
+import type { ProfileDirectory } from "#internal/io/machine/profile"
 import { brokenServiceText, REPAIR_SERVICE } from "../service/system.ts"
 import { type Check, check, faultFrom } from "./check.ts"
 

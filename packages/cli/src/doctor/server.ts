@@ -1,12 +1,12 @@
 /** Checks the authorization server: whether it answers, its clock, and what its metadata offers. */
 
-import type { ClockOffset } from "../../../../src/core/oauth/answers/headers.ts"
-import { formatReplayPolicy } from "../../../../src/core/oauth/policy.ts"
-import { serverOfSettings } from "../../../../src/core/oauth/servers/find.ts"
-import type { KnownServer } from "../../../../src/core/oauth/servers/known-server.ts"
-import type { ProviderSettings } from "../../../../src/core/oauth/types.ts"
-import type { ServerMetadata } from "../../../../src/io/oauth/metadata.ts"
-import { probeServer } from "../../../../src/io/oauth/probe.ts"
+import type { ClockOffset } from "#oauth/answers/headers"
+import { formatReplayPolicy } from "#oauth/policy"
+import { serverOfSettings } from "#oauth/servers/find"
+import type { KnownServer } from "#oauth/servers/known-server"
+import type { ProviderSettings } from "#oauth/types"
+import type { ServerMetadata } from "#internal/io/oauth/metadata"
+import { probeServer } from "#internal/io/oauth/probe"
 import { durationText } from "../terminal/text.ts"
 import { type Check, check, faultFrom } from "./check.ts"
 

@@ -5,8 +5,8 @@
 
 import { existsSync } from "node:fs"
 
-import { removeDraft } from "../../../../src/io/files/name-draft.ts"
-import { isFreeWithin } from "../../../../src/io/machine/lock.ts"
+import { removeDraft } from "#files/name-draft"
+import { isFreeWithin } from "#internal/io/machine/lock"
 import { spawnDetached } from "../own-process.ts"
 import { isRunning, lockPath, requestStop } from "./stop-file.ts"
 

@@ -9,9 +9,9 @@ import { homedir } from "node:os"
 import { join } from "node:path"
 
 import { AGENT } from "../exit.ts"
-import { attempt } from "../../../../src/core/base/errors.ts"
-import { userName } from "../../../../src/io/machine/system-names.ts"
-import { ownSid, systemTool } from "../../../../src/io/machine/windows/access.ts"
+import { attempt } from "#base/errors"
+import { userName } from "#internal/io/machine/system-names"
+import { ownSid, systemTool } from "#internal/io/machine/windows/access"
 
 export interface Service {
   /** Different for each profile. */

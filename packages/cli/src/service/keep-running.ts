@@ -6,11 +6,11 @@
 
 import { setTimeout as sleep } from "node:timers/promises"
 
-import { shellWord } from "../../../../src/core/base/typed.ts"
+import { shellWord } from "#base/typed"
 import { commandFor } from "../../../gateway/src/user-logins.ts"
-import { connectToPrimary } from "../../../../src/io/machine/ipc/client-socket.ts"
-import { isFreeWithin } from "../../../../src/io/machine/lock.ts"
-import { openProfileDirectory } from "../../../../src/io/machine/profile.ts"
+import { connectToPrimary } from "#internal/io/machine/ipc/client-socket"
+import { isFreeWithin } from "#internal/io/machine/lock"
+import { openProfileDirectory } from "#internal/io/machine/profile"
 import { endBackground, runsInBackground, startBackground } from "./background.ts"
 import { lastingCommand } from "./lasting-command.ts"
 import type { Context } from "../context.ts"

@@ -7,8 +7,8 @@
 import { realpathSync } from "node:fs"
 import { basename, delimiter, isAbsolute, join } from "node:path"
 
-import { attempt } from "../../../../src/core/base/errors.ts"
-import { ownCommand } from "../../../../src/io/machine/child-program.ts"
+import { attempt } from "#base/errors"
+import { ownCommand } from "#internal/io/machine/child-program"
 
 /** The beginning of a path up to its last folder that is named after a version or revision. */
 const VERSION_FOLDER = /^(?:.*[\\/][^\\/]*\d+\.\d+\.\d+[^\\/]*|\/snap\/[^/]+\/\d+)(?=[\\/])/

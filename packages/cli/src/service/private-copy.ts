@@ -20,7 +20,7 @@ import {
 } from "node:fs"
 import { basename, join, relative, sep } from "node:path"
 
-import { attempt } from "../../../../src/core/base/errors.ts"
+import { attempt } from "#base/errors"
 
 /** The folder of one version, as nvm, nvm-windows, nodenv, asdf, mise, Volta and fnm name it. */
 const MANAGED_VERSION =

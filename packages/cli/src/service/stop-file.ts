@@ -7,8 +7,8 @@
 import { existsSync, watch, writeFileSync } from "node:fs"
 import { join } from "node:path"
 
-import { removeDraft } from "../../../../src/io/files/name-draft.ts"
-import { machineLock } from "../../../../src/io/machine/lock.ts"
+import { removeDraft } from "#files/name-draft"
+import { machineLock } from "#internal/io/machine/lock"
 
 /** The process that `quorate up` starts itself, or the one that a Windows task starts. */
 export type ProcessKind = "background" | "task"

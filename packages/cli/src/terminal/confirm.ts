@@ -6,7 +6,7 @@
 import { createInterface } from "node:readline/promises"
 import { Writable } from "node:stream"
 
-import { refusedError } from "../../../../src/core/base/errors.ts"
+import { refusedError } from "#base/errors"
 import type { Context } from "../context.ts"
 import { usage } from "../failure.ts"
 import { COLUMNS, withoutTerminalCommands } from "./output.ts"

@@ -5,7 +5,7 @@
 
 import { writeSync } from "node:fs"
 
-import { isWindows } from "../../../../src/io/machine/windows/access.ts"
+import { isWindows } from "#internal/io/machine/windows/access"
 import type { OutputStream, Streams } from "./output.ts"
 
 /**

@@ -1,7 +1,7 @@
 /** The commands for the fallback that `core/standby/advice.ts` advises. */
 
-import { describeStage } from "../../../../src/core/refresh/status/describe.ts"
-import type { ClusterStatus } from "../../../../src/session/types.ts"
+import { describeStage } from "#api/describe"
+import type { ClusterStatus } from "#api/types"
 
 type Advice = NonNullable<ClusterStatus["fallbackAdvice"]>
 

@@ -3,14 +3,9 @@
  * the user.
  */
 
-import {
-  isKeyLocation,
-  KEY_LOCATIONS,
-  type KeyLocation,
-  keyLocationText,
-} from "../../../../src/core/base/key-location.ts"
-import type { ProfileDirectory } from "../../../../src/io/machine/profile.ts"
-import { keyLocation } from "../../../../src/io/machine/keys/profile-key.ts"
+import { isKeyLocation, KEY_LOCATIONS, type KeyLocation, keyLocationText } from "#base/key-location"
+import type { ProfileDirectory } from "#internal/io/machine/profile"
+import { keyLocation } from "#internal/io/machine/keys/profile-key"
 import { usage } from "../failure.ts"
 
 /** Parses `--key`. @throws QuorateError `USAGE`. */

@@ -3,13 +3,13 @@
  * then those that give up a device.
  */
 
-import { quote } from "../../../../src/core/base/errors.ts"
-import { shellWord } from "../../../../src/core/base/typed.ts"
-import { isStorageWitness } from "../../../../src/core/refresh/state/members.ts"
-import { othersToLogIn } from "../../../../src/core/refresh/status/permissions.ts"
-import { describeStage, reasonOf } from "../../../../src/core/refresh/status/describe.ts"
-import type { Reason } from "../../../../src/core/refresh/status/texts.ts"
-import type { ClusterStatus, MemberStatus } from "../../../../src/session/types.ts"
+import { quote } from "#base/errors"
+import { shellWord } from "#base/typed"
+import { isStorageWitness } from "#internal/core/refresh/state/members"
+import { othersToLogIn } from "#internal/core/refresh/status/permissions"
+import { describeStage, reasonOf } from "#api/describe"
+import type { Reason } from "#api/texts"
+import type { ClusterStatus, MemberStatus } from "#api/types"
 import { momentText } from "./text.ts"
 
 /**

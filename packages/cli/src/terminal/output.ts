@@ -7,8 +7,8 @@
 
 import { styleText } from "node:util"
 
-import { shellWord } from "../../../../src/core/base/typed.ts"
-import type { JsonValue } from "../../../../src/session/json.ts"
+import { shellWord } from "#base/typed"
+import type { JsonValue } from "#internal/session/json"
 import { printedFailure, framesOf } from "../failure.ts"
 import { folded } from "./text.ts"
 

@@ -1,16 +1,12 @@
 /** Where other devices reach this one, as `HOST:PORT`. */
 
-import { isLoopbackAddress } from "../../../../src/io/crypto/ticket.ts"
-import { dialableAddresses, type Interfaces } from "../../../../src/io/machine/interfaces.ts"
-import { openProfileDirectory } from "../../../../src/io/machine/profile.ts"
-import type { JsonObject } from "../../../../src/session/json.ts"
-import {
-  openKey,
-  type ProfileRecord,
-  readRecord,
-} from "../../../../src/session/profile/settings.ts"
-import { sqliteView } from "../../../../src/io/storage/sqlite.ts"
-import { blobText } from "../../../../src/session/profile/blob-text.ts"
+import { isLoopbackAddress } from "#internal/io/crypto/ticket"
+import { dialableAddresses, type Interfaces } from "#internal/io/machine/interfaces"
+import { openProfileDirectory } from "#internal/io/machine/profile"
+import type { JsonObject } from "#internal/session/json"
+import { openKey, type ProfileRecord, readRecord } from "#internal/session/profile/settings"
+import { sqliteView } from "#internal/io/storage/sqlite"
+import { blobText } from "#internal/session/profile/blob-text"
 
 export interface Reach {
   /** The addresses at which the member listens, as multiaddrs. */

@@ -4,16 +4,16 @@
  * closes come from `core/refresh/status`. The caller passes in the time and the colours.
  */
 
-import { inLine } from "../../../../src/core/base/errors.ts"
-import { describeStorageProblem } from "../../../../src/plugin/status.ts"
-import { describeStage } from "../../../../src/core/refresh/status/describe.ts"
-import { endsSoon } from "../../../../src/core/refresh/status/status.ts"
+import { inLine } from "#base/errors"
+import { describeStorageProblem } from "#plugin/status"
+import { describeStage } from "#api/describe"
+import { endsSoon } from "#internal/core/refresh/status/status"
 import {
   describeLogin,
   describeOutlook,
   type OutlookDescription,
-} from "../../../../src/core/refresh/status/if-closed-texts.ts"
-import type { ClusterStatus, MemberStatus, Stage } from "../../../../src/session/types.ts"
+} from "#internal/core/refresh/status/if-closed-texts"
+import type { ClusterStatus, MemberStatus, Stage } from "#api/types"
 import type { Paint } from "./output.ts"
 import { fallbackLines } from "./fallback-advice.ts"
 import { nextSteps } from "./next-steps.ts"

@@ -1,10 +1,10 @@
 /** What `status` and `doctor` say about a login in a store. */
 
-import { describeStage } from "../../../../src/core/refresh/status/describe.ts"
-import { describeLogin } from "../../../../src/core/refresh/status/if-closed-texts.ts"
-import { inspectStore } from "../../../../src/fleet/inspect.ts"
-import type { FleetSessionOptions } from "../../../../src/fleet/types.ts"
-import type { ClusterStatus } from "../../../../src/session/types.ts"
+import { describeStage } from "#api/describe"
+import { describeLogin } from "#internal/core/refresh/status/if-closed-texts"
+import { inspectStore } from "#internal/fleet/inspect"
+import type { FleetSessionOptions } from "#internal/fleet/types"
+import type { ClusterStatus } from "#api/types"
 import { type Check, check, faultFrom } from "../doctor/check.ts"
 import { checkServer } from "../doctor/server.ts"
 import { tokenRowText } from "./status-text.ts"
@@ -43,7 +43,7 @@ export async function storeWarnings(options: FleetSessionOptions): Promise<strin
  */
 export async function checkStore(options: FleetSessionOptions): Promise<readonly Check[]> {
   try {
-    const { inspectFleetLogin } = await import("../../../../src/fleet/open.ts")
+    const { inspectFleetLogin } = await import("#internal/fleet/open")
     const { settings: client, status } = await inspectFleetLogin(options)
     if (!status.quorum)
       return [check("fault", "store", "does not respond", "check its URL, and the network")]

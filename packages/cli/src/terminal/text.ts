@@ -3,7 +3,7 @@
  * the colours.
  */
 
-import { inLine } from "../../../../src/core/base/errors.ts"
+import { inLine } from "#base/errors"
 import type { Paint } from "./output.ts"
 
 /** Colours a piece of text, or returns it as it is. */

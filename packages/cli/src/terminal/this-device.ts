@@ -2,8 +2,8 @@
 
 import { readFileSync } from "node:fs"
 
-import { attempt } from "../../../../src/core/base/errors.ts"
-import { hostName } from "../../../../src/io/machine/system-names.ts"
+import { attempt } from "#base/errors"
+import { hostName } from "#internal/io/machine/system-names"
 
 /** Portable, laptop, notebook, sub-notebook, convertible, detachable (SMBIOS §7.4.1). */
 const LAPTOPS: ReadonlySet<string> = new Set(["8", "9", "10", "14", "31", "32"])

@@ -1,8 +1,8 @@
 /** What `token` prints: the token alone, a header, or an object. */
 
-import { tokenJson } from "../../../../src/session/json.ts"
-import { authorizationOf, isBound } from "../../../../src/io/http/fetch.ts"
-import type { Token, Unmet } from "../../../../src/session/types.ts"
+import { tokenJson } from "#internal/session/json"
+import { authorizationOf, isBound } from "#http/fetch"
+import type { Token, Unmet } from "#api/types"
 import type { Output } from "./output.ts"
 
 export function printToken(output: Output, token: Token, header: boolean): void {

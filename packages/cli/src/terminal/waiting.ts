@@ -1,7 +1,7 @@
 /** Prints on stderr what a command is waiting for, if it takes longer than users expect. */
 
-import { quote, quotedNames } from "../../../../src/core/base/errors.ts"
-import type { ClusterStatus, Session } from "../../../../src/session/types.ts"
+import { quote, quotedNames } from "#base/errors"
+import type { ClusterStatus, Session } from "#api/types"
 import type { Output } from "./output.ts"
 import { clockText } from "./text.ts"
 

@@ -8,10 +8,10 @@
 
 import { randomBytes } from "node:crypto"
 
-import { systemClock } from "../../../../src/io/machine/clock.ts"
+import { systemClock } from "#internal/io/machine/clock"
 import { type Guarded, isProblem, clientOrProblem } from "../access.ts"
 import { type Client, DEFAULT_CLIENT, type Right } from "../clients.ts"
-import { isSameText } from "../../../../src/plugin/placeholders.ts"
+import { isSameText } from "#plugin/placeholders"
 import type { Access } from "./server.ts"
 
 const CODE_BYTES = 16

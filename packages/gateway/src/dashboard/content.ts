@@ -4,17 +4,12 @@
  * no event.
  */
 
-import { describeStage } from "../../../../src/core/refresh/status/describe.ts"
-import { describeLogin, describeOutlook, othersToLogIn } from "../../../../src/plugin/status.ts"
-import { stageTexts } from "../../../../src/core/refresh/status/texts.ts"
+import { describeStage } from "#api/describe"
+import { describeLogin, describeOutlook, othersToLogIn } from "#plugin/status"
+import { stageTexts } from "#api/texts"
 import { ActivityLog, type ClusterView, NEWS_MAX } from "./activity-log.ts"
 import type { Language, Member, News, Picture } from "./page/picture.ts"
-import type {
-  ClusterStatus,
-  MemberStatus,
-  Session,
-  SessionEvent,
-} from "../../../../src/session/types.ts"
+import type { ClusterStatus, MemberStatus, Session, SessionEvent } from "#api/types"
 import { historyOf } from "./history.ts"
 import { dashboardLogin, withLastStage } from "./login.ts"
 import type { Show } from "./server.ts"

@@ -7,7 +7,7 @@
 import { readFileSync } from "node:fs"
 import { stripTypeScriptTypes } from "node:module"
 
-import { isQuorateExecutable } from "../../../../src/io/machine/child-program.ts"
+import { isQuorateExecutable } from "#internal/io/machine/child-program"
 
 interface PageFile {
   readonly body: string

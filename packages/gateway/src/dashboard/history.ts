@@ -5,7 +5,7 @@
  * them.
  */
 
-import { type AuditEvent, readAuditEvents } from "../../../../src/plugin/inspect.ts"
+import { type AuditEvent, readAuditEvents } from "#plugin/inspect"
 import { NEWS_MAX } from "./activity-log.ts"
 import type { Event, News } from "./page/picture.ts"
 

@@ -7,10 +7,10 @@
  * with their own account.
  */
 
-import { usageError, refusedError } from "../../../../src/core/base/errors.ts"
-import { ASK_USER_AFTER_MS } from "../../../../src/plugin/status.ts"
+import { usageError, refusedError } from "#base/errors"
+import { ASK_USER_AFTER_MS } from "#plugin/status"
 import type { LoginPlace } from "./page/picture.ts"
-import type { ClusterStatus, LoginStep, Session } from "../../../../src/session/types.ts"
+import type { ClusterStatus, LoginStep, Session } from "#api/types"
 
 /**
  * A session asks for a standby login only after its own callers have waited. The dashboard also

@@ -12,15 +12,10 @@ import { isDeepStrictEqual } from "node:util"
 import { parse as parseToml, TomlError } from "smol-toml"
 import { isScalar as isYamlScalar, parseDocument, visit } from "yaml"
 
-import { attempt } from "../../../../src/core/base/errors.ts"
-import { parseLooseJson } from "../../../../src/core/base/loose-json.ts"
-import { readNameValueLines } from "../../../../src/core/base/name-value-lines.ts"
-import {
-  isJsonObject,
-  type JsonObject,
-  parseJson,
-  pointedAt,
-} from "../../../../src/core/oauth/json.ts"
+import { attempt } from "#base/errors"
+import { parseLooseJson } from "#base/loose-json"
+import { readNameValueLines } from "#base/name-value-lines"
+import { isJsonObject, type JsonObject, parseJson, pointedAt } from "#oauth/json"
 
 export type Scalar = string | number
 

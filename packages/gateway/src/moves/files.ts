@@ -1,8 +1,8 @@
 /** Reads the files of other programs and notes their encoding, so that a change keeps it. */
 
-import { type QuorateError, usageError } from "../../../../src/core/base/errors.ts"
-import { readWithin } from "../../../../src/io/files/read-within.ts"
-import { type DecodedFile, decodeFile } from "../../../../src/io/files/text-encoding.ts"
+import { type QuorateError, usageError } from "#base/errors"
+import { readWithin } from "#files/read-within"
+import { type DecodedFile, decodeFile } from "#files/text-encoding"
 
 export type ProgramText = DecodedFile
 

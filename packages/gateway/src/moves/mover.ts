@@ -32,26 +32,15 @@ import { existsSync, mkdirSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
 
-import {
-  codeOf,
-  type ErrorCode,
-  isQuorateError,
-  QuorateError,
-  retryableError,
-} from "../../../../src/core/base/errors.ts"
-import type { JsonObject } from "../../../../src/core/oauth/json.ts"
-import { changeFile, draftOf, isTorn } from "../../../../src/io/files/change-file.ts"
-import { encodeFile, type TextEncoding } from "../../../../src/io/files/text-encoding.ts"
-import { removeDraft } from "../../../../src/io/files/name-draft.ts"
-import { machineLock } from "../../../../src/io/machine/lock.ts"
-import { MOVING_LOGIN } from "../../../../src/io/machine/profile.ts"
-import {
-  dropRefusedLogin,
-  exportLogin,
-  type ExportTarget,
-  importLogin,
-} from "../../../../src/plugin/handover.ts"
-import type { ServerTokens, Session } from "../../../../src/session/types.ts"
+import { codeOf, type ErrorCode, isQuorateError, QuorateError, retryableError } from "#base/errors"
+import type { JsonObject } from "#oauth/json"
+import { changeFile, draftOf, isTorn } from "#files/change-file"
+import { encodeFile, type TextEncoding } from "#files/text-encoding"
+import { removeDraft } from "#files/name-draft"
+import { machineLock } from "#internal/io/machine/lock"
+import { MOVING_LOGIN } from "#internal/io/machine/profile"
+import { dropRefusedLogin, exportLogin, type ExportTarget, importLogin } from "#plugin/handover"
+import type { ServerTokens, Session } from "#api/types"
 import { type Edit, restored } from "../program-file.ts"
 import { textAt } from "./documents.ts"
 import { readProgramFile } from "./files.ts"

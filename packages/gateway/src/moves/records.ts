@@ -10,12 +10,12 @@ import { hash } from "node:crypto"
 import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs"
 import { dirname, join } from "node:path"
 
-import { attempt } from "../../../../src/core/base/errors.ts"
-import { isJsonObject, type JsonObject, parseJson } from "../../../../src/core/oauth/json.ts"
-import { writeDurably } from "../../../../src/io/files/change-file.ts"
-import { MOVING_LOGIN, profileDirectory } from "../../../../src/io/machine/profile.ts"
-import type { MovingLogin } from "../../../../src/plugin/handover.ts"
-import { type AtRest, openKey } from "../../../../src/plugin/profile-key.ts"
+import { attempt } from "#base/errors"
+import { isJsonObject, type JsonObject, parseJson } from "#oauth/json"
+import { writeDurably } from "#files/change-file"
+import { MOVING_LOGIN, profileDirectory } from "#internal/io/machine/profile"
+import type { MovingLogin } from "#plugin/handover"
+import { type AtRest, openKey } from "#plugin/profile-key"
 import type { Edit } from "../program-file.ts"
 
 /** Who owns the login, and what comes next. `mover.ts` tells the whole story. */

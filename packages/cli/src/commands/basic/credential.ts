@@ -3,9 +3,9 @@
  * that program reports that a server refused the token.
  */
 
-import type { QuorateError } from "../../../../../src/core/base/errors.ts"
-import { refusesLogin } from "../../../../../src/io/oauth/sts.ts"
-import { isBound } from "../../../../../src/io/http/fetch.ts"
+import type { QuorateError } from "#base/errors"
+import { refusesLogin } from "#internal/io/oauth/sts"
+import { isBound } from "#http/fetch"
 import type { Context } from "../../context.ts"
 import {
   type Ask,
@@ -19,7 +19,7 @@ import {
   wantsToken,
 } from "../../credential-protocols.ts"
 import { usage } from "../../failure.ts"
-import type { Token } from "../../../../../src/session/types.ts"
+import type { Token } from "#api/types"
 import { storedLogin, validIdToken, validToken } from "../../valid-token.ts"
 
 export interface CredentialOptions {

@@ -3,9 +3,9 @@
  * them.
  */
 
-import { keyOf } from "../../../../../src/core/refresh/state/members.ts"
-import { fingerprint } from "../../../../../src/io/crypto/member-key.ts"
-import { memberJson } from "../../../../../src/session/json.ts"
+import { keyOf } from "#internal/core/refresh/state/members"
+import { fingerprint } from "#internal/io/crypto/member-key"
+import { memberJson } from "#internal/session/json"
 import type { Context } from "../../context.ts"
 import { devicesText } from "../../terminal/status-text.ts"
 import { waitForClusterState, withSession } from "../../with-session.ts"

@@ -6,9 +6,9 @@
 import { readdirSync } from "node:fs"
 import { join } from "node:path"
 
-import { describeStage } from "../../../../../src/core/refresh/status/describe.ts"
-import { describeLogin } from "../../../../../src/core/refresh/status/if-closed-texts.ts"
-import { loginsDirectory } from "../../../../../src/io/machine/profile.ts"
+import { describeStage } from "#api/describe"
+import { describeLogin } from "#internal/core/refresh/status/if-closed-texts"
+import { loginsDirectory } from "#internal/io/machine/profile"
 import { remoteLogins } from "../../../../mcp/src/login-folder.ts"
 import { readShortLogin } from "../../../../mcp/src/short-login.ts"
 import { givenBackText } from "../../adopted-programs.ts"

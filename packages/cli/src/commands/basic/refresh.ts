@@ -5,8 +5,8 @@
 
 import { statSync } from "node:fs"
 
-import { isQuorateError, reworded } from "../../../../../src/core/base/errors.ts"
-import { isQuorateExecutable, PROGRAM_OPTION } from "../../../../../src/io/machine/child-program.ts"
+import { isQuorateError, reworded } from "#base/errors"
+import { isQuorateExecutable, PROGRAM_OPTION } from "#internal/io/machine/child-program"
 import { refreshFile, type TokenFields } from "../../../../refresh-once/src/token-file/index.ts"
 import { readFileTokens } from "../../../../refresh-once/src/token-file/token-fields.ts"
 import type { Context } from "../../context.ts"

@@ -5,25 +5,20 @@
 
 import { setTimeout as sleep } from "node:timers/promises"
 
-import {
-  inLine,
-  isQuorateError,
-  type QuorateError,
-  storeError,
-} from "../../../../../src/core/base/errors.ts"
-import { retryPauseMs } from "../../../../../src/core/base/random.ts"
-import { within } from "../../../../../src/core/base/wait.ts"
-import { outdatedError } from "../../../../../src/core/refresh/state/levels.ts"
-import type { Session, SessionEvent } from "../../../../../src/session/types.ts"
-import type { ClusterOptions } from "../../../../../src/io/wire/options/session.ts"
-import { systemClock } from "../../../../../src/io/machine/clock.ts"
+import { inLine, isQuorateError, type QuorateError, storeError } from "#base/errors"
+import { retryPauseMs } from "#base/random"
+import { within } from "#base/wait"
+import { outdatedError } from "#internal/core/refresh/state/levels"
+import type { Session, SessionEvent } from "#api/types"
+import type { ClusterOptions } from "#internal/io/wire/options/session"
+import { systemClock } from "#internal/io/machine/clock"
 import { setServiceVariables } from "../../service/files.ts"
 import { stopService } from "../../service/system.ts"
 import { type ProcessKind, stopSignal } from "../../service/stop-file.ts"
 import { abortOf, type Context } from "../../context.ts"
 import { failsAgainAfterRestart, Interrupted } from "../../exit.ts"
 import { printedFailure, usage } from "../../failure.ts"
-import { type JsonObject, statusJson, unixSeconds } from "../../../../../src/session/json.ts"
+import { type JsonObject, statusJson, unixSeconds } from "#internal/session/json"
 import { saveMemory } from "../../own-process.ts"
 import { reloadAtHangup } from "../../run-command.ts"
 import type { Output } from "../../terminal/output.ts"

@@ -3,11 +3,11 @@
  * worth a new line.
  */
 
-import { profileDirectory } from "../../../../../src/io/machine/profile.ts"
-import type { ClusterStatus, Session } from "../../../../../src/session/types.ts"
+import { profileDirectory } from "#internal/io/machine/profile"
+import type { ClusterStatus, Session } from "#api/types"
 import { givenBackText, programsJson, programStates, programsText } from "../../adopted-programs.ts"
 import { abortOf, type Context } from "../../context.ts"
-import { statusJson } from "../../../../../src/session/json.ts"
+import { statusJson } from "#internal/session/json"
 import { keyText } from "../../terminal/key-text.ts"
 import type { Output } from "../../terminal/output.ts"
 import { statusLine, type StatusLook, statusText } from "../../terminal/status-text.ts"

@@ -1,6 +1,6 @@
 /** `token`: prints a valid access token. Parses the command's options. */
 
-import type { TokenTarget } from "../../../../../src/core/oauth/targets.ts"
+import type { TokenTarget } from "#oauth/targets"
 import type { Context } from "../../context.ts"
 import { usage } from "../../failure.ts"
 import { readInput } from "../../input.ts"

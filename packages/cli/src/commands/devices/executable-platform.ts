@@ -2,7 +2,7 @@
 
 import { closeSync, openSync, readSync } from "node:fs"
 
-import { attempt } from "../../../../../src/core/base/errors.ts"
+import { attempt } from "#base/errors"
 
 const HEAD_BYTES = 20
 const ELF = 0x7f454c46

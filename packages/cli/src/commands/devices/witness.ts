@@ -1,10 +1,10 @@
 /** `witness`: makes a git repository or a bucket the third voter, and says what is left to do. */
 
-import { QuorateError, quotedNames } from "../../../../../src/core/base/errors.ts"
-import { describeStorageProblem } from "../../../../../src/plugin/status.ts"
-import { isStorageWitness } from "../../../../../src/core/refresh/state/members.ts"
-import type { ClusterStatus } from "../../../../../src/session/types.ts"
-import { waitUntil } from "../../../../../src/session/wait-for-status.ts"
+import { QuorateError, quotedNames } from "#base/errors"
+import { describeStorageProblem } from "#plugin/status"
+import { isStorageWitness } from "#internal/core/refresh/state/members"
+import type { ClusterStatus } from "#api/types"
+import { waitUntil } from "#internal/session/wait-for-status"
 import type { Context } from "../../context.ts"
 import { waitForClusterState, withSession } from "../../with-session.ts"
 

@@ -4,10 +4,10 @@
  * the program's own login into the cluster.
  */
 
-import { attempt, quote } from "../../../../../src/core/base/errors.ts"
-import { shellWord } from "../../../../../src/core/base/typed.ts"
-import { readTokenImport } from "../../../../../src/core/oauth/import.ts"
-import type { ExportTarget } from "../../../../../src/core/ports/commands.ts"
+import { attempt, quote } from "#base/errors"
+import { shellWord } from "#base/typed"
+import { readTokenImport } from "#oauth/import"
+import type { ExportTarget } from "#internal/core/ports/commands"
 import {
   clientForFile,
   removeProgram,
@@ -20,9 +20,9 @@ import { type FileChange, whileNoneMoves } from "../../../../gateway/src/moves/m
 import { type FileLogin, ownTokenUrl } from "../../../../gateway/src/program-file.ts"
 import { devicesWithOldPlaceholders } from "../../../../gateway/src/user-gateway.ts"
 import { addUserLogin, userLogins } from "../../../../gateway/src/user-logins.ts"
-import { isPlaceholder } from "../../../../../src/io/machine/keys/placeholders.ts"
-import { openProfileDirectory } from "../../../../../src/io/machine/profile.ts"
-import type { ClusterStatus } from "../../../../../src/session/types.ts"
+import { isPlaceholder } from "#internal/io/machine/keys/placeholders"
+import { openProfileDirectory } from "#internal/io/machine/profile"
+import type { ClusterStatus } from "#api/types"
 import type { Context } from "../../context.ts"
 import { usage } from "../../failure.ts"
 import { endBackground } from "../../service/background.ts"

@@ -5,10 +5,10 @@
 
 import { setTimeout as sleep } from "node:timers/promises"
 
-import { type QuorateError, retryableError } from "../../../../../src/core/base/errors.ts"
+import { type QuorateError, retryableError } from "#base/errors"
 import { TOKEN_PATH } from "../../../../gateway/src/token-endpoint.ts"
 import { askGateway, gatewayAddress, strangerText } from "../../../../gateway/src/user-gateway.ts"
-import { parseTarget } from "../../../../../src/io/http/target.ts"
+import { parseTarget } from "#http/target"
 import { usage } from "../../failure.ts"
 
 const PAUSE_MS = 200

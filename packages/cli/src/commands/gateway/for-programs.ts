@@ -7,8 +7,8 @@
 import { mkdirSync, watch } from "node:fs"
 import { setTimeout as sleep } from "node:timers/promises"
 
-import { isQuorateError } from "../../../../../src/core/base/errors.ts"
-import { retryPauseMs } from "../../../../../src/core/base/random.ts"
+import { isQuorateError } from "#base/errors"
+import { retryPauseMs } from "#base/random"
 import { followGateway } from "../../../../gateway/src/gateway-proof.ts"
 import {
   gatewayAddress,
@@ -17,8 +17,8 @@ import {
   userKey,
 } from "../../../../gateway/src/user-gateway.ts"
 import { userLogins } from "../../../../gateway/src/user-logins.ts"
-import { openProfileDirectory } from "../../../../../src/io/machine/profile.ts"
-import type { Session } from "../../../../../src/session/types.ts"
+import { openProfileDirectory } from "#internal/io/machine/profile"
+import type { Session } from "#api/types"
 import { abortOf, type Context } from "../../context.ts"
 import type { Tell } from "../basic/run.ts"
 

@@ -3,7 +3,7 @@
  * options.
  */
 
-import { codeOf } from "../../../../../src/core/base/errors.ts"
+import { codeOf } from "#base/errors"
 import { DEFAULT_CLIENT, secretOf } from "../../../../gateway/src/clients.ts"
 import {
   parseListenAddress,
@@ -19,11 +19,11 @@ import { type Gateway, type GatewayOptions, startGateway } from "../../../../gat
 import { UserClients } from "../../../../gateway/src/user-clients.ts"
 import { askGateway, currentAddress, userKey } from "../../../../gateway/src/user-gateway.ts"
 import { addUserLogin, clientsOf, userLogins } from "../../../../gateway/src/user-logins.ts"
-import { readFleetKeys } from "../../../../../src/io/machine/keys/fleet-secret.ts"
-import { openProfileDirectory, profileDirectory } from "../../../../../src/io/machine/profile.ts"
-import { openAccounts } from "../../../../../src/session/open.ts"
-import type { FleetSessionOptions } from "../../../../../src/fleet/types.ts"
-import type { Session } from "../../../../../src/session/types.ts"
+import { readFleetKeys } from "#internal/io/machine/keys/fleet-secret"
+import { openProfileDirectory, profileDirectory } from "#internal/io/machine/profile"
+import { openAccounts } from "#api/open"
+import type { FleetSessionOptions } from "#internal/fleet/types"
+import type { Session } from "#api/types"
 import type { Context } from "../../context.ts"
 import { usage } from "../../failure.ts"
 import { keepSession, requireProfile } from "../../with-session.ts"
@@ -139,7 +139,7 @@ function userGatewayOptions(profile: string): LoginSource {
   addUserLogin(path)
   const clients = new UserClients(path)
   const open = async (login: string): Promise<Session> => {
-    const { openSession } = await import("../../../../../src/session/process/open-profile.ts")
+    const { openSession } = await import("#internal/session/process/open-profile")
     return openSession({ profile: login })
   }
   return {

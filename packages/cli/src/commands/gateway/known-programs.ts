@@ -3,7 +3,7 @@
  * the program reads its token URL from the file, and whether it saves a new refresh token.
  */
 
-import type { JsonObject } from "../../../../../src/core/oauth/json.ts"
+import type { JsonObject } from "#oauth/json"
 import { type FileLogin, ownTokenUrl } from "../../../../gateway/src/program-file.ts"
 import { documentOf } from "../../../../gateway/src/moves/documents.ts"
 

@@ -6,7 +6,7 @@
 import { syntaxErrorOf } from "../../../../gateway/src/moves/documents.ts"
 import { readProgramFile } from "../../../../gateway/src/moves/files.ts"
 import type { FileChange } from "../../../../gateway/src/moves/mover.ts"
-import { isPlaceholder } from "../../../../../src/io/machine/keys/placeholders.ts"
+import { isPlaceholder } from "#internal/io/machine/keys/placeholders"
 import {
   edited,
   editsTo,

@@ -5,22 +5,17 @@
 
 import { realpathSync } from "node:fs"
 
-import {
-  codeOf,
-  isQuorateError,
-  loginError,
-  retryableError,
-} from "../../../../../src/core/base/errors.ts"
-import type { ProviderSettings } from "../../../../../src/core/oauth/types.ts"
+import { codeOf, isQuorateError, loginError, retryableError } from "#base/errors"
+import type { ProviderSettings } from "#oauth/types"
 import { readProgramFile } from "../../../../gateway/src/moves/files.ts"
 import { Mover } from "../../../../gateway/src/moves/mover.ts"
 import { hasMoves } from "../../../../gateway/src/moves/records.ts"
 import type { FileLogin } from "../../../../gateway/src/program-file.ts"
-import { namedDirectory, openProfileDirectory } from "../../../../../src/io/machine/profile.ts"
-import { discover } from "../../../../../src/io/oauth/metadata.ts"
-import { inspectProfile } from "../../../../../src/session/profile/inspect.ts"
-import { openKey } from "../../../../../src/session/profile/settings.ts"
-import type { Session } from "../../../../../src/session/types.ts"
+import { namedDirectory, openProfileDirectory } from "#internal/io/machine/profile"
+import { discover } from "#internal/io/oauth/metadata"
+import { inspectProfile } from "#internal/session/profile/inspect"
+import { openKey } from "#internal/session/profile/settings"
+import type { Session } from "#api/types"
 import type { Context } from "../../context.ts"
 import { usage } from "../../failure.ts"
 import {

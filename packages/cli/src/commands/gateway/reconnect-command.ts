@@ -1,6 +1,6 @@
 /** The command with which the user logs in with one of rclone's remotes. */
 
-import { shellWord } from "../../../../../src/core/base/typed.ts"
+import { shellWord } from "#base/typed"
 
 /** @param tokenUrl replaces the remote's token URL for this login. */
 export function reconnectCommand(remote: string, tokenUrl?: string): string {

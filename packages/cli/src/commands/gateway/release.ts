@@ -7,7 +7,7 @@
 import { existsSync } from "node:fs"
 import { setTimeout as sleep } from "node:timers/promises"
 
-import { quote, retryableError } from "../../../../../src/core/base/errors.ts"
+import { quote, retryableError } from "#base/errors"
 import {
   adoptedPrograms,
   clientForFile,
@@ -26,9 +26,9 @@ import {
   ownTokenUrl,
   remotesIn,
 } from "../../../../gateway/src/program-file.ts"
-import { isPlaceholder } from "../../../../../src/io/machine/keys/placeholders.ts"
-import { openProfileDirectory } from "../../../../../src/io/machine/profile.ts"
-import type { ClusterStatus, Session } from "../../../../../src/session/types.ts"
+import { isPlaceholder } from "#internal/io/machine/keys/placeholders"
+import { openProfileDirectory } from "#internal/io/machine/profile"
+import type { ClusterStatus, Session } from "#api/types"
 import type { Context } from "../../context.ts"
 import { usage } from "../../failure.ts"
 import { stopIfUnneeded } from "../../programs-after-login.ts"

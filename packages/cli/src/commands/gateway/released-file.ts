@@ -3,7 +3,7 @@
 import { scalarsIn, textsIn } from "../../../../gateway/src/moves/documents.ts"
 import { type ProgramText, readProgramFile } from "../../../../gateway/src/moves/files.ts"
 import type { FileChange } from "../../../../gateway/src/moves/mover.ts"
-import { isPlaceholder } from "../../../../../src/io/machine/keys/placeholders.ts"
+import { isPlaceholder } from "#internal/io/machine/keys/placeholders"
 import {
   type Edit,
   edited,

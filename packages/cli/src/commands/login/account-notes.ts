@@ -5,8 +5,8 @@
 
 import { realpathSync } from "node:fs"
 
-import { inLine } from "../../../../../src/core/base/errors.ts"
-import { readStoredLogin } from "../../../../../src/session/profile/cached-token.ts"
+import { inLine } from "#base/errors"
+import { readStoredLogin } from "#internal/session/profile/cached-token"
 import { commandFor, userLogins } from "../../../../gateway/src/user-logins.ts"
 import type { Context } from "../../context.ts"
 import { issuerOf } from "./redirect.ts"

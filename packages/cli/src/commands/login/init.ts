@@ -5,32 +5,19 @@
 
 import { isDeepStrictEqual } from "node:util"
 
-import {
-  type QuorateError,
-  isQuorateError,
-  usageError,
-  reworded,
-} from "../../../../../src/core/base/errors.ts"
-import { shellWord, withoutPasteMarks } from "../../../../../src/core/base/typed.ts"
-import { type TakenFact, takenFacts } from "../../../../../src/core/oauth/servers/taken-facts.ts"
-import { keyLocation } from "../../../../../src/io/machine/keys/profile-key.ts"
-import {
-  openProfileDirectory,
-  type ProfileDirectory,
-} from "../../../../../src/io/machine/profile.ts"
-import { foundAnew, isUntouched } from "../../../../../src/session/profile/unused-profile.ts"
-import {
-  hostLock,
-  type Profile,
-  setUp,
-  savedProfile,
-} from "../../../../../src/session/profile/profile.ts"
-import { isSecretAlone, mismatch, openKey } from "../../../../../src/session/profile/settings.ts"
+import { type QuorateError, isQuorateError, usageError, reworded } from "#base/errors"
+import { shellWord, withoutPasteMarks } from "#base/typed"
+import { type TakenFact, takenFacts } from "#oauth/servers/taken-facts"
+import { keyLocation } from "#internal/io/machine/keys/profile-key"
+import { openProfileDirectory, type ProfileDirectory } from "#internal/io/machine/profile"
+import { foundAnew, isUntouched } from "#internal/session/profile/unused-profile"
+import { hostLock, type Profile, setUp, savedProfile } from "#internal/session/profile/profile"
+import { isSecretAlone, mismatch, openKey } from "#internal/session/profile/settings"
 import {
   parseSessionOptions,
   type ProviderOptions,
   type SessionSettings,
-} from "../../../../../src/io/wire/options/session.ts"
+} from "#internal/io/wire/options/session"
 import type { Context } from "../../context.ts"
 import { usage } from "../../failure.ts"
 import { readSecret } from "../../input.ts"

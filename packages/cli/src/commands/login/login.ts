@@ -5,22 +5,22 @@
 
 import { statSync } from "node:fs"
 
-import { defined } from "../../../../../src/core/base/defined.ts"
-import { attempt, codeOf, inLine, isQuorateError } from "../../../../../src/core/base/errors.ts"
-import { parseTokenImport } from "../../../../../src/core/oauth/import.ts"
-import { canShowBrowser } from "../../../../../src/io/machine/browser.ts"
-import { namedDirectory } from "../../../../../src/io/machine/profile.ts"
-import { userName } from "../../../../../src/io/machine/system-names.ts"
-import { pageHelp } from "../../../../../src/session/login/redirect-inbox.ts"
-import { unixSeconds } from "../../../../../src/session/json.ts"
+import { defined } from "#base/defined"
+import { attempt, codeOf, inLine, isQuorateError } from "#base/errors"
+import { parseTokenImport } from "#oauth/import"
+import { canShowBrowser } from "#internal/io/machine/browser"
+import { namedDirectory } from "#internal/io/machine/profile"
+import { userName } from "#internal/io/machine/system-names"
+import { pageHelp } from "#internal/session/login/redirect-inbox"
+import { unixSeconds } from "#internal/session/json"
 import type {
   ClusterStatus,
   LoginOptions as LoginRequest,
   LoginStep,
   ServerTokens,
   Token,
-} from "../../../../../src/session/types.ts"
-import type { TokenTarget } from "../../../../../src/core/oauth/targets.ts"
+} from "#api/types"
+import type { TokenTarget } from "#oauth/targets"
 import type { Context } from "../../context.ts"
 import { usage } from "../../failure.ts"
 import { parametersIn, readFile, readInput } from "../../input.ts"

@@ -4,8 +4,8 @@
  * Running `logout` twice is no error.
  */
 
-import { isQuorateError, quotedNames } from "../../../../../src/core/base/errors.ts"
-import type { MemberStatus } from "../../../../../src/session/types.ts"
+import { isQuorateError, quotedNames } from "#base/errors"
+import type { MemberStatus } from "#api/types"
 import type { Context } from "../../context.ts"
 import { usage } from "../../failure.ts"
 import { finishEarlierMoves } from "../gateway/program.ts"

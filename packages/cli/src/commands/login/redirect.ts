@@ -4,7 +4,7 @@
  * accept any port.
  */
 
-import { findServer } from "../../../../../src/core/oauth/servers/find.ts"
+import { findServer } from "#oauth/servers/find"
 import type { Context } from "../../context.ts"
 import { recordOf } from "../../terminal/reach.ts"
 

@@ -5,14 +5,14 @@
 
 import { isDeepStrictEqual } from "node:util"
 
-import { codeOf, isQuorateError, QuorateError } from "../../../../../src/core/base/errors.ts"
-import { openProfileDirectory } from "../../../../../src/io/machine/profile.ts"
-import { setUp } from "../../../../../src/session/profile/profile.ts"
+import { codeOf, isQuorateError, QuorateError } from "#base/errors"
+import { openProfileDirectory } from "#internal/io/machine/profile"
+import { setUp } from "#internal/session/profile/profile"
 import {
   parseSessionOptions,
   type ProviderOptions,
   type SessionSettings,
-} from "../../../../../src/io/wire/options/session.ts"
+} from "#internal/io/wire/options/session"
 import type { Context } from "../../context.ts"
 import { usage } from "../../failure.ts"
 import { whileStopped } from "../../service/keep-running.ts"

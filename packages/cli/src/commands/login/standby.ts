@@ -1,8 +1,8 @@
 /** What the CLI tells and asks the user around a standby login. */
 
-import { codeOf, isQuorateError, refusedError } from "../../../../../src/core/base/errors.ts"
-import { standbyWarningOf } from "../../../../../src/core/refresh/status/describe.ts"
-import type { ClusterStatus } from "../../../../../src/session/types.ts"
+import { codeOf, isQuorateError, refusedError } from "#base/errors"
+import { standbyWarningOf } from "#api/describe"
+import type { ClusterStatus } from "#api/types"
 import type { Context } from "../../context.ts"
 import { printedFailure } from "../../failure.ts"
 import { canAsk, confirmed } from "../../terminal/confirm.ts"

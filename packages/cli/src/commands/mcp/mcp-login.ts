@@ -2,7 +2,7 @@
  * `mcp login`, `logout`, `status` and `list`: the commands for the logins of remote MCP servers.
  */
 
-import { refusedError, loginError } from "../../../../../src/core/base/errors.ts"
+import { refusedError, loginError } from "#base/errors"
 import {
   logIn,
   logInStandby,
@@ -17,10 +17,10 @@ import {
 } from "../../../../mcp/src/login-folder.ts"
 import { readShortLogin } from "../../../../mcp/src/short-login.ts"
 import { endUnusedLogins } from "../../../../mcp/src/unused-logins.ts"
-import { canShowBrowser, openBrowser } from "../../../../../src/io/machine/browser.ts"
-import { isFreeWithin, machineLock } from "../../../../../src/io/machine/lock.ts"
-import { unixSeconds } from "../../../../../src/session/json.ts"
-import type { LoginStep } from "../../../../../src/session/types.ts"
+import { canShowBrowser, openBrowser } from "#internal/io/machine/browser"
+import { isFreeWithin, machineLock } from "#internal/io/machine/lock"
+import { unixSeconds } from "#internal/session/json"
+import type { LoginStep } from "#api/types"
 import type { Context } from "../../context.ts"
 import { readLine } from "../../input.ts"
 import { mcpCommand, type McpCommandOptions, remoteLoginOf } from "../../mcp-arguments.ts"

@@ -5,13 +5,8 @@
 
 import { rmSync } from "node:fs"
 
-import {
-  attempt,
-  isQuorateError,
-  retryableError,
-  reworded,
-} from "../../../../../src/core/base/errors.ts"
-import { shellWord } from "../../../../../src/core/base/typed.ts"
+import { attempt, isQuorateError, retryableError, reworded } from "#base/errors"
+import { shellWord } from "#base/typed"
 import { findLogin } from "../../../../mcp/src/find-login.ts"
 import {
   finishJoin,
@@ -22,17 +17,14 @@ import {
 import type { RemoteLoginOptions } from "../../../../mcp/src/log-in.ts"
 import { loginFolderFor, type LoginFolder } from "../../../../mcp/src/login-folder.ts"
 import { endUnusedLogins } from "../../../../mcp/src/unused-logins.ts"
-import { looksLikeCode } from "../../../../../src/io/crypto/short-code.ts"
-import { parseTicket } from "../../../../../src/io/crypto/ticket.ts"
-import { keyLocation } from "../../../../../src/io/machine/keys/profile-key.ts"
-import { machineLock } from "../../../../../src/io/machine/lock.ts"
-import {
-  openProfileDirectory,
-  type ProfileDirectory,
-} from "../../../../../src/io/machine/profile.ts"
-import { isInClusterOf } from "../../../../../src/session/profile/inspect.ts"
-import { hasRecord } from "../../../../../src/session/profile/settings.ts"
-import type { ClusterStatus, Session, Token } from "../../../../../src/session/types.ts"
+import { looksLikeCode } from "#internal/io/crypto/short-code"
+import { parseTicket } from "#internal/io/crypto/ticket"
+import { keyLocation } from "#internal/io/machine/keys/profile-key"
+import { machineLock } from "#internal/io/machine/lock"
+import { openProfileDirectory, type ProfileDirectory } from "#internal/io/machine/profile"
+import { isInClusterOf } from "#internal/session/profile/inspect"
+import { hasRecord } from "#internal/session/profile/settings"
+import type { ClusterStatus, Session, Token } from "#api/types"
 import type { Context } from "../../context.ts"
 import { usage } from "../../failure.ts"
 import { mcpCommand, type McpCommandOptions, remoteLoginOf } from "../../mcp-arguments.ts"

@@ -3,7 +3,7 @@
  * in through a separate process, because clients end this one if the login takes long.
  */
 
-import { isQuorateError, reworded } from "../../../../../src/core/base/errors.ts"
+import { isQuorateError, reworded } from "#base/errors"
 import { bridge } from "../../../../mcp/src/bridge.ts"
 import { type TokenSource, HttpClient } from "../../../../mcp/src/http-client.ts"
 import type { RemoteLoginOptions } from "../../../../mcp/src/log-in.ts"

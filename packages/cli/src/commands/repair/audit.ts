@@ -3,16 +3,12 @@
  * decided in `session/profile/audit.ts`.
  */
 
-import { keyOf } from "../../../../../src/core/refresh/state/members.ts"
-import { fingerprint } from "../../../../../src/io/crypto/member-key.ts"
-import { openProfileDirectory } from "../../../../../src/io/machine/profile.ts"
-import { type JsonObject, unixSeconds } from "../../../../../src/session/json.ts"
-import {
-  type Audit,
-  type AuditLine,
-  auditProfile,
-} from "../../../../../src/session/profile/audit.ts"
-import { openKey } from "../../../../../src/session/profile/settings.ts"
+import { keyOf } from "#internal/core/refresh/state/members"
+import { fingerprint } from "#internal/io/crypto/member-key"
+import { openProfileDirectory } from "#internal/io/machine/profile"
+import { type JsonObject, unixSeconds } from "#internal/session/json"
+import { type Audit, type AuditLine, auditProfile } from "#internal/session/profile/audit"
+import { openKey } from "#internal/session/profile/settings"
 import type { Context } from "../../context.ts"
 import { momentText, type Painter, tableText } from "../../terminal/text.ts"
 import { requireProfile } from "../../with-session.ts"

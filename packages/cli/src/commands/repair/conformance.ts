@@ -3,11 +3,11 @@
  * develop one.
  */
 
-import { parseTokenImport } from "../../../../../src/core/oauth/import.ts"
-import { NOT_TRIED, tryRefreshConcurrency } from "../../../../../src/io/oauth/conformance.ts"
-import { tokenEndpoint } from "../../../../../src/io/oauth/token-endpoint.ts"
+import { parseTokenImport } from "#oauth/import"
+import { NOT_TRIED, tryRefreshConcurrency } from "#internal/io/oauth/conformance"
+import { tokenEndpoint } from "#internal/io/oauth/token-endpoint"
 import type { Context } from "../../context.ts"
-import { orAborted } from "../../../../../src/session/keep-alive.ts"
+import { orAborted } from "#internal/session/keep-alive"
 import { type Check, check, printChecks } from "../../doctor/check.ts"
 import { usage } from "../../failure.ts"
 import { readInput, readSecret } from "../../input.ts"

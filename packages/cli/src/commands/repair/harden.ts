@@ -3,11 +3,11 @@
  * which programs that locks out. The cluster decides whether every device supports it.
  */
 
-import type { ClusterStatus, Session } from "../../../../../src/session/types.ts"
+import type { ClusterStatus, Session } from "#api/types"
 import { type Agree, whenAgreed } from "../../terminal/confirm.ts"
 import type { Context } from "../../context.ts"
 import { FIND_DEVICES_MS, waitForClusterState, withSession } from "../../with-session.ts"
-import { quotedNames } from "../../../../../src/core/base/errors.ts"
+import { quotedNames } from "#base/errors"
 
 export interface HardenOptions {
   readonly preview?: boolean

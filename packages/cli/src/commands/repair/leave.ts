@@ -3,7 +3,7 @@
  * continue without it.
  */
 
-import type { MemberStatus } from "../../../../../src/session/types.ts"
+import type { MemberStatus } from "#api/types"
 import { type Agree, whenAgreed } from "../../terminal/confirm.ts"
 import type { Context } from "../../context.ts"
 import {
@@ -12,7 +12,7 @@ import {
   waitForClusterState,
   withSession,
 } from "../../with-session.ts"
-import { quotedNames } from "../../../../../src/core/base/errors.ts"
+import { quotedNames } from "#base/errors"
 
 export async function leave(context: Context): Promise<void> {
   const { output, profile, signal } = context

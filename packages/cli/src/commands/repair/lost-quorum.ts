@@ -4,18 +4,13 @@
  * device.
  */
 
-import { quote, retryableError, refusedError } from "../../../../../src/core/base/errors.ts"
-import { keyOf } from "../../../../../src/core/refresh/state/members.ts"
-import type {
-  ClusterStatus,
-  RecoverOptions,
-  RecoverPreview,
-  Session,
-} from "../../../../../src/session/types.ts"
+import { quote, retryableError, refusedError } from "#base/errors"
+import { keyOf } from "#internal/core/refresh/state/members"
+import type { ClusterStatus, RecoverOptions, RecoverPreview, Session } from "#api/types"
 import type { Context } from "../../context.ts"
 import { waitForClusterState } from "../../with-session.ts"
 import { logInHere } from "../login/login.ts"
-import { waitUntil } from "../../../../../src/session/wait-for-status.ts"
+import { waitUntil } from "#internal/session/wait-for-status"
 
 /**
  * How long to wait for devices that joined while this one was offline, in ms. They try to reach it

@@ -4,16 +4,11 @@
  * right one, and what it keeps.
  */
 
-import { quote, refusedError, quotedNames } from "../../../../../src/core/base/errors.ts"
-import { shellWord } from "../../../../../src/core/base/typed.ts"
-import { keyOf } from "../../../../../src/core/refresh/state/members.ts"
-import type { JsonObject } from "../../../../../src/session/json.ts"
-import type {
-  ClusterStatus,
-  MemberStatus,
-  RecoverPreview,
-  Session,
-} from "../../../../../src/session/types.ts"
+import { quote, refusedError, quotedNames } from "#base/errors"
+import { shellWord } from "#base/typed"
+import { keyOf } from "#internal/core/refresh/state/members"
+import type { JsonObject } from "#internal/session/json"
+import type { ClusterStatus, MemberStatus, RecoverPreview, Session } from "#api/types"
 import { confirmed } from "../../terminal/confirm.ts"
 import type { Context } from "../../context.ts"
 import { capitalized, linesText } from "../../terminal/text.ts"

@@ -4,26 +4,20 @@
  * answer to decide that. If a step fails, the error says what is already done.
  */
 
-import { shellWord } from "../../../../../src/core/base/typed.ts"
-import {
-  type QuorateError,
-  isQuorateError,
-  quote,
-  quotedNames,
-  reworded,
-} from "../../../../../src/core/base/errors.ts"
-import { openProfileDirectory } from "../../../../../src/io/machine/profile.ts"
-import { probeServer } from "../../../../../src/io/oauth/probe.ts"
-import { inspectProfile } from "../../../../../src/session/profile/inspect.ts"
-import { openKey } from "../../../../../src/session/profile/settings.ts"
-import { invitedThrough } from "../../../../../src/core/refresh/state/inviters.ts"
-import { keyOf } from "../../../../../src/core/refresh/state/members.ts"
-import type { MemberStatus, Removal, Session } from "../../../../../src/session/types.ts"
+import { shellWord } from "#base/typed"
+import { type QuorateError, isQuorateError, quote, quotedNames, reworded } from "#base/errors"
+import { openProfileDirectory } from "#internal/io/machine/profile"
+import { probeServer } from "#internal/io/oauth/probe"
+import { inspectProfile } from "#internal/session/profile/inspect"
+import { openKey } from "#internal/session/profile/settings"
+import { invitedThrough } from "#internal/core/refresh/state/inviters"
+import { keyOf } from "#internal/core/refresh/state/members"
+import type { MemberStatus, Removal, Session } from "#api/types"
 import { type Agree, canAsk, confirmed, whenAgreed } from "../../terminal/confirm.ts"
 import type { Context } from "../../context.ts"
 import { unendedText } from "../../terminal/status-text.ts"
 import { FIND_DEVICES_MS } from "../../with-session.ts"
-import { waitUntil } from "../../../../../src/session/wait-for-status.ts"
+import { waitUntil } from "#internal/session/wait-for-status"
 import {
   recoverOnThisDevice,
   logInAgain,

@@ -5,10 +5,10 @@
  * terminal, the command only names these devices.
  */
 
-import { quote } from "../../../../../src/core/base/errors.ts"
-import { keyOf } from "../../../../../src/core/refresh/state/members.ts"
-import { fingerprint } from "../../../../../src/io/crypto/member-key.ts"
-import { ofUnknownOrigin } from "../../../../../src/session/remove-invited.ts"
+import { quote } from "#base/errors"
+import { keyOf } from "#internal/core/refresh/state/members"
+import { fingerprint } from "#internal/io/crypto/member-key"
+import { ofUnknownOrigin } from "#internal/session/remove-invited"
 import { canAsk, confirmed } from "../../terminal/confirm.ts"
 import type { Context } from "../../context.ts"
 import { FIND_DEVICES_MS, waitForClusterState, withSession } from "../../with-session.ts"

@@ -3,22 +3,11 @@
  * whether removing it is safe, and refuses it otherwise.
  */
 
-import {
-  quote,
-  type QuorateError,
-  retryableError,
-  usageError,
-  quotedNames,
-} from "../../../../../src/core/base/errors.ts"
-import { shellWord } from "../../../../../src/core/base/typed.ts"
-import { keyOf } from "../../../../../src/core/refresh/state/members.ts"
-import { fingerprint } from "../../../../../src/io/crypto/member-key.ts"
-import type {
-  ClusterStatus,
-  InvitedMember,
-  MemberStatus,
-  Session,
-} from "../../../../../src/session/types.ts"
+import { quote, type QuorateError, retryableError, usageError, quotedNames } from "#base/errors"
+import { shellWord } from "#base/typed"
+import { keyOf } from "#internal/core/refresh/state/members"
+import { fingerprint } from "#internal/io/crypto/member-key"
+import type { ClusterStatus, InvitedMember, MemberStatus, Session } from "#api/types"
 import type { Context } from "../../context.ts"
 import { usage } from "../../failure.ts"
 import { canAsk, whenAgreed } from "../../terminal/confirm.ts"
@@ -31,7 +20,7 @@ import {
   waitForClusterState,
   withSession,
 } from "../../with-session.ts"
-import { waitUntil } from "../../../../../src/session/wait-for-status.ts"
+import { waitUntil } from "#internal/session/wait-for-status"
 import { agreeToLeave } from "./leave.ts"
 import { removeStolen } from "./remove-stolen.ts"
 

@@ -3,26 +3,15 @@
  * user what that may cost, and waits for the result. The member decides what may be sent.
  */
 
-import {
-  quote,
-  type QuorateError,
-  refusedError,
-  loginError,
-  retryableError,
-} from "../../../../../src/core/base/errors.ts"
-import { isOlder } from "../../../../../src/core/refresh/types.ts"
-import { failureOf } from "../../../../../src/session/token-errors.ts"
-import type {
-  ClusterStatus,
-  Session,
-  TakeOverPreview,
-  Token,
-} from "../../../../../src/session/types.ts"
-import { isReady, waitUntil } from "../../../../../src/session/wait-for-status.ts"
+import { quote, type QuorateError, refusedError, loginError, retryableError } from "#base/errors"
+import { isOlder } from "#internal/core/refresh/types"
+import { failureOf } from "#internal/session/token-errors"
+import type { ClusterStatus, Session, TakeOverPreview, Token } from "#api/types"
+import { isReady, waitUntil } from "#internal/session/wait-for-status"
 import { confirmed } from "../../terminal/confirm.ts"
 import type { Context } from "../../context.ts"
-import { orAborted } from "../../../../../src/session/keep-alive.ts"
-import { type JsonObject, unixSeconds } from "../../../../../src/session/json.ts"
+import { orAborted } from "#internal/session/keep-alive"
+import { type JsonObject, unixSeconds } from "#internal/session/json"
 import { clockText, momentText } from "../../terminal/text.ts"
 import { keepSession, FIND_DEVICES_MS, waitForClusterState } from "../../with-session.ts"
 

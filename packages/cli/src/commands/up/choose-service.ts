@@ -5,8 +5,8 @@
 
 import { URL } from "node:url"
 
-import { OFFERED, type OfferedService } from "../../../../../src/core/oauth/servers/find.ts"
-import { isLoopback } from "../../../../../src/core/oauth/loopback.ts"
+import { OFFERED, type OfferedService } from "#oauth/servers/find"
+import { isLoopback } from "#oauth/loopback"
 import type { Context } from "../../context.ts"
 import { usage } from "../../failure.ts"
 import { askSecret, answered } from "../../terminal/confirm.ts"

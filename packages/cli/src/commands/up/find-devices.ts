@@ -7,24 +7,24 @@
  * addresses through files that the members on one machine leave for each other.
  */
 
-import { keyOf } from "../../../../../src/core/refresh/state/members.ts"
-import { isLoopbackAddress, type Ticket } from "../../../../../src/io/crypto/ticket.ts"
-import { openProfileDirectory } from "../../../../../src/io/machine/profile.ts"
-import { answerQuestions, askNetwork } from "../../../../../src/io/network/mdns.ts"
-import type { ReportedAddresses } from "../../../../../src/io/network/peer-addresses.ts"
-import { sqliteView } from "../../../../../src/io/storage/sqlite.ts"
-import { localDiscovery } from "../../../../../src/session/discovery.ts"
-import { blobText } from "../../../../../src/session/profile/blob-text.ts"
-import { savedProfile } from "../../../../../src/session/profile/profile.ts"
-import { openKey } from "../../../../../src/session/profile/settings.ts"
-import type { ClusterStatus, MemberStatus, Session } from "../../../../../src/session/types.ts"
+import { keyOf } from "#internal/core/refresh/state/members"
+import { isLoopbackAddress, type Ticket } from "#internal/io/crypto/ticket"
+import { openProfileDirectory } from "#internal/io/machine/profile"
+import { answerQuestions, askNetwork } from "#internal/io/network/mdns"
+import type { ReportedAddresses } from "#internal/io/network/peer-addresses"
+import { sqliteView } from "#internal/io/storage/sqlite"
+import { localDiscovery } from "#internal/session/discovery"
+import { blobText } from "#internal/session/profile/blob-text"
+import { savedProfile } from "#internal/session/profile/profile"
+import { openKey } from "#internal/session/profile/settings"
+import type { ClusterStatus, MemberStatus, Session } from "#api/types"
 import type { Context } from "../../context.ts"
 import { spawnDetached } from "../../own-process.ts"
 import { reachableAddresses, reachOf } from "../../terminal/reach.ts"
 import { FIND_DEVICES_MS, waitForClusterState, withSession } from "../../with-session.ts"
-import { isStorageWitness } from "../../../../../src/core/refresh/state/members.ts"
-import { isAnotherConnected, waitUntil } from "../../../../../src/session/wait-for-status.ts"
-import { quotedNames } from "../../../../../src/core/base/errors.ts"
+import { isStorageWitness } from "#internal/core/refresh/state/members"
+import { isAnotherConnected, waitUntil } from "#internal/session/wait-for-status"
+import { quotedNames } from "#base/errors"
 
 /** How long to look, in ms. This is long enough to type the command on the other device. */
 const LOOKING_MS = 30_000

@@ -4,10 +4,10 @@
  * without losing anything.
  */
 
-import { isQuorateError, quote, reworded } from "../../../../../src/core/base/errors.ts"
-import { reasonOf } from "../../../../../src/core/refresh/status/describe.ts"
-import { openProfileDirectory } from "../../../../../src/io/machine/profile.ts"
-import { isUntouched } from "../../../../../src/session/profile/unused-profile.ts"
+import { isQuorateError, quote, reworded } from "#base/errors"
+import { reasonOf } from "#api/describe"
+import { openProfileDirectory } from "#internal/io/machine/profile"
+import { isUntouched } from "#internal/session/profile/unused-profile"
 import type { Context } from "../../context.ts"
 import { askSecret, answered, canAsk } from "../../terminal/confirm.ts"
 import { setUpClient } from "../login/init.ts"

@@ -7,23 +7,18 @@
 import { existsSync, readdirSync, rmdirSync, rmSync } from "node:fs"
 import { dirname, join } from "node:path"
 
-import {
-  isQuorateError,
-  retryableError,
-  reworded,
-  quotedNames,
-} from "../../../../../src/core/base/errors.ts"
-import { shellWord } from "../../../../../src/core/base/typed.ts"
+import { isQuorateError, retryableError, reworded, quotedNames } from "#base/errors"
+import { shellWord } from "#base/typed"
 import { adoptedPrograms } from "../../../../gateway/src/adopted.ts"
 import { commandFor } from "../../../../gateway/src/user-logins.ts"
-import { isFreeWithin } from "../../../../../src/io/machine/lock.ts"
-import { loginsDirectory, openProfileDirectory } from "../../../../../src/io/machine/profile.ts"
-import { hostLock } from "../../../../../src/session/profile/profile.ts"
-import { forgetStore } from "../../../../../src/session/process/restored-store.ts"
-import { onDisk } from "../../../../../src/session/profile/inspect.ts"
-import { hasRecord } from "../../../../../src/session/profile/settings.ts"
-import { BINDING_FILE, STANDBY_FOLDER } from "../../../../../src/session/standby/files.ts"
-import type { ClusterStatus } from "../../../../../src/session/types.ts"
+import { isFreeWithin } from "#internal/io/machine/lock"
+import { loginsDirectory, openProfileDirectory } from "#internal/io/machine/profile"
+import { hostLock } from "#internal/session/profile/profile"
+import { forgetStore } from "#internal/session/process/restored-store"
+import { onDisk } from "#internal/session/profile/inspect"
+import { hasRecord } from "#internal/session/profile/settings"
+import { BINDING_FILE, STANDBY_FOLDER } from "#internal/session/standby/files"
+import type { ClusterStatus } from "#api/types"
 import { type Agree, whenAgreed } from "../../terminal/confirm.ts"
 import type { Context } from "../../context.ts"
 import { finishEarlierMoves } from "../gateway/program.ts"

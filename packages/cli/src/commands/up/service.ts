@@ -3,7 +3,7 @@
  * and shows whether it runs.
  */
 
-import { usageError } from "../../../../../src/core/base/errors.ts"
+import { usageError } from "#base/errors"
 import { endBackground, runsInBackground } from "../../service/background.ts"
 import type { Context } from "../../context.ts"
 import {
