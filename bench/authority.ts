@@ -37,7 +37,9 @@ export class Authority {
   readonly #arrivals: number[] = []
   readonly #commits: number[] = []
 
-  /** @param delayMs how long the server holds back its response after it has created the new pair. */
+  /**
+   * @param delayMs how long the server holds back its response after it has created the new pair.
+   */
   async start(delayMs: number = 0): Promise<EventOf<"listening">> {
     this.#child.on("message", (event: ServerEvent) => {
       if (event.type === "arrived") this.#arrivals.push(event.at)

@@ -19,7 +19,9 @@ export class ClientWithoutCluster {
     return this.#refreshToken
   }
 
-  /** Refreshes over a new connection, as a courier does. @returns how long that took, in ms. */
+  /**
+   * Refreshes over a new connection, as a refresh worker does. @returns how long that took, in ms.
+   */
   async refresh(): Promise<number> {
     const startedAt = performance.now()
     const body = new URLSearchParams({

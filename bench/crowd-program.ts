@@ -23,7 +23,7 @@ export type CrowdOrder =
   /** Runs a broker in this process. */
   | { readonly type: "broker"; readonly place: RivalPlace; readonly refreshToken: string }
   /**
-   * Asks for a token at the time `atMs`, and says that the present one was refused.
+   * Asks for a token at the time `atMs`, and says that the present one was rejected.
    *
    * @returns the time of the question, and the time when the process had the new token.
    */
@@ -93,8 +93,8 @@ async function get(
   const askedAt = machineMs()
   await (rival?.refresh() ?? of.getToken({ rejected, timeoutMs: 10_000 }))
   const gotAt = machineMs()
-  // The answer to the parent waits, so that it takes no processor time from the processes that are
-  // still waiting for their token.
+  // The response to the parent waits, so that it takes no processor time from the processes that
+  // are still waiting for their token.
   await pause(REPORT_MS)
   return [askedAt, gotAt]
 }

@@ -1,6 +1,6 @@
 /**
  * Starts many processes that share a profile, which is logged in at an authorization server started
- * for them. The first process is the profile's host.
+ * for them. The first process is the profile's primary process.
  */
 
 import { type ChildProcess, fork } from "node:child_process"
@@ -75,7 +75,7 @@ export class CrowdProcess {
 }
 
 export interface Crowd {
-  /** The first one is the host. */
+  /** The first one is the primary process. */
   readonly processes: CrowdProcess[]
   readonly authority: Authority
   /** A client without a cluster, with a login of its own at the same server. */
@@ -86,7 +86,7 @@ export interface Crowd {
 /**
  * Runs `work` with `size` such processes, and removes everything afterwards.
  *
- * @param delayMs how long the authorization server keeps each answer back.
+ * @param delayMs how long the authorization server keeps each response back.
  */
 export async function withCrowd<T>(
   size: number,

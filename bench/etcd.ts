@@ -28,7 +28,9 @@ interface Status {
   readonly header: { readonly member_id: string }
 }
 
-/** Returns the times from killing the leader until a write is committed, in ms. Null without etcd. */
+/**
+ * Returns the times from killing the leader until a write is committed, in ms. Null without etcd.
+ */
 export function etcdFailovers(rounds: number): Promise<readonly number[] | null> {
   return withEtcd(async (nodes) => {
     const times: number[] = []

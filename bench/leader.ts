@@ -24,8 +24,8 @@ const RESTING_MS = 1_500
 interface Loss {
   readonly name: string
   /**
-   * Whether the member that asks has refreshed within the last minute. Then its courier is ready,
-   * as it is before a scheduled refresh.
+   * Whether the member that asks has refreshed within the last minute. Then its refresh worker is
+   * ready, as it is before a scheduled refresh.
    */
   readonly foreseen: boolean
   readonly lose: (leader: Member) => Promise<void>

@@ -21,7 +21,7 @@ interface Times {
 }
 
 /**
- * A program whose access token has just been refused. So it has used its `fetch` before it
+ * A program whose access token has just been rejected. So it has used its `fetch` before it
  * refreshes. Then it calls the API some more times, and prints the median.
  */
 const PROGRAM = `

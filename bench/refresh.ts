@@ -34,7 +34,7 @@ export interface Round {
   readonly server: number
   /**
    * From the moment when the new pair exists at the server until the member that asked has
-   * committed it. In this time the answer arrives and is recorded, and the members agree on it.
+   * committed it. In this time the response arrives and is recorded, and the members agree on it.
    */
   readonly toAsker: number
   /** From there until the last member has the new pair. */

@@ -1,5 +1,5 @@
 /**
- * Measures what happens when the server refuses the token of many processes of one machine at the
+ * Measures what happens when the server rejects the token of many processes of one machine at the
  * same moment: how long it takes from the first call until the last of them has a new token. For
  * comparison, the same processes also share a login in other ways. The ways take turns, so that a
  * slow minute of the machine slows down all of them.
@@ -50,7 +50,7 @@ const NAMES: Readonly<Record<Way, string>> = {
 interface Round {
   /** From the first call until the server has read the whole request. */
   readonly toServer: number
-  /** Until the server sends its answer. */
+  /** Until the server sends its response. */
   readonly server: number
   /** Until the first process has the new token. */
   readonly toFirst: number
@@ -126,7 +126,8 @@ function stampede(
     try {
       const ways: readonly Way[] = ["alone", "host", "quorate", ...rivals.types]
       const asked: CallerTimes[] = []
-      // The first round only warms up (modules, connections, the courier) and is not counted.
+      // The first round only warms up (modules, connections, the refresh worker) and is not
+      // counted.
       for (let round = 0; round <= rounds; round += 1) {
         for (const way of ways) {
           const one = await ask(way, askedOf(way, processes))
@@ -150,7 +151,7 @@ function stampede(
 
 function askedOf(way: Way, processes: readonly CrowdProcess[]): readonly CrowdProcess[] {
   if (way === "host") return processes.slice(0, 1)
-  // The last process is a guest. It is the one that refreshes alone.
+  // The last process is an IPC client. It is the one that refreshes alone.
   return way === "alone" ? processes.slice(-1) : processes
 }
 

@@ -21,7 +21,7 @@ export async function starts(rounds: number): Promise<readonly Line[]> {
     const node = (...args: readonly string[]): readonly string[] => [process.execPath, ...args]
     const refresh = node(PACKAGE.command, ...token, "--force")
     const ipcClient = inTurn(rounds, { nothing: node("-e", "0"), refreshed: refresh })
-    // The host stores its token when it closes. The commands read it from there.
+    // The primary process stores its token when it closes. The commands read it from there.
     await primary?.ask({ type: "close" })
     const alone = inTurn(rounds, {
       nothing: node("-e", "0"),
@@ -102,7 +102,7 @@ function inTurn<K extends string>(
   return times
 }
 
-/** Doesn't count processes that the command leaves running, such as the courier. */
+/** Doesn't count processes that the command leaves running, such as the refresh worker. */
 function cpuMs([command = "", ...args]: readonly string[]): number {
   // In its second line, `times` prints the time of the processes that the shell has waited for.
   const measured = ["-c", '"$@" >/dev/null && times', "bash", command, ...args]

@@ -1,6 +1,6 @@
 /**
- * Lets a guest refresh a number of times, and prints when each refresh passed the points that are
- * visible without a tracer. `trace.ts` runs this program under strace.
+ * Lets an IPC client refresh a number of times, and prints when each refresh passed the points that
+ * are visible without a tracer. `trace.ts` runs this program under strace.
  *
  * Argument: the number of refreshes.
  */
@@ -21,7 +21,7 @@ export interface TracedRefresh {
 
 const SERVER_MS = 50
 const WARM_UPS = 5
-/** Long enough for the host to clean up after a refresh. */
+/** Long enough for the primary process to clean up after a refresh. */
 const GAP_MS = 250
 
 const rounds = Number(process.argv[2])

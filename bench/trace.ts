@@ -1,6 +1,6 @@
 /**
- * Shows where the time of one refresh goes, for a guest of a single member. strace supplies the
- * times of the syncs. Its seccomp filter lets all other system calls run at full speed.
+ * Shows where the time of one refresh goes, for an IPC client of a single member. strace supplies
+ * the times of the syncs. Its seccomp filter lets all other system calls run at full speed.
  */
 
 import { execFileSync } from "node:child_process"

@@ -24,7 +24,7 @@ import { detourConnections } from "./port-redirect.ts"
 import { setWallClock } from "./wall-clock.ts"
 
 let session: Session | null = null
-/** The token that this application uses. A server may refuse it. */
+/** The token that this application uses. A server may reject it. */
 let held: Token | null = null
 let told = ""
 

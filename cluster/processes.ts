@@ -1,6 +1,6 @@
 /**
- * Finds processes that were started indirectly, above all couriers. Reads /proc on Linux, and uses
- * `ps` on macOS. Doesn't work on Windows.
+ * Finds processes that were started indirectly, above all refresh workers. Reads /proc on Linux,
+ * and uses `ps` on macOS. Doesn't work on Windows.
  */
 
 import { execFileSync } from "node:child_process"
@@ -68,7 +68,7 @@ export function stateOfProcess(pid: number | undefined): string {
   return /^State:\t(\w)/m.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1] ?? ""
 }
 
-/** Returns the couriers that a process has started. */
+/** Returns the refresh workers that a process has started. */
 export function refreshWorkersOf(
   pid: number | undefined,
 ): readonly { pid: number; shown: string }[] {
@@ -82,8 +82,8 @@ export function refreshWorkersOf(
 }
 
 /**
- * Returns the programs that work for this profile, whichever process started them: couriers, and
- * hosts that commit the answer of a courier.
+ * Returns the programs that work for this profile, whichever process started them: refresh workers,
+ * and hosts that commit the response of a refresh worker.
  */
 export function servantsOf(courierDb: string): readonly { pid: number; shown: string }[] {
   const here = new Set(processesWith(courierDb))

@@ -46,7 +46,7 @@ export interface Bundle {
 const UNUSED_WASM = join(ROOT, "src/io/network/unused-wasm.ts")
 
 const SMALL_WEB = join(ROOT, "src/io/http/small-web.ts").replaceAll("\\", "/")
-/** Whatever creates an answer or a request to an authorization server, except for a login. */
+/** Whatever creates a response or a request to an authorization server, except for a login. */
 const WITH_SMALL_WEB = new RegExp(
   [
     "oauth4webapi/build/index.js",
@@ -229,7 +229,10 @@ const modules = async (bundle: Bundle, program: string) =>
     plugins: [...shared(bundle).plugins, within(program)],
   })
 
-/** Puts the courier's program into the library, for applications that are bundled into one file. */
+/**
+ * Puts the refresh worker's program into the library, for applications that are bundled into one
+ * file.
+ */
 const within = (program: string): Plugin => ({
   name: "within",
   setup(make) {
@@ -293,7 +296,8 @@ async function fastPath(bundle: Bundle, library: Metafile) {
     banner: { js: WRAPPER.head },
     footer: { js: WRAPPER.tail },
     logOverride: { "empty-import-meta": "silent" },
-    // The courier sends the requests of most refreshes, so the host itself needs no HTTP.
+    // The refresh worker sends the requests of most refreshes, so the primary process itself needs
+    // no HTTP.
     plugins: [lateModules([...LATE, "https?", "tls"]), ...shared(bundle).plugins, lateFiles],
   })
 }

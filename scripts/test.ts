@@ -1,7 +1,8 @@
 /**
- * Runs the tests, and decides which of them run at the same time. `npm test` runs the static checks,
- * the tests of the library, and a smoke test of each package. `npm run test:full` (`--full`) runs
- * everything. The output ends with a command that repeats each failed test, and the totals.
+ * Runs the tests, and decides which of them run at the same time. `npm test` runs the static
+ * checks, the tests of the library, and a smoke test of each package. `npm run test:full`
+ * (`--full`) runs everything. The output ends with a command that repeats each failed test, and the
+ * totals.
  */
 
 import { type ChildProcess, spawn } from "node:child_process"
@@ -69,7 +70,9 @@ function staticChecks(): Part {
   return { title: "The static checks", ended, printed: printedBy(child) }
 }
 
-/** What `npm test` runs of the library. Slow searches and comparisons with releases are not in it. */
+/**
+ * What `npm test` runs of the library. Slow searches and comparisons with releases are not in it.
+ */
 const LIBRARY = [
   "test/core/",
   "test/member/",
@@ -78,7 +81,9 @@ const LIBRARY = [
   "test/architecture.test.ts",
   "test/import-graph.test.ts",
 ]
-/** A cluster of three real processes, which also tries the CLI, and one file of each other package. */
+/**
+ * A cluster of three real processes, which also tries the CLI, and one file of each other package.
+ */
 const SMOKE = [
   "test/process/third-device.test.ts",
   "packages/adapters/test/http.test.ts",

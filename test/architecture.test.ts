@@ -1,4 +1,6 @@
-/** Checks the layering of the source, where each dependency is used, and how secrets are handled. */
+/**
+ * Checks the layering of the source, where each dependency is used, and how secrets are handled.
+ */
 
 import { globSync, readdirSync, readFileSync } from "node:fs"
 import { basename, join, sep } from "node:path"
@@ -248,7 +250,7 @@ describe("the source", () => {
   })
 
   // Node's own function ends without an error if a file disappears meanwhile, and leaves the rest.
-  // That can happen, because a courier may still be closing its store.
+  // That can happen, because a refresh worker may still be closing its store.
   test("a directory that others may still write in is removed by `rm`, which looks again", () => {
     const hasty = TYPESCRIPT.filter((path) =>
       /rmSync\([^;]*?maxRetries/.test(readFileSync(join(ROOT, path), "utf8")),

@@ -1,8 +1,8 @@
 /**
  * The least that a process must do to lose no login when it is killed. The request is sent by
  * another process, which outlives the broker. That process records the request before it sends the
- * first byte, and the answer before anybody uses it. Whatever quorate takes beyond this is the cost
- * of quorate itself.
+ * first byte, and the response before anybody uses it. Whatever quorate takes beyond this is the
+ * cost of quorate itself.
  */
 
 import { fork, type ChildProcess } from "node:child_process"

@@ -36,7 +36,7 @@ export const deviceFlow: NonNullable<NonNullable<Configuration["features"]>["dev
     page(ctx, "You are signed in", "You can close this page and go back to your device.", true),
 }
 
-/** Serves the page, and handles its answer: `allow` or `deny`. */
+/** Serves the page, and handles its response: `allow` or `deny`. */
 export function serveInteractions(
   provider: Provider,
   store: TokenStore,

@@ -17,7 +17,7 @@ export interface Ledger {
    * @returns how often this token was sent so far.
    */
   arrived(token: number): number
-  /** Called when the server looks at the token, or at the record of an earlier answer. */
+  /** Called when the server looks at the token, or at the record of an earlier response. */
   reachedGrant(token: number): void
   /** Called exactly once for each request that arrived. */
   ended(ending: Ending): void

@@ -52,7 +52,7 @@ export function createProvider(
     jwks: { keys: [{ ...privateKey.export({ format: "jwk" }), alg: "ES256", use: "sig" }] },
     cookies: { keys: [randomBytes(16).toString("hex")] },
     scopes: [...SCOPE.split(" "), ...apiScopes],
-    // With this policy the server repeats its answers. See
+    // With this policy the server repeats its responses. See
     // packages/server-plugin/refresh-concurrency.md.
     discovery:
       knobs.replayPolicy.type === "idempotent" ? { refresh_concurrency_supported: true } : {},

@@ -1,5 +1,5 @@
 /**
- * Remembers the answers to refreshes, for the policies that repeat them: `grace` with the same
+ * Remembers the responses to refreshes, for the policies that repeat them: `grace` with the same
  * pair, and `idempotent`. Decides whether a request is the same as an earlier one. The store knows
  * whether the login still exists.
  */
@@ -19,7 +19,7 @@ export interface RequestIdentity {
 }
 
 export type Recall =
-  /** The request is new, or its answer isn't repeated. The server handles it normally. */
+  /** The request is new, or its response isn't repeated. The server handles it normally. */
   | { readonly type: "unknown" }
   /**
    * The first request was answered, or will be. `reply` is null if the first request failed. Then
@@ -35,8 +35,8 @@ export type Recall =
 export interface Replies {
   recall(policy: ReplayPolicy, request: RequestIdentity): Recall
   /**
-   * Starts to remember an answer. The caller must call the returned function once, with null if the
-   * request failed.
+   * Starts to remember a response. The caller must call the returned function once, with null if
+   * the request failed.
    */
   hold(policy: ReplayPolicy, request: RequestIdentity): (reply: Reply | null) => void
 }

@@ -74,7 +74,7 @@ export async function startAuthorizationServer(
       else if (!server.listening) await listen(server, port)
     },
     close() {
-      // Ends the delays. Requests that still wait get no answer.
+      // Ends the delays. Requests that still wait get no response.
       Object.assign(knobs, { delayBeforeCommitMs: 0, delayAfterCommitMs: 0 })
       return shut(server)
     },

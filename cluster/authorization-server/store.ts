@@ -30,7 +30,7 @@ interface History {
 
 /**
  * `live` tokens can refresh. `spent` tokens were used before, and using them again ends the login.
- * `unknown` tokens are refused without an effect.
+ * `unknown` tokens are rejected without an effect.
  */
 type Standing = "live" | "spent" | "unknown"
 
@@ -263,7 +263,7 @@ function standingOf(history: History, knobs: AuthorizationServerKnobs): Standing
       return history.confirmed ? "spent" : "live"
     case "grace": {
       if (Date.now() - history.consumedAtMs >= policy.windowSeconds * 1000) return "spent"
-      // With `same`, the first answer is repeated from its record. A request that still gets here
+      // With `same`, the first response is repeated from its record. A request that still gets here
       // is a different one.
       return policy.answers === "new" ? "live" : "unknown"
     }

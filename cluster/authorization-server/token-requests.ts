@@ -102,7 +102,7 @@ async function serve(
 /**
  * Lets the real server handle the request.
  *
- * @returns its answer, or null if it refused or failed.
+ * @returns its response, or null if it rejected or failed.
  */
 async function grant(
   desk: Desk,

@@ -1,7 +1,7 @@
 /**
  * A login at a strict server, a profile, and the command that refreshes it. Decides what a crash
- * may cost. Normally that is nothing. Only if the request was on its way and no courier was left to
- * receive the answer may the refresh be reported as unclear.
+ * may cost. Normally that is nothing. Only if the request was on its way and no refresh worker was
+ * left to receive the response may the refresh be reported as unclear.
  */
 
 import { spawn } from "node:child_process"
@@ -100,7 +100,8 @@ export class Lab {
 
   /**
    * Called after a crash. The next command must get a newer token. It may only report an unclear
-   * refresh if the courier died. The login continues, or is made again after an unclear refresh.
+   * refresh if the refresh worker died. The login continues, or is made again after an unclear
+   * refresh.
    */
   async afterwards(mayDoubt: boolean): Promise<Afterwards> {
     const before = this.#printedGeneration

@@ -12,7 +12,7 @@ import { type Call, type Fault, runTraced } from "./strace.ts"
 export interface Series {
   readonly name: string
   readonly what: Fault["what"]
-  /** True if its courier is killed too, as when the machine fails. */
+  /** True if its refresh worker is killed too, as when the machine fails. */
   readonly withRefreshWorker: boolean
 }
 

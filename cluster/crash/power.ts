@@ -1,8 +1,8 @@
 /**
- * Simulates a power failure during a refresh. From the writes of the command and its courier, it
- * computes which disks could be found afterwards. A file system may lose any part of a file that
- * wasn't synced, in any order, and may cut off a write between two sectors. Of the directory it may
- * lose the newest changes that weren't synced.
+ * Simulates a power failure during a refresh. From the writes of the command and its refresh
+ * worker, it computes which disks could be found afterwards. A file system may lose any part of a
+ * file that wasn't synced, in any order, and may cut off a write between two sectors. Of the
+ * directory it may lose the newest changes that weren't synced.
  */
 
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
@@ -67,8 +67,8 @@ export async function recordRefresh(lab: Lab, root: string): Promise<RecordedRef
 }
 
 /**
- * A courier or a committer may outlive the last command. If it writes during the copy or after it,
- * the copy is not the state that the recorded calls change.
+ * A refresh worker or a committer may outlive the last command. If it writes during the copy or
+ * after it, the copy is not the state that the recorded calls change.
  */
 async function waitUntilUnused(courierDb: string): Promise<void> {
   const untilMs = performance.now() + UNUSED_WAIT_MS

@@ -1,7 +1,7 @@
 /**
  * Runs a command under `strace` (Debian's package), and returns the calls with which it writes.
  * With a fault, one of them fails, or the command is killed after it. Follows the command's main
- * thread, where SQLite works. With `all` it also follows the couriers.
+ * thread, where SQLite works. With `all` it also follows the refresh workers.
  */
 
 import { spawn } from "node:child_process"

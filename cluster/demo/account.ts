@@ -28,7 +28,7 @@ export interface Account {
   readonly server: AuthorizationServer | null
   /** Creates the shared login of the demonstration. */
   login(): Promise<{ readonly tokens: TokenResponse; readonly issuedAtMs: number }>
-  /** Called when a refresh took effect at our own server, before the answer is sent. */
+  /** Called when a refresh took effect at our own server, before the response is sent. */
   onCommit: (token: number) => void
   /** Returns null for an external server. Then the report counts what the members did. */
   counts(): Counts | null

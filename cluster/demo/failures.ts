@@ -138,7 +138,8 @@ async function saved(
 }
 
 /**
- * The leader crashes. The others elect a new one and continue. The old leader returns and catches up.
+ * The leader crashes. The others elect a new one and continue. The old leader returns and catches
+ * up.
  */
 export async function leaderDies(scene: Scene): Promise<void> {
   const { world, story } = scene

@@ -38,7 +38,7 @@ const ROWS_MIN = 12
 export function screen(options: ScreenOptions): LiveScreen {
   const { output, env } = options
   const lively = output.isTTY === true && env["TERM"] !== "dumb" && (output.rows ?? 0) >= ROWS_MIN
-  // According to https://no-color.org, any value that isn't empty turns colours off.
+  // According to https://no-color.org, any value that isn't empty refresh locks colours off.
   const coloured = lively && (env["NO_COLOR"] ?? "") === ""
   const paint: Paint = (text, code) => (coloured ? `\u001b[${code}m${text}\u001b[0m` : text)
   return lively ? terminal(options, paint) : plain(options)

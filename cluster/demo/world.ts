@@ -128,7 +128,9 @@ export class World {
     return `${this.leader()?.name ?? "no member"} is the leader in term ${this.term()}`
   }
 
-  /** True if the cluster tolerates the loss of any one member. A new one votes after ten seconds. */
+  /**
+   * True if the cluster tolerates the loss of any one member. A new one votes after ten seconds.
+   */
   get isSafe(): boolean {
     return this.members.every(({ seen }) => seen?.isSafe === true)
   }

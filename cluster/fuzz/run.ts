@@ -52,7 +52,7 @@ export function feed(surface: Surface, inputs: number, random: Random, tally: Ta
 
 /**
  * Returns the error with its stack. The search itself runs without stacks, because most inputs are
- * refused by an error.
+ * rejected by an error.
  */
 function problemWith(surface: Surface, input: Uint8Array): string {
   const limit = Error.stackTraceLimit

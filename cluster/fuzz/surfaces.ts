@@ -46,7 +46,7 @@ export interface Surface {
   readonly bytes: readonly Uint8Array[]
   readonly pack: (value: unknown) => Uint8Array
   /**
-   * Adds the frame around the changed bytes. Otherwise most changes would be refused at the frame,
+   * Adds the frame around the changed bytes. Otherwise most changes would be rejected at the frame,
    * and nothing inside it would be tested.
    */
   readonly wrap?: (packed: Uint8Array) => Uint8Array
@@ -55,7 +55,7 @@ export interface Surface {
 }
 
 /**
- * A decoder may refuse input with a FrameError, and a parser of texts with `BAD_TICKET`. All other
+ * A decoder may reject input with a FrameError, and a parser of texts with `BAD_TICKET`. All other
  * errors are faults.
  */
 function refuses(work: () => unknown): boolean {
@@ -130,7 +130,7 @@ function userText<T>(name: string, value: T, write: Write<T>, read: Read<T>): Su
 
 /**
  * Turns a value into a text with the right checksum. With a wrong one, every changed value would be
- * refused before anything else was tested.
+ * rejected before anything else was tested.
  */
 type Write<T> = (value: T) => string | null
 type Read<T> = (text: string) => T

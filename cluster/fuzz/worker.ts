@@ -17,7 +17,7 @@ export interface Task {
 /** How many inputs are fed before the clock is checked again. */
 const ROUND = 2_000
 /**
- * Most inputs are refused by an error. Half of the time would go into stacks that no code reads.
+ * Most inputs are rejected by an error. Half of the time would go into stacks that no code reads.
  */
 Error.stackTraceLimit = 0
 

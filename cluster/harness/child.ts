@@ -13,7 +13,7 @@ const STDERR_CHARACTERS_MAX = 2_000
 /** If a member doesn't close within this time, it is killed. */
 const CLOSE_MS = 2_000
 
-/** The member refused a request. */
+/** The member rejected a request. */
 export class RefusalError extends Error {
   readonly code: string
 
@@ -122,7 +122,7 @@ export class Member {
     if (child === null) return Promise.reject(new Error(`${this.name} is not running`))
     const id = (this.#sequence += 1)
     return new Promise((resolve, reject) => {
-      // The type of an answer follows from its command. `member.ts` makes sure of that.
+      // The type of a response follows from its command. `member.ts` makes sure of that.
       this.#waiting.set(id, { settle: (value) => resolve(value as Answers[K]), fail: reject })
       child.send({ id, command }, (error) => {
         if (error !== null) this.#take(id)?.fail(error)

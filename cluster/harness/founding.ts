@@ -17,7 +17,7 @@ import { parseSessionOptions } from "../../src/io/wire/options/session.ts"
 
 export interface CreatedProfiles {
   readonly directories: ReadonlyMap<string, ProfileDirectory>
-  /** The members' identities. Their keys decrypt what their couriers recorded. */
+  /** The members' identities. Their keys decrypt what their refresh workers recorded. */
   readonly identities: ReadonlyMap<string, Identity>
   /** Deletes everything. */
   remove(): Promise<void>

@@ -1,6 +1,6 @@
 /**
- * Reads the couriers' journals from outside, to count how often each refresh token was sent. Opens
- * the files with SQLite and only for reading. Any other way would release the locks of the
+ * Reads the refresh workers' journals from outside, to count how often each refresh token was sent.
+ * Opens the files with SQLite and only for reading. Any other way would release the locks of the
  * processes that write them.
  */
 
@@ -14,7 +14,7 @@ import { decodeExchange } from "../../src/io/wire/exchange.ts"
 
 export interface Attempt extends AttemptKey {
   readonly phase: string
-  /** The courier's record of the answer, encrypted. Null if there is none. */
+  /** The refresh worker's record of the response, encrypted. Null if there is none. */
   readonly sealed: Uint8Array | null
 }
 
@@ -43,7 +43,7 @@ export function attempts(courierDb: string): readonly Attempt[] {
   }
 }
 
-/** True if the complete answer was recorded, and not only how the request failed. */
+/** True if the complete response was recorded, and not only how the request failed. */
 export function isAnswered({ sealed, ...key }: Attempt, identity: Identity): boolean {
   if (sealed === null) return false
   return decodeExchange(identity.open(sealed, recordContext(key))).response?.complete === true

@@ -40,7 +40,8 @@ export interface FleetStore {
 }
 
 /**
- * The commands that a member accepts. {@link Answers} has the answer to each, under the same name.
+ * The commands that a member accepts. {@link Answers} has the response to each, under the same
+ * name.
  */
 export type Command =
   | Opening

@@ -45,7 +45,7 @@ export type ServerEvent =
       /** When the new access token ends. */
       readonly endsAt: number
       readonly at: number
-      /** When the answer leaves. */
+      /** When the response leaves. */
       readonly answersAt: number
     }
   | {
@@ -132,7 +132,7 @@ export class Account {
     return this.family.pairs.length
   }
 
-  /** Requests that have arrived, and were neither granted nor refused yet. */
+  /** Requests that have arrived, and were neither granted nor rejected yet. */
   get inFlight(): number {
     return this.#inFlight
   }

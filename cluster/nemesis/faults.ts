@@ -1,7 +1,7 @@
 /**
  * Starts and ends each fault. This file decides which processes a fault hits, and `round.ts`
- * decides when. A fault that finds no target, such as a busy courier or a guest, is reported but
- * not counted.
+ * decides when. A fault that finds no target, such as a busy refresh worker or an IPC client, is
+ * reported but not counted.
  */
 
 import { type Fault, mayForget, type Strike } from "./plan.ts"
@@ -127,7 +127,7 @@ async function kill(
       const all = world.running(profile).map(({ member }) => member.kill())
       killServants(world, profile)
       await Promise.all(all)
-      // A courier that was just starting had no files open yet.
+      // A refresh worker that was just starting had no files open yet.
       killServants(world, profile)
       return true
     }
@@ -222,7 +222,7 @@ function server(
   return one
 }
 
-/** Lets the server answer, discards the answer, and then breaks the connection. */
+/** Lets the server answer, discards the response, and then breaks the connection. */
 async function dropAnswer(world: World, isOver: () => boolean): Promise<void> {
   const until = now() + ANSWERED_MS
   while (world.account.inFlight > 0 && now() < until) await pause(5)

@@ -1,8 +1,8 @@
 /**
  * `--kills N`: kills the refreshing process with `kill -9` at a random moment while its request is
- * at a strict server. It does so N times in each of three settings: with guests in its profile, as
- * the profile's only process, and with members elsewhere. A kill counts as survived if the same
- * login goes on to the next one and no token was used twice.
+ * at a strict server. It does so N times in each of three settings: with IPC clients in its
+ * profile, as the profile's only process, and with members elsewhere. A kill counts as survived if
+ * the same login goes on to the next one and no token was used twice.
  */
 
 import { between, type Random, seededRandom } from "../../src/core/base/random.ts"
@@ -22,7 +22,7 @@ export interface Kills {
 }
 
 /**
- * Which other processes there are, and how soon after the server's answer half of them must have
+ * Which other processes there are, and how soon after the server's response half of them must have
  * the new token.
  */
 interface Setting {
@@ -42,7 +42,7 @@ const SETTINGS: readonly Setting[] = [
     others: "the guests",
     profiles: ["laptop"],
     guests: 2,
-    // Applications run for hours. After three seconds, a guest is ready to take over.
+    // Applications run for hours. After three seconds, an IPC client is ready to take over.
     restMs: 3_000,
     goalMs: 150,
   },
@@ -72,8 +72,8 @@ interface Count {
   killed: number
   survived: number
   /**
-   * Kills that don't count, because no courier could be started and the host sent the request
-   * itself.
+   * Kills that don't count, because no refresh worker could be started and the primary process sent
+   * the request itself.
    */
   inline: number
   readonly othersMs: number[]
@@ -170,7 +170,7 @@ async function killOnce(world: World, random: Random, count: Count): Promise<voi
   const commit = served().find(({ type }) => type === "committed")
   const answersAt = commit?.type === "committed" ? commit.answersAt : 0
   history.judge()
-  // The answer had already left the server, so this wasn't a kill during a request.
+  // The response had already left the server, so this wasn't a kill during a request.
   if (victim === null || (killedAt >= answersAt && isBack)) return
   if (isInline) count.inline += 1
   else count.killed += 1
@@ -204,7 +204,9 @@ async function untilHad(
   return Math.max(...times().map((at) => at ?? Number.NaN))
 }
 
-/** Returns when the token could be read without a host, or null if it couldn't in time. */
+/**
+ * Returns when the token could be read without a primary process, or null if it couldn't in time.
+ */
 async function untilRead(world: World, wanted: number): Promise<number | null> {
   const { profile: path } = world.ground.opening(world.profiles[0] ?? "")
   const isThere = await until(

@@ -1,7 +1,7 @@
 /**
  * Finds out which step of a refresh was in progress at a given moment. It only uses what is visible
- * from outside: calls, open turns, the server's history, and when each process got the token. It
- * runs after the round, when everything is known.
+ * from outside: calls, open refresh locks, the server's history, and when each process got the
+ * token. It runs after the round, when everything is known.
  */
 
 import type { MemberReport } from "../harness/protocol.ts"
@@ -10,8 +10,8 @@ import type { Sighting } from "./history.ts"
 import type { Step } from "./plan.ts"
 
 /**
- * The step that a fault has hit. `doubt` means that an answer was already lost, and the turn was
- * still open.
+ * The step that a fault has hit. `doubt` means that a response was already lost, and the refresh
+ * lock was still open.
  */
 export type Hit = Step | "doubt"
 
@@ -82,7 +82,10 @@ function spread(
   return isEverywhere ? null : "replicating"
 }
 
-/** Returns the last state of a running process that had an open turn for the newest generation. */
+/**
+ * Returns the last state of a running process that had an open refresh lock for the newest
+ * generation.
+ */
 function openLock(at: number, running: ReadonlySet<string>, { shown }: Facts): MemberReport | null {
   const last = new Map<string, MemberReport>()
   for (const one of shown) {

@@ -20,8 +20,8 @@ export type Step = (typeof STEPS)[number]
 
 export type Fault =
   /**
-   * group: everything that the host started in its process group. profile: the host and its guests.
-   * machine: also its couriers.
+   * group: everything that the primary process started in its process group. profile: the primary
+   * process and its IPC clients. machine: also its refresh workers.
    */
   | {
       readonly type: "kill"
@@ -41,7 +41,7 @@ export type Fault =
     }
   /**
    * Faults between all members and the server. `reset` breaks existing connections, but a new
-   * attempt succeeds. `drop` loses the answer in progress.
+   * attempt succeeds. `drop` loses the response in progress.
    */
   | {
       readonly type: "server"
@@ -108,7 +108,7 @@ export interface Round {
 }
 
 const FOR_MS = { min: 300, max: 4_000 }
-/** A courier refuses an order that is more than 5 s old, so some stops are longer. */
+/** A refresh worker rejects an order that is more than 5 s old, so some stops are longer. */
 const STOP_MS_MAX = 6_500
 const DAY_MS = 86_400_000
 /**
@@ -145,7 +145,7 @@ export function planOf(seed: number, number: number, seats: number, reach: Reach
   const first = strike(random, AIMS[number % AIMS.length] ?? "idle", reach)
   const second = strike(random, pick(random, STEPS), reach)
   const some = Array.from({ length: 1 + below(random, 3) }, () => below(random, seats))
-  // This happens when an API refuses the token that all workers use.
+  // This happens when an API rejects the token that all workers use.
   const everybody = Array.from({ length: seats }, (_, at) => at)
   return {
     number,
@@ -248,8 +248,8 @@ export function nameOf(fault: Fault): string {
 }
 
 /**
- * Returns true if the fault may leave a doubt that no member can resolve, because the courier dies
- * during the request or the answer is lost.
+ * Returns true if the fault may leave a doubt that no member can resolve, because the refresh
+ * worker dies during the request or the response is lost.
  */
 export function mayLeaveDoubt(fault: Fault): boolean {
   return (

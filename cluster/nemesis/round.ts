@@ -36,7 +36,7 @@ export interface Struck {
 
 export interface Outcome {
   readonly struck: readonly Struck[]
-  /** A fault lost the answer to a refresh, which no client can prevent. A new login was made. */
+  /** A fault lost the response to a refresh, which no client can prevent. A new login was made. */
   readonly doubt: boolean
   /**
    * How long it took, after the last fault had ended, until all processes had the newest token, in
@@ -147,7 +147,7 @@ function read(world: World): void {
     const { run } = seat
     const askedAt = now()
     seat.member.ask({ type: "get", mode: "need", timeoutMs: READ_MS }).catch((error: unknown) => {
-      // The process was killed, or is still opening its profile. So no caller was refused.
+      // The process was killed, or is still opening its profile. So no caller was rejected.
       if (seat.run !== run || !(error instanceof RefusalError)) return
       // A newer token may have come in the meantime, and ended soon.
       if (!hasValidToken(world, seat)) return
@@ -189,7 +189,7 @@ async function restart(world: World): Promise<void> {
 /**
  * Waits until all processes agree.
  *
- * @returns true if the refresh token may have been used and the answer is lost for good.
+ * @returns true if the refresh token may have been used and the response is lost permanently.
  */
 async function settle(world: World, round: Round, demands: readonly Demand[]): Promise<boolean> {
   const patience = new Patience(CONVERGED_MS)
@@ -203,7 +203,7 @@ async function settle(world: World, round: Round, demands: readonly Demand[]): P
     if (doubtSince !== null && now() - doubtSince > DOUBT_MS) {
       const isExplained =
         round.strikes.some(({ fault }) => mayLeaveDoubt(fault)) ||
-        // No courier could be started, so the host sent the request itself.
+        // No refresh worker could be started, so the primary process sent the request itself.
         world.shown.some(({ seen }) => seen.courier === "inline")
       if (!isExplained) world.history.violated(`a doubt that no fault explains: ${states(world)}`)
       return true
@@ -223,7 +223,8 @@ async function settle(world: World, round: Round, demands: readonly Demand[]): P
 
 /**
  * An idle process of a fleet only learns with its next use what happened while the store was away.
- * So each process that is behind is told that an API refused its token, as an application would do.
+ * So each process that is behind is told that an API rejected its token, as an application would
+ * do.
  */
 export function useFleet({ account, ground, seats }: World): void {
   if (ground.strikeStore === null || account.families.length === 0) return
@@ -253,7 +254,7 @@ function epochOf(seats: readonly Seat[]): number {
 
 /**
  * Returns true if all processes have the same token, the server may have issued a newer one, and no
- * journal has its answer.
+ * journal has its response.
  */
 function isDoubt(world: World): boolean {
   const { account, seats } = world
@@ -285,7 +286,7 @@ export function states(world: World): string {
   ].join("; ")
 }
 
-/** Makes a new login, which is the only remedy for a lost answer. */
+/** Makes a new login, which is the only remedy for a lost response. */
 export async function loginAnew(world: World): Promise<void> {
   await world.login()
   const patience = new Patience(CONVERGED_MS)

@@ -1,6 +1,6 @@
 /**
  * The authorization server in a process of its own, which survives all faults. Reports each
- * request, commit and refusal, and changes its behaviour on demand.
+ * request, commit and rejection, and changes its behaviour on demand.
  */
 
 import { createHash } from "node:crypto"

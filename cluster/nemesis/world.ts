@@ -37,7 +37,7 @@ export interface Ground {
    */
   readonly strikeStore: ((how: StoreFault) => Promise<() => Promise<void>>) | null
   readonly opening: (profile: string) => Omit<Opening, "type" | "watchMs">
-  /** Returns the directories in which a profile's couriers keep their journals. */
+  /** Returns the directories in which a profile's refresh workers keep their journals. */
   readonly directories: (profile: string) => readonly ProfileDirectory[]
   /** Returns the identity whose key opens these journals. */
   readonly identity: (profile: string) => Identity | undefined
@@ -175,21 +175,24 @@ export class World {
     return running.find(({ member }) => pids.has(member.pid ?? 0)) ?? null
   }
 
-  /** Returns the profile that holds the open turn, or null if no process knows of one. */
+  /** Returns the profile that holds the open refresh lock, or null if no process knows of one. */
   holder(): string | null {
     const all = this.running().flatMap(({ member }) => (member.seen === null ? [] : [member.seen]))
     const newest = all.toSorted((a, b) => b.epoch - a.epoch || b.generation - a.generation)
     return newest.find(({ holder }) => holder !== null)?.holder ?? null
   }
 
-  /** Returns a profile's courier processes, and the processes that commit a recorded answer. */
+  /**
+   * Returns a profile's refresh worker processes, and the processes that commit a recorded
+   * response.
+   */
   servants(profile: string): readonly { readonly pid: number; readonly shown: string }[] {
     return this.ground.directories(profile).flatMap(({ courierDb }) => servantsOf(courierDb))
   }
 
   /**
-   * Returns what the couriers recorded about the token of this generation: the phase of each row,
-   * or `failed` for a request that got no answer.
+   * Returns what the refresh workers recorded about the token of this generation: the phase of each
+   * row, or `failed` for a request that got no response.
    */
   recorded(epoch: number, generation: number): readonly string[] {
     // The processes of a fleet share their journals.
@@ -248,7 +251,10 @@ export class World {
     await this.ground.close()
   }
 
-  /** Ends couriers whose host is gone, and the processes that they start in the meantime. */
+  /**
+   * Ends refresh workers whose primary process is gone, and the processes that they start in the
+   * meantime.
+   */
   async #endServants(): Promise<void> {
     for (let tries = 0; tries < 40; tries += 1) {
       const left = this.profiles.flatMap((profile) => this.servants(profile))

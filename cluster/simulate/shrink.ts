@@ -1,6 +1,7 @@
 /**
  * Shrinks a failing story to the few steps that cause its violation, by delta debugging (Zeller and
- * Hildebrandt 2002). Each step draws its own random numbers, so it does the same without the others.
+ * Hildebrandt 2002). Each step draws its own random numbers, so it does the same without the
+ * others.
  */
 
 import type { SimulationReport } from "./story/story.ts"

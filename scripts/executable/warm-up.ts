@@ -15,7 +15,7 @@ import { setTimeout as sleep } from "node:timers/promises"
 
 import { startAuthorizationServer } from "../../cluster/authorization-server/start.ts"
 
-/** The courier waits for another refresh before it ends. */
+/** The refresh worker waits for another refresh before it ends. */
 const REFRESH_WORKER_MS = 60_000
 
 /** @param directory - where the executable saves compiled code. */

@@ -1,7 +1,7 @@
 /**
  * Makes a sample profile. It is logged in, hardened and refreshed once, and has an adopted program.
- * It also has an answer that a courier recorded after its host was killed. Every later release must
- * be able to open it.
+ * It also has a response that a refresh worker recorded after its host was killed. Every later
+ * release must be able to open it.
  */
 
 import { type ChildProcess, execFile, spawn } from "node:child_process"
@@ -54,8 +54,8 @@ export async function freezeProfile(target: string): Promise<void> {
     server.knobs.delayAfterCommitMs = 500
     host = spawn(process.execPath, [...command, "token", "--force"], { stdio: "ignore" })
     await new Promise((resolve) => host?.once("exit", resolve))
-    // Without the key, the program that the courier starts can't commit the answer, so the answer
-    // stays in the sample.
+    // Without the key, the program that the refresh worker starts can't commit the response, so the
+    // response stays in the sample.
     renameSync(join(profile, "key"), join(directory, "key"))
     await recorded(join(profile, "courier.db"))
     renameSync(join(directory, "key"), join(profile, "key"))
@@ -106,7 +106,7 @@ async function recorded(path: string): Promise<void> {
     if (n === 1) break
     await pause(50)
   }
-  // Wait until the program that was started for the answer has looked for the key and ended.
+  // Wait until the program that was started for the response has looked for the key and ended.
   await pause(3_000)
 }
 

@@ -35,7 +35,9 @@ const TASKS: Readonly<Record<string, string>> = {
   "Work without a profile": `GatewaySessionOptions FollowerSessionOptions FollowedTool
     FleetSessionOptions FleetStoreOptions FleetKey openAccounts AccountsOptions Accounts`,
 }
-/** Its exports are only named, because no option of the library accepts the ports that they test. */
+/**
+ * Its exports are only named, because no option of the library accepts the ports that they test.
+ */
 const SIMULATOR = "quorate/testing"
 
 /** The exports of `quorate`. @throws Error if one belongs to no task. */

@@ -5,7 +5,7 @@
  * never changed.
  *
  * There is no remedy for the following: a second server can get the same pipe, which Windows
- * refuses. `whoami` and `icacls` don't say who may read a folder. `schtasks` starts no task. `cmd`
+ * rejects. `whoami` and `icacls` don't say who may read a folder. `schtasks` starts no task. `cmd`
  * can't run commands that npm has installed.
  */
 

@@ -84,7 +84,7 @@ export class Windows {
     process.stderr.write("Setting up Wine with Windows' Node: about a minute, the first time.\n")
     mkdirSync(join(this.#prefix, "home"), { recursive: true })
     this.#wine("wineboot", "-i")
-    // By default Wine behaves like Windows 7, which Node refuses.
+    // By default Wine behaves like Windows 7, which Node rejects.
     this.#wine("winecfg", "-v", "win10")
     // There is no display, so keep programs from opening windows.
     this.#wine("reg", "add", "HKCU\\Software\\Wine\\Drivers", "/v", "Graphics", "/d", "null", "/f")

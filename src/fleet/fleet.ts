@@ -133,7 +133,7 @@ export class Fleet {
 
   /**
    * Hands in the responses that killed processes of this machine have left in the spool. Other
-   * processes may be waiting for these answers, even if no caller here asks for the accounts.
+   * processes may be waiting for these responses, even if no caller here asks for the accounts.
    */
   commitOrphanedResponses(): void {
     this.#slots

@@ -1,6 +1,6 @@
 /**
- * The slots from which a process sends refreshes for a fleet. A slot is a directory in the
- * `spool`, with a courier that outlives the process. Without a spool, slots exist only in memory.
+ * The slots from which a process sends refreshes for a fleet. A slot is a directory in the `spool`,
+ * with a refresh worker that outlives the process. Without a spool, slots exist only in memory.
  * Decides which directory a process uses, and when it takes over the directory of a process that
  * has ended.
  */
@@ -35,13 +35,13 @@ import { memoryJournal, sqliteJournal } from "../io/storage/sqlite-journal.ts"
 /** One process sends this many requests at once, at most. */
 const SENDING_MAX = 8
 /**
- * The processes that share a spool run this many couriers together, at most. Each takes about 15
- * MB.
+ * The processes that share a spool run this many refresh workers together, at most. Each takes
+ * about 15 MB.
  */
 const REFRESH_WORKERS_MAX = 16
-/** Keep a slot and its courier this long for the next refresh, in ms. */
+/** Keep a slot and its refresh worker this long for the next refresh, in ms. */
 const KEEP_MS = 2_000
-/** How often to check a courier that has outlived its process, in ms. */
+/** How often to check a refresh worker that has outlived its process, in ms. */
 const BUSY_CHECK_MS = 250
 
 export interface SpoolSlots extends WorkerSlots {
@@ -50,7 +50,7 @@ export interface SpoolSlots extends WorkerSlots {
    * them.
    */
   takeOverLeft(): Promise<void>
-  /** Releases everything. A courier that waits for its response goes on. */
+  /** Releases everything. A refresh worker that waits for its response goes on. */
   close(): void
 }
 
@@ -61,7 +61,7 @@ interface SpoolOptions {
   readonly log: Log | null
   /**
    * Called with the name of a login whose response a killed process has left. Resolves when the
-   * answer was handed in.
+   * response was handed in.
    */
   readonly handIn: (login: string) => Promise<void>
 }
@@ -120,7 +120,7 @@ class Spool {
    * Opens a free slot. A slot that holds a response is left to the login that the response belongs
    * to.
    *
-   * @returns null if this machine already runs enough couriers.
+   * @returns null if this machine already runs enough refresh workers.
    */
   #open(): WorkerSlot | null {
     for (let at = 0, workers = 0; workers < REFRESH_WORKERS_MAX; at += 1) {
@@ -194,7 +194,7 @@ class Spool {
    * same slot. This process has no reason to look for that answer.
    */
   async #empty(slot: WorkerSlot): Promise<void> {
-    // The courier of this slot may still be waiting for the response.
+    // The refresh worker of this slot may still be waiting for the response.
     while (slot.courier.sends(NO_ATTEMPT) === null) {
       await pause(BUSY_CHECK_MS, undefined, { ref: false })
       if (this.#isClosed) return
@@ -251,8 +251,8 @@ class Spool {
         lock: directory.courierLock,
         hostLock: directory.hostLock,
       },
-      // A courier doesn't have the fleet's key, so it can't write to the store. The next process
-      // does that.
+      // A refresh worker doesn't have the fleet's key, so it can't write to the store. The next
+      // process does that.
       committer: [],
       identity: this.#options.identity,
       journal: sqliteJournal(directory.courierDb),

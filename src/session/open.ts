@@ -127,8 +127,8 @@ export async function prepareJoin(options: JoinOptions): Promise<Joining> {
  * retry with the same ticket. With `ifNeeded`, a profile that already has a cluster is left as it
  * is: the ticket is ignored, and the result is null.
  *
- * @throws QuorateError `BAD_TICKET`, `DECLINED` (refused); `ALREADY_INITIALIZED` if the profile has
- *   a cluster, in which case nothing is changed on either device; `TIMEOUT`, `NO_QUORUM`
+ * @throws QuorateError `BAD_TICKET`, `DECLINED` (rejected); `ALREADY_INITIALIZED` if the profile
+ *   has a cluster, in which case nothing is changed on either device; `TIMEOUT`, `NO_QUORUM`
  *   (retryable); the signal's reason.
  */
 export function joinCluster(

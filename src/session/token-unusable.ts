@@ -1,7 +1,7 @@
 /**
  * Limits the refreshes that one caller causes when new tokens can't be used. A token is unusable if
- * the response was truncated after its refresh token, or if it has already expired. One more refresh
- * is made in each case, and then the call fails.
+ * the response was truncated after its refresh token, or if it has already expired. One more
+ * refresh is made in each case, and then the call fails.
  */
 
 import type { Clock } from "../core/ports/clock.ts"

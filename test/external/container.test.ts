@@ -1,5 +1,5 @@
 // The command as the main process of a container. When that ends, all processes that it has started
-// end as well, including its courier.
+// end as well, including its refresh worker.
 
 import { readFileSync } from "node:fs"
 import { setTimeout as sleep } from "node:timers/promises"
@@ -59,7 +59,7 @@ test.each([
   ["--init", "run"],
   ["token", "--force"],
 ])(
-  "`quorate %s` that is stopped during a refresh waits for the answer, and the login continues",
+  "`quorate %s` that is stopped during a refresh waits for the response, and the login continues",
   async (...args) => {
     const { main, one } = await duringRefresh(...args)
     const ended = vi.fn<() => void>()

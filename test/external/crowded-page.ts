@@ -121,8 +121,8 @@ function membersOf(
 }
 
 /**
- * The entries of the log, as the gateway reads them on its own disk: a turn and a result for each
- * of the newest tokens.
+ * The entries of the log, as the gateway reads them on its own disk: a refresh lock and a result
+ * for each of the newest tokens.
  */
 function linesOf(ids: readonly string[], generation: number): readonly Line[] {
   return Array.from({ length: 24 }, (_, at) => {

@@ -147,7 +147,7 @@ const OUTSIDE = `[...document.querySelectorAll("body, section, section p, sectio
   })
   .map((one) => one.id + " " + one.textContent.slice(0, 40))`
 
-test("a browser that asks for the dashboard's code is let in by the address with the code", async () => {
+test("a browser that asks for the dashboard's code is admitted by the address with the code", async () => {
   const { page } = browser
   const served = await statePage("ready")
   onTestFinished(served.close)

@@ -1,4 +1,4 @@
-// Tests the engine for etcd with a real etcd.
+// Tests the fleet store for etcd with a real etcd.
 
 import { once } from "node:events"
 import { mkdtempSync, writeFileSync } from "node:fs"
@@ -49,7 +49,7 @@ describe("etcdFleetStore", () => {
 
 test("an etcd that shows its status only to root is used, and `doctor` reports the risk", async () => {
   const { port } = server
-  // Imitates the versions that refuse this one question.
+  // Imitates the versions that reject this one question.
   const strict = createServer((request, response) => {
     if (request.url === "/v3/maintenance/status") {
       response.writeHead(403).end('{"code":7,"message":"etcdserver: permission denied"}')
@@ -147,14 +147,14 @@ test("an etcd with users gets the name and password, and a wrong password fails 
     })
     expect(JSON.stringify([error, String(error)])).not.toContain("horse")
   }
-  // After the restart, etcd doesn't know the engine's token any more. So the engine asks for
-  // another one.
+  // After the restart, etcd doesn't know the fleet store's token any more. So the fleet store asks
+  // for another one.
   await own.stop()
   await own.start()
   expect((await store.read("a"))?.bytes).toEqual(ONE)
 })
 
-test("if etcd refuses the engine's password for a while, the engine works again as soon as etcd accepts it", async () => {
+test("if etcd rejects the fleet store's password for a while, the fleet store works again as soon as etcd accepts it", async () => {
   const own = await started()
   await addRoot(own)
   const setPassword = async (before: string, password: string): Promise<void> => {
@@ -179,7 +179,7 @@ test("if etcd refuses the engine's password for a while, the engine works again 
   expect((await store.read("a"))?.bytes).toEqual(ONE)
 })
 
-test("if the rights of an etcd user change, the engine gets a new etcd token and continues", async () => {
+test("if the rights of an etcd user change, the fleet store gets a new etcd token and continues", async () => {
   const { cert, key } = files()
   const jwt = `jwt,pub-key=${cert},priv-key=${key},sign-method=ES256`
   const own = await started({ flags: ["--auth-token", jwt] })
@@ -222,7 +222,7 @@ test("an etcd that requires client certificates gets one, and its own certificat
   expect(await nameless).toMatchObject({ code: "STORE_UNREACHABLE" })
 })
 
-test("an etcd with users refuses a certificate with a common name, and the hint says what to do", async () => {
+test("an etcd with users rejects a certificate with a common name, and the hint says what to do", async () => {
   const { cert, key } = files()
   const flags = ["--data-dir", mkdtempSync(join(tmpdir(), "quorate-etcd-users-"))]
   const plain = await started({ flags })

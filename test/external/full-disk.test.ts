@@ -33,7 +33,10 @@ async function onDisk(): Promise<ServerAndProfile & { readonly disk: Disk }> {
   return { ...at, disk }
 }
 
-/** A courier that is ending may briefly take the host's lock, to check whether there is a host. */
+/**
+ * A refresh worker that is ending may briefly take the host's lock, to check whether there is a
+ * host.
+ */
 async function expectNoPrimary(profile: string): Promise<void> {
   const lock = machineLock(profileDirectory(profile).hostLock)
   await vi.waitFor(() => expect(lock.tryAcquire()).toBe(true))

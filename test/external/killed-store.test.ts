@@ -98,7 +98,7 @@ test("if Redis fails over during a refresh, a process that starts afterwards sen
   const late = await open()
   authority.knobs.delayAfterCommitMs = 0
 
-  // This process may ask only after the answer has come. If it forced a refresh, it would get yet
+  // This process may ask only after the response has come. If it forced a refresh, it would get yet
   // another token.
   const wish = { rejected: first.accessToken, timeoutMs: 60_000 }
   expect((await late.getToken(wish)).generation).toBe(2)

@@ -1,4 +1,4 @@
-// The engine for PostgreSQL behind a pooler that never delivers notifications.
+// The fleet store for PostgreSQL behind a pooler that never delivers notifications.
 
 import { beforeAll, expect, onTestFinished, test, vi } from "vitest"
 

@@ -1,5 +1,5 @@
-// Tests the engine for PostgreSQL with a real PostgreSQL: what every engine must do, and what
-// PostgreSQL keeps when it is killed.
+// Tests the fleet store for PostgreSQL with a real PostgreSQL: what every fleet store must do, and
+// what PostgreSQL keeps when it is killed.
 
 import { execFileSync } from "node:child_process"
 import { chownSync, writeFileSync } from "node:fs"
@@ -149,7 +149,7 @@ test("reads of a PostgreSQL table that another program has locked are cancelled,
   const own = await started({ settings: ["fsync=off"] })
   const store = openFleetStore(own.url)
   await store.read("a")
-  // The answer to the cancelled query may come later than the error about the lock.
+  // The response to the cancelled query may come later than the error about the lock.
   const locking = own
     .admin("BEGIN; LOCK TABLE quorate_records; SELECT pg_sleep(40); COMMIT")
     .catch((error: unknown) => error)
@@ -207,7 +207,7 @@ test("a PostgreSQL that was restored from a backup is distinguished from one tha
   expect((await openFleetStore(copy.url).signs?.(dumped?.text ?? null))?.isNew).toBe(true)
 })
 
-test("if PostgreSQL ends an idle connection, the engine connects again only when it needs to", async () => {
+test("if PostgreSQL ends an idle connection, the fleet store connects again only when it needs to", async () => {
   const way = await startProxy({ target: { port: server.port } })
   onTestFinished(() => way.close())
   const store = openFleetStore(server.url.replace(String(server.port), String(way.port)), "asleep")

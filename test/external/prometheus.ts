@@ -15,7 +15,7 @@ export interface Sample {
 }
 
 export interface Prometheus {
-  /** @throws if Prometheus refuses the query. */
+  /** @throws if Prometheus rejects the query. */
   query(expression: string): Promise<readonly Sample[]>
 }
 

@@ -100,7 +100,7 @@ test("rclone can still use its login after quorate has adopted it", async () => 
   const { tokenEndpoint } = one.server
   writeFileSync(file, text.replace(/client_secret.*\n/, "").replace(TOKEN_URL, tokenEndpoint))
 
-  // `adopt` refuses a gateway behind a relay, because it asks the gateway itself. Here rclone needs
+  // `adopt` rejects a gateway behind a relay, because it asks the gateway itself. Here rclone needs
   // such a relay.
   const [, port = ""] = await one.start("gateway", "--listen", "0").prints(/listening at \S+:(\d+)/)
   const adopted = await one.run("adopt", file, "--yes", "--gateway", `http://127.0.0.1:${port}`)

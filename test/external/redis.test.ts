@@ -1,5 +1,5 @@
-// Tests the engine for Redis with a real Redis: what every engine must do, and what Redis loses
-// when it is killed.
+// Tests the fleet store for Redis with a real Redis: what every fleet store must do, and what Redis
+// loses when it is killed.
 
 import { randomUUID } from "node:crypto"
 import { mkdtempSync, writeFileSync } from "node:fs"
@@ -105,7 +105,7 @@ test("Redis can secure a write if it has the required number of replicas, or if 
   expect(await Promise.all(secured)).toEqual([true, true, false])
 })
 
-test("if a Redis primary is cut off from its replica, no turn is safe unless the options require no replica", async () => {
+test("if a Redis primary is cut off from its replica, no refresh lock is safe unless the options require no replica", async () => {
   const { between, primary } = await pair()
   const store = openFleetStore(primary.port)
   const first = (await store.swap("a", null, ONE, false)) ?? ""
@@ -124,7 +124,7 @@ test("if a Redis primary is cut off from its replica, no turn is safe unless the
   )
 })
 
-test("if a Redis user may not list the replicas, the engine asks whether a replica has the turn", async () => {
+test("if a Redis user may not list the replicas, the fleet store asks whether a replica has the refresh lock", async () => {
   const { between, primary } = await pair()
   const allowed = "on >x resetchannels ~{quorate}:* &quorate +@scripting +@hash +@pubsub".split(" ")
   await primary.admin("ACL", "SETUSER", "mute", ...allowed, "+wait")
@@ -154,7 +154,7 @@ test("if a Redis user may not list the replicas, the engine asks whether a repli
   }
 })
 
-test("with a Redis that lacks WAIT, no turn is safe unless the options require no replica", async () => {
+test("with a Redis that lacks WAIT, no refresh lock is safe unless the options require no replica", async () => {
   const primary = await started("--repl-diskless-sync-delay", "0", "--rename-command", "WAIT", "")
   const replica = await started("--replicaof", "127.0.0.1", String(primary.port))
   await expect
@@ -171,7 +171,7 @@ test("with a Redis that lacks WAIT, no turn is safe unless the options require n
   )
 })
 
-test("if a Redis user may not use INFO, the engine asks for it only once in ten minutes", async () => {
+test("if a Redis user may not use INFO, the fleet store asks for it only once in ten minutes", async () => {
   const own = await started()
   const rights = "on >x resetchannels ~{quorate}:* &quorate +@scripting +@hash +@pubsub +wait"
   await own.admin("ACL", "SETUSER", "mute", ...rights.split(" "))
@@ -180,7 +180,7 @@ test("if a Redis user may not use INFO, the engine asks for it only once in ten 
 
   for (let times = 0; times < 3; times += 1) expect(await store.life()).toBeNull()
 
-  // Redis counts equal refusals in one entry.
+  // Redis counts equal rejections in one entry.
   const refusals = (await own.admin("ACL", "LOG")) as readonly (readonly unknown[])[]
   expect(refusals.find((entry) => entry.includes("info"))?.slice(0, 2)).toEqual(["count", 1])
 })
@@ -229,7 +229,7 @@ async function cluster(...settings: readonly string[]) {
 }
 
 test.each(["ip", "unknown-endpoint"])(
-  "the engine finds the node with the logins from any node of a Redis Cluster that names its nodes by %s",
+  "the fleet store finds the node with the logins from any node of a Redis Cluster that names its nodes by %s",
   async (type) => {
     const [, second] = await cluster("--cluster-preferred-endpoint-type", type)
     const store = openFleetStore(second.port)
@@ -315,7 +315,7 @@ test("Redis without its log on the disk loses everything when it is killed", asy
   expect(await store.read("a")).toBe(null)
 })
 
-test("a replica of Redis is refused as a store, because it lags and accepts no writes", async () => {
+test("a replica of Redis is rejected as a store, because it lags and accepts no writes", async () => {
   const { replica } = await pair()
   const store = openFleetStore(replica.port)
 
@@ -372,7 +372,7 @@ test("a dead connection to Redis is replaced, and an idle one causes no traffic"
   expect((await store.read("a"))?.bytes).toEqual(ONE)
 })
 
-test("a process that was stopped keeps its connection to Redis, and reads the answer", async () => {
+test("a process that was stopped keeps its connection to Redis, and reads the response", async () => {
   const store = openFleetStore(server.port, { prefix: "still" })
   await store.read("a")
   const connections = async (): Promise<string | undefined> =>
@@ -412,7 +412,7 @@ test("a Redis with TLS is only trusted because of its certificate", async () => 
   })
 })
 
-test("the engine uses the settings of an application's client for Redis, and does not change the client", async () => {
+test("the fleet store uses the settings of an application's client for Redis, and does not change the client", async () => {
   const client = new Redis({ host: "127.0.0.1", port: server.port, keyPrefix: "app:", db: 2 })
   onTestFinished(() => client.disconnect())
   const store = redisFleetStore(client)

@@ -1,4 +1,4 @@
-// What happens to the processes of a fleet while Redis refuses their password, because its operator
+// What happens to the processes of a fleet while Redis rejects their password, because its operator
 // is replacing it.
 
 import { Redis } from "ioredis"

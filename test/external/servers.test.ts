@@ -19,7 +19,7 @@ test.for(DEBIAN_SERVERS)(
 )
 
 test.for(["Django OAuth Toolkit", "Doorkeeper"] as const)(
-  "%s: a token for a second scope would reduce the login's scope, so it is refused before the user is asked",
+  "%s: a token for a second scope would reduce the login's scope, so it is rejected before the user is asked",
   async (name) => {
     const server = await startDebianServer(name)
     const one = await loggedIn(server)

@@ -46,7 +46,7 @@ class Logind {
   }
 }
 
-test("a refresh delays the machine's sleep until its answer is there, and nothing delays it after the process has ended", async () => {
+test("a refresh delays the machine's sleep until its response is there, and nothing delays it after the process has ended", async () => {
   const logind = new Logind(await messageBus())
   const one = await lab({ delayAfterCommitMs: 1_000 })
   await one.loggedIn()

@@ -75,7 +75,7 @@ test("two gateways with the same store serve the tokens of each account, and ref
   expect(one.server.counters()).toMatchObject({ posts: 1, refreshes: 1, tokensSentTwice: 0 })
 })
 
-test("a gateway that is stopped during a refresh waits for the answer and saves it", async () => {
+test("a gateway that is stopped during a refresh waits for the response and saves it", async () => {
   const { logIn, one } = await labWithStore({ delayAfterCommitMs: Infinity })
   await logIn("default")
   const port = await freePort()

@@ -9,7 +9,7 @@ import { login, server } from "../session/profiles.ts"
 
 const IDLE_MS = 600_000
 
-test("an unused account is closed after ten minutes, but not while an answer to its refresh is lost", async () => {
+test("an unused account is closed after ten minutes, but not while a response to its refresh is lost", async () => {
   const as = await server()
   const { issuer, clientId } = as
   const cluster = { redis: "redis://127.0.0.1:1" }

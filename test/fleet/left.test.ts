@@ -1,5 +1,5 @@
-// A process of a fleet that is killed during a refresh leaves the server's answer in its spool. The
-// tests show which process saves that answer in the store.
+// A process of a fleet that is killed during a refresh leaves the server's response in its spool.
+// The tests show which process saves that answer in the store.
 
 import { chmodSync, mkdirSync, readdirSync, statSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
@@ -75,7 +75,7 @@ async function killed(): Promise<World> {
   return world
 }
 
-test("an account can be opened while the process is still saving the answer that a killed one left behind", async () => {
+test("an account can be opened while the process is still saving the response that a killed one left behind", async () => {
   const world = await killed()
   world.isStopped = true
   const { accounts } = started(world)
@@ -90,7 +90,7 @@ test("an account can be opened while the process is still saving the answer that
   expect(world.as.counters()).toMatchObject({ posts: 1, tokensSentTwice: 0 })
 })
 
-test("the answer that a killed process left behind is saved once the store can be reached, even if nobody asks for the account", async () => {
+test("the response that a killed process left behind is saved once the store can be reached, even if nobody asks for the account", async () => {
   const world = await killed()
   const { writes } = world.store
   world.store.reach(false)
@@ -105,7 +105,7 @@ test("the answer that a killed process left behind is saved once the store can b
 })
 
 test.runIf(isPosix)(
-  "a spool that was opened to a group is protected again and its answer is saved, and unreadable folders in it are skipped",
+  "a spool that was opened to a group is protected again and its response is saved, and unreadable folders in it are skipped",
   async () => {
     const world = await killed()
     const [place = ""] = readdirSync(world.spool).map((name) => join(world.spool, name))
@@ -124,7 +124,7 @@ test.runIf(isPosix)(
   },
 )
 
-test("workers that share a spool use the answer of a killed one, even if all of them want a newer token at the same time", async () => {
+test("workers that share a spool use the response of a killed one, even if all of them want a newer token at the same time", async () => {
   const as = await server()
   const world: World = {
     as,

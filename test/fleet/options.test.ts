@@ -26,7 +26,7 @@ test.each<[unknown, RegExp]>([
   [{ cluster: STORE, key: "env:K", profile: "/p" }, /unknown: "profile"/],
   [{ cluster: STORE, key: KEY.toString("base64") }, /env:NAME/],
   [{ cluster: { redis: "http://127.0.0.1:1" }, key: "env:K" }, /redis/],
-])("a session in a store refuses wrong options: %j", async (options, said) => {
+])("a session in a store rejects wrong options: %j", async (options, said) => {
   vi.stubEnv("K", KEY.toString("base64"))
   onTestFinished(() => void vi.unstubAllEnvs())
 

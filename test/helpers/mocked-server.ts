@@ -1,6 +1,6 @@
 /**
- * An authorization server on loopback that gives the answers which a test wants, and remembers the
- * requests. It is for answers that a real server would never give.
+ * An authorization server on loopback that gives the responses which a test wants, and remembers
+ * the requests. It is for answers that a real server would never give.
  */
 
 import { serve } from "../../packages/adapters/test/api.ts"

@@ -1,4 +1,4 @@
-// If the server repeats its answers, a login has a secret that is part of each refresh's
+// If the server repeats its responses, a login has a secret that is part of each refresh's
 // idempotency key. A device that can't read the secret can't refresh. So a login gets no secret
 // while such a device takes part.
 
@@ -42,7 +42,7 @@ test.each([
   expect(hasSecret(await loggedIn(third))).toBe(expected === "has a secret")
 })
 
-test("where the server does not repeat its answers, a login has no secret", async () => {
+test("where the server does not repeat its responses, a login has no secret", async () => {
   const cluster = await loggedIn(release("0.3.0"), { policy: { type: "strict" } })
 
   expect(hasSecret(cluster)).toBe(false)

@@ -6,7 +6,7 @@ import { Cluster } from "../helpers/simulated-cluster.ts"
 
 const HOUR_MS = 3_600_000
 
-/** A device whose user has ended the login in vain. */
+/** A device whose user has ended the login without success. */
 async function endedOffline(): Promise<Cluster> {
   const cluster = await Cluster.loggedIn({ members: 1 })
   cluster.world.setRoute({ requestLost: 1 })
@@ -93,7 +93,7 @@ test.each([
   },
 )
 
-/** The second of two devices has ended the login in vain. Only the first one votes. */
+/** The second of two devices has ended the login without success. Only the first one votes. */
 async function endedOnLaptop(isCutOff: boolean): Promise<Cluster> {
   const cluster = await Cluster.loggedIn({ members: 1, learners: 1 })
   await cluster.runFor(15_000)

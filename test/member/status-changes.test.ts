@@ -67,7 +67,7 @@ test("listeners are notified when the token ends and when a wait has become too 
   expect(scheduler.pending).toBe(0)
 })
 
-test("an attempt that takes too long is reported, counted from when this member saw its turn", () => {
+test("an attempt that takes too long is reported, counted from when this member saw its refresh lock", () => {
   const { scheduler, see, told } = setting(-60_000, state(LOGIN))
   see({ needsRefresh: true })
   scheduler.runFor(5_000)
@@ -78,7 +78,7 @@ test("an attempt that takes too long is reported, counted from when this member 
   expect(told).toEqual(["0 refreshing -", "20250 connecting slow_answer"])
 })
 
-test("a member whose clock is put forward by four hours does not ask for a login because of a turn that has just begun", () => {
+test("a member whose clock is put forward by four hours does not ask for a login because of a refresh lock that has just begun", () => {
   const { clock, scheduler, see, told } = setting(1_000, state(LOGIN, turn()))
   see({ reachable: () => false })
 

@@ -5,7 +5,7 @@ import { dropRefreshWorker, type Moment, useUpBudget } from "./moment.ts"
 import type { Rules } from "./rules.ts"
 import { at, PROBLEM, idle, isDurable, PHASE, type State, UNKNOWN_RESENDS } from "./state.ts"
 
-/** Orders the courier to send. */
+/** Orders the refresh worker to send. */
 export function giveOrder(
   moment: Moment,
   index: number,
@@ -24,7 +24,10 @@ export function giveOrder(
   moment.addStep(label, change, also !== null)
 }
 
-/** True for the member's own turn, and for what it sent without one while no turn was open. */
+/**
+ * True for the member's own refresh lock, and for what it sent without one while no refresh lock
+ * was open.
+ */
 function isOwnLock(moment: Moment, index: number): boolean {
   const { holder, turn: lock } = moment.viewOf(index)
   const recorded = moment.journalOf(index).turn
@@ -47,8 +50,8 @@ export function mayResend(moment: Moment, index: number): boolean {
 
 export function resend(moment: Moment, index: number): void {
   if (!mayResend(moment, index) || (moment.rules.locks && moment.isBusy(index))) return
-  // A member doesn't send again before it has met the others, because its disk may have been put
-  // back and the doubt may have ended long ago.
+  // A member doesn't send again before it has met the others, because its disk may have been
+  // restored and the doubt may have ended long ago.
   if (moment.member(index).stale !== null && waitsForOthers(moment.rules)) return
   const { token, turn: lock } = moment.journalOf(index)
   moment.addStep(`m${index} has token ${token} sent again`, (to) => {

@@ -69,8 +69,8 @@ export function compact(state: State, rules: Rules): void {
 }
 
 /**
- * True if the turn that the member asked for has ended, or will never begin, and the member knows
- * that.
+ * True if the refresh lock that the member asked for has ended, or will never begin, and the member
+ * knows that.
  */
 function isOver(state: State, { applied, stale }: Member, asked: number, rules: Rules): boolean {
   const opens = (entry: Entry): boolean => entry.type === "turn" && entry.turn === asked

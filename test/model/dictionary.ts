@@ -20,11 +20,11 @@ export class Dictionary {
   /** The token of each committed pair, by `epoch.generation`. */
   readonly #heads = new Map<string, Token>()
   /**
-   * The model's number of each committed turn and the token that it uses, by the index of the
-   * entry.
+   * The model's number of each committed refresh lock and the token that it uses, by the index of
+   * the entry.
    */
   readonly #locks = new Map<number, { readonly turn: number; readonly token: Token }>()
-  /** The model's number of each turn, by the ID of its proposal. */
+  /** The model's number of each refresh lock, by the ID of its proposal. */
   readonly #asked = new Map<string, number>()
 
   /** @param members - the IDs, in the order in which the genesis lists them. */
@@ -59,7 +59,7 @@ export class Dictionary {
     return this.#locks.get(index)?.turn ?? UNKNOWN
   }
 
-  /** Called when a member proposes this turn. */
+  /** Called when a member proposes this refresh lock. */
   asks(id: string, lock: number): void {
     this.#asked.set(id, lock)
   }

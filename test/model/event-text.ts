@@ -1,4 +1,4 @@
-/** Describes the events of a run in words, to explain why the model refused one. */
+/** Describes the events of a run in words, to explain why the model rejected one. */
 
 import type { AttemptKey } from "../../src/core/refresh/types.ts"
 import type { TraceEvent } from "./events.ts"

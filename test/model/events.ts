@@ -3,13 +3,13 @@
 import type { ApplyResult, AttemptKey, LogEntry } from "../../src/core/refresh/types.ts"
 
 /**
- * What the journal has durably recorded about an attempt. `unheard`: the answer is recorded, but
- * the courier died before it reported it. `unrecorded`: the answer isn't recorded, or not yet.
- * `late`: the answer is recorded now, after the application has already used it.
+ * What the journal has durably recorded about an attempt. `unheard`: the response is recorded, but
+ * the refresh worker died before it reported it. `unrecorded`: the response isn't recorded, or not
+ * yet. `late`: the response is recorded now, after the application has already used it.
  */
 export type Row = "claimed" | "voided" | "answered" | "unheard" | "unrecorded" | "late"
 
-/** How a request ended for the courier that sent it. */
+/** How a request ended for the refresh worker that sent it. */
 export type RequestEnd = "unsent" | "replied" | "silent"
 
 /**
@@ -42,7 +42,7 @@ export type TraceEvent =
       readonly entry: LogEntry
       readonly verdict: ApplyResult
     }
-  /** The courier was ordered to send. */
+  /** The refresh worker was ordered to send. */
   | {
       readonly type: "ordered"
       readonly member: number
@@ -55,7 +55,7 @@ export type TraceEvent =
       readonly key: AttemptKey
       readonly row: Row
     }
-  /** The server has handled the request. `heard`: the courier still waits for the reply. */
+  /** The server has handled the request. `heard`: the refresh worker still waits for the reply. */
   | {
       readonly type: "arrived"
       readonly member: number
@@ -67,8 +67,8 @@ export type TraceEvent =
   /** A request that was sent long ago can have no effect any more. */
   | { readonly type: "gone"; readonly token: string }
   /**
-   * The newest row was never synced and was lost when the machine went down. It was an answer, or a
-   * claim under which nothing was sent.
+   * The newest row was never synced and was lost when the machine went down. It was a response, or
+   * a claim under which nothing was sent.
    */
   | { readonly type: "forgotten"; readonly member: number; readonly row: "answered" | "claimed" }
   /** There is a new refresh token. */

@@ -49,8 +49,8 @@ function entriesOf({ view, lineages }: Found, members: number): readonly Entry[]
     lineages.family[token] === view.family &&
     lineages.generation[token] === lineages.generation[view.head]
   return [
-    // A turn names a generation, of which only one pair is committed. So no member asks for a turn
-    // on a rival pair.
+    // A refresh lock names a generation, of which only one pair is committed. So no member asks for
+    // a turn on a rival pair.
     ...tokens
       .filter((token) => !rivals(token))
       .flatMap((token) =>
@@ -143,7 +143,7 @@ describe("the log accepts the same entries as the model", () => {
     ["long", { tags: "long" }, long],
   ] as const)("in %s searches", (_, options, walks) => {
     test.each(walks)(
-      "the log accepts and refuses the same entries as the model, in every view: $name",
+      "the log accepts and rejects the same entries as the model, in every view: $name",
       options,
       (each) => {
         const { compared, different } = compare(each)

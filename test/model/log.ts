@@ -18,21 +18,21 @@ export type Entry =
       readonly turn: number
       readonly token: Token
       readonly holder: number
-      /** The open turn that this one replaces in a takeover, or 0. */
+      /** The open refresh lock that this one replaces in a takeover, or 0. */
       readonly replaces: number
-      /** The API for which the turn asks for a token. Absent if there is only one API. */
+      /** The API for which the refresh lock asks for a token. Absent if there is only one API. */
       readonly api?: number
     }
   | { readonly type: "unspent"; readonly turn: number }
   /**
-   * The holder has got no answer. The turn stays open, and from now on only an answer of the server
-   * ends it.
+   * The holder has got no response. The refresh lock stays open, and from now on only a response of
+   * the server ends it.
    */
   | { readonly type: "doubt"; readonly turn: number }
-  /** The server refused the token. `turn` is 0 if the token was sent without a turn. */
+  /** The server rejected the token. `turn` is 0 if the token was sent without a refresh lock. */
   | { readonly type: "rejected"; readonly turn: number; readonly token: Token }
   /**
-   * A suspect declares that it isn't sending the refused head, and has no token that descends from
+   * A suspect declares that it isn't sending the rejected head, and has no token that descends from
    * it.
    */
   | { readonly type: "vouch"; readonly member: number; readonly token: Token }
@@ -46,20 +46,20 @@ export type Entry =
 export interface View {
   /** The newest committed pair. 0 after a logout. */
   readonly head: Token
-  /** The open turn, or 0. */
+  /** The open refresh lock, or 0. */
   readonly turn: number
-  /** The holder of the open turn, or -1. */
+  /** The holder of the open refresh lock, or -1. */
   readonly holder: number
-  /** True if the open turn replaced another one. */
+  /** True if the open refresh lock replaced another one. */
   readonly tookOver: boolean
-  /** True if the holder has reported that it got no answer. */
+  /** True if the holder has reported that it got no response. */
   readonly doubt: boolean
   /** True if the user has to log in again. */
   readonly dead: boolean
-  /** True if the server refused the head, but another member may have used it. */
+  /** True if the server rejected the head, but another member may have used it. */
   readonly refused: boolean
   /**
-   * A bit for each member that may have used the refused head and hasn't declared that it didn't.
+   * A bit for each member that may have used the rejected head and hasn't declared that it didn't.
    */
   readonly suspects: number
   readonly epoch: number
@@ -69,15 +69,15 @@ export interface View {
   readonly removed: number
   /** A bit for each member that ever existed. */
   readonly members: number
-  /** A bit for each holder that may have used this head and whose turn has ended. */
+  /** A bit for each holder that may have used this head and whose refresh lock has ended. */
   readonly spenders: number
-  /** The highest number of a turn so far. */
+  /** The highest number of a refresh lock so far. */
   readonly lastLock: number
   /** The API for which the newest turn on this head asks. Absent if there is only one API. */
   readonly api?: number
   /**
-   * The API for which an earlier holder may have sent this head, if its turn ended without a
-   * report. Otherwise 0.
+   * The API for which an earlier holder may have sent this head, if its refresh lock ended without
+   * a report. Otherwise 0.
    */
   readonly sentFor?: number
 }
@@ -105,7 +105,7 @@ const resetForNewHead = (view: View): View => ({
   ...(view.api === undefined ? {} : { api: 0, sentFor: 0 }),
 })
 
-/** Notes that the open turn ends although its holder may have sent the head. */
+/** Notes that the open refresh lock ends although its holder may have sent the head. */
 const maySent = ({ api, sentFor = 0 }: View): Pick<View, "sentFor"> =>
   api === undefined ? {} : { sentFor: sentFor === 0 ? api : sentFor }
 
@@ -191,9 +191,9 @@ function acceptRejected(
 }
 
 /**
- * Returns who may have used the head besides the holder that was refused. Earlier holders may have.
- * If the server only refuses a second use and keeps the pair from the first one valid, any member
- * may have used it without a turn.
+ * Returns who may have used the head besides the holder that was rejected. Earlier holders may
+ * have. If the server only rejects a second use and keeps the pair from the first one valid, any
+ * member may have used it without a refresh lock.
  */
 function suspectsOf(view: View, { latch, policy }: Rules): number {
   if (latch === "refusal") return 0
@@ -202,7 +202,7 @@ function suspectsOf(view: View, { latch, policy }: Rules): number {
   return view.holder < 0 ? suspects : suspects & ~(1 << view.holder)
 }
 
-/** A refusal proves that the login has ended once no other member may have used the token. */
+/** A rejection proves that the login has ended once no other member may have used the token. */
 function refusedBy(view: View, suspects: number): View {
   if (suspects !== 0) return { ...view, refused: true, suspects }
   return { ...view, refused: false, suspects, dead: true }

@@ -1,6 +1,6 @@
 /**
- * What a running member may do next: ask for a turn, have its token sent, judge an earlier attempt,
- * report, send again, or refresh without a turn.
+ * What a running member may do next: ask for a refresh lock, have its token sent, judge an earlier
+ * attempt, report, send again, or refresh without a refresh lock.
  */
 
 import { has } from "./log.ts"
@@ -14,7 +14,7 @@ export function memberSteps(moment: Moment, index: number): void {
   const { rules } = moment
   const member = moment.member(index)
   if (member.stale !== null && moment.isConnected(index) && rules.rollback !== "unnoticed") {
-    // Members greet each other before anything else. So a member whose disk was put back learns
+    // Members greet each other before anything else. So a member whose disk was restored learns
     // about it before it can say or do anything.
     return meetOthers(moment, index)
   }
@@ -50,7 +50,7 @@ function catchUp(moment: Moment, index: number): void {
 }
 
 /**
- * A member whose disk was put back meets the others. It gets a new incarnation, which isn't
+ * A member whose disk was restored meets the others. It gets a new incarnation, which isn't
  * responsible for what the old one had open.
  */
 function meetOthers(moment: Moment, index: number): void {
@@ -74,7 +74,8 @@ function mayUseHead(moment: Moment, index: number): boolean {
   const { head, dead, removed } = moment.viewOf(index)
   if (head === 0 || dead || has(removed, index) || !moment.isWithinBounds(head)) return false
   // The head was sent twice, and an earlier request may still arrive. It would be a second use of
-  // the next pair's parent. Where other members may take over a turn, a second use is harmless.
+  // the next pair's parent. Where other members may take over a refresh lock, a second use is
+  // harmless.
   const parent = at(moment.state.server.parent, head)
   const unsettled = moment.state.twice[parent] === 1 && moment.mayStillArrive(parent)
   return !(moment.rules.settles && unsettled && moment.rules.takeover !== "policy")
@@ -88,7 +89,10 @@ function hasDescendant(moment: Moment, index: number): boolean {
   return moment.isBelow(moment.journalOf(index).pair, moment.viewOf(index).head)
 }
 
-/** True if the member sent the head without a turn. No turn will then report the result. */
+/**
+ * True if the member sent the head without a refresh lock. No refresh lock will then report the
+ * result.
+ */
 function hasSentAlone(moment: Moment, index: number): boolean {
   const { turn: lock } = moment.journalOf(index)
   return lock < 0 && moment.hasSent(index, moment.viewOf(index).head)
@@ -105,8 +109,8 @@ function isClean(moment: Moment, index: number): boolean {
 }
 
 /**
- * Returns the APIs for which a turn of this member may ask. Contains only undefined if there is one
- * API.
+ * Returns the APIs for which a refresh lock of this member may ask. Contains only undefined if
+ * there is one API.
  */
 function apisOf(moment: Moment, index: number): readonly (number | undefined)[] {
   const { apis, asks } = moment.rules
@@ -143,7 +147,7 @@ function askForLockFor(moment: Moment, index: number, api: number | undefined): 
   const may =
     rules.takeover === "expiry" || (rules.takeover === "policy" && moment.isInWindow(head))
   // The holder itself may do this too if its first attempt is in doubt. It then sends again under a
-  // new turn. While its own request is only silent, it waits.
+  // new refresh lock. While its own request is only silent, it waits.
   if (!may || (holder === index && !doubt) || moment.remaining("takeover") === 0) return
   const over = (to: State): void => {
     useUpBudget(to, "takeover")
@@ -154,8 +158,8 @@ function askForLockFor(moment: Moment, index: number, api: number | undefined): 
 }
 
 /**
- * Orders the courier to send, with or without a quorum. The member's turn is committed, so no other
- * member may use the token.
+ * Orders the refresh worker to send, with or without a quorum. The member's refresh lock is
+ * committed, so no other member may use the token.
  */
 function orderToSend(moment: Moment, index: number): void {
   const { rules } = moment
@@ -172,7 +176,7 @@ function orderToSend(moment: Moment, index: number): void {
   giveOrder(moment, index, label, view.head, view.turn)
 }
 
-/** The member's own turn has no record. It is first fenced off, and then never used. */
+/** The member's own refresh lock has no record. It is first fenced off, and then never used. */
 function judge(moment: Moment, index: number): void {
   const { asked, courier: worker } = moment.member(index)
   const { holder, turn: lock } = moment.viewOf(index)
@@ -215,15 +219,15 @@ function report(moment: Moment, index: number): void {
   if (holder === index && recorded && !doubt && moment.isInDoubt(index, head)) {
     moment.propose(`m${index}`, { type: "doubt", turn: lock })
   }
-  // A refusal that the member got without a turn is only remembered here. The token isn't sent
-  // again.
+  // A rejection that the member got without a refresh lock is only remembered here. The token isn't
+  // sent again.
   const told = journal.turn > 0 || (journal.turn < 0 && moment.rules.machine !== "own")
   const refused = told && journal.answer === REPLY.refused && journal.token === head
   if (!refused || dead) return
   moment.propose(`m${index}`, { type: "rejected", turn: Math.max(journal.turn, 0), token: head })
 }
 
-/** Declares that this member didn't use the refused head, if it can know that. */
+/** Declares that this member didn't use the rejected head, if it can know that. */
 function vouch(moment: Moment, index: number): void {
   const { head, refused, suspects } = moment.viewOf(index)
   if (!refused || !has(suspects, index) || !moment.isConnected(index)) return

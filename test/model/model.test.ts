@@ -26,8 +26,8 @@ const QUICK = [
 ]
 const QUICK_CASES = SAFE_CASES.filter(({ name }) => QUICK.includes(name))
 
-// Within the bounds in each title, this tries every order in which members, couriers, server and
-// network can act.
+// Within the bounds in each title, this tries every order in which members, refresh workers, server
+// and network can act.
 describe.each([
   ["quick", {}, QUICK_CASES],
   ["long", { tags: "long" }, SAFE_CASES.filter((each) => !QUICK_CASES.includes(each))],

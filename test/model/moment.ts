@@ -174,8 +174,8 @@ export class Moment {
   }
 
   /**
-   * True if the courier's lock is taken. On this machine that is from the order to send until the
-   * courier's end.
+   * True if the refresh worker's lock is taken. On this machine that is from the order to send
+   * until the refresh worker's end.
    */
   isBusy(index: number): boolean {
     const shared = this.rules.machine === "shared"
@@ -265,8 +265,8 @@ export class Moment {
   }
 
   /**
-   * True if the head may have been sent for another API than the one for which this member's turn
-   * asks.
+   * True if the head may have been sent for another API than the one for which this member's
+   * refresh lock asks.
    */
   isForOther(index: number): boolean {
     const { api, sentFor = 0 } = this.viewOf(index)
@@ -279,7 +279,7 @@ export function useUpBudget(to: State, event: LimitedEvent): void {
   to.budget[index] = at(to.budget, index) - 1
 }
 
-/** Removes the courier. The request that it sent may still arrive. */
+/** Removes the refresh worker. The request that it sent may still arrive. */
 export function dropRefreshWorker(to: State, index: number): void {
   const member = at(to.members, index)
   const { phase, token, key } = member.courier

@@ -157,8 +157,8 @@ export class Production {
   #entry(view: View, entry: Entry, epoch: number): LogEntry {
     const someone = this.#members.find((_, member) => !has(view.removed, member))?.id ?? ""
     const report = (lock: number, told: Report): LogEntry => {
-      // Only holders report. If the report is about a turn that isn't open, it doesn't matter who
-      // held it.
+      // Only holders report. If the report is about a refresh lock that isn't open, it doesn't
+      // matter who held it.
       return { type: "report", turn: lock, holder: nameOf(Math.max(view.holder, 0)), report: told }
     }
     switch (entry.type) {

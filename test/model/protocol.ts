@@ -111,8 +111,8 @@ function isStill({ members, log, delayed, late }: State): boolean {
 }
 
 /**
- * True if all members agree, the login has ended, or the turn is in a doubt that only its holder or
- * the user can end.
+ * True if all members agree, the login has ended, or the refresh lock is in a doubt that only its
+ * holder or the user can end.
  */
 function isGoodEnd(moment: Moment): boolean {
   const { state, end } = moment

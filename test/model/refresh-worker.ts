@@ -1,11 +1,11 @@
-/** What a courier, the server and the network may do next. */
+/** What a refresh worker, the server and the network may do next. */
 
 import type { Moment } from "./moment.ts"
 import { dropRefreshWorker } from "./moment.ts"
 import { answer, isTimed } from "./server.ts"
 import { at, PROBLEM, idle, PHASE, REPLY, type State } from "./state.ts"
 
-/** The steps between the order to send and the end of the courier. */
+/** The steps between the order to send and the end of the refresh worker. */
 export function refreshWorkerSteps(moment: Moment, index: number): void {
   switch (moment.member(index).courier.phase) {
     case PHASE.ready:
@@ -24,7 +24,10 @@ const end =
     at(to.members, index).courier = idle()
   }
 
-/** The courier has its order. It takes the lock, claims the attempt, and sends the first byte. */
+/**
+ * The refresh worker has its order. It takes the lock, claims the attempt, and sends the first
+ * byte.
+ */
 function readySteps(moment: Moment, index: number): void {
   const { rules } = moment
   const { courier: worker } = moment.member(index)
@@ -32,7 +35,8 @@ function readySteps(moment: Moment, index: number): void {
   const { turn: lock, token, slept, again } = worker
   const name = `the courier of m${index}`
   const fenced = rules.fences && lock > 0 && journal.fenced === lock
-  // There is one record for each attempt. A holder that uses its turn again makes a second attempt.
+  // There is one record for each attempt. A holder that uses its refresh lock again makes a second
+  // attempt.
   const taken = rules.foundLock !== "spent" && journal.turn === lock && lock > 0 && again === 0
   const old = rules.refusesOldGo && slept === 1
   if (fenced || taken || old) {
@@ -115,7 +119,9 @@ function replyInWords(reply: number): string {
   return reply === REPLY.refused ? "a refusal" : "that it was put off"
 }
 
-/** The machine goes down together with its courier. Only this leaves a turn in doubt. */
+/**
+ * The machine goes down together with its refresh worker. Only this leaves a refresh lock in doubt.
+ */
 export function crash(moment: Moment, index: number): void {
   moment.addLimitedStep("machineCrash", `the machine of m${index} crashes`, (to) => {
     to.members.forEach((member, other) => {
@@ -127,7 +133,8 @@ export function crash(moment: Moment, index: number): void {
 }
 
 /**
- * Requests for which no courier waits any more may still arrive, and the server's windows close.
+ * Requests for which no refresh worker waits any more may still arrive, and the server's windows
+ * close.
  */
 export function serverSteps(moment: Moment): void {
   const { rules, state } = moment

@@ -10,9 +10,9 @@
  * - `grace-new`: within its window, the old token gets another new pair, and the earlier one stops
  *   working.
  * - `confirm`: the old token works until the new one was used.
- * - `idempotent`: the same idempotency key gets the same answer within the window.
+ * - `idempotent`: the same idempotency key gets the same response within the window.
  * - `idempotent-forever`: the same, without a limit.
- * - `idempotent-last`: the same, until the token in the answer was used.
+ * - `idempotent-last`: the same, until the token in the response was used.
  * - `idempotent-specified`: like `idempotent-last`, but then the same key is rejected without
  *   revoking anything, as the server plugin specifies.
  */
@@ -32,12 +32,12 @@ export interface Rules {
   readonly policy: Policy
   /**
    * Who sends the request: a separate process, or the application itself. If the application
-   * crashes, its answer is lost.
+   * crashes, its response is lost.
    */
   readonly sender: "courier" | "application"
-  /** True if the courier durably claims its attempt before it sends the first byte. */
+  /** True if the refresh worker durably claims its attempt before it sends the first byte. */
   readonly claims: boolean
-  /** True if a member takes the courier's lock before it judges a record. */
+  /** True if a member takes the refresh worker's lock before it judges a record. */
   readonly locks: boolean
   /**
    * True if an attempt without a record is durably fenced off (`void`) before it is reported as
@@ -45,17 +45,17 @@ export interface Rules {
    */
   readonly fences: boolean
   /**
-   * True if the courier refuses an order that is older than 5 s. Its clock also counts while the
-   * machine sleeps.
+   * True if the refresh worker rejects an order that is older than 5 s. Its clock also counts while
+   * the machine sleeps.
    */
   readonly refusesOldGo: boolean
-  /** Whether a turn that is found after a restart is judged, or used as if it were new. */
+  /** Whether a refresh lock that is found after a restart is judged, or used as if it were new. */
   readonly foundLock: "judged" | "spent"
-  /** True if the courier repeats a lost request by itself. */
+  /** True if the refresh worker repeats a lost request by itself. */
   readonly repeats: boolean
   /**
-   * When another member may replace an open turn: never, if the policy allows it, or under any
-   * policy after some time.
+   * When another member may replace an open refresh lock: never, if the policy allows it, or under
+   * any policy after some time.
    */
   readonly takeover: "never" | "policy" | "expiry"
   /**
@@ -69,8 +69,9 @@ export interface Rules {
    */
   readonly afterWindow: boolean
   /**
-   * True if no turn follows a generation that was sent twice until each earlier courier has
-   * reported or its time is over. If a second use is harmless, the turn needn't wait.
+   * True if no refresh lock follows a generation that was sent twice until each earlier refresh
+   * worker has reported or its time is over. If a second use is harmless, the refresh lock needn't
+   * wait.
    */
   readonly settles: boolean
   /**
@@ -78,7 +79,7 @@ export interface Rules {
    * one is on its way.
    */
   readonly margin: boolean
-  /** Whether the idempotency key depends on the generation or on the turn. */
+  /** Whether the idempotency key depends on the generation or on the refresh lock. */
   readonly key: "generation" | "turn"
   /**
    * For how many APIs the login has tokens. A request for another API is another request to the
@@ -86,11 +87,11 @@ export interface Rules {
    */
   readonly apis: 1 | 2
   /**
-   * For which API a turn asks if the head may have been sent before.
+   * For which API a refresh lock asks if the head may have been sent before.
    *
    * - `the-same`: the same one as before. The holder checks this again before it sends.
    * - `as-proposed`: the same one as before, without that check.
-   * - `in-takeovers`: the same one as before, but only if the turn replaces another one.
+   * - `in-takeovers`: the same one as before, but only if the refresh lock replaces another one.
    * - `anything`: any API.
    */
   readonly asks: "the-same" | "as-proposed" | "in-takeovers" | "anything"
@@ -103,7 +104,7 @@ export interface Rules {
   readonly keeps: "chain" | "newest"
   /**
    * Who may refresh without a quorum: no member, any member, or also a holder for the generations
-   * after its turn. A holder may always use its own turn.
+   * after its refresh lock. A holder may always use its own refresh lock.
    */
   readonly alone: "no-member" | "any-member" | "holder-on"
   /**
@@ -112,20 +113,20 @@ export interface Rules {
    */
   readonly machine: "own" | "shared" | "leaky"
   /**
-   * What makes a refusal final.
+   * What makes a rejection final.
    *
-   * - `refusal`: the refusal alone.
+   * - `refusal`: the rejection alone.
    * - `spenders`: also, no earlier holder of this head may have used it.
    * - `vouched`: also, under the policy `reject`, every member that may have used the head without
-   *   a turn has declared that it didn't.
+   *   a refresh lock has declared that it didn't.
    */
   readonly latch: "refusal" | "spenders" | "vouched"
   /**
-   * Whether a suspect checks its journal and its courier before it declares that it didn't use the
-   * head.
+   * Whether a suspect checks its journal and its refresh worker before it declares that it didn't
+   * use the head.
    */
   readonly vouches: "when-clean" | "at-once"
-  /** True if no turn opens on a refused head, even if it was asked for earlier. */
+  /** True if no refresh lock opens on a rejected head, even if it was asked for earlier. */
   readonly refusalCloses: boolean
   /** Whether the log accepts a pair because of its parent, or because of its higher generation. */
   readonly accepts: "parent" | "generation"
@@ -134,16 +135,16 @@ export interface Rules {
   /** True if a removed member may hand in the pair that it received. */
   readonly surrenders: boolean
   /**
-   * What a member does after its disk was put back.
+   * What a member does after its disk was restored.
    *
-   * - `reborn`: it gets a new incarnation when it meets the others. Its open turn is in doubt, and
-   *   it sends nothing before.
+   * - `reborn`: it gets a new incarnation when it meets the others. Its open refresh lock is in
+   *   doubt, and it sends nothing before.
    * - `unnoticed`: it doesn't notice.
-   * - `unspent`: like `reborn`, but it reports its open turn as unspent.
+   * - `unspent`: like `reborn`, but it reports its open refresh lock as unspent.
    * - `acting`: like `reborn`, but it acts on its records before it meets the others.
-   * - `intent`: it writes each turn into its journal before it asks for it. If a turn of its own
-   *   has no such row, the turn is in doubt.
-   * - `intent-idle`: like `intent`, but backups are only made while it has no turn.
+   * - `intent`: it writes each turn into its journal before it asks for it. If a refresh lock of
+   *   its own has no such row, the refresh lock is in doubt.
+   * - `intent-idle`: like `intent`, but backups are only made while it has no refresh lock.
    */
   readonly rollback: "reborn" | "unnoticed" | "unspent" | "acting" | "intent" | "intent-idle"
   /**
@@ -156,7 +157,10 @@ export interface Rules {
    * may not be connected. Traces of production need this.
    */
   readonly connections: "seen" | "unseen"
-  /** True if the invariants are also checked after the user removed the holder of an open turn. */
+  /**
+   * True if the invariants are also checked after the user removed the holder of an open refresh
+   * lock.
+   */
   readonly checksAfterRisk: boolean
 }
 

@@ -24,7 +24,7 @@ export function issue(state: State, family: number, parent: Token): Token {
   return token
 }
 
-/** Answers one request with the new token, or with a refusal. */
+/** Answers one request with the new token, or with a rejection. */
 export function answer(state: State, policy: Policy, token: Token, key: number): Token {
   const { server } = state
   const family = at(server.family, token)
@@ -42,7 +42,7 @@ export function answer(state: State, policy: Policy, token: Token, key: number):
 }
 
 /**
- * Returns the answer for a token that was used before, like {@link answer}. Returns null if the
+ * Returns the response for a token that was used before, like {@link answer}. Returns null if the
  * server revokes the family.
  */
 function secondAnswer(state: State, policy: Policy, token: Token, key: number): Token | null {

@@ -9,20 +9,24 @@ import { type Bounds, EVENTS } from "./rules.ts"
 /** What one machine has durably written to its disk. */
 export interface Journal {
   /**
-   * The turn of the newest claimed attempt. 0 if there is none, and -1 if it was sent without a
-   * turn.
+   * The refresh lock of the newest claimed attempt. 0 if there is none, and -1 if it was sent
+   * without a refresh lock.
    */
   turn: number
   token: Token
-  /** The recorded answer: 0 for none, the number of the new pair, or a value of {@link REPLY}. */
+  /** The recorded response: 0 for none, the number of the new pair, or a value of {@link REPLY}. */
   answer: number
   /** {@link UNKNOWN_RESENDS} if the journal doesn't have all requests. */
   resends: number
   /** The newest pair that was received here and isn't committed, as far as this machine knows. */
   pair: Token
-  /** The turn that is fenced off (`void`). It is never sent, and may be reported as unspent. */
+  /**
+   * The refresh lock that is fenced off (`void`). It is never sent, and may be reported as unspent.
+   */
   fenced: number
-  /** The newest turn that the member wrote down before it asked for it (`rollback: "intent"`). */
+  /**
+   * The newest refresh lock that the member recorded before it asked for it (`rollback: "intent"`).
+   */
   intent: number
   /**
    * The pair of a login that was made here and isn't in the log yet, and the epoch that the login
@@ -42,8 +46,8 @@ export const UNKNOWN_RESENDS = 99
 export const REPLY = { refused: -1, later: -2 } as const
 
 /**
- * What the courier is doing. `ready`: it has its order but not the lock. `sent`: its request is on
- * the way. `answered`: the answer is on the way back.
+ * What the refresh worker is doing. `ready`: it has its order but not the lock. `sent`: its request
+ * is on the way. `answered`: the response is on the way back.
  */
 export const PHASE = { idle: 0, ready: 1, sent: 2, answered: 3 } as const
 
@@ -51,12 +55,12 @@ export interface RefreshWorker {
   phase: number
   token: Token
   key: number
-  /** The turn in the courier's order, or -1. */
+  /** The refresh lock in the refresh worker's order, or -1. */
   turn: number
   answer: number
   /** 1 if the machine slept after the order, so that the order is older than 5 s. */
   slept: number
-  /** 1 if the token was sent before in the same turn. */
+  /** 1 if the token was sent before in the same refresh lock. */
   again: number
 }
 
@@ -73,13 +77,13 @@ export interface Member {
   applied: number
   /** How many of them it still knows after a restart (`rules.restart`). */
   saved: number
-  /** The turns that this process has proposed and not yet used. */
+  /** The refresh locks that this process has proposed and not yet used. */
   asked: readonly number[]
   journal: Journal
   courier: RefreshWorker
   image: Image | null
   /**
-   * The view to which the member's disk was put back, until the member meets the others. Otherwise
+   * The view to which the member's disk was restored, until the member meets the others. Otherwise
    * null.
    */
   stale: View | null
@@ -108,14 +112,17 @@ export interface State {
   members: Member[]
   /** Proposals that may still be committed. */
   delayed: Entry[]
-  /** Requests that may still arrive although no courier waits for them. */
+  /** Requests that may still arrive although no refresh worker waits for them. */
   late: { token: Token; key: number }[]
   server: Server
   /** For each token: how often it was sent, without permitted repetitions. */
   posts: number[]
   /** Tokens that were sent twice, because the policy allows it or because the holder sent again. */
   twice: number[]
-  /** 1 if the user removed the holder of an open turn, or allowed a member to refresh at a risk. */
+  /**
+   * 1 if the user removed the holder of an open refresh lock, or allowed a member to refresh at a
+   * risk.
+   */
   riskTaken: number
   problems: number
   /**
@@ -250,7 +257,7 @@ export function isDurable(state: State, token: Token): boolean {
   )
 }
 
-/** True if the token's pair is committed, recorded, or on its way to a courier. */
+/** True if the token's pair is committed, recorded, or on its way to a refresh worker. */
 export function holds(state: State, token: Token): boolean {
   const comes = ({ courier: worker }: Member): boolean =>
     worker.phase === PHASE.answered && worker.answer === token

@@ -10,7 +10,7 @@ type Adopt = (this: OwnLock, lock: RefreshLock | null, ours: boolean) => void
 type Event<T extends TraceEvent["type"]> = Extract<TraceEvent, { type: T }>
 
 // `fold.test.ts` compares the log's rules with the model, entry by entry. This file compares the
-// planner, the courier and the runner with it, run by run.
+// planner, the refresh worker and the runner with it, run by run.
 describe("the model allows every run of the simulator", () => {
   /** @returns the number of requests for each seed. Runs without any would prove nothing. */
   const followed = async (first: number, count: number): Promise<number> => {
@@ -146,7 +146,7 @@ const FORGERIES: Readonly<
   },
 }
 
-describe("the model refuses runs that break a rule", () => {
+describe("the model rejects runs that break a rule", () => {
   let run: Recorded
 
   // Takes a run that has everything that the changes below need: several members, the policy
@@ -161,7 +161,7 @@ describe("the model refuses runs that break a rule", () => {
   })
 
   test.each(Object.entries(FORGERIES))(
-    "the model refuses a run that was changed to have this: %s",
+    "the model rejects a run that was changed to have this: %s",
     (_, forge) => {
       const events = forge(run.events)
 
@@ -174,10 +174,10 @@ describe("the model refuses runs that break a rule", () => {
 
 // Here the code itself is wrong, because the test plants a bug in memory. The model must notice it
 // from what the code does.
-describe("the model refuses runs of code with a seeded bug", () => {
+describe("the model rejects runs of code with a seeded bug", () => {
   afterEach(() => void vi.restoreAllMocks())
 
-  /** Returns the first refusal among this many seeds. */
+  /** Returns the first rejection among this many seeds. */
   const hunt = async (seeds: number): Promise<string | null> => {
     for (let seed = 1; seed <= seeds; seed += 1) {
       const { refusal } = follow(await record(seed))
@@ -196,7 +196,7 @@ describe("the model refuses runs of code with a seeded bug", () => {
   })
 
   test(
-    "the model finds a seeded bug: a turn that is found after a restart is used as if it were new",
+    "the model finds a seeded bug: a refresh lock that is found after a restart is used as if it were new",
     { tags: "long" },
     async () => {
       const adopt = Reflect.get(OwnLock.prototype, "adopt") as Adopt

@@ -31,9 +31,9 @@ export class Follower {
    */
   readonly #effects: number[] = []
   readonly #applied = new Set<number>()
-  /** The server's reply to each member's courier, and how that request ended. */
+  /** The server's reply to each member's refresh worker, and how that request ended. */
   readonly #replies = new Map<number, Reply | "silent">()
-  /** Members whose newest answer is only in memory. */
+  /** Members whose newest response is only in memory. */
   readonly #unrecorded = new Set<number>()
   /** Answers that were only in memory when their application died. */
   readonly #lost = new Map<number, Pick<Journal, "answer" | "pair">>()
@@ -96,7 +96,7 @@ export class Follower {
       this.#lost.set(member, { answer, pair })
       this.#forget(member)
     }
-    // The member's last order may have reached the courier. The event for that comes later.
+    // The member's last order may have reached the refresh worker. The event for that comes later.
     const orders = new RegExp(`^m${member} has token \\d+ sent`)
     this.#ways.states = [...this.#ways.states, ...this.#ways.after([orders])]
     this.#ways.step([`the application of m${member} crashes`])
@@ -180,8 +180,8 @@ export class Follower {
   #isPast(state: State, member: number, entry: Entry): boolean {
     const end = foldTo(state, state.log.length, this.#setting.rules)
     if (accept(end, entry, state.server, this.#setting.rules) !== end) return false
-    // The report is about a turn that is over. Its holder doesn't know that yet, and the record is
-    // gone.
+    // The report is about a refresh lock that is over. Its holder doesn't know that yet, and the
+    // record is gone.
     if (entry.type === "doubt") return end.doubt || end.turn !== entry.turn
     // The login was encrypted for an epoch that another member has ended in the meantime.
     if (entry.type === "login" && entry.epoch < end.epoch) return true
@@ -194,8 +194,8 @@ export class Follower {
   }
 
   /**
-   * A holder without an answer may report a doubt. It may do so even if its disk has forgotten that
-   * it wanted to ask, because the token then counts as sent.
+   * A holder without a response may report a doubt. It may do so even if its disk has forgotten
+   * that it wanted to ask, because the token then counts as sent.
    */
   #doubts(member: number, named: Extract<Entry, { type: "doubt" }>): void {
     const { turn: lock } = named
@@ -272,8 +272,8 @@ export class Follower {
       return accept(before, named, state.server, rules) !== before
     }
     const again = named.type === "doubt" && this.#ways.states.every((state) => end(state).doubt)
-    // The log refuses a turn that begins before the time that the server named. The model's server
-    // names no time, so this counts as if the turn was never proposed.
+    // The log rejects a refresh lock that begins before the time that the server named. The model's
+    // server names no time, so this counts as if the refresh lock was never proposed.
     if (verdict.type === "ignored" && verdict.refusal === "too-early") return
     if (verdict.type === "ignored" || again) {
       const same = this.#ways.states.filter((state) => !takes(state))
@@ -291,7 +291,8 @@ export class Follower {
     this.#ways.setStates(states, `the log took ${words(named)}, which the model does not`)
   }
 
-  // -- the courier ------------------------------------------------------------------------------
+  // -- the refresh worker
+  // ------------------------------------------------------------------------------
 
   #order({ member, key, token }: Event<"ordered">): void {
     const name = `m${member} has token ${this.#words.token(token)} sent`
@@ -325,7 +326,7 @@ export class Follower {
     }
   }
 
-  /** The application died right after the answer, but its courier lived on. */
+  /** The application died right after the response, but its refresh worker lived on. */
   #late(member: number): void {
     const lost = this.#lost.get(member)
     if (this.#unrecorded.delete(member) || lost === undefined) return
@@ -335,7 +336,8 @@ export class Follower {
   #voided({ member, key }: Event<"row">): void {
     const lock = this.#words.turn(key.turn)
     const label = `m${member} finds no record of turn ${lock}`
-    // Fencing off a second request, or a turn that has ended, changes nothing that the model knows.
+    // Fencing off a second request, or a refresh lock that has ended, changes nothing that the
+    // model knows.
     const idle = (state: State): boolean => {
       const view = new Moment(this.#setting, state).viewOf(member)
       return key.attempt > 1 || view.turn !== lock || view.holder !== member
@@ -409,7 +411,7 @@ export class Follower {
     const lost = `the response to m${member} is lost`
     const records = new RegExp(`^the courier of m${member} records `)
     const clean = reply.type === "refused" || (reply.type === "issued" && reply.clean)
-    // A row that comes with a new token may say nothing about that token. If the answer isn't
+    // A row that comes with a new token may say nothing about that token. If the response isn't
     // recorded, only the application knows it, as long as it lives.
     if (row !== "unrecorded") return this.#ways.step(clean ? [records] : [records, lost])
     this.#unrecorded.add(member)

@@ -1,4 +1,4 @@
-/** What users do to the cluster, and faults that happen to a member without its courier. */
+/** What users do to the cluster, and faults that happen to a member without its refresh worker. */
 
 import { has } from "./log.ts"
 import type { Moment } from "./moment.ts"
@@ -53,7 +53,7 @@ function login(moment: Moment, index: number): void {
   })
 }
 
-/** Crashes, restarts, partitions, and disks that are put back. */
+/** Crashes, restarts, partitions, and disks that are restored. */
 export function faultSteps(moment: Moment, index: number): void {
   const { up, isolated, courier: worker, image } = moment.member(index)
   const name = `m${index}`
@@ -79,7 +79,7 @@ export function faultSteps(moment: Moment, index: number): void {
       (to) => void (at(to.members, index).isolated = 1),
     )
   }
-  // If the disk of the only voter is put back, the log goes back with it. That is a matter of Raft,
+  // If the disk of the only voter is restored, the log goes back with it. That is a matter of Raft,
   // not of the refresh protocol.
   if (moment.bounds.voters === 1 << index) return
   // A backup that is made between the intent and the claim would have the first but not the second.

@@ -52,8 +52,8 @@ StateMachine.prototype.apply = function (raw): AppliedEntry | null {
 }
 
 /**
- * Called when the user allows a member to send the token of its own turn once more. No entry and no
- * row shows this.
+ * Called when the user allows a member to send the token of its own refresh lock once more. No
+ * entry and no row shows this.
  */
 let consented: () => void = () => {}
 const allow = Reflect.get(OwnLock.prototype, "allow") as (this: OwnLock) => boolean
@@ -90,7 +90,7 @@ export class Recorder {
   /** The newest token of each family. */
   readonly #current = new Map<number, string>()
   readonly #voided = new Set<string>()
-  /** Requests whose answers were recorded. */
+  /** Requests whose responses were recorded. */
   readonly #answered = new Set<Sending>()
   readonly #dying = new Set<number>()
   /** The replica of each member's current process. */
@@ -240,8 +240,8 @@ export class Recorder {
     for (const { key, record } of member.disk.content.attempts.values()) {
       const name = `${member.at} ${key.turn}/${key.attempt}`
       if (record.type !== "void" || this.#voided.has(name)) continue
-      // The attempt was ordered while its turn was being written, and was then given up. It has no
-      // effect until the member knows that it got the turn.
+      // The attempt was ordered while its refresh lock was being written, and was then given up. It
+      // has no effect until the member knows that it got the refresh lock.
       if (key.turn > known) continue
       this.#voided.add(name)
       this.#tell({ type: "row", member: member.at, key: { ...key }, row: "voided" })
@@ -360,7 +360,7 @@ export class Recorder {
     this.#tell({ type: "row", member: sending.member.at, key: { ...sending.key }, row })
   }
 
-  /** Adds an answer that couldn't be recorded, or whose courier ended right after it. */
+  /** Adds a response that couldn't be recorded, or whose refresh worker ended right after it. */
   #flush(member: number): void {
     const sending = this.#newest.get(member)
     const trip = sending === undefined ? undefined : this.#trips.get(sending)

@@ -115,7 +115,7 @@ const ALONE = { ALONE: "1" }
 
 /**
  * Kills the application during its refresh. @returns what it prints at its next start, when it has
- * the answer: the generation of the token, and who sends the requests.
+ * the response: the generation of the token, and who sends the requests.
  */
 async function outputAfterKill(
   command: readonly [string, ...string[]],
@@ -200,7 +200,7 @@ test("a bundle that an editor loads into its own process keeps its login if it i
   )
 })
 
-test("an Electron application in an archive is its own courier; without runProgram it has none if its executable cannot run as Node", async () => {
+test("an Electron application in an archive is its own refresh worker; without runProgram it has none if its executable cannot run as Node", async () => {
   const to = place("electron")
   byEsbuild("entry.mjs", "--format=esm", "--splitting", `--outdir=${to}`)
   const { executable } = packaged(place("packaged"), join(archived(to), "entry.js"))
@@ -216,12 +216,12 @@ test("a bundled Electron application without runProgram keeps its login if it is
   const { executable, windows } = packaged(to, join(to, "main.mjs"), true)
 
   expect(await outputAfterKill([executable], ALONE)).toBe("2 process")
-  // The courier has opened no window of the application.
+  // The refresh worker has opened no window of the application.
   expect(windows().map((one) => one.split(" ").at(-1))).not.toContain("--no-sandbox")
 })
 
 // Electron opens the application before a CommonJS file could wait for anything.
-test("an Electron application whose main file is CommonJS reports that it cannot be a courier, and sends its own requests", async () => {
+test("an Electron application whose main file is CommonJS reports that it cannot be a refresh worker, and sends its own requests", async () => {
   const to = place("commonjs")
   const main = join(to, "main.cjs")
   byEsbuild("main.mjs", `--outfile=${main}`)
@@ -259,7 +259,7 @@ describe("with tools of the registry", () => {
     },
   )
 
-  test("a single executable is its own courier if it calls runProgram", async () => {
+  test("a single executable is its own refresh worker if it calls runProgram", async () => {
     const to = place("single")
     const main = join(to, "main.cjs")
     const blob = join(to, "blob")

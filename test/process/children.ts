@@ -49,7 +49,9 @@ export function child(source: string, limit?: string): Child {
   }
 }
 
-/** The URL of a source file, to import it in {@link child}: `moduleUrl("src/io/machine/lock.ts")`. */
+/**
+ * The URL of a source file, to import it in {@link child}: `moduleUrl("src/io/machine/lock.ts")`.
+ */
 export function moduleUrl(path: string): string {
   return JSON.stringify(new URL(`../../${path}`, import.meta.url).href)
 }

@@ -190,7 +190,7 @@ test("the manual shows what `doctor` and `up` print", async () => {
   expect(shown.length).toBeGreaterThan(2)
 })
 
-test("the first program of the manual logs a user in at its server, and prints the API's answer", async () => {
+test("the first program of the manual logs a user in at its server, and prints the API's response", async () => {
   const place = directory()
   const port = String(await freePort())
   const [program, server] = ["ts", "sh"].map((language) =>

@@ -19,7 +19,7 @@ let executable = ""
 
 beforeAll(() => void (executable = builtExecutable()))
 
-test("the executable refreshes a login with its courier on a machine without Node", async () => {
+test("the executable refreshes a login with its refresh worker on a machine without Node", async () => {
   const one = await lab()
   one.command = [executable]
   one.environment = { PATH: "/nowhere" }
@@ -30,7 +30,7 @@ test("the executable refreshes a login with its courier on a machine without Nod
 
   expect(forced).toMatchObject({ code: 0, value: { generation: 2 } })
   expect(status.value).toMatchObject({ stage: "ready", generation: 2 })
-  // The command mentions the courier only if it can't start one.
+  // The command mentions the refresh worker only if it can't start one.
   expect(status.value).not.toHaveProperty("courier")
   expect(one.server.counters()).toMatchObject({ refreshes: 1, tokensSentTwice: 0 })
 })

@@ -1,4 +1,4 @@
-// Data that is refused because of its length must not need memory. A process with a heap of 64 MB
+// Data that is rejected because of its length must not need memory. A process with a heap of 64 MB
 // survives all of it.
 
 import { execFile } from "node:child_process"
@@ -20,7 +20,7 @@ async function printed(source: string): Promise<unknown> {
 }
 
 test(
-  "64 MB of memory are enough to read the longest answer of a token endpoint",
+  "64 MB of memory are enough to read the longest response of a token endpoint",
   { tags: "long" },
   async () => {
     const causes = await printed(`
@@ -45,7 +45,7 @@ test(
   },
 )
 
-test("a file of 500 MB and one without an end are refused without being read", async () => {
+test("a file of 500 MB and one without an end are rejected without being read", async () => {
   const long = join(testDirectory(), "long.json")
   writeFileSync(long, "{")
   truncateSync(long, 500_000_000)

@@ -35,7 +35,7 @@ beforeAll(() => {
   return () => rmSync(directory, { recursive: true, force: true })
 })
 
-test("the packed package's command logs in, refreshes with a courier, and reads the token from the store", async () => {
+test("the packed package's command logs in, refreshes with a refresh worker, and reads the token from the store", async () => {
   const one = await lab()
   one.command = [join(modules, "quorate/dist/lib/entry.cjs")]
   await one.loggedIn()
@@ -43,7 +43,7 @@ test("the packed package's command logs in, refreshes with a courier, and reads 
   expect(await one.json("token", "--force")).toMatchObject({ code: 0, value: { generation: 2 } })
   const { value } = await one.json("status")
   expect(value).toMatchObject({ stage: "ready", generation: 2 })
-  // The status mentions the courier only if none can be started.
+  // The status mentions the refresh worker only if none can be started.
   expect(value).not.toHaveProperty("courier")
   expect(await one.run("token")).toMatchObject({ code: 0, stderr: "" })
   expect(one.server.counters()).toMatchObject({ refreshes: 1, tokensSentTwice: 0 })

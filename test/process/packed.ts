@@ -35,7 +35,9 @@ function npm(cwd: string, ...args: readonly string[]): string {
   return execFileSync("npm", args, { cwd, encoding: "utf8", shell: process.platform === "win32" })
 }
 
-/** All tests of a run share this directory, which is removed afterwards (`test/setup/global.ts`). */
+/**
+ * All tests of a run share this directory, which is removed afterwards (`test/setup/global.ts`).
+ */
 const SHARED = join(tmpdir(), `quorate-${packageJson.version}.tgz`)
 
 /**

@@ -1,8 +1,8 @@
 // @module-tag long
 
-// 0.2.0 wrote a turn and its record to the disk at the same time, and all releases write new tokens
-// and their record in this way. If the power fails meanwhile, the disk may have one without the
-// other. The program that opens it next may be another release.
+// 0.2.0 wrote a refresh lock and its record to the disk at the same time, and all releases write
+// new tokens and their record in this way. If the power fails meanwhile, the disk may have one
+// without the other. The program that opens it next may be another release.
 
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
@@ -42,7 +42,7 @@ function open(one: Lab, by: (typeof NEXT)[number]): void {
 }
 
 test.for(NEXT)(
-  "if a power failure leaves a record without its turn, the token is not sent a second time by %s",
+  "if a power failure leaves a record without its refresh lock, the token is not sent a second time by %s",
   async (by, { skip }) => {
     skip(by === "0.1.0" && released === null, "this checkout has no history back to 0.1.0")
     const one = await lab()
@@ -62,14 +62,14 @@ test.for(NEXT)(
   },
 )
 
-test("an attempt that 0.2.0 gave up before its turn does not prevent the refresh in that turn", async () => {
+test("an attempt that 0.2.0 gave up before its refresh lock does not prevent the refresh in that refresh lock", async () => {
   const one = await lab()
   await one.loggedIn()
   const { lastIndex, pair } = currentPair(one)
   const { epoch, generation, lineage: parent } = pair
   const journal = sqliteJournal(join(one.profile, "courier.db"))
-  // The log may first get an entry with the new host's vote, so the turn's number is not known
-  // exactly.
+  // The log may first get an entry with the new host's vote, so the refresh lock's number is not
+  // known exactly.
   for (const ahead of [1, 2, 3]) {
     journal.void({ epoch, generation, parent, turn: lastIndex + ahead, attempt: 1 })
   }

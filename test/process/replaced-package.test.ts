@@ -68,7 +68,7 @@ function program(source: string): {
   }
 }
 
-test("a guest that runs while the package is updated can become the host", async () => {
+test("an IPC client that runs while the package is updated can become the host", async () => {
   const profile = directory()
   const host = await open({ profile, provider: { issuer: "http://127.0.0.1:9", clientId: "c" } })
   const ipcClient = program(`

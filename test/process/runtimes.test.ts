@@ -96,13 +96,13 @@ describe.each(RUNTIMES)("%s", (runtime) => {
     return one
   }
 
-  test("the package logs in, refreshes through a courier, and prints nothing but the answer", async () => {
+  test("the package logs in, refreshes through a refresh worker, and prints nothing but the response", async () => {
     const one = await loggedIn()
 
     expect(await one.json("token", "--force")).toMatchObject({ code: 0, value: { generation: 2 } })
     const { value } = await one.json("status")
     expect(value).toMatchObject({ stage: "ready", generation: 2 })
-    // The status mentions the courier only if none can be started.
+    // The status mentions the refresh worker only if none can be started.
     expect(value).not.toHaveProperty("courier")
     expect(await one.run("token")).toMatchObject({ code: 0, stderr: "" })
   })
@@ -153,7 +153,7 @@ describe.each(RUNTIMES)("%s", (runtime) => {
 })
 
 test.for(["node@22.18.0", "node@20"])(
-  "%s is refused with a clear message, by the command and by the library",
+  "%s is rejected with a clear message, by the command and by the library",
   (runtime, { skip }) => {
     const executable = executableOf(runtime)
     skip(executable === null, "the npm registry is not reached")

@@ -1,5 +1,6 @@
 // Three devices that join one after the other, as real processes. The simulator tries the same with
-// every order and pause, in test/simulations/second-device.test.ts and test/simulations/joining.test.ts.
+// every order and pause, in test/simulations/second-device.test.ts and
+// test/simulations/joining.test.ts.
 
 import { join } from "node:path"
 

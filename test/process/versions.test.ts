@@ -51,7 +51,7 @@ async function stopped(running: Running): Promise<void> {
 test.each(
   VERSIONS.flatMap((version) => [[version, "before"] as const, [version, "today"] as const]),
 )(
-  "%s and today's program share a machine: the host runs the one of %s, and a guest takes its place",
+  "%s and today's program share a machine: the host runs the one of %s, and an IPC client takes its place",
   async (version, which) => {
     const { one, ...commands } = await place(version)
     await one.loggedIn()

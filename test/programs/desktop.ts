@@ -1,4 +1,4 @@
-/** The main file of a desktop application that is its own courier. */
+/** The main file of a desktop application that is its own refresh worker. */
 
 import { runProgram } from "../../src/session/process/run-program.ts"
 

@@ -1,9 +1,9 @@
 /**
- * Imitates the parts of a packaged Electron that matter for an application's login:
- * `electron.ts EXECUTABLE MAIN ...ARGS`. None of its fuses is on. It always starts the application,
- * even if the arguments name another file. If MAIN is empty, it behaves like Electron during
- * development, whose first argument is the main file. `test/process/refresh-worker/electron.ts` creates
- * the executable.
+ * Imitates the parts of a packaged Electron that matter for an application's login: `electron.ts
+ * EXECUTABLE MAIN ...ARGS`. None of its fuses is on. It always starts the application, even if the
+ * arguments name another file. If MAIN is empty, it behaves like Electron during development, whose
+ * first argument is the main file. `test/process/refresh-worker/electron.ts` creates the
+ * executable.
  */
 
 import { appendFileSync, readFileSync } from "node:fs"

@@ -1,6 +1,6 @@
 // The programs on a machine are updated one after the other, and share a profile in the meantime.
-// Today's host must serve guests of each release, and today's guest must be able to use hosts of
-// each release. The released side consists of its frozen reader and writer.
+// Today's primary process must serve IPC clients of each release, and today's IPC client must be
+// able to use hosts of each release. The released side consists of its frozen reader and writer.
 
 import type { Socket } from "node:net"
 
@@ -31,7 +31,7 @@ import { createServer } from "../helpers/tcp.ts"
 const releases = await Promise.all(VERSIONS.map(releaseOf))
 
 /**
- * Returns the frames that `socket` receives, as the release reads them. A frame that it refuses
+ * Returns the frames that `socket` receives, as the release reads them. A frame that it rejects
  * becomes an error.
  */
 function readBy(release: Release, name: "guest frame" | "host frame", socket: Socket) {
@@ -50,7 +50,7 @@ function readBy(release: Release, name: "guest frame" | "host frame", socket: So
   return frames
 }
 
-/** Returns the first message of a guest with this release. */
+/** Returns the first message of an IPC client with this release. */
 const helloOf = ({ program, samples }: Release): unknown =>
   program.SHARED["guest frame"]!.read(samples["guest frame"]![0]!)
 
@@ -61,8 +61,8 @@ const requestsOf = ({ program, samples }: Release): number =>
   ).length
 
 /**
- * Lists every value that a host may send today. A new value doesn't compile until it is listed
- * here. Then the test fails until old guests no longer get it.
+ * Lists every value that a primary process may send today. A new value doesn't compile until it is
+ * listed here. Then the test fails until old IPC clients no longer get it.
  */
 const values = <T extends string>(all: Readonly<Record<T, true>>): readonly T[] =>
   Object.keys(all) as T[]
@@ -93,7 +93,7 @@ const OUTCOMES = values<AttemptEvent["outcome"]>({
 const RULE =
   "a released guest ends the connection at this value: say the nearest old one to guests of a lower level, and the new one in a new field"
 
-describe.each(releases)("a guest of $version", (release: Release) => {
+describe.each(releases)("an IPC client of $version", (release: Release) => {
   test(`a guest of ${release.version} is served by today's host`, async () => {
     const { path, member } = await serveMember()
     member.current = TOKEN
@@ -105,7 +105,8 @@ describe.each(releases)("a guest of $version", (release: Release) => {
     for (const sample of release.samples["guest frame"]!.slice(1)) {
       socket.write(sample)
       if ((read(sample) as IpcClientFrame).type !== "request") continue
-      // Send them one after the other, because a host limits the open requests of a guest.
+      // Send them one after the other, because a primary process limits the open requests of an IPC
+      // client.
       requests += 1
       await expect.poll(() => frames.filter(isAnswer).length).toBe(requests)
     }
@@ -156,7 +157,7 @@ const device = (capability: Capability): MemberStatus => ({
   self: false,
 })
 
-describe.each(releases)("a host of $version", (release: Release) => {
+describe.each(releases)("a primary process of $version", (release: Release) => {
   test(`a host of ${release.version} serves today's guest`, async () => {
     const { write } = release.program.SHARED["host frame"]!
     const [welcome] = release.samples["host frame"]!.map(release.program.SHARED["host frame"]!.read)
@@ -215,7 +216,7 @@ describe.each(releases)("a host of $version", (release: Release) => {
     const link = await linkTo(path)
     const ipcClient = new IpcClient({ link, clock: systemClock, lost: () => {}, heir: () => {} })
 
-    // A guest numbers its requests from 1. The samples start at 0, which is a `look`.
+    // An IPC client numbers its requests from 1. The samples start at 0, which is a `look`.
     const commands = samples.filter(({ call }) => call !== null).slice(1)
     for (const { call } of commands) {
       const { type, ...argument } = call!

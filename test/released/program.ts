@@ -43,7 +43,7 @@ export { LEVEL_MAX } from "../../src/core/refresh/state/levels.ts"
  * disk.
  */
 export interface Format {
-  /** @throws if the bytes are refused. */
+  /** @throws if the bytes are rejected. */
   readonly read: (bytes: Uint8Array) => unknown
   readonly write: (value: unknown) => Uint8Array
 }
@@ -61,8 +61,8 @@ const framed = (parse: (value: unknown) => unknown): Format =>
 const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString("utf8")
 
 /**
- * All members must forever accept and refuse exactly the same entries. If a member accepted an
- * entry that another one refuses, the two would have different states. What these formats can't
+ * All members must forever accept and reject exactly the same entries. If a member accepted an
+ * entry that another one rejects, the two would have different states. What these formats can't
  * express needs a new level of the log.
  */
 export const CONSENSUS: Readonly<Record<string, Format>> = {

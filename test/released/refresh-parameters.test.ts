@@ -41,35 +41,41 @@ async function loggedIn(cluster: Cluster, refreshParameters?: RefreshParameters)
 }
 
 /**
- * If the server repeats its answers, members of today add a secret to a login that all of them can
- * read.
+ * If the server repeats its responses, members of today add a secret to a login that all of them
+ * can read.
  */
 const IDEMPOTENT = { policy: { type: "idempotent" } } as const
 
 const unable = released.filter(({ level }) => level < 2)
 
-test.each(unable)("a device of $version sends no refresh token that has terms", async (old) => {
-  const cluster = await mixed(old)
+test.each(unable)(
+  "a device of $version sends no refresh token that has refresh parameters",
+  async (old) => {
+    const cluster = await mixed(old)
 
-  cluster.demand(2, true)
-  await cluster.until("it had a turn", () => cluster.state(0).failures > 0)
-
-  expect(cluster.member(2).program).toBe(old)
-  expect(cluster.state(0).lastFailure).toBe("prepare_failed")
-  expect(cluster.world.server.counts.posts).toBe(0)
-})
-
-test.each(released)("beside a device of $version a login with terms is refreshed", async (old) => {
-  const cluster = await mixed(old)
-
-  for (const head of ["1.2", "1.3", "1.4"]) {
     cluster.demand(2, true)
-    cluster.demand(0, true)
-    await cluster.until("all have the new token", () => cluster.all(head), 300_000)
-  }
+    await cluster.until("it had a turn", () => cluster.state(0).failures > 0)
 
-  expect(cluster.world.server.counts).toMatchObject({ refreshes: 3, rejected: 0, sentTwice: 0 })
-})
+    expect(cluster.member(2).program).toBe(old)
+    expect(cluster.state(0).lastFailure).toBe("prepare_failed")
+    expect(cluster.world.server.counts.posts).toBe(0)
+  },
+)
+
+test.each(released)(
+  "beside a device of $version a login with refresh parameters is refreshed",
+  async (old) => {
+    const cluster = await mixed(old)
+
+    for (const head of ["1.2", "1.3", "1.4"]) {
+      cluster.demand(2, true)
+      cluster.demand(0, true)
+      await cluster.until("all have the new token", () => cluster.all(head), 300_000)
+    }
+
+    expect(cluster.world.server.counts).toMatchObject({ refreshes: 3, rejected: 0, sentTwice: 0 })
+  },
+)
 
 /** 0.3.0 is the first release that can read a login's secret. */
 const withoutSecrets = released.filter(({ version }) => version === "0.1.0" || version === "0.2.0")

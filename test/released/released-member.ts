@@ -58,7 +58,7 @@ function withObjectDemand(coordinator: SimulatedCoordinator): SimulatedCoordinat
   return Object.assign(coordinator, { demand })
 }
 
-/** 0.1.0 had other names for some options and for some methods of its courier. */
+/** 0.1.0 had other names for some options and for some methods of its refresh worker. */
 function optionsOf010(options: ClusterCoordinatorOptions): ClusterCoordinatorOptions {
   const { courier: worker, crypto, isShortLived, reopen } = options
   const renamed = { isBrief: isShortLived, reborn: reopen, courier: refreshWorkerOf010(worker) }
@@ -66,8 +66,8 @@ function optionsOf010(options: ClusterCoordinatorOptions): ClusterCoordinatorOpt
 }
 
 /**
- * Its keyring only decrypts under the one name that it knows, and refuses a refresh token with
- * terms.
+ * Its keyring only decrypts under the one name that it knows, and rejects a refresh token with
+ * refresh parameters.
  */
 function keyringOf010(crypto: Crypto): Keyring {
   const today = crypto.keyring()

@@ -44,7 +44,7 @@ test("nothing that was frozen at a release has changed", () => {
   expect(changed, RULE).toEqual([])
 })
 
-/** Returns the value that the reader returns for the bytes, or that it refuses them. */
+/** Returns the value that the reader returns for the bytes, or that it rejects them. */
 function verdict(read: (bytes: Uint8Array) => unknown, bytes: Uint8Array): unknown {
   try {
     return { accepted: read(bytes) }
@@ -214,7 +214,9 @@ describe.each(releases)("quorate $version", (released: Release) => {
   })
 })
 
-/** Returns when the courier of a frozen profile recorded its last answer, in ms since 1970. */
+/**
+ * Returns when the refresh worker of a frozen profile recorded its last response, in ms since 1970.
+ */
 function frozenAtMs(profile: string): number {
   using journal = new DatabaseSync(join(profile, "courier.db"))
   return Number(journal.prepare("SELECT max(at_ms) AS last FROM attempt").get()?.["last"])

@@ -11,7 +11,7 @@ export const API_SCOPES: readonly string[] = ["read", "write"]
 
 const TARGETS = [FIRST, NOTES, PHOTOS]
 
-/** The answer of a server to a login for all these APIs. */
+/** The response of a server to a login for all these APIs. */
 export function minted(as: AuthorizationServer): ReturnType<AuthorizationServer["mint"]> {
   return as.mint({ resources: TARGETS.map(({ resource }) => resource) })
 }

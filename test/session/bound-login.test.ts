@@ -63,7 +63,7 @@ test.each([
   },
 )
 
-test("a client key in an unknown format is refused, and the error does not contain it", async () => {
+test("a client key in an unknown format is rejected, and the error does not contain it", async () => {
   const as = await server()
   const session = await open({
     profile: directory(),

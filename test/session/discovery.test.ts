@@ -41,7 +41,7 @@ test("two members whose ports have both changed find each other on the local net
   expect(readdirSync(directory)).toEqual([])
 })
 
-test("discovery queries use names that change daily, and a stranger's answer is ignored", async () => {
+test("discovery queries use names that change daily, and an unknown peer's response is ignored", async () => {
   // The real date could change during the test.
   const noonMs = Date.UTC(2030, 0, 1, 12)
   const now = vi.spyOn(Date, "now").mockReturnValue(noonMs)

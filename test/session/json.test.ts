@@ -50,7 +50,7 @@ test("the status JSON has exactly the documented keys, and so do its members", (
   })
 })
 
-test("the status JSON mentions the courier only if there is none", () => {
+test("the status JSON mentions the refresh worker only if there is none", () => {
   expect(statusJson({ ...SETTLED, courier: "inline" })).toMatchObject({ courier: "inline" })
 })
 

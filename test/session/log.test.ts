@@ -24,7 +24,7 @@ const forced = async (session: Session, timeoutMs?: number): Promise<string> =>
   (await session.getToken({ mode: "force", timeoutMs })).accessToken
 
 test(
-  "the logs of a host, a guest and another device together tell the whole life of a login, without any secret",
+  "the logs of a primary process, an IPC client and another device together tell the whole life of a login, without any secret",
   { tags: "long" },
   async () => {
     const as = await server()

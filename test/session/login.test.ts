@@ -82,7 +82,7 @@ test("an application logs a user in with the browser, and the login can be refre
   expect(page.headers.get("cache-control")).toBe("no-store")
   expect(steps).toEqual(["page", "answered"])
   expect(await session.getToken({ mode: "force" })).toMatchObject({ generation: 2 })
-  // The application stops listening after one answer.
+  // The application stops listening after one response.
   await expect(fetch(page.url)).rejects.toThrow("fetch failed")
 })
 
@@ -133,7 +133,7 @@ test("a user who has closed the login page can start again, even with a register
   expect((await visit(closed.url)).text).toContain("You are logged in already")
 })
 
-test("a redirect to the application's own scheme is accepted once, and other links are refused", async () => {
+test("a redirect to the application's own scheme is accepted once, and other links are rejected", async () => {
   const as = await server()
   const session = await app(as)
   const redirectUri = "com.example.app:/callback"
@@ -278,7 +278,7 @@ test("the status says when the login ends, if the server does", async () => {
     status: expect.objectContaining({ loginEndsAt: expect.any(Number) }),
   })
   await session.getToken({ mode: "force" })
-  // The server's answer to this refresh did not say when the login ends.
+  // The server's response to this refresh did not say when the login ends.
   expect(session.status()).not.toHaveProperty("loginEndsAt")
 })
 
@@ -320,7 +320,7 @@ test.each([
   [{ redirectUri: "http://example.com/callback" }, /redirectUri: http: is only for 127.0.0.1/],
   [{ redirectUri: "callback" }, /redirectUri: must be a URL/],
   [{ parameters: { state: "mine" } }, /parameters: state is set by the login/],
-])("a login with the option %j is refused before a page opens", async (options, message) => {
+])("a login with the option %j is rejected before a page opens", async (options, message) => {
   const session = await app(await server())
   onTestFinished(() => session.close())
 

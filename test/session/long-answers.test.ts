@@ -17,7 +17,7 @@ interface ScriptedLogin {
   readonly posted: string[]
 }
 
-/** A session that is logged in at a token endpoint with the answers of `respond`. */
+/** A session that is logged in at a token endpoint with the responses of `respond`. */
 async function loginAnsweredBy(
   respond: (response: ServerResponse, nth: number) => void,
 ): Promise<ScriptedLogin> {
@@ -76,7 +76,7 @@ test.each<[string, Record<string, unknown>, Record<string, string>, number]>([
     Object.fromEntries(Array.from({ length: 5_000 }, (_, at) => [`x-${at}`, PADDING])),
     8,
   ],
-])("a refresh succeeds although its answer has %s", async (_, more, headers, length) => {
+])("a refresh succeeds although its response has %s", async (_, more, headers, length) => {
   const { profile, session, posted } = await loginAnsweredBy((response, n) => {
     const pair = {
       access_token: `access-${n + 1}`,
@@ -130,7 +130,7 @@ test("an access token that is too long for the log neither ends the login nor ca
   expect(posted).toEqual(["refresh-1", "refresh-2", "refresh-3"])
 })
 
-test("if an answer is cut off after its refresh token, another refresh gets a complete one", async () => {
+test("if a response is cut off after its refresh token, another refresh gets a complete one", async () => {
   const { session, posted } = await loginAnsweredBy((response, n) => {
     const text = JSON.stringify({
       refresh_token: `refresh-${n + 1}`,

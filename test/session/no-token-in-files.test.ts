@@ -34,7 +34,7 @@ test("a token is in no file of the profile, and in no event, status or error", a
     if (event.type !== "token") said.push(event)
   })
   tokens.push((await session.getToken({ mode: "force" })).accessToken)
-  // The files that are searched include those of a courier in a process of its own.
+  // The files that are searched include those of a refresh worker in a process of its own.
   expect(session.status().courier).toBe("process")
   as.knobs.dropReplyAfterCommit = 1
   said.push(

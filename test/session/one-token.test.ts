@@ -1,5 +1,5 @@
 // Some servers have only one access token for each login. If a refresh asks for a smaller scope
-// there, the whole login loses the rest. The servers are mocks that give the same answers.
+// there, the whole login loses the rest. The servers are mocks that give the same responses.
 
 import { expect, onTestFinished, test } from "vitest"
 
@@ -36,7 +36,7 @@ function cuttingDown(metadata: (issuer: string) => object = () => ({})): Promise
 
 const DOORKEEPER = (issuer: string): object => ({ jwks_uri: `${issuer}/oauth/discovery/keys` })
 
-test("if the server has only one token for each login, a login for a second scope is refused before the user is asked", async () => {
+test("if the server has only one token for each login, a login for a second scope is rejected before the user is asked", async () => {
   const as = await cuttingDown(DOORKEEPER)
   const session = await app(as)
 
@@ -48,7 +48,7 @@ test("if the server has only one token for each login, a login for a second scop
   expect(as.asked).toEqual([])
 })
 
-test("an older login with a second scope keeps all its rights at such a server, and only the second scope is refused", async () => {
+test("an older login with a second scope keeps all its rights at such a server, and only the second scope is rejected", async () => {
   let isKnown = false
   const as = await cuttingDown((issuer) => (isKnown ? DOORKEEPER(issuer) : {}))
   const profile = directory()
@@ -95,7 +95,7 @@ test.each([
   },
 )
 
-test("a refused second scope does not change how the login itself is refreshed", async () => {
+test("a rejected second scope does not change how the login itself is refreshed", async () => {
   const as = await mockedServer(({ form }) =>
     form.has("scope") && form.has("refresh_token")
       ? [400, { error: "invalid_scope" }]

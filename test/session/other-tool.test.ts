@@ -170,7 +170,7 @@ test.each([
   [{ path: "/a", read: "tokens" }, "follow.read"],
   [{ path: "/a", poll: 1 }, "follow.poll"],
 ])(
-  "the follow option %j is refused, and the error names the wrong field",
+  "the follow option %j is rejected, and the error names the wrong field",
   async (follow, named) => {
     const opened = openSession({ follow: follow as FollowedTool })
 

@@ -18,7 +18,7 @@ import { startAtOwnPort } from "../helpers/authorization-server.ts"
 /** A new directory that is removed after the test. */
 export function directory(): string {
   const path = mkdtempSync(join(tmpdir(), "quorate-test-"))
-  // A courier runs for a moment longer than its session, and may still write here.
+  // A refresh worker runs for a moment longer than its session, and may still write here.
   onTestFinished(() => rm(path, { recursive: true, force: true, maxRetries: 10 }))
   return path
 }

@@ -18,7 +18,7 @@ async function serverOf(seconds: number): Promise<MockedServer> {
   })
 }
 
-/** Two sessions of one profile. The first is the host, the second its guest. */
+/** Two sessions of one profile. The first is the primary process, the second its IPC client. */
 async function two(as: MockedServer): Promise<readonly [Session, Session]> {
   const profile = directory()
   const provider = { issuer: as.issuer, clientId: "app" }
@@ -56,7 +56,7 @@ test("a token is used even if the server says that its lifetime is zero", async 
   expect(as.tokenRequests()).toHaveLength(1)
 })
 
-test("callers who keep refusing their token or forcing a new one cause at most five refreshes a minute together", async () => {
+test("callers who keep rejecting their token or forcing a new one cause at most five refreshes a minute together", async () => {
   const as = await serverOf(3_600)
   const [host, ipcClient] = await two(as)
   let { accessToken } = await host.getToken()

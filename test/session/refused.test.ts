@@ -1,4 +1,4 @@
-// When the server refuses a refresh, each caller learns the cause at once.
+// When the server rejects a refresh, each caller learns the cause at once.
 
 import { expect, test } from "vitest"
 
@@ -6,7 +6,7 @@ import { isQuorateError, type QuorateError, type Session } from "../../src/index
 import { mockedServer, TOKENS } from "../helpers/mocked-server.ts"
 import { directory, open } from "./profiles.ts"
 
-/** Callers would wait this long if the refusal did not end their wait. */
+/** Callers would wait this long if the rejection did not end their wait. */
 const LONG = { timeoutMs: 60_000 }
 
 async function refused(session: Session, options: object = LONG): Promise<QuorateError> {

@@ -23,7 +23,8 @@ interface ScriptedLogin {
 }
 
 /**
- * A session that is logged in at a token endpoint with these answers. The last answer is repeated.
+ * A session that is logged in at a token endpoint with these responses. The last response is
+ * repeated.
  */
 async function loginAnswering(
   type: string,
@@ -75,7 +76,7 @@ test("a hundred calls with an expired token cause one request and get the same t
   expect(as.counters()).toMatchObject({ posts: 1, tokensSentTwice: 0 })
 })
 
-test("if an answer lacks a refresh token, scope or lifetime, the one from the previous answer stays", async () => {
+test("if a response lacks a refresh token, scope or lifetime, the one from the previous answer stays", async () => {
   const bare = (n: number): string =>
     JSON.stringify({ access_token: `access-${n}`, token_type: "Bearer" })
   const { session, posted } = await loginAnswering("application/json", bare(2), bare(3))

@@ -30,7 +30,7 @@ describe("a profile", () => {
     expect(as.counters().posts).toBe(1)
   })
 
-  test("a profile that is opened with another client is refused, and the error names clientId", async () => {
+  test("a profile that is opened with another client is rejected, and the error names clientId", async () => {
     const as = await server()
     const { session, profile } = await loggedIn(as)
     await session.close()

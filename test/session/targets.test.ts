@@ -46,7 +46,7 @@ test("a login for several APIs gets a token for each, with one refresh for every
   expect(await session.getToken(NOTES)).toMatchObject({ source: "cache", generation: 3 })
 })
 
-test("if one API refuses its token, only that token is refreshed", async () => {
+test("if one API rejects its token, only that token is refreshed", async () => {
   const { as, session } = await loggedIn()
   const [first, notes, photos] = [
     await session.getToken(),
@@ -85,7 +85,7 @@ test("a token for an API that the login does not name is never requested", async
   expect(as.counters().posts).toBe(0)
 })
 
-test("if the server refuses one API, it is asked only once, and the other APIs still get their tokens", async () => {
+test("if the server rejects one API, it is asked only once, and the other APIs still get their tokens", async () => {
   const wrong: TokenTarget = { ...NOTES, scope: "admin" }
   const { as, session } = await loggedIn({ targets: [FIRST, wrong, PHOTOS], scope: undefined })
   const refused = session.getToken(wrong).catch((error: unknown) => error)

@@ -62,7 +62,7 @@ test.each([
   expect((await session.getToken()).accessToken).toBe("at-2")
 })
 
-test("after a restart the server is asked once for the time, and then the token can be read without a host", async () => {
+test("after a restart the server is asked once for the time, and then the token can be read without a primary process", async () => {
   const { as, profile, restart } = await beforeRestart(true)
   restart(0)
 

@@ -2,7 +2,7 @@ import { expect, test } from "vitest"
 
 import { tokenFits } from "../../src/session/token-match.ts"
 
-test("a token is returned if it is valid for long enough and was not refused", () => {
+test("a token is returned if it is valid for long enough and was not rejected", () => {
   // The SHA-256 of "at-3".
   const digest = "sha256:5FA241B1B74CA094AACFB825900A305FE6A88E2129512F5AFEC2D50F7F03D1C0"
 

@@ -9,7 +9,7 @@ const ALL = [0, 1, 2]
 const ONCE = { posts: 1, refreshes: 1, sentTwice: 0, revoked: 0 }
 
 /**
- * Runs until the server has handled the request of the given refresh. The answer has not arrived
+ * Runs until the server has handled the request of the given refresh. The response has not arrived
  * yet.
  */
 function judged(cluster: Cluster, refreshes = 1): Promise<number> {
@@ -18,7 +18,7 @@ function judged(cluster: Cluster, refreshes = 1): Promise<number> {
   })
 }
 
-test("A4: the timer, a refused token and a forced refresh at the same time cause only one refresh", async () => {
+test("A4: the timer, a rejected token and a forced refresh at the same time cause only one refresh", async () => {
   const cluster = await Cluster.loggedIn()
   for (const at of ALL) cluster.at(at).used()
   const isDue = (): boolean => cluster.running.some((one) => one.status().holder !== null)
@@ -75,7 +75,7 @@ test("A6: if two devices cannot reach each other, only the one that may vote ref
   expect(cluster.world.server.counts).toMatchObject(ONCE)
 })
 
-test("B-1: a device whose refresh token is refused waits for the pair of the device that was faster, and the login stays", async () => {
+test("B-1: a device whose refresh token is rejected waits for the pair of the device that was faster, and the login stays", async () => {
   const cluster = await Cluster.loggedIn({ policy: { type: "reject" } })
   const seen: string[] = []
   for (const one of cluster.running) {

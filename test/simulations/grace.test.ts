@@ -1,6 +1,6 @@
-// Some servers accept an old refresh token for some time, or always. If an answer does not come
-// there, the courier sends a second request while it still waits for the first answer, and the
-// newest pair counts. The tests are simulated, because then every moment can be tried.
+// Some servers accept an old refresh token for some time, or always. If a response does not come
+// there, the refresh worker sends a second request while it still waits for the first response, and
+// the newest pair counts. The tests are simulated, because then every moment can be tried.
 
 import { describe, expect, test } from "vitest"
 
@@ -35,7 +35,7 @@ async function ask(cluster: Cluster): Promise<void> {
 
 /**
  * Refreshes twice more. This works only if the members have the refresh token that the server
- * accepts next. @returns how often the server has refused a request or revoked a login so far.
+ * accepts next. @returns how often the server has rejected a request or revoked a login so far.
  */
 async function refreshed(cluster: Cluster): Promise<Refused> {
   for (let round = 0; round < 2; round += 1) {
@@ -58,7 +58,7 @@ test.each([
   [{ type: "multi-use" }, 11_000],
   [{ type: "idempotent" }, 11_000],
 ] as const)(
-  "under %j a caller gets a token at most %i ms later if an answer is lost",
+  "under %j a caller gets a token at most %i ms later if a response is lost",
   async (policy, withinMs) => {
     const cluster = await expired({ policy })
     cluster.world.setRoute({ replyLost: 1 })
@@ -88,7 +88,7 @@ describe.each([1, 3])("in a cluster of %i", (members) => {
 })
 
 test.each([grace(30), grace(60), grace(600)])(
-  "under %j the login continues even if the newest answer is lost and only an older one arrives",
+  "under %j the login continues even if the newest response is lost and only an older one arrives",
   async (policy) => {
     const cluster = await expired({ policy })
     const { world } = cluster
@@ -162,7 +162,7 @@ test.each(Array.from({ length: 30 }, (_, at) => at + 1))(
 )
 
 test.each([30, 600])(
-  "if a courier is killed before it passes on its answer, the member can still use the rest of a grace window of %i s",
+  "if a refresh worker is killed before it passes on its response, the member can still use the rest of a grace window of %i s",
   async (windowSeconds) => {
     const cluster = await expired({ policy: grace(windowSeconds) })
     cluster.world.setRoute({ slowMs: 5_000 })
@@ -206,7 +206,7 @@ test.each([1, 2])(
   },
 )
 
-test("under reject, a refusal of the second request does not end the wait for the first one's answer", async () => {
+test("under reject, a rejection of the second request does not end the wait for the first one's response", async () => {
   const cluster = await expired({ policy: { type: "reject" } })
   cluster.world.setRoute({ slowMs: 60_000 })
   await ask(cluster)
@@ -216,11 +216,12 @@ test("under reject, a refusal of the second request does not end the wait for th
   expect(cluster.world.server.counts).toMatchObject({ posts: 2, refreshes: 1, rejected: 1 })
 })
 
-// The courier is a process of its own. Found by the simulator (seeds 52156, and 74 with released
-// programs): the application that had started it was killed, and its next run didn't know of the
-// request. If that run starts after the login, it gets a snapshot, which doesn't name the old turn.
+// The refresh worker is a process of its own. Found by the simulator (seeds 52156, and 74 with
+// released programs): the application that had started it was killed, and its next run didn't know
+// of the request. If that run starts after the login, it gets a snapshot, which doesn't name the
+// old turn.
 test.each(["before", "after"])(
-  "a courier that outlives its application doesn't repeat the request of a login that has ended (started again %s the new login)",
+  "a refresh worker that outlives its application doesn't repeat the request of a login that has ended (started again %s the new login)",
   async (when) => {
     const cluster = await Cluster.loggedIn({ policy: grace(30), lifetimeSeconds: 3_600 })
     const { world } = cluster

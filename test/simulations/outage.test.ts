@@ -40,8 +40,8 @@ test.each([
   },
 )
 
-// The server has renewed the token, and only the answers are lost. A later request gets the newest
-// pair, as long as the server still accepts the old token.
+// The server has renewed the token, and only the responses are lost. A later request gets the
+// newest pair, as long as the server still accepts the old token.
 test.each([{ type: "confirm" }, { type: "grace", windowSeconds: 1_800, answers: "new" }] as const)(
   "answers that are lost for five minutes cost no login if the server accepts the token again: %o",
   async (policy) => {
@@ -57,13 +57,14 @@ test.each([{ type: "confirm" }, { type: "grace", windowSeconds: 1_800, answers: 
   },
 )
 
-test("if an answer was lost for good, one login brings everybody back", async () => {
+test("if a response was lost permanently, one login brings everybody back", async () => {
   const story = { ...STRICT, minutes: 5, status: 200, isProcessed: true }
 
   for (const seed of [1, 2]) await expect(surviveOutage(story, seed)).resolves.toBeUndefined()
 })
 
-// Only the holder of the turn may send again, and it has no callers of its own after a restart.
+// Only the holder of the refresh lock may send again, and it has no callers of its own after a
+// restart.
 test("a device that needs a token wakes the one that may send again", async () => {
   const cluster = await Cluster.loggedIn({ lastResort: "resend", lifetimeSeconds: 300 })
   cluster.world.setRoute({ requestLost: 1 })
@@ -79,7 +80,7 @@ test("a device that needs a token wakes the one that may send again", async () =
   expect(cluster.world.server.counts).toMatchObject({ posts: 1, revoked: 0 })
 })
 
-/** Member 0 gets no answer to a refresh. Then the server refuses all connections for an hour. */
+/** Member 0 gets no response to a refresh. Then the server refuses all connections for an hour. */
 async function serverGoesDown(options: ClusterOptions): Promise<Cluster> {
   const cluster = await Cluster.loggedIn({ ...options, lifetimeSeconds: 300 })
   cluster.world.setRoute({ requestLost: 1 })
@@ -110,7 +111,7 @@ test.each([
   },
 )
 
-test("all devices ask for a login if the holder leaves a lost answer to its user", async () => {
+test("all devices ask for a login if the holder leaves a lost response to its user", async () => {
   const cluster = await serverGoesDown({ lastResort: "ask" })
 
   for (const at of [0, 1, 2]) expect(cluster.status(at)).toMatchObject({ cause: "stuck" })

@@ -4,7 +4,7 @@ import { expect, test } from "vitest"
 
 import { Cluster } from "../helpers/simulated-cluster.ts"
 
-test("a leader that asked for a turn while it was disconnected can refresh later", async () => {
+test("a leader that asked for a refresh lock while it was disconnected can refresh later", async () => {
   const cluster = await Cluster.loggedIn()
   const { members, world } = cluster
   const lead = members.findIndex(({ id }) => id === cluster.status(0).leader)

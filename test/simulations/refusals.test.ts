@@ -1,4 +1,4 @@
-// Some servers refuse a refresh although nothing is wrong with the refresh token. No login may be
+// Some servers reject a refresh although nothing is wrong with the refresh token. No login may be
 // lost because of that.
 
 import { describe, expect, test } from "vitest"
@@ -23,8 +23,8 @@ async function useFor(cluster: Cluster, ms: number): Promise<void> {
   }
 }
 
-describe("a server that refuses a network", () => {
-  test("a login that is used in a refused network causes six requests, then one a day, and continues in another network", async () => {
+describe("a server that rejects a network", () => {
+  test("a login that is used in a rejected network causes six requests, then one a day, and continues in another network", async () => {
     const cluster = await Cluster.loggedIn({ members: 1, lifetimeSeconds: LIFE_SECONDS })
     const { server } = cluster.world
     server.setFaults({ refusedPlaces: ["cafe1"] })
@@ -45,7 +45,7 @@ describe("a server that refuses a network", () => {
     await cluster.until("it has the next token", () => cluster.all("1.2"))
   })
 
-  test("refusals are still counted after every device has restarted", async () => {
+  test("rejections are still counted after every device has restarted", async () => {
     const cluster = await Cluster.loggedIn({ members: 3, lifetimeSeconds: LIFE_SECONDS })
     const { server } = cluster.world
     server.setFaults({ refusedPlaces: ["home1"] })
@@ -63,7 +63,7 @@ describe("a server that refuses a network", () => {
     expect(cluster.all("1.1")).toBe(true)
   })
 
-  test("a device in another network refreshes at once for the devices that are refused", async () => {
+  test("a device in another network refreshes at once for the devices that are rejected", async () => {
     const cluster = await Cluster.loggedIn({ members: 3, lifetimeSeconds: LIFE_SECONDS })
     const { server } = cluster.world
     server.setFaults({ refusedPlaces: ["cafe1"] })
@@ -89,7 +89,7 @@ describe("a server that refuses a network", () => {
   })
 })
 
-test("a server that gives no new token before the last one expires refuses one refresh, and none after that", async () => {
+test("a server that gives no new token before the last one expires rejects one refresh, and none after that", async () => {
   const cluster = await Cluster.loggedIn({ members: 2, lifetimeSeconds: LIFE_SECONDS })
   const { server } = cluster.world
   server.setFaults({ refusesEarly: true })
@@ -134,7 +134,7 @@ test("a rate limit with an unknown error code does not end the login", async () 
   expect(cluster.stages()).toEqual(["ready", "ready"])
 })
 
-test("the simulated server keeps a refresh token valid if it refuses it because of the place, the time or a limit", () => {
+test("the simulated server keeps a refresh token valid if it rejects it because of the place, the time or a limit", () => {
   const server = simulatedServer({ policy: { type: "strict" }, lifetimeSeconds: 60 })
   const { refreshToken } = server.mint(0)
   const refusals = [{ refusedPlaces: ["cafe1"] }, { refusesEarly: true }, { isLimited: true }]
@@ -147,8 +147,8 @@ test("the simulated server keeps a refresh token valid if it refuses it because 
   expect(server.isCurrent(refreshToken)).toBe(true)
 })
 
-describe("a takeover after the server has refused the login for good", () => {
-  /** The server refuses the refresh token for good. Only one device has sent it. */
+describe("a takeover after the server has rejected the login permanently", () => {
+  /** The server rejects the refresh token permanently. Only one device has sent it. */
   async function ended(): Promise<Cluster> {
     const cluster = await Cluster.loggedIn({ members: 3, lifetimeSeconds: LIFE_SECONDS })
     cluster.world.server.setFaults({ isWrong: true })
@@ -174,7 +174,7 @@ describe("a takeover after the server has refused the login for good", () => {
     expect(cluster.stages()).toEqual(["ready", "ready", "ready"])
   })
 
-  test("if the refresh token is refused again, each takeover has sent it only once", async () => {
+  test("if the refresh token is rejected again, each takeover has sent it only once", async () => {
     const cluster = await ended()
     const { posts } = cluster.world.server.counts
 

@@ -15,7 +15,7 @@ test("a restored sole voter does not send a token that its backup had only in th
   const { counts } = cluster.world.server
   cluster.demand(0, true)
   await cluster.until("the request is on its way", () => counts.posts === 1)
-  // The courier outlives the application, and records the response.
+  // The refresh worker outlives the application, and records the response.
   member.crash()
   await cluster.runFor(5_000)
   const backup = member.disk.image()
@@ -205,7 +205,9 @@ test.each([
   },
 )
 
-/** Member 0 logs in while it only guesses the time, seven hours ahead. So it tells no peer its time. */
+/**
+ * Member 0 logs in while it only guesses the time, seven hours ahead. So it tells no peer its time.
+ */
 async function loginDatedAhead(): Promise<Cluster> {
   const cluster = await Cluster.loggedIn({ real: false })
   cluster.member(0).crashMachine()

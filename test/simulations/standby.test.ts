@@ -45,7 +45,7 @@ describe("creating a standby login", () => {
     ["another account", () => ({ subject: "grace" })],
     ["fewer permissions", () => ({ scope: "read" })],
     ["the refresh token of the shared login", (refreshToken: string) => ({ refreshToken })],
-  ])("tokens with %s are refused", async (text, changes) => {
+  ])("tokens with %s are rejected", async (text, changes) => {
     const { home, desk, laptop, server } = await twoDevices()
     const shared = await home.logIn(desk, { scope: "offline_access read write" })
     await home.runFor(5_000)

@@ -1,4 +1,6 @@
-/** Paired devices with a storage witness, in virtual time. They are off, and never reach each other. */
+/**
+ * Paired devices with a storage witness, in virtual time. They are off, and never reach each other.
+ */
 
 import type { Device } from "../../cluster/simulate/availability/device.ts"
 import { HOUR_MS, Household } from "../../cluster/simulate/availability/household.ts"

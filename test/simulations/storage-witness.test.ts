@@ -1,4 +1,5 @@
-// The storage witness in chosen stories. `npm run simulate -- --storage` runs it under random faults.
+// The storage witness in chosen stories. `npm run simulate -- --storage` runs it under random
+// faults.
 
 import { describe, expect, test } from "vitest"
 
@@ -155,7 +156,7 @@ describe("a storage that fails", () => {
   })
 
   test.for(["rolled_back", "missing", "unreadable"] as const)(
-    "an object that is %s is refused, and replaced when the devices meet",
+    "an object that is %s is rejected, and replaced when the devices meet",
     async (problem) => {
       const apart = await Apart.paired()
       const { desk, laptop, storage } = apart

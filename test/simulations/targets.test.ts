@@ -103,8 +103,8 @@ test("a member that takes over a lost request repeats it exactly, whatever its o
 
 /**
  * The second of two refreshes begins before the members store the snapshot after the first one. So
- * the snapshot contains the second turn, and no log has an entry for it. The member that sends the
- * request with the number `deadly` dies before it gets the answer.
+ * the snapshot contains the second refresh lock, and no log has an entry for it. The member that
+ * sends the request with the number `deadly` dies before it gets the response.
  */
 async function lostInARow(deadly: number) {
   const sent: (string | null | undefined)[] = []
@@ -141,7 +141,7 @@ async function startAnew(cluster: Cluster): Promise<void> {
   )
 }
 
-test("after a restart, members repeat a lost request even if only their snapshot contains its turn", async () => {
+test("after a restart, members repeat a lost request even if only their snapshot contains its refresh lock", async () => {
   const { cluster, sent } = await lostInARow(3)
 
   await startAnew(cluster)
@@ -152,7 +152,7 @@ test("after a restart, members repeat a lost request even if only their snapshot
   expect(cluster.world.server.counts.revoked).toBe(0)
 })
 
-test("a lost request whose turn only a snapshot contains is repeated even if its sender was removed", async () => {
+test("a lost request whose refresh lock only a snapshot contains is repeated even if its sender was removed", async () => {
   const { cluster, sent, dead } = await lostInARow(2)
 
   await startAnew(cluster)

@@ -1,5 +1,5 @@
 // The scenarios of test/scenarios.md in which nobody knows whether a request has reached the
-// server: lost answers, crashes at each step, full disks and sleeping machines. The tests are
+// server: lost responses, crashes at each step, full disks and sleeping machines. The tests are
 // simulated, because then every step can be tried.
 
 import { expect, test } from "vitest"
@@ -17,8 +17,8 @@ const ONCE = { posts: 1, refreshes: 1, sentTwice: 0, revoked: 0 }
 const OPERATIONS = 8
 
 /**
- * Member 0 refreshes and the answer is lost. Its courier waits 120 s for the answer. After that,
- * nobody knows what has happened.
+ * Member 0 refreshes and the response is lost. Its refresh worker waits 120 s for the response.
+ * After that, nobody knows what has happened.
  */
 async function lostReply(options: ClusterOptions): Promise<Cluster> {
   const cluster = await Cluster.loggedIn({ lifetimeSeconds: 300, ...options })
@@ -36,7 +36,7 @@ test.each<readonly [string, ReplayPolicy]>([
   ["confirm", { type: "confirm" }],
   ["grace", { type: "grace", windowSeconds: 200, answers: "same" }],
 ])(
-  "C1: %s: if an answer is lost, the request is sent once more, and nobody has to log in",
+  "C1: %s: if a response is lost, the request is sent once more, and nobody has to log in",
   async (_, policy) => {
     const cluster = await lostReply({ policy })
 
@@ -49,7 +49,7 @@ test.each<readonly [string, ReplayPolicy]>([
   },
 )
 
-test("C1: strict: if an answer is lost, the request is not sent again, and the user decides when the token has expired", async () => {
+test("C1: strict: if a response is lost, the request is not sent again, and the user decides when the token has expired", async () => {
   const cluster = await lostReply({ members: 1 })
 
   await cluster.runFor(900_000)
@@ -106,7 +106,7 @@ test.each([
   },
 )
 
-test("C1: reject: the member and one other send the request again, both are refused, and nobody sends it after that", async () => {
+test("C1: reject: the member and one other send the request again, both are rejected, and nobody sends it after that", async () => {
   const cluster = await lostReply({ policy: { type: "reject" } })
 
   await cluster.runFor(240_000)
@@ -224,7 +224,7 @@ test(
       if (cluster.heads()[0] === "1.1") cluster.demand(0)
       ends.push(await settled(cluster))
     }
-    // If the machine dies before it has recorded the request or after it has recorded the answer,
+    // If the machine dies before it has recorded the request or after it has recorded the response,
     // nothing is lost. In between, nobody can know what has happened.
     expect([ends.at(0), ends.includes("doubt"), ends.at(-1)]).toEqual(["pair", true, "pair"])
   },
@@ -250,7 +250,7 @@ test.each(STEPS)(
   },
 )
 
-test("C5: reject: a server that takes 90 s may get two more requests, and refusing them does not end the login", async () => {
+test("C5: reject: a server that takes 90 s may get two more requests, and rejecting them does not end the login", async () => {
   const cluster = await Cluster.loggedIn({ lifetimeSeconds: 60, policy: { type: "reject" } })
   const seen = new Set<string>()
   for (const one of cluster.running) {
@@ -270,7 +270,7 @@ test("C5: reject: a server that takes 90 s may get two more requests, and refusi
 })
 
 test.each<ReplayPolicy>([{ type: "strict" }, { type: "confirm" }])(
-  "C5: $type: all members wait for a server that takes 90 s, nobody sends the request again, and the answer is used",
+  "C5: $type: all members wait for a server that takes 90 s, nobody sends the request again, and the response is used",
   async (policy) => {
     const cluster = await Cluster.loggedIn({ lifetimeSeconds: 60, policy })
     cluster.world.setRoute({ slowMs: 90_000 })

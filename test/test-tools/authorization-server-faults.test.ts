@@ -12,7 +12,7 @@ import { addsUp, closeAll, next, refresh, start } from "./authorization-server-c
 
 afterEach(closeAll)
 
-test("the test server keeps a refresh whose answer it was ordered to lose", async () => {
+test("the test server keeps a refresh whose response it was ordered to lose", async () => {
   const onCommit = vi.fn<(event: CommitEvent) => void>()
   const server = await start({ dropReplyAfterCommit: 1, onCommit })
   const minted = await server.mint()
@@ -29,7 +29,7 @@ test("the test server keeps a refresh whose answer it was ordered to lose", asyn
   expect(server.knobs.dropReplyAfterCommit).toBe(0)
 })
 
-test("the test server reports the tokens of an answer by their hashes", async () => {
+test("the test server reports the tokens of a response by their hashes", async () => {
   const onCommit = vi.fn<(event: CommitEvent) => void>()
   const server = await start({ onCommit })
 
@@ -165,7 +165,7 @@ test("the test server passes on requests without a form, or with an endless one,
   expect(server.counters().posts).toBe(0)
 })
 
-test("the test server refuses a login for an unregistered client", async () => {
+test("the test server rejects a login for an unregistered client", async () => {
   const server = await start()
 
   await expect(server.mint({ clientId: "nobody" })).rejects.toThrow("no such client")
@@ -221,7 +221,7 @@ test("a revocation at the test server ends the login and is not counted as reuse
 })
 
 test(
-  "the test server refuses an expired access token at its resource, and an expired refresh token at its token endpoint",
+  "the test server rejects an expired access token at its resource, and an expired refresh token at its token endpoint",
   { tags: "long" },
   async () => {
     const server = await start({ accessTokenTtlSeconds: 1, refreshTokenTtlSeconds: 1 })

@@ -49,7 +49,7 @@ test("the test server prints nothing", async () => {
   }
 })
 
-test("strict: a second use is refused and ends the login", async () => {
+test("strict: a second use is rejected and ends the login", async () => {
   const onFamilyRevoked = vi.fn<() => void>()
   const server = await start({ onFamilyRevoked })
   const other = await server.mint()
@@ -115,7 +115,7 @@ test("multi-use: an old refresh token still works", async () => {
   expect(server.counters().familiesRevoked).toBe(0)
 })
 
-test("grace with the same pair: a second use gets the same answer, even while the first is still being handled", async () => {
+test("grace with the same pair: a second use gets the same response, even while the first is still being handled", async () => {
   const server = await start({
     replayPolicy: { type: "grace", windowSeconds: 30, answers: "same" },
     delayBeforeCommitMs: 20,
@@ -188,7 +188,7 @@ test("confirm: using the new access token at an API also ends the old refresh to
   expect((await refresh(server, minted.refresh_token)).status).toBe(400)
 })
 
-test("idempotent: the same key gets the same answer, another key counts as reuse, and a key of another token gets 422", async () => {
+test("idempotent: the same key gets the same response, another key counts as reuse, and a key of another token gets 422", async () => {
   const server = await start({ replayPolicy: { type: "idempotent" }, delayBeforeCommitMs: 10 })
   const [minted, other] = [await server.mint(), await server.mint()]
   const key = { "idempotency-key": '"k1"' }

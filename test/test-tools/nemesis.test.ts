@@ -214,7 +214,7 @@ describe("the command line of the nemesis", () => {
     ],
     [["--frobnicate"], "--frobnicate"],
     [["now"], "now"],
-  ])("the nemesis refuses the arguments %j with one line", (args, problem) => {
+  ])("the nemesis rejects the arguments %j with one line", (args, problem) => {
     const options = optionsOf(args, () => 0)
 
     expect(options).toMatchObject({ type: "wrong", problem: expect.stringContaining(problem) })

@@ -122,7 +122,7 @@ describe("the simulator's Raft checker", () => {
     expect(write(0, { truncateFrom: 1 })).toContain("cuts its log")
   })
 
-  test("the simulator's Raft checker reports a vote that the member has not written down", () => {
+  test("the simulator's Raft checker reports a vote that the member has not recorded", () => {
     const { write, grants } = withChecker()
     write(0, { hard: { term: 1, votedFor: "b" } })
 

@@ -73,7 +73,7 @@ describe("a use of the first token after its successor was used", () => {
     return { first, again: as.post(refreshToken, 1e9), lives: !as.isRevoked(family) }
   }
 
-  test("the simulated server always repeats its first answer for the same idempotency key", () => {
+  test("the simulated server always repeats its first response for the same idempotency key", () => {
     const { first, again, lives } = late({ type: "idempotent" })
 
     expect(bodyOf(again)).toEqual(first)
@@ -117,7 +117,7 @@ test.each(FAULTS)(
   },
 )
 
-test("the simulated server refuses a revoked login, and a later login is independent of it", () => {
+test("the simulated server rejects a revoked login, and a later login is independent of it", () => {
   const as = server({ type: "strict" })
   const first = as.mint()
   as.revoke(first.family)

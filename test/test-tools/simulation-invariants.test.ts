@@ -200,7 +200,7 @@ describe("a second send is named by the row that allows it", () => {
     expect(reason({}, [first, second], { ...third, atMs: 2 * LATER - 1 })).toBe("not-allowed")
   })
 
-  test("under reject the simulator allows no further request after a refusal", () => {
+  test("under reject the simulator allows no further request after a rejection", () => {
     const rules = { policy: simple("reject"), ...PROOF }
     const lost = [sentRequest(), sentRequest({ turn: 8 }), sentRequest({ turn: 9 })]
     const now = sentRequest({ turn: 10 })
@@ -267,7 +267,7 @@ const CASES: readonly (readonly [string, string | null, string | null])[] = [
   ],
 ]
 
-test("the simulator allows a request without a turn only if the policy does, or the turn is the member's own", () => {
+test("the simulator allows a request without a refresh lock only if the policy does, or the refresh lock is the member's own", () => {
   const alone = sentRequest({ turn: 0 })
   const strict = { policy: simple("strict"), ...PROOF }
   const holder = { at: 2, id: "m2", coordinator: { status: () => ({ holder: "m2" }) } }

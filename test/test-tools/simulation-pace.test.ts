@@ -47,7 +47,7 @@ describe("more than thirty requests within a minute are a storm", () => {
     expect(said(1_950)).toBe(true))
 })
 
-describe("a later turn waits for the Retry-After of the earlier one", () => {
+describe("a later refresh lock waits for the Retry-After of the earlier one", () => {
   const early = (
     lock: number,
     atMs: number,
@@ -58,7 +58,7 @@ describe("a later turn waits for the Retry-After of the earlier one", () => {
     return pace.leaves(sending(lock), atMs)
   }
 
-  test("the simulator reports a later turn that ignores Retry-After", () => {
+  test("the simulator reports a later refresh lock that ignores Retry-After", () => {
     expect(early(8, 10_000)).toBe("m0 sends 1.2 10.0 s before the server wants it back")
     expect(early(8, 16_999)).not.toBe(null)
   })
@@ -72,14 +72,14 @@ describe("a later turn waits for the Retry-After of the earlier one", () => {
   })
   test("the simulator allows for a Retry-After that was rounded to seconds", () =>
     expect(early(8, 17_000)).toBe(null))
-  test("the simulator does not apply a Retry-After to the turn that received it", () =>
+  test("the simulator does not apply a Retry-After to the refresh lock that received it", () =>
     expect(early(7, 10_000)).toBe(null))
   test("the simulator does not apply a Retry-After that a lone member received to the others", () =>
     expect(early(8, 10_000, { earlier: NO_LOCK })).toBe(null))
   test("the simulator does not apply the Retry-After of a turn to the member that replaces it", () =>
     expect(early(8, 10_000, { policy: "reject" })).toBe(null))
 
-  test("the simulator requires no pause after an answer without Retry-After", () => {
+  test("the simulator requires no pause after a response without Retry-After", () => {
     const pace = new Pace({ type: "strict" })
     pace.ends(sending(7), { ...THROTTLED, retryAfterSeconds: null }, 0)
     pace.ends(sending(7), { type: "no-answer" }, 0)

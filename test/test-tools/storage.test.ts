@@ -135,7 +135,7 @@ test("a crash of the simulated machine loses unsynced writes, unless a later pro
   ])
 })
 
-test("a full simulated disk refuses every write until there is room again, and loses nothing", () => {
+test("a full simulated disk rejects every write until there is room again, and loses nothing", () => {
   const { disk, storage } = bootedDisk()
   disk.fill(true)
 

@@ -7,7 +7,7 @@ import type { DemoPicture } from "./picture.ts"
 /** The user causes these states here, and the story lists them with their reason. */
 const CAUSED_HERE: ReadonlySet<string> = new Set(["killed", "frozen", "cut", "asleep", "starting"])
 
-/** A turn that is shorter than this (ms) is an ordinary refresh, and not an event. */
+/** A refresh lock that is shorter than this (ms) is an ordinary refresh, and not an event. */
 const LONG_LOCK_MS = 1_500
 
 type View = Parameters<ActivityLog["viewChanged"]>[0] &

@@ -131,7 +131,7 @@ function contentOf(data: Uint8Array): Content {
     }
     case "turn": {
       const { consent, epoch, generation, holder: who, replaces } = entry
-      // A turn that replaces another one is never late.
+      // A refresh lock that replaces another one is never late.
       const cause = consent || replaces !== null ? "replaces" : null
       return { kind: "turn", who, epoch, generation, cause }
     }

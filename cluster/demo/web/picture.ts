@@ -72,7 +72,7 @@ export interface Line {
   readonly generation: number | null
   /** The cause, for a report. */
   readonly cause: string | null
-  /** True if another member already had the turn, so that this entry had no effect. */
+  /** True if another member already had the refresh lock, so that this entry had no effect. */
   readonly late: boolean
   /** The members that have the entry on their disks. Null if that isn't known here. */
   readonly held: readonly string[] | null
@@ -80,7 +80,7 @@ export interface Line {
 
 export interface Server {
   readonly online: boolean
-  /** True if the server's next answer will be lost. */
+  /** True if the server's next response will be lost. */
   readonly dropping: boolean
   readonly posts: number
   readonly refreshes: number

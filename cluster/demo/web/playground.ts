@@ -98,8 +98,8 @@ export class Playground {
       case "stampede": {
         this.#did("stampede", null)
         const able = this.#able()
-        // Give each member the newest token first, because the refusal of an older one is no reason
-        // to refresh.
+        // Give each member the newest token first, because the rejection of an older one is no
+        // reason to refresh.
         for (const mode of ["need", "refused"] as const) {
           await Promise.all(able.map((one) => this.world.get(one, mode, PATIENCE_MS)))
         }

@@ -29,7 +29,9 @@ export const HABITS: Readonly<Record<"home" | "office" | "server", Habit>> = {
             [1, 19, 21],
           ],
   },
-  /** The laptop goes to the office. The desktop is used in the evening, at times with the laptop. */
+  /**
+   * The laptop goes to the office. The desktop is used in the evening, at times with the laptop.
+   */
   office: {
     day: (random, isWorkday) =>
       isWorkday

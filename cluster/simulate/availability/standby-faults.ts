@@ -1,6 +1,6 @@
 /**
- * Random partitions, sleep, power failures, expiries, logins and logouts, on devices that may have a standby
- * login. A device must get a token, or show a button after which it gets one.
+ * Random partitions, sleep, power failures, expiries, logins and logouts, on devices that may have
+ * a standby login. A device must get a token, or show a button after which it gets one.
  */
 
 import { type Random, seededRandom } from "../../../src/core/base/random.ts"

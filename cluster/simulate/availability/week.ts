@@ -55,7 +55,9 @@ class Week {
   readonly #options: WeekOptions
   readonly #random: Random
   readonly #result = { requests: 0, answered: 0, logins: 0 }
-  /** The devices that used their standby login at their last request, although they had a quorum. */
+  /**
+   * The devices that used their standby login at their last request, although they had a quorum.
+   */
   readonly #lagging = new Set<Device>()
 
   constructor(household: Household, options: WeekOptions) {

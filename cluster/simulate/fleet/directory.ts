@@ -1,6 +1,6 @@
 /**
- * One directory of a simulated spool: its journal, and a courier that outlives the process that
- * uses the directory.
+ * One directory of a simulated spool: its journal, and a refresh worker that outlives the process
+ * that uses the directory.
  */
 
 import type { Clock } from "../../../src/core/ports/clock.ts"
@@ -80,7 +80,7 @@ export class Directory {
 
   /**
    * The same as {@link Directory.open}, for a process that looks for a slot of its own. Also
-   * returns null if an answer is left in the directory, or will still arrive.
+   * returns null if a response is left in the directory, or will still arrive.
    */
   openEmpty(opener: Opener): WorkerSlot | null {
     const slot = this.open(opener)
@@ -96,7 +96,7 @@ export class Directory {
     this.#disk = memoryDisk()
   }
 
-  /** Ends the courier too. */
+  /** Ends the refresh worker too. */
   end(): void {
     this.#worker.end(false)
   }

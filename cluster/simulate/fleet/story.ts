@@ -19,7 +19,7 @@ export interface FleetReport {
   /** How often each fault happened. */
   readonly faults: Readonly<Record<string, number>>
   /**
-   * The refresh was lost with the process that had its answer, so the user has to log in again or
+   * The refresh was lost with the process that had its response, so the user has to log in again or
    * take over.
    */
   readonly isInDoubt: boolean

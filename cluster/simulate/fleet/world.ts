@@ -1,7 +1,7 @@
 /**
  * A simulated fleet in one process and in virtual time. The login is the production code. The store
- * is in memory, and the courier, disk, clock and authorization server are simulated. The caller
- * decides which faults happen, and when.
+ * is in memory, and the refresh worker, disk, clock and authorization server are simulated. The
+ * caller decides which faults happen, and when.
  */
 
 import { createHash } from "node:crypto"
@@ -42,7 +42,7 @@ export interface FleetWorldOptions {
   readonly lifetimeSeconds?: number | undefined
   /** @defaultValue "ask", so every token that is sent twice is sent twice by mistake */
   readonly lastResort?: FleetSettings["lastResort"] | undefined
-  /** Each process has a directory, and a courier that outlives it. @defaultValue true */
+  /** Each process has a directory, and a refresh worker that outlives it. @defaultValue true */
   readonly hasSpool?: boolean | undefined
   /** All processes share one spool, as workers of one machine do. @defaultValue false */
   readonly isSpoolShared?: boolean | undefined
@@ -55,7 +55,7 @@ export interface FleetWorldOptions {
 
 /** Faults between the processes and the store. The shares are from 0 to 1. */
 export interface StoreFaults {
-  /** The share of requests that are lost, or whose answer is lost. */
+  /** The share of requests that are lost, or whose response is lost. */
   readonly broken: number
   /** The share of notices that are lost, and of those that arrive twice. */
   readonly noticeLost: number
@@ -238,7 +238,7 @@ export class FleetProcess {
     login.start().catch(() => {})
   }
 
-  /** The application dies at once. Without a spool its couriers die too. */
+  /** The application dies at once. Without a spool its refresh workers die too. */
   crash(): void {
     if (this.#life === null) return
     this.#life = null
@@ -247,7 +247,7 @@ export class FleetProcess {
     for (const directory of this.#opened()) directory.letGo()
   }
 
-  /** The couriers die with the process, as in a container. */
+  /** The refresh workers die with the process, as in a container. */
   crashContainer(): void {
     const opened = this.#opened()
     this.crash()

@@ -242,7 +242,7 @@ const PEOPLE: readonly Act[] = [
     const [by, other] = [story.member(), story.member()]
     if (random() < 0.5) return people.circle.remove(by, other, false)
     // Remove the member that refreshes, while it waits for the server. Only that member can then
-    // hand in the answer.
+    // hand in the response.
     world.setRoute({ slowMs: 5_000 })
     people.use(other, true)
     story.later(between(random, 500, 2_000), () => {

@@ -77,7 +77,7 @@ async function takeStep(options: AdviceOptions): Promise<boolean> {
       const isFull = status?.members.some(({ capability, self }) => self && capability === "full")
       return isFull === true && status && nextSteps(status).some((step) => step.includes(command))
     })
-  // The advice may name another device. On the wrong one, the command refuses.
+  // The advice may name another device. On the wrong one, the command rejects.
   const advising = advised("quorate recover")
   if (advising.length > 0)
     for (const member of new Set([...advising, ...options.devices]))

@@ -1,6 +1,6 @@
 /**
- * Checks a world with several clusters: the shared one, and a cluster of one for each standby login.
- * Each has a record of its own, and so keeps all invariants by itself.
+ * Checks a world with several clusters: the shared one, and a cluster of one for each standby
+ * login. Each has a record of its own, and so keeps all invariants by itself.
  */
 
 import type { SimulatedMember, WorldWatch } from "../world/watch.ts"

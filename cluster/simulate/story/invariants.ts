@@ -53,7 +53,7 @@ export interface Sent extends Sending {
   readonly aheadMs: number
   /** `granted` means that the sender has recorded a new refresh token. */
   fate: "unknown" | "unspent" | "refused" | "granted"
-  /** True if its courier has ended, with or without an answer. */
+  /** True if its refresh worker has ended, with or without a response. */
   over: boolean
   /** True if the member's disk was restored since, so that its journal may not have it. */
   isForgotten: boolean
@@ -94,7 +94,7 @@ function byPolicy(now: Sent, before: readonly Sent[], rules: Rules): SendReason 
     case "grace":
     case "strict":
       if (policy.type === "grace" && again && sinceMs <= policy.windowSeconds * 1_000) {
-        // If only the newest pair is valid, its answer may be asked for once more.
+        // If only the newest pair is valid, its response may be asked for once more.
         if (open.length <= (policy.answers === "new" ? 2 : 1)) return "grace"
       }
       // After its window, the server behaves like a strict one.
@@ -105,7 +105,7 @@ function byPolicy(now: Sent, before: readonly Sent[], rules: Rules): SendReason 
       return second && sinceMs >= LATE_MS ? "confirm" : "not-allowed"
     case "reject":
       // The holder itself may send it once more, and so may one other member. If there was no
-      // answer then, it is sent again and again, but not after a refusal.
+      // response then, it is sent again and again, but not after a rejection.
       return open.length <= 2 || open.every((one) => isUnknownTo(now.member, one))
         ? "takeover"
         : "not-allowed"
@@ -123,9 +123,9 @@ function isUnknownTo(sender: SimulatedMember, { fate, isForgotten, member }: Sen
 }
 
 /**
- * The holder of the turn sends again once its earlier requests can't arrive any more. Only with
- * `strict` it does so more than once, and only if its own journal has all requests. For servers
- * with a grace period and the like, see {@link goesOn}.
+ * The holder of the refresh lock sends again once its earlier requests can't arrive any more. Only
+ * with `strict` it does so more than once, and only if its own journal has all requests. For
+ * servers with a grace period and the like, see {@link goesOn}.
  */
 function isLastResort(now: Sent, open: readonly Sent[], policy: ReplayPolicy): boolean {
   const isKnown = policy.type === "strict" && open.every(({ isForgotten }) => !isForgotten)
@@ -139,9 +139,9 @@ function areOwnAndGone({ atMs, key, member }: Sent, open: readonly Sent[]): bool
 }
 
 /**
- * After several lost answers, the holder also goes on at a server that accepts some second uses, if
- * its own journal has all requests and none of them can arrive any more. After a grace window, the
- * user may have chosen to be asked.
+ * After several lost responses, the holder also goes on at a server that accepts some second uses,
+ * if its own journal has all requests and none of them can arrive any more. After a grace window,
+ * the user may have chosen to be asked.
  */
 function goesOn(now: Sent, before: readonly Sent[], { lastResort, policy }: Rules): boolean {
   const open = before.filter(({ fate }) => fate !== "unspent")
@@ -180,13 +180,13 @@ export function sentByItsRow(
 }
 
 /**
- * A member sends nothing while its earlier courier waits for an answer, because that answer may
- * show that the refresh token is spent.
+ * A member sends nothing while its earlier refresh worker waits for a response, because that answer
+ * may show that the refresh token is spent.
  */
 export function oneRefreshWorker(now: Sent, before: readonly Sent[]): string | null {
   const isOfLock = ({ key }: Sent): boolean => key.turn === now.key.turn
-  // A courier that asks again listens for the answers to all its requests. The policy decides
-  // whether it may ask again.
+  // A refresh worker that asks again listens for the responses to all its requests. The policy
+  // decides whether it may ask again.
   const isAgain = before.some((one) => isOfLock(one) && one.key.attempt === now.key.attempt - 1)
   const out = before.find(
     (one) => one.member === now.member && !one.over && !(isAgain && isOfLock(one)),
@@ -304,8 +304,8 @@ export function committedFirst(member: SimulatedMember, currentPair: TokenVersio
 }
 
 /**
- * Rule 6: a dead refresh token is refused once. If the policy lets others take over, it is refused
- * once for each of them.
+ * Rule 6: a dead refresh token is rejected once. If the policy lets others take over, it is
+ * rejected once for each of them.
  */
 export function refusedOnce(
   key: TokenVersion,
@@ -367,7 +367,7 @@ export function repeatsRequest(
   { policy: { type } }: Rules,
 ): string | null {
   const other = before.find(({ api, fate }) => fate !== "unspent" && api !== now.api)
-  // With these policies, a second use is refused or is as good as the first one.
+  // With these policies, a second use is rejected or is as good as the first one.
   if (other === undefined || type === "reject" || type === "multi-use") return null
   return `${nameOf(now.member)} sends ${printVersion(now.key)} for ${now.api}, after ${other.api}`
 }
@@ -386,7 +386,7 @@ export function ownTokens(member: SimulatedMember, token: CurrentToken | null): 
 }
 
 /**
- * Returns the access token that came with the newest refresh token, or "" if the answer had none.
+ * Returns the access token that came with the newest refresh token, or "" if the response had none.
  */
 export function newestAccessToken(token: CurrentToken | null): string {
   if (token?.since === undefined) return token?.accessToken ?? ""

@@ -18,7 +18,7 @@ export function providerSettings(replayPolicy: ReplayPolicy): ProviderSettings {
   }
 }
 
-/** The answer in which the server gives out the tokens of a new login. */
+/** The response in which the server gives out the tokens of a new login. */
 export function loginAnswer(
   { accessToken, refreshToken }: ReturnType<SimulatedServer["mint"]>,
   expiresInSeconds: number,

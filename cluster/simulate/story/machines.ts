@@ -24,7 +24,7 @@ const SOON_MS = 5_000
  * counts as new for ten minutes, and leaders review the voters every half minute.
  */
 const SETTLED_MS = 11 * 60_000
-/** Enough for an election, a refresh that is refused once, and the pause after it. */
+/** Enough for an election, a refresh that is rejected once, and the pause after it. */
 const REFRESH_MS = 60_000
 
 export class Machines {

@@ -14,7 +14,7 @@ import type { Observer } from "./tally.ts"
 
 export interface OutageStory extends Outage {
   readonly minutes: number
-  /** True if the server processes each request, and only its answers are lost. */
+  /** True if the server processes each request, and only its responses are lost. */
   readonly isProcessed?: boolean
   readonly policy?: ReplayPolicy
   readonly lifetimeSeconds?: number
@@ -68,7 +68,7 @@ export async function surviveOutage(
   await liveOn(day, BACK_MS)
   if (!day.world.members.every(isBack) && !isProcessed) throw new Error(`no token; ${day.stages()}`)
   if (!isProcessed) day.mustHaveLogin()
-  // An answer may be lost for good, and the login with it.
+  // A response may be lost permanently, and the login with it.
   await day.endsByAdvice(day.world.members)
 }
 

@@ -15,7 +15,7 @@ import type { Sending, SendingEnd, SimulatedMember } from "../world/watch.ts"
  */
 const STORM = 30
 const MINUTE_MS = 60_000
-/** With these policies, no member replaces a turn whose holder hasn't reported. */
+/** With these policies, no member replaces a refresh lock whose holder hasn't reported. */
 const ORDERLY: readonly ReplayPolicy["type"][] = ["strict", "confirm", "grace"]
 /** `Date` and `Retry-After` have only whole seconds. */
 const ROUNDING_MS = 3_000
@@ -28,8 +28,8 @@ interface RequestedPause {
 export class Pace {
   readonly #policy: ReplayPolicy
   /**
-   * When requests began, by the member that sent them without a turn. Null stands for all requests
-   * with a turn.
+   * When requests began, by the member that sent them without a refresh lock. Null stands for all
+   * requests with a refresh lock.
    */
   readonly #begun = new Map<SimulatedMember | null, readonly number[]>()
   readonly #asked = new Map<string, RequestedPause>()
@@ -49,7 +49,7 @@ export class Pace {
     this.#apartMs = Math.max(this.#apartMs, Math.max(...errors) - Math.min(...errors))
   }
 
-  /** Called when a courier is told to send a request, whether or not that works. */
+  /** Called when a refresh worker is told to send a request, whether or not that works. */
   carries({ key, member }: Sending, nowMs: number): string | null {
     const by = key.turn === NO_LOCK ? member : null
     const before = (this.#begun.get(by) ?? []).filter((atMs) => nowMs - atMs < MINUTE_MS)
@@ -58,7 +58,7 @@ export class Pace {
     return begun.length <= STORM ? null : `a storm: ${begun.length} requests begun within a minute`
   }
 
-  /** Called when a request has ended. The answer may say when to come back. */
+  /** Called when a request has ended. The response may say when to come back. */
   ends({ key, refreshToken }: Sending, end: SendingEnd, nowMs: number): void {
     if (end.type !== "answered" || end.retryAfterSeconds === null) return
     if (key.turn === NO_LOCK) return
@@ -67,8 +67,8 @@ export class Pace {
   }
 
   /**
-   * A member with a later turn knows that the server asked for a pause, because the earlier turn
-   * has only ended with the report that says so.
+   * A member with a later refresh lock knows that the server asked for a pause, because the earlier
+   * refresh lock has only ended with the report that says so.
    */
   leaves({ member, key, refreshToken }: Sending, nowMs: number): string | null {
     const asked = this.#asked.get(`${refreshToken} ${key.generation}`)

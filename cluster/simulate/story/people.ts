@@ -81,7 +81,7 @@ export class People {
     return this.#family
   }
 
-  /** @param force true for a caller whose token was refused. */
+  /** @param force true for a caller whose token was rejected. */
   use(member: SimulatedMember, force: boolean): void {
     const { coordinator } = member
     if (coordinator === null || !this.circle.counts(member) || !this.circle.uses(member)) return

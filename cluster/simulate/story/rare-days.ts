@@ -152,7 +152,9 @@ async function leaderReturnsWhileAsking(random: Random, observer: Observer): Pro
   await day.endsWell(day.world.members)
 }
 
-/** The application restarts while its worker waits for the response to a request without the lock. */
+/**
+ * The application restarts while its worker waits for the response to a request without the lock.
+ */
 async function restartsWhileAlone(random: Random, observer: Observer): Promise<void> {
   const options = { observer, fallback: "eager", courierSurvives: true } as const
   const [day, learner] = await cutOff(random, options)

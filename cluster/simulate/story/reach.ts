@@ -1,7 +1,7 @@
 /**
  * The rules that the simulator must reach. A rule that no story reaches is checked by none, however
- * many seeds run. `tally.ts` counts, and `test/simulations/simulation.test.ts` fails if a counter stays at
- * zero. The compiler asks for each new verdict, entry and report.
+ * many seeds run. `tally.ts` counts, and `test/simulations/simulation.test.ts` fails if a counter
+ * stays at zero. The compiler asks for each new verdict, entry and report.
  */
 
 import type { CauseGroup } from "../../../src/core/refresh/causes.ts"

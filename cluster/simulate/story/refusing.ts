@@ -1,5 +1,5 @@
 /**
- * Servers that refuse a refresh although nothing is wrong with the refresh token: because of the
+ * Servers that reject a refresh although nothing is wrong with the refresh token: because of the
  * place, the time or a limit. Meanwhile devices move between networks. No login may be lost to such
  * a server, and the rules of every story check that.
  */
@@ -30,7 +30,7 @@ export class RefusingServer {
   /** @param mayRefuse false if the story can't have such a server. */
   constructor(story: StoryContext, random: Random, mayRefuse: boolean) {
     this.#story = story
-    // Programs before 0.4.0 take such a refusal for the end of the login.
+    // Programs before 0.4.0 take such a rejection for the end of the login.
     this.#isRefusing = mayRefuse && story.world.programs.length === 1 && random() < SHARE
   }
 

@@ -25,7 +25,9 @@ const SCRIPTS_PER_SEED = 2
 /** One seed in this many has the story with standby logins, which is the longest. */
 const STANDBY_EVERY = 2
 
-/** The scripts take turns, so that a few seeds in a row run all of them. @returns what went wrong. */
+/**
+ * The scripts take turns, so that a few seeds in a row run all of them. @returns what went wrong.
+ */
 export async function liveSideStories(seed: number, observer: Observer): Promise<string | null> {
   const scripts = Object.keys(SCRIPTS)
   for (let at = 0; at < SCRIPTS_PER_SEED; at += 1) {

@@ -13,7 +13,9 @@ export interface EngineSubject {
   open(): FleetStore
   /** Stops the store and starts it again with all its data. Resolves when it answers. */
   restart(): Promise<void>
-  /** Delivers the next request of a connection, but loses its answer and breaks the connection. */
+  /**
+   * Delivers the next request of a connection, but loses its response and breaks the connection.
+   */
   loseAnswer(): void
   /** Waits until the condition is true. Resolves to false if that takes too long. */
   until(condition: () => boolean): Promise<boolean>

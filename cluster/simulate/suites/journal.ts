@@ -1,6 +1,7 @@
 /**
  * What every implementation of the port `Journal` must do (docs/internals/protocol.md, "After a
- * crash"). Who may judge a record isn't tested here, because that is decided by the courier's lock.
+ * crash"). Who may judge a record isn't tested here, because that is decided by the refresh
+ * worker's lock.
  */
 
 import type { AttemptKey } from "../../../src/core/refresh/types.ts"

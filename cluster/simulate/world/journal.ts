@@ -1,6 +1,6 @@
 /**
- * The courier's journal on a simulated disk. It behaves like `io/storage/sqlite-journal.ts`, and
- * the same suite tests both.
+ * The refresh worker's journal on a simulated disk. It behaves like `io/storage/sqlite-journal.ts`,
+ * and the same suite tests both.
  */
 
 import { invariant } from "../../../src/core/base/assert.ts"
@@ -34,8 +34,8 @@ export function memoryJournalOn(disk: DiskPort, handle: Handle): Journal {
     read: (key) => {
       disk.check(handle)
       const record = rowOf(key)?.record ?? { type: "none" }
-      // The answer was deleted after its tokens reached the log. A process that still asks must not
-      // take the token for unsent.
+      // The response was deleted after its tokens reached the log. A process that still asks must
+      // not take the token for unsent.
       return record.type === "settled" ? { type: "sending" } : copied(record)
     },
     latest: (lock) => {
@@ -52,7 +52,7 @@ export function memoryJournalOn(disk: DiskPort, handle: Handle): Journal {
     answer: (key, sealed) => {
       disk.check(handle)
       const phase = rowOf(key)?.record.type
-      // The tokens are already in the log, so there is no need to store the answer again.
+      // The tokens are already in the log, so there is no need to store the response again.
       if (phase === "settled") return
       invariant(phase !== undefined && phase !== "void", "an answer to an unclaimed attempt")
       put(key, { type: "answered", sealed })
@@ -84,7 +84,7 @@ function isOf(key: AttemptKey, { epoch, generation, parent }: TokenKey): boolean
   return key.epoch === epoch && key.generation === generation && key.parent === parent
 }
 
-/** True if `row` is this attempt, or a later one of the same turn. */
+/** True if `row` is this attempt, or a later one of the same refresh lock. */
 function isOrFollows(row: AttemptKey, key: AttemptKey): boolean {
   return isOf(row, key) && row.turn === key.turn && row.attempt >= key.attempt
 }

@@ -17,7 +17,7 @@ export interface MessageCodec {
   /**
    * Returns null if the program ignores messages of this type.
    *
-   * @throws if the program refuses the bytes.
+   * @throws if the program rejects the bytes.
    */
   decode(bytes: Uint8Array): WireMessage | null
 }

@@ -1,7 +1,7 @@
 /**
  * One simulated profile. Its disk, keys and clocks continue after a process ends. Decides what
- * stops when an application, a courier or a machine dies, or when the machine sleeps. The caller
- * decides when that happens.
+ * stops when an application, a refresh worker or a machine dies, or when the machine sleeps. The
+ * caller decides when that happens.
  */
 
 import { classify } from "../../../src/core/oauth/answers/outcome.ts"
@@ -374,7 +374,7 @@ export class Profile implements SimulatedMember {
   }
 
   crashMachine(): void {
-    // End the courier first. Without power it can't give up the request that it has claimed.
+    // End the refresh worker first. Without power it can't give up the request that it has claimed.
     this.#worker.end(false)
     this.crash()
     this.#bootedAtMs = this.#world.scheduler.nowMs
@@ -509,15 +509,15 @@ export class Profile implements SimulatedMember {
  */
 const UPDATED_MS = 4 * 60_000
 const OLD_SHARE_MIN = 0.1
-/** The time from sending a revocation until its answer arrives, in ms. */
+/** The time from sending a revocation until its response arrives, in ms. */
 const REVOCATION_MS = 50
-/** How long a sender waits for an answer that doesn't come, in ms. */
+/** How long a sender waits for a response that doesn't come, in ms. */
 const LOST_MS = 5_000
 const REVOKE_URL = "https://as.example/revoke"
 
 /**
  * The request only consists of the refresh token, and the API if it names one. The production code
- * interprets the answer.
+ * interprets the response.
  */
 export const endpoint: TokenEndpoint = {
   prepare: (refreshToken, _, target) => {

@@ -38,7 +38,7 @@ export interface SimulatedNetworkOptions {
 }
 
 export interface SimulatedTransportOptions {
-  /** Members of different clusters refuse each other. @defaultValue "cluster" */
+  /** Members of different clusters reject each other. @defaultValue "cluster" */
   readonly clusterId?: string | undefined
   /** The members that may connect. @defaultValue all */
   readonly approved?: readonly MemberId[] | undefined

@@ -1,7 +1,7 @@
 /**
- * The courier of one simulated profile, and the machine's lock that it holds. Decides what is left
- * of a request when the courier, its application or both die. The request itself is in
- * `request.ts`.
+ * The refresh worker of one simulated profile, and the machine's lock that it holds. Decides what
+ * is left of a request when the refresh worker, its application or both die. The request itself is
+ * in `request.ts`.
  */
 
 import { between } from "../../../src/core/base/random.ts"
@@ -18,16 +18,16 @@ import { type RequestWorld, SimulatedRequest } from "./request.ts"
 import { SimulatedCrash } from "./storage.ts"
 import type { Sending, SimulatedMember } from "./watch.ts"
 
-/** The member that the courier belongs to. */
+/** The member that the refresh worker belongs to. */
 export type Carried = Pick<SimulatedMember, "crash" | "running" | "wallMs">
 
 export interface SimulatedRefreshWorkerOptions<M extends Carried = SimulatedMember> {
   readonly member: M
   readonly crypto: Crypto
   readonly identity: Identity
-  /** The network that its requests leave from. @defaultValue one that no server refuses */
+  /** The network that its requests leave from. @defaultValue one that no server rejects */
   readonly place?: () => string
-  /** True if the application can die without its courier. */
+  /** True if the application can die without its refresh worker. */
   readonly courierSurvives: boolean
   /** Opens the journal again, for a process of its own. */
   readonly journal: () => Journal
@@ -39,7 +39,7 @@ export interface SimulatedRefreshWorkerOptions<M extends Carried = SimulatedMemb
   readonly dying: <T>(work: () => T, die: () => void) => T
 }
 
-/** The time from an answer until it is recorded, in ms. The log may get the answer first. */
+/** The time from a response until it is recorded, in ms. The log may get the response first. */
 const RECORDING_MS = [0, 3] as const
 
 export class SimulatedRefreshWorker<M extends Carried = SimulatedMember> {
@@ -47,13 +47,13 @@ export class SimulatedRefreshWorker<M extends Carried = SimulatedMember> {
   readonly #options: SimulatedRefreshWorkerOptions<M>
   readonly #lock = new SimulatedLock()
   /**
-   * The requests in progress. There are several if the courier sent the token again and waits for
-   * both answers.
+   * The requests in progress. There are several if the refresh worker sent the token again and
+   * waits for both answers.
    */
   readonly #underWay = new Set<SimulatedRequest<M>>()
   /** The requests of the newest order, by the number of their attempt. */
   readonly #trips = new Map<number, SimulatedRequest<M>>()
-  /** Stands for the courier's process. The orders that it has taken end with it. */
+  /** Stands for the refresh worker's process. The orders that it has taken end with it. */
   #run = {}
   #nextPost: { readonly die: () => void; readonly afterMs: number } | null = null
 
@@ -71,7 +71,8 @@ export class SimulatedRefreshWorker<M extends Carried = SimulatedMember> {
   }
 
   /**
-   * The courier dies during a request. If it isn't a process of its own, the application dies too.
+   * The refresh worker dies during a request. If it isn't a process of its own, the application
+   * dies too.
    */
   crash(): void {
     const { courierSurvives, member } = this.#options
@@ -90,7 +91,7 @@ export class SimulatedRefreshWorker<M extends Carried = SimulatedMember> {
     this.#trips.clear()
   }
 
-  /** Returns the courier for the application that `life` stands for. */
+  /** Returns the refresh worker for the application that `life` stands for. */
   of(clock: Clock, life: object): RefreshWorker {
     const { courierSurvives, crypto, identity, lives, member, place } = this.#options
     let next: Sending<M> | null = null
@@ -136,8 +137,8 @@ export class SimulatedRefreshWorker<M extends Carried = SimulatedMember> {
         lost = false
         this.#trips.clear()
         const result = await stirred(() => inner.send(key, request, hear))
-        // The courier died while it recorded the answer. Its application sees the pipe close, and
-        // gets no answer.
+        // The refresh worker died while it recorded the response. Its application sees the pipe
+        // close, and gets no response.
         return lost ? { type: "in-doubt", cause: "courier_died" } : result
       },
       intend: (parent, proposal) => inner.intend(parent, proposal),
@@ -156,8 +157,8 @@ export class SimulatedRefreshWorker<M extends Carried = SimulatedMember> {
   }
 
   /**
-   * The courier writes through a journal handle of its own, so that only the courier fails if it
-   * dies or its disk fails.
+   * The refresh worker writes through a journal handle of its own, so that only the refresh worker
+   * fails if it dies or its disk fails.
    */
   #journal(lose: () => void): Journal {
     const { courierSurvives, dying, journal, member } = this.#options
@@ -194,8 +195,9 @@ export class SimulatedRefreshWorker<M extends Carried = SimulatedMember> {
   }
 
   /**
-   * These timers continue without the application. They also fire after the courier has died. It
-   * sends nothing then, but its order must end, as it does when a real courier's pipe closes.
+   * These timers continue without the application. They also fire after the refresh worker has
+   * died. It sends nothing then, but its order must end, as it does when a real refresh worker's
+   * pipe closes.
    */
   #timer(ms: number, fire: () => void): () => void {
     const { scheduler } = this.#world
@@ -218,7 +220,7 @@ export class SimulatedRefreshWorker<M extends Carried = SimulatedMember> {
           resolve: (exchange) => {
             if (exchange.failure?.phase === "connect" || exchange.failure?.phase === "claim")
               return resolve(exchange)
-            // The answer is recorded a moment later. By then the log may have it already.
+            // The response is recorded a moment later. By then the log may have it already.
             const { random, scheduler } = this.#world
             const isShort = random() >= this.#world.route().long
             if (isShort && (this.#trips.size === 1 || bringsTokens(exchange))) received(exchange)

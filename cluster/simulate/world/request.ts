@@ -1,6 +1,6 @@
 /**
- * One simulated refresh request: it connects, is claimed, arrives, is answered, and the answer
- * returns. Decides when each step happens and what is lost. `server.ts` decides the answer.
+ * One simulated refresh request: it connects, is claimed, arrives, is answered, and the response
+ * returns. Decides when each step happens and what is lost. `server.ts` decides the response.
  */
 
 import { between, type Random } from "../../../src/core/base/random.ts"
@@ -58,13 +58,13 @@ export interface RequestWorld<M = SimulatedMember> {
   route(): RouteFaults
   /** The longest delay of a late request. */
   readonly lateMs: number
-  /** New refresh tokens on their way to a courier that waits for them. */
+  /** New refresh tokens on their way to a refresh worker that waits for them. */
   readonly coming: Set<string>
   /** Lets pending promises finish before the world's time moves on. */
   stir(): void
 }
 
-/** What a request needs from its courier. */
+/** What a request needs from its refresh worker. */
 export interface RequestRefreshWorker<M = SimulatedMember> {
   readonly sending: Sending<M>
   readonly claim: () => boolean
@@ -72,14 +72,14 @@ export interface RequestRefreshWorker<M = SimulatedMember> {
   /** Runs the work now, or when the machine wakes up. */
   readonly whenAwake: (work: () => void) => void
   readonly wallMs: () => number
-  /** The courier no longer waits for this request, whether it was answered or not. */
+  /** The refresh worker no longer waits for this request, whether it was answered or not. */
   readonly over: () => void
 }
 
 export class SimulatedRequest<M = SimulatedMember> {
-  /** The answer that came back. Null if none has come. */
+  /** The response that came back. Null if none has come. */
   answer: Extract<SendingEnd, { type: "answered" }> | null = null
-  /** The courier died, so nothing more is recorded. */
+  /** The refresh worker died, so nothing more is recorded. */
   died = false
   readonly #world: RequestWorld<M>
   readonly #worker: RequestRefreshWorker<M>
@@ -99,13 +99,14 @@ export class SimulatedRequest<M = SimulatedMember> {
     return this.#worker.sending
   }
 
-  /** The courier no longer needs the answer. */
+  /** The refresh worker no longer needs the response. */
   giveUp(): void {
     if (this.#open) this.#fail(this.#left ? "response" : "connect", "NOT_NEEDED")
   }
 
   /**
-   * The courier dies. Its application is told if it lives, and no process gets the answer any more.
+   * The refresh worker dies. Its application is told if it lives, and no process gets the response
+   * any more.
    */
   die(applicationLives: boolean): void {
     if (!this.#open) return
@@ -135,7 +136,7 @@ export class SimulatedRequest<M = SimulatedMember> {
     this.#inTransit(late ? [1_000, this.#world.lateMs] : [1, 80], () => this.#arrive())
   }
 
-  /** The server handles the request even if no process waits for the answer any more. */
+  /** The server handles the request even if no process waits for the response any more. */
   #arrive(): void {
     const { server, scheduler, coming, watch, random } = this.#world
     const { sending } = this.#worker
@@ -191,7 +192,7 @@ export class SimulatedRequest<M = SimulatedMember> {
     this.#worker.resolve({ ...exchange, startedAtMs: this.#startedAtMs, finishedAtMs })
   }
 
-  /** Waits on the courier's machine, which may sleep. */
+  /** Waits on the refresh worker's machine, which may sleep. */
   #after(range: readonly [number, number], then: () => void): void {
     this.#inTransit(range, () => this.#worker.whenAwake(then))
   }

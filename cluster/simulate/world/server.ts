@@ -1,6 +1,6 @@
 /**
  * A simulated authorization server in virtual time. It has one token endpoint with rotation, replay
- * policies and revocation. It decides the answer to each request and counts the requests.
+ * policies and revocation. It decides the response to each request and counts the requests.
  */
 
 import type { ReplayPolicy } from "../../../src/core/oauth/types.ts"
@@ -30,11 +30,11 @@ export interface ServerAnswer {
   readonly body: string
   /** False if the connection broke within the body. */
   readonly complete: boolean
-  /** True if the server refuses the request and the refresh token stays as good as before. */
+  /** True if the server rejects the request and the refresh token stays as good as before. */
   readonly isKept?: boolean
 }
 
-/** Forms of a 200 that a strict parser refuses. The new pair was stored anyway. */
+/** Forms of a 200 that a strict parser rejects. The new pair was stored anyway. */
 export type Garbage =
   /** A web page instead of the JSON. */
   | "page"
@@ -48,9 +48,9 @@ export type Garbage =
 /** What a failing server, or a proxy in front of it, answers. */
 export interface Outage {
   readonly status: number
-  /** @defaultValue the answer has no `Retry-After` */
+  /** @defaultValue the response has no `Retry-After` */
   readonly retryAfterSeconds?: number | undefined
-  /** The OAuth error code. @defaultValue the answer has none */
+  /** The OAuth error code. @defaultValue the response has none */
   readonly error?: string | undefined
 }
 
@@ -221,8 +221,8 @@ class Server implements SimulatedServer {
   }
 
   /**
-   * Returns the answer to a request that is refused before the refresh token is looked at. Null if
-   * the server looks at it.
+   * Returns the response to a request that is rejected before the refresh token is looked at. Null
+   * if the server looks at it.
    */
   #refusal(refreshToken: string, nowMs: number, place: string): object | null {
     const { isLimited, refusedPlaces, refusesEarly } = this.#faults
@@ -305,7 +305,7 @@ class Server implements SimulatedServer {
         return this.#reject()
       case "grace": {
         const open = nowMs - (token.spentAtMs ?? 0) <= policy.windowSeconds * 1_000
-        // Only the same request gets the same answer again. A second request that asks for
+        // Only the same request gets the same response again. A second request that asks for
         // something else is taken for a theft.
         const isRepeated = policy.answers === "new" || token.api === api
         if (!isParent || !open || !isRepeated) break
@@ -335,7 +335,7 @@ class Server implements SimulatedServer {
     return this.#reject()
   }
 
-  /** Returns the answer of the first use. */
+  /** Returns the response of the first use. */
   #repeated({ accessToken, refreshToken }: Successor): ServerAnswer {
     return this.#granted(accessToken, refreshToken)
   }

@@ -175,7 +175,7 @@ class Disk implements MemoryDisk, DiskPort {
 
   operate(handle: Handle, operation: DiskOperation): void {
     this.check(handle)
-    // Checked before the fault happens, because a refused write isn't an operation of the disk.
+    // Checked before the fault happens, because a rejected write isn't an operation of the disk.
     const next = perform(this.content, operation)
     this.#operations += 1
     const fault: DiskFault | undefined = this.#full

@@ -1,7 +1,7 @@
 /**
- * A whole cluster in one process and in virtual time. The coordinator, Raft core, courier and wire
- * code are those of production. The network, disks, clocks and the authorization server are
- * simulated. `member.ts` has the faults, and the caller decides when they happen.
+ * A whole cluster in one process and in virtual time. The coordinator, Raft core, refresh worker
+ * and wire code are those of production. The network, disks, clocks and the authorization server
+ * are simulated. `member.ts` has the faults, and the caller decides when they happen.
  */
 
 import { createHash } from "node:crypto"
@@ -266,8 +266,8 @@ class Simulation implements World, ProfileWorld {
   }
 
   /**
-   * Waits until the promises of the token endpoint and the courier have settled, so that the order
-   * is the same in every run.
+   * Waits until the promises of the token endpoint and the refresh worker have settled, so that the
+   * order is the same in every run.
    */
   async #settle(): Promise<void> {
     let rounds = 0

@@ -1,7 +1,7 @@
 /**
  * The access token for clients of AWS SDK 3 whose services take bearer tokens (Bedrock,
  * CodeCatalyst). The client has to ask for it before every request. Otherwise it would keep a token
- * until five minutes before the token expires, even after the service has refused it.
+ * until five minutes before the token expires, even after the service has rejected it.
  */
 
 import { RejectedTokens } from "#http/rejected-tokens"

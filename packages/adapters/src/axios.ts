@@ -1,6 +1,6 @@
 /**
  * Interceptors for axios 1. Every request of an instance to the named origins carries the token. If
- * a request is refused with 401, it is sent once more with the next token.
+ * a request is rejected with 401, it is sent once more with the next token.
  */
 
 import type {

@@ -1,7 +1,7 @@
 /**
  * For libraries that ask for a token before each request, and may report later that a token was
- * refused, but not which one. A late report about an older token must not replace the newer one.
- * But the newer one may really be refused, even at once.
+ * rejected, but not which one. A late report about an older token must not replace the newer one.
+ * But the newer one may really be rejected, even at once.
  */
 
 import { AsyncLocalStorage } from "node:async_hooks"
@@ -15,7 +15,7 @@ export class GivenTokens<T extends { readonly accessToken: string }> {
   readonly #rejected: RejectedTokens<T>
   /**
    * The request that the current asynchronous function sends. The library asks for a token and
-   * reports its refusal within the same function.
+   * reports its rejection within the same function.
    */
   readonly #requests = new AsyncLocalStorage<{ token: string | null }>()
   #last: string | null = null

@@ -34,7 +34,7 @@ export interface TransportAuth {
 }
 
 /**
- * How many tokens are remembered. The SDK asks for the token before each request, so a refused
+ * How many tokens are remembered. The SDK asks for the token before each request, so a rejected
  * token is always a recent one.
  */
 const GIVEN_MAX = 8

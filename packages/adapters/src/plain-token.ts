@@ -1,6 +1,6 @@
 /**
  * For libraries that take a token as text and send it by themselves. They can't use a token that is
- * bound to a key, because every API would refuse it without a proof.
+ * bound to a key, because every API would reject it without a proof.
  */
 
 import { isBound, type TokenToSend } from "#http/fetch"

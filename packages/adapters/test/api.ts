@@ -1,4 +1,4 @@
-/** An API on loopback. The test decides which tokens it refuses, and sees every request. */
+/** An API on loopback. The test decides which tokens it rejects, and sees every request. */
 
 import { once } from "node:events"
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http"
@@ -16,7 +16,7 @@ export interface ReceivedCall {
 
 export interface Api {
   readonly url: string
-  /** Every request, in the order of the answers. */
+  /** Every request, in the order of the responses. */
   readonly seen: readonly ReceivedCall[]
   /** From now on this token gets a 401. */
   refuse(accessToken: string): void
@@ -27,7 +27,7 @@ export interface ApiOptions {
   readonly challenge?: string
   /** Answers by path, for which no token is needed. */
   readonly open?: Readonly<Record<string, unknown>>
-  /** Answers requests that were not refused. */
+  /** Answers requests that were not rejected. */
   readonly answer?: Handler
 }
 

@@ -49,7 +49,7 @@ interface Api {
   readonly url: string
   /** The requests that were let through. */
   readonly bodies: string[]
-  /** How many requests were refused. */
+  /** How many requests were rejected. */
   refusals: number
   nonce: string
 }

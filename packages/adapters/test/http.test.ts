@@ -9,7 +9,7 @@ import { SessionAuthClient } from "../src/google.ts"
 import { loggedIn, server } from "../../../test/session/profiles.ts"
 import { api } from "./api.ts"
 
-test("the fetch adapter refreshes once for five refused requests, and shows another origin no token", async () => {
+test("the fetch adapter refreshes once for five rejected requests, and shows another origin no token", async () => {
   const as = await server()
   const { session } = await loggedIn(as)
   const target = await api()
@@ -30,7 +30,7 @@ test("the fetch adapter refreshes once for five refused requests, and shows anot
   expect(foreign.seen).toMatchObject([{ authorization: null }])
 })
 
-test("the fetch adapter does not resend a stream after a refusal, and the next request has a new token", async () => {
+test("the fetch adapter does not resend a stream after a rejection, and the next request has a new token", async () => {
   const as = await server()
   const { session } = await loggedIn(as)
   const target = await api()
@@ -48,7 +48,7 @@ test("the fetch adapter does not resend a stream after a refusal, and the next r
   expect(as.counters().posts).toBe(2)
 })
 
-test("the axios adapter refreshes once for five refused requests, and interceptors see one response each", async () => {
+test("the axios adapter refreshes once for five rejected requests, and interceptors see one response each", async () => {
   const as = await server()
   const { session } = await loggedIn(as)
   const target = await api()
@@ -71,7 +71,7 @@ test("the axios adapter refreshes once for five refused requests, and intercepto
   expect(target.seen.at(-1)).toMatchObject({ authorization: null })
 })
 
-test("the axios adapter gives up after the new token is refused too, and does not resend a stream", async () => {
+test("the axios adapter gives up after the new token is rejected too, and does not resend a stream", async () => {
   const as = await server()
   const { session } = await loggedIn(as)
   const target = await api({
@@ -86,7 +86,7 @@ test("the axios adapter gives up after the new token is refused too, and does no
   expect(target.seen.map(({ body }) => body)).toEqual(["", "", "once"])
 })
 
-test("the axios adapter shows no token to another origin that refuses the application's own credentials", async () => {
+test("the axios adapter shows no token to another origin that rejects the application's own credentials", async () => {
   const as = await server()
   const { session } = await loggedIn(as)
   const target = await api()
@@ -165,7 +165,7 @@ test("an adapter does not send the token along with a redirect to another origin
   expect(new Set(foreign.seen.map(({ authorization }) => authorization))).toEqual(new Set([null]))
 })
 
-test("the Google adapter refreshes once for five refused requests, and not for a 403", async () => {
+test("the Google adapter refreshes once for five rejected requests, and not for a 403", async () => {
   const as = await server()
   const { session } = await loggedIn(as)
   const target = await api({
@@ -196,7 +196,7 @@ test("the Google adapter refreshes once for five refused requests, and not for a
   })
 })
 
-test("an API that refuses every token causes five refreshes for all clients together, not one per request", async () => {
+test("an API that rejects every token causes five refreshes for all clients together, not one per request", async () => {
   vi.stubEnv("QUORATE_REFRESHES_PER_MINUTE", "")
   const as = await server()
   const { session } = await loggedIn(as)

@@ -70,7 +70,7 @@ class OwnProvider implements OAuthClientProvider {
   resource: URL | undefined
 }
 
-test("the MCP adapter (SDK 1) refreshes once for five refused calls, and never shows the SDK the refresh token", async () => {
+test("the MCP adapter (SDK 1) refreshes once for five rejected calls, and never shows the SDK the refresh token", async () => {
   const as = await server()
   const { session } = await loggedIn(as)
   const target = await mcpServer()
@@ -98,7 +98,7 @@ test("the MCP adapter (SDK 1) refreshes once for five refused calls, and never s
   ])
 })
 
-test("the MCP adapter (SDK 1) shows no token to a server that refuses the application's own credentials", async () => {
+test("the MCP adapter (SDK 1) shows no token to a server that rejects the application's own credentials", async () => {
   const as = await server()
   const { session } = await loggedIn(as)
   const foreign = await api({ answer: (_, response) => response.writeHead(401).end() })
@@ -140,7 +140,7 @@ test("the MCP adapter (SDK 1) starts a login if there is none, and the session k
   expect(own.opened).toHaveLength(1)
 })
 
-test("the MCP adapter (SDK 2) refreshes once for five refused calls", async () => {
+test("the MCP adapter (SDK 2) refreshes once for five rejected calls", async () => {
   const as = await server()
   const { session } = await loggedIn(as)
   const target = await mcpServer()
@@ -158,7 +158,7 @@ test("the MCP adapter (SDK 2) refreshes once for five refused calls", async () =
   expect(as.counters().posts).toBe(1)
 })
 
-test("SDK 2: a token that is refused right after a refresh is replaced too", async () => {
+test("SDK 2: a token that is rejected right after a refresh is replaced too", async () => {
   const as = await server()
   const { session } = await loggedIn(as)
   const target = await mcpServer()

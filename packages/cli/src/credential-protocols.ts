@@ -25,9 +25,9 @@ export type Ask =
 
 export interface Answer {
   readonly value: JsonValue
-  /** The answer in the program's own format. */
+  /** The response in the program's own format. */
   readonly text: string
-  /** True if the program expects an exit code for failure together with this answer. */
+  /** True if the program expects an exit code for failure together with this response. */
   readonly isFault?: boolean
 }
 
@@ -72,7 +72,7 @@ export function credentialOf({ expiresAt, idToken }: IdToken): Credential {
 }
 
 /**
- * Returns the credentials for a token, or null if AWS refuses the token.
+ * Returns the credentials for a token, or null if AWS rejects the token.
  *
  * @throws QuorateError `AWS_REFUSED`, `AWS_UNAVAILABLE`.
  */
@@ -81,7 +81,7 @@ export type Reply = (token: Credential) => Promise<Answer | null> | Answer
 /**
  * Reads the program's input, which is possible only once.
  *
- * @returns a function that answers with a token, or the answer itself if the program asks for a
+ * @returns a function that answers with a token, or the response itself if the program asks for a
  *   host that gets no token.
  */
 export function replyTo(ask: Ask, username?: string): Reply | Answer {
@@ -162,7 +162,7 @@ function gitCredential(host: string, username = usernameFor(host)): Reply | Answ
   const request = gitRequest()
   const name = request["host"]?.toLowerCase() ?? ""
   const isPrivate = request["protocol"] === "https" || isLoopback(name.replace(/:\d+$/, ""))
-  // After an empty answer git asks the next helper, or the user.
+  // After an empty response git asks the next helper, or the user.
   if (name !== host || !isPrivate) return { value: {}, text: "" }
   return ({ accessToken, expiresAt }) => {
     const value = {

@@ -1,5 +1,5 @@
 /**
- * Reads the text that a user gives to a command in a file, or on stdin as `-`. Refuses a file with
+ * Reads the text that a user gives to a command in a file, or on stdin as `-`. Rejects a file with
  * a client's secret or key, or with a store's URL, if other users can read it.
  */
 

@@ -12,8 +12,8 @@ import { profileDirectory } from "#internal/io/machine/profile"
 import type * as FastPath from "./fast-path.ts"
 
 export const runPlainCommand: typeof FastPath.runPlainCommand = (command, stored) => {
-  // A command that finds no host runs a whole member. That needs other functions than a guest, so
-  // V8's code is kept for each of the two.
+  // A command that finds no primary process runs a whole member. That needs other functions than an
+  // IPC client, so V8's code is kept for each of the two.
   const isIpcClient = existsSync(profileDirectory(command.profile).socket)
   const use = `${command.name}${isIpcClient ? "-guest" : ""}`
   const file = fileURLToPath(new URL("daily.cjs", import.meta.url))

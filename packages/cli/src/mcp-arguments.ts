@@ -1,7 +1,7 @@
 /**
  * Reads the arguments of `quorate mcp URL`. They are the same as those of mcp-remote 0.15.1, so
  * that users only replace one word in the configuration of their clients. This file decides which
- * arguments are accepted without effect, and which are refused with an alternative.
+ * arguments are accepted without effect, and which are rejected with an alternative.
  */
 
 import { shellWord } from "#base/typed"
@@ -68,7 +68,7 @@ export const NEEDLESS: Readonly<Record<string, string>> = {
   "--auth-success-url <url>": "the browser shows quorate's own page",
 }
 
-/** Options of mcp-remote that are refused, and what to do instead. */
+/** Options of mcp-remote that are rejected, and what to do instead. */
 export const REFUSED: Readonly<Record<string, string>> = {
   "--client-credentials": "quorate manages user logins; a service can request its own token",
   "--token-endpoint <url>": "it belongs to --client-credentials, which is not supported",
@@ -234,7 +234,8 @@ function ignored(patterns: readonly string[] = []): ((tool: string) => boolean) 
   if (patterns.length === 0) return undefined
   const all = patterns.map((pattern) => {
     const parts = pattern.split("*").map((part) => part.replaceAll(/[^\w]/g, String.raw`\$&`))
-    // The first occurrence of each middle part is final, so that a long name causes no backtracking.
+    // The first occurrence of each middle part is final, so that a long name causes no
+    // backtracking.
     const steps = parts.map((part, at) => {
       if (at === 0) return part
       return at === parts.length - 1 ? `.*${part}` : `(?=(.*?${part}))\\${at}`

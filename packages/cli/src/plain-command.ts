@@ -43,7 +43,7 @@ const OPTIONS: Readonly<
   status: {},
 }
 
-/** Returns null for a value that only the full parser understands, or refuses. */
+/** Returns null for a value that only the full parser understands, or rejects. */
 type Read = (value: string) => string | number | null
 
 function plainWord(value: string): string | null {

@@ -1,6 +1,6 @@
 /**
  * Keeps adopted programs working after a new login. A program's file still has the access token of
- * the previous login. The server refuses that token, but the program would go on using it until its
+ * the previous login. The server rejects that token, but the program would go on using it until its
  * expiry time, which may be an hour away.
  */
 

@@ -39,7 +39,7 @@ function isLoadingStorage({ members, storageWitness }: ClusterStatus): boolean {
   return storageWitness === "pending" || (storageWitness === "ok" && votes)
 }
 
-/** Refuses a profile that does not exist, unless the login is in a store. */
+/** Rejects a profile that does not exist, unless the login is in a store. */
 export function requireLogin({ profile, store }: Context): void {
   if (store === undefined) requireProfile(profile)
 }

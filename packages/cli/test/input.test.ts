@@ -42,7 +42,7 @@ test.each([
   ["a variable", "CLIENT_SECRET=$(pass show app)", /line 1 is only a placeholder/],
   ["broken JSON", '{"client_id": "app"\n"client_secret": "a"}', /line 2/],
 ])(
-  "a secret's file with %s is refused with the reason, and the error does not contain its text",
+  "a secret's file with %s is rejected with the reason, and the error does not contain its text",
   (_, text, message) => {
     expect(() => read(text)).toThrow(message)
   },

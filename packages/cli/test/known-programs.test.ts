@@ -20,7 +20,7 @@ function isRefused(file: object): boolean {
   return ignoresTokenUrl(text, login!)
 }
 
-test("the file of Google's Python library is refused, because the library ignores its token URL", () => {
+test("the file of Google's Python library is rejected, because the library ignores its token URL", () => {
   const file = { client_id: "app", client_secret: "s", token_uri: GOOGLE }
   expect(isRefused(file)).toBe(true)
   // Files of oauth2client, and files that name another server than Google's, are accepted.

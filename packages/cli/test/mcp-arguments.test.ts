@@ -77,6 +77,6 @@ test.each<[string, string, string | undefined, McpCommandOptions, string]>([
   ["a client without an id", URL, undefined, { staticOauthClientInfo: "{}" }, "has no client_id"],
   ["a parameter without a value", URL, undefined, { authorizeParam: ["x"] }, "NAME=VALUE"],
   ["another machine's port", URL, undefined, { host: "example.com" }, "--host must be"],
-])("`mcp` refuses arguments with %s and says what is wrong", (_, url, port, said, problem) => {
+])("`mcp` rejects arguments with %s and says what is wrong", (_, url, port, said, problem) => {
   expect(() => remoteOf(url, port, said)).toThrow(problem)
 })

@@ -48,7 +48,7 @@ test.each([
   ])
 })
 
-test("a released file loses the lifetime that the program has saved from the gateway's answer", () => {
+test("a released file loses the lifetime that the program has saved from the gateway's response", () => {
   const file = join(directory(), "token.json")
   const textOf = (token: string, life: string): string =>
     `{\n  "refresh_token": "${token}",\n  "url": "${token === OURS ? GATEWAY : "https://auth.example/token"}"${life}\n}\n`

@@ -38,11 +38,11 @@ test.each([
   ["", /^no device matches ""$/],
   ["laptop", /^"laptop" is this device itself$/],
   ["a\nb", /^no device matches "a\\nb"$/],
-])("`remove` refuses %j, which does not name another device", (meant, message) => {
+])("`remove` rejects %j, which does not name another device", (meant, message) => {
   expect(() => memberMeant(meant, MEMBERS)).toThrow(message)
 })
 
-test("`remove` refuses a name that two devices have, and shows their fingerprints to tell them apart", () => {
+test("`remove` rejects a name that two devices have, and shows their fingerprints to tell them apart", () => {
   const twins = [...MEMBERS, member("desk", "twin")]
   const [one, other] = [fingerprint(DESK), fingerprint(keyOf("twin"))]
 

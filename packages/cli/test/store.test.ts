@@ -67,7 +67,7 @@ test.each([
   [{ QUORATE_STORE: "redis://db", QUORATE_KEY: KEY }, {}, "invite", /logins that devices share/],
   [{ QUORATE_KEY: KEY }, { account: "a", profile: "p" }, "token", /omit --account/],
 ])(
-  "the command refuses a store that it cannot use: variables %j, options %j, command %s",
+  "the command rejects a store that it cannot use: variables %j, options %j, command %s",
   (variables, choice, command, said) => {
     withVariables(variables)
 

@@ -38,7 +38,7 @@ export const SUBPROTOCOL = "quorate.v1"
 const SECRET_SUBPROTOCOL = "bearer."
 
 /**
- * Refuses requests from pages of other sites. Returns null if the request may continue.
+ * Rejects requests from pages of other sites. Returns null if the request may continue.
  *
  * A page can make its own name point to 127.0.0.1 (DNS rebinding). Its origin is then the same as
  * the gateway's, but the `Host` header still has the page's name. Addresses need no list, because a
@@ -101,7 +101,7 @@ export type { Permit }
 
 /**
  * Admits a request that concerns an account, and counts it until it closes. Returns the reason if
- * the request is refused.
+ * the request is rejected.
  */
 export function admit<R extends Right>(
   headers: IncomingHttpHeaders,

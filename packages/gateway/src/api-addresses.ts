@@ -1,6 +1,6 @@
 /**
  * Rewrites the API's addresses in response headers so that they lead to the gateway. A client
- * follows them with the header that it always sends. At the API itself it would be refused, and
+ * follows them with the header that it always sends. At the API itself it would be rejected, and
  * would disclose the gateway's secret.
  */
 
@@ -9,7 +9,7 @@ import { TLSSocket } from "node:tls"
 
 /** All of the API's paths can be reached below this one, even those that the gateway has too. */
 const UPSTREAM_PATH = "/upstream"
-/** Replaces addresses at the API's host that `--upstream` doesn't cover. The gateway refuses it. */
+/** Replaces addresses at the API's host that `--upstream` doesn't cover. The gateway rejects it. */
 export const OUTSIDE_PATH = "/upstream-outside/"
 /** Paths that the gateway may answer itself. `//name` would even mean another server. */
 const NEEDS_PREFIX =

@@ -1,7 +1,7 @@
 /**
  * Answers the most frequent request, `GET /v1/token` without parameters, while the token is valid.
  * It skips the router, which is a large part of the cost of so small a request. The request is
- * admitted like any other, and whatever needs a refusal or a wait is left to `routes.ts`.
+ * admitted like any other, and whatever needs a rejection or a wait is left to `routes.ts`.
  */
 
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:http"

@@ -79,7 +79,7 @@ export function secretOf(directory: string, name: string): string {
   return kept === null ? secret : Buffer.from(kept).toString("latin1")
 }
 
-/** The gateway makes its default client by itself, so that one is never refused. */
+/** The gateway makes its default client by itself, so that one is never rejected. */
 function refuseBeyondLimit(directory: string, name: string): void {
   const names = namesIn(directory)
   if (name !== DEFAULT_CLIENT && names.length >= CLIENTS_MAX) {
@@ -182,7 +182,7 @@ export function checkName(name: string): void {
 }
 
 /**
- * Refuses a name that differs from a known one only in capitals. On Windows and macOS `Editor` and
+ * Rejects a name that differs from a known one only in capitals. On Windows and macOS `Editor` and
  * `editor` are the same file, so the two clients would share a secret.
  */
 function refuseOtherCase(directory: string, name: string, path: string): void {

@@ -70,7 +70,7 @@ export class Successors {
 }
 
 /**
- * Returns the gateway's answer, or null if `number` isn't valid.
+ * Returns the gateway's response, or null if `number` isn't valid.
  *
  * @param port the port at which the gateway was asked.
  */

@@ -49,8 +49,8 @@ const STATUS_OF_KIND: Readonly<Record<ErrorKind, number>> = {
   store: 503,
 }
 /**
- * With these errors the authorization server refuses the gateway's login. The gateway itself
- * doesn't refuse its client.
+ * With these errors the authorization server rejects the gateway's login. The gateway itself
+ * doesn't reject its client.
  */
 const BY_THE_SERVER: ReadonlySet<ErrorCode> = new Set(["CLIENT_REFUSED", "TARGET_REFUSED"])
 /** The number of seconds after which a client should ask again. */
@@ -91,7 +91,7 @@ export function problemOf(error: unknown): Problem {
   const { code, message } = error
   // The hint names commands, because everyone who runs a gateway has the command.
   const hint = error.hint === undefined ? null : forCommand(error.hint)
-  // A 403 would mean that the gateway refuses its own client.
+  // A 403 would mean that the gateway rejects its own client.
   const status = BY_THE_SERVER.has(code) ? 502 : STATUS_OF_KIND[error.kind]
   return { status, code, message, hint, retryAfter: status === 503 ? RETRY_SECONDS : null }
 }

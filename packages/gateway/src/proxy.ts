@@ -135,7 +135,7 @@ export class Upstream {
       const stream = (to: ClientRequest): void => {
         isStreaming = true
         // A pipeline would end the client's connection if the API stops reading early. Then the
-        // answer could not be sent.
+        // response could not be sent.
         incoming.pipe(to)
       }
       const send = (signed: Signed): Promise<IncomingMessage> =>
@@ -146,7 +146,7 @@ export class Upstream {
       await pipeline(answer, outgoing)
     } catch (error) {
       // If the response breaks off, the connection is cut. Otherwise the client would think that
-      // the answer is complete.
+      // the response is complete.
       if (!outgoing.headersSent && !outgoing.destroyed) throw error
       outgoing.destroy()
     } finally {

@@ -311,7 +311,7 @@ function withNextAttempt(what: Problem, seen: AccountView | undefined): Problem 
   return { ...what, retryAfter: Math.max(what.retryAfter, seconds) }
 }
 
-/** Lets a page read the response. Requests from forbidden origins were refused earlier. */
+/** Lets a page read the response. Requests from forbidden origins were rejected earlier. */
 function allowOrigin({ headers: { origin } }: IncomingMessage, outgoing: ServerResponse): void {
   if (origin === undefined) return
   outgoing.setHeader("access-control-allow-origin", origin)

@@ -223,7 +223,7 @@ function serverOf(tls: Tls | null, onRequest: RequestListener): Server {
 
 /**
  * Tells a client that waits before it sends the body to go on, but only when the body is read. The
- * API behind the gateway may refuse the request before that.
+ * API behind the gateway may reject the request before that.
  */
 function askForBodyLate(request: IncomingMessage, response: ServerResponse): void {
   const read = request._read.bind(request)

@@ -102,7 +102,7 @@ export function metadataOf(origin: string): JsonObject {
 interface GivenToken {
   readonly accessToken: string
   readonly atMs: number
-  /** False if the program got this token because its API had refused the one before. */
+  /** False if the program got this token because its API had rejected the one before. */
   readonly mayBeRefused: boolean
 }
 
@@ -177,10 +177,10 @@ export class TokenEndpoint {
   }
 
   /**
-   * Returns the token that an API has refused, as far as the request shows that. Codex says so in
+   * Returns the token that an API has rejected, as far as the request shows that. Codex says so in
    * its request. Other programs just ask again while their token is still valid. A script that asks
    * at each start does the same, and must not cause a refresh each time. So after a program got a
-   * token in place of a refused one, asking again no longer counts as a refusal.
+   * token in place of a rejected one, asking again no longer counts as a rejection.
    */
   #tokenRefusedByApi(key: string, form: OAuthForm): string | undefined {
     const given = this.#given.get(key)

@@ -29,7 +29,7 @@ test("the gateway answers only a client with a secret, except for its health che
   expect((await one.ask("/v1/status")).status).toBe(200)
 })
 
-test("the gateway refuses a page of another origin or host name, even with the secret", async () => {
+test("the gateway rejects a page of another origin or host name, even with the secret", async () => {
   const one = await served({ origins: ["https://app.example"], hosts: ["gateway.example"] })
   const authorization = `Bearer ${one.secret}`
   const statusOf = async (headers: Readonly<Record<string, string>>): Promise<unknown> =>
@@ -47,7 +47,7 @@ test("the gateway refuses a page of another origin or host name, even with the s
   expect(await statusOf({ "sec-fetch-site": "none" })).toBe(200)
 
   // A browser first asks whether the page is allowed, without the secret. An allowed page may then
-  // read the answer.
+  // read the response.
   const headers = {
     origin: "https://app.example",
     "access-control-request-method": "GET",
@@ -62,7 +62,7 @@ test("the gateway refuses a page of another origin or host name, even with the s
   }
 })
 
-test("a running gateway accepts a new client and refuses a revoked one", async () => {
+test("a running gateway accepts a new client and rejects a revoked one", async () => {
   const one = await served()
   const secret = secretOf(one.clients, "editor")
   const authorization = `Bearer ${secret}`

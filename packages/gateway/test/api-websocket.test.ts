@@ -17,7 +17,7 @@ interface Joined extends Served {
   open(path: string, protocols?: readonly string[]): WebSocket
 }
 
-/** An API that sends every message back. It refuses the tokens for which `refuses` returns true. */
+/** An API that sends every message back. It rejects the tokens for which `refuses` returns true. */
 async function echo(refuses: (token: string) => boolean = () => false): Promise<Joined> {
   const heard: IncomingMessage[] = []
   const api = createServer((_, response) => response.writeHead(418).end("no"))
@@ -95,7 +95,7 @@ test("a browser's WebSocket, whose secret is a protocol, gets a protocol that it
   ])
 })
 
-test("a WebSocket is requested once more if the API refuses the token", async () => {
+test("a WebSocket is requested once more if the API rejects the token", async () => {
   let old = ""
   const one = await echo((token) => token === old)
   old = (await one.session.getToken()).accessToken
@@ -112,7 +112,7 @@ test("a client is told why the API opens no WebSocket", async () => {
   expect((answer as IncomingMessage).statusCode).toBe(401)
 })
 
-test("the API's refusal of a WebSocket is passed on completely, but sets no cookie for a page", async () => {
+test("the API's rejection of a WebSocket is passed on completely, but sets no cookie for a page", async () => {
   const api = createServer().on("upgrade", (_, socket) =>
     socket
       .on("error", () => {})

@@ -20,7 +20,7 @@ test("the cached token has the same headers and fields as from the router", asyn
   expect(await read("/v1/token")).toEqual(await read(ROUTED))
 })
 
-test("the cached token is refused wherever the router refuses it", async () => {
+test("the cached token is rejected wherever the router rejects it", async () => {
   const one = await served()
   const secret = secretOf(one.clients, "editor")
   const authorization = `Bearer ${secret}`

@@ -76,7 +76,7 @@ test("a client connects to a restarted gateway again, and returns its token in t
   expect(one.as.counters().posts).toBe(1)
 })
 
-test("a session can be opened before its gateway runs, and reports that the gateway refuses it", async () => {
+test("a session can be opened before its gateway runs, and reports that the gateway rejects it", async () => {
   const one = await served()
   const { url } = one.gateway
   expect(await codeOf(through({ ...one, secret: "wrong" }))).toBe("GATEWAY_REFUSED")
@@ -93,7 +93,7 @@ test("a session can be opened before its gateway runs, and reports that the gate
   expect(one.as.counters().posts).toBe(0)
 })
 
-test("a gateway's client refuses methods and options that only a member has", async () => {
+test("a gateway's client rejects methods and options that only a member has", async () => {
   const session = await through(await served())
   const secret = "x"
 
@@ -113,7 +113,7 @@ test("a gateway's client refuses methods and options that only a member has", as
   )
 })
 
-test("a client that refuses every token gets the current one after five refreshes", async () => {
+test("a client that rejects every token gets the current one after five refreshes", async () => {
   vi.stubEnv("QUORATE_REFRESHES_PER_MINUTE", "")
   const one = await served()
   const session = await through(one)

@@ -55,7 +55,7 @@ describe("GET /v1/token", () => {
     expect(generation).toBeGreaterThan(1)
   })
 
-  test("GET /v1/token refreshes only once for a token that an API refused, even if several clients report it", async () => {
+  test("GET /v1/token refreshes only once for a token that an API rejected, even if several clients report it", async () => {
     const { as, ask, session } = await served()
     const { accessToken } = await session.getToken()
     const digest = createHash("sha256").update(accessToken).digest("hex")
@@ -83,7 +83,7 @@ describe("POST /v1/refresh", () => {
     expect(await refresh('{"force": true}')).toMatchObject({ generation: 4 })
   })
 
-  test("POST /v1/refresh refuses an invalid body or query of any size, without a refresh", async () => {
+  test("POST /v1/refresh rejects an invalid body or query of any size, without a refresh", async () => {
     const { as, ask } = await served()
     const bodies: readonly (readonly [string, number, string])[] = [
       ["{", 400, "INVALID_REQUEST"],

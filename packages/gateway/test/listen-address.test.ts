@@ -52,7 +52,7 @@ test("a gateway listens without TLS only on loopback and socket files", () => {
   expect(others.filter(isRefused)).toEqual(others)
 })
 
-test("an unusable certificate of the gateway is refused with the reason, and none of its content", () => {
+test("an unusable certificate of the gateway is rejected with the reason, and none of its content", () => {
   const at = directory()
   const file = (name: string, text: string): string => {
     writeFileSync(join(at, name), text)

@@ -190,7 +190,7 @@ test.each(SERVER_KINDS)(
   },
 )
 
-test("a login that the server refuses goes back to its program, wherever the command is killed", async () => {
+test("a login that the server rejects goes back to its program, wherever the command is killed", async () => {
   const lab = await moving({})
   const { as, clients, file, session } = lab
   const settle = (): Promise<unknown> => Mover.run(clients, session, (mover) => mover.settle())
@@ -213,7 +213,7 @@ test("a login that the server refuses goes back to its program, wherever the com
   expect(code).toBe("LOGIN_REQUIRED")
 })
 
-test("a login that the server refuses goes back to its program although the cluster's answer is lost", async () => {
+test("a login that the server rejects goes back to its program although the cluster's response is lost", async () => {
   const lab = await moving({})
   const { as, clients, file, session } = lab
   await lab.login()

@@ -1,5 +1,5 @@
-// The gateway's answers match its OpenAPI description. Each described answer occurs, in the
-// described form, and no other answer does.
+// The gateway's responses match its OpenAPI description. Each described answer occurs, in the
+// described form, and no other response does.
 
 import { createHash } from "node:crypto"
 
@@ -37,7 +37,7 @@ function fits(schema: unknown, value: unknown): void {
   expect(error?.issues ?? []).toEqual([])
 }
 
-test("every answer of the gateway matches its OpenAPI description", async () => {
+test("every response of the gateway matches its OpenAPI description", async () => {
   const one = await served()
   const seen = new Set<string>()
   const ask = async (method: string, path: string, init: RequestInit = {}): Promise<void> => {
@@ -102,7 +102,7 @@ test("every answer of the gateway matches its OpenAPI description", async () => 
     ),
   )
   // Other tests cover the streams and the limits for many clients. If a refresh finds no quorum,
-  // the answer is the same as for a token.
+  // the response is the same as for a token.
   const elsewhere =
     /^GET \/v1\/ws |^GET \/v1\/events 200|^POST \/v1\/refresh 503|^POST \/v1\/proof 50[23]|^GET \/readyz 503| 429$/
   const expected = all.filter((name) => !elsewhere.test(name))

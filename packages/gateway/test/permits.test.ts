@@ -24,7 +24,7 @@ const BODIES: Readonly<Record<string, string>> = {
   "POST /v1/refresh": '{"epoch":0,"generation":0}',
 }
 
-/** The expected status of each answer, or the account whose token the answer or the API got. */
+/** The expected status of each response, or the account whose token the response or the API got. */
 type Row = readonly [path: string, ...answers: readonly (number | string)[]]
 
 /** An API that answers with the `Authorization` header that it received. */

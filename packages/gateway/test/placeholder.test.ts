@@ -134,7 +134,7 @@ test("a released program is unknown on the other devices, and a local client is 
 test.each([
   ["build-", 256, "at most 256 clients"],
   ["adopted.", 16, "at most 16 programs"],
-])("one client %s* too many is refused, and no other is locked out", (prefix, limit, message) => {
+])("one client %s* too many is rejected, and no other is locked out", (prefix, limit, message) => {
   const clients = directory()
   for (let at = 0; at < limit; at += 1)
     writeFileSync(join(clients, prefix + at), String(at).padEnd(43, "x"), { mode: 0o600 })

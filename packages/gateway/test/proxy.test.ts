@@ -227,7 +227,7 @@ test("the gateway's proxy rewrites the API's address in every header that a clie
   expect(await (await one.ask("/upstream-outside/")).text()).toContain("--upstream")
 })
 
-test("the gateway's proxy refreshes a refused token once and repeats the request, unless its body was a stream", async () => {
+test("the gateway's proxy refreshes a rejected token once and repeats the request, unless its body was a stream", async () => {
   const refused = new Set<string>()
   const bodies: string[] = []
   const one = await behind((incoming, outgoing) => {
@@ -363,7 +363,7 @@ test("the gateway's proxy repeats a GET whose idle connection the API has just c
   expect(methods).toEqual(["GET", "GET", "DELETE"])
 })
 
-test("the gateway's proxy sends a large body only when the API wants it, so that a refused token costs no upload", async () => {
+test("the gateway's proxy sends a large body only when the API wants it, so that a rejected token costs no upload", async () => {
   const length = 3_000_000
   const one = await behind((incoming, response) => {
     void textOf(incoming).then((body) => response.end(String(body.length)))

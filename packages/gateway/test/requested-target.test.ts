@@ -52,7 +52,7 @@ test.each([
   expect(targetForRequest(form, facts, "imap openid")).toEqual(expected)
 })
 
-test("only a program that asks for less than the token allows gets no scope in the answer", () => {
+test("only a program that asks for less than the token allows gets no scope in the response", () => {
   expect(asksForLess({ scope: "openid" }, "openid imap")).toBe(true)
   expect(asksForLess({ scope: "imap openid" }, "openid imap")).toBe(false)
   expect(asksForLess({ scope: "openid other" }, "openid imap")).toBe(false)

@@ -185,14 +185,14 @@ test("the placeholder is also accepted as the client's password, and takes prece
   expect([basic.status, json.status]).toEqual([200, 200])
 })
 
-test("a program gets a new token if an API refused the old one, but not just because the program was restarted", async () => {
+test("a program gets a new token if an API rejected the old one, but not just because the program was restarted", async () => {
   const one = await program()
   const next = async (form = {}): Promise<unknown> =>
     ((await (await one.refresh(form)).json()) as { readonly access_token: string }).access_token
   const first = await next()
 
   expect(await next()).toBe(first)
-  // On a busy machine the first answer may be that the program has to ask again.
+  // On a busy machine the first response may be that the program has to ask again.
   const second = await vi.waitFor(async () => {
     const token = await next({ refresh_reason: "unauthorized_recovery" })
     expect(token).toBeTypeOf("string")
@@ -274,7 +274,7 @@ test("a program that wants to log in by itself is told which commands do that", 
   ])
 })
 
-test("a program that names an API gets that API's token, and an API that the login does not name is refused", async () => {
+test("a program that names an API gets that API's token, and an API that the login does not name is rejected", async () => {
   const { as, session } = await loggedInForApis()
   const clients = join(directory(), "gateway")
   const placeholder = placeholderFor(clients, "notes")

@@ -17,7 +17,7 @@ import {
   RemoteError,
 } from "./message.ts"
 
-/** The longest reason for a refused request that is kept, in characters. The rest is dropped. */
+/** The longest reason for a rejected request that is kept, in characters. The rest is dropped. */
 const REASON_MAX = 300
 
 /** Where a stream can be resumed. A new one is the beginning. */
@@ -173,7 +173,7 @@ export function isWebPage(text: string): boolean {
   return /^\s*<(?:!doctype\s+html|html|head|body)\b/i.test(text)
 }
 
-/** Why the server refused a request, as one line for users. */
+/** Why the server rejected a request, as one line for users. */
 export function refusalReason(text: string): string {
   const line = text.trimStart().startsWith("<") ? "" : text.replaceAll(/[\p{Cc}\s]+/gu, " ").trim()
   return line.length > REASON_MAX ? `${line.slice(0, REASON_MAX)}...` : line

@@ -33,7 +33,7 @@ const INVALID_REQUEST = -32_600
 const LAST_ANSWERS_MS = 1_000
 
 /**
- * The longest answer that a client gets from its program, in bytes. The MCP SDK for TypeScript
+ * The longest response that a client gets from its program, in bytes. The MCP SDK for TypeScript
  * closes the connection at 10 MB, which includes the beginning of the next message.
  */
 const ANSWER_BYTES_MAX = 10 * 1_048_576 - 65_536
@@ -49,7 +49,7 @@ export interface BridgeOptions {
    * logged in.
    */
   readonly folder?: LoginFolder | undefined
-  /** Tells the user what no answer can say. */
+  /** Tells the user what no response can say. */
   readonly tellUser: (text: string) => void
 }
 
@@ -134,7 +134,7 @@ class Client {
     this.#events.emit("answered")
   }
 
-  /** Never fails. The client gets the error as an answer, or the user reads it. */
+  /** Never fails. The client gets the error as a response, or the user reads it. */
   async #send(message: Message, signal: AbortSignal): Promise<void> {
     try {
       refuseHidden(message, this.#options.isIgnored)

@@ -1,6 +1,6 @@
 /**
  * Hides tools from a client. Hidden tools are left out of the response to `tools/list`, and calls
- * to them are refused.
+ * to them are rejected.
  */
 
 import { isJsonObject } from "#oauth/json"

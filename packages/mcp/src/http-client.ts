@@ -26,7 +26,7 @@ import { RemoteError } from "./message.ts"
 const KEEP_ALIVE_MS = 30_000
 const REDIRECTS_MAX = 5
 
-/** The request that a token is for. A user only waits for the answer to a `POST`. */
+/** The request that a token is for. A user only waits for the response to a `POST`. */
 export type Asking = Pick<HttpRequest, "method" | "signal">
 
 /** Provides the access token. */

@@ -20,8 +20,8 @@ const FILE = "answers.json"
 /** The longest cache file for one server, in characters. */
 const LENGTH_MAX = 8_388_608
 /**
- * How long to wait before a cached answer is used, in ms. The most impatient client gives up after
- * 10 s, which have to be enough for a greeting and a list.
+ * How long to wait before a cached response is used, in ms. The most impatient client gives up
+ * after 10 s, which have to be enough for a greeting and a list.
  */
 const USE_CACHE_AFTER_MS = 4_000
 
@@ -29,7 +29,7 @@ const USE_CACHE_AFTER_MS = 4_000
 interface CachedRequest {
   readonly key: string
   readonly message: Message
-  /** The cached answer that the client got, or null if the client still waits. */
+  /** The cached response that the client got, or null if the client still waits. */
   usedAnswer: string | null
 }
 
@@ -39,7 +39,7 @@ export class ServerWithCache {
   readonly #folder: LoginFolder | null
   readonly #requests = new Map<Message["id"], CachedRequest>()
   /**
-   * True if the client was greeted with a cached answer, and the server hasn't answered anything
+   * True if the client was greeted with a cached response, and the server hasn't answered anything
    * since.
    */
   #wasGreetedFromCache = false
@@ -57,7 +57,9 @@ export class ServerWithCache {
     this.#folder = folder
   }
 
-  /** Like `send` of {@link RemoteServer}, but also resolves when the client got a cached answer. */
+  /**
+   * Like `send` of {@link RemoteServer}, but also resolves when the client got a cached response.
+   */
   async send(message: Message, signal: AbortSignal): Promise<void> {
     const isEarly = this.#wasGreetedFromCache
     const asked = this.#trackRequest(message)

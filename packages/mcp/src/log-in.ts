@@ -165,7 +165,7 @@ async function makeLogin(
 
 /**
  * True if there is a login that works. Another process may have logged in while this one was
- * starting. If the client was refused, that may have been a proxy, or a server that was just
+ * starting. If the client was rejected, that may have been a proxy, or a server that was just
  * starting. So this refreshes once more: if that succeeds, the login works.
  */
 async function hasWorkingLogin(
@@ -215,7 +215,7 @@ async function logInAs(
   const { account = null, key, openBrowser, parameters, url, way } = options
   const { api, endpoints, issuer, server } = found
   // A profile that was used before knows its provider, with the client's secret. The same provider
-  // without the secret would be refused as another one.
+  // without the secret would be rejected as another one.
   const isComplete = folder.record()?.profile === profile && clientSecret === undefined
   const provider = { clientAuthentication, clientId, clientSecret, issuer, ...endpoints }
   const session = await openSession({

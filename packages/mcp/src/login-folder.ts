@@ -68,7 +68,7 @@ export interface LoginProgress {
   /** What the user has to do, in one line, or null if there is nothing to do yet. */
   readonly task: string | null
   /**
-   * `declined` if the user refused, or did nothing for too long. Null if the login is in progress,
+   * `declined` if the user rejected, or did nothing for too long. Null if the login is in progress,
    * provided that the process still exists.
    */
   readonly end: "done" | "declined" | "failed" | null

@@ -8,7 +8,7 @@ import { isJsonObject, type JsonObject, parseJson } from "#oauth/json"
 /** The longest message in either direction, in characters. */
 export const MESSAGE_MAX: number = 64 * 1_024 * 1_024
 
-/** The server did not accept a message, or its answer was lost. The text is written for users. */
+/** The server did not accept a message, or its response was lost. The text is written for users. */
 export class RemoteError extends Error {
   /** True if no MCP server answered, but something else or nothing at all. */
   readonly isNoServer: boolean

@@ -45,8 +45,8 @@ export function earlierClient({ found, options, folder, scopes }: LoginNeeds): C
 
 /**
  * Returns the earlier client, or a new one if the server has forgotten the earlier one. Some login
- * pages refuse every request that doesn't come from a browser, and a firewall may refuse a single
- * one. So the new client is used only if the page accepts it, and then still refuses the earlier
+ * pages reject every request that doesn't come from a browser, and a firewall may reject a single
+ * one. So the new client is used only if the page accepts it, and then still rejects the earlier
  * one.
  */
 export async function replaceIfForgotten(

@@ -48,7 +48,7 @@ const RESUMES_MAX = 5
 const HEADER_MISMATCH = -32_020
 /** The most pages of a tool list that are read to find one tool. */
 const PAGES_MAX = 100
-/** Statuses with which a server that only has the old SSE transport refuses a message. */
+/** Statuses with which a server that only has the old SSE transport rejects a message. */
 const NOT_POSTED = new Set([400, 404, 405])
 const OLD_STREAM_MS = 3_000
 

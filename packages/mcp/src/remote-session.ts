@@ -214,7 +214,7 @@ function sessionIdIn({ headers }: IncomingMessage): string | null {
 
 /**
  * True if the server doesn't know the session. It should answer 404 then. After a 400 it has done
- * nothing either, unless it refuses this very request for another reason.
+ * nothing either, unless it rejects this very request for another reason.
  */
 function isForgotten({ head: { statusCode }, text }: ServerAnswer, message: Message): boolean {
   if (statusCode === 404 || statusCode === 410) return true

@@ -23,11 +23,11 @@ export interface LoginRequirements {
   /** Scopes to request in addition to the usual ones. */
   readonly scope?: string | undefined
   /**
-   * `sha256:HEX` of a token that the server refuses. If a login still has this token, the login has
+   * `sha256:HEX` of a token that the server rejects. If a login still has this token, the login has
    * ended.
    */
   readonly rejected?: string | undefined
-  /** True if the server refuses the client's registration, so that another one is needed. */
+  /** True if the server rejects the client's registration, so that another one is needed. */
   readonly isClientRefused?: boolean | undefined
   /** The header `WWW-Authenticate` of the response that asked for a login. */
   readonly challenge?: string | undefined
@@ -108,7 +108,7 @@ export class SharedLogin implements TokenSource {
     return watchFollowed(folder.recordFile, look) ?? (() => {})
   }
 
-  /** Requests that need a token at the same time share one answer. */
+  /** Requests that need a token at the same time share one response. */
   async #ask(requirement: TokenRequirement, asking: Asking): Promise<Token> {
     this.#asking ??= this.#askCluster(requirement).finally(() => void (this.#asking = null))
     try {

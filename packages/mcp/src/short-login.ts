@@ -16,7 +16,7 @@ const FILE = "token.json"
 const CONTEXT = "mcp token"
 /**
  * The lifetime of a token for which the server named none, in ms. The token is used until the
- * server refuses it, or for this long at most.
+ * server rejects it, or for this long at most.
  */
 const ENDLESS_MS = 365 * 86_400_000
 /**

@@ -1,4 +1,4 @@
-/** Tells a client that the server has forgotten from other refusals. */
+/** Tells a client that the server has forgotten from other rejections. */
 
 import type { QuorateError } from "#base/errors"
 import { kindOfCode } from "#oauth/servers/refusals"

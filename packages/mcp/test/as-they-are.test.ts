@@ -67,7 +67,7 @@ test.each([
   },
 )
 
-test("a request that the server refuses with 400 doesn't end the session, and isn't sent again", async () => {
+test("a request that the server rejects with 400 doesn't end the session, and isn't sent again", async () => {
   const methods: string[] = []
   const url = await serve((_, response, body) => {
     if (body === "") return response.writeHead(405).end()
@@ -168,7 +168,7 @@ test("a client's first call waits for a server that does not listen yet", async 
 test.each([
   ["JSON", (text: string) => text],
   ["events", (text: string) => `event: message\ndata: ${text}\n\n`],
-])("an answer of %s without a content type is understood", async (_, form) => {
+])("a response of %s without a content type is understood", async (_, form) => {
   const url = await serve((_request, response, body) => {
     response.end(form(JSON.stringify({ jsonrpc: "2.0", id: JSON.parse(body).id, result: {} })))
   })

@@ -175,7 +175,7 @@ function result(id: number | undefined, value: object = {}): string {
   return JSON.stringify({ jsonrpc: "2.0", id, result: value })
 }
 
-test("a request that is refused with 401 is sent once more, with the next token", async () => {
+test("a request that is rejected with 401 is sent once more, with the next token", async () => {
   const seen: (string | undefined)[] = []
   const url = await mockServer(({ id }, response, { headers }) => {
     seen.push(headers.authorization)
@@ -277,7 +277,7 @@ test("a client that names its protocol version gets the headers of 2026-07-28", 
   })
 })
 
-test("an answer that is too large for a client's library becomes an error that says so", async () => {
+test("a response that is too large for a client's library becomes an error that says so", async () => {
   const url = await mockServer(({ id, method }, response) => {
     const text = "é".repeat(method === "small" ? 5_000_000 : 5_300_000)
     response.writeHead(200, JSON_TYPE).end(result(id, { text }))
@@ -320,7 +320,7 @@ test.each([
   expect(client.received[0]).toMatchObject({ id: null, error: { code } })
 })
 
-test("a client gets the server's own reason for refusing a request, without line ends", async () => {
+test("a client gets the server's own reason for rejecting a request, without line ends", async () => {
   const url = await mockServer((_message, response) =>
     response.writeHead(403, { "content-type": "text/plain" }).end("not\nfor you"),
   )

@@ -22,7 +22,7 @@ interface Answer {
 }
 
 export interface BridgeClient {
-  /** Sends a request, and resolves with its answer. */
+  /** Sends a request, and resolves with its response. */
   ask(method: string, params?: object): Promise<Answer>
   send(message: object | string): void
   /** Everything that came, in order. */

@@ -108,7 +108,7 @@ async function call(http: HttpClient | undefined): Promise<number | undefined> {
   return answer?.resume().statusCode
 }
 
-test("if a server asks for a login only at a tool call, its answer says where to log in", async () => {
+test("if a server asks for a login only at a tool call, its response says where to log in", async () => {
   const mocked = await mock(({ base, method, path, token }) => {
     if (path === PLACE) return [404, {}]
     if (path === "/about")

@@ -46,7 +46,7 @@ async function send(
   return answer.resume()
 }
 
-/** The token is refused, and so are the refreshes that follow. */
+/** The token is rejected, and so are the refreshes that follow. */
 function refuseRefresh(remote: RemoteServer, status: number, error: string, remaining = 2): void {
   remote.refuse(remote.calls.at(-1) ?? "")
   remote.as.knobs.turnAway = { status, error, remaining, retryAfter: null }
@@ -62,7 +62,7 @@ test("five programs that start at once show one login page, and share the login"
   expect(new Set(remote.calls).size).toBe(1)
 })
 
-test("a token that the server refuses before its end costs one refresh for all programs, and no page", async () => {
+test("a token that the server rejects before its end costs one refresh for all programs, and no page", async () => {
   const remote = await remoteServer()
   const { clients, someone } = machine(remote.url)
   await Promise.all(clients.map((one) => call(one)))
@@ -197,7 +197,7 @@ test("a client that the server has forgotten is registered again", async () => {
   expect(someone.pages.count).toBe(2)
 })
 
-test("a login survives a token endpoint that refuses the client only once", async () => {
+test("a login survives a token endpoint that rejects the client only once", async () => {
   const remote = await remoteServer()
   const { clients, someone } = machine(remote.url)
   const [first, second] = clients as [HttpClient, HttpClient]

@@ -20,7 +20,7 @@ const SCOPES = ["read", "write"]
 const SESSION = "mcp-session-id"
 
 /**
- * It has the tools `read`, `write`, which needs the scope of that name, and `long`, whose answer
+ * It has the tools `read`, `write`, which needs the scope of that name, and `long`, whose response
  * has 8 MB.
  */
 export class RemoteServer {
@@ -28,7 +28,7 @@ export class RemoteServer {
   readonly url: string
   /** The token of each tool call that was answered. */
   readonly calls: string[] = []
-  /** Refuses every token. */
+  /** Rejects every token. */
   refusesAll = false
   /** Where callers have to log in. */
   issuer: string
@@ -43,7 +43,7 @@ export class RemoteServer {
     this.#close = close
   }
 
-  /** From now on this server refuses a token that it has accepted so far. */
+  /** From now on this server rejects a token that it has accepted so far. */
   refuse(accessToken: string): void {
     this.#refused.add(accessToken)
   }

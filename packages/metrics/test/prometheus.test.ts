@@ -14,7 +14,7 @@ function metered<C extends Coordinator>(clientType: string, coordinator: C) {
   return { coordinator, metrics, session, series: async () => seriesOf(await metrics.text()) }
 }
 
-test("the OpenMetrics text counts a refresh and a refusal under the documented names", async () => {
+test("the OpenMetrics text counts a refresh and a rejection under the documented names", async () => {
   const cluster = await Cluster.loggedIn({ members: 1 })
   const { metrics, series, session } = metered("desktop", cluster.at(0))
 
@@ -134,7 +134,7 @@ test("closed metrics stop counting, and the session continues", async () => {
 })
 
 test.each(["", "Desktop App", 'a"b', "x".repeat(33)])(
-  "%j is refused as a client type of the metrics",
+  "%j is rejected as a client type of the metrics",
   (clientType) => {
     expect(() => metered(clientType, new FakeMember())).toThrow(/^clientType must be/)
   },

@@ -38,8 +38,8 @@ export interface RefreshOnceOptions {
   readonly windowMs?: number | undefined
   /**
    * With a `store`: whether a refresh is sent unprotected if the store doesn't respond for 2
-   * seconds. Otherwise `fetch` rejects after 10 seconds. A token whose claim or record this instance
-   * has seen is never sent unprotected.
+   * seconds. Otherwise `fetch` rejects after 10 seconds. A token whose claim or record this
+   * instance has seen is never sent unprotected.
    *
    * @defaultValue false
    */

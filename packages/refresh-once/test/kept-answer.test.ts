@@ -1,4 +1,4 @@
-// Who gets a kept answer, for how long, and where it may be kept.
+// Who gets a kept response, for how long, and where it may be kept.
 
 import * as fs from "node:fs"
 import { join } from "node:path"
@@ -23,7 +23,7 @@ function fail(code: string): never {
   throw Object.assign(new Error(code), { code })
 }
 
-test("only callers with the same client, resource, parameters and DPoP key share an answer", async () => {
+test("only callers with the same client, resource, parameters and DPoP key share a response", async () => {
   const { first, start } = await machine()
   const proofOf = (x: string): string =>
     `${Buffer.from(JSON.stringify({ jwk: { kty: "EC", crv: "P-256", x } })).toString("base64url")}.e30.`
@@ -77,7 +77,7 @@ test.for([
   },
 )
 
-test("an answer that is still used is kept for longer than 14 days", async () => {
+test("a response that is still used is kept for longer than 14 days", async () => {
   const { age, folder, refresh, start } = await machine()
   vi.useFakeTimers({ toFake: ["Date"] })
   const own = ownFetch()
@@ -115,7 +115,7 @@ test("a refresh goes on where `fsync` is forbidden, as under `node --permission`
 })
 
 test.runIf(isPosix)(
-  "a folder that others can write to, or that is copied to other machines, keeps no answers",
+  "a folder that others can write to, or that is copied to other machines, keeps no responses",
   async () => {
     const { as, folder, records, refresh, start, warnings } = await machine()
     fs.chmodSync(folder, 0o777)
@@ -150,7 +150,7 @@ test("a refresh goes through the connections that the program has set up for its
   expect(dispatch.mock.calls.filter((given) => given.length > 0)).toHaveLength(1)
 })
 
-test("a logout that the server refuses leaves the login as it is", async () => {
+test("a logout that the server rejects leaves the login as it is", async () => {
   const { as, refresh, start } = await machine()
   const { access_token, refresh_token } = await refresh(await start())
   const refused = await start({}, async () => new Response(null, { status: 503 }))
@@ -194,7 +194,7 @@ test("a process that has waited for a lock locks the new file if the old one was
   expect(fs.fstatSync(second.descriptor).ino).toBe(fs.statSync(path).ino)
 })
 
-test("on a full disk another folder keeps the answer, and if that is full too, nothing is sent", async () => {
+test("on a full disk another folder keeps the response, and if that is full too, nothing is sent", async () => {
   const { as, refresh, start } = await machine()
   const fsyncSync = vi.fn<typeof fs.fsyncSync>(() => fail("ENOSPC"))
   mockFiles({ fsyncSync })

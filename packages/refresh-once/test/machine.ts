@@ -1,4 +1,4 @@
-/** A server, a folder for its answers, and programs that share a login by them. */
+/** A server, a folder for its responses, and programs that share a login by them. */
 
 import { mkdtempSync, readdirSync, statSync, utimesSync } from "node:fs"
 import { rm } from "node:fs/promises"

@@ -22,7 +22,7 @@ function letCleanUpWait(): void {
   onTestFinished(() => timeout.mockRestore())
 }
 
-test("of programs that refresh at once, one sends the token, and all get its answer", async () => {
+test("of programs that refresh at once, one sends the token, and all get its response", async () => {
   const { as, refresh, start } = await machine({ delayAfterCommitMs: 50 })
   const programs = [await start({ sender: undefined }), await start(), await start()]
 
@@ -32,7 +32,7 @@ test("of programs that refresh at once, one sends the token, and all get its ans
   expect(as.counters()).toMatchObject({ posts: 1, tokensSentTwice: 0 })
 })
 
-test("a program with an old refresh token gets the newest answer, and saves the newest token", async () => {
+test("a program with an old refresh token gets the newest response, and saves the newest token", async () => {
   const { as, refresh, start } = await machine()
   const second = await refresh(await start())
   const third = await refresh(await start(), second["refresh_token"])
@@ -44,7 +44,7 @@ test("a program with an old refresh token gets the newest answer, and saves the 
   expect(as.counters()).toMatchObject({ posts: 2, tokensSentTwice: 0 })
 })
 
-test("a program that is killed while the answer is on its way leaves it to the next one", async () => {
+test("a program that is killed while the response is on its way leaves it to the next one", async () => {
   const { as, first, folder, refresh, rotated, start } = await machine({
     delayAfterCommitMs: Infinity,
   })
@@ -114,7 +114,7 @@ test("another server gets the token that the program sends, and never a newer on
   expect(sent.join()).not.toContain(refresh_token)
 })
 
-test("a caller that asks for something else gets an answer of its own, with the newest token", async () => {
+test("a caller that asks for something else gets a response of its own, with the newest token", async () => {
   const { as, refresh, start } = await machine()
   await refresh(await start(), undefined, { scope: "openid offline_access" })
 
@@ -127,7 +127,7 @@ test("a caller that asks for something else gets an answer of its own, with the 
   expect(as.counters()).toMatchObject({ posts: 2, tokensSentTwice: 0 })
 })
 
-test("a kept answer says how long its token still lives, and isn't used when that is over", async () => {
+test("a kept response says how long its token still lives, and isn't used when that is over", async () => {
   const { as, refresh, start } = await machine({ accessTokenTtlSeconds: 60 })
   vi.useFakeTimers({ toFake: ["Date"] })
   await refresh(await start())
@@ -174,7 +174,7 @@ test("if the server keeps its refresh token, each later call gets a new access t
   expect(as.counters()).toMatchObject({ posts: 2 })
 })
 
-test("an unused answer goes after 14 days, and then its old token is refused without a request", async () => {
+test("an unused answer goes after 14 days, and then its old token is rejected without a request", async () => {
   const { age, as, folder, records, refresh, start } = await machine()
   const { refresh_token } = await refresh(await start())
   const texts = (): string =>
@@ -234,7 +234,7 @@ test("one refreshOnce within another doesn't wait for it", async () => {
   expect(as.counters()).toMatchObject({ posts: 1 })
 })
 
-test("after a logout a program with the old token is refused without a request", async () => {
+test("after a logout a program with the old token is rejected without a request", async () => {
   const { as, folder, records, refresh, start } = await machine()
   const program = await start()
   const { refresh_token } = await refresh(program)
@@ -247,7 +247,7 @@ test("after a logout a program with the old token is refused without a request",
     expect(readFileSync(join(folder, name), "utf8")).toMatch(/^\{.*\}\n$/)
 })
 
-test("after a lost answer the token isn't sent while the last access token lives, and then once", async () => {
+test("after a lost response the token isn't sent while the last access token lives, and then once", async () => {
   const { as, refresh, start } = await machine({ accessTokenTtlSeconds: 600 })
   vi.useFakeTimers({ toFake: ["Date"] })
   const { refresh_token } = await refresh(await start())

@@ -55,7 +55,7 @@ test.each(CHANGES)(
 )
 
 test.each(CHANGES)(
-  "a lost answer still counts after the usual folder has become %s",
+  "a lost response still counts after the usual folder has become %s",
   async (_, before, after) => {
     const { as, folder, refresh, start } = await machine()
     setUsable(folder, before)

@@ -10,7 +10,7 @@ const BODY_BYTES_MAX = 65_536
 /**
  * Returns the whole body of `request`, which can still be read from its beginning.
  *
- * Bytes can only be put back before `end` is emitted. So this reads until the parser says
+ * Bytes can only be restored before `end` is emitted. So this reads until the parser says
  * `complete`, and puts the bytes back before Node can emit another event.
  * @returns null if the body is empty or larger than 64 KiB, or if the client has gone away.
  */

@@ -1,7 +1,7 @@
 /**
  * A plugin for `oidc-provider` that lets clients repeat a refresh. The same request gets the same
- * answer until the new refresh token is used. The plugin decides how to answer each second use of a
- * refresh token, and refresh-concurrency.md beside it explains why. The server itself checks the
+ * response until the new refresh token is used. The plugin decides how to answer each second use of
+ * a refresh token, and refresh-concurrency.md beside it explains why. The server itself checks the
  * client each time, even if the response already exists.
  */
 

@@ -1,5 +1,5 @@
-// Kills the server and the courier during a refresh. With the plugin the same request must bring
-// the same token pair.
+// Kills the server and the refresh worker during a refresh. With the plugin the same request must
+// bring the same token pair.
 
 import { type ChildProcess, spawn } from "node:child_process"
 import { once } from "node:events"
@@ -45,7 +45,7 @@ test(
       ;({ issuer, process: child } = await start(path, port))
       const answer = await refresh(issuer, token, KEY)
       expect(answer).toMatchObject({ status: 200 })
-      // An answer from before the kill is repeated.
+      // A response from before the kill is repeated.
       expect(early ?? answer).toEqual(answer)
       token = String(answer.body["refresh_token"])
     }

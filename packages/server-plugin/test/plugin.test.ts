@@ -20,7 +20,7 @@ async function startProvider(conflictSeconds?: number): Promise<Served> {
 const tokenIn = ({ body }: Answer): string => String(body["refresh_token"])
 const errorOf = ({ body, status }: Answer): string => `${status} ${String(body["error"])}`
 
-test("the same refresh gets the same answer twenty times at once, and later again", async () => {
+test("the same refresh gets the same response twenty times at once, and later again", async () => {
   const { issuer, login } = await startProvider()
   const token = await login()
 
@@ -33,7 +33,7 @@ test("the same refresh gets the same answer twenty times at once, and later agai
   expect((await refresh(issuer, tokenIn(answers[0]!), OTHER)).status).toBe(200)
 })
 
-test("a late client gets an answer that names the conflict, and the login continues", async () => {
+test("a late client gets a response that names the conflict, and the login continues", async () => {
   const { issuer, login } = await startProvider()
   const token = await login()
   const first = await refresh(issuer, token, KEY)

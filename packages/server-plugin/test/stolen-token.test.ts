@@ -1,5 +1,5 @@
 // An attacker has copied a refresh token from a log or from the server's database, and knows
-// quorate's source. The server repeats its answers. It must neither give the attacker what the
+// quorate's source. The server repeats its responses. It must neither give the attacker what the
 // owner got, nor hide the theft from the owner.
 
 import { join } from "node:path"

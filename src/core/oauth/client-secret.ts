@@ -115,7 +115,8 @@ function byClient(
   const possible = secrets.filter((secret) => !otherGroups.has(groupOf(secret, SECRET_SUFFIX)))
   return {
     own: possible.filter((secret) => ownGroups.has(groupOf(secret, SECRET_SUFFIX))),
-    // If the file names this client, a secret elsewhere or with another prefix is another service's.
+    // If the file names this client, a secret elsewhere or with another prefix is another
+    // service's.
     unclaimed: possible.filter(
       (secret) =>
         ownGroups.size === 0 ||

@@ -1,5 +1,6 @@
 /**
- * Checks the parameters and keys that a login adds to each of its refreshes ({@link RefreshParameters}).
+ * Checks the parameters and keys that a login adds to each of its refreshes
+ * ({@link RefreshParameters}).
  */
 
 import type { Parsed } from "../base/loose-json.ts"
@@ -35,8 +36,8 @@ const TAKEN = new Set(
 const LENGTH_MAX = 8_192
 
 /**
- * Checks the terms. The value is null if the login needs no terms. Then devices with 0.1.0 can
- * still refresh it.
+ * Checks the refresh parameters. The value is null if the login needs no refresh parameters. Then
+ * devices with 0.1.0 can still refresh it.
  */
 export function checkedRefreshParameters(options: TermOptions): Parsed<RefreshParameters | null> {
   const { refreshParameters = {}, resource = [] } = options

@@ -50,8 +50,8 @@ export interface ProviderSettings {
 }
 
 /**
- * What every refresh of one login must send besides the refresh token. The terms are encrypted
- * together with that token, so a member that can't read them doesn't refresh.
+ * What every refresh of one login must send besides the refresh token. The refresh parameters are
+ * encrypted together with that token, so a member that can't read them doesn't refresh.
  */
 export interface RefreshParameters {
   /**
@@ -70,7 +70,7 @@ export interface RefreshParameters {
   readonly clientKey?: ClientKey | undefined
   /**
    * Used for the `Idempotency-Key` of each refresh, so that nobody can compute that key from the
-   * refresh token alone. If it is absent, version 0.2.0 can read the terms.
+   * refresh token alone. If it is absent, version 0.2.0 can read the refresh parameters.
    */
   readonly idempotencySecret?: string | undefined
 }

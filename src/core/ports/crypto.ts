@@ -67,9 +67,9 @@ export interface Keyring {
   /**
    * Encrypts with the newest key for this purpose.
    *
-   * @param hasRefreshParameters true if the text is a refresh token together with its terms. The name of the
-   *   algorithm then says so. That keeps 0.1.0 from opening it: that release would send the whole
-   *   text as the token.
+   * @param hasRefreshParameters true if the text is a refresh token together with its refresh
+   *   parameters. The name of the algorithm then says so. That keeps 0.1.0 from opening it: that
+   *   release would send the whole text as the token.
    * @throws QuorateError `KEY_UNUSABLE` if there is no key.
    */
   seal(
@@ -86,12 +86,12 @@ export interface Keyring {
 
 const WITH_PARAMETERS = "+terms"
 
-/** The name of `algorithm` for a refresh token with or without terms. */
+/** The name of `algorithm` for a refresh token with or without refresh parameters. */
 export function algorithmFor(algorithm: string, hasRefreshParameters: boolean): string {
   return hasRefreshParameters ? algorithm + WITH_PARAMETERS : algorithm
 }
 
-/** True if the text is a refresh token together with its terms. */
+/** True if the text is a refresh token together with its refresh parameters. */
 export function hasRefreshParameters({ algorithm }: EncryptedToken): boolean {
   return algorithm.endsWith(WITH_PARAMETERS)
 }

@@ -89,6 +89,6 @@ export interface FleetStore {
    * @throws the same error as other calls if the store doesn't respond.
    */
   inspect?(): Promise<readonly StoreFinding[]>
-  /** Closes the connections that the engine opened itself. */
+  /** Closes the connections that the fleet store opened itself. */
   close(): Promise<void>
 }

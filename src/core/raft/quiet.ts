@@ -56,7 +56,7 @@ export function nextSearchAt(s: State): Millis {
  * A leader that isn't a voter in this log was removed, or this node lacks the entry that made it a
  * voter. Consider a device that is far behind, and whose leader leaves the cluster permanently
  * before it has sent the rest. If the device became quiescent, it would keep its old token, and
- * reject the next leader as a stranger because that one joined in an entry that it lacks.
+ * reject the next leader as an unknown peer because that one joined in an entry that it lacks.
  */
 function isFinished({ commit, leader, log }: State): boolean {
   const isLeaderKnown = leader === null || log.config.voters.includes(leader)

@@ -1,10 +1,10 @@
 /**
- * The courier of one login of a fleet. Any process of the fleet may send the next refresh, so each
- * request is claimed in the login's record first. The record also shows what other processes have
- * sent.
+ * The refresh worker of one login of a fleet. Any process of the fleet may send the next refresh,
+ * so each request is claimed in the login's record first. The record also shows what other
+ * processes have sent.
  *
- * The courier sends from one of the process's slots (`worker-slots.ts`). The journal of a slot
- * holds requests of other logins too.
+ * The refresh worker sends from one of the process's slots (`worker-slots.ts`). The journal of a
+ * slot holds requests of other logins too.
  */
 
 import type { Exchange, PreparedRequest } from "../../core/oauth/types.ts"
@@ -43,13 +43,13 @@ export class ClaimedRefreshWorker implements RefreshWorker {
   #intent: { readonly parent: Lineage; readonly proposal: string } | null = null
   #isSending = false
   #isLeaving = false
-  /** True if the last request was a further one of its turn, and couldn't be sent. */
+  /** True if the last request was a further one of its refresh lock, and couldn't be sent. */
   isUnsent = false
   readonly #keptAt = new WeakMap<AttemptKey, WorkerSlot>()
 
   /**
    * @param login names the login in the journals.
-   * @param log says what the login's record contains about its turns.
+   * @param log says what the login's record contains about its refresh locks.
    */
   constructor(slots: WorkerSlots, login: string, log: RecordLog, elsewhere: OtherSenders) {
     this.#slots = slots
@@ -68,7 +68,7 @@ export class ClaimedRefreshWorker implements RefreshWorker {
   }
 
   /**
-   * Waits for a slot to send from, before a turn is asked for. With null, a further request
+   * Waits for a slot to send from, before a refresh lock is asked for. With null, a further request
    * follows. It has to leave from the slot whose journal has the earlier ones.
    */
   async takeSlot(pair: TokenPair | null): Promise<void> {
@@ -105,7 +105,7 @@ export class ClaimedRefreshWorker implements RefreshWorker {
     request: PreparedRequest,
     received?: (exchange: Exchange) => void,
   ): Promise<SendResult> {
-    // A slot is taken before the turn, but only for the turn's first request.
+    // A slot is taken before the refresh lock, but only for the refresh lock's first request.
     const isFirst = this.#slot !== null
     await this.takeSlot(null)
     const slot = this.#slot
@@ -127,8 +127,8 @@ export class ClaimedRefreshWorker implements RefreshWorker {
   }
 
   /**
-   * Notes the proposal in the journal of the slot that is taken for the turn, now or as soon as
-   * there is one.
+   * Notes the proposal in the journal of the slot that is taken for the refresh lock, now or as
+   * soon as there is one.
    */
   intend(parent: Lineage, proposal: string): void {
     this.#intent = { parent, proposal }
@@ -187,9 +187,9 @@ export class ClaimedRefreshWorker implements RefreshWorker {
   }
 
   /**
-   * Returns the slot whose journal knows the newest request. A process that waits for its own turn
-   * has taken a slot too, but the request may have left from the slot of a process that was
-   * killed.
+   * Returns the slot whose journal knows the newest request. A process that waits for its own
+   * refresh lock has taken a slot too, but the request may have left from the slot of a process
+   * that was killed.
    */
   #slotOfNewest(): WorkerSlot | null {
     const { spool = null } = this.#log.claim ?? {}

@@ -1,5 +1,5 @@
 /**
- * The commands of a login in a store. Commands that admit, remove or recover devices are refused,
+ * The commands of a login in a store. Commands that admit, remove or recover devices are rejected,
  * because such a login has no devices.
  */
 
@@ -53,7 +53,7 @@ export function fleetCommands(options: FleetCommandOptions): CommandTable {
   }
 }
 
-/** Refuses commands that only devices have. */
+/** Rejects commands that only devices have. */
 export function noDevices(): Promise<never> {
   const message = "a login in a store has no devices"
   return Promise.reject(

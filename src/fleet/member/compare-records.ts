@@ -42,9 +42,10 @@ export function datedLogin(state: ClusterState, nowMs: number): ClusterState {
 }
 
 /**
- * Under the replay policy `reject` the server refuses the second use of a refresh token, but the
- * tokens from the first use stay valid. So a refusal proves nothing if another process has used the
- * token. That process becomes the suspect, because the fleet's only member can't suspect itself.
+ * Under the replay policy `reject` the server rejects the second use of a refresh token, but the
+ * tokens from the first use stay valid. So a rejection proves nothing if another process has used
+ * the token. That process becomes the suspect, because the fleet's only member can't suspect
+ * itself.
  */
 export function withSuspect(
   state: ClusterState,
@@ -58,8 +59,8 @@ export function withSuspect(
 }
 
 /**
- * Compares the login, then the token pair, the turn, and how far the turn came. If all are equal,
- * the store's record wins.
+ * Compares the login, then the token pair, the refresh lock, and how far the refresh lock came. If
+ * all are equal, the store's record wins.
  */
 export function knowsMore(one: FleetRecord, other: FleetRecord): boolean {
   const logins = [one.state.incarnation, other.state.incarnation] as const

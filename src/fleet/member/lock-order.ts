@@ -1,7 +1,7 @@
 /**
- * Decides which process of a fleet asks for a turn first. The process that refreshed last goes
- * first, because its connection is warm. The others follow, each at its own moment. Holding back
- * only delays a request. No process waits for a particular other one.
+ * Decides which process of a fleet asks for a refresh lock first. The process that refreshed last
+ * goes first, because its connection is warm. The others follow, each at its own moment. Holding
+ * back only delays a request. No process waits for a particular other one.
  */
 
 import { between, type Random } from "../../core/base/random.ts"
@@ -46,7 +46,7 @@ export class LockOrder {
 
   /**
    * True if other processes have recently been faster. Then they should hear at once when this
-   * process takes a turn, so that they don't ask for it too.
+   * process takes a refresh lock, so that they don't ask for it too.
    */
   get isContested(): boolean {
     return this.#pauseMs > 0
@@ -75,7 +75,7 @@ export class LockOrder {
     this.#wasSubscribed = true
   }
 
-  /** This process has asked for a turn. `isTaken` means that another process was faster. */
+  /** This process has asked for a refresh lock. `isTaken` means that another process was faster. */
   lockRequested(isTaken: boolean): void {
     const { max, min } = PAUSE_MS
     if (isTaken) this.#pauseMs = Math.min(Math.max(2 * this.#pauseMs, min), max)
@@ -122,17 +122,17 @@ export class LoginOrder {
   }
 
   /**
-   * Holds back, so that other processes can ask for the turn first.
+   * Holds back, so that other processes can ask for the refresh lock first.
    *
-   * @returns false if another process has the turn now.
+   * @returns false if another process has the refresh lock now.
    */
   async letOthersAsk(entry: EntryOf<"turn">): Promise<boolean> {
     const { clock, log, read, lockOrder } = this.#options
     const pauseMs = this.refreshedLast ? 0 : lockOrder.pauseMs()
     if (this.refreshedLast || (this.isAwaited && pauseMs === 0)) return true
     if (pauseMs > 0) await pause(clock, pauseMs)
-    // Processes are always notified when a turn ends, but not always when it starts. To look first
-    // costs one request to the store, and to ask in vain costs four.
+    // Processes are always notified when a refresh lock ends, but not always when it starts. To
+    // look first costs one request to the store, and to ask without success costs four.
     await lockOrder.oneAfterTheOther(async () => {
       if (log.canBeTaken(entry)) await read()
     })

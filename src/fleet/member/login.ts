@@ -285,8 +285,8 @@ export class FleetLogin implements Coordinator, LoginOwner {
   }
 
   /**
-   * True if the journals of this process have each request of the open turn. Then no other process
-   * can have a response, so this one may send again by itself.
+   * True if the journals of this process have each request of the open refresh lock. Then no other
+   * process can have a response, so this one may send again by itself.
    */
   get hasEachRequest(): boolean {
     const { turn: lock } = this.#stateMachine.state
@@ -331,8 +331,8 @@ export class FleetLogin implements Coordinator, LoginOwner {
   }
 
   /**
-   * Prepares the request and waits for a slot before it asks for a turn, because a turn has to be
-   * used at once.
+   * Prepares the request and waits for a slot before it asks for a refresh lock, because a refresh
+   * lock has to be used at once.
    */
   async #readyToSend(): Promise<void> {
     await this.#login.sender.prepared()

@@ -26,8 +26,8 @@ export class OtherSenders {
   }
 
   /**
-   * Returns true if another process made the newest attempt of that turn, and this process can't
-   * read its journal.
+   * Returns true if another process made the newest attempt of that refresh lock, and this process
+   * can't read its journal.
    */
   has(lock: LockNumber): boolean {
     const { claim } = this.#options.log
@@ -35,9 +35,9 @@ export class OtherSenders {
   }
 
   /**
-   * Returns until when another process may be using that turn, on the monotonic clock, or -Infinity
-   * if no other process is. Only the process that has sent the token several times may go on with
-   * it.
+   * Returns until when another process may be using that refresh lock, on the monotonic clock, or
+   * -Infinity if no other process is. Only the process that has sent the token several times may go
+   * on with it.
    */
   until(lock: RefreshLock): number {
     const { clock, log, server, stateMachine } = this.#options

@@ -46,7 +46,7 @@ export class ReadAgain {
 
   stop(): void {
     this.#cancel()
-    // Refuses every later read, because no read can be sooner.
+    // Rejects every later read, because no read can be sooner.
     this.#atMs = -Infinity
   }
 

@@ -4,7 +4,7 @@
  * the store has forgotten something that this process knows.
  *
  * A lock with a time-out would not be safe: if its holder is stopped for longer than that, the
- * refresh token is sent twice. Here, no turn ends just because time has passed.
+ * refresh token is sent twice. Here, no refresh lock ends just because time has passed.
  */
 
 import { QuorateError } from "../../core/base/errors.ts"
@@ -42,16 +42,16 @@ interface RecordLogOptions extends Pick<
   readonly spool: () => string | null
   readonly stateMachine: StateMachine
   /**
-   * Resolves when a turn can be used at once, because the request is prepared and there is a slot
-   * to send it from.
+   * Resolves when a refresh lock can be used at once, because the request is prepared and there is
+   * a slot to send it from.
    */
   readonly readyToSend: () => Promise<void>
 }
 
 export interface RecordLogHandlers {
   /**
-   * Another process has changed the state. `ours` is true if the state has the turn that this run
-   * asked for.
+   * Another process has changed the state. `ours` is true if the state has the refresh lock that
+   * this run asked for.
    */
   followed(state: ClusterState, ours: boolean): void
   /** An entry of this process took effect, or was ignored. */
@@ -67,7 +67,9 @@ export interface RecordLogHandlers {
 
 /** How long callers wait for other processes to put the login back, in ms. */
 const PUT_BACK_MS = 500
-/** How long it may take to secure a turn, in ms. After that, the turn isn't used. */
+/**
+ * How long it may take to secure a refresh lock, in ms. After that, the refresh lock isn't used.
+ */
 const SECURE_MS = 5_000
 const SECURE_TRIES = 3
 
@@ -83,7 +85,7 @@ export class RecordLog {
   /** The last piece of work on the record. The next one waits for it. */
   #lastWork: Promise<unknown> = Promise.resolve()
   #reading: Promise<void> | null = null
-  /** The proposal for the turn that this process asked for last. */
+  /** The proposal for the refresh lock that this process asked for last. */
   #proposedLock: string | null = null
   #closed = false
   /** True while it is unknown whether there is a login, because another process may know it. */
@@ -105,7 +107,7 @@ export class RecordLog {
     return this.#revision !== undefined
   }
 
-  /** True if the store had forgotten the record's turn, and perhaps a later one. */
+  /** True if the store had forgotten the record's refresh lock, and perhaps a later one. */
   get isPutBack(): boolean {
     return this.#record.life?.startsWith(LOST_PREFIX) === true
   }
@@ -175,7 +177,7 @@ export class RecordLog {
     }
   }
 
-  /** Returns true if the turn can still be taken, as far as this process knows. */
+  /** Returns true if the refresh lock can still be taken, as far as this process knows. */
   canBeTaken({ epoch, generation, replaces }: EntryOf<"turn">): boolean {
     const { pair, turn: lock } = this.#record.state
     const isCurrent = pair?.epoch === epoch && pair.generation === generation
@@ -227,8 +229,8 @@ export class RecordLog {
   }
 
   /**
-   * The first attempt is claimed together with its turn. Each later attempt is claimed separately,
-   * after the outcome of the previous one is known.
+   * The first attempt is claimed together with its refresh lock. Each later attempt is claimed
+   * separately, after the outcome of the previous one is known.
    */
   async #isClaimed(lock: number, attempt: number): Promise<boolean> {
     const { run } = this.#options.claimant
@@ -255,7 +257,7 @@ export class RecordLog {
     return { ...claimant, spool: spool(), turn: lock, attempt, atMs: server.nowMs() }
   }
 
-  /** Waits until a turn may be taken, and returns the store's life at that time. */
+  /** Waits until a refresh lock may be taken, and returns the store's life at that time. */
   async #lifeWhenLockAllowed(): Promise<string | null> {
     const { clock } = this.#options
     for (;;) {
@@ -287,8 +289,8 @@ export class RecordLog {
     const before = this.#record
     const isLogin = entry.type === "login"
     const nowMs = Math.floor(this.#options.server.nowMs())
-    // Turns are numbered by time, because a turn that the store has forgotten must not have a
-    // higher number than a later one.
+    // Turns are numbered by time, because a refresh lock that the store has forgotten must not have
+    // a higher number than a later one.
     const index = Math.max(before.index + 1, isLock ? nowMs : 0)
     const preview = this.#options.stateMachine.preview(id, index, entry)
     const { text, verdict } = preview
@@ -306,7 +308,7 @@ export class RecordLog {
       state: withFewerLines(state),
     }
     try {
-      // Other processes are always notified when a turn ends, and rarely when it starts.
+      // Other processes are always notified when a refresh lock ends, and rarely when it starts.
       const tell = !isLock || this.#options.lockOrder.isContested
       if (await this.#swap(next, tell)) return this.#reportApplied(id, entry, verdict)
     } catch {
@@ -364,8 +366,9 @@ export class RecordLog {
       if (isNotice) continue
       this.#revision = revision
       const index = Math.max(known.index, theirs.index) + 1
-      // A turn may be lost with the missing record, although the store reports the same life. So
-      // all processes wait as after a failover. If this turn is in doubt, only the user decides.
+      // A refresh lock may be lost with the missing record, although the store reports the same
+      // life. So all processes wait as after a failover. If this refresh lock is in doubt, only the
+      // user decides.
       const lost =
         stored === null || known.state.turn?.doubt != null
           ? `${LOST_PREFIX} ${this.#options.claimant.run}.${index}`

@@ -1,8 +1,8 @@
 /**
- * Decides when a turn may be taken after the store may have been restored, or may have forgotten
- * its last writes. A new `life` of the store shows that, or its signs do (`core/ports/fleet-store.ts`).
- * After the wait, a record in the store notes those signs, so that no other process waits for them
- * again.
+ * Decides when a refresh lock may be taken after the store may have been restored, or may have
+ * forgotten its last writes. A new `life` of the store shows that, or its signs do
+ * (`core/ports/fleet-store.ts`). After the wait, a record in the store notes those signs, so that
+ * no other process waits for them again.
  *
  * An example of what would go wrong without the wait: the store comes back with the data of an hour
  * ago. A process that has just started refreshes with an old token, and the server ends the login.
@@ -24,7 +24,8 @@ export const LOST_PREFIX = "lost"
 type StoreLifeOptions = Pick<FleetParts, "engine" | "clock" | "lives">
 
 /**
- * Returns the store's life, and from when on a turn may be taken in it, on the monotonic clock.
+ * Returns the store's life, and from when on a refresh lock may be taken in it, on the monotonic
+ * clock.
  *
  * @param recordedLife the life noted in the login's record.
  */
@@ -37,7 +38,7 @@ export async function currentLife(
   const noted = first?.[1] === -Infinity ? first[0] : null
   const [life, signs = null] = await Promise.all([store.life(), store.signs?.(noted)])
   const isSame = recordedLife === null || recordedLife === life
-  // The record was missing, and perhaps a turn was lost with it.
+  // The record was missing, and perhaps a refresh lock was lost with it.
   if (recordedLife?.startsWith(LOST_PREFIX) === true)
     return { life, fromMs: fromMs(options, recordedLife) }
   if (signs === null) return { life, fromMs: isSame ? -Infinity : fromMs(options, String(life)) }

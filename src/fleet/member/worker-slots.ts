@@ -24,8 +24,8 @@ export interface WorkerSlots {
   take(pair: TokenPair | null, wanted: WorkerSlot | null): Promise<WorkerSlot>
   leave(slot: WorkerSlot): void
   /**
-   * A refresh will probably follow soon. This starts a courier, but takes no slot away from other
-   * processes.
+   * A refresh will probably follow soon. This starts a refresh worker, but takes no slot away from
+   * other processes.
    */
   standBy(): void
   /**
@@ -67,7 +67,7 @@ interface WaitingLogin {
   readonly take: (slot: WorkerSlot) => void
 }
 
-/** A key that belongs to no attempt. With it a slot is asked whether its courier is busy. */
+/** A key that belongs to no attempt. With it a slot is asked whether its refresh worker is busy. */
 export const NO_ATTEMPT: TokenKey = { epoch: 0, generation: 0, parent: "" }
 
 export function createSlots(options: SlotsOptions): WorkerSlots {
@@ -76,7 +76,7 @@ export function createSlots(options: SlotsOptions): WorkerSlots {
   const opened: WorkerSlot[] = []
   const taken = new Set<WorkerSlot>()
   const waiting: WaitingLogin[] = []
-  /** The courier of an earlier process may still be waiting for its response. */
+  /** The refresh worker of an earlier process may still be waiting for its response. */
   const isFree = (slot: WorkerSlot): boolean =>
     !taken.has(slot) && slot.courier.sends(NO_ATTEMPT) !== null
   const free = (): WorkerSlot | null => {

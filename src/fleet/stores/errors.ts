@@ -34,7 +34,7 @@ export function isUntrusted(error: unknown): boolean {
   return /^(?:CERT_|DEPTH_ZERO_|ERR_TLS_|SELF_SIGNED_|UNABLE_TO_)/.test(codeOf(error) ?? "")
 }
 
-/** Makes the error for a store that answers, but refuses the request. */
+/** Makes the error for a store that answers, but rejects the request. */
 export function refusalError(label: string, error: unknown, hint?: string): QuorateError {
   return storeError("STORE_UNUSABLE", `${label} rejected the request: ${messageOf(error)}`, hint)
 }

@@ -1,6 +1,6 @@
 /**
  * Calls etcd through the JSON gateway that every member has, so no package is needed. Decides which
- * member to ask, logs in if there is a user, and limits the size of every answer.
+ * member to ask, logs in if there is a user, and limits the size of every response.
  */
 
 import type * as Http from "node:http"
@@ -20,7 +20,7 @@ const NEVER_MS = 86_400_000
 
 export type Json = Readonly<Record<string, unknown>>
 
-/** etcd answered, and refused the request. */
+/** etcd answered, and rejected the request. */
 export class EtcdRefusal extends Error {
   override readonly name: string = "EtcdRefusal"
   /** The gRPC status code. */
@@ -34,8 +34,8 @@ export class EtcdRefusal extends Error {
 
 export const UNAUTHENTICATED = 16
 /**
- * Stands for a refusal that has no gRPC code. The gateway itself refuses a client certificate with
- * a common name, in plain text.
+ * Stands for a rejection that has no gRPC code. The gateway itself rejects a client certificate
+ * with a common name, in plain text.
  */
 export const CERTIFICATE_WITH_NAME = 100
 
@@ -168,7 +168,7 @@ function parseAnswer({ statusCode = 0 }: IncomingMessage, text: string): Json {
   const problem = typeof inner === "object" && inner !== null ? inner : answer
   const code = Number(problem["code"] ?? problem["grpc_code"] ?? 2)
   const words = [problem["message"], problem["error"]].find((value) => typeof value === "string")
-  // With these words etcd refuses a token (JWT) that is older than the last change to a user or
+  // With these words etcd rejects a token (JWT) that is older than the last change to a user or
   // role.
   const isOld = words?.includes("revision of auth store is old") === true
   throw new EtcdRefusal(isOld ? UNAUTHENTICATED : code, words ?? `status ${statusCode}`)

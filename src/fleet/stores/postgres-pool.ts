@@ -96,7 +96,7 @@ export async function runQuery(
     client.release()
     return { rows, isWarned: warnings.get(client) === true }
   } catch (error) {
-    // If the server itself refused the query, it has already ended.
+    // If the server itself rejected the query, it has already ended.
     if (!(error instanceof Error && "severity" in error)) cancel(client)
     asking.catch(() => undefined)
     client.release(true)

@@ -1,6 +1,6 @@
 /**
  * The table with a fleet's records in PostgreSQL, and its statements. The statements have no names,
- * because poolers refuse named ones.
+ * because poolers reject named ones.
  */
 
 import { invalidOption } from "./errors.ts"

@@ -11,7 +11,7 @@ export interface Replication {
   readonly canWait: boolean
   /** The option `replicas`, or null if it wasn't given. */
   readonly option: number | null
-  /** How many replicas must confirm a turn before it is used. */
+  /** How many replicas must confirm a refresh lock before it is used. */
   readonly wanted: number
 }
 

@@ -80,7 +80,7 @@ const NO_RECONNECT = {
   connectionName: "quorate",
   enableOfflineQueue: false,
   // Turn off the check that asks whether the server is still loading its data. The server says so
-  // anyway, and some servers refuse the question.
+  // anyway, and some servers reject the question.
   enableReadyCheck: false,
   enableAutoPipelining: false,
   keepAlive: undefined,
@@ -304,7 +304,7 @@ export function replyCode(error: unknown): string | null {
   return /^(?:.*@user_script.* -)?([A-Z]{2,}) /.exec(error.message)?.[1] ?? null
 }
 
-/** Returns the node that a cluster names in its refusal, or null if there is none. */
+/** Returns the node that a cluster names in its rejection, or null if there is none. */
 export function nodeIn(error: unknown): RedisNode | null {
   const text = error instanceof Error ? error.message : ""
   const [, host, port] = /^(?:MOVED|ASK) \d+ \??(.*):(\d+)$/.exec(text) ?? []

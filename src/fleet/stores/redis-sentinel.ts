@@ -78,7 +78,7 @@ export function inTurn<A, L>(
 }
 
 /**
- * `ioredis` says that the Sentinels are unreachable, even if they answer but refuse the password or
+ * `ioredis` says that the Sentinels are unreachable, even if they answer but reject the password or
  * don't know the primary's name.
  */
 function sentinelError(error: unknown): unknown {

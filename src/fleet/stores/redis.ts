@@ -34,8 +34,8 @@ export interface RedisFleetStoreOptions {
   /** The first part of all keys, and the name of the channel. @defaultValue "quorate" */
   readonly prefix?: string | undefined
   /**
-   * How many replicas must confirm a turn before it is used. If fewer confirm it, no process
-   * refreshes.
+   * How many replicas must confirm a refresh lock before it is used. If fewer confirm it, no
+   * process refreshes.
    *
    * @defaultValue enough for a majority of the most replicas that were ever connected at one time
    */
@@ -43,7 +43,7 @@ export interface RedisFleetStoreOptions {
 }
 
 /**
- * Reads from the primary only. The `HDEL` removes nothing, but a replica refuses it. That is the
+ * Reads from the primary only. The `HDEL` removes nothing, but a replica rejects it. That is the
  * purpose, because a replica may have an older record.
  */
 const READ = `
@@ -84,8 +84,8 @@ return there`
 
 const REPLICA_MS = 1_000
 /**
- * After a refusal, ask again this late, in ms. Each refusal is an entry in the log that operators
- * search for attacks.
+ * After a rejection, ask again this late, in ms. Each rejection is an entry in the log that
+ * operators search for attacks.
  */
 const REFUSED_MS = 600_000
 /** How long to wait for a sign that there is a replica at all, in ms. */
@@ -194,8 +194,9 @@ class RedisFleetStore extends Store implements FleetStore {
 
   /**
    * Why it isn't enough to count the replicas each time: a primary that is cut off from its
-   * replicas counts none after a while, and would call its turn safe. Meanwhile the other side of
-   * the partition promotes a replica and refreshes too. Only one of two sides can have a majority.
+   * replicas counts none after a while, and would call its refresh lock safe. Meanwhile the other
+   * side of the partition promotes a replica and refreshes too. Only one of two sides can have a
+   * majority.
    */
   secure(name: string, revision: string): Promise<boolean> {
     return this.#ask(this.#replication, async (link) => {
@@ -322,7 +323,7 @@ async function readReplication(link: RedisLink): Promise<string> {
   return `connected_slaves:${Number(confirmed)}`
 }
 
-/** Returns null if the server refuses the command, either to everyone or to this user. */
+/** Returns null if the server rejects the command, either to everyone or to this user. */
 function nullIfRefused(answer: Promise<unknown>): Promise<string | null> {
   return answer.then(String, (error: unknown) => {
     const code = replyCode(error)

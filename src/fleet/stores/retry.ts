@@ -27,7 +27,7 @@ export class NoAnswerError extends Error {
 }
 
 /**
- * @param closed aborted when the engine is closed.
+ * @param closed aborted when the fleet store is closed.
  * @param mayRetry returns true if another attempt may help.
  * @throws the error of the last attempt, and `CLOSED`.
  */
@@ -47,7 +47,7 @@ export async function retry<T>(
       if (closed.aborted) throw closedError()
       const pauseMs = retryPauseMs(Math.random, failures, PAUSE_MS, PAUSE_MAX_MS)
       if (!mayRetry(error) || performance.now() + pauseMs > endsMs) throw error
-      // This ends early if the engine is closed.
+      // This ends early if the fleet store is closed.
       await pause(pauseMs, null, { ref: false, signal: closed }).catch(() => undefined)
     }
   }
@@ -55,7 +55,7 @@ export async function retry<T>(
 
 /**
  * Waits for `work`, but not longer than `ms`. If the system stops this process for a while, that
- * counts as a quarter of `ms` at most. The timers and sockets of an engine don't keep a process
+ * counts as a quarter of `ms` at most. The timers and sockets of a fleet store don't keep a process
  * alive.
  *
  * @throws {@link NoAnswerError}, and `CLOSED`.

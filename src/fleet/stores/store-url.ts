@@ -116,7 +116,7 @@ export function labelOf(store: string, { host, path, port, protocol }: StoreUrl)
 
 /**
  * Reads the files named by `cacert`, `cert` and `key`. The command-line clients of Redis and etcd
- * use the same names. Invalid certificates are refused, whatever the environment says.
+ * use the same names. Invalid certificates are rejected, whatever the environment says.
  */
 export function tlsOf({ host, params }: StoreUrl): ConnectionOptions {
   const files = { ca: params.get("cacert"), cert: params.get("cert"), key: params.get("key") }

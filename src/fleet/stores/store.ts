@@ -18,7 +18,8 @@ interface StoreOptions extends SubscriptionOptions {
    */
   readonly mayRetry: (error: unknown) => boolean
   /**
-   * What to do about a refusal. An error with a hint is reported as a refusal, never as an outage.
+   * What to do about a rejection. An error with a hint is reported as a rejection, never as an
+   * outage.
    */
   readonly hintFor: (error: unknown) => string | undefined
   /** The URL parameter that names the certificate of the store's authority. */
@@ -29,7 +30,7 @@ export class Store {
   readonly #options: StoreOptions
   readonly #closing = new AbortController()
   readonly #subscription: Subscription
-  /** Aborted when the engine is closed. */
+  /** Aborted when the fleet store is closed. */
   readonly closed: AbortSignal = this.#closing.signal
 
   constructor(options: StoreOptions) {

@@ -1,7 +1,7 @@
 /**
  * The one subscription of a process, shared by all watchers. Decides when to subscribe again, and
- * when to check a connection that was silent for a long time: when the engine is used, never at
- * rest.
+ * when to check a connection that was silent for a long time: when the fleet store is used, never
+ * at rest.
  */
 
 import type { Changed, StoreRecord } from "../../core/ports/fleet-store.ts"
@@ -56,7 +56,7 @@ export class Subscription {
   readonly #watchers = new Set<Watcher>()
   #connection: ChangeConnection | null = null
   #lastHeardAtMs = 0
-  /** When the engine was last used, or a change was last reported. */
+  /** When the fleet store was last used, or a change was last reported. */
   #lastUseAtMs = 0
   #lastAttemptAtMs = 0
   #failures = 0

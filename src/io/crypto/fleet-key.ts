@@ -1,8 +1,8 @@
 /**
  * Derives everything that a fleet encrypts with from its operator's key: the key for its records,
- * and the key pair for which a courier encrypts a server's response. If the operator gives several
- * keys, the first one encrypts and all of them decrypt. So a key can be replaced while the fleet
- * runs.
+ * and the key pair for which a refresh worker encrypts a server's response. If the operator gives
+ * several keys, the first one encrypts and all of them decrypt. So a key can be replaced while the
+ * fleet runs.
  */
 
 import { hkdfSync } from "node:crypto"

@@ -49,7 +49,7 @@ export function agree(own: KeyObject, theirs: Uint8Array): Uint8Array | null {
     const secret = diffieHellman({ privateKey: own, publicKey: publicKey("X25519", theirs) })
     return timingSafeEqual(secret, new Uint8Array(KEY_BYTES)) ? null : new Uint8Array(secret)
   } catch {
-    // OpenSSL itself refuses some of the unusable keys, with an error.
+    // OpenSSL itself rejects some of the unusable keys, with an error.
     return null
   }
 }

@@ -1,6 +1,6 @@
 /**
  * Encrypts bytes for a single member with X25519. The first byte names the algorithm. `hybrid.ts`
- * has another algorithm, which the courier doesn't need.
+ * has another algorithm, which the refresh worker doesn't need.
  */
 
 import type { KeyObject } from "node:crypto"

@@ -18,7 +18,7 @@ const IDLE_CONNECTION_MS = 4_000
 export function agentTo(url: string): Agent {
   const options = { keepAlive: true, timeout: IDLE_CONNECTION_MS }
   const target = parseTarget(url)
-  // `parseTarget` refuses this URL, so no token is ever sent there, and Node's own agent will do.
+  // `parseTarget` rejects this URL, so no token is ever sent there, and Node's own agent will do.
   if (typeof target === "string") return new Agent({ ...options, proxyEnv: process.env })
   const agent = target.secure ? new TlsAgent(options) : new Agent(options)
   agent.createConnection = () => dial(target, proxyOf(url))

@@ -1,5 +1,5 @@
 /**
- * `fetch` with the access token, in Node and in browsers. If a request is refused with 401 and its
+ * `fetch` with the access token, in Node and in browsers. If a request is rejected with 401 and its
  * body can be read twice, it is sent once more with the next token.
  */
 
@@ -103,7 +103,7 @@ export function fetchWith(session: TokenGiver<TokenToSend>, origins: Origins = n
     if (response.status !== 401) return response
     const renewed = rejected.replace(token.accessToken, wait)
     // The token is replaced even if the request can't be repeated, so that the next request is not
-    // refused as well. The caller gets the 401.
+    // rejected as well. The caller gets the 401.
     const next = await renewed.catch((error: unknown) => {
       if (canRepeat) throw withResponse(error, response)
       return token

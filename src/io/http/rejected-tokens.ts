@@ -3,7 +3,7 @@
  * request is tried once more with the next token. A refresh is made only if there is no newer token
  * yet.
  *
- * An API may refuse every token, because it has a fault or the account has no rights there. That
+ * An API may reject every token, because it has a fault or the account has no rights there. That
  * must not cause a refresh for each request, so there are at most five refreshes a minute.
  */
 
@@ -42,7 +42,7 @@ export class RejectedTokens<T extends { readonly accessToken: string }> {
   }
 
   /**
-   * Many requests may have been refused with the same token. Together they count as one refresh.
+   * Many requests may have been rejected with the same token. Together they count as one refresh.
    */
   #mayRefresh(rejected: string): boolean {
     if (rejected === this.#lastRejected) return true

@@ -30,7 +30,7 @@ export interface RequestContent {
   readonly json?: string | undefined
   /** Sends these bytes with PUT. */
   readonly put?: Uint8Array | undefined
-  /** The longest answer, in bytes. @defaultValue 262,144 */
+  /** The longest response, in bytes. @defaultValue 262,144 */
   readonly bytesMax?: number | undefined
   /**
    * True if the request may use the proxy that the application has set for its own requests, even

@@ -27,7 +27,7 @@ const ATTEMPT_TIMEOUT_MS = 1_000
  * Allows `https:` everywhere, and `http:` only on loopback. RFC 6749 §3.2 requires TLS, but nothing
  * on loopback crosses a wire.
  *
- * @returns the target, or the reason why it is refused: `INVALID_URL` or `INSECURE_URL`.
+ * @returns the target, or the reason why it is rejected: `INVALID_URL` or `INSECURE_URL`.
  */
 export function parseTarget(text: string): Target | "INVALID_URL" | "INSECURE_URL" {
   const url = URL.parse(text)

@@ -10,7 +10,7 @@ import { codeOf } from "../../core/base/errors.ts"
 import { errorWithCode } from "./answer.ts"
 import { trustFor } from "./authorities.ts"
 
-/** The longest answer of a proxy before the connection is open. */
+/** The longest response of a proxy before the connection is open. */
 const HEAD_BYTES_MAX = 65_536
 const OPEN_MS = 30_000
 

@@ -1,7 +1,7 @@
 /**
- * How quorate starts its own programs, such as the courier, as separate processes: finds their
- * files and builds the arguments. Also knows when that isn't possible: in an application's bundle
- * or single executable, and in the Mac App Store's sandbox.
+ * How quorate starts its own programs, such as the refresh worker, as separate processes: finds
+ * their files and builds the arguments. Also knows when that isn't possible: in an application's
+ * bundle or single executable, and in the Mac App Store's sandbox.
  */
 
 import { existsSync, readFileSync } from "node:fs"

@@ -172,7 +172,7 @@ function cacheFile(use: string): string | null {
   const { XDG_CACHE_HOME: chosen = "" } = process.env
   const mac = process.platform === "darwin" ? join(home, "Library", "Caches") : null
   const caches = mac ?? (isAbsolute(chosen) ? chosen : join(home, ".cache"))
-  // V8 refuses code of another release or with other flags, so each combination has its own file.
+  // V8 rejects code of another release or with other flags, so each combination has its own file.
   const { arch, env, execArgv, versions } = process
   const v8 = JSON.stringify([versions.v8, arch, execArgv, env["NODE_OPTIONS"]])
   return join(caches, "quorate-code", `${use}-${hash("sha256", v8).slice(0, 12)}.v8`)

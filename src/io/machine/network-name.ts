@@ -1,5 +1,5 @@
 /**
- * Names the network that this machine is in. If a server refuses requests from a network, other
+ * Names the network that this machine is in. If a server rejects requests from a network, other
  * devices in the same network don't have to try, but a device elsewhere can.
  *
  * The name is a hash of the subnets. So two devices in one office have the same name, and a VPN

@@ -1,5 +1,5 @@
 /**
- * The profile's directory: its default place, the names of its files, and the reasons to refuse it.
+ * The profile's directory: its default place, the names of its files, and the reasons to reject it.
  */
 
 import { existsSync, mkdirSync, realpathSync, type Stats, statfsSync, statSync } from "node:fs"
@@ -20,7 +20,10 @@ import { closeToOthers, isWindows } from "./windows/access.ts"
  * this name.
  */
 export const MOVING_LOGIN = ".moving"
-/** While the host hands a login over to a program's file, it keeps the login here, encrypted. */
+/**
+ * While the primary process hands a login over to a program's file, it keeps the login here,
+ * encrypted.
+ */
 export const RELEASED_LOGIN = ".move.released"
 
 /** The files of one profile. None of them has to exist. */
@@ -29,15 +32,18 @@ export interface ProfileDirectory {
    * The absolute path without symbolic links, so that two names of one directory are one profile.
    */
   readonly path: string
-  /** Raft's state and blobs. Only the host writes them. */
+  /** Raft's state and blobs. Only the primary process writes them. */
   readonly stateDb: string
-  /** The courier's journal. */
+  /** The refresh worker's journal. */
   readonly courierDb: string
-  /** The host holds this lock as long as it lives. Only `machineLock` may open the file. */
+  /**
+   * The primary process holds this lock as long as it lives. Only `machineLock` may open the file.
+   */
   readonly hostLock: string
   /**
-   * A courier holds this lock from the moment when it gets its order until it ends. The process
-   * that reads the courier's record afterwards holds it too. Only `machineLock` may open the file.
+   * A refresh worker holds this lock from the moment when it gets its order until it ends. The
+   * process that reads the refresh worker's record afterwards holds it too. Only `machineLock` may
+   * open the file.
    */
   readonly courierLock: string
   /** The 32-byte key, unless a keychain keeps it. */
@@ -54,13 +60,13 @@ export interface ProfileDirectory {
   /** The secrets of the gateway's clients, with one file for each. */
   readonly gatewayClients: string
   /**
-   * Where guests find the host. This is the path of a socket, or a named pipe on Windows, where the
-   * name may change.
+   * Where IPC clients find the primary process. This is the path of a socket, or a named pipe on
+   * Windows, where the name may change.
    */
   readonly socket: string
   /**
-   * The host must prove that it knows this secret. Null if nothing has to be proved, because only
-   * this user can make a socket there.
+   * The primary process must prove that it knows this secret. Null if nothing has to be proved,
+   * because only this user can make a socket there.
    */
   readonly hostSecret: Uint8Array | null
 }
@@ -125,7 +131,7 @@ export function openProfileDirectory(path: string): ProfileDirectory {
   let stat: Stats
   // Some programs write paths that begin with `\\?\C:\`, for which Node finds no real path.
   const named = resolve(path).replace(/^\\\\\?\\(?=[A-Z]:)/i, "")
-  // Refuse network shares first, because it takes seconds to look for a directory on a server that
+  // Reject network shares first, because it takes seconds to look for a directory on a server that
   // can't be reached.
   refuseWindowsShare(named)
   try {
@@ -146,7 +152,7 @@ export function openProfileDirectory(path: string): ProfileDirectory {
     stat = statSync(real)
   }
   refuseOthers(real, stat, uid)
-  // Refuse network file systems, as the released versions do. This check runs each time a profile
+  // Reject network file systems, as the released versions do. This check runs each time a profile
   // is opened, so it must be fast. `sharedFolder` finds more, but runs only for new profiles.
   refuseWindowsShare(real)
   const name = process.platform === "linux" ? networkFileSystem(statfsSync(real).type) : null
@@ -216,7 +222,7 @@ export function profileDirectory(path: string): ProfileDirectory {
 }
 
 /**
- * Refuses a directory that another user owns or may enter. `uid` is undefined on Windows, where
+ * Rejects a directory that another user owns or may enter. `uid` is undefined on Windows, where
  * neither is checked.
  */
 export function refuseOthers(
@@ -239,13 +245,13 @@ export function refuseOthers(
 const OF_ANOTHER_USER =
   "Choose a directory that you own. To share the other login, ask its owner for a secret: `gateway.secret`"
 
-/** Refuses `\\server\share` and `\\?\UNC\server\share`, but not `\\?\C:\`. */
+/** Rejects `\\server\share` and `\\?\UNC\server\share`, but not `\\?\C:\`. */
 export function refuseWindowsShare(path: string): void {
   if (!isWindows() || !/^\\\\(?:[^?.]|\?\\UNC\\)/i.test(path)) return
   throw sharedFolderError(path, { type: "network", name: "a network share" })
 }
 
-/** Refuses a path that is too long for SQLite on Windows. Node could open it. */
+/** Rejects a path that is too long for SQLite on Windows. Node could open it. */
 export function refuseLongPath(path: string): void {
   if (!isWindows() || path.length <= WINDOWS_PATH_MAX) return
   const hint = `Choose a path of at most ${WINDOWS_PATH_MAX} characters.`

@@ -43,7 +43,7 @@ export class AddressExchange {
 
   #report(link: Link, keys: readonly string[]): void {
     // A connection through a relay or a tunnel also comes from a loopback address. If its machine
-    // has no distinct name, the member may be told a loopback address and dial it in vain.
+    // has no distinct name, the member may be told a loopback address and dial it without success.
     const isLocal =
       LOOPBACK.test(link.connection.remoteAddr.toString()) && link.program.machine === this.#machine
     link.reportAddresses(this.#peerAddresses.reportedAddresses(keys, isLocal))

@@ -19,7 +19,7 @@ export interface MemberGater extends ConnectionGater {
 
 /**
  * @param isApproved returns true if the peer ID belongs to an approved member.
- * @param denied called when an unknown key is refused.
+ * @param denied called when an unknown key is rejected.
  * @param hears called when an unknown key connects. Returns true if it may introduce itself.
  */
 export function memberGater(

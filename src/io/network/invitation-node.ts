@@ -42,7 +42,7 @@ export interface InvitationNodeOptions {
   readonly frameBytesMax?: number
   /** Called when a caller has opened a stream. If it fails, only this conversation ends. */
   readonly visit: (conversation: Conversation) => Promise<void>
-  /** Called when a caller was refused before it could send anything. */
+  /** Called when a caller was rejected before it could send anything. */
   readonly refused?: () => void
 }
 
@@ -58,7 +58,7 @@ export type CallResult =
   | { readonly type: "open"; readonly conversation: Conversation }
   /** The machine answers, but no program is listening on that port any more. */
   | { readonly type: "closed" }
-  /** A program answered, but it refused this caller or has another key than expected. */
+  /** A program answered, but it rejected this caller or has another key than expected. */
   | { readonly type: "turned-away" }
   | { readonly type: "unreachable" }
 

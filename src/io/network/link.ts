@@ -93,7 +93,7 @@ export interface LinkHandlers {
   ended(link: Link, reason: string): void
 }
 
-/** Returns the reason for refusing the peer, or null if its hello is acceptable. */
+/** Returns the reason for rejecting the peer, or null if its hello is acceptable. */
 export function helloProblem(ours: Hello, theirs: Hello, provenKey: string): string | null {
   if (theirs.version !== ours.version) return "wrong-version"
   if (theirs.clusterId !== ours.clusterId) return "wrong-cluster"

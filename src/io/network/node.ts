@@ -48,7 +48,7 @@ export interface InboundLimits {
 }
 
 const MEMBER_LIMITS: InboundLimits = {
-  // All members on one machine share an address. With libp2p's default of 5, some would be refused
+  // All members on one machine share an address. With libp2p's default of 5, some would be rejected
   // if they all start at the same time.
   perSecond: 1_000,
   // High, because a caller that connects and sends nothing uses one of these places for five

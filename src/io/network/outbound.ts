@@ -22,7 +22,7 @@ const NEXT_WAY_MS = 2_000
 export interface OutboundOptions extends Pick<P2pOptions, "publicKeyOf" | "random"> {
   readonly peerAddresses: PeerAddresses
   readonly relays: Relays
-  /** Takes over a new stream. Returns null if it was refused. */
+  /** Takes over a new stream. Returns null if it was rejected. */
   readonly startLink: (stream: Stream, connection: Connection) => Link | null
   /** Called with the system's error codes if a member answered at none of its addresses. */
   readonly unreachable: (key: string, codes: readonly string[]) => void
@@ -90,7 +90,7 @@ export class Outbound {
     }
   }
 
-  /** Returns true if the member has answered, even if it then refused the hello. */
+  /** Returns true if the member has answered, even if it then rejected the hello. */
   async #call(peer: Peer, addresses: readonly string[], isNeeded: () => boolean): Promise<boolean> {
     if (peer.dialer === null || !isNeeded()) return false
     const { connection, failures } = await peer.dialer.dial(addresses)

@@ -43,7 +43,7 @@ export interface Reconnect {
   /** Call this when a link is open. It stops the attempts until {@link Reconnect.down}. */
   up(): void
   /**
-   * Call this when the link is gone or was refused. The next attempt follows at once if the link
+   * Call this when the link is gone or was rejected. The next attempt follows at once if the link
    * had lasted.
    */
   down(): void

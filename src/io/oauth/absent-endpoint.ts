@@ -2,9 +2,9 @@
  * Corrects the outcome of a refresh if the server's metadata shows that no token endpoint was
  * there: it has moved, or the server is restarting behind its reverse proxy.
  *
- * A web page alone never proves that the refresh token is unused, because a proxy can show one after
- * the server has failed in the middle of the request. It takes a status that denies any processing,
- * and the metadata as a second witness.
+ * A web page alone never proves that the refresh token is unused, because a proxy can show one
+ * after the server has failed in the middle of the request. It takes a status that denies any
+ * processing, and the metadata as a second witness.
  */
 
 import { causeOfStatus, meaningOfStatus } from "../../core/oauth/answers/http-status.ts"

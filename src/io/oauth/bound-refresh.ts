@@ -1,5 +1,5 @@
 /**
- * Refreshes a login whose tokens are bound to a key (DPoP, RFC 9449). A server may refuse a proof
+ * Refreshes a login whose tokens are bound to a key (DPoP, RFC 9449). A server may reject a proof
  * just because it has no nonce or an old one, and some servers use up the refresh token before they
  * check the nonce. So this class first sends a made-up token, to get a nonce. Then it sends the
  * real token with a proof that the server accepts.
@@ -30,7 +30,7 @@ export class BoundRefresh {
   #current: CurrentSigner | null = null
   /**
    * True if the server checks the proof before the token. Then a refresh token is still unused
-   * after its proof was refused because of the nonce.
+   * after its proof was rejected because of the nonce.
    */
   #isProofFirst = false
   /** When the response with the signer's newest nonce came, epoch ms. */
@@ -61,10 +61,10 @@ export class BoundRefresh {
   }
 
   /**
-   * Corrects the outcome if the server refused the proof because of its nonce. Whether the refresh
+   * Corrects the outcome if the server rejected the proof because of its nonce. Whether the refresh
    * token was used up then depends on what the server checks first. A process that only found the
-   * answer in the journal hasn't found out what that is, so it has to assume that the token may be
-   * used up.
+   * response in the journal hasn't found out what that is, so it has to assume that the token may
+   * be used up.
    */
   judge(outcome: Outcome, { finishedAtMs, response }: Exchange): Outcome {
     if (this.#current !== null && response !== null && finishedAtMs > this.#newestAnswerAtMs) {

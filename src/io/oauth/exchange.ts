@@ -20,8 +20,8 @@ import { dial, parseTarget, type Target } from "../http/target.ts"
 /**
  * The longest body, in bytes. This is far more than servers send, because a response that is cut
  * off here may have held the only refresh token that still works. `BODY_BYTES_MAX` and
- * `HEADER_BYTES_MAX` together fit into the courier's record (`EXCHANGE_BYTES_MAX`), even after
- * encoding.
+ * `HEADER_BYTES_MAX` together fit into the refresh worker's record (`EXCHANGE_BYTES_MAX`), even
+ * after encoding.
  */
 const BODY_BYTES_MAX = 3_145_728
 const HEADER_BYTES_MAX = 524_288
@@ -46,8 +46,8 @@ export const sendExchange: SendExchange = (request, options) =>
 class Attempt {
   /**
    * Gets `node:http` this way because an import would read every export, among them WebSocket,
-   * which loads all of undici. That takes 25 ms, and a caller waits for it if the courier wasn't
-   * started ahead of time. A host that has a courier never loads `node:http`.
+   * which loads all of undici. That takes 25 ms, and a caller waits for it if the refresh worker
+   * wasn't started ahead of time. A host that has a refresh worker never loads `node:http`.
    */
   readonly #http = process.getBuiltinModule("node:http")
   readonly #request: PreparedRequest
@@ -164,7 +164,7 @@ class Attempt {
       // Node's own limit of 16 KiB is too small for some gateways, which add cookies and policies.
       maxHeaderSize: HEADER_BYTES_MAX,
       // If a proxy has folded a header, a strict parser drops the whole response, and the new
-      // refresh token with it. Strict parsing guards against a second answer on the same
+      // refresh token with it. Strict parsing guards against a second response on the same
       // connection, and here there is none.
       insecureHTTPParser: true,
       headers: {

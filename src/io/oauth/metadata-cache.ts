@@ -1,7 +1,7 @@
 /**
  * Remembers the metadata of authorization servers for a day, so that a refresh needn't ask first
- * where to go. If the server moves its token endpoint during that day, the old one may refuse every
- * refresh. So after a refusal the metadata is fetched again before the refusal counts.
+ * where to go. If the server moves its token endpoint during that day, the old one may reject every
+ * refresh. So after a rejection the metadata is fetched again before the rejection counts.
  */
 
 import type { AuthorizationServer } from "oauth4webapi"
@@ -29,7 +29,8 @@ interface CachedMetadata {
 
 const DAY_MS = 24 * 3_600_000
 /**
- * Metadata that was younger than this when a refresh was sent isn't fetched again after a refusal.
+ * Metadata that was younger than this when a refresh was sent isn't fetched again after a
+ * rejection.
  */
 const FRESH_MS = 60_000
 /** The longest text that is stored, in characters. No server needs a longer document. */
@@ -67,7 +68,8 @@ export class MetadataCache {
    * means that the server's address responds, but no longer has the metadata either. Null means
    * that nothing has changed, or that it is unknown.
    *
-   * @param isUrgent true to fetch the metadata again even if it was fresh when the refresh was sent.
+   * @param isUrgent true to fetch the metadata again even if it was fresh when the refresh was
+   *   sent.
    */
   async changeSince(
     issuer: string,

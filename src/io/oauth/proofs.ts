@@ -1,7 +1,7 @@
 /**
  * Proves that the sender of a request has the key to which its token is bound (DPoP, RFC 9449).
  * This file decides which nonce and which time a proof contains. The time must be right by the
- * server's clock, because servers refuse proofs that are minutes old.
+ * server's clock, because servers reject proofs that are minutes old.
  */
 
 import {

@@ -31,7 +31,7 @@ export interface ProtectedResource {
   readonly isBound: boolean
 }
 
-/** What the response to a refused request says. */
+/** What the response to a rejected request says. */
 export interface Challenge {
   /** The address of the document in which the API describes itself. */
   readonly metadataUrl: string | null

@@ -109,7 +109,7 @@ const UNKNOWN = new Set([400, 401, 404, 422])
 /**
  * Returns false if the server seems to have forgotten a client that had registered itself. The user
  * would then see an error instead of a login page. This check doesn't show anything to the user. It
- * can be wrong, because no standard defines an error for this case, and some login pages refuse
+ * can be wrong, because no standard defines an error for this case, and some login pages reject
  * every request that doesn't come from a browser.
  *
  * @param asked the parameters that the login will send.

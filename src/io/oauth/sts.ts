@@ -43,7 +43,7 @@ export interface RoleCredentials {
 
 const TIMEOUT_MS = 20_000
 const ANSWER_BYTES_MAX = 65_536
-/** Temporary errors, although AWS sends them with status 400 like a refusal. */
+/** Temporary errors, although AWS sends them with status 400 like a rejection. */
 const TRANSIENT: ReadonlySet<string> = new Set(["IDPCommunicationError", "Throttling"])
 
 /**
@@ -77,7 +77,7 @@ export async function assumeRole(role: Role, token: string): Promise<RoleCredent
 }
 
 /**
- * Credentials from the global endpoint are refused in the regions that an account has to turn on.
+ * Credentials from the global endpoint are rejected in the regions that an account has to turn on.
  * China, GovCloud and the European cloud don't accept them either.
  */
 export function endpointOfRegion(): string {
@@ -117,7 +117,7 @@ function elementOf(xml: string, name: string): string | undefined {
   return new RegExp(`<${name}>([\\w+/=.:-]+)</${name}>`).exec(xml)?.[1]
 }
 
-/** Makes the error for a role that has refused the new token as well. */
+/** Makes the error for a role that has rejected the new token as well. */
 export function refusesLogin(): QuorateError {
   return refusedError(
     "AWS_REFUSED",

@@ -46,7 +46,7 @@ import { basicAuthorization } from "../http/headers.ts"
 import { unpacked } from "../http/unpack.ts"
 
 /**
- * The longest answer after it is unpacked, in bytes. A compressed answer may become much longer,
+ * The longest response after it is unpacked, in bytes. A compressed answer may become much longer,
  * and must not fill the memory.
  */
 const BODY_BYTES_MAX = 16_777_216

@@ -57,8 +57,8 @@ export function afterOpening(known: Programs | null, fence: number, nowMs: numbe
 }
 
 /**
- * Returns the record after a guest of 0.1.0 has connected, or null if the present record is recent
- * enough.
+ * Returns the record after an IPC client of 0.1.0 has connected, or null if the present record is
+ * recent enough.
  */
 export function afterOldIpcClient(known: Programs | null, nowMs: number): Programs | null {
   if (known === null || Math.abs(nowMs - (known.oldSeenMs ?? 0)) < AGAIN_AFTER_MS) return null

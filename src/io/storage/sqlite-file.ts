@@ -34,7 +34,7 @@ export interface StoreFormat {
   readonly applicationId: number
   /**
    * The values of SQLite's `user_version` that this program can read. A new file gets the oldest
-   * one. The version is raised only to keep out older programs, which refuse a version that they
+   * one. The version is raised only to keep out older programs, which reject a version that they
    * don't know.
    */
   readonly versions: { readonly oldest: number; readonly newest: number }

@@ -1,7 +1,7 @@
 /**
- * The courier's journal, `courier.db`, with one row for each attempt to refresh. This file decides
- * when a row may be made, changed and deleted. The process that holds the courier's lock decides
- * what follows from a row (docs/internals/protocol.md, "After a crash").
+ * The refresh worker's journal, `courier.db`, with one row for each attempt to refresh. This file
+ * decides when a row may be made, changed and deleted. The process that holds the refresh worker's
+ * lock decides what follows from a row (docs/internals/protocol.md, "After a crash").
  */
 
 import { invariant } from "../../core/base/assert.ts"
@@ -18,7 +18,8 @@ const FORMAT: StoreFormat = {
   noun: "courier's journal",
   applicationId: APPLICATION_ID,
   versions: { oldest: 2, newest: 2 },
-  // The host and the courier both write to this file, but each write takes less than a millisecond.
+  // The primary process and the refresh worker both write to this file, but each write takes less
+  // than a millisecond.
   timeoutMs: 2000,
   schema: `
     CREATE TABLE attempt (epoch INTEGER NOT NULL, generation INTEGER NOT NULL, parent TEXT NOT NULL,
@@ -35,16 +36,16 @@ const SENDS = `SELECT COUNT(*) AS n FROM attempt
   WHERE epoch = ? AND generation = ? AND parent = ? AND phase <> 'void'`
 
 /**
- * Rows are kept for at least this long, in ms. That is much longer than a courier can run: it may
- * only start its request within 5 s, and the request ends after 120 s.
+ * Rows are kept for at least this long, in ms. That is much longer than a refresh worker can run:
+ * it may only start its request within 5 s, and the request ends after 120 s.
  */
 const TOMBSTONE_MS_MIN = 24 * 60 * 60 * 1000
 
 /**
  * Opens the journal, and makes it if it is missing. Several processes may have it open, but only
- * the holder of the courier's lock may draw conclusions from a row. Opening the journal deletes
- * rows that are settled or void and older than 24 hours. All other rows stay, because their refresh
- * token may have been used.
+ * the holder of the refresh worker's lock may draw conclusions from a row. Opening the journal
+ * deletes rows that are settled or void and older than 24 hours. All other rows stay, because their
+ * refresh token may have been used.
  *
  * @param nowMs the wall clock in epoch ms. It only decides how old a row is. @defaultValue Date.now
  * @throws QuorateError `STORE_FOREIGN` or `STORE_UNUSABLE` that names the file.

@@ -1,7 +1,7 @@
 /**
  * A profile's `state.db`, which contains the Raft state, the log, the snapshot and some small
- * blobs. This file decides the tables, and locks out an older host. `sqlite-file.ts` handles
- * durability and failures, and `check.ts` has the rules for writes.
+ * blobs. This file decides the tables, and locks out an older primary process. `sqlite-file.ts`
+ * handles durability and failures, and `check.ts` has the rules for writes.
  */
 
 import { invariant, InvariantError } from "../../core/base/assert.ts"
@@ -32,7 +32,7 @@ import {
 
 /**
  * Returns the store's `user_version` for a level of the log. Programs that can't read this level
- * refuse the file.
+ * reject the file.
  */
 function versionFor(level: number): number {
   return level + 1
@@ -45,8 +45,8 @@ const FORMAT: StoreFormat = {
   noun: "state store",
   applicationId: APPLICATION_ID,
   versions: { oldest: versionFor(1), newest: versionFor(LEVEL_MAX) },
-  // There is only one host, and only the host writes. So a second is enough to wait for a process
-  // that is reading, or that is recovering the file after a crash.
+  // There is only one primary process, and only the primary process writes. So a second is enough
+  // to wait for a process that is reading, or that is recovering the file after a crash.
   timeoutMs: 1000,
   schema: `
     CREATE TABLE fence (id INTEGER PRIMARY KEY CHECK (id = 1), number INTEGER NOT NULL) STRICT;
@@ -64,17 +64,18 @@ const FORMAT: StoreFormat = {
 /**
  * Empty the WAL this long after a start or a replaced blob, in ms. Only then do old tokens
  * disappear from the disk. Don't do it at once, because it takes half a dozen syncs. After a start,
- * guests may be waiting for the new host. And a refresh replaces several blobs, and then compacts
- * the log, which empties the WAL anyway.
+ * IPC clients may be waiting for the new primary process. And a refresh replaces several blobs, and
+ * then compacts the log, which empties the WAL anyway.
  */
 const ERASE_AFTER_MS = 500
 
 /**
- * Opens `state.db` for the host, and makes it if it is missing. Every earlier handle stops working.
+ * Opens `state.db` for the primary process, and makes it if it is missing. Every earlier handle
+ * stops working.
  *
- * The caller must hold the host's lock. Everything that a method writes is safely on the disk when
- * it returns. After a disk error, or after a newer host has opened the store, every method throws
- * the same error again.
+ * The caller must hold the primary process's lock. Everything that a method writes is safely on the
+ * disk when it returns. After a disk error, or after a newer primary process has opened the store,
+ * every method throws the same error again.
  *
  * @throws QuorateError `STORE_FOREIGN` or `STORE_UNUSABLE` that names the file. The file was not
  *   changed then.
@@ -160,18 +161,18 @@ function fenceOff(file: StoreFile): number {
   }
 }
 
-/** The parts of a store that other processes than the host may read. */
+/** The parts of a store that other processes than the primary process may read. */
 export interface StorageView {
   /**
-   * Returns the newest blob with this name, also while a host writes. Returns null if there is no
-   * such blob, or no store.
+   * Returns the newest blob with this name, also while a primary process writes. Returns null if
+   * there is no such blob, or no store.
    *
    * @throws QuorateError `STORE_FOREIGN` or `STORE_UNUSABLE` that names the file.
    */
   readBlob(name: BlobName): Uint8Array | null
   /**
-   * Returns the Raft state, also while a host writes. All parts of it are from the same moment.
-   * Returns null if there is no state, or no store.
+   * Returns the Raft state, also while a primary process writes. All parts of it are from the same
+   * moment. Returns null if there is no state, or no store.
    *
    * @throws QuorateError `STORE_FOREIGN` or `STORE_UNUSABLE` that names the file.
    */
@@ -187,8 +188,8 @@ export function sqliteView(path: string): StorageView {
     readBlob: (name) => readStoreFile(path, FORMAT, (db) => blobOf(db, name)),
     load: () =>
       readStoreFile(path, FORMAT, (db) => {
-        // Read all tables in one transaction, which ends when the file is closed. Otherwise a host
-        // could write between two reads, and the state would look damaged.
+        // Read all tables in one transaction, which ends when the file is closed. Otherwise a
+        // primary process could write between two reads, and the state would look damaged.
         db.prepare("BEGIN").run()
         return load(db)
       }),
@@ -253,7 +254,7 @@ function applyWrite(db: Statements, write: StoreWrite): void {
 }
 
 /**
- * Makes programs that can't read this level refuse the file from now on. The level never goes down
+ * Makes programs that can't read this level reject the file from now on. The level never goes down
  * again.
  */
 function requireLevel(db: Statements, level: number): void {

@@ -1,7 +1,7 @@
 /**
- * Converts log entries, and the state in a snapshot, to bytes and back. Every member refuses an
+ * Converts log entries, and the state in a snapshot, to bytes and back. Every member rejects an
  * entry that doesn't pass the checks here. So entries are also checked before they are written: one
- * that the others refuse must never enter the log. `core/refresh/state/apply.ts` decides what an
+ * that the others reject must never enter the log. `core/refresh/state/apply.ts` decides what an
  * entry does.
  */
 
@@ -297,7 +297,7 @@ function imageOf(value: unknown): z.ZodType<SnapshotContent> {
  * Packs an entry.
  *
  * @param level the level of the log at which the author signs the entry.
- * @throws FrameError if the entry is too long, or if {@link decodeEntry} would refuse it.
+ * @throws FrameError if the entry is too long, or if {@link decodeEntry} would reject it.
  */
 export function encodeEntry(value: LogEntry, level = 1): Uint8Array {
   return pack(check(entryAt(level), value), ENTRY_BYTES_MAX)
@@ -317,7 +317,7 @@ export function decodeEntry(packed: Uint8Array, level = 1): LogEntry {
  *
  * @param former the token pair before the current one. It isn't part of the state that all members
  *   share, but a member may keep it.
- * @throws FrameError if the state is too long, or if {@link decodeState} would refuse it.
+ * @throws FrameError if the state is too long, or if {@link decodeState} would reject it.
  */
 export function encodeState(value: ClusterState, former: TokenPair | null = null): Uint8Array {
   const image = { ...value, former }

@@ -33,7 +33,7 @@ export class FrameError extends Error {
    */
   readonly where: string
 
-  /** @param message the type of the message that was refused, if it is known. */
+  /** @param message the type of the message that was rejected, if it is known. */
   constructor(reason: FrameReason, where = "", message = "") {
     const at = where === "" ? "" : ` at ${where}`
     super(message === "" ? `${reason}${at}` : `${reason}${at}: the message "${message}"`)

@@ -1,6 +1,6 @@
 /**
- * Encodes a token exchange for the courier's journal. The decoder is in another file
- * (`exchange.ts`), so that the courier's process doesn't have to load its schemas. The bytes
+ * Encodes a token exchange for the refresh worker's journal. The decoder is in another file
+ * (`exchange.ts`), so that the refresh worker's process doesn't have to load its schemas. The bytes
  * contain tokens, so callers encrypt them before they write them.
  */
 

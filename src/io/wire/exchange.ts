@@ -1,6 +1,6 @@
 /**
- * Decodes a token exchange from the courier's journal. `core/oauth/answers/outcome.ts` decides what
- * the server's response means.
+ * Decodes a token exchange from the refresh worker's journal. `core/oauth/answers/outcome.ts`
+ * decides what the server's response means.
  */
 
 import * as z from "zod"

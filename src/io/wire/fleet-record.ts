@@ -11,8 +11,8 @@ import { pack, unpack } from "./pack.ts"
 import { bytes, check, count, id, millis, SNAPSHOT_BYTES_MAX } from "./schemas.ts"
 
 /**
- * The process that sends the refresh token in the newest turn, or was the last to send it. The
- * claim stays when the turn has ended.
+ * The process that sends the refresh token in the newest refresh lock, or was the last to send it.
+ * The claim stays when the refresh lock has ended.
  */
 export interface Claim {
   readonly turn: LockNumber
@@ -32,11 +32,11 @@ export interface Claim {
 }
 
 export interface FleetRecord {
-  /** Counts the writes. The number of a turn is the index of the write that opened it. */
+  /** Counts the writes. The number of a refresh lock is the index of the write that opened it. */
   readonly index: number
   /**
-   * The ID of the store's current run when the newest login was made or the last turn was taken.
-   * Null if the store doesn't have such an ID.
+   * The ID of the store's current run when the newest login was made or the last refresh lock was
+   * taken. Null if the store doesn't have such an ID.
    */
   readonly life: string | null
   readonly claim: Claim | null
@@ -61,7 +61,7 @@ const schema: z.ZodType<Omit<FleetRecord, "state"> & { readonly state: Uint8Arra
   })
 
 /**
- * @throws FrameError if the record is too long, or if {@link decodeFleetRecord} would refuse it.
+ * @throws FrameError if the record is too long, or if {@link decodeFleetRecord} would reject it.
  */
 export function encodeFleetRecord(record: FleetRecord): Uint8Array {
   return pack(check(schema, { ...record, state: encodeState(record.state) }))

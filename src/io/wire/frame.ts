@@ -1,7 +1,7 @@
 /**
  * Writes and reads frames on a byte stream. A frame is four bytes of length (big-endian), and then
  * one packed value. This file limits how long a frame can be, and so how much memory a peer can
- * use. It doesn't load zod, because guest processes use this file and should start fast.
+ * use. It doesn't load zod, because IPC client processes use this file and should start fast.
  */
 
 import { FrameError } from "./errors.ts"
@@ -10,7 +10,7 @@ import { PACKED_BYTES_MAX, pack, unpack } from "./pack.ts"
 const HEADER_BYTES = 4
 
 /**
- * The longest payload of a frame, in bytes. If a peer announces more, it is refused before any of
+ * The longest payload of a frame, in bytes. If a peer announces more, it is rejected before any of
  * it is read.
  */
 export const FRAME_BYTES_MAX: number = PACKED_BYTES_MAX

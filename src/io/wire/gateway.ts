@@ -45,7 +45,7 @@ export function refreshRequest({ epoch, force, generation }: Demand): GatewayReq
   return { method: "POST", path: "/v1/refresh", body }
 }
 
-/** True if the gateway refuses this client. Asking again doesn't help then. */
+/** True if the gateway rejects this client. Asking again doesn't help then. */
 export function isRefusal(status: number | null): status is 401 | 403 {
   return status === 401 || status === 403
 }

@@ -1,5 +1,5 @@
 /**
- * Checks objects with a table of their fields. Guests and web pages use this file, because zod
+ * Checks objects with a table of their fields. IPC clients and web pages use this file, because zod
  * would take too long to load there. Every check throws only FrameError `invalid`, with the name of
  * the field.
  */

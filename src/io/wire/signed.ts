@@ -37,7 +37,7 @@ const signed: z.ZodType<SignedBytes> = z.strictObject({
 /**
  * Packs a signed entry.
  *
- * @throws FrameError if it is too long, or if {@link decodeSigned} would refuse it.
+ * @throws FrameError if it is too long, or if {@link decodeSigned} would reject it.
  */
 export function encodeSigned(value: SignedBytes): Uint8Array {
   return pack(check(signed, value), ENTRY_BYTES_MAX)

@@ -1,5 +1,5 @@
 /**
- * The fields of a status, with one table for each object in it. The guest's check, the status
+ * The fields of a status, with one table for each object in it. The IPC client's check, the status
  * before the first response, the order in JSON and the list of times follow from these tables. Web
  * pages load this file, so it must not import packages.
  */

@@ -1,4 +1,6 @@
-/** Checks that a storage really has compare-and-swap. Some accept a stale write without an error. */
+/**
+ * Checks that a storage really has compare-and-swap. Some accept a stale write without an error.
+ */
 
 import { randomBytes } from "node:crypto"
 

@@ -74,7 +74,9 @@ function commitOf(bytes: Uint8Array): Buffer {
 
 type Git = (args: readonly string[], input?: Uint8Array) => Promise<GitResult>
 
-/** Each call has its own repository, so nothing piles up, and a killed git leaves no lock behind. */
+/**
+ * Each call has its own repository, so nothing piles up, and a killed git leaves no lock behind.
+ */
 async function inEmptyRepository<T>(
   signal: AbortSignal,
   work: (git: Git) => Promise<T>,

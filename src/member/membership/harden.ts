@@ -1,7 +1,8 @@
 /**
  * Raises the level of the log so that members vouch for each other (`quorate harden`): from then on
- * a malicious witness can add neither a device nor keys of its own (`src/member/state/roster-check.ts`).
- * The user decides this, because programs that can't read the level are locked out on every device.
+ * a malicious witness can add neither a device nor keys of its own
+ * (`src/member/state/roster-check.ts`). The user decides this, because programs that can't read the
+ * level are locked out on every device.
  */
 
 import { QuorateError, quote } from "../../core/base/errors.ts"
@@ -22,7 +23,7 @@ export interface HardenOptions extends Pick<
 /** The level at which members vouch for each other. */
 const LEVEL = 2
 /**
- * Wait this long for the leader, in ms. It refuses until it has heard from every device, and an
+ * Wait this long for the leader, in ms. It rejects until it has heard from every device, and an
  * election takes 2 s.
  */
 const COMMIT_TIMEOUT_MS = 5_000
@@ -31,7 +32,7 @@ const COMMIT_TIMEOUT_MS = 5_000
  * Does nothing if the cluster is hardened already.
  *
  * @param isPreview only finds out whether it is possible.
- * @throws QuorateError `UPDATE_NEEDED` (retryable), naming the devices; `DECLINED` (refused) where
+ * @throws QuorateError `UPDATE_NEEDED` (retryable), naming the devices; `DECLINED` (rejected) where
  *   this member does not hold the login; `NO_QUORUM`.
  */
 export async function harden(options: HardenOptions, isPreview: boolean): Promise<void> {
@@ -46,7 +47,7 @@ export async function harden(options: HardenOptions, isPreview: boolean): Promis
     const verdict = await proposals.submit({ type: "level", level: LEVEL }, COMMIT_TIMEOUT_MS)
     if (verdict.type === "applied") return
   } catch (error) {
-    // The leader refuses as long as it has not heard from every member itself.
+    // The leader rejects as long as it has not heard from every member itself.
     if (!runner.status.quorum || levelOf(stateMachine.state) >= LEVEL) throw error
     throw notHeard(options)
   }

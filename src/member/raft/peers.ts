@@ -111,7 +111,7 @@ export class Peers {
         ? { seen: {}, acknowledged: {} }
         : JSON.parse(Buffer.from(blob).toString("utf8"))
     const { programs = {} } = memory
-    // If this member has a new ID, it has recovered the cluster, or was let in again. After a
+    // If this member has a new ID, it has recovered the cluster, or was admitted again. After a
     // recovery all others have new IDs, too. What they acknowledged belongs to the old log.
     this.#hasNews = blob !== null && programs[self] === undefined
     const withCurrentIds = <T>(

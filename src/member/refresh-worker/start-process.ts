@@ -113,8 +113,8 @@ export function startDetached(args: readonly string[], pipe: boolean = false): C
 }
 
 // Starts the refresh worker's process before its primary process is ready to use it. Both take
-// about the same time, and a caller waits for both. `RefreshWorkerProcess` takes the process over. If it
-// doesn't, the process exits after ten seconds, or together with this one.
+// about the same time, and a caller waits for both. `RefreshWorkerProcess` takes the process over.
+// If it doesn't, the process exits after ten seconds, or together with this one.
 
 let waiting: ChildProcess | null = null
 

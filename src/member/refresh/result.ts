@@ -349,8 +349,8 @@ export class ResultBuilder {
   }
 
   /**
-   * The terms stay the same for the whole login. Without terms the current refresh token is
-   * decrypted only if the server has kept it.
+   * The refresh parameters stay the same for the whole login. Without refresh parameters the
+   * current refresh token is decrypted only if the server has kept it.
    */
   #nextSecret(currentPair: TokenPair, refreshToken: string | null): RefreshSecret {
     if (refreshToken !== null && !hasRefreshParameters(currentPair.refreshBox))

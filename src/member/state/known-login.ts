@@ -33,8 +33,8 @@ export function isKnownLogin(
   // Some servers respond to a new login with the same refresh token. The access token shows that it
   // is a new login.
   if (tokens.accessToken !== "" && tokens.accessToken !== box?.accessToken) return false
-  // The same tokens may be given again with other terms, but not while their refresh token may be
-  // on its way to the server.
+  // The same tokens may be given again with other refresh parameters, but not while their refresh
+  // token may be on its way to the server.
   const hasRefreshParameters =
     refreshParameters !== undefined || target !== undefined || targets !== undefined
   return lock !== null || !hasRefreshParameters

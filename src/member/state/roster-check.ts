@@ -64,7 +64,9 @@ export interface KnownKeys {
   readonly removed: readonly MemberId[]
 }
 
-/** Does the same as {@link isConfirmedBy} for a reader that was away and may not know all members. */
+/**
+ * Does the same as {@link isConfirmedBy} for a reader that was away and may not know all members.
+ */
 export function isRosterConfirmed(reader: KnownKeys, state: ClusterState, crypto: Crypto): boolean {
   const { older, lines } = state.ledger
   const keys = withAdmittedKeys(reader, [...older, ...lines], { crypto, isHardened: true, state })

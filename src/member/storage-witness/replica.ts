@@ -103,7 +103,9 @@ export class Replica {
     this.#step({ type: "transfer", to: this.#device })
   }
 
-  /** Replaces the start of the log by the device's snapshot, if that is known to be committed here. */
+  /**
+   * Replaces the start of the log by the device's snapshot, if that is known to be committed here.
+   */
   compact({ data, index, term }: Snapshot): void {
     const { applied, snapshotIndex } = this.status
     if (index > snapshotIndex && index <= applied && this.#core.holds(index, term))

@@ -25,8 +25,8 @@ export function rollbackProblem(
 }
 
 /**
- * True if another device has written to the object after a rollback that it couldn't notice. Its log
- * and that of this device may then have different entries with the same index and term.
+ * True if another device has written to the object after a rollback that it couldn't notice. Its
+ * log and that of this device may then have different entries with the same index and term.
  */
 export function isFork(found: WriteCounts, seen: WriteCounts | null): boolean {
   const isAhead = (a: WriteCounts, b: WriteCounts): boolean =>

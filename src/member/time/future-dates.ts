@@ -8,7 +8,9 @@ export interface FutureDate {
   readonly issuedAtMs: number
   /** When the token was first seen, by this member's idea of the server's time. */
   readonly seenAtMs: number
-  /** True if the machine hasn't restarted since. A correction of the time then applies to it too. */
+  /**
+   * True if the machine hasn't restarted since. A correction of the time then applies to it too.
+   */
   readonly isOfThisBoot: boolean
 }
 
@@ -25,7 +27,9 @@ export function corrected(dates: readonly FutureDate[], byMs: number): readonly 
   return dates.map((one) => (one.isOfThisBoot ? { ...one, seenAtMs: one.seenAtMs + byMs } : one))
 }
 
-/** @param byMs how much the restart has changed the distance between the time and the wall clock. */
+/**
+ * @param byMs how much the restart has changed the distance between the time and the wall clock.
+ */
 export function afterBoot(dates: readonly FutureDate[], byMs: number): readonly FutureDate[] {
   return dates.map((one) => ({ ...one, seenAtMs: one.seenAtMs + byMs, isOfThisBoot: false }))
 }

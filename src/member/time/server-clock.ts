@@ -246,7 +246,8 @@ export class ServerClock {
   issuedBy(issuedAtMs: number): number {
     const nowMs = this.nowMs()
     const seen = this.#futureDates.find((one) => one.issuedAtMs === issuedAtMs)
-    // If no member or server has told the time, a restart of the machine goes back to the wall clock.
+    // If no member or server has told the time, a restart of the machine goes back to the wall
+    // clock.
     const keptMs = this.#source === "wall" ? Math.min(nowMs, this.#clock.wallMs()) : nowMs
     if (seen === undefined && issuedAtMs - keptMs > CLOCK_UNCERTAINTY_MS) {
       const date = { issuedAtMs, seenAtMs: nowMs, isOfThisBoot: true }

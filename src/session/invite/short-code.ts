@@ -3,8 +3,8 @@
  * ticket. A code allows a single guess, right or wrong, and an unfinished guess counts as wrong.
  * `ticket-server.ts` says what the ticket is then good for.
  *
- * Any device can connect while a code is open. That is why the listener has a key of its own: a
- * stranger doesn't even learn which device it is.
+ * Any device can connect while a code is open. That is why the listener has a key of its own: an
+ * unknown peer doesn't even learn which device it is.
  */
 
 import {
@@ -126,7 +126,7 @@ async function knowsCode(conversation: Conversation, secret: number): Promise<bo
 /**
  * Gets the ticket for a code from the inviting device.
  *
- * @throws QuorateError `BAD_TICKET` (refused), `TIMEOUT` (retryable) if no device responded.
+ * @throws QuorateError `BAD_TICKET` (rejected), `TIMEOUT` (retryable) if no device responded.
  */
 export async function ticketOfCode(text: string, signal?: AbortSignal): Promise<Ticket> {
   const { address, secret } = parseCode(text)

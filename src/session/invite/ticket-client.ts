@@ -53,7 +53,7 @@ const DECISION_MS = 40_000
 const CONFIRM_MS_MAX = 3_600_000
 
 /**
- * @throws QuorateError `BAD_TICKET`, `DECLINED` (refused); `TIMEOUT`, `NO_QUORUM` (retryable); the
+ * @throws QuorateError `BAD_TICKET`, `DECLINED` (rejected); `TIMEOUT`, `NO_QUORUM` (retryable); the
  *   signal's reason.
  */
 export async function joinWithTicket(options: PresentOptions): Promise<Presented> {
@@ -147,7 +147,7 @@ function notDialled(listen: string): QuorateError {
   )
 }
 
-/** A refused connection doesn't prove that it was the inviter who refused. */
+/** A rejected connection doesn't prove that it was the inviter who refused. */
 function whyClosed(addresses: readonly string[]): string {
   const other = addresses.every(isLoopbackAddress)
     ? "the inviter is another machine, and listens only on loopback"

@@ -47,7 +47,7 @@ function noBrowser(message: string, cause?: unknown): QuorateError {
   })
 }
 
-/** @param turn resolves when this login may use the code in the server's answer. */
+/** @param turn resolves when this login may use the code in the server's response. */
 export function askPerson(
   server: LoginServer,
   redirect: Redirect | null,

@@ -19,7 +19,7 @@ const FIRST_TOKEN_MS = 30_000
  * has no token at all, because it may have joined a moment ago, or if its login was rejected,
  * because they may have a new one.
  *
- * @throws QuorateError `NO_VALID_TOKEN` or `TIMEOUT` if only unreachable devices know the answer.
+ * @throws QuorateError `NO_VALID_TOKEN` or `TIMEOUT` if only unreachable devices know the response.
  */
 export async function hasStoredLogin(
   coordinator: Coordinator,

@@ -3,8 +3,8 @@
  * votes and entries that the other members rely on, and refresh tokens that it has already sent.
  * `member/membership/rejoin.ts` decides what to do about it.
  *
- * The member keeps a note of its progress outside the profile (`io/storage/restore-detection.ts`). A
- * restored backup knows less than the note says, and a copy lies at another path. If the note is
+ * The member keeps a note of its progress outside the profile (`io/storage/restore-detection.ts`).
+ * A restored backup knows less than the note says, and a copy lies at another path. If the note is
  * missing, or was restored together with the profile, the other members report what they remember.
  */
 

@@ -41,7 +41,7 @@ export interface StandbyOptions {
   readonly log: Log | null
 }
 
-/** A standby login that runs in this process, as its host or as a guest. */
+/** A standby login that runs in this process, as its primary process or as an IPC client. */
 export interface RunningStandby {
   readonly id: string
   readonly coordinator: Coordinator

@@ -17,7 +17,7 @@ export interface ProfileStoreOptions {
   readonly key: AtRest
   /** The members file, if the application named one. */
   readonly members: string | null
-  /** Opens a profile as its host or as a guest. */
+  /** Opens a profile as its primary process or as an IPC client. */
   readonly open: (directory: ProfileDirectory) => Promise<Coordinator>
 }
 
@@ -66,7 +66,9 @@ export class ProfileStandbyStore extends StandbyFiles implements StandbyStore {
   }
 }
 
-/** Loaded late, because it brings the schemas and the state machine, which guests don't need. */
+/**
+ * Loaded late, because it brings the schemas and the state machine, which IPC clients don't need.
+ */
 function profiles(): Promise<typeof Profiles> {
   return loadPart(import("./standby-profiles.ts"))
 }

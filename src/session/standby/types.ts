@@ -74,7 +74,8 @@ export interface SavedLogin extends Pick<LoginTokens, "request" | "target" | "ta
   readonly isRejected: boolean
   /**
    * True if the device is logged out. This is then only the model for a login of its own: it has no
-   * account, the epoch that follows the logout, and the last login's access if the log still has it.
+   * account, the epoch that follows the logout, and the last login's access if the log still has
+   * it.
    */
   readonly isLoggedOut?: boolean | undefined
   /** This login and its predecessors, as far as the audit log shows them. */
@@ -96,8 +97,8 @@ export interface StandbyStore extends FindingStore {
   /** Reports that another process may have written the binding. @returns a function that stops. */
   watch(changed: () => void): () => void
   /**
-   * Returns null if this device can't hold the shared login, because there never was one, or because
-   * the device is not a full member, was removed, or was restored from a backup.
+   * Returns null if this device can't hold the shared login, because there never was one, or
+   * because the device is not a full member, was removed, or was restored from a backup.
    */
   readSharedLogin(): Promise<SavedLogin | null>
   /** Returns null if that standby login no longer exists. */

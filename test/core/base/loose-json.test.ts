@@ -38,7 +38,7 @@ test.each([
   ['{"a":'.repeat(100_000), "line 1: it is nested too deeply"],
   ["[".repeat(100_000), "line 1: it is nested too deeply"],
 ])(
-  "loose JSON that has no one meaning is refused by its line, without its text: %#",
+  "loose JSON that has no one meaning is rejected by its line, without its text: %#",
   (text, problem) => {
     expect(parseLooseJson(text)).toEqual({ ok: false, problem })
   },

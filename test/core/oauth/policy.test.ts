@@ -44,7 +44,7 @@ test.each([
   "grace:99999999",
   "grace:30:old",
   "graceful",
-])("the replay policy %j is refused with a list of the valid ones", (text) => {
+])("the replay policy %j is rejected with a list of the valid ones", (text) => {
   const parsed = parseReplayPolicy(text)
 
   expect(parsed).toMatchObject({ ok: false })
@@ -52,7 +52,7 @@ test.each([
 })
 
 test.each([0.5, 0, -1, Number.NaN, Number.POSITIVE_INFINITY])(
-  "a program's grace window of %d seconds is refused",
+  "a program's grace window of %d seconds is rejected",
   (windowSeconds) => {
     expect(replayPolicyProblem({ type: "grace", windowSeconds, answers: "same" })).toContain(
       "seconds",

@@ -1,4 +1,4 @@
-/** Properties that hold for every answer, even for those that no server would give. */
+/** Properties that hold for every response, even for those that no server would give. */
 
 import fc from "fast-check"
 import { expect, test } from "vitest"

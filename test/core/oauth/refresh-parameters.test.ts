@@ -7,12 +7,12 @@ import {
   type TermOptions,
 } from "../../../src/core/oauth/refresh-parameters.ts"
 
-test("a login without terms has none, so that 0.1.0 can refresh it", () => {
+test("a login without refresh parameters has none, so that 0.1.0 can refresh it", () => {
   expect(checkedRefreshParameters({})).toEqual({ ok: true, value: null })
   expect([exchangeParameters(null), resourcesOf(null)]).toEqual([[], []])
 })
 
-test("a login's terms keep their order, and the code's exchange has no scope", () => {
+test("a login's refresh parameters keep their order, and the code's exchange has no scope", () => {
   const said = {
     resource: ["https://a.example", "urn:b"],
     refreshParameters: { scope: "s", x: "1" },
@@ -34,7 +34,7 @@ test.each<[string, TermOptions]>([
   ["client_id is set by the request itself", { refreshParameters: { client_id: "x" } }],
   ["x must be printable ASCII", { refreshParameters: { x: "\n" } }],
   ["not have more than 8192 characters", { refreshParameters: { x: "a".repeat(9_000) } }],
-])("wrong terms of a login are refused: %s", (problem, options) => {
+])("wrong terms of a login are rejected: %s", (problem, options) => {
   expect(checkedRefreshParameters(options)).toEqual({
     ok: false,
     problem: expect.stringContaining(problem),

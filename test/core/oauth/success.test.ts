@@ -1,6 +1,6 @@
 /**
  * The rows of the outcome table with the status 200. The old refresh token is spent then, so
- * everything usable in the answer must be kept.
+ * everything usable in the response must be kept.
  */
 
 import { describe, expect, test } from "vitest"

@@ -23,7 +23,7 @@ test("the first API that a login names is that of its first token, and the other
   })
 })
 
-test("a login that names scopes alone keeps them all in its first token, and has terms that 0.1.0 cannot refresh", () => {
+test("a login that names scopes alone keeps them all in its first token, and has refresh parameters that 0.1.0 cannot refresh", () => {
   expect(parametersAndTargets({ targets: [{ scope: "write read" }] })).toEqual({
     ok: true,
     value: { terms: { parameters: [] }, targets: [{ scope: "read write" }] },
@@ -31,7 +31,7 @@ test("a login that names scopes alone keeps them all in its first token, and has
   expect(parametersAndTargets({})).toEqual({ ok: true, value: { terms: null } })
 })
 
-test("a refresh for another API keeps the login's other terms, and one for a scope the API, too", () => {
+test("a refresh for another API keeps the login's other refresh parameters, and one for a scope the API, too", () => {
   const refreshParameters = {
     parameters: [
       ["resource", A.resource],
@@ -56,7 +56,7 @@ test.each<[TokenTarget[], string]>([
   [[{ resource: "notes" }], "must be an absolute URI"],
   [[{ scope: " " }], "must not be empty"],
   [Array.from({ length: 17 }, (_, at) => ({ audience: `api ${at}` })), "at most 16"],
-])("the targets %j of a login are refused with their fault", (targets, problem) => {
+])("the targets %j of a login are rejected with their fault", (targets, problem) => {
   expect(readTargets(targets)).toMatchObject({
     ok: false,
     problem: expect.stringContaining(problem),

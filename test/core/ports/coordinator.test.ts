@@ -67,7 +67,7 @@ describe("a login with tokens for several APIs", () => {
     expect(isTargetOfLogin(TOKEN, MAIL)).toBe(false)
   })
 
-  test("an API that the server refused is known with the reason, and the others are not", () => {
+  test("an API that the server rejected is known with the reason, and the others are not", () => {
     expect([CALENDAR, MAIL].map((target) => refusalOf(token, target))).toEqual([
       "invalid_target",
       null,

@@ -17,7 +17,7 @@ import {
 const PRE = { pre: true }
 
 describe("who may campaign, who may vote", () => {
-  test("a learner, a stranger and a joining node without a configuration never campaign", () => {
+  test("a learner, an unknown peer and a joining node without a configuration never campaign", () => {
     for (const config of ["bc+a", "bc", ""]) {
       const bench = new Bench({ config })
 
@@ -76,7 +76,7 @@ describe("who may campaign, who may vote", () => {
 
 describe("loyalty to a living leader", () => {
   test.for([true, false])(
-    "a follower that hears its leader refuses a vote (pre-vote: %s) and stays in its term",
+    "a follower that hears its leader rejects a vote (pre-vote: %s) and stays in its term",
     (pre) => {
       const bench = new Bench()
       bench.receive("b", appendOf(1))
@@ -89,7 +89,7 @@ describe("loyalty to a living leader", () => {
     },
   )
 
-  test.for([true, false])("a leader refuses a vote (pre-vote: %s) as long as it leads", (pre) => {
+  test.for([true, false])("a leader rejects a vote (pre-vote: %s) as long as it leads", (pre) => {
     const bench = new Bench()
     bench.becomeLeader()
 

@@ -1,5 +1,5 @@
 // Checklist C (test/core/raft/checklist.md): which entries a follower accepts, which ones it
-// refuses with a hint, and how far it commits.
+// rejects with a hint, and how far it commits.
 import { describe, expect, test } from "vitest"
 import { ackOf, appendOf, Bench, entry, log, refusalOf } from "../../helpers/raft/lab.ts"
 
@@ -82,7 +82,7 @@ describe("the follower", () => {
     expect(bench.terms).toEqual([1, 2, 3])
   })
 
-  test("a follower refuses an append that contradicts committed entries", () => {
+  test("a follower rejects an append that contradicts committed entries", () => {
     const bench = new Bench({ terms: [1, 1], term: 3 })
     bench.receive("b", appendOf(3, { prevIndex: 2, prevTerm: 1, commit: 2 }))
 
@@ -92,7 +92,7 @@ describe("the follower", () => {
     expect(bench.terms).toEqual([1, 1])
   })
 
-  test("a follower's refusal skips the whole term that conflicts", () => {
+  test("a follower's rejection skips the whole term that conflicts", () => {
     const bench = new Bench({ terms: [1, 1, 3, 3, 3, 3], term: 4 })
 
     const answers = bench.receive("b", appendOf(5, { prevIndex: 6, prevTerm: 2 }))

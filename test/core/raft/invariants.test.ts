@@ -208,7 +208,7 @@ describe("the Raft checker: the rules behind the properties", () => {
 })
 
 describe("the Raft checker: messages", () => {
-  test("the Raft checker demands that a refused pre-vote and a vote request name a saved term", () => {
+  test("the Raft checker demands that a rejected pre-vote and a vote request name a saved term", () => {
     const { checker } = checkedWorld()
     const refused = grantOf(1, { pre: true, granted: false })
 

@@ -1,4 +1,4 @@
-// The log in memory: what it contains, what can be read from it, and which calls it refuses.
+// The log in memory: what it contains, what can be read from it, and which calls it rejects.
 // Checklist 8, 24, 39, 47.
 import { describe, expect, test } from "vitest"
 import { InvariantError } from "../../../src/core/base/assert.ts"
@@ -40,7 +40,7 @@ describe("§5.3 a log", () => {
     expect(mine.batch(4, 1000)).toEqual([])
   })
 
-  test("a log finds where it may agree with a follower from the hint of a refusal", () => {
+  test("a log finds where it may agree with a follower from the hint of a rejection", () => {
     const mine = behindSnapshot()
 
     const agreed = [

@@ -31,7 +31,7 @@ describe("a learner of a lone voter", () => {
   })
 
   // The voter's machine may sleep while its connection still seems to be open.
-  test("a learner has no quorum after it asked the only voter in vain for an election time-out", () => {
+  test("a learner has no quorum after it asked the only voter without success for an election time-out", () => {
     const bench = heard()
     bench.now = LATE
     bench.propose("x")

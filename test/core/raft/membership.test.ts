@@ -111,7 +111,7 @@ describe("a change of configuration", () => {
     ["an exchange of voters", "abd"],
     ["no voter", ""],
     ["a voter that is a learner too", "abc+a"],
-  ] as const)("a change of configuration with %s is refused", ([, config]) => {
+  ] as const)("a change of configuration with %s is rejected", ([, config]) => {
     const bench = settledLeader()
 
     change(bench, config)
@@ -122,7 +122,7 @@ describe("a change of configuration", () => {
 
   // raft-dev 2015: a leader must have committed in its own term before it changes the
   // configuration.
-  test("a change of configuration is refused until the leader has committed in its own term", () => {
+  test("a change of configuration is rejected until the leader has committed in its own term", () => {
     const bench = new Bench({ terms: [1, 1], term: 1 })
     bench.becomeLeader()
 
@@ -134,7 +134,7 @@ describe("a change of configuration", () => {
     expect(bench.status.config).toEqual(members("abcd"))
   })
 
-  test("a change of configuration is refused while another one is not committed", () => {
+  test("a change of configuration is rejected while another one is not committed", () => {
     const bench = settledLeader()
 
     change(bench, "abc+d", "first")
@@ -149,7 +149,7 @@ describe("a change of configuration", () => {
     expect(bench.status.config).toEqual(members("abc+de"))
   })
 
-  test("a change of configuration is refused by a follower, and during a transfer", () => {
+  test("a change of configuration is rejected by a follower, and during a transfer", () => {
     const follower = new Bench()
     follower.receive("b", appendOf(1))
     const leader = settledLeader()

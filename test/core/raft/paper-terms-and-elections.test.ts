@@ -175,7 +175,7 @@ describe("§5.2 elections", () => {
     [["b", "c"], "follower"],
     [["b"], "candidate"],
     [["b", "b"], "candidate"],
-  ] as const)("refusals of %s leave a candidate of three as %s", ([voters, role]) => {
+  ] as const)("rejections of %s leave a candidate of three as %s", ([voters, role]) => {
     const bench = inRole("candidate")
 
     for (const id of voters) bench.receive(id, grantOf(1, { granted: false }))

@@ -112,7 +112,7 @@ describe("messages that wait for a write", () => {
     expect(bench.takeSent()).toEqual([{ to: "c", message: grantOf(2, { pre: true }), after: 1 }])
   })
 
-  test("an answer that depends on an earlier write waits for it", () => {
+  test("a response that depends on an earlier write waits for it", () => {
     const bench = slow()
     bench.receive("b", appendOf(1, { entries: log([1]) }))
     bench.takeSent()
@@ -308,7 +308,7 @@ describe("a restarted node", () => {
     ["no heartbeat", { options: { heartbeatMs: 0 } }, /pacing/],
     ["no election time-out", { options: { electionMs: 0 } }, /pacing/],
   ] as const)(
-    "a disk with %s is refused at opening, and the error says so",
+    "a disk with %s is rejected at opening, and the error says so",
     ([, setup, problem]) => {
       expect(() => new Bench(setup)).toThrow(InvariantError)
       expect(() => new Bench(setup)).toThrow(problem)

@@ -43,7 +43,7 @@ describe("pre-vote", () => {
     expect(bench.nextWakeAt).toBeGreaterThanOrEqual(900 + ELECTION_MS)
   })
 
-  test("refusing a vote of the node's own term leaves its election timer alone", () => {
+  test("rejecting a vote of the node's own term leaves its election timer alone", () => {
     const bench = new Bench({ term: 1, votedFor: "c" })
     bench.step({ type: "wake" })
     const before = bench.nextWakeAt
@@ -62,7 +62,7 @@ describe("pre-vote", () => {
     expect(answers).toEqual([grantOf(1, PRE), grantOf(1, PRE)])
   })
 
-  test("a pre-vote for a term the voter has reached is refused with the voter's term", () => {
+  test("a pre-vote for a term the voter has reached is rejected with the voter's term", () => {
     const bench = new Bench({ term: 4 })
 
     const same = bench.receive("b", voteOf(4, PRE))
@@ -74,7 +74,7 @@ describe("pre-vote", () => {
     ])
   })
 
-  test("a pre-candidate steps up to the higher term of a refusal", () => {
+  test("a pre-candidate steps up to the higher term of a rejection", () => {
     const bench = new Bench()
     bench.timeOut()
 
@@ -83,7 +83,7 @@ describe("pre-vote", () => {
     expect(bench.status).toMatchObject({ role: "follower", term: 6 })
   })
 
-  test("a pre-candidate refused by a majority goes back to waiting, and tries again sooner", () => {
+  test("a pre-candidate rejected by a majority goes back to waiting, and tries again sooner", () => {
     const bench = new Bench()
     bench.timeOut()
 
@@ -129,7 +129,7 @@ describe("pre-vote", () => {
     expect(bench.status).toMatchObject({ role: "candidate", term: 4 })
   })
 
-  test("a vote of a learner or a stranger does not count", () => {
+  test("a vote of a learner or an unknown peer does not count", () => {
     const bench = new Bench({ config: "abc+de" })
     bench.campaign()
 

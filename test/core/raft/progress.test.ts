@@ -9,7 +9,7 @@ test("a leader does not resend entries that a peer acknowledged unasked", () => 
   expect(progress).toMatchObject({ match: 5, next: 6, commit: 0, inflight: null })
 })
 
-test("an answer to an older message leaves the newer one in flight", () => {
+test("a response to an older message leaves the newer one in flight", () => {
   const progress = newProgress(3, 0)
   progress.inflight = { type: "append", last: 4, commit: 4, holds: true }
 
@@ -53,7 +53,7 @@ test("a snapshot that arrived has told the peer of the commit that it contains",
   expect(progress).toMatchObject({ match: 5, next: 6, commit: 5, inflight: null })
 })
 
-test("a refusal from before a snapshot does not interrupt that snapshot", () => {
+test("a rejection from before a snapshot does not interrupt that snapshot", () => {
   const progress = newProgress(3, 0)
   progress.inflight = { type: "snapshot", index: 5, sentAt: 0 }
 
@@ -62,7 +62,7 @@ test("a refusal from before a snapshot does not interrupt that snapshot", () => 
   expect(progress).toMatchObject({ next: 3, inflight: { type: "snapshot", index: 5 } })
 })
 
-test("a refusal moves a leader back by one entry at least, and never below what is known to match", () => {
+test("a rejection moves a leader back by one entry at least, and never below what is known to match", () => {
   const progress = newProgress(9, 0)
 
   refuse(progress, 8, 8)

@@ -118,7 +118,7 @@ describe("a proposal without a leader", () => {
     expect(answers).toContainEqual(expect.objectContaining({ type: "forward", id: "x" }))
   })
 
-  test("a proposal without a leader is refused after its time-out", () => {
+  test("a proposal without a leader is rejected after its time-out", () => {
     const bench = new Bench()
     bench.propose("x")
 
@@ -127,7 +127,7 @@ describe("a proposal without a leader", () => {
     expect(bench.settled).toEqual([{ id: "x", result: "refused", index: null }])
   })
 
-  test("a proposal is refused at once if no leader can be elected", () => {
+  test("a proposal is rejected at once if no leader can be elected", () => {
     const cut = new Bench()
     for (const id of "bc") cut.step({ type: "peer", id, up: false })
     const joiner = new Bench({ config: "" })
@@ -155,7 +155,7 @@ describe("a proposal at a follower", () => {
     expect(bench.settled).toEqual([{ id: "1/1", result: "committed", index: 1 }])
   })
 
-  test("a proposal at a follower is settled by the leader's refusal, and not by its acceptance", () => {
+  test("a proposal at a follower is settled by the leader's rejection, and not by its acceptance", () => {
     const bench = follower()
     bench.propose("x")
     bench.propose("y")
@@ -174,7 +174,7 @@ describe("a proposal at a follower", () => {
     ])
   })
 
-  test("a proposal at a follower becomes unknown after three election time-outs without an answer", () => {
+  test("a proposal at a follower becomes unknown after three election time-outs without a response", () => {
     const learner = new Bench({ config: "bc+a" })
     learner.receive("b", appendOf(1))
     learner.now = 50
@@ -186,7 +186,7 @@ describe("a proposal at a follower", () => {
     expect(learner.settled).toEqual([{ id: "x", result: "unknown", index: null }])
   })
 
-  test("a follower also forwards its proposal to the next leader, whose refusal is then not final", () => {
+  test("a follower also forwards its proposal to the next leader, whose rejection is then not final", () => {
     const bench = follower()
     bench.propose("x")
 
@@ -258,7 +258,7 @@ describe("a leader that is passed a proposal", () => {
     })
   })
 
-  test("a leader appends a repeated proposal once, and gives the same answer", () => {
+  test("a leader appends a repeated proposal once, and gives the same response", () => {
     const bench = leader()
     bench.receive("c", forwardOf("x"))
 
@@ -268,7 +268,7 @@ describe("a leader that is passed a proposal", () => {
     expect(again).toEqual([{ type: "forward-response", term: 1, id: "x", accepted: true }])
   })
 
-  test("a leader repeats its refusal of a proposal, even when it has room again", () => {
+  test("a leader repeats its rejection of a proposal, even when it has room again", () => {
     const full = leader({ pendingMax: 1 })
     full.propose("first")
     const first = full.receive("c", forwardOf("x"))
@@ -297,7 +297,7 @@ describe("a leader that is passed a proposal", () => {
     expect([forgotten, kept]).toMatchObject([{ accepted: true }, { accepted: false }])
   })
 
-  test("a leader refuses the proposal of a stranger, and a follower refuses any that is passed to it", () => {
+  test("a leader rejects the proposal of an unknown peer, and a follower rejects any that is passed to it", () => {
     const stranger = leader().receive("z", forwardOf("x"))
     const wrong = follower().receive("c", forwardOf("x"))
 

@@ -52,7 +52,7 @@ describe("an idle cluster", () => {
     },
   )
 
-  test("a proposal in an idle cluster costs an append, an answer and one confirmation per follower", () => {
+  test("a proposal in an idle cluster costs an append, a response and one confirmation per follower", () => {
     const lab = idle("abcde")
     const before = lab.delivered
 

@@ -1,4 +1,4 @@
-// Checklist C (test/core/raft/checklist.md): the hints in refusals, the limits of what an answer
+// Checklist C (test/core/raft/checklist.md): the hints in rejections, the limits of what a response
 // can acknowledge, one message at a time per peer, and late or repeated answers.
 import { describe, expect, test } from "vitest"
 import {
@@ -22,7 +22,7 @@ function leaderOver(terms: readonly number[], config = "abc"): Bench {
 }
 
 describe("the leader", () => {
-  // etcd TestFastLogRejection: one refusal is enough to skip whole terms in both logs.
+  // etcd TestFastLogRejection: one rejection is enough to skip whole terms in both logs.
   test.for([
     { mine: [1, 2, 2, 4, 4, 4, 4], theirs: [1, 2, 2, 3, 3, 3, 3, 3], next: 4 },
     { mine: [1, 2, 2, 3, 4, 4, 4, 4], theirs: [1, 2, 2, 3, 3, 3, 3, 3], next: 5 },
@@ -70,7 +70,7 @@ describe("the leader", () => {
 
   // Found by the simulator, seed 7990: a member whose disk was restored from a backup got no new
   // entries until another leader was elected.
-  test("a leader sends everything again to a peer that refuses what it had acknowledged", () => {
+  test("a leader sends everything again to a peer that rejects what it had acknowledged", () => {
     const bench = leaderOver([1, 1, 1])
     bench.ack("b", 4)
     bench.takeSent()
@@ -82,7 +82,7 @@ describe("the leader", () => {
     expect(bench.receive("b", refusalOf(5, 3, 0, 0))).toEqual([])
   })
 
-  test("a leader ignores the refusal of an older message", () => {
+  test("a leader ignores the rejection of an older message", () => {
     const bench = leaderOver([1, 1, 1, 1])
     const first = bench.receive("b", refusalOf(5, 4, 2, 1))
 
@@ -124,7 +124,7 @@ describe("the leader", () => {
     expect(bench.status.commit).toBe(0)
   })
 
-  test("an answer of a stranger counts for nothing", () => {
+  test("a response of an unknown peer counts for nothing", () => {
     const bench = leaderOver([1])
 
     const answers = bench.ack("z", 2)
@@ -146,7 +146,7 @@ describe("the leader", () => {
     expect(next[0]).toMatchObject(told)
   })
 
-  test("a leader sends entries without waiting for the answer to a commit notice", () => {
+  test("a leader sends entries without waiting for the response to a commit notice", () => {
     const bench = leaderOver([], "abcde")
     bench.ack("b", 1)
     const notice = bench.ack("c", 1)
@@ -167,7 +167,7 @@ describe("the leader", () => {
     expect(bench.ack("c", 2)).toContainEqual(appendOf(5, { prevIndex: 2, prevTerm: 5, commit: 2 }))
   })
 
-  test("a leader sends entries without waiting for the answer to a heartbeat", () => {
+  test("a leader sends entries without waiting for the response to a heartbeat", () => {
     const bench = leaderOver([])
     bench.ack("b", 1)
     bench.ack("b", 1)
@@ -179,7 +179,7 @@ describe("the leader", () => {
     expect(effects.send).toMatchObject([{ to: "b", message: { entries: [{ id: "x" }] } }])
   })
 
-  test("a refused commit notice to a peer that never got the entries changes nothing", () => {
+  test("a rejected commit notice to a peer that never got the entries changes nothing", () => {
     const bench = leaderOver([])
     bench.propose("x")
     bench.ack("b", 1)
@@ -317,7 +317,7 @@ describe("hints of the transport", () => {
     expect(bench.nextWakeAt).toBeNull()
   })
 
-  test("a hint of the transport about the node itself or a stranger changes nothing", () => {
+  test("a hint of the transport about the node itself or an unknown peer changes nothing", () => {
     const bench = leaderOver([])
 
     const effects = ["a", "z"].map((id) => bench.step({ type: "peer", id, up: false }))

@@ -71,7 +71,7 @@ describe("malformed messages", () => {
     ["a snapshot of a later term", { type: "snapshot", term: 1, snapshot: snapshotAt(1, 2) }],
     ["a snapshot without voters", { type: "snapshot", term: 1, snapshot: snapshotAt(1, 1, "+a") }],
     ["an unknown type", { type: "gossip", term: 1 } as never],
-  ])("a Raft message with %s is dropped without an answer", ([, message]) => {
+  ])("a Raft message with %s is dropped without a response", ([, message]) => {
     const bench = new Bench()
 
     const answers = bench.receive("b", message)

@@ -56,7 +56,7 @@ describe("a leadership transfer", () => {
     })
   })
 
-  test("a leader refuses proposals during a transfer, which ends after an election time-out", () => {
+  test("a leader rejects proposals during a transfer, which ends after an election time-out", () => {
     const bench = leader()
     bench.step({ type: "transfer", to: "c" })
     const until = bench.now + ELECTION_MS
@@ -126,7 +126,7 @@ describe("a leadership transfer", () => {
   })
 
   test.for(["a", "d", "z"])(
-    "a transfer to %s, which is the leader itself, a learner or a stranger, is ignored",
+    "a transfer to %s, which is the leader itself, a learner or an unknown peer, is ignored",
     (to) => {
       const bench = leader("abc+d")
 

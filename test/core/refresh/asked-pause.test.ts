@@ -86,7 +86,7 @@ test("a device waits for the whole pause, however long it is", () => {
   expect(heldMs(24 * HOUR_MS)).toBeNull()
 })
 
-test("no network and no user brings an attempt forward if the server named the time of a refusal", () => {
+test("no network and no user brings an attempt forward if the server named the time of a rejection", () => {
   const network = "offic"
   const answer = { reason: "place", code: "http_403", network: "cafe1", atMs: ANSWERED_MS } as const
   const { cause, delayMs } = refusalReport(state(LOGIN), { ...answer, askedMs: 5 * HOUR_MS })

@@ -70,7 +70,9 @@ export function provider(replayPolicy: ReplayPolicy, clientId = "client"): LogEn
   }
 }
 
-/** The time at which every turn was asked for. The token pairs were issued at the same time. */
+/**
+ * The time at which every refresh lock was asked for. The token pairs were issued at the same time.
+ */
 export const ASKED_MS = 1_000_000
 
 export const LOGIN: LogEntry = { type: "login", pair: pair(1) }
@@ -106,7 +108,7 @@ export const DOUBT: Extract<ReportOf, { type: "in-doubt" }> = {
   sends: 1,
 }
 
-/** A turn of member `a` in doubt: its first request got no answer. */
+/** A refresh lock of member `a` in doubt: its first request got no response. */
 export function lockInDoubt(changes: Partial<Doubt> = {}): RefreshLock {
   const doubt: Doubt = {
     cause: "TIMEOUT",

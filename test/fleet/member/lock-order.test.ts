@@ -19,7 +19,7 @@ test("a process asks the store about one login after the other", async () => {
   expect(done.map(({ status }) => status)).toEqual(["rejected", "fulfilled"])
 })
 
-test("a process announces its turns at once while others are faster", () => {
+test("a process announces its refresh locks at once while others are faster", () => {
   const order = new LockOrder(seededRandom(1))
   expect(order.isContested).toBe(false)
 

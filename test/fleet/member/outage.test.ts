@@ -1,9 +1,9 @@
 /**
- * What the processes of a fleet do by themselves after the answer to a refresh was lost, with the
+ * What the processes of a fleet do by themselves after the response to a refresh was lost, with the
  * default `lastResort` and a server that accepts a refresh token only once.
  *
  * The invariant: without a user's consent, a process sends a refresh token again only if it has the
- * journal of every earlier request with that token. So no other process can hold an answer.
+ * journal of every earlier request with that token. So no other process can hold a response.
  */
 
 import { expect, test } from "vitest"
@@ -111,7 +111,7 @@ test.each(
     ),
   ),
 )(
-  "after an outage of %i min with the answers %j all processes have a token again",
+  "after an outage of %i min with the responses %j all processes have a token again",
   async (minutes, statuses) => {
     for (const hasSpool of [true, false]) {
       const fleet = new WatchedFleet({ hasSpool })
@@ -129,7 +129,7 @@ test.each(
   },
 )
 
-/** Process 0 has sent the token once, without an answer, and all processes want a new one. */
+/** Process 0 has sent the token once, without a response, and all processes want a new one. */
 async function doubtful(options: Partial<FleetWorldOptions> = {}): Promise<WatchedFleet> {
   const fleet = new WatchedFleet(options)
   await fleet.logIn()
@@ -176,9 +176,9 @@ test.each([true, false])(
   },
 )
 
-test("after a takeover by hand without an answer, only the user has the token sent again", async () => {
+test("after a takeover by hand without a response, only the user has the token sent again", async () => {
   const fleet = await doubtful({ hasSpool: false })
-  // The token is sent several times, so the takeover needs a turn of its own.
+  // The token is sent several times, so the takeover needs a refresh lock of its own.
   await fleet.live(20 * MINUTE_MS)
   const { length } = fleet.sent
   expect(length).toBeGreaterThan(2)
@@ -257,7 +257,7 @@ test("the process that keeps trying at a server that is down doesn't ask for a l
 })
 
 test.each(["restored", "emptied"])(
-  "only the user has a token sent again whose record was put back in a store that was %s",
+  "only the user has a token sent again whose record was restored in a store that was %s",
   async (how) => {
     const fleet = await doubtful({ isCareless: true })
     if (how === "restored") fleet.world.store.restart(1)
@@ -355,7 +355,7 @@ async function badDays(count: number, isHard: boolean): Promise<readonly string[
   return wrong
 }
 
-test("no process sends what another one may have an answer to, whatever fails", async () => {
+test("no process sends what another one may have a response to, whatever fails", async () => {
   expect(await badDays(5, true)).toEqual([])
 })
 

@@ -60,7 +60,7 @@ test("a process of a fleet renews the token of a second API before it ends, if a
   expect(fleet.world.server.counts).toMatchObject({ sentTwice: 0 })
 })
 
-test("where the server refuses one process because of its network, a process in another network refreshes at once", async () => {
+test("where the server rejects one process because of its network, a process in another network refreshes at once", async () => {
   const fleet = new Fleet({ processes: 2 })
   await fleet.logIn()
   fleet.world.server.setFaults({ refusedPlaces: ["cafe1"] })
@@ -78,7 +78,7 @@ test("where the server refuses one process because of its network, a process in 
   expect(fleet.world.server.counts).toMatchObject({ posts: 2, sentTwice: 0 })
 })
 
-test("a fleet whose server refused an early refresh asks again only when the token has ended", async () => {
+test("a fleet whose server rejected an early refresh asks again only when the token has ended", async () => {
   const fleet = new Fleet({ processes: 2 })
   await fleet.logIn()
   fleet.world.server.setFaults({ refusesEarly: true })

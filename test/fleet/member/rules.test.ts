@@ -20,7 +20,7 @@ async function untilSent(fleet: Fleet, at: number): Promise<void> {
   await fleet.world.runFor(5_000, () => fleet.world.server.counts.posts > 0)
 }
 
-test("a process that is killed while it refreshes hands its answer in when it is started again", async () => {
+test("a process that is killed while it refreshes hands its response in when it is started again", async () => {
   const fleet = new Fleet()
   await fleet.logIn()
   fleet.world.setRoute({ slowMs: 500 })
@@ -36,7 +36,7 @@ test("a process that is killed while it refreshes hands its answer in when it is
   expect(fleet.world.server.counts).toMatchObject({ posts: 1 })
 })
 
-test("processes that share a spool get the answer of a killed one, although all wait for a turn of their own", async () => {
+test("processes that share a spool get the response of a killed one, although all wait for a refresh lock of their own", async () => {
   const fleet = new Fleet({ processes: 4, isSpoolShared: true })
   await fleet.logIn()
   fleet.world.setRoute({ slowMs: 5_000 })
@@ -125,7 +125,7 @@ test("a second request that couldn't be sent is tried again until the server can
   expect(fleet.world.server.counts).toMatchObject({ posts: 2, revoked: 0 })
 })
 
-test("nothing is sent under a turn that a failover of the store could forget", async () => {
+test("nothing is sent under a refresh lock that a failover of the store could forget", async () => {
   const fleet = new Fleet({ secures: false })
   await fleet.logIn()
 
@@ -233,7 +233,7 @@ test("a refresh that takes ten seconds makes forty processes ask the store no mo
   expect(await rounds(20)).toBeLessThan(10)
 })
 
-test("no turn is taken within 15 s of a failover, so that what it forgot is put back first", async () => {
+test("no refresh lock is taken within 15 s of a failover, so that what it forgot is restored first", async () => {
   const fleet = new Fleet({ isCareless: true })
   await fleet.logIn()
   fleet.need(0)
@@ -243,7 +243,7 @@ test("no turn is taken within 15 s of a failover, so that what it forgot is put 
   fleet.process(0).reaches = false
   fleet.process(1).crash()
   fleet.process(2).crash()
-  // The store loses the turn and its result.
+  // The store loses the refresh lock and its result.
   fleet.world.store.restart(2)
 
   fleet.process(1).start()
@@ -259,7 +259,7 @@ test("no turn is taken within 15 s of a failover, so that what it forgot is put 
   expect(fleet.world.server.counts).toMatchObject({ posts: 1 })
 })
 
-test("an answer that came while the store was away is handed in when it is back", async () => {
+test("a response that came while the store was away is handed in when it is back", async () => {
   const fleet = new Fleet()
   await fleet.logIn()
   fleet.world.setRoute({ slowMs: 500 })
@@ -297,7 +297,7 @@ test("without its store a process refreshes where the token may be used many tim
   expect(fleet.generations()[0]).toBe(2)
 })
 
-test("an answer of the store that is lost costs neither the turn nor a second request", async () => {
+test("a response of the store that is lost costs neither the refresh lock nor a second request", async () => {
   const fleet = new Fleet({ processes: 3 })
   await fleet.logIn()
   fleet.world.setStore({ broken: 0.3 })
@@ -362,7 +362,7 @@ test("no user is asked to log in while a process that is cut off has the valid p
   expect(fleet.generations()).toEqual([2, 2, 2])
 })
 
-test("by default no process gambles with the answer of one that is cut off from the store", async () => {
+test("by default no process gambles with the response of one that is cut off from the store", async () => {
   const given = { cluster: { redis: "redis://127.0.0.1" }, key: "env:QUORATE_KEY" }
   const { lastResort } = parseFleetOptions(given, false)
   const fleet = new Fleet({ lastResort })
@@ -406,7 +406,7 @@ test.each([
   [60, 2],
   [60, 12],
 ])(
-  "a store that was away for %i s and has forgotten a turn costs no login, although notices are lost (seed %i)",
+  "a store that was away for %i s and has forgotten a refresh lock costs no login, although notices are lost (seed %i)",
   async (seconds, seed) => {
     const random = seededRandom(seed)
     const fleet = new Fleet({ processes: 2, isCareless: true, random })

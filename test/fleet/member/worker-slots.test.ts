@@ -24,7 +24,7 @@ test("a further request waits for the slot that has the journal of the earlier o
   expect(await waiting).toBe(one)
 })
 
-test("a slot is kept while a further request waits for its busy courier", async () => {
+test("a slot is kept while a further request waits for its busy refresh worker", async () => {
   let sends: number | null = 0
   const busy = { spool: "a", courier: { sends: () => sends } as unknown as RefreshWorker }
   const options = { kind: "process", most: 2, open: () => busy, takeOver: () => null } as const

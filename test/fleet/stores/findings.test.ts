@@ -83,7 +83,7 @@ test.each([
   expect(readStoreUrl(url, "etcd", { "https:": true }).port).toBe(port)
 })
 
-test("a value that a store's client can't use is refused, and the hint says what to use instead", () => {
+test("a value that a store's client can't use is rejected, and the hint says what to use instead", () => {
   const several = "postgres://one:5432,two:5432/app"
   expect(() => postgresFleetStore(several)).toThrow(
     expect.objectContaining({ hint: expect.stringContaining("one host") }),

@@ -25,7 +25,7 @@ test.each([
     () => postgresFleetStore("postgres://host/a", { prefix: 'a"; --' }),
   ],
   ["a pool of one", () => postgresFleetStore(new Pool({ max: 1 }))],
-])("a store given as %s is refused at once, and the error contains no password", (_, open) => {
+])("a store given as %s is rejected at once, and the error contains no password", (_, open) => {
   let error: unknown
   try {
     open()
@@ -38,7 +38,7 @@ test.each([
 })
 
 test.each(["#", "/", "?"])(
-  "a store's URL whose password has an unescaped %s is refused, and the error names the escape",
+  "a store's URL whose password has an unescaped %s is rejected, and the error names the escape",
   (character) => {
     const escape = `${character} as ${encodeURIComponent(character)}`
     for (const start of ["long", "12"]) {

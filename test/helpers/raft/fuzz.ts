@@ -170,7 +170,7 @@ function change(cluster: Cluster, random: Random, id: string): void {
     const status = cluster.status(node)
     if (status?.role !== "leader") continue
     const config = withMemberMoved(status.config, subject, below(random, 3))
-    // Sometimes changes a second voter too, which the leader must refuse.
+    // Sometimes changes a second voter too, which the leader must reject.
     const second = pick(random, cluster.nodes).id
     const wanted = random() < 0.2 ? withMemberMoved(config, second, below(random, 3)) : config
     cluster.changeConfig(node, `${id}${node.id}`, wanted)
@@ -237,7 +237,7 @@ function leader(cluster: Cluster): Node | undefined {
 
 /**
  * Every node that still runs knows the result of its proposals. The log has no proposal that was
- * refused.
+ * rejected.
  */
 function checkProposals(cluster: Cluster): void {
   const committed = new Set<string>()

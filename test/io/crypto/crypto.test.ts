@@ -66,7 +66,7 @@ describe("encryption of the profile's files", () => {
     )
   })
 
-  test("a profile key of a wrong length is refused, and the caller may erase the one it gave", () => {
+  test("a profile key of a wrong length is rejected, and the caller may erase the one it gave", () => {
     expect(thrownBy(() => atRest(new Uint8Array(31)))).toBe("KEY_UNUSABLE")
     const key = KEY.slice()
     const own = atRest(key)
@@ -103,7 +103,7 @@ describe("encryption to one member", () => {
     )
   })
 
-  test("an invalid public key is refused", () => {
+  test("an invalid public key is rejected", () => {
     for (const length of [0, 31, 33])
       expect(thrownBy(() => nodeCrypto.sealTo(new Uint8Array(length), KEY, "x"))).toBe(
         "KEY_UNUSABLE",

@@ -1,5 +1,5 @@
 // Compares HPKE (RFC 9180) with another implementation (@hpke/core) in both directions, and checks
-// that inputs which the RFC forbids are refused.
+// that inputs which the RFC forbids are rejected.
 
 import { randomBytes } from "node:crypto"
 
@@ -69,7 +69,7 @@ test("encrypting a message twice with HPKE gives another encapsulated key and an
   expect(first?.ciphertext).not.toEqual(second?.ciphertext)
 })
 
-test("an HPKE sender encrypts one message and refuses a second one", () => {
+test("an HPKE sender encrypts one message and rejects a second one", () => {
   const sender = hpkeSender(PUBLIC, new Uint8Array(0))
   const seal = () => sender?.seal(new Uint8Array(8))
   expect(seal()).toHaveLength(8 + 16)
@@ -78,7 +78,7 @@ test("an HPKE sender encrypts one message and refuses a second one", () => {
 })
 
 // RFC 7748 §6.1: points of small order make the shared secret predictable. RFC 9180 §7.1.4 demands
-// that they are refused.
+// that they are rejected.
 test.each([
   "0000000000000000000000000000000000000000000000000000000000000000",
   "0100000000000000000000000000000000000000000000000000000000000000",
@@ -87,7 +87,7 @@ test.each([
   "ecffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff7f",
   "edffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff7f",
   "eeffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff7f",
-])("HPKE refuses the public key %s, a point of small order", (hex) => {
+])("HPKE rejects the public key %s, a point of small order", (hex) => {
   const point = new Uint8Array(Buffer.from(hex, "hex"))
   const nothing = new Uint8Array(0)
 

@@ -142,7 +142,7 @@ test("a hybrid wrap that was changed, cut or made for another key or place does 
   )
 })
 
-test("bytes that are not a hybrid public key are refused", async () => {
+test("bytes that are not a hybrid public key are rejected", async () => {
   const key = await hybridOpener(randomBytes(32)).key()
   const outOfRange = new Uint8Array(key).fill(255, 0, 1_184)
   const predictable = new Uint8Array(key).fill(0, 1_184)

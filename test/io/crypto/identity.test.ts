@@ -116,7 +116,7 @@ test.each([
   ["a character outside the alphabet", "z6MkhaXgBZDvotDkL5257faiztiGiC2QtKLGpbnnEGta2do0"],
   ["a line break at its end", "z6MkhaXgBZDvotDkL5257faiztiGiC2QtKLGpbnnEGta2doK\n"],
   ["34 bytes with another prefix", `z6Mk${"z".repeat(44)}`],
-])("a member key that is invalid is refused: %s", (_, text) => {
+])("a member key that is invalid is rejected: %s", (_, text) => {
   expect(thrownBy(() => publicKeyOf(text))).toBe("USAGE")
   expect(verify(text, MESSAGE, new Uint8Array(64))).toBe(false)
 })

@@ -83,7 +83,7 @@ test("a pairing code is read with the marks and the command that people paste wi
   }
 })
 
-test("a pairing code that is too short or too long is refused, and the error says by how many letters", () => {
+test("a pairing code that is too short or too long is rejected, and the error says by how many letters", () => {
   expect(() => parseCode("ABCD-EFGH-JKMN-PQR")).toThrow(
     "the code has 15 letters, not 16: 1 missing",
   )
@@ -126,7 +126,7 @@ test.each([
   expect(challenged?.proves("A".repeat(86))).toBe(false)
 })
 
-test("a malformed guess of a pairing code gets no answer", async () => {
+test("a malformed guess of a pairing code gets no response", async () => {
   expect(await answerGuess(1, "", ENDS)).toBeNull()
   expect(await answerGuess(1, "x".repeat(128), ENDS)).toBeNull()
 })

@@ -71,7 +71,7 @@ test("an ordinary ticket is one word of 112 characters at most", () => {
   expect(text.length).toBeLessThanOrEqual(112)
 })
 
-test("a ticket with a changed, lost or doubled character is refused", () => {
+test("a ticket with a changed, lost or doubled character is rejected", () => {
   const text = ticketText(ONE)
   for (let at = 0; at < text.length; at += 1) {
     const [before, letter = "", after] = [text.slice(0, at), text[at], text.slice(at + 1)]
@@ -81,7 +81,7 @@ test("a ticket with a changed, lost or doubled character is refused", () => {
   }
 })
 
-test("a text that is not a ticket is refused, and the error does not quote it", () => {
+test("a text that is not a ticket is rejected, and the error does not quote it", () => {
   const junk = fc.oneof(
     fc.string({ maxLength: 99 }),
     fc.base64String({ maxLength: 300 }).map((text) => `QUORATE1${text}`),
@@ -116,7 +116,7 @@ test("a ticket's key depends on its secret only", () => {
   expect(ticketKey(a).publicKey).not.toEqual(ticketKey(b).publicKey)
 })
 
-test("a ticket with an incomplete address is refused although its checksum fits", () => {
+test("a ticket with an incomplete address is rejected although its checksum fits", () => {
   const text = ticketText({ ...ONE, addresses: [...ONE.addresses, "/ip4"] })
 
   expect(thrownBy(() => parseTicket(text))).toBe("BAD_TICKET")

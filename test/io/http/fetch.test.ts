@@ -1,4 +1,4 @@
-// What `session.fetch` returns if a request was refused and there is no newer token (RFC 6750
+// What `session.fetch` returns if a request was rejected and there is no newer token (RFC 6750
 // §3.1).
 
 import { createServer } from "node:http"
@@ -8,7 +8,7 @@ import { expect, onTestFinished, test } from "vitest"
 
 import { fetchWith } from "../../../src/io/http/fetch.ts"
 
-test("an upload that cannot be sent again gets the API's own answer, also when the refresh fails", async () => {
+test("an upload that cannot be sent again gets the API's own response, also when the refresh fails", async () => {
   const api = createServer((request, response) => {
     request.resume().on("end", () => response.writeHead(401).end("expired"))
   })

@@ -30,7 +30,7 @@ function tokens(): Tokens {
   }
 }
 
-test("an API that refuses every token costs five refreshes a minute, however many requests it refuses", async () => {
+test("an API that rejects every token costs five refreshes a minute, however many requests it rejects", async () => {
   const tokenOf = new RejectedTokens(tokens())
   const ask = async (...refused: readonly string[]): Promise<readonly string[]> =>
     Promise.all(refused.map(async (one) => (await tokenOf.replace(one)).accessToken))

@@ -54,7 +54,7 @@ test.runIf(isPosix)(
 )
 
 // Windows looks for a program without a path in the working directory first. If that is a folder of
-// downloads, a stranger's file could be started instead of the system's program.
+// downloads, an unknown peer's file could be started instead of the system's program.
 test.runIf(isPosix)("on Windows the page is opened by a program of the system", async () => {
   const path = directory()
   const program = "C:\\Windows\\System32\\rundll32.exe"

@@ -1,6 +1,6 @@
 /**
- * A host with a well-behaved member, and its guests. Some guests follow the protocol, and others
- * send arbitrary bytes.
+ * A primary process with a well-behaved member, and its IPC clients. Some IPC clients follow the
+ * protocol, and others send arbitrary bytes.
  */
 
 import { createConnection, type Server, type Socket } from "node:net"
@@ -59,7 +59,9 @@ export async function linkTo(path: string): Promise<IpcLink> {
   return contact.link
 }
 
-/** Lets the test's own server listen where a profile's host would. @returns the place. */
+/**
+ * Lets the test's own server listen where a profile's primary process would. @returns the place.
+ */
 export async function listenAsPrimary(server: Server): Promise<string> {
   const path = profileDirectory(testDirectory()).socket
   await listenAt(server, path)
@@ -67,7 +69,7 @@ export async function listenAsPrimary(server: Server): Promise<string> {
   return path
 }
 
-/** A plain connection to the host, through which a test can send any bytes. */
+/** A plain connection to the primary process, through which a test can send any bytes. */
 export async function rawConnection(path: string): Promise<Socket> {
   const socket = createConnection({ path })
   onTestFinished(() => void socket.destroy())

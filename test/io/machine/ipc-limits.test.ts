@@ -1,5 +1,5 @@
-// The profile's socket: how a host copes with a guest that misbehaves, and what each side learns
-// about the other's version.
+// The profile's socket: how a primary process copes with an IPC client that misbehaves, and what
+// each side learns about the other's version.
 
 import { once } from "node:events"
 import { chmodSync } from "node:fs"
@@ -25,7 +25,7 @@ import {
 import { isPosix } from "../../helpers/portable.ts"
 import { createServer } from "../../helpers/tcp.ts"
 
-test("a guest with too many unanswered requests gets an error, and the others are still answered", async () => {
+test("an IPC client with too many unanswered requests gets an error, and the others are still answered", async () => {
   const { path, member } = await serveMember()
   const link = await linkTo(path)
   const other = await linkTo(path)
@@ -38,7 +38,7 @@ test("a guest with too many unanswered requests gets an error, and the others ar
   await settled
 })
 
-test("a guest beyond the limit is turned away with an explanation", async () => {
+test("an IPC client beyond the limit is turned away with an explanation", async () => {
   const { path, server } = await serveMember()
   await Promise.all(Array.from({ length: CLIENTS_MAX }, () => linkTo(path)))
   expect(server.guests).toBe(CLIENTS_MAX)
@@ -59,7 +59,7 @@ test.each([
     encodeFrame({ type: "demand", epoch: 1, generation: 1, force: false }),
   ],
   ["a greeting without a version", encodeFrame({ type: "hello", protocol: PROTOCOL })],
-])("%s from a guest ends only its own connection", async (_name, bytes) => {
+])("%s from an IPC client ends only its own connection", async (_name, bytes) => {
   const { path, member } = await serveMember()
   const link = await linkTo(path)
   const socket = await rawConnection(path)
@@ -78,7 +78,7 @@ test.each([
   ["a call nobody knows", { type: "request", id: 1, call: { type: "steal" } }],
   ["a login without tokens", { type: "request", id: 1, call: { type: "login", login: {} } }],
   ["a second greeting", { type: "hello", protocol: PROTOCOL, version: "1" }],
-])("%s from a guest after its hello ends the connection", async (_name, frame) => {
+])("%s from an IPC client after its hello ends the connection", async (_name, frame) => {
   const { path, member } = await serveMember()
   const socket = await rawConnection(path)
   socket.write(encodeFrame({ type: "hello", protocol: PROTOCOL, version: "1" }))
@@ -90,38 +90,43 @@ test.each([
   expect(member.heard).toEqual([])
 })
 
-test.runIf(isPosix)("unknown fields in the messages of a newer guest are ignored", async () => {
-  const { path, member } = await serveMember()
-  const socket = await rawConnection(path)
-  socket.write(encodeFrame({ type: "hello", protocol: PROTOCOL, version: "9", level: 99, more: 1 }))
-  socket.write(encodeFrame({ type: "unheard-of", about: [1] }))
-  socket.write(encodeFrame({ type: "used" }))
-  await vi.waitFor(() => expect(member.heard).toEqual(["used"]))
+test.runIf(isPosix)(
+  "unknown fields in the messages of a newer IPC client are ignored",
+  async () => {
+    const { path, member } = await serveMember()
+    const socket = await rawConnection(path)
+    socket.write(
+      encodeFrame({ type: "hello", protocol: PROTOCOL, version: "9", level: 99, more: 1 }),
+    )
+    socket.write(encodeFrame({ type: "unheard-of", about: [1] }))
+    socket.write(encodeFrame({ type: "used" }))
+    await vi.waitFor(() => expect(member.heard).toEqual(["used"]))
 
-  const newer = join(testDirectory(), "socket")
-  const primary = createServer((ipcClient) => {
-    const view = { token: null, status: member.status(), provider: null }
-    const welcome = { type: "welcome", protocol: PROTOCOL, version: "9", level: 99, view }
-    ipcClient.write(encodeFrame({ type: "unheard-of" }))
-    ipcClient.write(encodeFrame(welcome))
-    ipcClient.write(encodeFrame({ type: "unheard-of" }))
-    ipcClient.write(encodeFrame({ type: "view", view: { ...view, token: TOKEN } }))
-  }).listen(newer)
-  onTestFinished(() => void primary.close())
-  await once(primary, "listening")
-  chmodSync(newer, 0o600)
-  const contact = await connectToPrimary(newer, 2_000)
-  if (contact.type !== "link") throw new Error(contact.type)
-  const view = new Promise((resolve) => {
-    const closed = (): void => resolve("closed")
-    contact.link.attach({ view: resolve, event: () => {}, heir: () => {}, closed })
-  })
+    const newer = join(testDirectory(), "socket")
+    const primary = createServer((ipcClient) => {
+      const view = { token: null, status: member.status(), provider: null }
+      const welcome = { type: "welcome", protocol: PROTOCOL, version: "9", level: 99, view }
+      ipcClient.write(encodeFrame({ type: "unheard-of" }))
+      ipcClient.write(encodeFrame(welcome))
+      ipcClient.write(encodeFrame({ type: "unheard-of" }))
+      ipcClient.write(encodeFrame({ type: "view", view: { ...view, token: TOKEN } }))
+    }).listen(newer)
+    onTestFinished(() => void primary.close())
+    await once(primary, "listening")
+    chmodSync(newer, 0o600)
+    const contact = await connectToPrimary(newer, 2_000)
+    if (contact.type !== "link") throw new Error(contact.type)
+    const view = new Promise((resolve) => {
+      const closed = (): void => resolve("closed")
+      contact.link.attach({ view: resolve, event: () => {}, heir: () => {}, closed })
+    })
 
-  expect(await view).toMatchObject({ token: TOKEN })
-  contact.link.close()
-})
+    expect(await view).toMatchObject({ token: TOKEN })
+    contact.link.close()
+  },
+)
 
-test("a command that is unknown to an older host fails, and the error says which program to update", () => {
+test("a command that is unknown to an older primary process fails, and the error says which program to update", () => {
   const primary = { protocol: PROTOCOL, version: "0.1.0", level: 0 }
 
   expect(callProblem({ type: "look" }, primary)).toBeNull()
@@ -132,7 +137,7 @@ test("a command that is unknown to an older host fails, and the error says which
   })
 })
 
-test("a login whose refreshes need parameters is not given to a host that would lose them", () => {
+test("a login whose refreshes need parameters is not given to a primary process that would lose them", () => {
   const [{ argument }, primary] = [
     EXAMPLES.login,
     { protocol: PROTOCOL, version: "0.1.0", level: 0 },
@@ -149,7 +154,7 @@ test("a login whose refreshes need parameters is not given to a host that would 
   expect(callProblem(withRefreshParameters, { ...primary, level: LEVEL })).toBeNull()
 })
 
-test("a login that may only follow a named one is not given to a host that would take it at any time", () => {
+test("a login that may only follow a named one is not given to a primary process that would take it at any time", () => {
   const primary = { protocol: PROTOCOL, version: "0.2.0", level: 4 }
   const call = { type: "login", ...EXAMPLES.login.argument } as const
 
@@ -157,7 +162,7 @@ test("a login that may only follow a named one is not given to a host that would
   expect(callProblem(call, { ...primary, level: LEVEL })).toBeNull()
 })
 
-test("an older host is not asked to keep a client's secret while other settings change", () => {
+test("an older primary process is not asked to keep a client's secret while other settings change", () => {
   const primary = { protocol: PROTOCOL, version: "0.1.0", level: 0 }
   const { settings } = EXAMPLES.configure.argument
   const change = { type: "configure", settings, clientSecret: null } as const
@@ -169,14 +174,14 @@ test("an older host is not asked to keep a client's secret while other settings 
   expect(callProblem({ ...change, settings: secret }, primary)).toMatchObject({ code: "HOST_BUSY" })
 })
 
-test("a guest of another protocol version is told whether to update the host or itself", async () => {
+test("an IPC client of another protocol version is told whether to update the primary process or itself", async () => {
   const { path } = await serveMember()
   const sentences: string[] = []
   for (const protocol of [PROTOCOL + 1, PROTOCOL - 1]) {
     const socket = await rawConnection(path)
     const words = messagesUntilClosed(socket)
-    // A newer guest may send further messages right after its greeting. It must still receive the
-    // host's reason.
+    // A newer IPC client may send further messages right after its greeting. It must still receive
+    // the primary process's reason.
     socket.write(encodeFrame({ type: "hello", protocol, version: "9.9.9" }))
     socket.write(encodeFrame({ type: "unheard-of" }))
     const [refusal] = (await words) as {
@@ -192,27 +197,30 @@ test("a guest of another protocol version is told whether to update the host or 
   expect(sentences[1]).toBe("Update this program.")
 })
 
-test.runIf(isPosix)("a guest reads the version of a host of another version", async () => {
-  const path = join(testDirectory(), "socket")
-  const primary = createServer((socket) => {
-    socket.write(
-      encodeFrame({ type: "welcome", protocol: PROTOCOL + 1, version: "2.0.0", view: 7 }),
-    )
-  }).listen(path)
-  onTestFinished(() => void primary.close())
-  await once(primary, "listening")
-  chmodSync(path, 0o600)
+test.runIf(isPosix)(
+  "an IPC client reads the version of a primary process of another version",
+  async () => {
+    const path = join(testDirectory(), "socket")
+    const primary = createServer((socket) => {
+      socket.write(
+        encodeFrame({ type: "welcome", protocol: PROTOCOL + 1, version: "2.0.0", view: 7 }),
+      )
+    }).listen(path)
+    onTestFinished(() => void primary.close())
+    await once(primary, "listening")
+    chmodSync(path, 0o600)
 
-  const contact = await connectToPrimary(path, 2_000)
+    const contact = await connectToPrimary(path, 2_000)
 
-  expect(contact).toMatchObject({
-    type: "refused",
-    error: { code: "HOST_BUSY", hint: "Update this program." },
-  })
-})
+    expect(contact).toMatchObject({
+      type: "refused",
+      error: { code: "HOST_BUSY", hint: "Update this program." },
+    })
+  },
+)
 
 test.runIf(isPosix)(
-  "a host that accepts connections and says nothing is reported as silent, not as absent",
+  "a primary process that accepts connections and says nothing is reported as silent, not as absent",
   async () => {
     const path = join(testDirectory(), "socket")
     const primary = createServer((socket) => void socket.resume()).listen(path)
@@ -224,7 +232,7 @@ test.runIf(isPosix)(
   },
 )
 
-test("a guest that does not read its messages is disconnected, and the member continues", async () => {
+test("an IPC client that does not read its messages is disconnected, and the member continues", async () => {
   const { path, member, server } = await serveMember()
   const socket = await rawConnection(path)
   socket.write(encodeFrame({ type: "hello", protocol: PROTOCOL, version: "1" }))
@@ -242,7 +250,7 @@ test("a guest that does not read its messages is disconnected, and the member co
 })
 
 test.runIf(isPosix)(
-  "a guest does not connect to a socket that other users can open, unless its host has just restricted it",
+  "an IPC client does not connect to a socket that other users can open, unless its primary process has just restricted it",
   async () => {
     const path = join(testDirectory(), "socket")
     let connections = 0

@@ -1,5 +1,5 @@
 // A profile's key that the application's own helper program stores: what happens if the helper
-// refuses, hangs, or prints too much.
+// rejects, hangs, or prints too much.
 
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"

@@ -45,7 +45,7 @@ test.runIf(isPosix)("a lock file is closed to others, and does not grow", () => 
   expect(statSync(path).size).toBe(4096)
 })
 
-test("a lock refuses another program's database, and does not change it", () => {
+test("a lock rejects another program's database, and does not change it", () => {
   const path = join(testDirectory(), "host.lock")
   const db = new DatabaseSync(path)
   db.exec("CREATE TABLE note (text)")
@@ -59,7 +59,7 @@ test("a lock refuses another program's database, and does not change it", () => 
   expect(readFileSync(path)).toEqual(before)
 })
 
-test("a lock refuses a file that is no database, and does not change it", () => {
+test("a lock rejects a file that is no database, and does not change it", () => {
   const path = join(testDirectory(), "host.lock")
   writeFileSync(path, "4711\n".repeat(300))
   const lock = machineLock(path)

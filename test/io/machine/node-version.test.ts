@@ -3,7 +3,7 @@ import { expect, test } from "vitest"
 import packageJson from "../../../package.json" with { type: "json" }
 import { tooOldNode } from "../../../src/io/machine/node-version.ts"
 
-test("a Node below the floor of package.json is refused by name, and none above it", () => {
+test("a Node below the floor of package.json is rejected by name, and none above it", () => {
   const oldest = packageJson.engines.node.replace(">=", "")
 
   expect(tooOldNode("22.18.0")).toBe(`quorate needs Node ${oldest} or later, and this is 22.18.0`)

@@ -1,4 +1,4 @@
-// The profile's directory, and the reasons for refusing it (exit code 5): another owner, an open
+// The profile's directory, and the reasons for rejecting it (exit code 5): another owner, an open
 // mode, or a network file system.
 
 import { chmodSync, mkdirSync, realpathSync, statSync, symlinkSync, writeFileSync } from "node:fs"
@@ -86,7 +86,7 @@ test.runIf(isPosix)("two paths to one directory are one profile", () => {
 })
 
 test.runIf(isPosix).each([0o750, 0o705, 0o701, 0o770])(
-  "a profile directory of mode %o is refused, and the error names the fix",
+  "a profile directory of mode %o is rejected, and the error names the fix",
   (mode) => {
     const path = join(testDirectory(), "open")
     writeFileSync(openProfileDirectory(path).keyFile, "")
@@ -110,7 +110,7 @@ test.runIf(isPosix)("nobody is told to close a folder that isn't quorate's, such
   expect(() => openProfileDirectory(path)).toThrow(expect.objectContaining({ hint }))
 })
 
-test("a profile directory of another user is refused, also for root", () => {
+test("a profile directory of another user is rejected, also for root", () => {
   expect(thrownBy(() => refuseOthers("/p", { uid: 1000, mode: 0o40700 }, 0))).toBe("STORE_UNUSABLE")
   expect(thrownBy(() => refuseOthers("/p", { uid: 0, mode: 0o40700 }, 0))).toBe(null)
 })
@@ -119,7 +119,7 @@ test("a profile directory on Windows is not checked for owner and mode", () => {
   expect(thrownBy(() => refuseOthers("/p", { uid: 0, mode: 0o40777 }, undefined))).toBe(null)
 })
 
-test("a profile path that is a file, or below one, is refused", () => {
+test("a profile path that is a file, or below one, is rejected", () => {
   const path = join(testDirectory(), "file")
   writeFileSync(path, "")
 
@@ -135,7 +135,7 @@ test("the missing directories of a profile path on an absent Windows drive begin
   expect(missing).toEqual(["Q:\\", "Q:\\a", "Q:\\a\\b"])
 })
 
-test("a profile path on Windows is refused if it is a server's, or too long for SQLite", () => {
+test("a profile path on Windows is rejected if it is a server's, or too long for SQLite", () => {
   pretend("win32")
   const refusal = (path: string): string | null =>
     thrownBy(() => {
@@ -158,7 +158,7 @@ test.skipIf(isPosix)("a profile path on Windows may have the prefix of long path
 })
 
 test.runIf(isPosix)(
-  "a new profile in a synced folder is refused, and one that is there already opens",
+  "a new profile in a synced folder is rejected, and one that is there already opens",
   () => {
     const home = testDirectory()
     vi.stubEnv("HOME", home)
@@ -176,7 +176,7 @@ test.runIf(isPosix)(
 )
 
 test.runIf(process.platform === "linux")(
-  "a profile path where no directory can be created is refused with the system's error code",
+  "a profile path where no directory can be created is rejected with the system's error code",
   () => {
     expect(() => openProfileDirectory("/proc/quorate/profile")).toThrow(/cannot be used \(ENOENT\)/)
   },

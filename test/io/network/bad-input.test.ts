@@ -70,7 +70,7 @@ test.each([
   expect(await goesOn()).toBe(true)
 })
 
-test("a device with an unknown key gets no stream, and the refusal is reported", async () => {
+test("a device with an unknown key gets no stream, and the rejection is reported", async () => {
   await expect(stranger(d, a)).rejects.toThrow(/./)
 
   expect(victim.seen).toContain("refused not-a-member")

@@ -74,7 +74,7 @@ test("a device with the invitation's key is heard, and each side knows the other
   expect([...inside.peer]).toEqual([...publicKeyOfSeed(guest)])
 })
 
-test("a device with another key gets no stream, and the refusal is counted", async () => {
+test("a device with another key gets no stream, and the rejection is counted", async () => {
   const door = await startNode()
 
   expect((await knocked(door.addresses, other)).type).toBe("turned-away")

@@ -128,7 +128,7 @@ test("an idle link sets no timer and sends nothing", () => {
   expect([stream.sent, seen]).toEqual([[], ["ready"]])
 })
 
-test("a message without an answer is followed by a ping, and a silent peer is disconnected", () => {
+test("a message without a response is followed by a ping, and a silent peer is disconnected", () => {
   const { link, stream, seen } = openReadyLink()
 
   link.send(DEMAND)
@@ -153,7 +153,7 @@ test("any message of a peer shows that it is alive", () => {
   expect(seen).toEqual(["ready", "demand"])
 })
 
-test("a ping is answered with a pong, which needs no answer", () => {
+test("a ping is answered with a pong, which needs no response", () => {
   const { stream } = openReadyLink()
 
   stream.receive({ type: "ping" })
@@ -185,7 +185,7 @@ test("a peer that is probed again and again gets no more time to answer", () => 
   expect(seen).toEqual(["ready", "doubted", "ended silent"])
 })
 
-test("a peer that has answered slowly gets more time for its next answer", () => {
+test("a peer that has answered slowly gets more time for its next response", () => {
   const { link, stream, seen } = openReadyLink()
   link.probe()
   vi.advanceTimersByTime(2_500)

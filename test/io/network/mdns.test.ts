@@ -11,7 +11,7 @@ async function local(): Promise<MdnsOptions> {
   return { port: await freePort(), interfaces: ["127.0.0.1"] }
 }
 
-test("an mDNS query with the right name gets the whole answer, and any other gets none", async () => {
+test("an mDNS query with the right name gets the whole response, and any other gets none", async () => {
   const place = await local()
   const text = Buffer.from("x".repeat(600))
   const asked: string[] = []
@@ -27,7 +27,7 @@ test("an mDNS query with the right name gets the whole answer, and any other get
   expect(asked.slice(-1)).toEqual(["b2".repeat(16)])
 })
 
-test("invalid mDNS packets get no answer, and a flood of queries gets few", async () => {
+test("invalid mDNS packets get no response, and a flood of queries gets few", async () => {
   const place = await local()
   const { end } = answerQuestions(() => Buffer.from("here"), place)
   onTestFinished(end)

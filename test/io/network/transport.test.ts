@@ -40,7 +40,7 @@ test("a peer whose connection leads nowhere is called at its other address, befo
   proxy.blackhole()
   one.transport.kick()
 
-  // The kick makes a probe its link, which is given up after 3 s without an answer. Without the
+  // The kick makes a probe its link, which is given up after 3 s without a response. Without the
   // kick that takes 20 s.
   expect(await until(() => one.seen.join() === "up b.0,down b.0,up b.0")).toBe(true)
   one.transport.send("b.0", { type: "demand", epoch: 1, generation: 7 })
@@ -148,7 +148,7 @@ test.each(["a", "c"])(
   },
 )
 
-test("a member learns whether its peer sends again after a lost answer", async () => {
+test("a member learns whether its peer sends again after a lost response", async () => {
   const [a, b] = await Promise.all([testMember("a"), testMember("b")])
   await using one = await startMember(optionsOf(a, [a, b]), true)
   await using other = await startMember(optionsOf(b, [a, b]))

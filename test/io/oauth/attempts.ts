@@ -1,5 +1,5 @@
 /**
- * Runs one complete refresh in a test: prepares the request, sends it, and interprets the answer.
+ * Runs one complete refresh in a test: prepares the request, sends it, and interprets the response.
  * The server may be the real authorization server or any replacement.
  */
 
@@ -66,7 +66,7 @@ export async function refreshAt(
 }
 
 /**
- * Returns the outcome of a refresh whose server gives this one complete answer, written to a raw
+ * Returns the outcome of a refresh whose server gives this one complete response, written to a raw
  * socket.
  */
 export async function outcomeOf(
@@ -93,7 +93,7 @@ type Answer = readonly [
 type Outcomes = Readonly<Record<string, Outcome>>
 
 /**
- * Returns the outcome of each answer and the outcome that it should have, both by the answer's
+ * Returns the outcome of each response and the outcome that it should have, both by the response's
  * name.
  */
 export async function outcomesOf(

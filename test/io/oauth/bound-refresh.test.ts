@@ -1,5 +1,5 @@
 // Refreshes with a token that is bound to a key (DPoP): what is sent, and what it means if the
-// server refuses the proof.
+// server rejects the proof.
 
 import { createPublicKey, type JsonWebKey, verify } from "node:crypto"
 
@@ -69,7 +69,7 @@ test("a refresh token is sent only with the nonce that its server demands", asyn
 test.each([
   ["before the token leaves it unspent", "use_dpop_nonce", "unspent"],
   ["after the token leaves it in doubt", "invalid_grant", "in-doubt"],
-])("a nonce that a server refuses %s", async (_, madeUp, type) => {
+])("a nonce that a server rejects %s", async (_, madeUp, type) => {
   const server = await mockedServer(({ form }) =>
     refused(form.get("refresh_token") === REAL ? "use_dpop_nonce" : madeUp, "n1"),
   )
@@ -78,8 +78,8 @@ test.each([
   const { exchange, outcome } = await refresh(endpoint)
 
   expect(outcome).toMatchObject({ type, cause: "use_dpop_nonce" })
-  // A member reads the recorded answer again at the beginning of each turn, and must always come to
-  // the same outcome.
+  // A member reads the recorded response again at the beginning of each turn, and must always come
+  // to the same outcome.
   for (const _ of [1, 2, 3]) expect(await endpoint.interpret(exchange)).toEqual(outcome)
   expect((await refresh(endpoint)).outcome).toEqual(outcome)
   // A process that has not made a request to this server doesn't know whether the server checks the
@@ -110,7 +110,7 @@ test("a proof names the server's time, however wrong the clock here is", () => {
 })
 
 test.each([null, {}, { ...KEY, d: undefined }, { ...KEY, crv: "P-384" }, { ...KEY, d: "x" }])(
-  "a key that cannot sign for ES256 is refused by name: %#",
+  "a key that cannot sign for ES256 is rejected by name: %#",
   (key) => {
     expect(() => checkSigningKey(key)).toThrow("not a private key for ES256")
   },

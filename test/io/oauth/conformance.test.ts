@@ -19,8 +19,8 @@ const tokens = (number: number): Answer => [
 /**
  * A server that replaces the refresh token at each use.
  *
- * @param again returns the answer to a repeated use of the token with this number. If it returns
- *   null, the server refuses that token and every later one.
+ * @param again returns the response to a repeated use of the token with this number. If it returns
+ *   null, the server rejects that token and every later one.
  */
 function rotating(again: (number: number, newest: number) => Answer | null): Promise<MockedServer> {
   let newest = 0
@@ -47,7 +47,7 @@ test.each<readonly [string, () => Promise<MockedServer>]>([
     "confirm",
     () => rotating((number, newest) => (newest - number > 21 ? DEAD : tokens(newest + 1))),
   ],
-])("a server's answers to the trials show the replay policy %s", async (policy, serve) => {
+])("a server's responses to the trials show the replay policy %s", async (policy, serve) => {
   const endpoint = tokenEndpoint({ settings: settingsOf(await serve()), clientSecret: null })
 
   expect(await tryRefreshConcurrency(endpoint, "rt0")).toMatchObject({ policy })

@@ -42,7 +42,7 @@ describe("a request whose first byte has left", () => {
     })
   })
 
-  test("a request waits for its answer until the time-out, and then looks once more for one that has arrived", async () => {
+  test("a request waits for its response until the time-out, and then looks once more for one that has arrived", async () => {
     const server = await closeLater(rawServer(() => {}))
 
     const exchange = await send(server.url, 60)
@@ -55,7 +55,7 @@ describe("a request whose first byte has left", () => {
     ["reset", "resetAndDestroy"],
     ["closed", "destroySoon"],
   ] as const)(
-    "an answer that is cut off when the connection is %s keeps what had arrived",
+    "a response that is cut off when the connection is %s keeps what had arrived",
     async (_, how) => {
       const cut = PAIR.slice(0, PAIR.indexOf('"RT1"') + 5)
       const server = await closeLater(
@@ -73,7 +73,7 @@ describe("a request whose first byte has left", () => {
     },
   )
 
-  test("an answer that stalls keeps what had arrived", async () => {
+  test("a response that stalls keeps what had arrived", async () => {
     const server = await closeLater(
       rawServer((socket) => {
         socket.write(reply(200, PAIR.slice(0, 20), { "content-length": String(PAIR.length) }))
@@ -90,7 +90,7 @@ describe("a request whose first byte has left", () => {
     ["text that is not HTTP", "SSH-2.0-OpenSSH\r\n\r\n"],
     ["a protocol upgrade", "HTTP/1.1 101 X\r\nconnection: upgrade\r\nupgrade: x\r\n\r\n"],
     ["headers without end", `HTTP/1.1 200 X\r\nx: ${"y".repeat(600_000)}\r\n\r\n`],
-  ])("an answer of %s leaves the refresh in doubt", async (_, text) => {
+  ])("a response of %s leaves the refresh in doubt", async (_, text) => {
     const server = await closeLater(rawServer((socket) => socket.end(text)))
 
     const exchange = await send(server.url)
@@ -102,7 +102,7 @@ describe("a request whose first byte has left", () => {
   })
 })
 
-test("the record of a request contains the token only if the server's answer repeats it", async () => {
+test("the record of a request contains the token only if the server's response repeats it", async () => {
   const echo = await closeLater(rawServer((socket, request) => socket.end(`${request}\r\n\r\n`)))
   const reset = await closeLater(rawServer((socket) => socket.resetAndDestroy()))
 

@@ -1,5 +1,6 @@
 /**
- * What the sender records about an answer, and about failures before the first byte of the request.
+ * What the sender records about a response, and about failures before the first byte of the
+ * request.
  */
 
 import { globalAgent } from "node:http"
@@ -24,8 +25,8 @@ import { BODY, closeAll, PAIR, post, send, closeLater } from "./sending.ts"
 
 afterEach(closeAll)
 
-describe("the answer to a request", () => {
-  test("an answer is recorded completely, with its headers in order", async () => {
+describe("the response to a request", () => {
+  test("a response is recorded completely, with its headers in order", async () => {
     const server = await closeLater(
       rawServer((socket) => socket.end(reply(200, PAIR, { "X-Two": "b", "X-One": "a" }))),
     )
@@ -98,7 +99,7 @@ describe("the answer to a request", () => {
     ["a control character in a header", `${head}x-policy: a\u0001b\r\n\r\n${PAIR}`],
     ["lines that end as on Unix", `${head}\r\n`.replaceAll("\r", "") + PAIR],
     ["two ways to tell its length", `${head}transfer-encoding: chunked\r\n\r\n${chunk}`],
-  ])("a complete answer with %s is accepted", async (_, text) => {
+  ])("a complete response with %s is accepted", async (_, text) => {
     const server = await closeLater(rawServer((socket) => socket.end(text)))
 
     const { response } = await send(server.url)
@@ -107,7 +108,7 @@ describe("the answer to a request", () => {
     expect(new TextDecoder().decode(response?.body)).toBe(PAIR)
   })
 
-  test("an answer longer than the limit is cut off there", async () => {
+  test("a response longer than the limit is cut off there", async () => {
     const server = await closeLater(
       rawServer((socket) => {
         socket.write("HTTP/1.1 200 X\r\ncontent-type: application/json\r\n\r\n")
@@ -132,7 +133,7 @@ describe("a request before its first byte", () => {
     ["https://user:pass@as.example/token", "INVALID_URL"],
     ["http://as.example/token", "INSECURE_URL"],
     ["http://127.0.0.1.evil.example/token", "INSECURE_URL"],
-  ])("a request to %s is refused", async (url, code) => {
+  ])("a request to %s is rejected", async (url, code) => {
     const exchange = await send(url)
 
     expect(exchange).toMatchObject({ connected: false, failure: { phase: "prepare", code } })
@@ -145,7 +146,7 @@ describe("a request before its first byte", () => {
     expect(exchange.failure?.phase).toBe("dns")
   })
 
-  test("a refused connection fails in phase connect", async () => {
+  test("a rejected connection fails in phase connect", async () => {
     const server = await rawServer(() => {})
     await server.close()
     const claim = vi.fn<() => boolean>(() => true)
@@ -192,7 +193,7 @@ describe("a request before its first byte", () => {
     expect(exchange.failure).toEqual({ phase: "tls", code: "TIMEOUT" })
   })
 
-  test("a request sends nothing if the record of its attempt is refused or fails", async () => {
+  test("a request sends nothing if the record of its attempt is rejected or fails", async () => {
     const server = await closeLater(rawServer((socket) => socket.end(reply(200, PAIR))))
 
     const refused = await send(server.url, 2_000, () => false)
@@ -303,7 +304,7 @@ describe.runIf(certificate !== null)("a request over TLS", () => {
   })
 })
 
-test("the connection of a request is closed once the answer is complete", async () => {
+test("the connection of a request is closed once the response is complete", async () => {
   const closed: (() => void)[] = []
   const gone = new Promise<void>((resolve) => closed.push(resolve))
   const server = await closeLater(

@@ -1,5 +1,5 @@
 /**
- * The server metadata that a profile remembers, and what a refusal means if the server has moved
+ * The server metadata that a profile remembers, and what a rejection means if the server has moved
  * its token endpoint since.
  */
 
@@ -83,7 +83,7 @@ test.each([
   expect(state.asked).toBe(1)
 })
 
-test("a refusal by a token endpoint that has moved is tried again at the new one", async () => {
+test("a rejection by a token endpoint that has moved is tried again at the new one", async () => {
   const { issuer, state } = await server()
   const { at } = profile()
   await at(NOW_MS).get(issuer)
@@ -95,14 +95,14 @@ test("a refusal by a token endpoint that has moved is tried again at the new one
   const moved = { type: "retry-later", maybeSpent: false, cause: "endpoint_moved" }
   expect(await endpoint.interpret(refusedAt(laterMs))).toMatchObject(moved)
   expect((await endpoint.prepare("token")).url).toBe(`${issuer}/v2/token`)
-  // The next process reads the recorded refusal again, and must not take it for the end of the
+  // The next process reads the recorded rejection again, and must not take it for the end of the
   // login either.
   const next = tokenEndpoint({ settings, clientSecret: null, metadata: at(laterMs + HOUR_MS) })
   expect(await next.interpret(refusedAt(laterMs))).toMatchObject(moved)
   expect(state.asked).toBe(2)
 })
 
-test("a refusal counts if the token endpoint is where it was", async () => {
+test("a rejection counts if the token endpoint is where it was", async () => {
   const { issuer, state } = await server()
   const { at } = profile()
   await at(NOW_MS).get(issuer)

@@ -114,7 +114,7 @@ test.each([
   ["that is no JSON", () => "canary", "OAUTH_PARSE_ERROR"],
   ["that is too large", () => " ".repeat(300_000), "TOO_LARGE"],
 ])(
-  "discovery refuses a document %s, and the error does not quote it",
+  "discovery rejects a document %s, and the error does not quote it",
   async (_, document, code) => {
     const { issuer } = await serving(document)
 
@@ -135,7 +135,7 @@ test("discovery says that a server cannot be reached, not that it has no metadat
   expect(error.message).toBe(`"${issuer}" cannot be reached (ECONNREFUSED)`)
 })
 
-test("discovery refuses a document of another issuer, and the error names that one", async () => {
+test("discovery rejects a document of another issuer, and the error names that one", async () => {
   const { issuer } = await serving(() => plain("http://127.0.0.1:1"))
 
   const error = await failure(discover(issuer))
@@ -199,7 +199,7 @@ test("discovery ignores an insecure revocation endpoint", async () => {
   expect((await discover(issuer)).revocationEndpoint).toBe(null)
 })
 
-test("discovery refuses endpoints without TLS on this machine from an issuer with TLS", async () => {
+test("discovery rejects endpoints without TLS on this machine from an issuer with TLS", async () => {
   const identity = selfSigned()
   let named = ["token_endpoint"]
   const server = createTlsServer(identity, (_, response) => {
@@ -227,7 +227,7 @@ test("discovery refuses endpoints without TLS on this machine from an issuer wit
 })
 
 test.each(["http://as.example", "nothing", "ftp://127.0.0.1"])(
-  "discovery refuses the issuer %s",
+  "discovery rejects the issuer %s",
   async (issuer) => {
     const error = await failure(discover(issuer))
 

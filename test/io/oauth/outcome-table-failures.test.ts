@@ -1,5 +1,5 @@
 /**
- * The first part of the outcome table: refreshes without a complete answer. Each row of the table
+ * The first part of the outcome table: refreshes without a complete response. Each row of the table
  * is one test, with the real server or with a raw socket that misbehaves as the row says.
  * exchange.test.ts tests what the sender records about such a request.
  */
@@ -81,7 +81,7 @@ test("a refresh whose connection is reset while the request is being sent is in 
   })
 })
 
-test("a refresh whose connection ends after the request, without an answer, is in doubt", async () => {
+test("a refresh whose connection ends after the request, without a response, is in doubt", async () => {
   for (const how of ["resetAndDestroy", "end"] as const) {
     const server = await closeLater(rawServer((socket) => void socket[how]()))
 
@@ -91,7 +91,7 @@ test("a refresh whose connection ends after the request, without an answer, is i
   }
 })
 
-test("a refresh without an answer in time is in doubt, since it may still take effect", async () => {
+test("a refresh without a response in time is in doubt, since it may still take effect", async () => {
   let hasCommitted: (event: unknown) => void = () => {}
   const committed = new Promise((resolve) => (hasCommitted = resolve))
   const server = await startServer({
@@ -115,7 +115,7 @@ test("a 200 that is cut off or stalls yields a complete refresh token, or else t
     const server = await closeLater(
       rawServer((socket) => {
         socket.write(reply(200, PAIR.slice(0, length), { "content-length": "90" }))
-        // The client must have read the beginning of the answer first, since a reset discards
+        // The client must have read the beginning of the response first, since a reset discards
         // whatever was not read.
         setTimeout(() => setImmediate(() => socket[how]()), 30)
       }),
@@ -134,7 +134,7 @@ test("a 200 that is cut off or stalls yields a complete refresh token, or else t
 })
 
 test(
-  "a process that slept during its refresh takes an answer that has arrived, or else is in doubt",
+  "a process that slept during its refresh takes a response that has arrived, or else is in doubt",
   { tags: "long" },
   async () => {
     const asleep = (): void => {

@@ -95,7 +95,7 @@ test("a 200 without a refresh token keeps the old one", async () => {
   const { refresh_token: _, ...bare } = PAIR
 
   expect(await outcomeOf(200, bare)).toEqual(granted({ refreshToken: null }))
-  // Notion answers like this, and a strict parser refuses it.
+  // Notion answers like this, and a strict parser rejects it.
   expect(await outcomeOf(200, { ...bare, refresh_token: null })).toEqual(
     granted({ refreshToken: null }),
   )

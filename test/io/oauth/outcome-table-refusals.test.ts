@@ -1,6 +1,6 @@
 /**
- * The second part of the outcome table: refusals and errors, as the vendors word them. Each row of
- * the table is one test, with the real server or with a raw socket that answers as the row says.
+ * The second part of the outcome table: rejections and errors, as the vendors word them. Each row
+ * of the table is one test, with the real server or with a raw socket that answers as the row says.
  * core/oauth/answers/outcome.test.ts tests special cases of single error codes.
  */
 
@@ -164,7 +164,7 @@ test("a demand for a DPoP nonce is a misconfiguration, and does not end the logi
   expect(judged).toEqual(wanted)
 })
 
-test("a refused refresh token is recognised in every provider's wording and status", async () => {
+test("a rejected refresh token is recognised in every provider's wording and status", async () => {
   const server = await startServer()
   const minted = await server.mint()
   const endpoint = tokenEndpoint({ settings: settingsOf(server), clientSecret: null })
@@ -229,7 +229,7 @@ test("a refused refresh token is recognised in every provider's wording and stat
   expect(judged).toEqual(wanted)
 })
 
-test("a refresh token that ended for a particular reason is refused with that reason as the cause", async () => {
+test("a refresh token that ended for a particular reason is rejected with that reason as the cause", async () => {
   const { judged, wanted } = await outcomesOf({
     OpenAI: [
       401,
@@ -260,7 +260,7 @@ test("a refresh token that ended for a particular reason is refused with that re
   expect(judged).toEqual(wanted)
 })
 
-test("a refused client is a misconfiguration, and does not end the login", async () => {
+test("a rejected client is a misconfiguration, and does not end the login", async () => {
   const server = await startServer()
   const minted = await server.mint()
   const settings = settingsOf(server, { clientId: "nobody" })
@@ -304,7 +304,7 @@ test("a refused client is a misconfiguration, and does not end the login", async
   expect(judged).toEqual(wanted)
 })
 
-test("a refused request is a misconfiguration, and a missing address is tried again", async () => {
+test("a rejected request is a misconfiguration, and a missing address is tried again", async () => {
   const errors = ["invalid_request", "unsupported_grant_type", "invalid_scope"]
   const named = errors.map((error) => [error, [400, { error }, misconfigured(error)] as const])
   const { judged, wanted } = await outcomesOf({
@@ -315,7 +315,7 @@ test("a refused request is a misconfiguration, and a missing address is tried ag
   expect(judged).toEqual(wanted)
 })
 
-test("a refused API leaves the refresh token spent: oidc-provider looks at it after it has consumed the token", async () => {
+test("a rejected API leaves the refresh token spent: oidc-provider looks at it after it has consumed the token", async () => {
   const spent: Outcome = { type: "in-doubt", spent: true, cause: "invalid_target" }
   const { judged, wanted } = await outcomesOf({
     "by its code": [400, { error: "invalid_target" }, spent],
@@ -324,7 +324,7 @@ test("a refused API leaves the refresh token spent: oidc-provider looks at it af
   expect(judged).toEqual(wanted)
 })
 
-test("a refusal that does not name the refresh token keeps the login, and a firewall's page leaves a doubt", async () => {
+test("a rejection that does not name the refresh token keeps the login, and a firewall's page leaves a doubt", async () => {
   const { judged, wanted } = await outcomesOf({
     "a box without a word": [400, "", unclear("http_400", "unclear")],
     "a code that is new": [400, { error: "some_news" }, unclear("http_400", "unclear")],

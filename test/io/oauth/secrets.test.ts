@@ -1,6 +1,6 @@
 /**
- * A server may repeat secrets in its answer. Wherever they are in it, the outcome that `interpret`
- * returns contains none of them.
+ * A server may repeat secrets in its response. Wherever they are in it, the outcome that
+ * `interpret` returns contains none of them.
  */
 
 import fc from "fast-check"
@@ -134,7 +134,7 @@ function reported(outcome: Exclude<Outcome, { type: "granted" }>): Uint8Array {
   return encodeEntry({ type: "report", turn: 1, holder: "a.0", report })
 }
 
-test("the outcome of a refused refresh contains no secret that the server repeated", async () => {
+test("the outcome of a rejected refresh contains no secret that the server repeated", async () => {
   const issuer = "https://as.example"
   const settings = settingsOf(
     { issuer, clientId: "c" },

@@ -173,6 +173,6 @@ test("Notion revokes no refresh token, so nothing is sent to it at a logout", as
 test.each([
   ["Box", { type: "confirm" }],
   ["Linear", { type: "grace", windowSeconds: 1_800, answers: "new" }],
-])("%s accepts a refresh token again after a lost answer", (name, policy) => {
+])("%s accepts a refresh token again after a lost response", (name, policy) => {
   expect(policyOf(KNOWN_SERVERS.find((one) => one.name === name) ?? null)).toEqual(policy)
 })

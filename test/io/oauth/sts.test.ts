@@ -1,5 +1,5 @@
 /**
- * Tests after which refusals of AWS quorate tries again with a new token. Each new token costs a
+ * Tests after which rejections of AWS quorate tries again with a new token. Each new token costs a
  * refresh, so there must be a chance that it helps.
  */
 

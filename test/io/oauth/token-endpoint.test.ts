@@ -1,6 +1,6 @@
 /**
  * Prepares refresh requests, sends them to the real authorization server, and interprets the
- * answers.
+ * responses.
  */
 
 import { afterEach, describe, expect, test } from "vitest"
@@ -157,7 +157,7 @@ test.each([
   expect(as.tokenRequests().map((form) => form.get("scope"))).toEqual([null, "api://app/read"])
 })
 
-test("a server that refuses the scope itself is not asked again", async () => {
+test("a server that rejects the scope itself is not asked again", async () => {
   const as = await mockedServer(() => [400, { error: "invalid_scope" }])
   const settings = { ...settingsOf(as), scope: "unknown" }
   const endpoint = tokenEndpoint({ settings, clientSecret: null })

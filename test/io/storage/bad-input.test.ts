@@ -1,4 +1,4 @@
-// Files that belong to another program, can't be read, or are damaged. A store refuses them with an
+// Files that belong to another program, can't be read, or are damaged. A store rejects them with an
 // error that names the file, and doesn't change them.
 
 import {
@@ -74,7 +74,7 @@ const OPENERS = [
 ] as const
 
 describe.each(OPENERS)("%s", (_, open) => {
-  test("a store refuses another program's database, and does not change it", () => {
+  test("a store rejects another program's database, and does not change it", () => {
     const path = join(testDirectory(), "state.db")
     tamper(
       path,
@@ -89,7 +89,7 @@ describe.each(OPENERS)("%s", (_, open) => {
     expect(readdirSync(dirname(path))).toEqual(["state.db"])
   })
 
-  test("a store refuses another program's database that is in use, and does not disturb that program", () => {
+  test("a store rejects another program's database that is in use, and does not disturb that program", () => {
     const path = join(testDirectory(), "state.db")
     const owner = new DatabaseSync(path, { timeout: 0 })
     onTestFinished(() => owner.close())
@@ -105,7 +105,7 @@ describe.each(OPENERS)("%s", (_, open) => {
     expect(owner.prepare("SELECT text FROM note").all()).toHaveLength(1)
   })
 
-  test("a store refuses an empty database with another application id", () => {
+  test("a store rejects an empty database with another application id", () => {
     const path = join(testDirectory(), "state.db")
     tamper(path, "PRAGMA application_id = 77")
     const before = readFileSync(path)
@@ -119,7 +119,7 @@ describe.each(OPENERS)("%s", (_, open) => {
     ["nothing", ""],
     ["one byte", "x"],
     ["zeros", "\0".repeat(8192)],
-  ])("a store refuses a file that is no database: %s", (_what, text) => {
+  ])("a store rejects a file that is no database: %s", (_what, text) => {
     const path = join(testDirectory(), "state.db")
     writeFileSync(path, text)
 
@@ -127,7 +127,7 @@ describe.each(OPENERS)("%s", (_, open) => {
     expect(readFileSync(path, "utf8")).toBe(text)
   })
 
-  test("a store refuses a directory in place of its file", () => {
+  test("a store rejects a directory in place of its file", () => {
     const path = join(testDirectory(), "state.db")
     mkdirSync(path)
 
@@ -135,7 +135,7 @@ describe.each(OPENERS)("%s", (_, open) => {
   })
 })
 
-test("the state store and the courier's journal refuse each other's file", () => {
+test("the state store and the refresh worker's journal reject each other's file", () => {
   const directory = testDirectory()
   const [state, journal] = [join(directory, "state.db"), join(directory, "courier.db")]
   sqliteStorage(state).close()
@@ -146,7 +146,7 @@ test("the state store and the courier's journal refuse each other's file", () =>
 })
 
 test.each(OPENERS.filter(([name]) => name !== "sqliteJournal"))(
-  "a store of another version is refused and not changed: %s",
+  "a store of another version is rejected and not changed: %s",
   (_, open) => {
     for (const [version, what] of [
       [1, "before the first release"],
@@ -174,7 +174,7 @@ test("a store in a directory that cannot be created fails with its path", () => 
   expect(storeFailure(path, () => sqliteJournal(path)).code).toBe("STORE_UNUSABLE")
 })
 
-test.each([0.9, 0.5, 0.2])("a store that was cut to %d of its size is refused", (part) => {
+test.each([0.9, 0.5, 0.2])("a store that was cut to %d of its size is rejected", (part) => {
   const path = soundStore()
   truncateSync(path, Math.floor(readFileSync(path).length * part))
   const before = readFileSync(path)
@@ -183,9 +183,10 @@ test.each([0.9, 0.5, 0.2])("a store that was cut to %d of its size is refused", 
   expect(readFileSync(path)).toEqual(before)
 })
 
-// A checkpoint writes the first page first, and that page contains the number of pages. So a host
-// that is killed during a checkpoint may leave a file with fewer pages than it says.
-test("a store whose host was killed during a checkpoint is complete", () => {
+// A checkpoint writes the first page first, and that page contains the number of pages. So a
+// primary process that is killed during a checkpoint may leave a file with fewer pages than it
+// says.
+test("a store whose primary process was killed during a checkpoint is complete", () => {
   const path = join(testDirectory(), "state.db")
   const copy = join(testDirectory(), "state.db")
   const storage = sqliteStorage(path)
@@ -209,7 +210,7 @@ test("a store whose host was killed during a checkpoint is complete", () => {
   again.close()
 })
 
-test("a store with an overwritten page is refused", () => {
+test("a store with an overwritten page is rejected", () => {
   const path = soundStore()
   const bytes = readFileSync(path)
   bytes.fill(0xa5, 4096, 8192)
@@ -220,7 +221,7 @@ test("a store with an overwritten page is refused", () => {
 })
 
 // SQLite's pages have no checksum, so SQLite itself doesn't notice a flipped bit within a value.
-test("a store with a flipped bit in an entry is refused, and the error names the entry", () => {
+test("a store with a flipped bit in an entry is rejected, and the error names the entry", () => {
   const path = soundStore()
   const bytes = readFileSync(path)
   const at = bytes.indexOf(new Uint8Array(500).fill(2))
@@ -250,7 +251,7 @@ test.each([
   ],
   ["a term beyond every number", "UPDATE hard SET term = 9223372036854775807"],
   ["no log at all", "DROP TABLE log"],
-])("a store with %s is refused", (_, sql) => {
+])("a store with %s is rejected", (_, sql) => {
   const path = soundStore()
   tamper(path, sql)
   const storage = sqliteStorage(path)
@@ -260,7 +261,7 @@ test.each([
   storage.close()
 })
 
-test("a store without its fence is refused", () => {
+test("a store without its fence is rejected", () => {
   const path = soundStore()
   tamper(path, "DELETE FROM fence")
 

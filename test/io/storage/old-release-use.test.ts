@@ -35,7 +35,7 @@ test("a store tells whether a program of release 0.1.0 has opened it", () => {
   expect(programsIn(path)).toEqual({ fence: 6, oldSeenMs: seen?.oldSeenMs })
 })
 
-test("a store records a guest of release 0.1.0, and not a guest of today", async () => {
+test("a store records an IPC client of release 0.1.0, and not an IPC client of today", async () => {
   const profile = directory()
   const provider = { issuer: "http://127.0.0.1:9", clientId: "c" }
   await open({ profile, provider })
@@ -49,7 +49,7 @@ test("a store records a guest of release 0.1.0, and not a guest of today", async
   await expect.poll(() => programsIn(stateDb)?.oldSeenMs).not.toBeNull()
 })
 
-test("a store records frequent guests of release 0.1.0 once an hour", () => {
+test("a store records frequent IPC clients of release 0.1.0 once an hour", () => {
   const known = { fence: 1, oldSeenMs: 10_000_000 }
 
   expect(afterOldIpcClient(known, 10_001_000)).toBeNull()

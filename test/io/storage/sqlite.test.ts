@@ -124,7 +124,7 @@ test("a concurrent reader delays the erasure until the next write", () => {
   storage.close()
 })
 
-test("data that a killed host left in the WAL is erased a moment after the next host opened the store", () => {
+test("data that a killed primary process left in the WAL is erased a moment after the next primary process opened the store", () => {
   holdTimers()
   const directory = testDirectory()
   const path = join(directory, "state.db")
@@ -146,7 +146,7 @@ test("data that a killed host left in the WAL is erased a moment after the next 
   next.close()
 })
 
-test("a settled answer is erased from the courier's journal and its WAL", () => {
+test("a settled answer is erased from the refresh worker's journal and its WAL", () => {
   const directory = testDirectory()
   const journal = sqliteJournal(join(directory, "courier.db"))
   const key = { epoch: 1, generation: 1, parent: "p", turn: 1, attempt: 1 }
@@ -172,8 +172,9 @@ test("the WAL stays small although nothing is compacted", () => {
   storage.close()
 })
 
-// The WAL grows like this if a host is killed half a second after each start, for a whole day.
-test("a long WAL from killed hosts is emptied when the store is opened", () => {
+// The WAL grows like this if a primary process is killed half a second after each start, for a
+// whole day.
+test("a long WAL from killed primary processes is emptied when the store is opened", () => {
   const path = join(testDirectory(), "state.db")
   sqliteStorage(path).close()
   const killed = new DatabaseSync(path)
@@ -201,7 +202,7 @@ test("attempts that never leave do not fill the disk while a server is away", ()
   journal.close()
 })
 
-test("a reader gets the newest blob while the host has the store open", () => {
+test("a reader gets the newest blob while the primary process has the store open", () => {
   const path = join(testDirectory(), "state.db")
   const view = sqliteView(path)
   const storage = sqliteStorage(path)
@@ -216,7 +217,7 @@ test("a reader gets the newest blob while the host has the store open", () => {
   expect(view.readBlob("view")).toEqual(Uint8Array.of(4))
 })
 
-test("a reader does not lock the host out of the store", () => {
+test("a reader does not lock the primary process out of the store", () => {
   const path = join(testDirectory(), "state.db")
   const storage = sqliteStorage(path)
 

@@ -20,7 +20,7 @@ test("every kind of log entry is decoded as it was encoded", () => {
   for (const entry of ENTRIES) expect(decodeEntry(encodeEntry(entry))).toEqual(entry)
 })
 
-test("a log entry that came with level 2 is refused where it was signed at level 1, as 0.1.0 does", () => {
+test("a log entry that came with level 2 is rejected where it was signed at level 1, as 0.1.0 does", () => {
   for (const entry of ENTRIES_2) {
     const packed = encodeEntry(entry, 2)
     const signed = { ...SIGNED, entry: packed }
@@ -65,11 +65,11 @@ test("a recorded request is decoded as it was encoded, also with a large body", 
   expect(decodeExchange(encodeExchange(large))).toEqual(large)
 })
 
-test("a log entry of an unknown type is refused", () => {
+test("a log entry of an unknown type is rejected", () => {
   expect(frameErrorOf(() => decodeEntry(pack({ type: "newer" }))).reason).toBe("invalid")
 })
 
-test("a cause that is no identifier is refused in a log entry and a snapshot, and the error does not quote it", () => {
+test("a cause that is no identifier is rejected in a log entry and a snapshot, and the error does not quote it", () => {
   const token = "pT9-canary_wX3"
   for (const entry of ENTRIES.filter(({ type }) => type === "report")) {
     const forged = JSON.parse(JSON.stringify(entry)) as { report: { cause: string } }
@@ -86,13 +86,13 @@ test("a cause that is no identifier is refused in a log entry and a snapshot, an
   }
 })
 
-test("an invalid log entry is refused when it is encoded", () => {
+test("an invalid log entry is rejected when it is encoded", () => {
   const entry = { type: "logout", epoch: -1 } as const
 
   expect(frameErrorOf(() => encodeEntry(entry)).where).toBe("epoch")
 })
 
-test("a log entry that is too long is refused when it is encoded", () => {
+test("a log entry that is too long is rejected when it is encoded", () => {
   const box = { ...PAIR.accessBox, bytes: new Uint8Array(40_000) }
   const pair = { ...PAIR, accessBox: box, refreshBox: box }
 

@@ -51,7 +51,7 @@ test("a decoded value does not share memory with what was received", () => {
   expect(value).toEqual({ data: Uint8Array.of(1, 2, 3) })
 })
 
-test("a frame that announces more than the limit is refused before its content arrives", () => {
+test("a frame that announces more than the limit is rejected before its content arrives", () => {
   const header = new Uint8Array(4)
   new DataView(header.buffer).setUint32(0, FRAME_BYTES_MAX + 1)
 
@@ -65,11 +65,11 @@ test("a frame of the greatest length is accepted", () => {
   expect(new FrameDecoder().push(encodeFrame(value))).toEqual([value])
 })
 
-test("an empty frame is refused", () => {
+test("an empty frame is rejected", () => {
   expect(frameErrorOf(() => new FrameDecoder().push(new Uint8Array(4))).reason).toBe("empty")
 })
 
-test("a frame decoder that failed refuses all later frames", () => {
+test("a frame decoder that failed rejects all later frames", () => {
   const decoder = new FrameDecoder()
   frameErrorOf(() => decoder.push(frameOf(Uint8Array.of(0xc1))))
 
@@ -102,7 +102,7 @@ test.each([
     Buffer.concat([Buffer.from("dd00013880", "hex"), Buffer.alloc(80_000)]),
     "too-many",
   ],
-])("a frame with %s is refused", (_, bytes, reason) => {
+])("a frame with %s is rejected", (_, bytes, reason) => {
   expect(frameErrorOf(() => unpack(bytes)).reason).toBe(reason)
 })
 

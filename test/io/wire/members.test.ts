@@ -38,7 +38,7 @@ test("a members file is read, with defaults for what is left out", () => {
   ])
 })
 
-test("an invalid members file is refused with all its problems, each with its field", () => {
+test("an invalid members file is rejected with all its problems, each with its field", () => {
   const text = JSON.stringify({
     cluster_id: "short",
     members: [
@@ -55,7 +55,7 @@ test("an invalid members file is refused with all its problems, each with its fi
   expect(message).toContain("members.1.role")
 })
 
-test("a members file that repeats a key, name or address is refused", () => {
+test("a members file that repeats a key, name or address is rejected", () => {
   const twin = { ...member("b"), key: member("a")["key"], name: "a" }
 
   const message = refusal(file(member("a"), twin))
@@ -73,7 +73,7 @@ test("a members file needs a voter, and has 128 members at most", () => {
 })
 
 test.each(["", "{", "[]", "null", `{"__proto__": 1}`, "1".repeat(300_000)])(
-  "a text that is no members file is refused (case %$)",
+  "a text that is no members file is rejected (case %$)",
   (text) => {
     expect(refusal(text)).toContain("the members file is invalid")
   },

@@ -16,7 +16,7 @@ test("every kind of message is decoded as it was encoded", () => {
   }
 })
 
-test("a message with a negative, fractional or unsafe number is refused", () => {
+test("a message with a negative, fractional or unsafe number is rejected", () => {
   for (const term of [-1, 0.5, 2 ** 53, Number.NaN, Number.POSITIVE_INFINITY, "3", null]) {
     const packed = pack({ type: "raft", message: { type: "timeout-now", term } })
 
@@ -41,19 +41,19 @@ test("the error names the message and the field", () => {
   ])
 })
 
-test("a message with a time beyond the range of a log entry is refused", () => {
+test("a message with a time beyond the range of a log entry is rejected", () => {
   const packed = pack({ type: "newest", epoch: 1, generation: 1, serverMs: 2 ** 53 - 1 })
 
   expect(frameErrorOf(() => decodeMessage(packed)).where).toBe("serverMs")
 })
 
-test("a message with an unknown field is refused", () => {
+test("a message with an unknown field is rejected", () => {
   const packed = pack({ type: "demand", epoch: 1, generation: 1, extra: 1 })
 
   expect(frameErrorOf(() => decodeMessage(packed)).reason).toBe("invalid")
 })
 
-test("an append message with too many entries is refused", () => {
+test("an append message with too many entries is rejected", () => {
   const entries = Array.from({ length: 4_097 }, (_, at) => ({ type: "noop", index: at, term: 1 }))
   const message = { type: "append", term: 1, prevIndex: 0, prevTerm: 0, entries, commit: 0 }
 
@@ -62,7 +62,7 @@ test("an append message with too many entries is refused", () => {
   )
 })
 
-test("a message with a proposal that is too long is refused", () => {
+test("a message with a proposal that is too long is rejected", () => {
   const data = new Uint8Array(65_537)
   const message = { type: "forward", term: 1, id: "p", data }
 
@@ -79,7 +79,7 @@ test("an error about a message names the field, and never the content", () => {
   expect(`${error.message} ${error.stack ?? ""}`).not.toContain("secret")
 })
 
-test("a message that is too long for a frame is refused by its sender", () => {
+test("a message that is too long for a frame is rejected by its sender", () => {
   const data = new Uint8Array(65_536)
   const entries = Array.from({ length: 5 }, (_, index) => ({
     type: "app" as const,
@@ -100,7 +100,7 @@ test("a message that is too long for a frame is refused by its sender", () => {
   expect(frameErrorOf(() => encodeMessage({ type: "raft", message })).reason).toBe("too-long")
 })
 
-test("a hello with an invalid field is refused", () => {
+test("a hello with an invalid field is rejected", () => {
   const about = { clusterId: "c", member: "k.0", name: "", genesis: "g" }
   const hello = { version: 1, ...about, addresses: [], relays: false }
 

@@ -136,7 +136,7 @@ describe("S3", () => {
     await expect(checkSwap(s3Storage(await bucket(), "probe", never))).resolves.toBeUndefined()
   })
 
-  test.for(["if-match", "if-none-match"])("a bucket that ignores %s is refused", async (name) => {
+  test.for(["if-match", "if-none-match"])("a bucket that ignores %s is rejected", async (name) => {
     const check = checkSwap(s3Storage(await bucket([name]), "probe", never))
     await expect(check).rejects.toMatchObject({ problem: "no_swap" })
   })

@@ -82,7 +82,7 @@ test("an owner-only member opens access tokens only, and may not admit a full me
   await expect(admitted).rejects.toMatchObject({ code: "DECLINED", kind: "refused" })
 })
 
-test("a login on an owner-only member is refused, and the error names the members that can log in", async () => {
+test("a login on an owner-only member is rejected, and the error names the members that can log in", async () => {
   const cluster = await Cluster.loggedIn()
   const owner = await cluster.admit(0, "owner-only")
   await cluster.until("it has the token", () => cluster.all("1.1"))

@@ -21,7 +21,7 @@ async function restore(
   const { id } = cluster.member(2)
   cluster.demand(0, true)
   await cluster.until("all have the next pair", () => cluster.heads()[0] === cluster.heads()[2])
-  // A member is let in again at most every 30 seconds.
+  // A member is admitted again at most every 30 seconds.
   await cluster.runFor(30_000)
   cluster.member(2).restore(backup)
   cluster.member(2).start()

@@ -93,7 +93,7 @@ test("a command-line process gets no vote, however long it runs", async () => {
   expect(cluster.status(0).quorum).toBe(true)
 })
 
-test("a machine that refreshes falls asleep after the answer has arrived", async () => {
+test("a machine that refreshes falls asleep after the response has arrived", async () => {
   const cluster = await Cluster.loggedIn()
   cluster.demand(1)
   await cluster.until("it is sent", () => cluster.world.server.counts.posts === 1)
@@ -103,7 +103,7 @@ test("a machine that refreshes falls asleep after the answer has arrived", async
   expect(cluster.heads()[1]).toBe("1.2")
 })
 
-test("a refresh without an answer delays sleep for less than the system's limit", async () => {
+test("a refresh without a response delays sleep for less than the system's limit", async () => {
   const cluster = await Cluster.loggedIn()
   cluster.world.setRoute({ slowMs: 60_000 })
   cluster.demand(1)

@@ -207,7 +207,7 @@ test.each([
   ["its machine's note", true],
   ["the other device", false],
 ])(
-  "a member that decided alone and is put back from a backup learns that from %s, and sends no old token",
+  "a member that decided alone and is restored from a backup learns that from %s, and sends no old token",
   async (_, isNoticed) => {
     const cluster = await Cluster.loggedIn({ members: 1, learners: 1 })
     const image = cluster.member(0).disk.image()
@@ -384,7 +384,7 @@ test("a member whose old backup says that it decides alone believes the device t
 })
 
 test.each(["confirm", "strict"] as const)(
-  "the only device doesn't repeat a request after its disk was put back to a time when the answer was missing: %s",
+  "the only device doesn't repeat a request after its disk was restored to a time when the response was missing: %s",
   async (type) => {
     const cluster = await Cluster.loggedIn({ members: 1, policy: { type }, lastResort: "resend" })
     cluster.world.setRoute({ requestLost: 1 })
@@ -410,7 +410,7 @@ test.each(["confirm", "strict"] as const)(
   },
 )
 
-// Found by the simulator, seed 296. The member got no answer, and was then refused forever.
+// Found by the simulator, seed 296. The member got no response, and was then rejected forever.
 test("a member that lost its log while there was no quorum is admitted again as soon as there is one", async () => {
   const cluster = await Cluster.loggedIn()
   await cluster.runFor(5_000)

@@ -121,7 +121,7 @@ describe.each<Capability>(["witness", "owner-only"])("a member that is %s", (cap
     expect(cluster.at(0).provider()?.replayPolicy.type).toBe("strict")
   })
 
-  test("a member with limited rights names the members on which a refused command can be run", async () => {
+  test("a member with limited rights names the members on which a rejected command can be run", async () => {
     const [laptop] = state.members
     const { newcomer } = cluster.world.arrive()
 

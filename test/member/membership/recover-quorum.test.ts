@@ -106,7 +106,7 @@ test("tokens that the other members committed meanwhile are adopted after a reco
   expect(cluster.world.server.counts).toMatchObject({ refreshes: 3, ...NOTHING_LOST })
 })
 
-test("after a recovery the open turn of a lost member is in doubt, and its answer is used when it returns", async () => {
+test("after a recovery the open refresh lock of a lost member is in doubt, and its response is used when it returns", async () => {
   const cluster = await Cluster.loggedIn({ lastResort: "resend" })
   await cluster.runFor(1_000)
   cluster.demand(1, true)
@@ -147,7 +147,7 @@ test("when two members recover at once, one wins and the other joins it with its
   expect(cluster.world.server.counts).toMatchObject({ refreshes: 1, ...NOTHING_LOST })
 })
 
-describe("a recovery is refused", () => {
+describe("a recovery is rejected", () => {
   test("a recovery is needless while a quorum answers", async () => {
     const cluster = await Cluster.loggedIn()
     crash(cluster, 2)
@@ -158,7 +158,7 @@ describe("a recovery is refused", () => {
     expect(cluster.member(0).id).toMatch(/\.1$/)
   })
 
-  test("a recovery is refused where another member has a newer log, and that member is named", async () => {
+  test("a recovery is rejected where another member has a newer log, and that member is named", async () => {
     const cluster = await Cluster.loggedIn({ members: 5 })
     await cluster.runFor(1_000)
     partition(cluster, [0], [1, 2, 3, 4])

@@ -33,7 +33,7 @@ test("a member that restarts from an older backup is recognised by what it had a
   expect(cluster.world.server.counts).toMatchObject({ sentTwice: 0 })
 })
 
-test("the open turn of a member that restarts from a backup is in doubt, and its token is not sent again", async () => {
+test("the open refresh lock of a member that restarts from a backup is in doubt, and its token is not sent again", async () => {
   const cluster = await Cluster.loggedIn({ lastResort: "resend", lifetimeSeconds: 300 })
   await cluster.runFor(1_000)
   const holder = cluster.members.findIndex(({ id }) => id !== cluster.status(0).leader)
@@ -76,7 +76,7 @@ test("a member that keeps claiming to have lost its disk is readmitted only now 
 
 // The disk may or may not have the admission. That is only known after the store was opened again.
 test.each([true, false])(
-  "a member whose disk refused its admission doesn't ask for another one, and is back after a restart (written: %s)",
+  "a member whose disk rejected its admission doesn't ask for another one, and is back after a restart (written: %s)",
   async (written) => {
     const cluster = await Cluster.loggedIn()
     await cluster.runFor(1_000)
@@ -127,8 +127,8 @@ test("a member that lost its log believes that it was removed 70 s after it last
   const rejoin = new Rejoin({ ...options, oldDisk: new OldDisk(options) })
   rejoin.startRejoin()
 
-  // The member asks every 35 s. The member that admitted it refuses its old ID, and the answer may
-  // still be on its way.
+  // The member asks every 35 s. The member that admitted it rejects its old ID, and the response
+  // may still be on its way.
   scheduler.runFor(1_000_000)
   expect(rejoin.mayBeReadmitted).toBe(true)
 

@@ -20,8 +20,8 @@ test("after a removal the other members have a new pair that the removed member 
   expect(cluster.world.server.counts).toMatchObject({ refreshes: 1, sentTwice: 0 })
 })
 
-// A counterexample from the model. After the removal a new turn began at once, and the strict
-// server revoked the login because the removed member had already used the token.
+// A counterexample from the model. After the removal a new refresh lock began at once, and the
+// strict server revoked the login because the removed member had already used the token.
 test("after the removal of a holder that may have sent the token, no other member sends it without need", async () => {
   const cluster = await Cluster.loggedIn({ courierSurvives: false })
   const holder = await cluster.admit(0)
@@ -131,7 +131,7 @@ async function saved(cluster: Cluster): Promise<unknown> {
 
 const SAVED = { heads: ["1.3", "1.3", "1.3"], key: 2, refreshes: 2, sentTwice: 0, revoked: 0 }
 
-describe("the pair that a removed member's courier still brings", () => {
+describe("the pair that a removed member's refresh worker still brings", () => {
   test("a removed member hands in the pair of its last refresh, and keeps no token itself", async () => {
     const { cluster, holder } = await removedWhileSending()
     expect(cluster.status(holder).cause).toBe("removed")

@@ -13,7 +13,7 @@ import { encodeState } from "../../../src/io/wire/entries.ts"
 import { speakFor, sendAs } from "../../helpers/liar.ts"
 import { Cluster } from "../../helpers/simulated-cluster.ts"
 
-/** Higher than any honest value, but not refused by the message format. */
+/** Higher than any honest value, but not rejected by the message format. */
 const FAR = 2 ** 40
 const NO_STANDING = { type: "standing", incarnation: 0, term: 0, index: 0, decided: null } as const
 

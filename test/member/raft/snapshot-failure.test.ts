@@ -4,9 +4,9 @@ import { expect, test } from "vitest"
 
 import { Cluster } from "../../helpers/simulated-cluster.ts"
 
-// Found by the model. The record was gone but the turn wasn't. After a restart the member reported
-// a doubt about a pair that the log already had.
-test("the answer of a refresh stays in the journal if the snapshot with its pair could not be written", async () => {
+// Found by the model. The record was gone but the refresh lock wasn't. After a restart the member
+// reported a doubt about a pair that the log already had.
+test("the response of a refresh stays in the journal if the snapshot with its pair could not be written", async () => {
   const cluster = await Cluster.loggedIn()
   await cluster.runFor(1_000)
   const { disk } = cluster.member(0)

@@ -18,7 +18,7 @@ function after(repeats: readonly (typeof ANY_PAIR)[], events: readonly HedgeEven
   return { hedge, effects: events.flatMap((event) => hedge.step(event)) }
 }
 
-test("a broken first connection starts no second request, because the host decides", () => {
+test("a broken first connection starts no second request, because the primary process decides", () => {
   expect(after([ANY_PAIR], [claiming(0), ended(0, "no-response")]).effects).toEqual([
     { type: "set-timer", afterMs: 100 },
     { type: "cancel-timer" },
@@ -63,7 +63,7 @@ describe.each([
     for (let index = 0; index <= count("send"); index += 1) {
       const last = events.findLast((event) => "index" in event && event.index === index)
       if (last?.type === "ended") continue
-      // The journal may refuse a claim, so a request can end unsent in both states.
+      // The journal may reject a claim, so a request can end unsent in both states.
       next.push(ended(index, "unsent"))
       if (last !== undefined)
         next.push(ended(index, "tokens"), ended(index, "response"), ended(index, "no-response"))

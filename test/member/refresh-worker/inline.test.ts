@@ -56,7 +56,7 @@ function courier(
 const answers: SendExchange = async (_, { claim }) =>
   claim() ? ANSWER : { ...ANSWER, response: null, failure: { phase: "claim", code: "REFUSED" } }
 
-test("the courier stores an answer before it reports it, and the next run can read it", async () => {
+test("the refresh worker stores a response before it reports it, and the next run can read it", async () => {
   const disk = memoryDisk()
 
   expect(await courier(answers, disk).send(KEY, REQUEST)).toEqual({
@@ -67,7 +67,7 @@ test("the courier stores an answer before it reports it, and the next run can re
   expect(courier(answers, disk).kept()).toEqual([{ key: KEY, exchange: ANSWER }])
 })
 
-test("an answer that the courier stores is encrypted", async () => {
+test("a response that the refresh worker stores is encrypted", async () => {
   const disk = memoryDisk()
   const body = Buffer.from('{"refresh_token":"canary"}')
   const exchange = { ...ANSWER, response: { ...ANSWER.response, body } } as Exchange
@@ -80,14 +80,14 @@ test("an answer that the courier stores is encrypted", async () => {
   expect(rows).not.toContain("canary")
 })
 
-test("the courier sends the same attempt only once", async () => {
+test("the refresh worker sends the same attempt only once", async () => {
   const one = courier(answers)
   await one.send(KEY, REQUEST)
 
   expect(await one.send(KEY, REQUEST)).toMatchObject({ type: "unsent" })
 })
 
-test("a voided attempt is never sent, however late its courier wakes", async () => {
+test("a voided attempt is never sent, however late its refresh worker wakes", async () => {
   const disk = memoryDisk()
   courier(answers, disk).intend(KEY.parent, "run.1")
 
@@ -112,7 +112,7 @@ test("an attempt that a restored disk does not know counts as sent, and is not s
   expect(await restored.send(KEY, REQUEST)).toMatchObject({ type: "unsent" })
 })
 
-test("a token counts as sent once per claim, and the count is unknown while a courier works", async () => {
+test("a token counts as sent once per claim, and the count is unknown while a refresh worker works", async () => {
   let arrive: (exchange: Exchange) => void = () => {}
   const one = courier((_, { claim }) => {
     claim()
@@ -128,7 +128,7 @@ test("a token counts as sent once per claim, and the count is unknown while a co
   expect(one.sends(KEY)).toBe(1)
 })
 
-test("an attempt is not judged while its answer may still come", async () => {
+test("an attempt is not judged while its response may still come", async () => {
   let arrive: (exchange: Exchange) => void = () => {}
   const one = courier((_, { claim }) => {
     claim()
@@ -143,7 +143,7 @@ test("an attempt is not judged while its answer may still come", async () => {
   expect(one.judge(KEY, "run.1")).toMatchObject({ type: "judged", record: { type: "answered" } })
 })
 
-test("a courier whose machine slept while it connected does not send", async () => {
+test("a refresh worker whose machine slept while it connected does not send", async () => {
   const one = courier(async (request, options) => {
     clock.sleep()
     scheduler.runFor(16_000)
@@ -154,7 +154,7 @@ test("a courier whose machine slept while it connected does not send", async () 
   expect(await one.send(KEY, REQUEST)).toMatchObject({ type: "unsent" })
 })
 
-test("a courier sends although the wall clock was set while it connected", async () => {
+test("a refresh worker sends although the wall clock was set while it connected", async () => {
   const one = courier(async (request, options) => {
     clock.jumpWall(4 * 3_600_000)
     return answers(request, options)
@@ -163,7 +163,7 @@ test("a courier sends although the wall clock was set while it connected", async
   expect(await one.send(KEY, REQUEST)).toMatchObject({ type: "answered" })
 })
 
-test("a pair is returned although the courier's record of it could not be written", async () => {
+test("a pair is returned although the refresh worker's record of it could not be written", async () => {
   const disk = memoryDisk()
   const one = courier(answers, disk)
   disk.plan(2, { type: "disk-full" })
@@ -171,7 +171,7 @@ test("a pair is returned although the courier's record of it could not be writte
   expect(await one.send(KEY, REQUEST)).toEqual({ type: "answered", exchange: ANSWER })
 })
 
-test("the courier decrypts only the answers that are wanted", async () => {
+test("the refresh worker decrypts only the responses that are wanted", async () => {
   const disk = memoryDisk()
   const other = { ...KEY, parent: "other" }
   await courier(answers, disk).send(KEY, REQUEST)
@@ -185,7 +185,7 @@ test("the courier decrypts only the answers that are wanted", async () => {
   expect(opened).toHaveBeenCalledTimes(1)
 })
 
-test("the courier ignores a record that another identity encrypted, and still counts it as sent", async () => {
+test("the refresh worker ignores a record that another identity encrypted, and still counts it as sent", async () => {
   const disk = memoryDisk()
   const journal = disk.openJournal()
   journal.claim(KEY)
@@ -195,7 +195,7 @@ test("the courier ignores a record that another identity encrypted, and still co
   expect(courier(answers, disk).latest(KEY)).toBe(1)
 })
 
-test("a connection made ahead serves only the newest request, and closes with the courier", async () => {
+test("a connection made ahead serves only the newest request, and closes with the refresh worker", async () => {
   const closed: string[] = []
   const used: unknown[] = []
   const dial: DialAhead = (url) => ({ close: () => void closed.push(url) })

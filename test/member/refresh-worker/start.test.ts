@@ -6,7 +6,7 @@ import {
 } from "../../../src/member/refresh-worker/start-process.ts"
 import { programBeside } from "../../../src/io/machine/child-program.ts"
 
-test("a courier's environment has what certificates and the keychain need, and nothing that could be a secret or start a program", () => {
+test("a refresh worker's environment has what certificates and the keychain need, and nothing that could be a secret or start a program", () => {
   const env = {
     HOME: "/nowhere",
     API_TOKEN: "secret",
@@ -26,7 +26,7 @@ test("a courier's environment has what certificates and the keychain need, and n
   })
 })
 
-test("a courier that Electron's executable runs is started as Node", () => {
+test("a refresh worker that Electron's executable runs is started as Node", () => {
   expect(environmentOf({}, [], true)).toMatchObject({ ELECTRON_RUN_AS_NODE: "1" })
   expect(environmentOf({}, [], false)).not.toHaveProperty("ELECTRON_RUN_AS_NODE")
 })

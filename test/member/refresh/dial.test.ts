@@ -1,5 +1,5 @@
-// A member that asks for a turn already knows where its request will go. So it connects to the
-// server while the disk works.
+// A member that asks for a refresh lock already knows where its request will go. So it connects to
+// the server while the disk works.
 
 import { expect, test } from "vitest"
 
@@ -45,7 +45,7 @@ function member(): {
   }
 }
 
-test("from the second refresh on a member connects to the server once, before it has its turn", async () => {
+test("from the second refresh on a member connects to the server once, before it has its refresh lock", async () => {
   const { askForLock, events } = member()
 
   await askForLock()

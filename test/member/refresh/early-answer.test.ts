@@ -1,5 +1,5 @@
-// The courier reports an answer before the record is durable. What the member does with the answer
-// may then fail while no caller waits for it.
+// The refresh worker reports a response before the record is durable. What the member does with the
+// response may then fail while no caller waits for it.
 
 import { setImmediate as turnOfTheLoop } from "node:timers/promises"
 
@@ -8,7 +8,7 @@ import { expect, onTestFinished, test } from "vitest"
 import type { ResultBuilder, SenderOptions } from "../../../src/member/refresh/result.ts"
 import { RefreshSender } from "../../../src/member/refresh/send.ts"
 
-test("a courier's answer that cannot be read fails the attempt, and does not crash the application", async () => {
+test("a refresh worker's response that cannot be read fails the attempt, and does not crash the application", async () => {
   const unhandled: unknown[] = []
   const note = (reason: unknown): void => void unhandled.push(reason)
   process.on("unhandledRejection", note)

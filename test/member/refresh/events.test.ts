@@ -13,7 +13,7 @@ function attemptsOf(cluster: Cluster, at: number): AttemptEvent[] {
   return events
 }
 
-test("the member that refreshed emits the event, with the duration of the request and of its turn", async () => {
+test("the member that refreshed emits the event, with the duration of the request and of its refresh lock", async () => {
   const cluster = await Cluster.loggedIn()
   const [first, second] = [attemptsOf(cluster, 0), attemptsOf(cluster, 1)]
   cluster.world.setRoute({ slowMs: 1_000 })
@@ -41,7 +41,7 @@ test("each failed refresh at a busy server emits one event", async () => {
   expect(events.map(({ outcome }) => outcome)).toEqual(["retry-later", "retry-later", "granted"])
 })
 
-test("an attempt whose courier died is reported by the next run, without a duration", async () => {
+test("an attempt whose refresh worker died is reported by the next run, without a duration", async () => {
   const cluster = await Cluster.loggedIn({ courierSurvives: false })
   cluster.world.setRoute({ slowMs: 1_000 })
   cluster.demand(0)

@@ -1,5 +1,5 @@
-// The user may allow a request while a turn is in doubt and there is no quorum. If the server
-// refuses that request, the turn has its answer.
+// The user may allow a request while a refresh lock is in doubt and there is no quorum. If the
+// server rejects that request, the refresh lock has its response.
 
 import { expect, test } from "vitest"
 
@@ -7,11 +7,11 @@ import { NO_LOCK, type AttemptKey } from "../../../src/core/refresh/types.ts"
 import { ResultBuilder, type SenderOptions } from "../../../src/member/refresh/result.ts"
 import { RefreshSender } from "../../../src/member/refresh/send.ts"
 
-test("a turn in doubt sends nothing more after a refusal of its token that came without a turn", async () => {
+test("a refresh lock in doubt sends nothing more after a rejection of its token that came without a refresh lock", async () => {
   const pair = { epoch: 1, generation: 6, lineage: "parent" }
   const lock = { number: 26, epoch: 1, generation: 6, holder: "a.1", doubt: { sends: 1 } }
   const key: AttemptKey = { epoch: 1, generation: 6, parent: "parent", turn: 26, attempt: 1 }
-  // The server's answer to the turn's own request can't be read.
+  // The server's response to the refresh lock's own request can't be read.
   const kept = [
     { key: { ...key, turn: NO_LOCK }, exchange: "refusal" },
     { key, exchange: "garbage" },

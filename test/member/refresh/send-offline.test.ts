@@ -46,7 +46,7 @@ describe("a member without a quorum, where a second use can end the login", () =
     expect(cluster.stages()).toEqual(["ready no_quorum"])
   })
 
-  test("a member without a quorum that is set to eager does not send a token again after a lost answer", async () => {
+  test("a member without a quorum that is set to eager does not send a token again after a lost response", async () => {
     const cluster = await abandoned({ fallback: "eager" })
     cluster.world.setRoute({ replyLost: 1 })
     cluster.demand(0)
@@ -111,7 +111,7 @@ describe("a member without a quorum under multi-use", () => {
     expect(cluster.heads()).toEqual(["1.2", "1.2", "1.2"])
   })
 
-  test("a member without a quorum obeys Retry-After, and does not send a refused token again", async () => {
+  test("a member without a quorum obeys Retry-After, and does not send a rejected token again", async () => {
     const cluster = await abandoned({ policy: MULTI_USE })
     cluster.world.server.setFaults({ throttled: true, retryAfterSeconds: 300 })
     cluster.demand(0, true)
@@ -126,7 +126,7 @@ describe("a member without a quorum under multi-use", () => {
     expect(cluster.stages()).toEqual(["connecting invalid_grant"])
   })
 
-  test("a refusal that a member received without a quorum is reported to the log without another request", async () => {
+  test("a rejection that a member received without a quorum is reported to the log without another request", async () => {
     const cluster = await abandoned({ policy: MULTI_USE })
     cluster.world.server.revoke(1)
     cluster.demand(0, true)
@@ -160,10 +160,10 @@ test("a member without a quorum takes the newer pair that a peer shows it, and d
   expect(cluster.world.server.counts.posts).toBe(1)
 })
 
-describe("a refused refresh token", () => {
+describe("a rejected refresh token", () => {
   const REJECT = { type: "reject" } as const
 
-  test("a refused token ends the login once no member can have used it", async () => {
+  test("a rejected token ends the login once no member can have used it", async () => {
     const cluster = await Cluster.loggedIn({ lifetimeSeconds: 120, policy: REJECT })
     cluster.world.server.revoke(1)
 
@@ -174,7 +174,7 @@ describe("a refused refresh token", () => {
     expect(cluster.world.server.counts.posts).toBe(1)
   })
 
-  test("a refused token does not end the login while a member that may have used it is away; that member is named", async () => {
+  test("a rejected token does not end the login while a member that may have used it is away; that member is named", async () => {
     const cluster = await Cluster.loggedIn({ lifetimeSeconds: 120, policy: REJECT })
     cluster.member(2).crash()
     cluster.world.server.revoke(1)
@@ -191,7 +191,7 @@ describe("a refused refresh token", () => {
     expect(cluster.world.server.counts.posts).toBe(1)
   })
 
-  test("a refused token does not end the login if a returning member has its successor, which all adopt", async () => {
+  test("a rejected token does not end the login if a returning member has its successor, which all adopt", async () => {
     const cluster = await Cluster.loggedIn({ lifetimeSeconds: 120, policy: REJECT })
     isolate(cluster)
     await cluster.runFor(10_000)
@@ -229,9 +229,9 @@ describe("the user's command", () => {
     await cluster.until("all have the new token", () => cluster.all("1.2"), 5 * MINUTE_MS)
   })
 
-  // The request was sent at once, and again when its answer was lost. No user had allowed the
+  // The request was sent at once, and again when its response was lost. No user had allowed the
   // second one.
-  test("a takeover allows one request: after a lost answer the token is not sent again", async () => {
+  test("a takeover allows one request: after a lost response the token is not sent again", async () => {
     const cluster = await Cluster.loggedIn({ lifetimeSeconds: 1_800 })
     cluster.world.setRoute({ replyLost: 1 })
 
@@ -242,7 +242,7 @@ describe("the user's command", () => {
     expect(cluster.stages()).toEqual(["ready in_doubt", "ready in_doubt", "ready in_doubt"])
   })
 
-  test("a takeover after a refusal that this member has recorded sends no request", async () => {
+  test("a takeover after a rejection that this member has recorded sends no request", async () => {
     const cluster = await abandoned({ policy: MULTI_USE })
     cluster.world.server.revoke(1)
     cluster.demand(0, true)
@@ -257,7 +257,7 @@ describe("the user's command", () => {
     expect(cluster.world.server.counts).toMatchObject({ posts: 1, rejected: 1 })
   })
 
-  test("the holder of an open turn cannot be removed unless the person says that it is gone", async () => {
+  test("the holder of an open refresh lock cannot be removed unless the person says that it is gone", async () => {
     const cluster = await Cluster.loggedIn({ lifetimeSeconds: 120 })
     cluster.demand(1, true)
     await cluster.until("a turn is open", () => cluster.status(0).holder !== null)

@@ -1,4 +1,4 @@
-// The server keeps its refresh token in one answer and replaces it in another. The log has the
+// The server keeps its refresh token in one response and replaces it in another. The log has the
 // first token, but only the second one works.
 
 import { expect, test } from "vitest"

@@ -1,5 +1,5 @@
-// A courier dies right after it has recorded its answer, and its application lives on. The pair is
-// in the journal.
+// A refresh worker dies right after it has recorded its response, and its application lives on. The
+// pair is in the journal.
 
 import { describe, expect, test } from "vitest"
 
@@ -16,8 +16,8 @@ const POLICIES: readonly ReplayPolicy[] = [
 ]
 
 /**
- * The next write of this member's disk is the record of the answer. The courier dies right after
- * it.
+ * The next write of this member's disk is the record of the response. The refresh worker dies right
+ * after it.
  */
 async function dieBehindTheRecord(cluster: Cluster, at: number): Promise<void> {
   cluster.world.setRoute({ slowMs: 1_000, long: 1 })
@@ -29,9 +29,9 @@ async function dieBehindTheRecord(cluster: Cluster, at: number): Promise<void> {
 
 // Found by the model. The application reported a doubt without reading the journal, and sent the
 // token again.
-describe("a courier that dies after it has recorded the answer", () => {
+describe("a refresh worker that dies after it has recorded the response", () => {
   test.each(POLICIES)(
-    "a courier that dies after recording the answer under a turn ($type) costs no second request",
+    "a refresh worker that dies after recording the response under a refresh lock ($type) costs no second request",
     async (policy) => {
       const cluster = await Cluster.loggedIn({ policy, lastResort: "resend", lifetimeSeconds: 300 })
       cluster.demand(0, true)
@@ -43,7 +43,7 @@ describe("a courier that dies after it has recorded the answer", () => {
     },
   )
 
-  test("a courier that dies after recording the answer without a quorum costs no second request", async () => {
+  test("a refresh worker that dies after recording the response without a quorum costs no second request", async () => {
     const cluster = await Cluster.loggedIn({ policy: { type: "multi-use" }, lifetimeSeconds: 300 })
     for (const at of [1, 2]) cluster.member(at).crash()
     await cluster.runFor(10_000)

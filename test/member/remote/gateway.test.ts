@@ -77,7 +77,7 @@ test("a gateway's client has the newest token in its status, even if the gateway
   gateway.close()
 })
 
-test("an answer that is not from a gateway is rejected", async () => {
+test("a response that is not from a gateway is rejected", async () => {
   const answers = [
     ["text/html", "Welcome to our hotel"],
     ["text/event-stream", 'event: status\ndata: {"stage":"fine"}\n\n'],

@@ -1,4 +1,4 @@
-// A guest runs the commands of the cluster through the process that hosts the member.
+// An IPC client runs the commands of the cluster through the process that hosts the member.
 
 import { Socket } from "node:net"
 import { setImmediate as nextLoopPass } from "node:timers/promises"
@@ -25,7 +25,7 @@ async function guest(): Promise<{
 }
 
 test.each(Object.keys(EXAMPLES) as CommandName[])(
-  "a guest's command %s reaches the host's member with its argument, and the answer returns",
+  "an IPC client's command %s reaches the primary process's member with its argument, and the response returns",
   async (command) => {
     const { coordinator, member } = await guest()
     const run = vi.spyOn(member, "run")
@@ -36,7 +36,7 @@ test.each(Object.keys(EXAMPLES) as CommandName[])(
   },
 )
 
-test("a guest accepts a missing answer to leave-ticket, and reports it as a defect for any other command", async () => {
+test("an IPC client accepts a missing answer to leave-ticket, and reports it as a defect for any other command", async () => {
   const { coordinator, member } = await guest()
   vi.spyOn(member, "run").mockResolvedValue(null)
 
@@ -48,8 +48,9 @@ async function until(holds: () => boolean): Promise<void> {
   while (!holds()) await nextLoopPass()
 }
 
-// Thirty guests that wait for one refresh share the processor with the host and its courier.
-test("until a guest has the token of a short refresh, it sends one message and gets one", async () => {
+// Thirty IPC clients that wait for one refresh share the processor with the primary process and its
+// refresh worker.
+test("until an IPC client has the token of a short refresh, it sends one message and gets one", async () => {
   const { coordinator, member } = await guest()
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] })
   onTestFinished(() => void vi.useRealTimers())
@@ -76,7 +77,7 @@ test("until a guest has the token of a short refresh, it sends one message and g
   expect(member.heard).toEqual(["demand 1.0", "used"])
 })
 
-test("a guest that has just got a new status does not ask for it", async () => {
+test("an IPC client that has just got a new status does not ask for it", async () => {
   const { coordinator, member } = await guest()
   const stages: string[] = []
   coordinator.subscribe((event) => event.type === "status" && stages.push(event.status.stage))
@@ -92,7 +93,7 @@ test("a guest that has just got a new status does not ask for it", async () => {
 })
 
 // Its fallback to the standby login depends on it, because the stage may stay the same.
-test("a guest that hears of a lost member already has the status without that member", async () => {
+test("an IPC client that hears of a lost member already has the status without that member", async () => {
   const { coordinator, member } = await guest()
   const quorums: boolean[] = []
   coordinator.subscribe(
@@ -106,7 +107,7 @@ test("a guest that hears of a lost member already has the status without that me
   expect(quorums).toEqual([false])
 })
 
-test("a guest that closes tells the host that its token was used", async () => {
+test("an IPC client that closes tells the primary process that its token was used", async () => {
   const { coordinator, member } = await guest()
 
   coordinator.used()

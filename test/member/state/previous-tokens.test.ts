@@ -148,7 +148,7 @@ test("two invalid pairs in a row do not displace the last good pair", async () =
 
 const asIs = (pair: TokenPair): TokenPair => pair
 
-test("a false pair that the server refuses is replaced by the previous one where a second use is harmless", async () => {
+test("a false pair that the server rejects is replaced by the previous one where a second use is harmless", async () => {
   const cluster = await lied({ type: "multi-use" }, asIs)
   await cluster.until("all have the junk", () => cluster.all("1.2"))
 

@@ -9,7 +9,7 @@ keyring.add(1, "refresh", new Uint8Array(32).fill(7))
 const CONTEXT = encryptionContext("cluster", { epoch: 1, generation: 2, parent: "p" }, "refresh")
 const TERMS = { parameters: [["resource", "https://api.example/"]] } as const
 
-test("a login without terms is encrypted as 0.1.0 reads it", () => {
+test("a login without refresh parameters is encrypted as 0.1.0 reads it", () => {
   const sealed = sealRefresh(keyring, { refreshToken: "RT1", terms: null }, CONTEXT)
 
   expect(sealed.algorithm).toBe("A256GCM")
@@ -19,7 +19,7 @@ test("a login without terms is encrypted as 0.1.0 reads it", () => {
 const dpopKey = newSigningKey()
 
 test.each([TERMS, { ...TERMS, dpopKey, idempotencySecret: "s" }])(
-  "a login with terms has another algorithm's name: %#",
+  "a login with refresh parameters has another algorithm's name: %#",
   (refreshParameters) => {
     const secret = { refreshToken: "RT1", terms: refreshParameters }
     const sealed = sealRefresh(keyring, secret, CONTEXT)

@@ -68,7 +68,7 @@ const LIES = [
 ] as const
 
 test.each(LIES)(
-  "a witness that adds %s of its own is refused once the cluster is hardened",
+  "a witness that adds %s of its own is rejected once the cluster is hardened",
   async (_, forge) => {
     const [before, , after] = await forged(forge, true)
 

@@ -110,7 +110,7 @@ test("a device that lost its store keeps its token endpoint although a witness n
   expect(cluster.at(0).provider()).toBeNull()
 })
 
-describe("a member refuses a snapshot in which", () => {
+describe("a member rejects a snapshot in which", () => {
   const lies: readonly (readonly [string, Forge])[] = [
     ["the issuer is another", withProvider({ issuer: "https://witness.example" })],
     ["the client is another", withProvider({ clientId: "theirs" })],
@@ -139,7 +139,7 @@ describe("a member refuses a snapshot in which", () => {
     ],
   ]
 
-  test.each(lies)("a member refuses a snapshot in which %s", async (_, forge) => {
+  test.each(lies)("a member rejects a snapshot in which %s", async (_, forge) => {
     const cluster = await Cluster.loggedIn({ members: 2 })
     const witness = await cluster.admit(0, "witness")
     const gone = await cluster.admit(0)

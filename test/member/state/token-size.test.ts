@@ -70,7 +70,7 @@ function response(changes: Partial<TokenResponse>): TokenResponse {
 const fitted = (changes: Partial<TokenResponse>): TokenResponse =>
   fitTokens(stateMachine.state, "RT", { tokens: response(changes) }).tokens
 
-/** Writes the pair as a member does. @throws FrameError if the log would refuse it. */
+/** Writes the pair as a member does. @throws FrameError if the log would reject it. */
 function write(state: ClusterState, refreshToken: string, tokens: TokenResponse): void {
   const pair = encryptTokenPair(CLUSTER, keyring, nodeCrypto, {
     epoch: 1,
@@ -87,7 +87,7 @@ function write(state: ClusterState, refreshToken: string, tokens: TokenResponse)
   encodeState({ ...state, pair })
 }
 
-test("a server's answer of any size fits into a log entry, and keeps its refresh token if that fits alone", () => {
+test("a server's response of any size fits into a log entry, and keeps its refresh token if that fits alone", () => {
   const text = (most: number): fc.Arbitrary<string> =>
     fc
       .tuple(fc.constantFrom("a", '"', "é", "漢"), fc.integer({ min: 0, max: most }))
@@ -103,7 +103,7 @@ test("a server's answer of any size fits into a log entry, and keeps its refresh
   )
 })
 
-test("an answer that is too long loses its ID token first, then its scope, then its access token", () => {
+test("a response that is too long loses its ID token first, then its scope, then its access token", () => {
   const longest = PAIR_BYTES_MAX - accessText(response({ accessToken: "" })).length - "RT".length
   const scope = "read"
   const fit = (length: number): TokenResponse => fitted({ accessToken: "a".repeat(length), scope })

@@ -54,11 +54,11 @@ test.for([
     "a member for another cluster",
     { ...desk, founders: { ...desk.founders, clusterId: "a1".repeat(16) } },
   ],
-] as const)("an object that was written by %s is refused", ([, writer]) => {
+] as const)("an object that was written by %s is rejected", ([, writer]) => {
   expect(() => openObject(sealObject(image, writer), laptop, isDesk)).toThrow(unreadable)
 })
 
-test("a signed object that doesn't fit the schema is refused", () => {
+test("a signed object that doesn't fit the schema is rejected", () => {
   const bytes = sealObject({ ...image, ledTerm: -1 }, desk)
   expect(() => openObject(bytes, laptop, isDesk)).toThrow(unreadable)
 })

@@ -26,7 +26,7 @@ function machine(skewMs: number, drift = 0) {
 }
 
 /**
- * Returns an answer that the server sent at `serverMs`, as a machine records it whose wall clock
+ * Returns a response that the server sent at `serverMs`, as a machine records it whose wall clock
  * shows `wallMs`.
  */
 function answer(serverMs: number, wallMs: number, tripMs = 100): Exchange {
@@ -95,8 +95,8 @@ test.each([4 * HOUR, -4 * HOUR])(
 
     const recorded = answer(START + scheduler.nowMs, clock.wallMs())
     server.learn({ ...recorded, startedAtMs }, startedAt)
-    // If the clock is set between the courier's end and the report about it, the courier's record
-    // doesn't show that.
+    // If the clock is set between the refresh worker's end and the report about it, the refresh
+    // worker's record doesn't show that.
     server.learn(recorded, startedAt)
 
     expect(wrongBy(server)).toBe(0)
@@ -105,7 +105,7 @@ test.each([4 * HOUR, -4 * HOUR])(
 )
 
 test.each([4 * HOUR, -4 * HOUR])(
-  "the server's time is not taken from a courier whose wall clock differs by %s ms",
+  "the server's time is not taken from a refresh worker whose wall clock differs by %s ms",
   (off) => {
     const { clock, open, scheduler, wrongBy } = machine(0)
     const server = open()

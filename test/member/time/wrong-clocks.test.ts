@@ -29,7 +29,7 @@ class Account {
   readonly random: Random
   /** The simulated times at which the server handled refreshes. */
   readonly posts: number[] = []
-  /** Tokens that callers got although the server would refuse them. */
+  /** Tokens that callers got although the server would reject them. */
   readonly stale: string[] = []
   readonly #mintedMs = new Map<string, number>()
   readonly #bootedMs = new Map<SimulatedMember, number>()
@@ -251,7 +251,7 @@ describe("a machine that boots with a wrong clock", () => {
     expect(account.posts.length).toBeGreaterThanOrEqual(1)
   })
 
-  test("a login whose answer told the server's time gives out no ended token after the clock was set right", async () => {
+  test("a login whose response told the server's time gives out no ended token after the clock was set right", async () => {
     const account = new Account(1, 14)
     const member = account.member(0)
     member.jumpClock(4 * HOUR)

@@ -231,7 +231,7 @@ test("without a terminal `release` doesn't wait forever for a login with the pro
   expect(await refreshLikeRclone(first.file)).toBe(200)
 })
 
-test("`adopt` also works with a gateway that is the guest of another program", async () => {
+test("`adopt` also works with a gateway that is the IPC client of another program", async () => {
   const { one, session, settings } = await adoptingLab()
   const { file } = await settings("rclone.conf")
   const gateway = one.start("gateway", "--listen", "127.0.0.1:0")

@@ -55,7 +55,7 @@ export async function adoptingLab(options: AuthorizationServerOptions = {}): Pro
   return { one, at: ["--gateway", gateway.url], session, settings, whileClosed }
 }
 
-/** Refreshes as rclone does and saves the answer. Returns the HTTP status. */
+/** Refreshes as rclone does and saves the response. Returns the HTTP status. */
 export async function refreshLikeRclone(file: string): Promise<number> {
   const text = readFileSync(file, "utf8")
   const [remote] = remotesIn(text)

@@ -42,7 +42,7 @@ async function git(
 }
 
 test(
-  "the git credential helper refreshes a refused token once, and gives it for its own host only",
+  "the git credential helper refreshes a rejected token once, and gives it for its own host only",
   { tags: "long" },
   async () => {
     const one = await lab()
@@ -150,7 +150,7 @@ test(
     const status = { token, expirationTimestamp: expiry }
     const kind = "ExecCredential"
     const group = "client.authentication.k8s.io"
-    // Without a version the answer has the one that the manual configures.
+    // Without a version the response has the one that the manual configures.
     expect(JSON.parse(first.stdout)).toEqual({ apiVersion: `${group}/v1beta1`, kind, status })
     expect(JSON.parse(second.stdout)).toEqual({ apiVersion: `${group}/v1`, kind, status })
     const server = "https://registry.example:5000/v2/"

@@ -13,8 +13,7 @@ import { directory } from "../../session/profiles.ts"
 import { Running } from "./quorate.ts"
 
 /**
- * A machine with its own home directory, and a browser that only writes down the addresses it is
- * given.
+ * A machine with its own home directory, and a browser that only records the addresses it is given.
  */
 export class Desktop {
   readonly #home = directory()

@@ -30,7 +30,7 @@ async function serverWithLostAnswer(windowMs: number, answersLate: boolean) {
       else {
         grant(response, `r${posts.length}`)
         const { response: late } = first
-        // The late answer has a newer date, as if the server had created this pair last.
+        // The late response has a newer date, as if the server had created this pair last.
         if (answersLate && posts.length === 2) setTimeout(() => grant(late, "late"), 1_500)
       }
     })
@@ -44,7 +44,7 @@ async function serverWithLostAnswer(windowMs: number, answersLate: boolean) {
 }
 
 test.each([false, true])(
-  "a refresh without an answer is repeated within the grace window; the first one is answered late: %s",
+  "a refresh without a response is repeated within the grace window; the first one is answered late: %s",
   { tags: "long" },
   async (answersLate) => {
     const server = await serverWithLostAnswer(20_000, answersLate)
@@ -63,7 +63,8 @@ test.each([false, true])(
       { token: "r0", afterMs: expect.any(Number) },
     ])
     if (!answersLate) return
-    // Apart from the courier no process is running, so the courier must have saved the newer pair.
+    // Apart from the refresh worker no process is running, so the refresh worker must have saved
+    // the newer pair.
     await expect.poll(async () => (await one.run("token")).stdout).toBe("a-late\n")
   },
 )

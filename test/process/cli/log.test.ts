@@ -20,7 +20,7 @@ test("QUORATE_LOG=debug writes to stderr, and leaves stdout unchanged", async ()
   expect(whole.stderr).toMatch(/ debug raft role: role=leader term=\d+\n/)
 })
 
-test("the gateway's log names the clients that were refused, and shows no secret and no query", async () => {
+test("the gateway's log names the clients that were rejected, and shows no secret and no query", async () => {
   const one = await lab()
   await one.loggedIn()
   const secret = (await one.run("gateway", "secret")).stdout.trim()

@@ -42,7 +42,7 @@ test("`login --browser` gets a token that can be refreshed", async () => {
   expect(one.server.counters()).toMatchObject({ posts: 1, refreshes: 1, tokensSentTwice: 0 })
   const words = one.allOutput().match(/[A-Za-z0-9_-]{16,}/g) ?? []
   expect(words.filter((word) => one.server.numberOf(word) !== undefined)).toEqual([])
-  // After one answer, nothing listens at this address.
+  // After one response, nothing listens at this address.
   await expect(fetch(page.url)).rejects.toThrow("fetch failed")
 })
 
@@ -68,7 +68,7 @@ test("`login --browser` uses PKCE, a new state and nonce, and a redirect to the 
   }
 })
 
-test("`login --browser` ignores an answer with another state, method, path or host", async () => {
+test("`login --browser` ignores a response with another state, method, path or host", async () => {
   const one = await headless()
   const login = one.startHere("", "login", "--browser")
   const url = await browserUrl(login)

@@ -54,7 +54,7 @@ test(
     })
     expect(forgotten.code).toBe(3)
     expect(accepted).toMatchObject({ code: 0 })
-    // The device that was refused has left the cluster again.
+    // The device that was rejected has left the cluster again.
     expect(shared.stdout.match(DEVICES)).toHaveLength(2)
   },
 )

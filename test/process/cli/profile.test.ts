@@ -59,7 +59,7 @@ test("`init` understands arguments whose dashes and quotation marks were changed
 })
 
 test(
-  "after a login `init` refuses a changed setting, and names the option",
+  "after a login `init` rejects a changed setting, and names the option",
   { tags: "long" },
   async () => {
     const one = await lab()
@@ -109,7 +109,7 @@ test("`init` names all wrong options at once, and creates nothing", async () => 
   expect(existsSync(one.profile)).toBe(false)
 })
 
-test("`init` refuses a file with a client secret that others can read", async () => {
+test("`init` rejects a file with a client secret that others can read", async () => {
   const one = await lab()
   const open = one.file("secret", "S3CRET\n")
   chmodSync(open, 0o644)
@@ -243,7 +243,7 @@ test("a command exits with 5 if the profile's directory holds files that are not
   expect(ran.stderr).toContain("another user")
 })
 
-test("a profile whose socket belongs to another user is refused, and the socket is not changed", async () => {
+test("a profile whose socket belongs to another user is rejected, and the socket is not changed", async () => {
   const one = await lab()
   await one.loggedIn()
   const socket = join(one.profile, "socket")

@@ -8,7 +8,7 @@ import { type JsonObject, lab } from "./quorate.ts"
 const errorOf = (value: JsonObject): JsonObject => value["error"] as JsonObject
 
 test(
-  "`remove` ends a membership, but refuses a member that is refreshing unless it is gone",
+  "`remove` ends a membership, but rejects a member that is refreshing unless it is gone",
   { tags: "long" },
   async () => {
     const one = await lab({ delayBeforeCommitMs: Infinity })

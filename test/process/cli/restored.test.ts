@@ -17,7 +17,7 @@ async function kill(host: Running): Promise<void> {
 
 /**
  * Copies a folder as a backup would, as the disk has it at one moment. The folder that is replaced
- * is moved away, because a courier that is still running may write to it.
+ * is moved away, because a refresh worker that is still running may write to it.
  */
 function copyFolder(from: string, to: string): void {
   if (existsSync(to)) renameSync(to, `${to}.replaced`)

@@ -43,7 +43,7 @@ export function runHere(
   const printed = [new Printed(), new Printed()] as const
   const ended = last.then(() => run(argv, environment, input, printed))
   last = ended
-  // If the test has failed, the command may still be waiting for an answer, and would block the
+  // If the test has failed, the command may still be waiting for a response, and would block the
   // next one.
   let hasEnded = false
   void ended.then(() => (hasEnded = true))

@@ -3,8 +3,8 @@ import { expect, test } from "vitest"
 import { type Lab, lab } from "./quorate.ts"
 
 /**
- * Loses the answer of a refresh. Waits until the profile's files show that, because nobody can say
- * how long it takes.
+ * Loses the response of a refresh. Waits until the profile's files show that, because nobody can
+ * say how long it takes.
  */
 async function loseAnswer(one: Lab): Promise<void> {
   const refresh = one.start("token", "--force")
@@ -97,7 +97,7 @@ test("`takeover` through a running host sends one request", async () => {
   expect(one.server.counters()).toMatchObject({ posts: 1, tokensSentTwice: 0 })
 })
 
-test("`takeover` reports that the server refuses the client, after only one request", async () => {
+test("`takeover` reports that the server rejects the client, after only one request", async () => {
   const refusal = { status: 401, remaining: 99, retryAfter: null, error: "invalid_client" }
   const one = await lab({ turnAway: refusal })
   await one.loggedIn()

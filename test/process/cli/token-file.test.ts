@@ -45,7 +45,7 @@ test.each([
   [["--write-token", "x", "--token-format", "json"], "has no {access_token}"],
   [["--write-token", "/"], "/ isn't a file"],
   [["--token-format", "header"], "--token-format needs --write-token FILE"],
-])("`run %j` is refused before anything starts", async (words, why) => {
+])("`run %j` is rejected before anything starts", async (words, why) => {
   const one = await lab()
 
   const { code, stderr } = await one.run("run", ...words)

@@ -66,7 +66,7 @@ test("`token --force` and `token --rejected` refresh the current token, but not 
   const rejected = await one.json("token", "--rejected", digest(second))
   expect(rejected).toMatchObject({ code: 0, value: { generation: 3, source: "refresh" } })
 
-  // The refused token is no longer the current one, so the caller gets the current one without a
+  // The rejected token is no longer the current one, so the caller gets the current one without a
   // refresh.
   const late = await one.runWithInput(`${String(second)}\n`, "token", "--rejected", "-", "--json")
   expect(JSON.parse(late.stdout)).toEqual({ ...rejected.value, source: "cache" })
@@ -109,7 +109,7 @@ test.each([
   [400, "unauthorized_client"],
   [400, "invalid_scope"],
   [400, "use_dpop_nonce"],
-])("`token` fails at once if the server refuses the client with %i %s", async (status, error) => {
+])("`token` fails at once if the server rejects the client with %i %s", async (status, error) => {
   const one = await lab({ turnAway: { status, remaining: 99, retryAfter: null, error } })
   await one.loggedIn()
 
@@ -118,7 +118,7 @@ test.each([
   expect(refused).toMatchObject({ code: 6, value: { error: { code: "CLIENT_REFUSED" } } })
 })
 
-test("if the server refuses the client, each `token --force` sends one request and reports its result", async () => {
+test("if the server rejects the client, each `token --force` sends one request and reports its result", async () => {
   const refusal = { status: 401, remaining: 99, retryAfter: null, error: "invalid_client" }
   const one = await lab({ turnAway: refusal })
   await one.loggedIn()
@@ -194,7 +194,7 @@ test("no command prints the refresh token or has a token in its arguments", asyn
   expect(words.filter((word) => one.server.numberOf(word) !== undefined)).toEqual([])
 })
 
-test("`token --rejected` accepts the Authorization header of the refused request", async () => {
+test("`token --rejected` accepts the Authorization header of the rejected request", async () => {
   const one = await lab()
   const { access_token } = await one.loggedIn()
 
@@ -205,7 +205,7 @@ test("`token --rejected` accepts the Authorization header of the refused request
   expect(new Set([access_token, header.stdout.trim(), again.stdout.trim()]).size).toBe(3)
 })
 
-test("`token --resource` prints the token for one API of the login, and refuses an API that the login does not name", async () => {
+test("`token --resource` prints the token for one API of the login, and rejects an API that the login does not name", async () => {
   const one = await lab({ apiScopes: API_SCOPES })
   await one.setUp()
   const file = one.file("response.json", JSON.stringify(await minted(one.server)))

@@ -182,7 +182,7 @@ test(
   },
 )
 
-test("`reset` of the only device ends the login at the server, but is refused while a program uses it", async () => {
+test("`reset` of the only device ends the login at the server, but is rejected while a program uses it", async () => {
   const one = await lab()
   await one.loggedIn()
   const host = one.start("run")

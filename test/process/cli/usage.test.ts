@@ -125,7 +125,7 @@ test("`-h` and `help --json` describe the same, and help for an unknown command 
 })
 
 test.runIf(process.platform === "linux")(
-  "`quorate` reports that the disk is full when it cannot write its answer",
+  "`quorate` reports that the disk is full when it cannot write its response",
   async () => {
     const one = await lab()
 

@@ -114,7 +114,7 @@ test("the other commands know the storage witness", { tags: ["long"] }, async ()
   expect((await one.json("status", ...desk)).value).not.toHaveProperty("storage_witness")
 })
 
-test("a URL that can't work is refused with its cause", async () => {
+test("a URL that can't work is rejected with its cause", async () => {
   const one = await lab()
   await one.loggedIn()
   one.environment = { AWS_ACCESS_KEY_ID: "" }

@@ -50,7 +50,7 @@ test("`init --key keychain` fails where there is no keychain, and writes no key 
   expect(await one.json("token")).toMatchObject({ code: 3 })
 })
 
-test("a profile's key stays where `init` put it, and a later --key is refused", async () => {
+test("a profile's key stays where `init` put it, and a later --key is rejected", async () => {
   const one = await withoutKeychain()
   await one.init()
 
@@ -102,7 +102,7 @@ test("a profile without its key fails, and no second key is made", async () => {
   expect(existsSync(join(one.profile, "key"))).toBe(false)
 })
 
-test("a profile whose key may be in two places is refused", async () => {
+test("a profile whose key may be in two places is rejected", async () => {
   const one = await withoutKeychain()
   await one.loggedInWith()
   const entry = join(one.profile, "keychain")

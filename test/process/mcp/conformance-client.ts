@@ -39,7 +39,7 @@ const client =
     ? ["--client-metadata-url", CLIENT]
     : ["--static-oauth-client-info", JSON.stringify(known)]
 
-// A registered client has only one port for the browser's answer, so that port must be free.
+// A registered client has only one port for the browser's response, so that port must be free.
 const port = String(await freePort())
 const command = [
   programOf("packages/cli/src/entry.ts"),

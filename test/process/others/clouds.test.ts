@@ -56,7 +56,7 @@ function azureClient(session: Session, target: Api): () => Promise<number> {
   }
 }
 
-test("Azure clients whose requests are all refused cause one refresh, and use every later token", async () => {
+test("Azure clients whose requests are all rejected cause one refresh, and use every later token", async () => {
   const as = await server()
   const { session } = await loggedIn(as)
   const target = await api({ challenge: `error="insufficient_claims", claims="${CLAIMS}"` })
@@ -75,7 +75,7 @@ test("Azure clients whose requests are all refused cause one refresh, and use ev
   expect(new Set(last)).toEqual(new Set([`Bearer ${accessToken}`]))
 })
 
-test("five AWS operations whose bearer token is refused cause one refresh", async () => {
+test("five AWS operations whose bearer token is rejected cause one refresh", async () => {
   const as = await server()
   const { session } = await loggedIn(as)
   const target = await api({ answer: (_, response) => response.end("<Arn/>") })
@@ -102,7 +102,7 @@ test("five AWS operations whose bearer token is refused cause one refresh", asyn
   expect([refused.length, target.seen.length]).toEqual([5, 11])
 })
 
-test("AWS credentials of a role: a token that STS refuses is refreshed once", async () => {
+test("AWS credentials of a role: a token that STS rejects is refreshed once", async () => {
   const as = await server()
   const { session } = await loggedIn(as)
   const { accessToken } = await session.getToken()
@@ -128,7 +128,7 @@ test("AWS credentials of a role: a token that STS refuses is refreshed once", as
   await expect(roleCredentials(session, role)()).rejects.toMatchObject({ code: "AWS_REFUSED" })
 })
 
-test("AWS credentials that `quorate credential aws` gives: a token that STS refuses is refreshed once, a role is not", async () => {
+test("AWS credentials that `quorate credential aws` gives: a token that STS rejects is refreshed once, a role is not", async () => {
   const one = await lab()
   const { access_token: token } = await one.loggedIn()
   const authority = await sts()

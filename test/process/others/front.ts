@@ -1,6 +1,6 @@
 /**
  * A loopback address in front of another project's authorization server. It counts refreshes, and
- * can hold back their answers.
+ * can hold back their responses.
  */
 
 import { once } from "node:events"

@@ -120,7 +120,7 @@ test.each(LIBRARIES.split(","))(
     const outputs = await Promise.all([1, 2, 3, 4].map(() => start().output))
     expect(outputs).toEqual(Array(4).fill(expect.stringMatching(/^access-[1-4]$/)))
 
-    // The API refuses all tokens so far, and the tool's store says so.
+    // The API rejects all tokens so far, and the tool's store says so.
     const saved = JSON.parse(readFileSync(file, "utf8")) as object
     writeFileSync(file, JSON.stringify({ ...saved, expires_at: 1 }))
     service.valid = service.newest + 1

@@ -61,7 +61,9 @@ const [page] = (
 ).outputFiles
 const worker = readFileSync(fileURLToPath(import.meta.resolve("quorate/fetch/worker.js")))
 
-/** Translates Supabase's requests for the authorization server. Its logout names no refresh token. */
+/**
+ * Translates Supabase's requests for the authorization server. Its logout names no refresh token.
+ */
 async function supabase({ server }: Grant, request: IncomingMessage): Promise<Response> {
   const post = (url: string, form: object): Promise<Response> =>
     fetch(url, {
@@ -356,7 +358,9 @@ describe.for<BrowserName>(["chromium", "firefox-esr"])("%s", (name) => {
 const MOST_WAITERS = `navigator.locks.query().then(({ pending }) =>
   Math.max(...pending.map((one) => pending.filter(({ name }) => name === one.name).length)))`
 
-/** A logout notes its time, and then waits for the lock of the refresh in flight, if it names it. */
+/**
+ * A logout notes its time, and then waits for the lock of the refresh in flight, if it names it.
+ */
 const HAS_NOTED_LOGOUT = `new Promise((resolve) => {
   indexedDB.open("refresh-once").onsuccess = ({ target: { result } }) => {
     result.transaction("records").objectStore("records").count("logout").onsuccess = ({ target }) =>

@@ -54,7 +54,7 @@ async function killed(times: number): Promise<object> {
     await sleep(between(random, 0, 50))
     await started[0]!.kill()
 
-    // The answer comes before the next start, during it, or after it.
+    // The response comes before the next start, during it, or after it.
     if (kill % 3 === 0) knobs[delay] = 0
     started.unshift(application([app.executable]))
     if (kill % 3 === 1) knobs[delay] = 0
@@ -94,7 +94,7 @@ test(
 )
 
 test(
-  "if an Electron application quits during a refresh, the answer is committed without opening a window",
+  "if an Electron application quits during a refresh, the response is committed without opening a window",
   { tags: "long" },
   async () => {
     const at = await startServer(HOLD_ANSWERS)
@@ -113,7 +113,7 @@ test(
 )
 
 test(
-  "an Electron application can be its own courier during development, wherever it was started",
+  "an Electron application can be its own refresh worker during development, wherever it was started",
   { tags: "long" },
   async () => {
     const at = await startServer()
@@ -163,7 +163,7 @@ test("a hardened Electron application without runProgram sends its own requests,
   expect(app.windows()).toEqual([`${started.process.pid} `])
 })
 
-test("an Electron application opens normally with a link that names the courier, and ends without a window if no process waits for the courier", async () => {
+test("an Electron application opens normally with a link that names the refresh worker, and ends without a window if no process waits for the refresh worker", async () => {
   const app = desktop(await startServer())
   const argument = "--quorate-program=courier"
   const link = `example://open?${argument}`

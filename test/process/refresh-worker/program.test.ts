@@ -1,5 +1,5 @@
-// The courier's process alone, with the test as its host: when it refuses an order, how long it
-// waits, and what it records.
+// The refresh worker's process alone, with the test as its primary process: when it rejects an
+// order, how long it waits, and what it records.
 
 import { createHash } from "node:crypto"
 import { once } from "node:events"
@@ -101,7 +101,7 @@ const orderTo = ({ url }: Endpoint, agoMs = 0): SendOrder => ({
   atMs: systemClock.uptimeMs() - agoMs,
 })
 
-/** The host's side, with the program that the test chooses. */
+/** The primary process's side, with the program that the test chooses. */
 function courier(at: ProfileDirectory, program: string | null): RefreshWorker {
   const primary = new DetachedRefreshWorker({
     files: filesOf(at),
@@ -119,7 +119,7 @@ function courier(at: ProfileDirectory, program: string | null): RefreshWorker {
   return primary
 }
 
-test("a courier sends one request per order, and records the encrypted answer before it reports it", async () => {
+test("a refresh worker sends one request per order, and records the encrypted answer before it reports it", async () => {
   const [at, server] = [newProfile(), await tokenEndpoint()]
   const started = await startWarmRefreshWorker(at)
 
@@ -131,9 +131,9 @@ test("a courier sends one request per order, and records the encrypted answer be
   expect(server.posts).toBe(1)
 })
 
-// This happened when the host was killed right after it had started a courier, and the profile was
-// removed. The courier made a new directory in its place.
-test("a courier does not recreate a profile that was deleted", async () => {
+// This happened when the primary process was killed right after it had started a refresh worker,
+// and the profile was removed. The refresh worker made a new directory in its place.
+test("a refresh worker does not recreate a profile that was deleted", async () => {
   const at = newProfile()
   rmSync(at.path, { recursive: true })
   const { encryptionKey } = identity
@@ -152,7 +152,7 @@ test("a courier does not recreate a profile that was deleted", async () => {
 })
 
 test(
-  "a courier sends the next request too, holds no lock meanwhile, and ends when no order comes",
+  "a refresh worker sends the next request too, holds no lock meanwhile, and ends when no order comes",
   { tags: "long" },
   async () => {
     const [at, server] = [newProfile(), await tokenEndpoint()]
@@ -173,7 +173,7 @@ test(
   },
 )
 
-test("a courier that was started ahead of its host is taken over by the host, once", async () => {
+test("a refresh worker that was started ahead of its primary process is taken over by the primary process, once", async () => {
   const at = newProfile()
   const before = refreshWorkersOf(process.pid).map(({ pid }) => pid)
   startRefreshWorkerAhead()
@@ -189,9 +189,9 @@ test("a courier that was started ahead of its host is taken over by the host, on
   expect(refreshWorkersOf(process.pid)).toHaveLength(before.length + 2)
 })
 
-// This happened with a courier whose journal had failed once. It kept running, because it got an
-// order every minute, but sent nothing.
-test("a courier that could not send is replaced by another process", async () => {
+// This happened with a refresh worker whose journal had failed once. It kept running, because it
+// got an order every minute, but sent nothing.
+test("a refresh worker that could not send is replaced by another process", async () => {
   const [at, server] = [newProfile(), await tokenEndpoint()]
   const primary = courier(at, PROGRAM)
   const { key, request } = orderTo(server)
@@ -208,7 +208,7 @@ test("a courier that could not send is replaced by another process", async () =>
   expect(server.posts).toBe(2)
 })
 
-test("a courier refuses an order that is older than 5 s", async () => {
+test("a refresh worker rejects an order that is older than 5 s", async () => {
   const [at, server] = [newProfile(), await tokenEndpoint()]
   const started = await startWarmRefreshWorker(at)
 
@@ -220,7 +220,7 @@ test("a courier refuses an order that is older than 5 s", async () => {
   expect(server.posts).toBe(0)
 })
 
-test("a courier refuses the order of a host that has ended", async () => {
+test("a refresh worker rejects the order of a primary process that has ended", async () => {
   const [at, server] = [newProfile(), await tokenEndpoint()]
   const started = await startWarmRefreshWorker(at)
   const [refreshWorkerProcess] = refreshWorkersOf(process.pid).slice(-1)
@@ -236,7 +236,7 @@ test("a courier refuses the order of a host that has ended", async () => {
   expect(server.posts).toBe(0)
 })
 
-test("a courier refuses an order while another process holds the courier's lock", async () => {
+test("a refresh worker rejects an order while another process holds the refresh worker's lock", async () => {
   const [at, server] = [newProfile(), await tokenEndpoint()]
   const started = await startWarmRefreshWorker(at)
   const other = machineLock(at.courierLock)
@@ -248,7 +248,7 @@ test("a courier refuses an order while another process holds the courier's lock"
   expect(server.posts).toBe(0)
 })
 
-test("a courier refuses an attempt that was recorded as void", async () => {
+test("a refresh worker rejects an attempt that was recorded as void", async () => {
   const [at, server] = [newProfile(), await tokenEndpoint()]
   const journal = sqliteJournal(at.courierDb)
   onTestFinished(() => journal.close())
@@ -261,8 +261,8 @@ test("a courier refuses an attempt that was recorded as void", async () => {
 })
 
 /**
- * A host with 0.2.0 whose package was replaced while it ran. It gives its order before it has the
- * turn.
+ * A primary process with 0.2.0 whose package was replaced while it ran. It gives its order before
+ * it has the refresh lock.
  */
 async function oldPrimary(
   at: ProfileDirectory,
@@ -289,7 +289,7 @@ async function oldPrimary(
   return { heard, pipe, exit }
 }
 
-test("a courier that got its order before the turn sends when its host gets the turn", async () => {
+test("a refresh worker that got its order before the refresh lock sends when its primary process gets the refresh lock", async () => {
   const [at, server] = [newProfile(), await tokenEndpoint()]
   const { heard, pipe } = await oldPrimary(at, server)
 
@@ -300,7 +300,7 @@ test("a courier that got its order before the turn sends when its host gets the 
 })
 
 test.for(["is refused its turn", "gets no answer", "loses its host"])(
-  "a courier that got its order before the turn and %s sends nothing, and the turn is not in doubt",
+  "a refresh worker that got its order before the refresh lock and %s sends nothing, and the refresh lock is not in doubt",
   async (fate) => {
     const [at, server] = [newProfile(), await tokenEndpoint()]
     const { exit, pipe } = await oldPrimary(at, server)
@@ -314,7 +314,7 @@ test.for(["is refused its turn", "gets no answer", "loses its host"])(
   },
 )
 
-test("an unused courier ends after its time limit, and at once when its host ends", async () => {
+test("an unused refresh worker ends after its time limit, and at once when its primary process ends", async () => {
   const at = newProfile()
   const idle = await startWarmRefreshWorker(at, 300)
   // This is longer than the test may take.
@@ -329,7 +329,7 @@ test("an unused courier ends after its time limit, and at once when its host end
 })
 
 test(
-  "a courier holds its lock until the answer is recorded, and retries a record that cannot be written",
+  "a refresh worker holds its lock until the response is recorded, and retries a record that cannot be written",
   { tags: "long" },
   async () => {
     const [at, server] = [newProfile(), await tokenEndpoint()]
@@ -353,7 +353,7 @@ test(
   },
 )
 
-test("a host does not judge an attempt while a courier works on it", async () => {
+test("a primary process does not judge an attempt while a refresh worker works on it", async () => {
   const [at, server] = [newProfile(), await tokenEndpoint()]
   const primary = courier(at, PROGRAM)
   let judged: unknown = null
@@ -367,7 +367,7 @@ test("a host does not judge an attempt while a courier works on it", async () =>
   expect(primary.sends(KEY)).toBe(1)
 })
 
-test("a host without a working courier program sends the request itself, and reports that", async () => {
+test("a primary process without a working refresh worker program sends the request itself, and reports that", async () => {
   const [at, server] = [newProfile(), await tokenEndpoint()]
   const missing = courier(at, null)
   expect(missing.kind).toBe("inline")
@@ -379,16 +379,17 @@ test("a host without a working courier program sends the request itself, and rep
 
   expect(await broken.send(next, orderTo(server).request)).toMatchObject({ type: "answered" })
   expect(broken.kind).toBe("inline")
-  // By then the host tries again to start a courier, without knowing whether that works.
+  // By then the primary process tries again to start a refresh worker, without knowing whether that
+  // works.
   const later = vi.spyOn(systemClock, "nowMs").mockReturnValue(systemClock.nowMs() + 3_600_000)
   onTestFinished(() => later.mockRestore())
   expect(broken.kind).toBe("inline")
   expect(server.posts).toBe(2)
 })
 
-// A host that sends requests itself loses the answer if it is killed. So one courier that died must
-// not make the host do that for ten minutes.
-test("a courier that dies while it starts is replaced by another", async () => {
+// A primary process that sends requests itself loses the response if it is killed. So one refresh
+// worker that died must not make the primary process do that for ten minutes.
+test("a refresh worker that dies while it starts is replaced by another", async () => {
   const [at, server] = [newProfile(), await tokenEndpoint()]
   const mark = join(at.path, "started")
   const program = join(at.path, "program.mjs")

@@ -1,5 +1,5 @@
-// If a server repeats its answers, the next request brings the new tokens, whichever processes were
-// killed, even the courier.
+// If a server repeats its responses, the next request brings the new tokens, whichever processes
+// were killed, even the refresh worker.
 
 import { setTimeout as sleep } from "node:timers/promises"
 
@@ -24,7 +24,7 @@ async function loggedIn(): Promise<Lab> {
 }
 
 test(
-  "if a server repeats its answers, a login survives the death of the program and its courier",
+  "if a server repeats its responses, a login survives the death of the program and its refresh worker",
   { tags: "long", timeout: 30_000 + KILLS * 10_000 },
   async () => {
     const one = await loggedIn()

@@ -20,8 +20,8 @@ import {
 } from "../session/programs.ts"
 
 /**
- * Starts a host and waits until its request is at the server. Its caller stops waiting when the
- * host ends.
+ * Starts a primary process and waits until its request is at the server. Its caller stops waiting
+ * when the primary process ends.
  */
 async function primaryDuringRequest(
   at: ServerAndProfile,
@@ -49,7 +49,7 @@ test("after the only process of a profile is killed during its request, the next
 })
 
 test(
-  "the answer of a killed process's refresh is committed although no other process starts",
+  "the response of a killed process's refresh is committed although no other process starts",
   { tags: "long" },
   async () => {
     const at = await startServer(HOLD_ANSWERS)
@@ -86,7 +86,7 @@ test(
 )
 
 test(
-  "a program that closes during its refresh ends at once, and the answer is committed without it",
+  "a program that closes during its refresh ends at once, and the response is committed without it",
   { tags: "long" },
   async () => {
     const at = await startServer(HOLD_ANSWERS)
@@ -104,7 +104,7 @@ test(
 )
 
 test(
-  "after all processes of a profile are killed during a refresh, the courier alone saves the login",
+  "after all processes of a profile are killed during a refresh, the refresh worker alone saves the login",
   { tags: "long" },
   async () => {
     const at = await startServer({ delayAfterCommitMs: Infinity })
@@ -120,22 +120,26 @@ test(
   },
 )
 
-test("a working courier ignores the signals of a closing terminal", { tags: "long" }, async () => {
-  const at = await startServer(HOLD_ANSWERS)
-  const { host: primary } = await primaryDuringRequest(at)
-  const [worker] = refreshWorkersOf(primary.process.pid)
+test(
+  "a working refresh worker ignores the signals of a closing terminal",
+  { tags: "long" },
+  async () => {
+    const at = await startServer(HOLD_ANSWERS)
+    const { host: primary } = await primaryDuringRequest(at)
+    const [worker] = refreshWorkersOf(primary.process.pid)
 
-  for (const name of ["SIGINT", "SIGHUP", "SIGQUIT", "SIGTERM"] as const) {
-    process.kill(worker!.pid, name)
-  }
-  letAnswer(at.server)
+    for (const name of ["SIGINT", "SIGHUP", "SIGQUIT", "SIGTERM"] as const) {
+      process.kill(worker!.pid, name)
+    }
+    letAnswer(at.server)
 
-  await vi.waitFor(async () => expect((await primary.token()).generation).toBe(2))
-  expect(at.server.counters()).toMatchObject(ONE_POST)
-})
+    await vi.waitFor(async () => expect((await primary.token()).generation).toBe(2))
+    expect(at.server.counters()).toMatchObject(ONE_POST)
+  },
+)
 
 test(
-  "a courier that is killed during its request leaves the refresh in doubt, and the token is not sent again",
+  "a refresh worker that is killed during its request leaves the refresh in doubt, and the token is not sent again",
   { tags: "long" },
   async () => {
     const at = await startServer(HOLD_ANSWERS)
@@ -182,24 +186,28 @@ test(
   },
 )
 
-test("a courier without work ends with the process that started it", { tags: "long" }, async () => {
-  const at = await startServer()
-  const { host: primary } = await primaryAndIpcClients(at, 0)
-  await at.server.setOffline(true)
-  await primary.token({ mode: "force", timeoutMs: 500 }).catch(() => {})
-  await primary.kill()
+test(
+  "a refresh worker without work ends with the process that started it",
+  { tags: "long" },
+  async () => {
+    const at = await startServer()
+    const { host: primary } = await primaryAndIpcClients(at, 0)
+    await at.server.setOffline(true)
+    await primary.token({ mode: "force", timeoutMs: 500 }).catch(() => {})
+    await primary.kill()
 
-  await expect.poll(() => servantsOf(join(at.profile, "courier.db"))).toEqual([])
-})
+    await expect.poll(() => servantsOf(join(at.profile, "courier.db"))).toEqual([])
+  },
+)
 
 test(
-  "a command that gives up waiting ends at once, and the next command gets its courier's answer",
+  "a command that gives up waiting ends at once, and the next command gets its refresh worker's response",
   { tags: "long" },
   async () => {
     const one = await lab(HOLD_ANSWERS)
     await one.loggedIn()
 
-    // On a busy machine a command and its courier can take more than a second to start.
+    // On a busy machine a command and its refresh worker can take more than a second to start.
     const refused = await one.start("token", "--force", "--timeout", "8").ended
 
     expect(refused.code).toBe(4)

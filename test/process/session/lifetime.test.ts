@@ -24,7 +24,7 @@ const open = (profile: string): string => `
 `
 
 test(
-  "a host or guest that never closes its session does not keep its program running",
+  "a primary process or IPC client that never closes its session does not keep its program running",
   { tags: "long" },
   async () => {
     const at = await startServer()
@@ -38,7 +38,7 @@ test(
 )
 
 test(
-  "a waiting getToken call keeps its process alive, in a host and in a guest",
+  "a waiting getToken call keeps its process alive, in a primary process and in an IPC client",
   { tags: "long" },
   async () => {
     const at = await startServer()

@@ -1,5 +1,5 @@
-// What a process loads. A guest needs neither the schemas nor the network, and a program that only
-// reads the cached token needs even less.
+// What a process loads. An IPC client needs neither the schemas nor the network, and a program that
+// only reads the cached token needs even less.
 
 import { execFile } from "node:child_process"
 import { promisify } from "node:util"
@@ -32,9 +32,9 @@ function packagesOf(urls: readonly string[]): readonly string[] {
   return [...new Set(names)].toSorted()
 }
 
-// A guest that runs for two seconds loads in advance what a host needs, and on a busy machine it
-// may.
-test("a guest loads neither zod nor libp2p nor an OAuth library", { retry: 3 }, async () => {
+// An IPC client that runs for two seconds loads in advance what a primary process needs, and on a
+// busy machine it may.
+test("an IPC client loads neither zod nor libp2p nor an OAuth library", { retry: 3 }, async () => {
   const at = await startServer()
   await primaryAndIpcClients(at, 0)
 
@@ -52,7 +52,7 @@ test("a guest loads neither zod nor libp2p nor an OAuth library", { retry: 3 }, 
 })
 
 test(
-  "a guest that keeps running loads in advance what a host needs, but not the network",
+  "an IPC client that keeps running loads in advance what a primary process needs, but not the network",
   { tags: "long" },
   async () => {
     const at = await startServer()
@@ -72,7 +72,7 @@ test(
   },
 )
 
-test("reading the cached token loads no package, and needs no host", async () => {
+test("reading the cached token loads no package, and needs no primary process", async () => {
   const at = await startServer()
   const { host: primary } = await primaryAndIpcClients(at, 0)
   await primary.token({ mode: "force" })
@@ -88,7 +88,7 @@ test("reading the cached token loads no package, and needs no host", async () =>
 })
 
 test(
-  "the host of a single member loads the schemas, but not the network",
+  "the primary process of a single member loads the schemas, but not the network",
   { tags: "long" },
   async () => {
     const at = await startServer()
@@ -106,7 +106,7 @@ test(
   },
 )
 
-test("a courier loads only msgpackr, and neither undici nor a schema", async () => {
+test("a refresh worker loads only msgpackr, and neither undici nor a schema", async () => {
   const urls = await modulesOf(`
     await import(${moduleUrl("src/member/refresh-worker/worker.ts")})
     if (process.moduleLoadList.some((name) => name.includes("undici"))) throw new Error("undici")
@@ -140,7 +140,7 @@ test("`quorate token` loads no package if it has a valid token", { tags: "long" 
 })
 
 test(
-  "a host loads ML-KEM only if the login is hardened, and has the token as soon as it is open",
+  "a primary process loads ML-KEM only if the login is hardened, and has the token as soon as it is open",
   { tags: "long" },
   async () => {
     const at = await startServer()

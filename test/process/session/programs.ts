@@ -36,7 +36,7 @@ type Answer =
   | { readonly id: number; readonly value: unknown; readonly error?: undefined }
   | { readonly id: number; readonly error: Failure }
 
-/** The error that a program reported instead of an answer. */
+/** The error that a program reported instead of a response. */
 export class ReportedError extends Error {
   readonly code: string
   readonly hint: string | null
@@ -177,7 +177,7 @@ export function letAnswer({ knobs }: AuthorizationServer): void {
   knobs.delayBeforeCommitMs = 0
 }
 
-/** Starts a host that is logged in, and `count` guests of it. */
+/** Starts a primary process that is logged in, and `count` IPC clients of it. */
 export async function primaryAndIpcClients(
   { server, profile, provider }: ServerAndProfile,
   count: number,
@@ -202,7 +202,7 @@ export function stateOf({ process: { pid } }: Program): string {
   return stateOfProcess(pid)
 }
 
-/** How many processes have been the host of this profile so far. */
+/** How many processes have been the primary process of this profile so far. */
 export function primariesSoFar(profile: string): number {
   const db = new DatabaseSync(join(profile, "state.db"), { readOnly: true })
   try {

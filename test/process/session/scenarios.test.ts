@@ -51,13 +51,13 @@ test(
     await vi.waitFor(async () => expect((await stopped?.token())?.generation).toBe(4))
     expect(at.server.counters()).toMatchObject({ posts: 3, tokensSentTwice: 0 })
 
-    // The same happens to a guest that becomes the host with its old memory.
+    // The same happens to an IPC client that becomes the primary process with its old memory.
     stopped?.signal("SIGSTOP")
     expect((await awake?.token({ mode: "force" }))?.generation).toBe(5)
     await Promise.all([primary.kill(), awake?.kill()])
     stopped?.signal("SIGCONT")
-    // The fifth token is still in the guest's socket. If the guest asks for a new one before it has
-    // read that, it gets the fifth.
+    // The fifth token is still in the IPC client's socket. If the IPC client asks for a new one
+    // before it has read that, it gets the fifth.
     const generation = (await stopped?.token({ mode: "force" }))?.generation ?? 0
     expect([5, 6]).toContain(generation)
     expect(at.server.counters()).toMatchObject({ posts: generation - 1, tokensSentTwice: 0 })
@@ -65,7 +65,7 @@ test(
 )
 
 test(
-  "a refused token, a forced refresh and a new process during a request share one refresh",
+  "a rejected token, a forced refresh and a new process during a request share one refresh",
   { tags: "long" },
   async () => {
     const at = await startServer(HOLD_ANSWERS)

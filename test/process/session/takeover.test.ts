@@ -1,5 +1,5 @@
-// Any number of processes share one member. One of them is its host, and if that dies, another one
-// takes its place.
+// Any number of processes share one member. One of them is its primary process, and if that dies,
+// another one takes its place.
 
 import { statSync } from "node:fs"
 import { join } from "node:path"
@@ -22,7 +22,7 @@ import {
   stateOf,
 } from "./programs.ts"
 
-test("if eight processes open a new profile at the same time, exactly one becomes the host", async () => {
+test("if eight processes open a new profile at the same time, exactly one becomes the primary process", async () => {
   const { server, profile, provider } = await startServer()
   const programs = Array.from({ length: 8 }, () => program())
 
@@ -50,15 +50,15 @@ test(
   },
 )
 
-test("when the host is killed, a guest takes its place, and no token is sent twice", async () => {
+test("when the primary process is killed, an IPC client takes its place, and no token is sent twice", async () => {
   const at = await startServer()
   const { host: primary, guests: ipcClients } = await primaryAndIpcClients(at, 3)
   expect((await ipcClients[0]!.token({ mode: "force" })).generation).toBe(2)
   await vi.waitFor(async () => {
     const heard = await Promise.all(ipcClients.map((ipcClient) => ipcClient.generations()))
     expect(heard.map((generations) => generations.at(-1))).toEqual([2, 2, 2])
-    // As long as the host has not closed its record, a courier that is still running would start a
-    // host of its own.
+    // As long as the primary process has not closed its record, a refresh worker that is still
+    // running would start a primary process of its own.
     expect(attempts(join(at.profile, "courier.db")).map(({ phase }) => phase)).toEqual(["settled"])
   })
 
@@ -70,13 +70,14 @@ test("when the host is killed, a guest takes its place, and no token is sent twi
   expect(tokens.map(({ generation }) => generation)).toEqual([3, 3, 3])
   expect(primariesSoFar(at.profile)).toBe(2)
   expect(at.server.counters()).toMatchObject({ posts: 2, refreshes: 2, tokensSentTwice: 0 })
-  // Subscriptions continue with the next host, so each guest has heard of each token exactly once.
+  // Subscriptions continue with the next primary process, so each IPC client has heard of each
+  // token exactly once.
   const heard = await Promise.all(ipcClients.map((ipcClient) => ipcClient.generations()))
   for (const generations of heard) expect(generations.filter((n) => n > 1)).toEqual([2, 3])
 })
 
 test(
-  "callers that are waiting when the host is killed get their token from the next host",
+  "callers that are waiting when the primary process is killed get their token from the next primary process",
   { tags: "long" },
   async () => {
     const at = await startServer()
@@ -107,8 +108,8 @@ test(
 
     for (let generation = 2; generation <= 4; generation += 1) {
       const before = primariesSoFar(at.profile)
-      // The test does not know which process is the host. So it kills one after the other until the
-      // profile has a new host.
+      // The test does not know which process is the primary process. So it kills one after the
+      // other until the profile has a new primary process.
       for (const victim of [...victims].slice(0, -1)) {
         await victim.kill()
         victims = victims.filter((one) => one !== victim)
@@ -125,7 +126,7 @@ test(
   },
 )
 
-test("a host that closes is replaced by a guest", { tags: "long" }, async () => {
+test("a primary process that closes is replaced by an IPC client", { tags: "long" }, async () => {
   const at = await startServer()
   const { host: primary, guests: ipcClients } = await primaryAndIpcClients(at, 2)
 
@@ -140,7 +141,7 @@ test("a host that closes is replaced by a guest", { tags: "long" }, async () => 
 })
 
 test(
-  "if the host closes during a refresh, its guests still get the answer",
+  "if the primary process closes during a refresh, its IPC clients still get the response",
   { tags: "long" },
   async () => {
     const at = await startServer(HOLD_ANSWERS)
@@ -157,7 +158,7 @@ test(
   },
 )
 
-test("if the host is killed during a refresh, its guests still get the answer", async () => {
+test("if the primary process is killed during a refresh, its IPC clients still get the response", async () => {
   const at = await startServer(HOLD_ANSWERS)
   const { host: primary, guests: ipcClients } = await primaryAndIpcClients(at, 2)
   const waiting = ipcClients.map((ipcClient) => ipcClient.token({ mode: "force" }))
@@ -172,7 +173,7 @@ test("if the host is killed during a refresh, its guests still get the answer", 
 })
 
 test(
-  "a stopped host is not replaced, and works again when it is continued",
+  "a stopped primary process is not replaced, and works again when it is continued",
   { tags: "long" },
   async () => {
     const at = await startServer()
@@ -209,7 +210,7 @@ test(
 )
 
 test(
-  "opening a new profile fails with a clear error if its host does not answer",
+  "opening a new profile fails with a clear error if its primary process does not answer",
   { tags: "long" },
   async () => {
     const { profile, provider } = await startServer()
@@ -225,7 +226,7 @@ test(
 )
 
 test(
-  "a host that is stopped with Ctrl-Z first hands over to a guest, and continues as a guest",
+  "a primary process that is stopped with Ctrl-Z first hands over to an IPC client, and continues as an IPC client",
   { tags: "long" },
   async () => {
     const at = await startServer()
@@ -244,7 +245,8 @@ test(
     expect((await primary.token()).generation).toBe(2)
     expect((await primary.token({ mode: "force" })).generation).toBe(3)
     expect(primariesSoFar(at.profile)).toBe(2)
-    // The process is now a guest, so it stops at once, although it was the host before.
+    // The process is now an IPC client, so it stops at once, although it was the primary process
+    // before.
     primary.signal("SIGTSTP")
     await vi.waitFor(() => expect(stateOf(primary)).toBe("T"))
     expect(at.server.counters()).toMatchObject({ refreshes: 2, tokensSentTwice: 0 })
@@ -252,7 +254,7 @@ test(
 )
 
 test(
-  "a host without guests that is stopped with Ctrl-Z is the host again when it is continued",
+  "a primary process without IPC clients that is stopped with Ctrl-Z is the primary process again when it is continued",
   { tags: "long" },
   async () => {
     const at = await startServer()
@@ -269,7 +271,7 @@ test(
 )
 
 test(
-  "a guest whose settings name another client is refused, and the error names the field",
+  "an IPC client whose settings name another client is rejected, and the error names the field",
   { tags: "long" },
   async () => {
     const at = await startServer()

@@ -16,7 +16,8 @@ test(
   { tags: "long" },
   async () => {
     const programs: Program[] = []
-    // The host sends the request. When it is killed, the next process in the list becomes the host.
+    // The primary process sends the request. When it is killed, the next process in the list
+    // becomes the primary process.
     const onRequest = ({ posts }: RequestEvent): void => {
       const { refreshes } = at.server.counters()
       if (posts === 1 && refreshes < KILLED) void programs[refreshes]?.kill()

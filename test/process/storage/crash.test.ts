@@ -21,9 +21,9 @@ beforeEach(() => {
 afterEach(() => rmSync(directory, { recursive: true, force: true }))
 
 /**
- * A host that appends one entry after another and prints each one's index once it is durable. It
- * also compacts its log, unless the size of its files is limited. The limit is in units of 512
- * bytes.
+ * A primary process that appends one entry after another and prints each one's index once it is
+ * durable. It also compacts its log, unless the size of its files is limited. The limit is in units
+ * of 512 bytes.
  */
 function writingPrimary(fileBlocks?: number): Child {
   return child(
@@ -87,7 +87,7 @@ test(
 
 // Without the kill, the second step would run for seconds.
 test(
-  "a store whose host is killed during an upgrade of its format is upgraded completely or not at all",
+  "a store whose primary process is killed during an upgrade of its format is upgraded completely or not at all",
   { tags: "long" },
   async () => {
     const format = (steps: readonly string[]): StoreFormat => ({
@@ -124,7 +124,7 @@ test(
   },
 )
 
-test("the newest blob of a killed host can be read before another process becomes host", async () => {
+test("the newest blob of a killed primary process can be read before another process becomes host", async () => {
   const host = writingPrimary()
   for (let n = 0; n < 8; n += 1) await host.line()
   await host.kill()
@@ -150,7 +150,7 @@ test("a reader of the store is not disturbed by another process that keeps writi
 
 // A real write error during COMMIT. The kernel refuses to let the WAL grow (EFBIG), as it does on a
 // full or failing disk.
-test("a write that the kernel refuses is reported, stops the storage, and loses nothing", async () => {
+test("a write that the kernel rejects is reported, stops the storage, and loses nothing", async () => {
   const host = writingPrimary(200)
 
   const lines = await host.rest()
@@ -161,7 +161,7 @@ test("a write that the kernel refuses is reported, stops the storage, and loses 
   expect(lastIndex()).toBe(acknowledged)
 })
 
-test("of several couriers that claim one attempt at once exactly one may send it", async () => {
+test("of several refresh workers that claim one attempt at once exactly one may send it", async () => {
   const file = JSON.stringify(join(directory, "courier.db"))
   const workers = Array.from({ length: 5 }, () =>
     child(`

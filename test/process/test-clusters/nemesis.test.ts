@@ -72,7 +72,7 @@ test("the nemesis finds no broken rule in a short run", async () => {
   expect(out).toContain("0 tokens spent twice, 0 logins revoked")
   expect(out).toContain("no violation")
   expect({ code, err }).toEqual({ code: 0, err: "" })
-  // A courier that had just begun ends by itself when it finds nobody.
+  // A refresh worker that had just begun ends by itself when it finds nobody.
   await expect.poll(() => leftIn(temporary)).toEqual([])
   expect(filesLeft(temporary)).toEqual([])
 })
@@ -111,7 +111,7 @@ test.each([
   child.kill("SIGINT")
 
   expect(await exit).toEqual([130, null])
-  // A courier that had just begun ends by itself when it finds nobody.
+  // A refresh worker that had just begun ends by itself when it finds nobody.
   await expect.poll(() => leftIn(temporary)).toEqual([])
   expect(filesLeft(temporary)).toEqual([])
 })
@@ -146,7 +146,7 @@ exit 1
 test.each([
   [["--frobnicate"], "--frobnicate"],
   [["--minutes", "many"], "--minutes must be a number"],
-])("the nemesis refuses the arguments %j with exit code 2 and its usage", async (args, problem) => {
+])("the nemesis rejects the arguments %j with exit code 2 and its usage", async (args, problem) => {
   const { exit, stderr } = nemesis(...args)
 
   expect(await exit).toEqual([2, null])

@@ -166,7 +166,7 @@ test.each([
   [{ dial: "server.example:99999" }, /a host and a port/],
   [{ dial: "4001" }, /only for listening/],
   [{ dial: "127.0.0.1:4001", code: true }, /not with a code/],
-])("an invitation with %o is refused", async (options, message) => {
+])("an invitation with %o is rejected", async (options, message) => {
   const { session } = await loggedIn(await server())
 
   await expect(session.invite(options)).rejects.toMatchObject({

@@ -77,7 +77,7 @@ test("a profile that was set up before keeps its keys while it joins, because a 
       using joining = await prepareJoin({ profile, key: "file" })
       keys.push(joining.newcomer.key)
     }
-    // The answer to the ticket was lost.
+    // The response to the ticket was lost.
     settle?.(false)
   }
 
@@ -85,7 +85,7 @@ test("a profile that was set up before keeps its keys while it joins, because a 
   expect((await open({ profile })).status().members).toHaveLength(1)
 })
 
-test("a joined profile opens with the cluster's settings, and refuses different ones", async () => {
+test("a joined profile opens with the cluster's settings, and rejects different ones", async () => {
   const as = await server()
   const provider = { issuer: as.issuer, clientId: as.clientId }
   const first = await loggedIn(as)
@@ -104,8 +104,8 @@ test("a joined profile opens with the cluster's settings, and refuses different 
     expect.stringMatching(one),
   )
 
-  // First another session of the profile is its host. Then the process is the host itself, and
-  // nobody has told it the settings since it started.
+  // First another session of the profile is its primary process. Then the process is the primary
+  // process itself, and nobody has told it the settings since it started.
   expect(await others()).toEqual(refusals)
   await open({ profile, provider })
   await first.session.close()

@@ -94,7 +94,7 @@ test("three wrong guesses lock pairing codes for ten minutes, in every process o
   expect((await spoken(log)).code).toMatch(/^.{4}-.{4}-.{4}-.{4}$/)
 })
 
-test("a withdrawn pairing code is reported as refused, not as unreachable", async () => {
+test("a withdrawn pairing code is reported as rejected, not as unreachable", async () => {
   const invitation = await spoken()
   await invitation.close()
 

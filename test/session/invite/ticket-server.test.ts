@@ -90,7 +90,7 @@ test("a device with the ticket is admitted, and both sides learn each other's na
   expect(open.seen).toEqual(["asked phone", "joined phone"])
 })
 
-test("a used ticket is refused for another device, but the same device gets its answer again", async () => {
+test("a used ticket is rejected for another device, but the same device gets its response again", async () => {
   let admitted = 0
   const open = await invitation({
     admit: () => Promise.resolve(Uint8Array.of((admitted += 1))),
@@ -144,7 +144,7 @@ test("without a quorum no device is admitted, and the ticket stays valid", async
   expect((await present(open.ticket, laptop)).admission).toHaveLength(1)
 })
 
-test("an expired or withdrawn ticket is refused, whatever time the new device's clock shows", async () => {
+test("an expired or withdrawn ticket is rejected, whatever time the new device's clock shows", async () => {
   const [short, gone] = [await invitation({ lifetimeMs: 50 }), await invitation()]
 
   expect(await short.ended).toEqual({ type: "expired" })
@@ -160,7 +160,7 @@ test("an expired or withdrawn ticket is refused, whatever time the new device's 
   }
 })
 
-test("a ticket that expires while the user decides is refused", async () => {
+test("a ticket that expires while the user decides is rejected", async () => {
   let uptimeMs = 0
   const open = await invitation({
     clock: { ...systemClock, uptimeMs: () => uptimeMs },
@@ -185,7 +185,7 @@ test("an invitation that is withdrawn while the user decides admits nobody", asy
   expect(admitted).toEqual([])
 })
 
-test("a ticket of another invitation is refused, and the inviter is told", async () => {
+test("a ticket of another invitation is rejected, and the inviter is told", async () => {
   const [one, other] = [await invitation(), await invitation()]
   const port = /\/tcp\/(\d+)$/.exec(one.addresses[0] ?? "")?.[1] ?? ""
   const { ticketText } = await import("../../../src/io/crypto/ticket.ts")
@@ -220,7 +220,7 @@ test("a joining device can cancel while the user decides, and its call ends at o
   giveUp.abort(new Error("enough"))
 
   await expect(presented).rejects.toThrow("enough")
-  // The user agrees after the device has gone. The same device may come back for the answer.
+  // The user agrees after the device has gone. The same device may come back for the response.
   person[0]?.(true)
   expect(admissionOf(await present(open.ticket, phone))).toBe("phone")
 })

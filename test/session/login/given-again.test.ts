@@ -60,7 +60,7 @@ test("old tokens do not return after another login has replaced them", async () 
   expect(as.counters()).toMatchObject({ familiesRevoked: 0 })
 })
 
-test("old tokens of a login that the server has ended are refused with LOGIN_REQUIRED", async () => {
+test("old tokens of a login that the server has ended are rejected with LOGIN_REQUIRED", async () => {
   const as = await server()
   const session = await openAt(as)
   const old = await ended(as)

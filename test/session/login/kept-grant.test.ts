@@ -9,7 +9,9 @@ import { expect, test } from "vitest"
 import { type ReceivedRequest, mockedServer, TOKENS } from "../../helpers/mocked-server.ts"
 import { app } from "./mocked-login.ts"
 
-/** By this time, in ms, a clean-up of the courier's journal would have sent its revocation. */
+/**
+ * By this time, in ms, a clean-up of the refresh worker's journal would have sent its revocation.
+ */
 const CLEAN_UP_MS = 300
 
 test.each([

@@ -26,8 +26,8 @@ test('a logout with revoke "own" ends a login that this library made, even after
 
   expect(await ipcClient.logout({ revoke: "own" })).toEqual({ revoked: true })
 
-  // The host may still find the token in the courier's record and revoke it again, which does no
-  // harm.
+  // The primary process may still find the token in the refresh worker's record and revoke it
+  // again, which does no harm.
   expect(new Set(revoked(as))).toEqual(new Set(["rt2"]))
 })
 

@@ -16,7 +16,7 @@ const DEVICE = {
   interval: 0.01,
 }
 
-/** Refuses each token request that does not name the API. */
+/** Rejects each token request that does not name the API. */
 const insists = ({ form, path }: ReceivedRequest): readonly [number, object] => {
   if (path === "/device") return [200, DEVICE]
   return form.get("resource") === API ? [200, TOKENS] : [400, { error: "invalid_request" }]
@@ -59,7 +59,7 @@ test("a login with a device code also names its API and its parameters to the se
   expect(others.map((form) => form.get("resource"))).toEqual([API, API])
 })
 
-test("a login with tokens from the application keeps its API when another process becomes the host", async () => {
+test("a login with tokens from the application keeps its API when another process becomes the primary process", async () => {
   const as = await mockedServer(insists)
   const profile = directory()
   const first = await app(as, profile)
@@ -92,7 +92,7 @@ test.each([
     { refreshParameters: { a: "x".repeat(9_000) } },
     "must not have more than 8192 characters",
   ],
-])("a login with %s is refused before a page opens", async (_, bad, why) => {
+])("a login with %s is rejected before a page opens", async (_, bad, why) => {
   const as = await mockedServer()
   const session = await app(as)
   const shown: string[] = []

@@ -59,7 +59,7 @@ test("a new client secret replaces the old one, and a later login does not bring
   expect(await codeOf(other)).toBe("PROVIDER_MISMATCH")
 })
 
-test("a program with a new client secret replaces the cluster's once the server refuses the old one", async () => {
+test("a program with a new client secret replaces the cluster's once the server rejects the old one", async () => {
   const at = await place()
   const before = await open({ profile: at.profile, provider: at.client("old") })
   await login(at, before)

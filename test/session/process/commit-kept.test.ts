@@ -5,10 +5,10 @@ import { commitKept } from "../../../src/session/process/commit-kept.ts"
 import { isPosix } from "../../helpers/portable.ts"
 import { directory, loggedIn, server } from "../profiles.ts"
 
-// Every process of the user can start an application as its courier, and a keychain may trust
-// exactly that application. So the courier must not hand out what is in a keychain.
+// Every process of the user can start an application as its refresh worker, and a keychain may
+// trust exactly that application. So the refresh worker must not hand out what is in a keychain.
 test.runIf(isPosix)(
-  "an application that acts as the courier does not ask for a key unless that is kept in a file",
+  "an application that acts as the refresh worker does not ask for a key unless that is kept in a file",
   async () => {
     const helper = join(directory(), "helper")
     const lines = [

@@ -14,8 +14,8 @@ test("a copied login is refreshed only after the user has agreed, and the origin
   const { profile, session } = await loggedIn(as)
   await session.close()
   const copy = directory()
-  // On Windows the copy would find the first folder's host by the name of its pipe, and would share
-  // its login.
+  // On Windows the copy would find the first folder's primary process by the name of its pipe, and
+  // would share its login.
   cpSync(profile, copy, { recursive: true, filter: (path) => basename(path) !== "pipe" })
 
   const [one, other] = [await open({ profile }), await open({ profile: copy })]
@@ -52,7 +52,7 @@ test("a login that was restored from a backup never sends its old refresh token,
   const later = await open({ profile })
   expect((await later.getToken({ mode: "force" })).generation).toBe(2)
   await later.close()
-  // The courier runs for a moment longer than its session, and may still write here.
+  // The refresh worker runs for a moment longer than its session, and may still write here.
   await rm(profile, { recursive: true, maxRetries: 35 })
   cpSync(backup, profile, { recursive: true })
   chmodSync(profile, 0o700)

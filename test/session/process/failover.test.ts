@@ -1,5 +1,5 @@
-// What callers and listeners of a session notice when another process becomes the host of their
-// profile.
+// What callers and listeners of a session notice when another process becomes the primary process
+// of their profile.
 
 import { expect, test } from "vitest"
 
@@ -74,7 +74,7 @@ const SETTINGS: ProviderSettings = {
   replayPolicy: { type: "strict" },
 }
 
-test("while a guest has no host, it returns the last token, and its status says that the host is lost", () => {
+test("while an IPC client has no primary process, it returns the last token, and its status says that the primary process is lost", () => {
   const { scheduler, failover, nowMs } = setting()
   failover.connect(member(tokenOf(1, nowMs + 1_000)))
 
@@ -86,7 +86,7 @@ test("while a guest has no host, it returns the last token, and its status says 
   expect(failover.status()).toMatchObject({ stage: "connecting", cause: "host_lost" })
 })
 
-test("a refresh that callers are still waiting for is requested again from the next host", () => {
+test("a refresh that callers are still waiting for is requested again from the next primary process", () => {
   const { failover, nowMs } = setting()
   const first = member(tokenOf(1, nowMs))
   failover.connect(first)
@@ -100,7 +100,7 @@ test("a refresh that callers are still waiting for is requested again from the n
   expect(second.heard).toEqual(["demand 1.1 force"])
 })
 
-test("a refresh that was requested without a host is requested from the next one", () => {
+test("a refresh that was requested without a primary process is requested from the next one", () => {
   const { failover } = setting()
   failover.demand({ epoch: 1, generation: 1, force: false })
   const first = member(tokenOf(1, 0))
@@ -110,7 +110,7 @@ test("a refresh that was requested without a host is requested from the next one
   expect(first.heard).toEqual(["demand 1.1"])
 })
 
-test("if the next host has a newer token, it is not asked to refresh, and listeners get its token", () => {
+test("if the next primary process has a newer token, it is not asked to refresh, and listeners get its token", () => {
   const { failover, events, nowMs } = setting()
   failover.connect(member(tokenOf(1, nowMs)))
   failover.demand({ epoch: 1, generation: 1, force: false })
@@ -124,7 +124,7 @@ test("if the next host has a newer token, it is not asked to refresh, and listen
   expect(events.map(({ type }) => type)).toEqual(["token", "status"])
 })
 
-test("if the next host has an older log, its older token is not used", () => {
+test("if the next primary process has an older log, its older token is not used", () => {
   const { failover, events, nowMs } = setting()
   const newest = tokenOf(6, nowMs + 60_000)
   failover.connect(member(newest))
@@ -152,7 +152,7 @@ test("if the next host has an older log, its older token is not used", () => {
   expect(events.at(-1)).toMatchObject({ type: "token", token: { generation: 7 } })
 })
 
-test("if the next host has not heard of a logout, its token is not used", () => {
+test("if the next primary process has not heard of a logout, its token is not used", () => {
   const { failover, events, nowMs } = setting()
   const first = member()
   first.told = { epoch: 2, stage: "relogin", cause: "logged_out" }
@@ -166,7 +166,7 @@ test("if the next host has not heard of a logout, its token is not used", () => 
   expect(events.filter(({ type }) => type === "token")).toEqual([])
 })
 
-test("if the next host was logged out without a quorum, the session has no token", () => {
+test("if the next primary process was logged out without a quorum, the session has no token", () => {
   const { failover, events, nowMs } = setting()
   failover.connect(member(tokenOf(6, nowMs + 60_000)))
   failover.disconnect()
@@ -180,7 +180,7 @@ test("if the next host was logged out without a quorum, the session has no token
   expect(events).toMatchObject([{ type: "token", token: null }, { type: "status" }])
 })
 
-test("a refresh is not requested from the next host if no caller can still be waiting for it", () => {
+test("a refresh is not requested from the next primary process if no caller can still be waiting for it", () => {
   const { scheduler, failover, nowMs } = setting()
   failover.connect(member(tokenOf(1, nowMs)))
   failover.demand({ epoch: 1, generation: 1, force: true })
@@ -193,7 +193,7 @@ test("a refresh is not requested from the next host if no caller can still be wa
   expect(second.heard).toEqual([])
 })
 
-test("a guest ignores the events of its former host", () => {
+test("an IPC client ignores the events of its former host", () => {
   const { failover, events, nowMs } = setting()
   const first = member(tokenOf(1, nowMs))
   failover.connect(first)
@@ -205,7 +205,7 @@ test("a guest ignores the events of its former host", () => {
   expect(events).toEqual([])
 })
 
-test("if a host ends while it receives provider settings, the next host gets them", async () => {
+test("if a primary process ends while it receives provider settings, the next primary process gets them", async () => {
   const { failover } = setting()
   const first = member()
   first.failure = new Error("ended")
@@ -220,7 +220,7 @@ test("if a host ends while it receives provider settings, the next host gets the
   expect(second.heard).toEqual(["configure"])
 })
 
-test("a login is not repeated if its host ends, and either succeeded or fails", async () => {
+test("a login is not repeated if its primary process ends, and either succeeded or fails", async () => {
   for (const [known, outcome] of [
     [tokenOf(1, 0), "fulfilled"],
     [null, "rejected"],
@@ -240,7 +240,7 @@ test("a login is not repeated if its host ends, and either succeeded or fails", 
   }
 })
 
-test("a logout is not repeated if its host ends, because it could end another login", async () => {
+test("a logout is not repeated if its primary process ends, because it could end another login", async () => {
   for (const [known, outcome] of [
     [null, "fulfilled"],
     [tokenOf(1, 0), "rejected"],
@@ -260,7 +260,7 @@ test("a logout is not repeated if its host ends, because it could end another lo
   }
 })
 
-test("an error from a running host is passed on to the caller", async () => {
+test("an error from a running primary process is passed on to the caller", async () => {
   const { failover } = setting()
   const first = member()
   first.failure = new Error("no")
@@ -269,7 +269,7 @@ test("an error from a running host is passed on to the caller", async () => {
   await expect(failover.run("logout", {})).rejects.toThrow("no")
 })
 
-test("a request without a host fails after 30 s", async () => {
+test("a request without a primary process fails after 30 s", async () => {
   const { scheduler, failover } = setting()
   const logout = Promise.allSettled([failover.run("logout", {})])
 
@@ -278,7 +278,7 @@ test("a request without a host fails after 30 s", async () => {
   expect((await logout)[0]).toMatchObject({ status: "rejected", reason: { code: "TIMEOUT" } })
 })
 
-test("closing a session ends its requests that are waiting for a host, and gives up the host's role only once", async () => {
+test("closing a session ends its requests that are waiting for a primary process, and gives up the primary process's role only once", async () => {
   let left = 0
   const { failover } = setting(async () => void (left += 1))
   const logout = Promise.allSettled([failover.run("logout", {})])
@@ -290,7 +290,7 @@ test("closing a session ends its requests that are waiting for a host, and gives
   expect(left).toBe(1)
 })
 
-test("a stage keeps its start time if it continues with the next host", () => {
+test("a stage keeps its start time if it continues with the next primary process", () => {
   const { scheduler, failover, nowMs } = setting()
   const sinceOf = (told: FakeMember["told"]): number => {
     const primary = member(tokenOf(1, nowMs))
@@ -309,7 +309,7 @@ test("a stage keeps its start time if it continues with the next host", () => {
   expect(sinceOf({ stage: "ready", since: nowMs + 1_000 })).toBe(nowMs + 1_000)
 })
 
-test("before the first host, the status has begun when the session was opened", () => {
+test("before the first primary process, the status has begun when the session was opened", () => {
   const { failover, nowMs } = setting()
 
   expect(failover.status()).toMatchObject({ cause: "host_lost", since: nowMs })
@@ -350,7 +350,7 @@ test("an idle host with 0.1.0 is reported as ready, like an idle host of today",
   })
 })
 
-test("the guest of a witness, which has no token, reports the status of its host", () => {
+test("the IPC client of a witness, which has no token, reports the status of its primary process", () => {
   const clock = memberClock(virtualScheduler())
   const [self] = SETTLED.members
   const members = [{ ...self!, capability: "witness" } as const]

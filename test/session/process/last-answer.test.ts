@@ -1,4 +1,4 @@
-// Before a process ends, it waits for an answer of the server that would be lost otherwise.
+// Before a process ends, it waits for a response of the server that would be lost otherwise.
 
 import { expect, test } from "vitest"
 
@@ -44,7 +44,7 @@ async function wait(
   }
 }
 
-test("a closing process does not wait for a courier that outlives it", async () => {
+test("a closing process does not wait for a refresh worker that outlives it", async () => {
   expect(await wait(HOLDING, { endsAll: false })).toEqual({ ms: 0, heard: [] })
 })
 
@@ -52,7 +52,7 @@ test("when the main process of a container closes, it starts no new refresh, and
   expect(await wait({}, { endsAll: true })).toEqual({ ms: 0, heard: ["suspend"] })
 })
 
-test("when the main process of a container closes, it waits for the answer of its refresh for up to 120 s", async () => {
+test("when the main process of a container closes, it waits for the response of its refresh for up to 120 s", async () => {
   const inLog = await wait(HOLDING, { endsAll: true, answerMs: 3_000 })
   const onDisk = await wait(HOLDING, { endsAll: true, answerMs: 3_000, commits: false })
   const never = await wait(HOLDING, { endsAll: true })
@@ -60,6 +60,6 @@ test("when the main process of a container closes, it waits for the answer of it
   expect([inLog.ms, onDisk.ms, never.ms]).toEqual([3_000, 3_250, 120_000])
 })
 
-test("when an application without a courier closes, it waits for the answer of its refresh for up to 10 s", async () => {
+test("when an application without a refresh worker closes, it waits for the response of its refresh for up to 10 s", async () => {
   expect((await wait({ ...HOLDING, courier: "inline" }, { endsAll: false })).ms).toBe(10_000)
 })

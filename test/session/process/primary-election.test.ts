@@ -1,5 +1,5 @@
-// Host and guests in one process: the second session of a profile is a guest of the first. The
-// tests in test/process/session use real processes.
+// Host and IPC clients in one process: the second session of a profile is an IPC client of the
+// first. The tests in test/process/session use real processes.
 
 import { once } from "node:events"
 import { chmodSync, existsSync, rmSync, statSync, writeFileSync } from "node:fs"
@@ -20,7 +20,7 @@ import { directory, loggedIn, login, open, server } from "../profiles.ts"
 import { isPosix } from "../../helpers/portable.ts"
 import { createServer } from "../../helpers/tcp.ts"
 
-test("a second session in the same process is a guest, and can do everything that the host can", async () => {
+test("a second session in the same process is an IPC client, and can do everything that the primary process can", async () => {
   const as = await server()
   const profile = directory()
   const primary = await open({ profile, provider: { issuer: as.issuer, clientId: as.clientId } })
@@ -38,7 +38,7 @@ test("a second session in the same process is a guest, and can do everything tha
   await expect(ipcClient.getToken()).rejects.toMatchObject({ code: "LOGIN_REQUIRED" })
 })
 
-test("suspending and resuming a guest suspends and resumes the member of the profile", async () => {
+test("suspending and resuming an IPC client suspends and resumes the member of the profile", async () => {
   const as = await server()
   const { session: primary, profile } = await loggedIn(as)
   const ipcClient = await open({ profile })
@@ -81,7 +81,8 @@ test.runIf(isPosix)(
     await once(silent, "listening")
     chmodSync(place.socket, 0o600)
 
-    // The time for which a session without a time-out waits for the host's first answer.
+    // The time for which a session without a time-out waits for the primary process's first
+    // response.
     const patient = connectToPrimary(place.socket, 3_000).then(() => "patient")
     const work = async (): Promise<string> => {
       const brief = await openSession({ profile }, true, 100)
@@ -98,7 +99,7 @@ test.runIf(isPosix)(
   },
 )
 
-test("nothing that a host sends to a guest contains a refresh token", async () => {
+test("nothing that a primary process sends to an IPC client contains a refresh token", async () => {
   const as = await server()
   const { session: primary, profile, refreshToken } = await loggedIn(as)
   const socket = createConnection({ path: openProfileDirectory(profile).socket })
@@ -116,7 +117,7 @@ test("nothing that a host sends to a guest contains a refresh token", async () =
   expect(heard()).not.toMatch(/refreshToken|refresh_token/)
 })
 
-test("closing a guest does not end the host", async () => {
+test("closing an IPC client does not end the primary process", async () => {
   const as = await server()
   const { session: primary, profile } = await loggedIn(as)
   const ipcClient = await open({ profile })
@@ -127,7 +128,7 @@ test("closing a guest does not end the host", async () => {
   await expect(ipcClient.getToken()).rejects.toMatchObject({ code: "CLOSED" })
 })
 
-test("a guest's listeners hear of each token once, even if the host changes", async () => {
+test("an IPC client's listeners hear of each token once, even if the primary process changes", async () => {
   const as = await server()
   const { session: primary, profile } = await loggedIn(as)
   const ipcClient = await open({ profile })
@@ -146,7 +147,7 @@ test("a guest's listeners hear of each token once, even if the host changes", as
   expect(as.counters()).toMatchObject({ posts: 2, tokensSentTwice: 0 })
 })
 
-test("a guest's status equals its host's, including the members", async () => {
+test("an IPC client's status equals its primary process's, including the members", async () => {
   const as = await server()
   const { session: primary, profile } = await loggedIn(as)
   const ipcClient = await open({ profile })
@@ -159,12 +160,13 @@ test("a guest's status equals its host's, including the members", async () => {
   )
 })
 
-test("a guest that cannot become the host says why, and becomes the host as soon as it can", async () => {
+test("an IPC client that cannot become the primary process says why, and becomes the primary process as soon as it can", async () => {
   const as = await server()
   const { session: primary, profile } = await loggedIn(as)
   const ipcClient = await open({ profile })
   await primary.close()
-  // The guest is now the host, since there is no other process that could have refreshed.
+  // The IPC client is now the primary process, since there is no other process that could have
+  // refreshed.
   await ipcClient.getToken({ mode: "force" })
   const next = await open({ profile })
   const members = join(profile, "members.json")
@@ -190,7 +192,7 @@ test("a profile cannot be set up again while a session has it open, but can be a
   hostLock(files).close()
 })
 
-test("a session can be closed after its store has failed, and the next process can become the host", async () => {
+test("a session can be closed after its store has failed, and the next process can become the primary process", async () => {
   const as = await server()
   const { session, profile } = await loggedIn(as)
   const files = openProfileDirectory(profile)
@@ -205,7 +207,7 @@ test("a session can be closed after its store has failed, and the next process c
   expect((await (await open({ profile })).getToken()).generation).toBe(1)
 })
 
-test("the cached token can be read with and without a host, and reading it creates no file", async () => {
+test("the cached token can be read with and without a primary process, and reading it creates no file", async () => {
   const as = await server()
   const { session, profile } = await loggedIn(as)
   await vi.waitFor(async () => expect((await readCachedToken(profile))?.generation).toBe(1))

@@ -176,7 +176,7 @@ test("a copy of the only member's folder is doubted while the original exists, a
   expect(runAt("moved.db").isMoved).toBe(false)
 })
 
-test("a store of the only member that was put back with its note is doubted until the member has written down what it found out", () => {
+test("a store of the only member that was restored with its note is doubted until the member has recorded what it found out", () => {
   const { breakNotes, copy, remove, run, runAt } = profile(["a"])
   run(ENTRIES)
   copy("state.db", "backup.db")

@@ -1,4 +1,5 @@
-// A guest that may be the next host prepares for that: it loads what a host needs and runs it once.
+// An IPC client that may be the next primary process prepares for that: it loads what a primary
+// process needs and runs it once.
 
 import { existsSync, mkdtempSync, readdirSync, rmSync, utimesSync } from "node:fs"
 

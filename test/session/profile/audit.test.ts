@@ -239,7 +239,7 @@ async function printed(...argv: readonly string[]): Promise<readonly [string, bo
   return [String(stream.read()), isFine]
 }
 
-test("`audit` works while the host is running, shows no secret, and fails for an altered file", async () => {
+test("`audit` works while the primary process is running, shows no secret, and fails for an altered file", async () => {
   const as = await server()
   const { profile, refreshToken, session } = await loggedIn(as, { name: "laptop" })
   const { accessToken } = await session.getToken({ mode: "force" })

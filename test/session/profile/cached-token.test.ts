@@ -46,14 +46,14 @@ function cachedAfter(
   return written === null ? undefined : (openView(written, sealed)?.accessToken ?? null)
 }
 
-test("the cached token is the newest one that a host has written", () => {
+test("the cached token is the newest one that a primary process has written", () => {
   expect(cachedAfter([0, 0, "out"])).toBeUndefined()
   expect(cachedAfter([1, 1], [1, 2], [2, 1])).toBe("2.1")
 })
 
-// The nemesis found this: a host was killed right after a commit, and the next host did not know of
-// that commit yet.
-test("a host with an older log does not replace the cached token", () => {
+// The nemesis found this: a primary process was killed right after a commit, and the next primary
+// process did not know of that commit yet.
+test("a primary process with an older log does not replace the cached token", () => {
   expect(cachedAfter([1, 2], [1, 1])).toBe("1.2")
   expect(cachedAfter([2, 1], [1, 9])).toBe("2.1")
   expect(cachedAfter([2, 1], [1, 9, "out"])).toBe("2.1")
@@ -66,7 +66,7 @@ test("a logout deletes the cached token, even one without a quorum", () => {
 })
 
 // On Windows it takes many seconds to look for a directory on a server that cannot be reached.
-test("a profile on a Windows network share is refused without looking for it", async () => {
+test("a profile on a Windows network share is rejected without looking for it", async () => {
   pretend("win32")
 
   const share = String.raw`\\away\share\quorate`

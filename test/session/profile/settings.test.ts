@@ -46,7 +46,7 @@ test("a profile that is older than a setting opens for a program that uses the s
   await expect(open({ profile, provider })).resolves.toBeDefined()
 })
 
-test("a profile that is older than a setting is refused for a program that changes the setting", async () => {
+test("a profile that is older than a setting is rejected for a program that changes the setting", async () => {
   const profile = await setUpWith(WITHOUT_SCOPE)
 
   const other = open({ profile, provider: { ...provider, scope: "files" } })

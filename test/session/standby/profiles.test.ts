@@ -1,5 +1,5 @@
-// The standby login with real files, sockets and keys, at a real authorization server. The switching
-// rules are tested in virtual time, in test/simulations/standby.test.ts.
+// The standby login with real files, sockets and keys, at a real authorization server. The
+// switching rules are tested in virtual time, in test/simulations/standby.test.ts.
 
 import { cpSync, existsSync, readdirSync, rmSync } from "node:fs"
 import { join } from "node:path"
@@ -39,7 +39,7 @@ test(
     host.subscribe((event) => event.type === "token" && tokens.push(event))
     const shared = await host.getToken()
 
-    // The host waits, while the user logs in with another process.
+    // The primary process waits, while the user logs in with another process.
     const waiting = host.getToken({ rejected: shared.accessToken })
     await inBrowser(ipcClient, { standby: true })
     const first = await waiting
@@ -139,7 +139,7 @@ test("given tokens never become a standby login", async () => {
   expect(session.status().epoch).toBe(1)
 })
 
-test("a standby login for another account is refused", async () => {
+test("a standby login for another account is rejected", async () => {
   const as = await server()
   const { profile, session } = await oneDevice(as)
   const claims = Buffer.from(JSON.stringify({ sub: "other" })).toString("base64url")
@@ -347,7 +347,8 @@ test("right after a switch, the saved token from before it isn't served", async 
   const files = new StandbyFiles(profile, await openKey(profileDirectory(profile)))
   expect((await readCachedToken(profile))?.leftMs).toBeGreaterThan(0)
 
-  // A session has returned to generation 2 of the shared login, and the host hasn't saved it yet.
+  // A session has returned to generation 2 of the shared login, and the primary process hasn't
+  // saved it yet.
   files.writeSelection({ epoch: 1, standby: null, first: 6, offset: 4, sharedGeneration: 2 })
 
   expect((await readCachedToken(profile))?.leftMs).toBeLessThan(0)

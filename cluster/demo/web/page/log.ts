@@ -1,4 +1,7 @@
-/** Shows the newest entries of the Raft log, with their terms and the members that store them. */
+/**
+ * Shows the newest entries of the Raft log, with their refresh parameters and the members that
+ * store them.
+ */
 
 import {
   byId,

@@ -1,6 +1,6 @@
 /**
  * Finds the process that hosts the member. Tries its socket first. If no process answers there,
- * tries to take the host's lock for a moment, which fails if a process holds it.
+ * tries to take the primary process's lock for a moment, which fails if a process holds it.
  */
 
 import { existsSync } from "node:fs"

@@ -1,7 +1,7 @@
 /**
  * The files that make each system start `quorate run` when its user logs in: a systemd unit, a
- * launch agent, or a Windows task. The courier must survive the end of the service, so the unit and
- * the agent forbid the system to kill the whole group of processes.
+ * launch agent, or a Windows task. The refresh worker must survive the end of the service, so the
+ * unit and the agent forbid the system to kill the whole group of processes.
  */
 
 import { createHash } from "node:crypto"
@@ -25,7 +25,7 @@ export interface Service {
   /** The commands to run, in this order. */
   readonly install: readonly Call[]
   /**
-   * Keeps the service running while its user is logged out. The system may refuse. Missing if the
+   * Keeps the service running while its user is logged out. The system may reject. Missing if the
    * system can't do that, or does it anyway.
    */
   readonly always?: Call

@@ -97,7 +97,7 @@ export async function whileStopped<T>(context: Context, work: () => Promise<T>):
   }
 }
 
-/** Stops the member for good. It no longer starts with the machine. */
+/** Stops the member permanently. It no longer starts with the machine. */
 export async function disableAutostart(profile: string): Promise<void> {
   const wasService = uninstallService(profile)
   if ((await endBackground(profile)) || wasService) await waitForPrimaryEnd(profile)

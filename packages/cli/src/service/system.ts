@@ -19,7 +19,7 @@ import { isRunning, requestStop } from "./stop-file.ts"
 /** The longest wait for a service manager, in ms. It answers quickly or not at all. */
 const ANSWER_MS = 20_000
 /**
- * launchd needs about 5 s to forget an agent that has ended. Until then it refuses a new one of the
+ * launchd needs about 5 s to forget an agent that has ended. Until then it rejects a new one of the
  * same name ("5: Input/output error").
  */
 const LAUNCHD_BUSY = { ms: 20_000, pauseMs: 250, exitCodes: [5, 37] }
@@ -66,7 +66,7 @@ function unitFolder(): string | undefined {
 }
 
 /**
- * Installs the service and starts it. Replaces an earlier one. If the system refuses, nothing is
+ * Installs the service and starts it. Replaces an earlier one. If the system rejects, nothing is
  * left behind.
  */
 export function installService(profile: string): Installed {

@@ -145,7 +145,7 @@ async function asked(
       ? { input: stdin, output: nowhere(), terminal: true, historySize: 0 }
       : { input: stdin, output: stderr },
   )
-  // `readline` receives Ctrl-C itself and would treat it as an empty answer.
+  // `readline` receives Ctrl-C itself and would treat it as an empty response.
   lines.on("SIGINT", () => void process.emit("SIGINT", "SIGINT"))
   const ended = new Promise<null>((resolve) => lines.once("close", () => resolve(null)))
   if (isSecret) stderr.write(question)

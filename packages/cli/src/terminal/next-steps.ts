@@ -33,7 +33,7 @@ const STEPS: Readonly<Partial<Record<Reason, (status: ClusterStatus) => readonly
   removed: () => ["run `quorate invite` on another device, then here: quorate up"],
 }
 
-/** The server refuses the client or the request. It may accept them the next time. */
+/** The server rejects the client or the request. It may accept them the next time. */
 const REFUSED: ReadonlySet<Reason> = new Set([
   "client_refused",
   "grant_refused",
@@ -65,7 +65,7 @@ function stepsForSharedLogin(status: ClusterStatus): readonly string[] {
   const { action, silent } = describeStage(status)
   if (cause === null && status.copied === true) return [INVITE_COPY]
   if (cause === null || (silent && stopsAt === undefined)) return []
-  // The cause of a doubt may be the server's last answer.
+  // The cause of a doubt may be the server's last response.
   const isDoubt = stage !== "relogin" && cause !== "restored" && inDoubtSince !== null
   const reason = isDoubt ? "in_doubt" : reasonOf(stage, cause)
   const steps = STEPS[reason]

@@ -97,7 +97,7 @@ export class Output {
   /**
    * Waits until all is written.
    *
-   * @returns false if writing failed, or if the answer reports a fault. A reader that has gone is
+   * @returns false if writing failed, or if the response reports a fault. A reader that has gone is
    *   no failure.
    */
   async flushed(): Promise<boolean> {

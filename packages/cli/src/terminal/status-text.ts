@@ -47,7 +47,7 @@ export interface StatusLook {
   readonly columns: number
 }
 
-/** Shown if this host can't start a courier process. */
+/** Shown if this host can't start a refresh worker process. */
 const INLINE = "none: if this profile's program is killed during a refresh, the login may be lost"
 
 const INVITE = "quorate invite --witness"
@@ -191,7 +191,7 @@ export function statusLine(status: ClusterStatus): string {
   return inLine(detail === null ? title : `${title} (${detail})`)
 }
 
-/** Why a device was refused, and what to do about it. */
+/** Why a device was rejected, and what to do about it. */
 export function turnedAwayText(reason: string): string {
   switch (reason) {
     case "wrong_cluster":

@@ -68,7 +68,7 @@ function waitsFor(status: ClusterStatus): Reason | null {
 
 /**
  * Closes the session, for 10 s at most. If this process is refreshing, it says so and waits up to
- * 130 s for the server's answer. Ending now could lose the answer, and with it the login.
+ * 130 s for the server's response. Ending now could lose the response, and with it the login.
  */
 export async function closeAfterAnswer(
   session: Pick<Session, "close" | "status">,

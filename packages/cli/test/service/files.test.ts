@@ -20,7 +20,7 @@ function service(platform: NodeJS.Platform): Service {
 }
 
 test.runIf(isPosix)(
-  "a systemd unit passes the profile's path unchanged, and does not stop the courier with the service",
+  "a systemd unit passes the profile's path unchanged, and does not stop the refresh worker with the service",
   () => {
     const { install, name, path, text } = service("linux")
 

@@ -33,7 +33,7 @@ test.runIf(process.platform === "linux")(
 )
 
 test.runIf(process.platform === "linux")(
-  "if the service manager refuses a service, the first line of its answer is shown and no file is left behind",
+  "if the service manager rejects a service, the first line of its response is shown and no file is left behind",
   () => {
     const at = directory()
     vi.stubEnv("HOME", at)

@@ -38,7 +38,7 @@ test("a prompt for a secret returns nothing at the end of the input, and ends at
 test.each([
   ["a question", answered],
   ["a question that wants yes or no", confirmed],
-] as const)("Ctrl-C at %s ends the command and does not count as an answer", async (_, ask) => {
+] as const)("Ctrl-C at %s ends the command and does not count as a response", async (_, ask) => {
   const { stderr, stdin } = terminal()
   const controller = new AbortController()
   const heard = (event: string): boolean => {

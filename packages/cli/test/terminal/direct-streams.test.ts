@@ -1,4 +1,4 @@
-// `token` writes its answer without Node's streams. These are the unusual cases, and
+// `token` writes its response without Node's streams. These are the unusual cases, and
 // `test/process/cli/token.test.ts` has the others.
 
 import { spawn } from "node:child_process"
@@ -13,7 +13,7 @@ import { isPosix } from "../../../../test/helpers/portable.ts"
 const MODULE = new URL("../../src/terminal/direct-streams.ts", import.meta.url)
 const OUTPUT = new URL("../../src/terminal/output.ts", import.meta.url)
 
-/** Starts a process that prints an answer of `size` characters. */
+/** Starts a process that prints a response of `size` characters. */
 function answering(size: number, shell: string) {
   const source = `
     const { directStreams } = await import(${JSON.stringify(MODULE.href)})
@@ -43,7 +43,7 @@ test.runIf(isPosix)(
 )
 
 test.runIf(process.platform === "linux")(
-  "the command fails if the disk is full, but not if the reader of its answer has gone",
+  "the command fails if the disk is full, but not if the reader of its response has gone",
   async () => {
     const gone = answering(1_000_000, `"$0" "$@"`)
     gone.stdout.destroy()

@@ -17,7 +17,7 @@ test.each([
 })
 
 test.each(["", "m", "-1", "0", "25h", "10 minutes", "1m30"])(
-  "the duration %j is refused, and the error shows an example and the limits",
+  "the duration %j is rejected, and the error shows an example and the limits",
   (text) => {
     expect(() => read(text)).toThrow("such as 90s, 10m or 2h, 1 s to 24 h")
   },

@@ -120,7 +120,7 @@ test("`status` tells a device that reaches neither of two others that it is the 
   expect(statusText({ ...status, members }, look)).toContain("this device is the minority")
 })
 
-test("`status` says who tries next after a lost answer, and what is faster", () => {
+test("`status` says who tries next after a lost response, and what is faster", () => {
   const lost = { stage: "connecting", cause: "in_doubt", holder: "z6MkB.1" } as const
   const times = { inDoubtSince: 1_600_000, nextAttemptAt: 1_820_000, since: 1_600_000 }
   const lines = statusText({ ...WELL, ...lost, ...times }, look).split("\n")
@@ -227,7 +227,7 @@ test("`devices` does not show an unreachable device as the leader", () => {
   expect(devicesText({ leader: DESK!.id, members, quorum: true }, look)).not.toContain("leader")
 })
 
-test("`status` explains what can happen if the profile's program cannot start a courier", () => {
+test("`status` explains what can happen if the profile's program cannot start a refresh worker", () => {
   expect(statusText({ ...SETTLED, courier: "inline" }, look)).toContain(
     "worker       none: if this profile's program is killed",
   )

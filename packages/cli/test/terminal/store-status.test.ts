@@ -3,7 +3,7 @@ import { expect, test, vi } from "vitest"
 import { storeStatusText } from "../../src/terminal/store-status.ts"
 import { SETTLED } from "../samples.ts"
 
-test("the status of a login in a store says when a lost answer is followed by the next attempt", () => {
+test("the status of a login in a store says when a lost response is followed by the next attempt", () => {
   vi.useFakeTimers({ now: 1_700_000, toFake: ["Date"] })
   const status = { ...SETTLED, stage: "connecting", cause: "earlier_request" } as const
 

@@ -85,7 +85,7 @@ test("a command that waits for the authorization server says so after three seco
   ])
 })
 
-test("a command that ends during its refresh says that it waits, and gives up if no answer can come", async () => {
+test("a command that ends during its refresh says that it waits, and gives up if no response can come", async () => {
   const notes: string[] = []
   const session = {
     status: () => ({ ...WELL, holder: "desk" }) as unknown as ClusterStatus,
@@ -100,7 +100,7 @@ test("a command that ends during its refresh says that it waits, and gives up if
   await ended
 })
 
-test("a command whose session can't be closed ends after ten seconds, if it waits for no answer", async () => {
+test("a command whose session can't be closed ends after ten seconds, if it waits for no response", async () => {
   const session = {
     status: () => WELL as unknown as ClusterStatus,
     close: () => new Promise<void>(() => {}),

@@ -13,7 +13,7 @@
  *    successor of the login that it had when the move began. So a second try has no effect.
  * 3. `proving`: the cluster owns the login. It refreshes once. If the server accepts the login, the
  *    record is dropped.
- * 4. `returning`: the server refused that very first request, so the refresh token is unused, or
+ * 4. `returning`: the server rejected that very first request, so the refresh token is unused, or
  *    had ended before. The log gives the login up, and then the file gets its old text back. If
  *    anything is in doubt, the login stays at step 3, with the cluster.
  *
@@ -54,7 +54,7 @@ const LOCK = `${MOVING_LOGIN}.lock`
  */
 const PROOF_MS = 20_000
 /**
- * How often to ask the host to give the login up. Right after a refresh the host may refuse,
+ * How often to ask the host to give the login up. Right after a refresh the host may reject,
  * because it is still storing the new token.
  */
 const BUSY = { tries: 50, pauseMs: 100 }
@@ -121,7 +121,7 @@ export class Mover {
    * @param plan works the change out from the file as it is now. Called again if the program has
    *   written its file in the meantime.
    * @returns false if the server could not be asked yet whether it accepts the login.
-   * @throws QuorateError `LOGIN_REQUIRED` if the server refuses the login. The file then has it
+   * @throws QuorateError `LOGIN_REQUIRED` if the server rejects the login. The file then has it
    *   back.
    */
   async takeLogin(target: ExportTarget, epoch: number, plan: () => FileChange): Promise<boolean> {

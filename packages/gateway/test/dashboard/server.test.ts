@@ -18,7 +18,7 @@ async function enter(one: Pick<Served, "ask">, code: string): Promise<string | n
   return response.ok ? ((await response.json()) as { pass: string }).pass : null
 }
 
-/** Collects the messages that a page receives. Rejects if the gateway refuses the page. */
+/** Collects the messages that a page receives. Rejects if the gateway rejects the page. */
 async function watch(
   { gateway }: { readonly gateway: Pick<Served["gateway"], "url"> },
   pass: string,

@@ -33,7 +33,9 @@ export function salvagedToken(body: string, isCutOff: boolean): unknown {
     : undefined
 }
 
-/** Reads each character once. Text between JSON objects is skipped, because its quotes may be odd. */
+/**
+ * Reads each character once. Text between JSON objects is skipped, because its quotes may be odd.
+ */
 function scopesWithTokens(text: string): ReadonlySet<Scope> {
   const start = /\{\s*"/g
   const part = /("[^"\\]*(?:\\[^]?[^"\\]*)*"?)(\s*:)?|[{}[\],]/g

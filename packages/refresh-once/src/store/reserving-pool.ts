@@ -1,6 +1,6 @@
 /**
- * Runs queries on the application's `pg` pool. While any claim is held, one connection stays checked
- * out, and takes the queries that would otherwise wait behind the application's.
+ * Runs queries on the application's `pg` pool. While any claim is held, one connection stays
+ * checked out, and takes the queries that would otherwise wait behind the application's.
  */
 
 import type { Reservation } from "./types.ts"

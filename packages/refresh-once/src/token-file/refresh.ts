@@ -135,7 +135,7 @@ function outcomeOf({ at, body, error, headers, status }: KeptResponse): Outcome 
   )
 }
 
-/** Waits for new tokens in place of the refused ones. An older version may be saving them. */
+/** Waits for new tokens in place of the rejected ones. An older version may be saving them. */
 async function hasOtherTokens({ options, path }: RefreshOrder, refused: string): Promise<boolean> {
   for (let waitedMs = 0; waitedMs <= OTHER_PROGRAM_MS; waitedMs += LOOK_MS) {
     const tokens = await readTokensOf(path, options.fields ?? {})

@@ -7,7 +7,7 @@ import type { FileTokens } from "./token-fields.ts"
 
 export interface TokenNeed {
   readonly minTtlMs: number
-  /** The access token that an API has refused. Null if there is none. */
+  /** The access token that an API has rejected. Null if there is none. */
   readonly rejected: string | null
   readonly force: boolean
   /** The access token that the file had when the call began. Null if it isn't known. */
@@ -24,7 +24,7 @@ export function isGoodEnough(tokens: FileTokens, need: TokenNeed): boolean {
   return !need.force && isValid(tokens, need.minTtlMs)
 }
 
-/** A token whose end is unknown counts as valid until an API refuses it. */
+/** A token whose end is unknown counts as valid until an API rejects it. */
 export function isValid({ accessToken, endsAtMs }: FileTokens, minTtlMs = 0): boolean {
   return accessToken !== "" && (endsAtMs === null || endsAtMs - Date.now() > minTtlMs)
 }

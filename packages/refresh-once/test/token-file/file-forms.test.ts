@@ -169,7 +169,7 @@ test("an expiry under an unknown name causes one refresh, after which the expiry
 test.each([
   ["a syntax error", PLAIN.replace(', "refresh', '\n"refresh'), "line 2: a comma is missing"],
   ["another format", "REFRESH_TOKEN=rt-old\n", "line 1: it is not JSON"],
-])("a file with %s is refused with the cause, and nothing is sent", async (_, text, cause) => {
+])("a file with %s is rejected with the cause, and nothing is sent", async (_, text, cause) => {
   const { file, options, sent } = saved(text)
 
   const error = await refreshFile(file, options).catch((thrown: unknown) => thrown)
@@ -179,7 +179,7 @@ test.each([
   expect([sent, readFileSync(file, "utf8") === text]).toEqual([[], true])
 })
 
-test("a file of 5 MB is refreshed, and one above the size limit is refused", async () => {
+test("a file of 5 MB is refreshed, and one above the size limit is rejected", async () => {
   const { file, options } = saved(PLAIN.replace("Zoë", "x".repeat(5_000_000)))
   expect(await refreshFile(file, options)).toHaveProperty("access_token", "at-new")
 

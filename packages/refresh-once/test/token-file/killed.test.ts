@@ -13,7 +13,7 @@ import { lockHolders, tool } from "./tool.ts"
 const patient = { timeout: 60_000 }
 
 test.each(["SIGKILL", "SIGINT"] as const)(
-  "a tool that ends by %s while the answer is on its way loses nothing",
+  "a tool that ends by %s while the response is on its way loses nothing",
   async (signal) => {
     const { as, file, logIn, options, rotated, run, tokens } = await tool({
       delayAfterCommitMs: Infinity,
@@ -50,7 +50,7 @@ test("eight commands, of which some are killed at any moment, never send a refre
   expect(as.counters()).toMatchObject({ tokensSentTwice: 0, familiesRevoked: 0 })
 })
 
-test("a token whose answer was lost is not sent again while the access token lives, and then once", async () => {
+test("a token whose response was lost is not sent again while the access token lives, and then once", async () => {
   const { as, file, logIn, options, run, tokens } = await tool({ delayBeforeCommitMs: 60_000 })
   await logIn({ expires_at: Math.floor(Date.now() / 1_000) + 600 })
   const { output } = run({ minTtlMs: 3_600_000 })

@@ -23,7 +23,7 @@ test.each([
   ["the same login", "/work"],
   ["another login of the file", "/private"],
 ])(
-  "an answer that 0.4.0 couldn't save gets into the file with the next call for %s",
+  "a response that 0.4.0 couldn't save gets into the file with the next call for %s",
   async (_, at) => {
     const { as, file, journal, options, tokens } = await leftBy040("answer")
 
@@ -40,7 +40,7 @@ test.each([
   },
 )
 
-test("a refresh token whose answer 0.4.0 has lost isn't sent while the access token lives", async () => {
+test("a refresh token whose response 0.4.0 has lost isn't sent while the access token lives", async () => {
   const { as, file, options } = await leftBy040("none")
   const work = { ...options, fields: { at: "/work" } }
 
@@ -55,7 +55,7 @@ test("a refresh token whose answer 0.4.0 has lost isn't sent while the access to
 test.each([
   ["empty", () => ""],
   ["cut off", (text: string) => text.slice(0, 40)],
-])("a file that is %s after an answer couldn't be saved is repaired", async (_, damage) => {
+])("a file that is %s after a response couldn't be saved is repaired", async (_, damage) => {
   const { file, options, tokens } = await leftBy040("answer")
   writeFileSync(file, damage(readFileSync(file, "utf8")))
 
@@ -84,7 +84,7 @@ test("an old text of the file that is written back leads to the newest tokens", 
   writeFileSync(file, old)
 
   expect(await refreshFile(file, options)).toEqual(newest)
-  // The API refuses that token, so the old text must now lead to another one.
+  // The API rejects that token, so the old text must now lead to another one.
   writeFileSync(file, old)
   const rejected = newest.access_token
   expect((await refreshFile(file, { ...options, rejected })).access_token).not.toBe(rejected)

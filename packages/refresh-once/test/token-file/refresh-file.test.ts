@@ -54,7 +54,7 @@ test("calls at the same moment share one refresh, also by another path to the fi
   expect(as.counters()).toMatchObject({ refreshes: 1, tokensSentTwice: 0 })
 })
 
-test("a token that an API refused is refreshed once, whoever reports it", async () => {
+test("a token that an API rejected is refreshed once, whoever reports it", async () => {
   const { as, file, logIn, options, tokens } = await tool()
   await logIn({ expires_at: 4_000_000_000 })
   const rejected = String(tokens()["access_token"])
@@ -77,7 +77,7 @@ test("a server that cannot be reached is named at once, and the next call waits 
   expect(await refreshFile(file, options)).toMatchObject({ user_id: "ada" })
 })
 
-test("after a lost answer and a call that waited in vain, the next call refreshes again", async () => {
+test("after a lost response and a call that waited without success, the next call refreshes again", async () => {
   const { as, file, logIn, options, tokens } = await tool({
     dropReplyAfterCommit: 1,
     rotate: false,
@@ -135,7 +135,7 @@ test("a login that the server has ended needs a new one, and so does a file with
   expect(await failure(refreshFile(file, options))).toEqual(["LOGIN_REQUIRED", "no_credentials"])
 })
 
-test("tokens that an older version of the tool saves during a refusal are taken", async () => {
+test("tokens that an older version of the tool saves during a rejection are taken", async () => {
   const { as, file, logIn, options } = await tool()
   as.revokeFamily(await logIn())
   const call = refreshFile(file, options)
@@ -205,7 +205,7 @@ test.each([
   ["tokenEndpoint", { tokenEndpoint: "example.com/token" }],
   ["timeoutMs", { timeoutMs: Number.NaN }],
   ["fields.at", { fields: { at: "tokens" } }],
-])("a wrong %s is refused by its name before the file is read", async (name, wrong) => {
+])("a wrong %s is rejected by its name before the file is read", async (name, wrong) => {
   const options = {
     issuer: "https://login.example",
     clientId: "app",
@@ -218,7 +218,7 @@ test.each([
   await expect(call).rejects.toMatchObject({ code: "INVALID_OPTIONS" })
 })
 
-test("a refresh takes the tool's own headers, and its answer can come from a fetch of the tool", async () => {
+test("a refresh takes the tool's own headers, and its response can come from a fetch of the tool", async () => {
   const { as, file, logIn, options } = await tool()
   await logIn()
   const seen: Headers[] = []
@@ -237,7 +237,7 @@ test("a refresh takes the tool's own headers, and its answer can come from a fet
   expect(as.counters()).toMatchObject({ refreshes: 1 })
 })
 
-test("a test of a tool needs no server: its fetch gives the answer", async () => {
+test("a test of a tool needs no server: its fetch gives the response", async () => {
   const { file, logIn } = await tool()
   await logIn()
   const answer = { access_token: "new", refresh_token: "newer", expires_in: 3_600 }

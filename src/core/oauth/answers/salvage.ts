@@ -35,8 +35,8 @@ const MEMBERS_MAX = 1_000
 /**
  * Returns every `"name": "text"` and `"name": number` in the text. If a name occurs more than once,
  * the outermost field counts, and the last one if there are several on that level, as in
- * JSON.parse. Text inside a string is never taken for a field, and neither is a nested refresh token
- * if the access token is at the top level, because it is another service's.
+ * JSON.parse. Text inside a string is never taken for a field, and neither is a nested refresh
+ * token if the access token is at the top level, because it is another service's.
  */
 export function salvageFields(text: string): JsonObject {
   const fields = new Map<string, { readonly depth: number; readonly value: unknown }>()

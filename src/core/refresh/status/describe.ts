@@ -136,7 +136,10 @@ export function standbyWarningOf(
   return standbyRisk === "limit" ? texts.limitWarning : texts.standbyWarning
 }
 
-/** Callers have waited for other devices in vain. A standby login or another device would help. */
+/**
+ * Callers have waited for other devices without success. A standby login or another device would
+ * help.
+ */
 function describeLastStage(
   status: StageStatus,
   texts: AllStageTexts,

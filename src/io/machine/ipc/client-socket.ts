@@ -1,9 +1,10 @@
 /**
- * The guest's connection to the host of its profile. This file decides what a failed attempt means.
- * `session/process` decides what a guest does without a host.
+ * The IPC client's connection to the primary process of its profile. This file decides what a
+ * failed attempt means. `session/process` decides what an IPC client does without a primary
+ * process.
  *
- * A host that is stopped (SIGSTOP, a debugger) keeps its socket, so silence never counts as its
- * death.
+ * A primary process that is stopped (SIGSTOP, a debugger) keeps its socket, so silence never counts
+ * as its death.
  */
 
 import { randomBytes } from "node:crypto"
@@ -33,41 +34,44 @@ import {
 import { isProof } from "../windows/pipe.ts"
 import { refuseForeignSocket, socketName } from "./socket-file.ts"
 
-/** Notes to the host are dropped while more bytes than this are unread. */
+/** Notes to the primary process are dropped while more bytes than this are unread. */
 const NOTES_BYTES_MAX = 65_536
 
 export interface IpcClientHandlers {
   /** Called when the view has changed. */
   readonly view: (view: PrimaryView) => void
   readonly event: (event: PassedEvent) => void
-  /** Tells this guest whether it should host the profile next. */
+  /** Tells this IPC client whether it should host the profile next. */
   readonly heir: (isHeir: boolean) => void
-  /** Called once if the host has gone or broken the protocol, before the waiting requests fail. */
+  /**
+   * Called once if the primary process has gone or broken the protocol, before the waiting requests
+   * fail.
+   */
   readonly closed: () => void
 }
 
 export interface IpcLink {
-  /** The host's view when it welcomed this guest. */
+  /** The primary process's view when it welcomed this IPC client. */
   readonly view: PrimaryView
   /**
    * When the oldest unanswered request began to wait, by `performance.now()`. Null if none is
    * waiting.
    */
   readonly waitingSinceMs: number | null
-  /** True if the host has gone. This can happen before events are attached. */
+  /** True if the primary process has gone. This can happen before events are attached. */
   readonly ended: boolean
   /** Starts to deliver events. Those that arrived earlier are delivered at once. */
   attach(handlers: IpcClientHandlers): void
   /**
-   * Sends a note without waiting for a response. If a stopped host has many unread notes, this one
-   * is dropped, because the unread ones say the same.
+   * Sends a note without waiting for a response. If a stopped primary process has many unread
+   * notes, this one is dropped, because the unread ones say the same.
    */
   note(note: IpcNotice): void
   /**
    * Returns the call's result. The handler `view` gets the response's view first.
    *
-   * @throws QuorateError from the host; `TIMEOUT` (retryable) after `timeoutMs`, or if the host
-   *   ends first. In that case it is unknown whether the call was done.
+   * @throws QuorateError from the primary process; `TIMEOUT` (retryable) after `timeoutMs`, or if
+   *   the primary process ends first. In that case it is unknown whether the call was done.
    */
   call(call: IpcCall, timeoutMs: number): Promise<CallResult>
   /** Ends the connection without calling `closed`. */
@@ -76,23 +80,25 @@ export interface IpcLink {
 
 export type ContactResult =
   | { readonly type: "link"; readonly link: IpcLink }
-  /** No host is listening. The lock decides which process becomes the host. */
+  /**
+   * No primary process is listening. The lock decides which process becomes the primary process.
+   */
   | { readonly type: "absent" }
-  /** A host is listening but did not answer in time. It is stopped, or very busy. */
+  /** A primary process is listening but did not answer in time. It is stopped, or very busy. */
   | { readonly type: "silent" }
-  /** The host refused, and gave its reason. */
+  /** The primary process rejected, and gave its reason. */
   | { readonly type: "refused"; readonly error: QuorateError }
   /**
-   * The listening program can't prove that it is the host. It belongs to another user, or on
-   * Windows it is a host of 0.1.0.
+   * The listening program can't prove that it is the primary process. It belongs to another user,
+   * or on Windows it is a primary process of 0.1.0.
    */
   | { readonly type: "stranger" }
 
 /**
  * Connects and exchanges greetings, unless `signal` ends that. Never throws.
  *
- * @param secret the host must prove that it knows this, if others could listen in its place
- *   (`pipe.ts`).
+ * @param secret the primary process must prove that it knows this, if others could listen in its
+ *   place (`pipe.ts`).
  */
 export async function connectToPrimary(
   path: string,
@@ -117,8 +123,8 @@ export async function connectToPrimary(
     })
     return await greeted.finally(() => name.release())
   } catch (error) {
-    // After any other error, act as if no host were listening. This process then tries to listen
-    // there itself, and reports the error.
+    // After any other error, act as if no primary process were listening. This process then tries
+    // to listen there itself, and reports the error.
     return isQuorateError(error) ? { type: "refused", error } : { type: "absent" }
   }
 }
@@ -133,7 +139,7 @@ class Link implements IpcLink {
   readonly #socket: Socket
   readonly #decoder = new FrameDecoder()
   readonly #greeting: Greeting = ownGreeting()
-  /** True if the host has proved that it knows the secret, or if it doesn't have to. */
+  /** True if the primary process has proved that it knows the secret, or if it doesn't have to. */
   readonly #isPrimary: (proof: Uint8Array | undefined) => boolean
   readonly #requests = new Map<number, Request>()
   /** Null as soon as the result of the greeting is known. */
@@ -141,7 +147,7 @@ class Link implements IpcLink {
   #handlers: IpcClientHandlers | null = null
   /** Frames that came before events were attached. */
   #earlyFrames: PrimaryFrame[] = []
-  /** The host's greeting and view, once it has welcomed this guest. */
+  /** The primary process's greeting and view, once it has welcomed this IPC client. */
   #primary: Greeting = this.#greeting
   view: PrimaryView = NO_VIEW
   #ids = 0
@@ -162,8 +168,8 @@ class Link implements IpcLink {
       this.#send({ type: "hello", ...this.#greeting, ...(secret && { challenge }) }),
     )
     socket.on("data", (chunk) => this.#read(chunk))
-    // If the kernel's queue is full, there is a host that doesn't accept connections. Every other
-    // error means that no host is listening.
+    // If the kernel's queue is full, there is a primary process that doesn't accept connections.
+    // Every other error means that no primary process is listening.
     socket.on("error", (error) =>
       this.giveUp({ type: codeOf(error) === "EAGAIN" ? "silent" : "absent" }),
     )
@@ -236,7 +242,7 @@ class Link implements IpcLink {
         if (frame !== null) this.#frame(frame)
       }
     } catch {
-      // A host would not send these bytes, so this connection is useless.
+      // A primary process would not send these bytes, so this connection is useless.
       this.#socket.destroy()
     }
   }

@@ -1,7 +1,7 @@
 /**
- * Checks the fields of frames between host and guest, with one table for each object. The table for
- * the status is in `status-fields.ts`. The checks are written by hand, so that a guest doesn't have
- * to load zod. The frames themselves are in `ipc-protocol.ts`.
+ * Checks the fields of frames between host and IPC client, with one table for each object. The
+ * table for the status is in `status-fields.ts`. The checks are written by hand, so that an IPC
+ * client doesn't have to load zod. The frames themselves are in `ipc-protocol.ts`.
  */
 
 import { isLoginRequest, type LoginRequest } from "../../../core/oauth/login-request.ts"
@@ -54,8 +54,8 @@ import {
 import { capability, ids, scopeText } from "../../wire/status-fields.ts"
 
 /**
- * The device that a guest wants to admit. Only the format is checked here, and the host's log
- * refuses an invalid device.
+ * The device that an IPC client wants to admit. Only the format is checked here, and the primary
+ * process's log rejects an invalid device.
  */
 export const newcomer: Check<Newcomer> = shape<Newcomer>({
   key: shortText,
@@ -174,7 +174,7 @@ export const token: Check<CurrentToken> = shape({
   ),
   refused: maybe(listOf(shape<RefusedTarget>({ target, cause: shortText }))),
   serverFields,
-  // Leaves out these fields, because a guest reads them in the status or in the profile.
+  // Leaves out these fields, because an IPC client reads them in the status or in the profile.
   account: () => undefined,
   lostScope: () => undefined,
   halfLifeMs: () => undefined,

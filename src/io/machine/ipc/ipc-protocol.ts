@@ -1,7 +1,7 @@
 /**
- * The frames between the host of a profile and its guests, and the checks of everything that
- * arrives. The checks are written by hand, so that a guest doesn't have to load zod.
- * `primary-socket.ts` and `client-socket.ts` send the frames.
+ * The frames between the primary process of a profile and its IPC clients, and the checks of
+ * everything that arrives. The checks are written by hand, so that an IPC client doesn't have to
+ * load zod. `primary-socket.ts` and `client-socket.ts` send the frames.
  *
  * Programs of different releases use one profile. So frames only grow: an older program ignores
  * fields and frames that it doesn't know, but ends the connection if a known field has an unknown
@@ -63,7 +63,7 @@ import {
 } from "./fields.ts"
 
 /**
- * The number of the protocol. It must never change again, because programs of 0.1.0 refuse every
+ * The number of the protocol. It must never change again, because programs of 0.1.0 reject every
  * other number.
  */
 export const PROTOCOL = 5
@@ -72,27 +72,28 @@ export const PROTOCOL = 5
  * What this program can do beyond 0.1.0. The number grows with every new call.
  *
  * 1. Ignores frames of an unknown type.
- * 2. A login may have terms.
+ * 2. A login may have refresh parameters.
  * 3. The command `harden`.
  * 4. A login may have several targets.
  * 5. A login may name the earlier login that it must follow.
  * 6. A logout may name an heir.
- * 7. A logout may be limited to a login that the server has refused.
+ * 7. A logout may be limited to a login that the server has rejected.
  * 8. A revocation may include a standby login.
  * 9. The command `witness-storage`.
  */
 export const LEVEL = 9
 /**
- * The longest frame that a guest may send, in bytes. A login with its tokens is many times shorter.
+ * The longest frame that an IPC client may send, in bytes. A login with its tokens is many times
+ * shorter.
  */
 export const CLIENT_FRAME_BYTES_MAX = 131_072
 
-/** The length of a guest's challenge, and of the host's answer to it. */
+/** The length of an IPC client's challenge, and of the primary process's response to it. */
 export const PROOF_BYTES = 32
 
 const MESSAGE_MAX = 1_024
 
-/** What a guest knows about the member. This doesn't include the refresh token. */
+/** What an IPC client knows about the member. This doesn't include the refresh token. */
 export interface PrimaryView {
   readonly token: CurrentToken | null
   readonly status: ClusterStatus
@@ -132,24 +133,26 @@ export type IpcNotice =
       readonly epoch: number
       readonly generation: number
       readonly force: boolean
-      /** Only sent if the host's view names this target. */
+      /** Only sent if the primary process's view names this target. */
       readonly target?: TokenTarget | undefined
     }
   | { readonly type: "used"; readonly target?: TokenTarget | undefined }
   | { readonly type: "resume" }
-  /** The guest's proxy and CA settings. Not sent to 0.1.0, which would close the connection. */
+  /**
+   * The IPC client's proxy and CA settings. Not sent to 0.1.0, which would close the connection.
+   */
   | { readonly type: "settings"; readonly settings: NetworkSettings }
   /**
-   * This guest runs longer than one command, so it could host the profile next. The host answers
-   * with `heir`.
+   * This IPC client runs longer than one command, so it could host the profile next. The primary
+   * process answers with `heir`.
    */
   | { readonly type: "stays" }
 
-/** A guest's greeting. */
+/** An IPC client's greeting. */
 export interface Hello extends Greeting {
   /**
-   * Random bytes, with which the host must compute a proof. They are sent where a socket doesn't
-   * show who made it (`pipe.ts`). 0.1.0 doesn't send them.
+   * Random bytes, with which the primary process must compute a proof. They are sent where a socket
+   * doesn't show who made it (`pipe.ts`). 0.1.0 doesn't send them.
    */
   readonly challenge?: Uint8Array | undefined
 }
@@ -166,11 +169,14 @@ export interface WireFailure {
   readonly hint: string | null
 }
 
-/** The events that are passed on to a guest. All other changes reach a guest as a new view. */
+/**
+ * The events that are passed on to an IPC client. All other changes reach an IPC client as a new
+ * view.
+ */
 export type PassedEvent = Extract<CoordinatorEvent, { type: "member" | "attempt" }>
 
 interface WithProof {
-  /** The host's answer to the guest's challenge. */
+  /** The primary process's response to the IPC client's challenge. */
   readonly proof?: Uint8Array | undefined
 }
 
@@ -179,7 +185,7 @@ export type PrimaryFrame =
   | ({ readonly type: "refused"; readonly failure: WireFailure } & WithProof)
   | { readonly type: "view"; readonly view: PrimaryView }
   | PassedEvent
-  /** Tells a guest whether it should host the profile next. */
+  /** Tells an IPC client whether it should host the profile next. */
   | { readonly type: "heir"; readonly isHeir: boolean }
   | ({ readonly type: "answer"; readonly id: number; readonly view: PrimaryView } & CallResult)
   | { readonly type: "failed"; readonly id: number; readonly failure: WireFailure }
@@ -215,7 +221,9 @@ export function versionProblem(primary: Greeting, ipcClient: Greeting): QuorateE
   })
 }
 
-/** Says why the host can't do what the guest asks for, or returns null if it can. */
+/**
+ * Says why the primary process can't do what the IPC client asks for, or returns null if it can.
+ */
 export function callProblem(call: IpcCall, primary: Greeting): QuorateError | null {
   if (primary.level >= levelNeeded(call)) return null
   const message =
@@ -230,21 +238,21 @@ export function callProblem(call: IpcCall, primary: Greeting): QuorateError | nu
 function levelNeeded(call: IpcCall): number {
   if (isNoCommand(call.type)) return 0
   if (call.type === "logout") {
-    // An older host would end the login even if the server has not refused it.
+    // An older primary process would end the login even if the server has not rejected it.
     if (call.refused === true) return 7
-    // An older host would ignore the heir, and end the login for the heir too.
+    // An older primary process would ignore the heir, and end the login for the heir too.
     if (call.heir !== undefined) return 6
   }
-  // An older host would report success without revoking it.
+  // An older primary process would report success without revoking it.
   if (call.type === "revoke" && call.standby !== undefined) return 8
   if (call.type === "login") {
     const { after, targets, terms: refreshParameters } = call.login
-    // An older host would accept a login that is tried again, although its refresh token was
-    // already used by then.
+    // An older primary process would accept a login that is tried again, although its refresh token
+    // was already used by then.
     if (after !== undefined) return 5
     if (targets !== undefined) return 4
-    // An older host would keep the login without its terms, and the server would refuse each
-    // refresh.
+    // An older primary process would keep the login without its refresh parameters, and the server
+    // would reject each refresh.
     if (refreshParameters !== undefined) return 2
   }
   // 0.1.0 would require the secret again if only the other settings change.
@@ -291,8 +299,8 @@ type AnswerField<C extends CommandName> =
 /** How a command crosses the socket. */
 interface CommandFormat<C extends CommandName> {
   /**
-   * The {@link LEVEL} in which the command was added. A host of a lower level ends the connection
-   * of a guest that sends it.
+   * The {@link LEVEL} in which the command was added. A primary process of a lower level ends the
+   * connection of an IPC client that sends it.
    */
   readonly level: number
   readonly argument: Check<Argument<C>>
@@ -345,26 +353,26 @@ export const NOTHING: CallResult = {
   revoked: null,
 }
 
-/** A guest's call for a command. */
+/** An IPC client's call for a command. */
 export function callOf<C extends CommandName>(command: C, argument: Argument<C>): IpcCall {
   return { type: command, ...argument } as IpcCall
 }
 
-/** The host's answer to a command. */
+/** The primary process's response to a command. */
 export function resultOf<C extends CommandName>(command: C, answer: Answer<C>): CallResult {
   const field = COMMANDS[command].answer
   return field === null ? NOTHING : { ...NOTHING, [field]: answer }
 }
 
 /**
- * Reads a command's result from the host's answer.
+ * Reads a command's result from the primary process's response.
  *
  * @throws QuorateError `INTERNAL` if it is missing.
  */
 export function answerIn<C extends CommandName>(command: C, result: CallResult): Answer<C> {
   const field = COMMANDS[command].answer
   const answer = field === null ? undefined : result[field]
-  // For a ticket, null is a valid answer: the guest must serve the ticket itself.
+  // For a ticket, null is a valid answer: the IPC client must serve the ticket itself.
   if (answer !== null || field === "ticket") return answer as Answer<C>
   throw new QuorateError(
     "INTERNAL",
@@ -387,8 +395,8 @@ const CALL_RESULT = {
 }
 
 const failure = shape<WireFailure>({
-  // A newer host may know codes that this release doesn't. Callers only compare codes that they
-  // know.
+  // A newer primary process may know codes that this release doesn't. Callers only compare codes
+  // that they know.
   code: (value, where) => {
     if (/^[A-Z_]+$/.test(shortText(value, where))) return value as ErrorCode
     throw new FrameError("invalid", where)
@@ -423,7 +431,8 @@ const welcome = shape<Greeting & WithProof>({ ...GREETING, proof: proofBytes })
 const PRIMARY_FRAMES: FrameChecks<PrimaryFrame> = {
   welcome(frame, where) {
     const sender = welcome(frame, where)
-    // A host with another protocol may send a view of any shape, so only its greeting is read.
+    // A primary process with another protocol may send a view of any shape, so only its greeting is
+    // read.
     const isKnown = sender.protocol === PROTOCOL
     return { ...sender, view: isKnown ? view(fields(frame, where)["view"], "view") : NO_VIEW }
   },
@@ -439,14 +448,14 @@ const PRIMARY_FRAMES: FrameChecks<PrimaryFrame> = {
 /**
  * Returns null for a frame of a later release, which is ignored.
  *
- * @throws FrameError `invalid` for anything that can't be a guest's frame. The error names the
- *   field.
+ * @throws FrameError `invalid` for anything that can't be an IPC client's frame. The error names
+ *   the field.
  */
 export function parseIpcClientFrame(value: unknown): IpcClientFrame | null {
   return parseFrame(CLIENT_FRAMES, value)
 }
 
-/** Does the same as {@link parseIpcClientFrame} for a host's frames. */
+/** Does the same as {@link parseIpcClientFrame} for a primary process's frames. */
 export function parsePrimaryFrame(value: unknown): PrimaryFrame | null {
   return parseFrame(PRIMARY_FRAMES, value)
 }

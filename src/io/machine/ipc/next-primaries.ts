@@ -1,22 +1,23 @@
 /**
- * Chooses the guests that host the profile next. They are the two that have run longest. If ten
- * guests were ready to take over, all ten would load the host's modules. When the host dies they
- * would compete for its lock, and meanwhile no request would be served.
+ * Chooses the IPC clients that host the profile next. They are the two that have run longest. If
+ * ten IPC clients were ready to take over, all ten would load the primary process's modules. When
+ * the primary process dies they would compete for its lock, and meanwhile no request would be
+ * served.
  *
- * This is only a hint, because the lock decides. If neither of the two takes it, another guest does
- * so a moment later.
+ * This is only a hint, because the lock decides. If neither of the two takes it, another IPC client
+ * does so a moment later.
  */
 
 /**
- * How many guests are ready to take over. There are two, because the first one may be stopped, or
- * may die together with the host.
+ * How many IPC clients are ready to take over. There are two, because the first one may be stopped,
+ * or may die together with the primary process.
  */
 const SUCCESSORS = 2
 
 export interface NextPrimaries<IpcClient> {
   /**
-   * Adds a guest that runs longer than one command. It is told at once whether it hosts next, and
-   * again whenever that changes.
+   * Adds an IPC client that runs longer than one command. It is told at once whether it hosts next,
+   * and again whenever that changes.
    */
   ipcClientStays(ipcClient: IpcClient): void
   ipcClientLeft(ipcClient: IpcClient): void
@@ -25,7 +26,7 @@ export interface NextPrimaries<IpcClient> {
 export function nextPrimaries<IpcClient>(
   tell: (ipcClient: IpcClient, isSuccessor: boolean) => void,
 ): NextPrimaries<IpcClient> {
-  // The guests that run longer than one command, in the order in which they said so.
+  // The IPC clients that run longer than one command, in the order in which they said so.
   const staying = new Set<IpcClient>()
   return {
     ipcClientStays(ipcClient) {

@@ -1,10 +1,10 @@
 /**
- * The host's side of the profile's socket. It serves the member to the other processes of this
- * profile. This file decides how many guests may connect, and how much each one may ask for. The
- * coordinator answers.
+ * The primary process's side of the profile's socket. It serves the member to the other processes
+ * of this profile. This file decides how many IPC clients may connect, and how much each one may
+ * ask for. The coordinator answers.
  *
- * A guest can only break its own connection. An idle connection causes no traffic and needs no
- * timer.
+ * An IPC client can only break its own connection. An idle connection causes no traffic and needs
+ * no timer.
  */
 
 import { rmSync } from "node:fs"
@@ -36,26 +36,27 @@ import { answerToChallenge, renamePipe } from "../windows/pipe.ts"
 import type { ProfileDirectory } from "../profile.ts"
 import { listenAt, type SocketName, socketName } from "./socket-file.ts"
 
-/** How many guests may be connected. Any further one is refused with `HOST_BUSY`. */
+/** How many IPC clients may be connected. Any further one is refused with `HOST_BUSY`. */
 export const CLIENTS_MAX = 128
-/** How many requests of one guest may wait for a response. */
+/** How many requests of one IPC client may wait for a response. */
 export const REQUESTS_MAX = 16
 /** A connection without a greeting is closed after this time, in ms. */
 const HELLO_MS = 5_000
 /**
- * A guest that doesn't read is disconnected before this many bytes wait for it. It comes back and
- * gets the newest view.
+ * An IPC client that doesn't read is disconnected before this many bytes wait for it. It comes back
+ * and gets the newest view.
  */
 const UNREAD_BYTES_MAX = 1_048_576
 /**
- * Changes other than new tokens are sent after this time, in ms. If thirty guests woke up at once
- * to read that a refresh has begun, they would take the processor from the host and the courier,
- * which need it for that refresh. Most refreshes take less time, so guests only get the new token.
+ * Changes other than new tokens are sent after this time, in ms. If thirty IPC clients woke up at
+ * once to read that a refresh has begun, they would take the processor from the primary process and
+ * the refresh worker, which need it for that refresh. Most refreshes take less time, so IPC clients
+ * only get the new token.
  */
 const NEWS_MS = 100
 
 export interface IpcServer {
-  /** How many guests have been welcomed and are still connected. */
+  /** How many IPC clients have been welcomed and are still connected. */
   readonly guests: number
   /** Removes the socket and ends every connection. Has no effect if it is already closed. */
   close(): Promise<void>
@@ -64,12 +65,13 @@ export interface IpcServer {
 /**
  * Serves `coordinator` to the other processes of a profile until closed. The socket has mode 0600,
  * and on Windows it is a named pipe. The caller holds the profile's lock, so an existing socket
- * belongs to a dead host and is replaced.
+ * belongs to a dead primary process and is replaced.
  *
  * Never keeps the process alive by itself.
  *
- * @param ready guests that come earlier wait for this promise. If it fails, this call fails too.
- * @param old is called for each guest of 0.1.0.
+ * @param ready IPC clients that come earlier wait for this promise. If it fails, this call fails
+ *   too.
+ * @param old is called for each IPC client of 0.1.0.
  * @throws QuorateError `STORE_UNUSABLE` that names the path, if it can't listen there.
  */
 export async function serveProfile(
@@ -111,15 +113,18 @@ export async function serveProfile(
   }
 }
 
-/** Where guests look for the host, and the secret that it proves to know if they ask. */
+/**
+ * Where IPC clients look for the primary process, and the secret that it proves to know if they
+ * ask.
+ */
 type PrimaryPlace = Pick<ProfileDirectory, "hostSecret" | "path" | "socket">
 
 async function listenAsPrimary(server: Server, directory: PrimaryPlace): Promise<SocketName> {
   const { hostSecret, path, socket } = directory
   let name: SocketName | null = null
   try {
-    // A pipe ends together with its host. If there is still a pipe with this name, it belongs to
-    // another program.
+    // A pipe ends together with its primary process. If there is still a pipe with this name, it
+    // belongs to another program.
     if (hostSecret === null) rmSync(socket, { force: true })
     name = socketName(socket)
     await listenAt(server, name.path)
@@ -153,7 +158,7 @@ class PrimaryServer {
     to.send({ type: "heir", isHeir }),
   )
   readonly #unsubscribe: () => void
-  /** Events that guests get together with the next view. */
+  /** Events that IPC clients get together with the next view. */
   #news: PrimaryFrame[] = []
   #newsTimer: NodeJS.Timeout | undefined
   #pushing = false
@@ -202,10 +207,10 @@ class PrimaryServer {
   }
 
   #onEvent(event: CoordinatorEvent): void {
-    // A guest that allows a single attempt waits for the one with its own settings.
+    // An IPC client that allows a single attempt waits for the one with its own settings.
     if (event.type === "attempt" && this.#settings?.attempted(event) === true) return
     if (event.type === "member" || event.type === "attempt") this.#news.push(event)
-    // A commit causes several events at once. Guests get one view, after the last of them.
+    // A commit causes several events at once. IPC clients get one view, after the last of them.
     if (this.#pushing) return
     if (event.type !== "token") {
       this.#newsTimer ??= setTimeout(() => this.#sendNews(), NEWS_MS).unref()
@@ -216,8 +221,8 @@ class PrimaryServer {
   }
 
   /**
-   * Sends everything new to each guest in one write. Thirty guests that wake up twice would delay
-   * each other.
+   * Sends everything new to each IPC client in one write. Thirty IPC clients that wake up twice
+   * would delay each other.
    */
   #sendNews(): void {
     clearTimeout(this.#newsTimer)
@@ -227,7 +232,7 @@ class PrimaryServer {
     const news = this.#news
     this.#news = []
     if (this.guests === 0) return
-    // A guest that hears of a member looks at its status, so that must be up to date by then.
+    // An IPC client that hears of a member looks at its status, so that must be up to date by then.
     const frames = [
       ...news.filter(({ type }) => type !== "member"),
       { type: "view", view: this.#view() } as const,
@@ -340,12 +345,12 @@ class Connection {
     this.#socket.destroy()
   }
 
-  /** Whatever a guest sends, the worst result is the end of its own connection. */
+  /** Whatever an IPC client sends, the worst result is the end of its own connection. */
   #take(chunk: Uint8Array, handlers: ConnectionHandlers): void {
     try {
       for (const value of this.#decoder.push(chunk)) {
-        // The guest was refused, and the reason is still being sent. Ignore what the guest sends
-        // now.
+        // The IPC client was rejected, and the reason is still being sent. Ignore what the IPC
+        // client sends now.
         if (!this.#socket.writable) return
         const frame = parseIpcClientFrame(value)
         if (frame !== null) handlers.frame(frame)

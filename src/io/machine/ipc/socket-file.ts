@@ -27,8 +27,8 @@ import { isWindows } from "../windows/access.ts"
  */
 export const SOCKET_BYTES_MAX = 103
 /**
- * Wait this long (ms) before refusing a socket that is open to other users. A host may have just
- * made it, and sets its mode a moment later.
+ * Wait this long (ms) before rejecting a socket that is open to other users. A primary process may
+ * have just made it, and sets its mode a moment later.
  */
 const MODE_MS = 100
 

@@ -1,7 +1,7 @@
 /**
  * The profile's 32-byte key in a file, for machines without a keychain. This file decides how the
- * key file is made, and when it is refused. A key is never overwritten, because everything that was
- * encrypted with it would be lost.
+ * key file is made, and when it is rejected. A key is never overwritten, because everything that
+ * was encrypted with it would be lost.
  */
 
 import { randomBytes } from "node:crypto"

@@ -12,7 +12,7 @@ import { hasDisplay } from "../browser.ts"
  * it twice.
  */
 export const USER_ANSWER_MS = 120_000
-/** If an answer takes longer than this (ms), the keychain is probably waiting for the user. */
+/** If a response takes longer than this (ms), the keychain is probably waiting for the user. */
 const ASKING_MS = 1_000
 
 /** Tells a locked keychain from a missing one. Only the error texts show the difference. */

@@ -7,7 +7,7 @@
  * is used.
  *
  * The keychain is asked by a separate process, because a bus that accepts a call and never answers
- * would block this process in native code for good.
+ * would block this process in native code permanently.
  */
 
 import { spawn } from "node:child_process"
@@ -49,7 +49,7 @@ const ADDRESS = "https://quorate.invalid/"
  * The variables that the program gets. It uses them to find the user's keychain, and on Windows
  * some are indispensable. None of them can contain a secret or a program. All processes of the
  * profile pass the same variables. If they passed different ones, a program that works at `init`
- * could fail when a courier starts the host.
+ * could fail when a refresh worker starts the host.
  */
 const PASSED = [
   "DBUS_SESSION_BUS_ADDRESS",
@@ -115,7 +115,7 @@ interface ProgramResult {
   readonly code: number | null
 }
 
-/** Returns the program's answer, or null if the keychain doesn't have the key. */
+/** Returns the program's response, or null if the keychain doesn't have the key. */
 async function askKeychainProgram(
   helper: string | null,
   verb: "get" | "store",

@@ -56,7 +56,7 @@ export async function readKey(
   options: KeyOptions = {},
 ): Promise<Uint8Array | null> {
   const location = keyLocation(directory)
-  // Call `readKeyFile` even if no key was found, because it refuses anything in that location that
+  // Call `readKeyFile` even if no key was found, because it rejects anything in that location that
   // isn't a key file, such as a broken link.
   if (location === null || location === "file") return readKeyFile(directory.keyFile)
   const { entry } = readEntry(directory.keychainFile)

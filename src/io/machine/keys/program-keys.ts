@@ -19,7 +19,7 @@ const KEYS_MAX = 8
 
 /**
  * Returns the keys in a folder, always in the same order. Leaves out files that `readKeyFile`
- * refuses, such as one that other users can read.
+ * rejects, such as one that other users can read.
  */
 export function programKeysIn(directory: string): readonly string[] {
   const names = attempt(() => readdirSync(directory)) ?? []

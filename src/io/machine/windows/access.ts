@@ -24,8 +24,7 @@ export function systemTool(name: string): string {
 
 /**
  * Closes a new folder, and everything that will be made in it, to everybody except this user and
- * the system.
- * It stays open if the system refuses that.
+ * the system. It stays open if the system rejects that.
  */
 export function closeToOthers(folder: string): void {
   attempt(() => {

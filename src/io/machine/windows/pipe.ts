@@ -1,15 +1,16 @@
 /**
- * The host's named pipe on Windows: its name, and how guests distinguish the host from another
+ * The host's named pipe on Windows: its name, and how IPC clients distinguish the host from another
  * user's program.
  *
  * All pipes of a machine share one name space, and everybody can list it. When a host ends, another
  * user could make a pipe with that name, and would get the next login. So a host proves that it
- * knows a secret which only this user can read, before its guests send or believe anything. Guests
- * prove nothing, because Windows lets nobody else write to a pipe that was made without its own
- * access list (Microsoft, "CreateNamedPipe"). So a host also serves guests of 0.1.0, which know no
- * secret. But a host of 0.1.0 can't prove anything, so newer guests don't use it.
+ * knows a secret which only this user can read, before its IPC clients send or believe anything.
+ * IPC clients prove nothing, because Windows lets nobody else write to a pipe that was made without
+ * its own access list (Microsoft, "CreateNamedPipe"). So a host also serves IPC clients of 0.1.0,
+ * which know no secret. But a host of 0.1.0 can't prove anything, so newer IPC clients don't use
+ * it.
  *
- * One risk remains. Node lets the pipe's owner act as the user of a guest that connects (no
+ * One risk remains. Node lets the pipe's owner act as the user of an IPC client that connects (no
  * `SECURITY_SQOS_PRESENT`), if Windows allows the owner to impersonate others. Only services and
  * administrators may do that.
  */
@@ -61,7 +62,7 @@ export function pipeSecret(directory: string): Uint8Array {
   return Buffer.from(text, "base64url")
 }
 
-/** Returns the host's answer to a guest's challenge. */
+/** Returns the host's response to an IPC client's challenge. */
 export function answerToChallenge(secret: Uint8Array, challenge: Uint8Array): Uint8Array {
   return createHmac("sha256", secret).update("quorate host").update(challenge).digest()
 }

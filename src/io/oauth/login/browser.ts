@@ -2,7 +2,7 @@
  * Logs in with the browser (RFC 8252): shows the authorization server's login page, waits for the
  * authorization code, and exchanges the code for tokens. This file decides what to ask the server
  * for. oauth4webapi handles PKCE, `state`, `nonce` and `iss`, and the `Redirect` receives the
- * answer.
+ * response.
  */
 
 import {
@@ -133,7 +133,7 @@ interface AuthorizationRequest {
   readonly resources: readonly string[]
   readonly uri: string
   readonly state: string
-  /** Null for a server that refuses PKCE. */
+  /** Null for a server that rejects PKCE. */
   readonly verifier: string | null
 }
 

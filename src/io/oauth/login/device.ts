@@ -58,7 +58,7 @@ const SLOWER_SECONDS = 5
 const INTERVAL_SECONDS_MIN = 0.1
 /** How long a code is valid if the server doesn't say so, although the standard requires it. */
 const CODE_SECONDS = 600
-/** The answers which mean that the user has not logged in yet. */
+/** The responses which mean that the user has not logged in yet. */
 const STILL_WAITING: ReadonlySet<string> = new Set(["authorization_pending", "slow_down"])
 
 /** @throws QuorateError `DECLINED`, `TIMEOUT` or `LOGIN_FAILED`, or the signal's reason. */
@@ -135,7 +135,7 @@ async function poll(
 
 /**
  * Makes the error for a code that expires before the server allows the first question about it.
- * quorate doesn't try such a login, because the server may refuse a code if it is asked about it
+ * quorate doesn't try such a login, because the server may reject a code if it is asked about it
  * too early.
  */
 function expiresTooEarly(lifeSeconds: number, intervalSeconds: number): QuorateError {

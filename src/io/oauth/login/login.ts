@@ -43,7 +43,7 @@ export interface LoginServer {
   readonly client: Client
   readonly authentication: ClientAuth
   readonly known: KnownServer | null
-  /** False for the few servers that refuse a login with PKCE (RFC 7636). */
+  /** False for the few servers that reject a login with PKCE (RFC 7636). */
   readonly hasPkce: boolean
   /** Separated by spaces. Null means the server's default. */
   readonly scope: string | null

@@ -1,5 +1,5 @@
 /**
- * Receives the browser's answer to one login on the loopback address (RFC 8252 §7.3). This file
+ * Receives the browser's response to one login on the loopback address (RFC 8252 §7.3). This file
  * decides which request is the response. It answers the browser only when the login has ended, so
  * that the page can say whether it worked.
  */
@@ -70,7 +70,7 @@ export async function loopbackRedirect(options: LoopbackOptions): Promise<Redire
 
 /**
  * Returns the URL if the request is the response to this login, otherwise null. The check of `Host`
- * refuses requests from other websites (DNS rebinding).
+ * rejects requests from other websites (DNS rebinding).
  */
 function answerIn(
   { headers, method, url }: IncomingMessage,

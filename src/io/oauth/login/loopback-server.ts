@@ -1,5 +1,5 @@
 /**
- * Listens on the loopback address for the browser's answers to logins. Logins in one process can
+ * Listens on the loopback address for the browser's responses to logins. Logins in one process can
  * share a port. Otherwise a user who closes the login page and starts again would find the port in
  * use.
  */

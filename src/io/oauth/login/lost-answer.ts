@@ -1,6 +1,6 @@
 /**
  * Repeats a login's token request if the response was lost. The server may already have issued
- * tokens. Then it either answers the repeated request with new ones, or refuses the code because it
+ * tokens. Then it either answers the repeated request with new ones, or rejects the code because it
  * was used, and revokes the tokens (RFC 6749 §4.1.2).
  */
 
@@ -43,7 +43,7 @@ export async function untilAnswered<T>(
   }
 }
 
-/** True if the server refused the code because it was already used. */
+/** True if the server rejected the code because it was already used. */
 export function isUsedCode(error: unknown): boolean {
   return isServerError(error) && USED_CODE_ERRORS.has(errorCodeOf(error))
 }

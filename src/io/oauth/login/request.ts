@@ -16,8 +16,8 @@ import { ProofSigner } from "../proofs.ts"
 import { readDocument } from "../../http/small-request.ts"
 
 /**
- * The longest answer, in bytes. This is much more than servers send, because the response contains
- * the refresh token and must not be cut off.
+ * The longest response, in bytes. This is much more than servers send, because the response
+ * contains the refresh token and must not be cut off.
  */
 const BYTES_MAX = 3_145_728
 
@@ -90,7 +90,7 @@ export async function bodyOf(answer: Response): Promise<JsonObject> {
  * `invalid_client`, even if the body doesn't say so (RFC 6749 §5.2).
  *
  * @throws QuorateError `LOGIN_FAILED` (retryable) for any other 401 without an error code. It can
- *   come from a firewall or a proxy, and doesn't mean that the server refuses the client.
+ *   come from a firewall or a proxy, and doesn't mean that the server rejects the client.
  */
 function errorCodeIn({ headers, status }: Response, text: string, field: unknown): string | null {
   if (typeof field === "string" && field !== "") return field

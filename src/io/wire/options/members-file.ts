@@ -63,7 +63,7 @@ function plainMember(member: unknown): unknown {
   }
 }
 
-/** Changes only texts. Anything else is refused later, with the name of its field. */
+/** Changes only texts. Anything else is rejected later, with the name of its field. */
 function cleaned(value: unknown, change: (text: string) => string): unknown {
   return typeof value === "string" ? change(withoutPasteMarks(value)) : value
 }

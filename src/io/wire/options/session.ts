@@ -56,8 +56,8 @@ export interface ClusterOptions {
    */
   readonly mdns?: boolean | undefined
   /**
-   * A private git repository, or `s3://BUCKET/KEY`, that serves as the third voter. Two devices that
-   * both name it share one login without ever being on together. The profile's primary process
+   * A private git repository, or `s3://BUCKET/KEY`, that serves as the third voter. Two devices
+   * that both name it share one login without ever being on together. The profile's primary process
    * checks the storage and saves the URL, and `status().storageWitness` reports any problem. Never
    * restore the storage from a backup: that can cause a replay.
    *

@@ -28,7 +28,7 @@ export function asMultiaddr(text: string): string {
   if (port === undefined) return plain
   if (ip6 !== undefined) return `/ip6/${ip6}/tcp/${port}`
   if (name.toLowerCase() === "localhost") return `/ip4/127.0.0.1/tcp/${port}`
-  // Keep `999.1.1.1` as an IPv4 address, so that it is refused as one. It isn't a name.
+  // Keep `999.1.1.1` as an IPv4 address, so that it is rejected as one. It isn't a name.
   return /^[\d.]+$/.test(name) ? `/ip4/${name}/tcp/${port}` : `/dns/${name}/tcp/${port}`
 }
 

@@ -13,7 +13,7 @@ const HOUR_MS = 3_600_000
 const httpDate = (atMs: number): string => new Date(atMs).toUTCString()
 
 /**
- * An exchange that took `spanMs` and ended at {@link NOW_MS}. The answer has this `Date` header.
+ * An exchange that took `spanMs` and ended at {@link NOW_MS}. The response has this `Date` header.
  */
 function dated(
   date: string,

@@ -16,7 +16,7 @@ test.each<[boolean, number, object]>([
   [false, 400, { error: "invalid_grant", error_description: "expired" }],
   [false, 200, { error: "invalid_scope" }],
 ])(
-  "a refused refresh lacks the scope (%s) when the server answers %i %j",
+  "a rejected refresh lacks the scope (%s) when the server answers %i %j",
   (expected, status, said) => {
     expect(isScopeMissing(refusal(status, JSON.stringify(said)))).toBe(expected)
     expect(isScopeMissing(refusal(status, new URLSearchParams({ ...said }).toString()))).toBe(
@@ -25,7 +25,7 @@ test.each<[boolean, number, object]>([
   },
 )
 
-test("a refresh without an answer does not lack the scope", () => {
+test("a refresh without a response does not lack the scope", () => {
   expect(isScopeMissing({ ...refusal(400, ""), response: null })).toBe(false)
 })
 

@@ -1,5 +1,5 @@
 /**
- * The rows of the outcome table that bring no new tokens: failures, refusals, delays and doubts.
+ * The rows of the outcome table that bring no new tokens: failures, rejections, delays and doubts.
  */
 
 import { describe, expect, test } from "vitest"
@@ -24,7 +24,7 @@ describe("before the first byte", () => {
   })
 })
 
-describe("after the first byte, without an answer", () => {
+describe("after the first byte, without a response", () => {
   test.each<[ExchangePhase, string]>([
     ["send", "ECONNRESET"],
     ["send", "EPIPE"],
@@ -48,7 +48,7 @@ describe("after the first byte, without an answer", () => {
   })
 })
 
-describe("the refresh token is refused", () => {
+describe("the refresh token is rejected", () => {
   test.each([
     [{ __type: "com.amazonaws#NotAuthorizedException" }, "notauthorizedexception"],
     [{ error: "interaction_required", suberror: "x" }, "interaction_required"],
@@ -89,14 +89,14 @@ describe("the refresh token is refused", () => {
     },
   )
 
-  test.each([402, 404, 418])("a %i is a refusal if the server explains it in JSON", (status) => {
+  test.each([402, 404, 418])("a %i is a rejection if the server explains it in JSON", (status) => {
     const refused = { type: "retry-later", refusal: "unclear", cause: `http_${status}` }
 
     expect(judge(status, { body: { reason: "no such grant" } })).toMatchObject(refused)
     expect(judge(status, { body: "no such grant" })).not.toHaveProperty("refusal")
   })
 
-  test("a refusal that was cut off is judged by the part that arrived", () => {
+  test("a rejection that was cut off is judged by the part that arrived", () => {
     const body = '{"error":"invalid_grant","error_desc'
 
     expect(judge(400, { body, complete: false })).toEqual({
@@ -179,8 +179,8 @@ describe("a proxy says that no server got the request", () => {
   })
 })
 
-// These answers were once taken for a wrong address, and the cluster stopped until a user asked for
-// a refresh. But a proxy gives the same answers while its server is being replaced.
+// These responses were once taken for a wrong address, and the cluster stopped until a user asked
+// for a refresh. But a proxy gives the same responses while its server is being replaced.
 describe("the token endpoint is missing", () => {
   test.each([404, 405, 406, 407, 410, 411, 413, 414, 415, 421, 431])(
     "a %i is retried with the usual backoff, unless it is an HTML page",
@@ -195,11 +195,11 @@ describe("the token endpoint is missing", () => {
   )
 })
 
-describe("the client is refused", () => {
+describe("the client is rejected", () => {
   test.each([
     ["Auth0, a wrong secret", 401, { error: "access_denied" }, "invalid_client"],
     ["Google, a client that was deleted", 401, { error: "deleted_client" }, "deleted_client"],
-  ])("a client is refused as misconfigured by %s", (_, status, body, cause) => {
+  ])("a client is rejected as misconfigured by %s", (_, status, body, cause) => {
     expect(judge(status, { body })).toEqual({ type: "misconfigured", cause })
   })
 

@@ -1,6 +1,6 @@
 /**
  * Answers that real services gave to a refresh, and how quorate classifies them. Each row names the
- * place where the answer is published. Tokens and names of people are left out. The verdicts were
+ * place where the response is published. Tokens and names of people are left out. The verdicts were
  * assigned by an AI model, from what the source says happened afterwards.
  */
 
@@ -10,9 +10,9 @@ import { codesOf, REFUSAL_KINDS } from "../../../../src/core/oauth/servers/refus
 import { judge } from "../exchanges.ts"
 
 /**
- * How an answer must be classified:
+ * How a response must be classified:
  * - `ended`: only a new login helps.
- * - `place`, `early`, `unclear`: the server refused for another reason, and the login is kept.
+ * - `place`, `early`, `unclear`: the server rejected for another reason, and the login is kept.
  * - `later`: the server is busy.
  * - `doubt`: the refresh token may have been used.
  * - `settings`: the client or its request must be corrected.
@@ -284,7 +284,7 @@ const ANSWERS: readonly Row[] = [
     "ended",
     "Teekeks/pyTwitchAPI issue 37",
   ],
-  // Oura has moved its token endpoint, and the old one refuses every refresh.
+  // Oura has moved its token endpoint, and the old one rejects every refresh.
   [
     "Oura",
     400,

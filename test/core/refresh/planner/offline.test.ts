@@ -233,8 +233,8 @@ describe("a member that is alone and has consent", () => {
   })
 })
 
-describe("a member that is alone and was refused", () => {
-  test("a member that is alone does not send a refused token again, even when forced", () => {
+describe("a member that is alone and was rejected", () => {
+  test("a member that is alone does not send a rejected token again, even when forced", () => {
     const told = alone()
     told.ended(PAIR.lineage, { type: "rejected", cause: "invalid_grant" }, at(0))
     const recorded = alone()
@@ -261,7 +261,7 @@ describe("a member that is alone and was refused", () => {
       },
     ],
   ])(
-    "a member that is alone and whose client was refused does not ask again until %s",
+    "a member that is alone and whose client was rejected does not ask again until %s",
     (_, change) => {
       const mine = alone()
       mine.ended(PAIR.lineage, { type: "misconfigured", cause: "invalid_client" }, at(0))

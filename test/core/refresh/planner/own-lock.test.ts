@@ -22,7 +22,7 @@ const CONTEXT: OwnContext = {
   mayRetry: false,
   refused: null,
 }
-/** The same situation while no leader is heard, so the log can't change the turn. */
+/** The same situation while no leader is heard, so the log can't change the refresh lock. */
 const UNHEARD: OwnContext = { ...CONTEXT, heard: false, mayRetry: true }
 const OPEN: RefreshLock = { ...lockInDoubt(), doubt: null }
 /**
@@ -31,7 +31,7 @@ const OPEN: RefreshLock = { ...lockInDoubt(), doubt: null }
 const GONE = 1_000 + REQUEST_LIFE_MS
 const at = (ms: number): Instant => ({ now: ms, wall: ms })
 
-/** A turn that this process has proposed and already sent. */
+/** A refresh lock that this process has proposed and already sent. */
 function carried(lock = OPEN): OwnLock {
   const mine = new OwnLock("a", () => 1)
   mine.adopt(lock, true)
@@ -39,8 +39,8 @@ function carried(lock = OPEN): OwnLock {
   return mine
 }
 
-describe("a member's own turn", () => {
-  test("a turn is sent once by the process that proposed it, and only judged by a later one", () => {
+describe("a member's own refresh lock", () => {
+  test("a refresh lock is sent once by the process that proposed it, and only judged by a later one", () => {
     const proposed = new OwnLock("a", seededRandom(3))
     proposed.adopt(OPEN, true)
     const found = new OwnLock("a", seededRandom(3))
@@ -56,14 +56,14 @@ describe("a member's own turn", () => {
     expect(found.next(OPEN, CONTEXT, at(0))).toBeNull()
   })
 
-  test("a turn that the log repeats is not sent again", () => {
+  test("a refresh lock that the log repeats is not sent again", () => {
     const mine = carried()
     mine.adopt(OPEN, true)
 
     expect(mine.next(OPEN, CONTEXT, at(0))).toBeNull()
   })
 
-  test("a turn that another member's has replaced is dropped", () => {
+  test("a refresh lock that another member's has replaced is dropped", () => {
     const mine = carried()
     mine.adopt({ ...OPEN, number: 8, holder: "b" }, false)
 
@@ -71,7 +71,7 @@ describe("a member's own turn", () => {
     expect(mine.next(OPEN, CONTEXT, at(0))).toBeNull()
   })
 
-  test("a new turn inherits neither the consent nor the failures of the one before", () => {
+  test("a new refresh lock inherits neither the consent nor the failures of the one before", () => {
     const mine = carried()
     mine.allow()
     mine.unsent(OPEN, "ECONNREFUSED", at(0))
@@ -83,7 +83,7 @@ describe("a member's own turn", () => {
     expect(mine.next(next, UNHEARD, at(0))).toEqual({ type: "wait", untilMs: 1_000 })
   })
 
-  test("a turn whose courier is at work is judged again after a quarter of a second", () => {
+  test("a refresh lock whose refresh worker is at work is judged again after a quarter of a second", () => {
     const mine = new OwnLock("a", seededRandom(3))
     mine.adopt(OPEN, false)
     mine.next(OPEN, CONTEXT, at(0))
@@ -94,7 +94,7 @@ describe("a member's own turn", () => {
     expect(mine.next(OPEN, CONTEXT, at(350))).toBeNull()
   })
 
-  test("the outcome of a turn is reported until the log shows it", () => {
+  test("the outcome of a refresh lock is reported until the log shows it", () => {
     const mine = carried()
     const entry = report(7, UNSPENT) as ReportEntry
     mine.outcome(7, entry)
@@ -105,7 +105,7 @@ describe("a member's own turn", () => {
     expect(mine.next(null, CONTEXT, at(2))).toBeNull()
   })
 
-  test("a turn ignores what is reported about another one", () => {
+  test("a refresh lock ignores what is reported about another one", () => {
     const mine = carried()
     mine.busy(8, at(0))
     mine.outcome(8, report(8, UNSPENT) as ReportEntry)
@@ -115,14 +115,14 @@ describe("a member's own turn", () => {
   })
 })
 
-describe("a member's own turn whose request did not leave", () => {
+describe("a member's own refresh lock whose request did not leave", () => {
   const unsent = (): OwnLock => {
     const mine = carried()
     mine.unsent(OPEN, "ECONNREFUSED", at(0))
     return mine
   }
 
-  test("a turn whose request did not leave is sent again while no leader is heard, after pauses that double", () => {
+  test("a refresh lock whose request did not leave is sent again while no leader is heard, after pauses that double", () => {
     const mine = unsent()
 
     expect(mine.next(OPEN, UNHEARD, at(999))).toEqual({ type: "wait", untilMs: 1_000 })
@@ -135,7 +135,7 @@ describe("a member's own turn whose request did not leave", () => {
     expect(mine.next(OPEN, UNHEARD, at(1_000))).toEqual({ type: "wait", untilMs: 3_000 })
   })
 
-  test("a turn whose request did not leave is reported with its cause once a leader is heard", () => {
+  test("a refresh lock whose request did not leave is reported with its cause once a leader is heard", () => {
     expect(unsent().next(OPEN, CONTEXT, at(0))).toEqual({
       type: "judge",
       turn: OPEN,
@@ -146,17 +146,17 @@ describe("a member's own turn whose request did not leave", () => {
     })
   })
 
-  test("a turn whose request did not leave is judged, not sent again, where others may take it over", () => {
+  test("a refresh lock whose request did not leave is judged, not sent again, where others may take it over", () => {
     const context = { ...UNHEARD, mayRetry: false }
 
     expect(unsent().next(OPEN, context, at(9_999))).toMatchObject({ type: "judge" })
   })
 
-  test("a turn whose request did not leave is not sent again if no caller needs a token", () => {
+  test("a refresh lock whose request did not leave is not sent again if no caller needs a token", () => {
     expect(unsent().next(OPEN, { ...UNHEARD, wanted: false }, at(1_000))).toBeNull()
   })
 
-  test("a turn whose request did not leave is sent again at once with the user's consent", () => {
+  test("a refresh lock whose request did not leave is sent again at once with the user's consent", () => {
     const mine = unsent()
 
     expect(mine.allow()).toBe(true)
@@ -164,7 +164,7 @@ describe("a member's own turn whose request did not leave", () => {
   })
 })
 
-describe("a member's own turn in doubt", () => {
+describe("a member's own refresh lock in doubt", () => {
   const own = (): OwnLock => {
     const mine = new OwnLock("a", () => 1)
     mine.adopt(lockInDoubt(), false)
@@ -173,7 +173,7 @@ describe("a member's own turn in doubt", () => {
     return mine
   }
 
-  test("a turn in doubt waits until a second request is allowed, and then sends it once", () => {
+  test("a refresh lock in doubt waits until a second request is allowed, and then sends it once", () => {
     const mine = own()
 
     expect(mine.next(lockInDoubt(), CONTEXT, at(1_000))).toEqual({ type: "wait", untilMs: GONE })
@@ -185,15 +185,15 @@ describe("a member's own turn in doubt", () => {
     expect(mine.next(lockInDoubt(), CONTEXT, at(GONE + 1_000))).toBeNull()
   })
 
-  test("a turn in doubt is not sent again without a caller, or after the time for it", () => {
+  test("a refresh lock in doubt is not sent again without a caller, or after the time for it", () => {
     expect(own().next(lockInDoubt(), { ...CONTEXT, wanted: false }, at(GONE + 10_000))).toBeNull()
     expect(own().next(lockInDoubt(), { ...CONTEXT, policy: GRACE }, at(60_000))).toBeNull()
     expect(own().next(lockInDoubt(), { ...CONTEXT, policy: null }, at(60_000))).toBeNull()
   })
 
-  // Found by the simulator, seed 52: the member had the answer to its second request, but the log
+  // Found by the simulator, seed 52: the member had the response to its second request, but the log
   // still showed the doubt. So it sent the token a third time.
-  test("a turn in doubt is not sent again once its answer is known, although the log still shows the doubt", () => {
+  test("a refresh lock in doubt is not sent again once its response is known, although the log still shows the doubt", () => {
     const mine = own()
     mine.next(lockInDoubt(), CONTEXT, at(GONE))
 
@@ -202,7 +202,7 @@ describe("a member's own turn in doubt", () => {
     expect(mine.next(lockInDoubt(), CONTEXT, at(GONE + GONE + 10_000))).toBeNull()
   })
 
-  test("a turn in doubt tries again later if the second request could not leave", () => {
+  test("a refresh lock in doubt tries again later if the second request could not leave", () => {
     const mine = own()
     mine.next(lockInDoubt(), CONTEXT, at(GONE))
 
@@ -216,8 +216,8 @@ describe("a member's own turn in doubt", () => {
   })
 
   // Found by the simulator, seed 12: the member proposed a report again and again, although the log
-  // refused it.
-  test("a turn in doubt stays in doubt although this member's journal has no record of it", () => {
+  // rejected it.
+  test("a refresh lock in doubt stays in doubt although this member's journal has no record of it", () => {
     const mine = new OwnLock("a", seededRandom(3))
     mine.adopt(lockInDoubt(), false)
     mine.next(lockInDoubt(), CONTEXT, at(0))
@@ -227,7 +227,7 @@ describe("a member's own turn in doubt", () => {
     expect(mine.next(lockInDoubt(), CONTEXT, at(1))).toEqual({ type: "wait", untilMs: GONE })
   })
 
-  test("a turn in doubt that belongs to another member, or was replaced, is not sent again", () => {
+  test("a refresh lock in doubt that belongs to another member, or was replaced, is not sent again", () => {
     const mine = own()
     const taken = { ...lockInDoubt(), number: 8, holder: "b" }
     mine.adopt(taken, false)
@@ -239,7 +239,7 @@ describe("a member's own turn in doubt", () => {
     expect(mine.next(taken, CONTEXT, at(GONE + GONE + 10_000))).toBeNull()
   })
 
-  test("a turn in doubt is reported once more if the second request had no answer either", () => {
+  test("a refresh lock in doubt is reported once more if the second request had no response either", () => {
     const mine = own()
     mine.next(lockInDoubt(), CONTEXT, at(GONE))
     const again = { ...DOUBT, sends: 2 }
@@ -249,7 +249,7 @@ describe("a member's own turn in doubt", () => {
     expect(mine.next(lockInDoubt({ sends: 2 }), CONTEXT, at(GONE + 1_000))).toBeNull()
   })
 
-  test("a turn in doubt is reported if the second request was refused", () => {
+  test("a refresh lock in doubt is reported if the second request was rejected", () => {
     const mine = own()
     mine.next(lockInDoubt(), CONTEXT, at(GONE))
     mine.outcome(7, report(7, REJECTED) as ReportEntry)
@@ -257,23 +257,24 @@ describe("a member's own turn in doubt", () => {
     expect(mine.next(lockInDoubt(), CONTEXT, at(GONE + 1_000))).toMatchObject({ type: "report" })
   })
 
-  test("a turn in doubt is not sent again without a current pair, or before the log was heard", () => {
+  test("a refresh lock in doubt is not sent again without a current pair, or before the log was heard", () => {
     expect(
       own().next(lockInDoubt(), { ...CONTEXT, currentPair: null }, at(GONE + 10_000)),
     ).toBeNull()
     expect(own().next(lockInDoubt(), { ...CONTEXT, heard: false }, at(GONE + 10_000))).toBeNull()
   })
 
-  test("a turn in doubt sends its second request before the grace window ends, not at its end", () => {
+  test("a refresh lock in doubt sends its second request before the grace window ends, not at its end", () => {
     const grace = { ...CONTEXT, policy: GRACE }
 
     expect(own().next(lockInDoubt(), grace, at(45_499))).toMatchObject({ type: "spend" })
     expect(own().next(lockInDoubt(), grace, at(45_500))).toBeNull()
   })
 
-  // Found by the simulator, seed 9122: while the turn was in doubt, the member had sent the token
-  // with a user's consent, and the server had refused it. Then it sent the refused token once more.
-  test("a turn in doubt whose token was refused without a quorum is reported as refused", () => {
+  // Found by the simulator, seed 9122: while the refresh lock was in doubt, the member had sent the
+  // token with a user's consent, and the server had rejected it. Then it sent the rejected token
+  // once more.
+  test("a refresh lock in doubt whose token was rejected without a quorum is reported as rejected", () => {
     const mine = own()
     const context = { ...CONTEXT, refused: "invalid_grant" }
     const told = { type: "rejected", cause: "invalid_grant", atMs: GONE }
@@ -284,13 +285,13 @@ describe("a member's own turn in doubt", () => {
     expect(mine.next(lockInDoubt(), context, at(GONE + 500))).toEqual(step)
   })
 
-  test("a turn in doubt counts its waiting time by the server's clock", () => {
+  test("a refresh lock in doubt counts its waiting time by the server's clock", () => {
     const skewed = { now: 500, wall: GONE - 1_000 }
 
     expect(own().next(lockInDoubt(), CONTEXT, skewed)).toEqual({ type: "wait", untilMs: 1_500 })
   })
 
-  test("a turn in doubt is sent again at once, and once only, with the user's consent", () => {
+  test("a refresh lock in doubt is sent again at once, and once only, with the user's consent", () => {
     const mine = own()
     mine.allow()
     const unheard = { ...CONTEXT, heard: false, policy: null }

@@ -21,7 +21,7 @@ test("a proposal that was committed without effect is repeated a second later", 
   expect(known.begin("a", 1_500)).toBe(Infinity)
 })
 
-test("a proposal that was refused is repeated after a random 50 to 300 ms", () => {
+test("a proposal that was rejected is repeated after a random 50 to 300 ms", () => {
   const pauses = [0, 0.5, 0.999].map((drawn) => {
     const known = pendingProposals(drawn)
     known.ended("a", "refused", 1_000)

@@ -30,7 +30,7 @@ describe("a pair found in the journal", () => {
 
   // A pair that was encrypted again after a member's removal has the same refresh token as the pair
   // before it. The server would receive that token twice.
-  test("a member with a pair in its journal does not send the refresh token before it, even with an earlier turn", () => {
+  test("a member with a pair in its journal does not send the refresh token before it, even with an earlier refresh lock", () => {
     const bench = new Bench("b", LOGGED_IN)
     bench.step({ type: "found-pairs", results: [kept] })
 
@@ -39,9 +39,9 @@ describe("a pair found in the journal", () => {
     expect(typesOf(bench.commit(turn("b", 2), true))).toEqual(["spend"])
   })
 
-  // Found by the model: a member proposed a result again and again although the log refused it. And
-  // while an older log was being replayed, it dropped a pair of a later login.
-  test("a pair from the journal that the log refuses is not proposed again", () => {
+  // Found by the model: a member proposed a result again and again although the log rejected it.
+  // And while an older log was being replayed, it dropped a pair of a later login.
+  test("a pair from the journal that the log rejects is not proposed again", () => {
     const named = state(KEYS, { type: "login", pair: pair(1, { subject: "ada" }) })
     const bench = new Bench("b", named)
     const foreign = result(2, { by: "b", subject: "eve" }) as ResultEntry

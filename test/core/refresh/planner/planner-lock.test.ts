@@ -31,15 +31,15 @@ import {
   withoutType,
 } from "./bench.ts"
 
-describe("a member's own turn", () => {
-  test("a committed turn is sent once by the process that proposed it", () => {
+describe("a member's own refresh lock", () => {
+  test("a committed refresh lock is sent once by the process that proposed it", () => {
     const bench = new Bench("b", LOGGED_IN)
 
     expect(typesOf(bench.commit(turn("b"), true))).toEqual(["spend"])
     expect(bench.step({ type: "wake" })).toEqual([])
   })
 
-  test("a turn that an earlier process proposed is judged, and never sent", () => {
+  test("a refresh lock that an earlier process proposed is judged, and never sent", () => {
     const applied = new Bench("b", LOGGED_IN)
     const restored = new Bench("b", genesis("cluster", MEMBERS))
     const opened = new Bench("b", state(KEYS, LOGIN, turn("b")), null)
@@ -51,13 +51,13 @@ describe("a member's own turn", () => {
     expect(typesOf(opened.step({ type: "wake" }))).toEqual(["judge"])
   })
 
-  test("another member's turn is neither sent nor judged", () => {
+  test("another member's refresh lock is neither sent nor judged", () => {
     expect(new Bench("b", LOGGED_IN).commit(turn("c"))).toEqual([])
   })
 
-  // The member's courier may still be sending the request. Under `reject` a second turn would then
-  // use up the only resend that is allowed.
-  test("a member replaces its own turn if it is in doubt, and not because it is silent", () => {
+  // The member's refresh worker may still be sending the request. Under `reject` a second refresh
+  // lock would then use up the only resend that is allowed.
+  test("a member replaces its own refresh lock if it is in doubt, and not because it is silent", () => {
     const bench = new Bench("b", MULTI)
     bench.commit(turn("b"), true)
     bench.demand()
@@ -72,7 +72,7 @@ describe("a member's own turn", () => {
     ])
   })
 
-  test("a turn whose courier is at work is judged again after a moment", () => {
+  test("a refresh lock whose refresh worker is at work is judged again after a moment", () => {
     const bench = new Bench("b", LOGGED_IN)
     bench.commit(turn("b"), false)
 
@@ -82,7 +82,7 @@ describe("a member's own turn", () => {
     expect(typesOf(bench.step({ type: "wake" }))).toEqual(["judge"])
   })
 
-  test("the outcome of a turn is proposed again if the log refused the proposal", () => {
+  test("the outcome of a refresh lock is proposed again if the log rejected the proposal", () => {
     const bench = new Bench("b", LOGGED_IN)
     bench.commit(turn("b"), true)
     const entry = result(2, { by: "b" }) as ResultEntry
@@ -97,7 +97,7 @@ describe("a member's own turn", () => {
     expect(bench.commit(entry)).toEqual([])
   })
 
-  test("a turn in doubt is reported once, and then waits for its record", () => {
+  test("a refresh lock in doubt is reported once, and then waits for its record", () => {
     const bench = new Bench("b", LOGGED_IN)
     bench.commit(turn("b"), true)
     const entry = report(bench.open, DOUBT, "b") as
@@ -111,7 +111,7 @@ describe("a member's own turn", () => {
     expect(bench.demand(true)).toEqual([])
   })
 
-  test("a turn that ended before its pair arrived does not cost the pair", () => {
+  test("a refresh lock that ended before its pair arrived does not cost the pair", () => {
     const bench = new Bench("b", LOGGED_IN)
     bench.commit(turn("b"), true)
     const number = bench.open
@@ -126,7 +126,7 @@ describe("a member's own turn", () => {
   })
 })
 
-describe("a member's own turn whose request did not leave", () => {
+describe("a member's own refresh lock whose request did not leave", () => {
   const unsent = (policy: Parameters<typeof provider>[0], fallback: "proof" | "never"): Bench => {
     const bench = new Bench("b", state(KEYS, provider(policy), LOGIN), "a", { fallback })
     bench.step({ type: "caught-up" })
@@ -140,7 +140,7 @@ describe("a member's own turn whose request did not leave", () => {
   }
 
   test.each(["strict", "idempotent", "confirm"] as const)(
-    "an unsent turn is sent again without a leader under %s, where no other member can take it over yet",
+    "an unsent refresh lock is sent again without a leader under %s, where no other member can take it over yet",
     (type) => {
       expect(withoutType(unsent({ type }, "proof").step({ type: "wake" }), "send")).toMatchObject([
         { type: "spend", consent: false },
@@ -149,7 +149,7 @@ describe("a member's own turn whose request did not leave", () => {
   )
 
   test.each(["multi-use", "reject"] as const)(
-    "an unsent turn is judged, not sent again, under %s",
+    "an unsent refresh lock is judged, not sent again, under %s",
     (type) => {
       const bench = new Bench("b", state(KEYS, provider({ type }), LOGIN, turn("b")))
       bench.step({ type: "caught-up" })
@@ -160,7 +160,7 @@ describe("a member's own turn whose request did not leave", () => {
     },
   )
 
-  test("an unsent turn is judged if the provider is unknown", () => {
+  test("an unsent refresh lock is judged if the provider is unknown", () => {
     const bench = new Bench("b", state(KEYS, LOGIN, turn("b")))
     bench.step({ type: "caught-up" })
     bench.step({ type: "leader", leader: null })
@@ -169,7 +169,7 @@ describe("a member's own turn whose request did not leave", () => {
     expect(typesOf(bench.step({ type: "unsent", turn: own, cause: "x" }))).toEqual(["judge"])
   })
 
-  test("an unsent turn is reported with its number", () => {
+  test("an unsent refresh lock is reported with its number", () => {
     const bench = unsent({ type: "strict" }, "proof")
     bench.step({ type: "leader", leader: "c" })
     const entry = report(bench.open, UNSPENT, "b") as ReportEntry
@@ -179,7 +179,7 @@ describe("a member's own turn whose request did not leave", () => {
     ])
   })
 
-  test("an unsent turn is judged once a leader is heard", () => {
+  test("an unsent refresh lock is judged once a leader is heard", () => {
     const bench = unsent({ type: "strict" }, "proof")
 
     expect(bench.step({ type: "leader", leader: "c" })).toMatchObject([
@@ -187,7 +187,7 @@ describe("a member's own turn whose request did not leave", () => {
     ])
   })
 
-  test("an unsent turn is not sent again if the application forbids refreshes without a quorum", () => {
+  test("an unsent refresh lock is not sent again if the application forbids refreshes without a quorum", () => {
     expect(
       typesOf(withoutType(unsent({ type: "strict" }, "never").step({ type: "wake" }), "send")),
     ).toEqual([])
@@ -204,7 +204,7 @@ describe("the user's consent", () => {
     expect(typesOf(withoutType(bench.step({ type: "wake" }), "send"))).toEqual([])
   })
 
-  test("the user's consent replaces another member's open turn, under any policy", () => {
+  test("the user's consent replaces another member's open refresh lock, under any policy", () => {
     const bench = new Bench("b", state(KEYS, provider({ type: "strict" }), LOGIN, turn("c")))
 
     expect(bench.step({ type: "consent" })).toEqual([
@@ -215,9 +215,9 @@ describe("the user's consent", () => {
     ])
   })
 
-  // Once the request was sent, and sent again when its answer was lost. The user had accepted the
+  // Once the request was sent, and sent again when its response was lost. The user had accepted the
   // risk of the first request only.
-  test("the user's consent allows one request: its turn is not sent again if it is in doubt", () => {
+  test("the user's consent allows one request: its refresh lock is not sent again if it is in doubt", () => {
     for (const consent of [true, false]) {
       const bench = new Bench("b", STRICT)
       bench.step({ type: "consent" })
@@ -231,7 +231,7 @@ describe("the user's consent", () => {
     }
   })
 
-  test("the user's consent does not resend a refused token, or one whose successor is in the journal", () => {
+  test("the user's consent does not resend a rejected token, or one whose successor is in the journal", () => {
     const bench = new Bench("b", state(KEYS, provider({ type: "strict" }), LOGIN, turn("c")))
     bench.step({ type: "found-pairs", results: [resultOfB(2)] })
     const refused = { cause: "invalid_grant", atMs: 1, suspects: ["c"] }
@@ -240,7 +240,7 @@ describe("the user's consent", () => {
     expect(new Bench("b", { ...STRICT, refused }).step({ type: "consent" })).toEqual([])
   })
 
-  test("the user's consent opens a turn although Retry-After has not passed", () => {
+  test("the user's consent opens a refresh lock although Retry-After has not passed", () => {
     const told = {
       type: "retry-later",
       cause: "http_429",
@@ -259,7 +259,7 @@ describe("the user's consent", () => {
     ])
   })
 
-  test("the user's consent resends the member's own turn in doubt at once", () => {
+  test("the user's consent resends the member's own refresh lock in doubt at once", () => {
     const bench = new Bench("b", STRICT)
     bench.commit(turn("b"), true)
     bench.commit(report(bench.open, DOUBT, "b"))
@@ -278,7 +278,7 @@ describe("the user's consent", () => {
     expect(bench.demand()).toEqual([{ type: "propose", key: "take 1.2.-", entry: turn("b", 2) }])
   })
 
-  test("the user's consent after a final verdict sends the refresh token once, without a turn", () => {
+  test("the user's consent after a final verdict sends the refresh token once, without a refresh lock", () => {
     const dead = state(KEYS, LOGIN, turn(), report(3, REJECTED))
     const bench = new Bench("b", dead)
 
@@ -293,11 +293,11 @@ describe("the user's consent", () => {
   })
 })
 
-describe("a refused refresh token", () => {
+describe("a rejected refresh token", () => {
   const refused = { ...MULTI, refused: { cause: "invalid_grant", atMs: 1, suspects: ["b"] } }
   const vouch = { type: "vouch", member: "b", epoch: 1, generation: 1 } as const
 
-  test("a member that may have used a refused token declares that it has no newer pair, once it has caught up", () => {
+  test("a member that may have used a rejected token declares that it has no newer pair, once it has caught up", () => {
     const bench = new Bench("b", refused)
 
     expect(bench.step({ type: "wake" })).toEqual([])
@@ -310,7 +310,7 @@ describe("a refused refresh token", () => {
     expect(typesOf(bench.step({ type: "wake" }))).toEqual(["vouch"])
   })
 
-  test("a member that has the successor of a refused token proposes it instead of denying it", () => {
+  test("a member that has the successor of a rejected token proposes it instead of denying it", () => {
     const bench = new Bench("b", refused)
     bench.step({ type: "found-pairs", results: [resultOfB(2)] })
     bench.step({ type: "proposal-ended", key: "kept 1.2", result: "refused" })
@@ -318,7 +318,7 @@ describe("a refused refresh token", () => {
     expect(bench.step({ type: "caught-up" })).toEqual([])
   })
 
-  test("a member that cannot have used a refused token, or has no leader, declares nothing", () => {
+  test("a member that cannot have used a rejected token, or has no leader, declares nothing", () => {
     for (const [self, of, leader] of [
       ["c", refused, "a"],
       ["b", refused, null],

@@ -112,7 +112,7 @@ describe("a member that hears no leader and needs a pair", () => {
     )
   })
 
-  test("a member that is alone and whose client was refused refreshes again on a forced demand", () => {
+  test("a member that is alone and whose client was rejected refreshes again on a forced demand", () => {
     const bench = memberAlone()
     bench.demand(true)
     const end = { type: "misconfigured", cause: "invalid_client" } as const
@@ -123,7 +123,7 @@ describe("a member that hears no leader and needs a pair", () => {
     expect(withoutType(bench.demand(true), "send")).toEqual([spendEffect(1)])
   })
 
-  test("a member that is alone does not send a token that its journal shows as refused", () => {
+  test("a member that is alone does not send a token that its journal shows as rejected", () => {
     const bench = memberAlone()
     bench.step({ type: "refused", lineage: "1.1", cause: "invalid_grant" })
 
@@ -220,7 +220,7 @@ describe("a pair that was received without a quorum", () => {
     expect(bench.planner.uncommittedPair).toBeNull()
   })
 
-  test("a pair received without a quorum is not refreshed with a turn before the log has it", () => {
+  test("a pair received without a quorum is not refreshed with a refresh lock before the log has it", () => {
     const bench = memberAlone()
     bench.step({ type: "found-pairs", results: [resultOfB(2)] })
     bench.step({ type: "demand", epoch: 1, generation: 2, force: true })
@@ -320,7 +320,7 @@ describe("between members without a leader", () => {
   })
 })
 
-test("another member's open turn is looked at again when it may be replaced", () => {
+test("another member's open refresh lock is looked at again when it may be replaced", () => {
   const bench = new Bench("b", MULTI)
   bench.commit(turn("c"))
   bench.demand()
@@ -332,7 +332,7 @@ test("another member's open turn is looked at again when it may be replaced", ()
   ])
 })
 
-test("a restored snapshot restarts the waiting times of its turns and demands", () => {
+test("a restored snapshot restarts the waiting times of its refresh locks and demands", () => {
   const bench = new Bench("b", MULTI)
   bench.demand()
   bench.now = 60_000

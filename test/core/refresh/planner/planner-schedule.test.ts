@@ -79,7 +79,7 @@ describe("the schedule", () => {
     expect(typesOf(bench.step({ type: "wake" }))).toEqual(["propose"])
   })
 
-  test("a scheduled refresh does not retry a refused client, and does not cancel the user's retry", () => {
+  test("a scheduled refresh does not retry a rejected client, and does not cancel the user's retry", () => {
     const told = { type: "misconfigured", cause: "invalid_client", atMs: 1 } as const
     const refused = state(KEYS, LOGIN, turn(), report(3, told))
     const idle = new Bench("a", refused)

@@ -17,20 +17,20 @@ import {
 import { Bench, KEYS, LOGGED_IN, OWNER_ONLY, typesOf, WALL } from "./bench.ts"
 
 describe("a demand", () => {
-  test("a demand on the leader makes it ask for a turn", () => {
+  test("a demand on the leader makes it ask for a refresh lock", () => {
     const bench = new Bench("a", LOGGED_IN)
 
     expect(bench.demand()).toEqual([{ type: "propose", key: "take 1.1.-", entry: turn("a") }])
   })
 
-  test("a demand on a follower makes it ask for a turn as well", () => {
+  test("a demand on a follower makes it ask for a refresh lock as well", () => {
     const bench = new Bench("b", LOGGED_IN)
 
     expect(bench.demand()).toEqual([{ type: "propose", key: "take 1.1.-", entry: turn("b") }])
     expect(bench.demand()).toEqual([])
   })
 
-  test("a demand on a member that may not refresh goes to the leader, again each second, until a turn opens", () => {
+  test("a demand on a member that may not refresh goes to the leader, again each second, until a refresh lock opens", () => {
     const bench = new Bench("d", OWNER_ONLY)
     const message = { type: "demand", epoch: 1, generation: 1 }
 
@@ -53,7 +53,7 @@ describe("a demand", () => {
     expect(typesOf(bench.demand())).toEqual(["send"])
   })
 
-  test("a demand without a leader asks the peers for a newer pair, and asks for a turn once a leader is heard", () => {
+  test("a demand without a leader asks the peers for a newer pair, and asks for a refresh lock once a leader is heard", () => {
     const bench = new Bench("b", LOGGED_IN, null)
     const message = { type: "ask", epoch: 1, generation: 1 }
 
@@ -124,7 +124,7 @@ describe("a demand", () => {
     expect(new Bench("a", state(KEYS, LOGIN, turn(), report(3, REJECTED))).demand()).toEqual([])
   })
 
-  test("a demand has no effect while the client is refused, unless it is forced", () => {
+  test("a demand has no effect while the client is rejected, unless it is forced", () => {
     const told = { type: "misconfigured", cause: "invalid_client", atMs: 1 } as const
     const bench = new Bench("a", state(KEYS, LOGIN, turn(), report(3, told)))
 
@@ -133,7 +133,7 @@ describe("a demand", () => {
   })
 })
 
-describe("an offer of the turn", () => {
+describe("an offer of the refresh lock", () => {
   const asked = (from: MemberId): PlannerInput => ({
     type: "message",
     from,
@@ -169,7 +169,7 @@ describe("an offer of the turn", () => {
     expect(bench.step({ type: "message", from: "b", message: other })).toEqual([])
   })
 
-  test("an offer excludes others for two seconds, or until a turn opens", () => {
+  test("an offer excludes others for two seconds, or until a refresh lock opens", () => {
     const bench = new Bench("a", LOGGED_IN)
     bench.step(asked("c"))
     bench.commit({ type: "remove", member: "c", holderIsGone: true })
@@ -178,7 +178,7 @@ describe("an offer of the turn", () => {
     bench.commit(turn("b"))
     const keys = keySet(2, ["a"])
     bench.commit({ type: "remove", member: "b", holderIsGone: true, keys })
-    // The leader `a` is the only member left, so it proposes the turn itself.
+    // The leader `a` is the only member left, so it proposes the refresh lock itself.
     expect(typesOf(bench.step(asked("b")))).toEqual(["propose"])
   })
 
@@ -213,7 +213,7 @@ describe("an offer of the turn", () => {
     expect(new Bench("b", LOGGED_IN).step(asked("c"))).toEqual([])
   })
 
-  test("an offer makes its receiver ask for a turn, if it came from the leader", () => {
+  test("an offer makes its receiver ask for a refresh lock, if it came from the leader", () => {
     const bench = new Bench("b", LOGGED_IN)
 
     expect(bench.step({ type: "message", from: "c", message: offer })).toEqual([])
@@ -222,7 +222,7 @@ describe("an offer of the turn", () => {
     ])
   })
 
-  test("an offer lapses when a turn opens, and is not accepted after that turn has failed", () => {
+  test("an offer lapses when a refresh lock opens, and is not accepted after that refresh lock has failed", () => {
     const bench = new Bench("b", LOGGED_IN)
     bench.step({ type: "message", from: "a", message: offer })
     bench.commit(turn("c"))

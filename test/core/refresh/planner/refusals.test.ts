@@ -1,5 +1,5 @@
 /**
- * When the next attempt is made after the server has refused a refresh, but not because of the
+ * When the next attempt is made after the server has rejected a refresh, but not because of the
  * refresh token.
  */
 
@@ -23,7 +23,7 @@ const OFFICE = "offic"
 const LOGGED_IN = state(LOGIN)
 const END_MS = LOGGED_IN.pair === null ? 0 : expiresAtMs(LOGGED_IN.pair)
 
-/** Returns the state after the server has refused once more, at `atMs`. */
+/** Returns the state after the server has rejected once more, at `atMs`. */
 function refused(
   before: ClusterState,
   atMs: number,
@@ -39,7 +39,7 @@ function untilMs(after: ClusterState, view: Partial<RefusalView> = {}): number |
   return refusedUntilMs(after, { network: CAFE, force: false, nowMs: 0, pausedUntilMs, ...view })
 }
 
-describe("attempts after a refusal that says nothing against the refresh token", () => {
+describe("attempts after a rejection that says nothing against the refresh token", () => {
   test("the first attempt comes when the access token ends, then four more an hour apart, and then one a day", () => {
     let now = refused(LOGGED_IN, END_MS - 1_000)
     expect(untilMs(now)).toBe(END_MS + 1_000)
@@ -54,7 +54,7 @@ describe("attempts after a refusal that says nothing against the refresh token",
     expect(pauses).toEqual([HOUR_MS, HOUR_MS, HOUR_MS, HOUR_MS, day, day, day])
   })
 
-  test("after an unclear refusal, the backoff grows from a minute to a day", () => {
+  test("after an unclear rejection, the backoff grows from a minute to a day", () => {
     let now = LOGGED_IN
     const minutes = []
     for (let atMs = END_MS + 1_000; minutes.length < 9; atMs = untilMs(now) ?? 0) {
@@ -80,13 +80,13 @@ describe("attempts after a refusal that says nothing against the refresh token",
     expect(untilMs(offline, view)).toBe(END_MS + 6_000)
   })
 
-  test("a device in another network tries at once, and after its refusal once an hour", () => {
+  test("a device in another network tries at once, and after its rejection once an hour", () => {
     const once = refused(LOGGED_IN, END_MS - 1_000)
     const twice = refused(once, END_MS - 500, OFFICE)
 
     expect(untilMs(once, { network: OFFICE })).toBe(-Infinity)
     expect(untilMs(twice, { network: "home1" })).toBe(END_MS)
-    // The device that was refused first does not count as one elsewhere.
+    // The device that was rejected first does not count as one elsewhere.
     expect(untilMs(twice, { network: CAFE })).toBe(END_MS + 1_000)
   })
 

@@ -4,14 +4,14 @@ import type { PlannerInput } from "../../../../src/core/refresh/planner/types.ts
 import { LOGIN, report, state, turn, UNSPENT } from "../fixtures.ts"
 import { Bench, KEYS, typesOf } from "./bench.ts"
 
-describe("a refused client", () => {
+describe("a rejected client", () => {
   const told = { type: "misconfigured", cause: "invalid_client", atMs: 1 } as const
   const refused = state(KEYS, LOGIN, turn(), report(3, told))
 
   test.each<[string, PlannerInput]>([
     ["insists", { type: "demand", epoch: 1, generation: 1, force: true }],
     ["accepts the cost", { type: "consent" }],
-  ])("a refused client is tried once each time that a person %s", (_, insists) => {
+  ])("a rejected client is tried once each time that a person %s", (_, insists) => {
     const bench = new Bench("a", refused)
     const attempt = (): void => {
       expect(typesOf(bench.step(insists))).toEqual(["propose"])
@@ -29,7 +29,7 @@ describe("a refused client", () => {
     attempt()
   })
 
-  test("a refused client is tried at once for the user, however many failures there were", () => {
+  test("a rejected client is tried at once for the user, however many failures there were", () => {
     const often = Array.from({ length: 9 }, (_, count) => [turn(), report(2 * count + 3, UNSPENT)])
     const bench = new Bench("a", state(KEYS, LOGIN, ...often.flat(), turn()))
     bench.commit(report(bench.open, told))
@@ -37,7 +37,7 @@ describe("a refused client", () => {
     expect(typesOf(bench.demand(true))).toEqual(["propose"])
   })
 
-  test("a forced demand is carried out after an earlier process's attempt turns out to be refused", () => {
+  test("a forced demand is carried out after an earlier process's attempt turns out to be rejected", () => {
     const bench = new Bench("a", state(KEYS, LOGIN, turn()))
     bench.demand(true)
 

@@ -40,7 +40,7 @@ const from = (
   nowMs = 0,
 ): number | null => resendFromMs(policy, lockInDoubt(changes), HEAD, lastResort, nowMs)
 
-describe("the holder of a turn in doubt sends a second request", () => {
+describe("the holder of a refresh lock in doubt sends a second request", () => {
   test("under strict the holder sends a second request only as the last resort, just before the token ends", () => {
     expect(from({ type: "strict" }, {}, "resend")).toBe(ENDS - 60_000)
     expect(from({ type: "strict" }, { sinceMs: ENDS }, "resend")).toBe(ENDS + REQUEST_LIFE_MS)
@@ -48,14 +48,14 @@ describe("the holder of a turn in doubt sends a second request", () => {
   })
 
   // Found by the model in 13 steps, and by the simulator: the first request can still arrive ten
-  // seconds after its courier has ended.
+  // seconds after its refresh worker has ended.
   test("under confirm the holder sends a second request once its first one can no longer arrive", () => {
     const confirm = { type: "confirm" } as const
 
     expect(from(confirm)).toBe(1_000 + REQUEST_LIFE_MS)
     expect(from(confirm, { sentAtMs: null })).toBe(1_000 + REQUEST_LIFE_MS)
-    // Found by the simulator, seed 4586: the machine slept after the courier had started, and
-    // before it sent its first byte.
+    // Found by the simulator, seed 4586: the machine slept after the refresh worker had started,
+    // and before it sent its first byte.
     expect(from(confirm, { sinceMs: 20_000 })).toBe(15_500 + REQUEST_LIFE_MS)
     expect(from(confirm, { sinceMs: 200_000 })).toBe(210_000)
   })
@@ -82,7 +82,7 @@ describe("the holder of a turn in doubt sends a second request", () => {
     expect(from(GRACE, {}, "resend", 45_500)).toBe(lastResort)
     expect(from(GRACE, { sentAtMs: null }, "resend")).toBe(lastResort)
     expect(from(GRACE, { sentAtMs: null })).toBeNull()
-    // The courier gave up only after the grace window had ended.
+    // The refresh worker gave up only after the grace window had ended.
     expect(from(GRACE, { sinceMs: 40_000 }, "resend")).toBe(lastResort)
   })
 
@@ -95,7 +95,7 @@ describe("the holder of a turn in doubt sends a second request", () => {
     },
   )
 
-  // A login was lost for good because the server had failed for three minutes.
+  // A login was lost permanently because the server had failed for three minutes.
   test("under strict a holder that has all its requests in its journal goes on after the access token has ended", () => {
     const policy = { type: "strict" } as const
     const next = (givenUpMs: number, changes: Partial<Doubt> = {}): number | null => {
@@ -145,31 +145,31 @@ describe("the holder of a turn in doubt sends a second request", () => {
   )
 })
 
-describe("another member takes over an open turn", () => {
+describe("another member takes over an open refresh lock", () => {
   const open = (policy: ReplayPolicy, ...more: readonly LogEntry[]): number | null =>
     replaceableAtMs(state(provider(policy), LOGIN, turn("a"), ...more), 2_000)
 
   test.each([{ type: "strict" }, { type: "confirm" }, GRACE] as const)(
-    "no other member takes over an open turn under $type",
+    "no other member takes over an open refresh lock under $type",
     (policy) => {
       expect(open(policy, report(3, DOUBT))).toBeNull()
     },
   )
 
-  test("a turn in doubt can be taken over at once where a second use is harmless, and any other after its time", () => {
+  test("a refresh lock in doubt can be taken over at once where a second use is harmless, and any other after its time", () => {
     expect(open({ type: "multi-use" }, report(3, DOUBT))).toBe(5)
     expect(open({ type: "idempotent" }, report(3, DOUBT))).toBe(5)
     expect(open({ type: "multi-use" })).toBe(17_000)
   })
 
-  test("under reject a turn can be taken over once, after the first request had time to arrive, and again if that answer is lost, too", () => {
+  test("under reject a refresh lock can be taken over once, after the first request had time to arrive, and again if that answer is lost, too", () => {
     expect(open({ type: "reject" }, report(3, DOUBT))).toBe(10_005)
     expect(open({ type: "reject" }, turn("b", 1, 3))).toBeNull()
     const lost = [turn("b", 1, 3), { ...report(4, DOUBT), holder: "b" }] as const
     expect(open({ type: "reject" }, ...lost)).toBe(5 + REQUEST_LIFE_MS)
   })
 
-  test("nothing can be taken over without an open turn and a known provider", () => {
+  test("nothing can be taken over without an open refresh lock and a known provider", () => {
     expect(replaceableAtMs(state(provider({ type: "multi-use" }), LOGIN), 0)).toBeNull()
     expect(replaceableAtMs(state(LOGIN, turn("a")), 0)).toBeNull()
   })
@@ -184,7 +184,7 @@ describe("when the next request can end the doubt", () => {
     there = "a",
   ) => nextResendMs(told(policy), (id) => id === there, lastResort, wallMs)
 
-  test("another member can take the turn over where a second use is harmless, whether or not the holder is there", () => {
+  test("another member can take the refresh lock over where a second use is harmless, whether or not the holder is there", () => {
     expect(next({ type: "multi-use" }, 9_999_999, "ask", "b")).toBe(5)
     expect(next({ type: "confirm" }, 0)).toBe(5 + REQUEST_LIFE_MS)
     expect(next({ type: "confirm" }, 0, "ask", "b")).toBeNull()
@@ -199,7 +199,7 @@ describe("when the next request can end the doubt", () => {
     expect(next({ type: "strict" }, 0, "ask")).toBeNull()
   })
 
-  test("no request follows without a login, a known provider or a turn", () => {
+  test("no request follows without a login, a known provider or a refresh lock", () => {
     const open = told({ type: "multi-use" })
     const bare = [{ pair: null }, { provider: null }, { turn: null }]
 
@@ -237,13 +237,14 @@ describe("turns in doubt in the log", () => {
     expect(unseen.state.turn?.doubt?.spent).toBe(false)
   })
 
-  test("a refusal after a doubt ends the login, since only the holder can have used the token", () => {
+  test("a rejection after a doubt ends the login, since only the holder can have used the token", () => {
     expect(apply(before, report(2, REJECTED), { index: 9, signed: true }).state.dead).not.toBeNull()
   })
 })
 
 /**
- * Returns how a courier sends the token a second time if it gets no answer, or null if it must not.
+ * Returns how a refresh worker sends the token a second time if it gets no response, or null if it
+ * must not.
  */
 const again = (replayPolicy: ReplayPolicy, spenders: readonly string[] = []): unknown =>
   secondSend({
@@ -267,11 +268,11 @@ test.each<[ReplayPolicy, unknown]>([
   [{ type: "idempotent" }, HARMLESS],
   [{ type: "reject" }, HARMLESS],
 ])(
-  "under %j a courier that hears nothing sends the token again as the policy allows",
+  "under %j a refresh worker that hears nothing sends the token again as the policy allows",
   (policy, how) => expect(again(policy)).toEqual(how),
 )
 
-test("a courier sends no token twice if the policy is unknown, or if another member may have used the token", () => {
+test("a refresh worker sends no token twice if the policy is unknown, or if another member may have used the token", () => {
   expect(secondSend({ provider: null, spenders: [] })).toBeNull()
   expect(again({ type: "reject" }, ["b.0"])).toBeNull()
 })

@@ -40,7 +40,7 @@ function retryTimesAfter(
 
 /**
  * The random pause of member `a` after this many failures in a row. Its seed is the time at which
- * the turns were asked for.
+ * the refresh locks were asked for.
  */
 const pause = (failures: number): number =>
   backoffMs(failures, seededRandom(seedOf(`a ${ASKED_MS}`)))
@@ -87,7 +87,7 @@ describe("the time until the next attempt", () => {
     expect(read(0)).toBe(pause(7))
     expect(read(1_000)).toBe(pause(7) - 1_000)
     expect(read(60_000)).toBeNull()
-    // The member that asked for the turn had a clock that was an hour ahead.
+    // The member that asked for the refresh lock had a clock that was an hour ahead.
     expect(read(-HOUR)).toBe(pause(7))
   })
 
@@ -280,7 +280,7 @@ describe("the time of a doubt", () => {
     })
   })
 
-  test("a doubt that is reported again keeps its first time, and a doubt about another turn has its own", () => {
+  test("a doubt that is reported again keeps its first time, and a doubt about another refresh lock has its own", () => {
     const ahead = told(WALL + 4 * HOUR, null)
     const other: ClusterState = {
       ...ahead,
@@ -310,10 +310,10 @@ describe("the time of a doubt", () => {
   })
 })
 
-describe("the time until an open turn may be replaced", () => {
+describe("the time until an open refresh lock may be replaced", () => {
   const open = state(provider({ type: "multi-use" }), LOGIN, turn("b"))
 
-  test("an open turn may be replaced fifteen seconds after it was heard of", () => {
+  test("an open refresh lock may be replaced fifteen seconds after it was heard of", () => {
     const waits = retryTimesAfter([100, open])
 
     expect(waits.replaceableFrom(open, at(200))).toBe(15_100)
@@ -322,7 +322,7 @@ describe("the time until an open turn may be replaced", () => {
     expect(waits.replaceableFrom(renamed, at(5_000))).toBe(15_100)
   })
 
-  test("each open turn has its own time until it may be replaced", () => {
+  test("each open refresh lock has its own time until it may be replaced", () => {
     const next = state(provider({ type: "multi-use" }), LOGIN, turn("b"), turn("c", 1, 3))
 
     expect(retryTimesAfter([100, open], [9_000, next]).replaceableFrom(next, at(9_000))).toBe(
@@ -330,14 +330,14 @@ describe("the time until an open turn may be replaced", () => {
     )
   })
 
-  test("an open turn in doubt may be replaced as soon as the doubt was heard of", () => {
+  test("an open refresh lock in doubt may be replaced as soon as the doubt was heard of", () => {
     const told = { ...DOUBT, atMs: WALL + 4 * HOUR }
     const doubt = state(provider({ type: "multi-use" }), LOGIN, turn("b"), report(3, told, "b"))
 
     expect(retryTimesAfter([50, open], [100, doubt]).replaceableFrom(doubt, at(300))).toBe(100)
   })
 
-  test("an open turn may never be replaced where a second use can end the login", () => {
+  test("an open refresh lock may never be replaced where a second use can end the login", () => {
     const strict = state(provider({ type: "strict" }), LOGIN, turn("b"))
 
     expect(retryTimesAfter([100, strict]).replaceableFrom(strict, at(HOUR))).toBe(Infinity)

@@ -84,7 +84,7 @@ test("a pair that is being replaced sets no timer", () => {
   expect(schedule.renewsAt).toBe(null)
 })
 
-test("members ask for a turn one after the other between 60 and 75 percent of the token's life, the leader first", () => {
+test("members ask for a refresh lock one after the other between 60 and 75 percent of the token's life, the leader first", () => {
   const members = ["a", "b", "c", "d", "e"].map((id) => member(id))
   const issued = { issuedAtMs: START, lifetimeMs: 60 * MINUTE, refreshLifetimeMs: null }
   for (let seed = 0; seed < 200; seed += 1) {
@@ -99,7 +99,7 @@ test("members ask for a turn one after the other between 60 and 75 percent of th
   }
 })
 
-test("every member has its own time to ask for a turn, also without a leader", () => {
+test("every member has its own time to ask for a refresh lock, also without a leader", () => {
   const members = ["a", "b", "c"].map((id) => member(id))
 
   const ranks = members.map(({ id }) => queueRankOf(id, null, members).rank)

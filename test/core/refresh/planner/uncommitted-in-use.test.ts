@@ -47,8 +47,8 @@ describe("a pair that this member received without a quorum", () => {
     }
   })
 
-  // A member refreshed while it was alone, and the answer came when it had a leader again. It then
-  // went back to the committed pair, whose access token had ended.
+  // A member refreshed while it was alone, and the response came when it had a leader again. It
+  // then went back to the committed pair, whose access token had ended.
   test("an uncommitted pair is not taken into use while a leader is heard", () => {
     for (const lineage of ["1.3", "1.2"]) {
       const ahead = new PairInUse()

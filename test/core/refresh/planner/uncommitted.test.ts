@@ -46,7 +46,7 @@ test("an uncommitted pair follows its parent only, and of several the last one c
   expect(chain.successorOf(pair(1))?.pair.lineage).toBe("second")
 })
 
-test("an uncommitted pair that the log refuses is dropped, and others with the same parent are kept", () => {
+test("an uncommitted pair that the log rejects is dropped, and others with the same parent are kept", () => {
   const chain = new UncommittedPairs()
   const [first, second] = ["first", "second"].map((lineage) => link(pair(2, { lineage })))
   for (const one of [first, second]) if (one !== undefined) chain.keep(one)

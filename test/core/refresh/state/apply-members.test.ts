@@ -13,14 +13,14 @@ const STRICT = provider({ type: "strict" })
 describe("members, keys and provider", () => {
   const removal = (member: string): LogEntry => ({ type: "remove", member, holderIsGone: true })
 
-  test("removing the holder of a turn ends the turn, and records that it may have sent the token", () => {
+  test("removing the holder of a refresh lock ends the refresh lock, and records that it may have sent the token", () => {
     const after = state(LOGIN, turn("b"), { type: "remove", member: "b", holderIsGone: true })
 
     expect(after).toMatchObject({ turn: null, spenders: ["b"], removed: ["b"] })
     expect(after.members.map(({ id }) => id)).toEqual(["a", "c"])
   })
 
-  test("the holder of a turn is removed only if the user says that it is gone, or if a second use is harmless", () => {
+  test("the holder of a refresh lock is removed only if the user says that it is gone, or if a second use is harmless", () => {
     const unasked: LogEntry = { type: "remove", member: "b", holderIsGone: false }
 
     expect(refusal(state(LOGIN, turn("b")), unasked)).toBe("holds-turn")
@@ -28,7 +28,7 @@ describe("members, keys and provider", () => {
     expect(state(provider({ type: "reject" }), LOGIN, turn("b"), unasked).removed).toEqual(["b"])
   })
 
-  test("removing another member than the holder leaves the turn open, and removing a stranger is refused", () => {
+  test("removing another member than the holder leaves the refresh lock open, and removing an unknown peer is rejected", () => {
     expect(
       state(LOGIN, turn("b"), { type: "remove", member: "c", holderIsGone: true }).turn?.holder,
     ).toBe("b")
@@ -66,7 +66,7 @@ describe("members, keys and provider", () => {
     expect(refusal(full, removal("b"))).toBe("too-many")
   })
 
-  test("new settings of the same client are accepted, and those of another account are refused", () => {
+  test("new settings of the same client are accepted, and those of another account are rejected", () => {
     const changed = state(STRICT, provider({ type: "reject" }))
 
     expect(changed.provider?.settings.replayPolicy.type).toBe("reject")

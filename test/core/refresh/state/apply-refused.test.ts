@@ -1,4 +1,4 @@
-// Log entries about a refresh token that the server has refused, and about a user who accepts the
+// Log entries about a refresh token that the server has rejected, and about a user who accepts the
 // risk of sending a token again.
 
 import { describe, expect, test } from "vitest"
@@ -21,7 +21,7 @@ import {
 
 const STRICT = provider({ type: "strict" })
 
-describe("a refused refresh token", () => {
+describe("a rejected refresh token", () => {
   const REJECT = provider({ type: "reject" })
   const vouch = (by: string, epoch = 1, generation = 1): LogEntry => ({
     type: "vouch",
@@ -32,7 +32,7 @@ describe("a refused refresh token", () => {
   const mixed = [...MEMBERS, member("d", "owner-only"), member("e", "witness")]
   const told = { cause: "invalid_grant", atMs: 5 }
 
-  test("a refused token makes every other full member a suspect where the first of two uses succeeds", () => {
+  test("a rejected token makes every other full member a suspect where the first of two uses succeeds", () => {
     const before = { ...state(REJECT, LOGIN), members: mixed }
     const open = apply(before, turn("a"), { index: 3, signed: true }).state
 
@@ -42,7 +42,7 @@ describe("a refused refresh token", () => {
     })
   })
 
-  test("a refused token makes a removed holder a suspect once, and its last holder none", () => {
+  test("a rejected token makes a removed holder a suspect once, and its last holder none", () => {
     const removed = state(
       REJECT,
       LOGIN,
@@ -60,7 +60,7 @@ describe("a refused refresh token", () => {
     ).toEqual(["b", "c"])
   })
 
-  test("a refused token makes only earlier holders suspects where a second use ends the login", () => {
+  test("a rejected token makes only earlier holders suspects where a second use ends the login", () => {
     const consent = state(STRICT, LOGIN, turn("b"), turn("a", 1, 3, true), report(4, REJECTED))
 
     expect(consent).toMatchObject({ dead: null, refused: { ...told, suspects: ["b"] } })
@@ -70,7 +70,7 @@ describe("a refused refresh token", () => {
     })
   })
 
-  test("a refused token ends the login once the last suspect has declared that it has no newer pair", () => {
+  test("a rejected token ends the login once the last suspect has declared that it has no newer pair", () => {
     const first = state(REJECT, LOGIN, turn(), report(3, REJECTED), vouch("c"))
     const last = apply(first, vouch("b"), { index: 9, signed: true }).state
 
@@ -78,7 +78,7 @@ describe("a refused refresh token", () => {
     expect(last).toMatchObject({ refused: null, dead: { epoch: 1, generation: 1, ...told } })
   })
 
-  test("a suspect's declaration about a refused token counts once, and for that token only", () => {
+  test("a suspect's declaration about a rejected token counts once, and for that token only", () => {
     const refused = state(REJECT, LOGIN, turn(), report(3, REJECTED), vouch("c"))
 
     expect(refusal(refused, vouch("c"))).toBe("not-a-member")
@@ -89,14 +89,14 @@ describe("a refused refresh token", () => {
     expect(refusal({ ...refused, pair: null }, vouch("b"))).toBe("not-allowed")
   })
 
-  test("a refused token does not end the login if a suspect has its successor", () => {
+  test("a rejected token does not end the login if a suspect has its successor", () => {
     const refused = state(REJECT, LOGIN, turn(), report(3, REJECTED), result(2, { by: "b" }))
 
     expect(refused).toMatchObject({ refused: null, dead: null, spenders: [] })
   })
 })
 
-test("the user's consent replaces an open turn that it names, under any policy", () => {
+test("the user's consent replaces an open refresh lock that it names, under any policy", () => {
   const open = state(STRICT, LOGIN, turn("a"))
 
   expect(refusal(open, turn("b", 1, 3, true))).toBeNull()

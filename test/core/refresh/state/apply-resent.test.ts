@@ -30,14 +30,14 @@ describe("a refresh token that may have been sent twice", () => {
   })
 
   // Found by the model: the replaced holder may be the first to report a result, and it doesn't
-  // know that another turn has sent the token too.
+  // know that another refresh lock has sent the token too.
   test("a token counts as sent twice if a replaced holder answers first", () => {
     const taken = { ...turn("b", 1, 3), atMs: late } as LogEntry
 
     expect(state(REJECT, LOGIN, turn("a"), taken, result(2)).resentAtMs).toBe(late)
   })
 
-  test("a token counts as sent twice if a later turn follows a replaced one", () => {
+  test("a token counts as sent twice if a later refresh lock follows a replaced one", () => {
     const again = { ...turn("c"), atMs: late } as LogEntry
     const open = state(REJECT, LOGIN, turn("a"), turn("b", 1, 3), report(4, UNSPENT, "b"), again)
 
@@ -46,7 +46,7 @@ describe("a refresh token that may have been sent twice", () => {
     expect(after.resentAtMs).toBe(late)
   })
 
-  test("a token counts as sent twice if the holder of its open turn was removed", () => {
+  test("a token counts as sent twice if the holder of its open refresh lock was removed", () => {
     const gone: LogEntry = { type: "remove", member: "b", holderIsGone: true }
 
     expect(state(STRICT, LOGIN, turn("b"), gone, turn("a"), result(2)).resentAtMs).toBe(1_000_000)

@@ -25,7 +25,7 @@ function cluster(): ClusterState {
 }
 
 /**
- * Applies an entry that `by` has signed. Returns why the entry is refused, or null if it takes
+ * Applies an entry that `by` has signed. Returns why the entry is rejected, or null if it takes
  * effect.
  */
 function signed(

@@ -47,7 +47,7 @@ describe("login and logout", () => {
     ],
     ["a parent", { type: "login", pair: pair(1, { parent: "x" }) }, "wrong-parent"],
     ["a stranger", { type: "login", pair: pair(1, { by: "z" }) }, "not-a-member"],
-  ])("a login with %s is refused", (_, entry, why) => {
+  ])("a login with %s is rejected", (_, entry, why) => {
     expect(refusal(genesis("cluster", MEMBERS), entry)).toBe(why)
   })
 
@@ -64,7 +64,7 @@ describe("login and logout", () => {
     expect(after).toMatchObject({ epoch: 2, dead: null, turn: null, failures: 0, retry: null })
   })
 
-  test("a logout ends the epoch, and a later refresh result of it is refused", () => {
+  test("a logout ends the epoch, and a later refresh result of it is rejected", () => {
     const after = state(LOGIN, turn(), { type: "logout", epoch: 1 })
 
     expect(after).toMatchObject({ epoch: 2, pair: null, turn: null })
@@ -72,12 +72,12 @@ describe("login and logout", () => {
     expect(refusal(after, turn())).toBe("no-pair")
   })
 
-  test("a logout of another epoch, or without a login, is refused", () => {
+  test("a logout of another epoch, or without a login, is rejected", () => {
     expect(refusal(state(LOGIN), { type: "logout", epoch: 2 })).toBe("wrong-epoch")
     expect(refusal(genesis("cluster", MEMBERS), { type: "logout", epoch: 0 })).toBe("no-pair")
   })
 
-  test("a refresh result from before a new login is refused", () => {
+  test("a refresh result from before a new login is rejected", () => {
     const after = state(LOGIN, turn(), { type: "login", pair: pair(1, { epoch: 2 }) })
 
     expect(refusal(after, result(2))).toBe("wrong-epoch")
@@ -85,7 +85,7 @@ describe("login and logout", () => {
 })
 
 describe("turns", () => {
-  test("a turn's number is the index of its log entry", () => {
+  test("a refresh lock's number is the index of its log entry", () => {
     const after = state(STRICT, LOGIN, turn("b"))
 
     expect(after.turn).toEqual({
@@ -99,7 +99,7 @@ describe("turns", () => {
     })
   })
 
-  test("no second turn opens while one is open", () => {
+  test("no second refresh lock opens while one is open", () => {
     const open = state(STRICT, LOGIN, turn("b"))
 
     expect(refusal(open, turn("a"))).toBe("turn-open")
@@ -111,12 +111,12 @@ describe("turns", () => {
     ["of a generation that is not the head", turn("a", 2), "wrong-generation"],
     ["by a stranger", turn("z"), "not-a-full-member"],
     ["that replaces one which is not open", turn("a", 1, 7), "not-this-turn"],
-  ])("a turn %s is refused", (_, entry, why) => {
+  ])("a refresh lock %s is rejected", (_, entry, why) => {
     expect(refusal(state(STRICT, LOGIN), entry)).toBe(why)
   })
 
   test.each(["owner-only", "witness"] as const)(
-    "a turn of a member that is %s is refused",
+    "a refresh lock of a member that is %s is rejected",
     (capability) => {
       const members = [...MEMBERS, member("d", capability)]
       const before = apply(genesis("cluster", members), LOGIN, { index: 1, signed: true }).state
@@ -125,24 +125,27 @@ describe("turns", () => {
     },
   )
 
-  test.each(["strict", "confirm"] as const)("under %s no open turn is taken over", (type) => {
-    expect(refusal(state(provider({ type }), LOGIN, turn("a")), turn("b", 1, 3))).toBe(
-      "not-allowed",
-    )
-  })
+  test.each(["strict", "confirm"] as const)(
+    "under %s no open refresh lock is taken over",
+    (type) => {
+      expect(refusal(state(provider({ type }), LOGIN, turn("a")), turn("b", 1, 3))).toBe(
+        "not-allowed",
+      )
+    },
+  )
 
-  test("under grace no open turn is taken over: the first request may still arrive", () => {
+  test("under grace no open refresh lock is taken over: the first request may still arrive", () => {
     const policy = provider({ type: "grace", windowSeconds: 30, answers: "same" })
 
     expect(refusal(state(policy, LOGIN, turn("a")), turn("b", 1, 3))).toBe("not-allowed")
   })
 
-  test("without known provider settings no open turn can be taken over", () => {
+  test("without known provider settings no open refresh lock can be taken over", () => {
     expect(refusal(state(LOGIN, turn("a")), turn("b", 1, 2))).toBe("not-allowed")
   })
 
   test.each(["reject", "multi-use", "idempotent"] as const)(
-    "under %s an open turn can be taken over, and its holder is recorded",
+    "under %s an open refresh lock can be taken over, and its holder is recorded",
     (type) => {
       const after = state(provider({ type }), LOGIN, turn("a"), turn("b", 1, 3))
 
@@ -153,17 +156,17 @@ describe("turns", () => {
     },
   )
 
-  test("a takeover that names another turn than the open one is refused", () => {
+  test("a takeover that names another refresh lock than the open one is rejected", () => {
     const before = state(provider({ type: "reject" }), LOGIN, turn("a"))
 
     expect(refusal(before, turn("b", 1, 2))).toBe("turn-open")
   })
 
-  test("no turn opens after the login has ended", () => {
+  test("no refresh lock opens after the login has ended", () => {
     expect(refusal(state(LOGIN, turn(), report(2, REJECTED)), turn())).toBe("dead")
   })
 
-  test("a new turn clears an earlier Retry-After or refused client", () => {
+  test("a new refresh lock clears an earlier Retry-After or rejected client", () => {
     const waiting = state(
       LOGIN,
       turn(),
@@ -178,13 +181,14 @@ describe("turns", () => {
     )
 
     expect(waiting).toMatchObject({ retry: null, turn: { number: 4 } })
-    // A caller that waits for the new turn must not get the error of the turn before it.
+    // A caller that waits for the new refresh lock must not get the error of the refresh lock
+    // before it.
     expect(fixed).toMatchObject({ misconfigured: null, failures: 0, lastFailure: null })
   })
 })
 
 describe("refresh results", () => {
-  test("a refresh result becomes the current pair, ends the turn and clears all failures", () => {
+  test("a refresh result becomes the current pair, ends the refresh lock and clears all failures", () => {
     const before = state(STRICT, LOGIN, turn(), report(3, UNSPENT), turn(), report(5, DOUBT))
 
     const { state: after, verdict } = apply(before, result(2), { index: 9, signed: true })
@@ -193,7 +197,7 @@ describe("refresh results", () => {
     expect(after).toMatchObject({ pair: { generation: 2 }, turn: null, failures: 0, retry: null })
   })
 
-  test("a refresh result is accepted without an open turn, so that no pair is lost", () => {
+  test("a refresh result is accepted without an open refresh lock, so that no pair is lost", () => {
     expect(refusal(state(LOGIN), result(2))).toBeNull()
   })
 
@@ -209,11 +213,11 @@ describe("refresh results", () => {
     ["that skips a generation", result(3, { parent: "1.1" }), "wrong-generation"],
     ["of another epoch", result(2, { epoch: 2, parent: "1.1" }), "wrong-epoch"],
     ["of a stranger", result(2, { by: "z" }), "not-a-member"],
-  ])("a refresh result %s is refused", (_, entry, why) => {
+  ])("a refresh result %s is rejected", (_, entry, why) => {
     expect(refusal(state(LOGIN), entry)).toBe(why)
   })
 
-  test("a refresh result without its holder's signature is refused", () => {
+  test("a refresh result without its holder's signature is rejected", () => {
     expect(refusal(state(LOGIN), result(2), { signed: false })).toBe("bad-signature")
   })
 
@@ -221,7 +225,7 @@ describe("refresh results", () => {
     expect(refusal(state(LOGIN, result(2)), result(2))).toBe("wrong-generation")
   })
 
-  test("a refresh result of another or an unnamed account is refused", () => {
+  test("a refresh result of another or an unnamed account is rejected", () => {
     const named: LogEntry = { type: "login", pair: pair(1, { subject: "ada" }) }
 
     expect(refusal(state(named), result(2, { subject: "eve" }))).toBe("wrong-identity")
@@ -238,11 +242,11 @@ describe("refresh results", () => {
 })
 
 describe("reports of turns without a result", () => {
-  test("a report of an unspent token ends the turn and counts as a failure", () => {
+  test("a report of an unspent token ends the refresh lock and counts as a failure", () => {
     expect(state(LOGIN, turn(), report(2, UNSPENT))).toMatchObject({ turn: null, failures: 1 })
   })
 
-  test("a turn that was asked for before the server was known to be busy is refused", () => {
+  test("a refresh lock that was asked for before the server was known to be busy is rejected", () => {
     const told = { type: "retry-later", cause: "http_429", notBeforeMs: 77, delayMs: 7 } as const
     const busy = [LOGIN, turn(), report(2, told)]
 
@@ -262,7 +266,7 @@ describe("reports of turns without a result", () => {
     })
   })
 
-  test("a report of a doubt keeps the turn open", () => {
+  test("a report of a doubt keeps the refresh lock open", () => {
     const after = state(LOGIN, turn(), report(2, DOUBT))
 
     expect(after.turn).toMatchObject({
@@ -272,14 +276,14 @@ describe("reports of turns without a result", () => {
     expect(refusal(after, turn("b"))).toBe("turn-open")
   })
 
-  test("a report of a refused token ends the login if only the holder can have used it", () => {
+  test("a report of a rejected token ends the login if only the holder can have used it", () => {
     expect(state(LOGIN, turn(), report(2, REJECTED))).toMatchObject({
       turn: null,
       dead: { epoch: 1, generation: 1, cause: "invalid_grant", atMs: 5 },
     })
   })
 
-  test("a report of a refused token after a takeover does not end the login", () => {
+  test("a report of a rejected token after a takeover does not end the login", () => {
     const before = state(provider({ type: "reject" }), LOGIN, turn("a"), turn("b", 1, 3))
 
     const after = apply(before, report(4, REJECTED, "b"), { index: 9, signed: true }).state
@@ -287,7 +291,7 @@ describe("reports of turns without a result", () => {
     expect(after).toMatchObject({ dead: null, refused: { cause: "invalid_grant" }, turn: null })
   })
 
-  test("no turn opens while another member may have used the refused token", () => {
+  test("no refresh lock opens while another member may have used the rejected token", () => {
     const before = state(provider({ type: "reject" }), LOGIN, turn("a"), turn("b", 1, 3))
     const refused = apply(before, report(4, REJECTED, "b"), { index: 9, signed: true }).state
 
@@ -295,7 +299,7 @@ describe("reports of turns without a result", () => {
     expect(refusal(refused, result(2))).toBeNull()
   })
 
-  test("a report of a refused client stops refreshes without ending the login", () => {
+  test("a report of a rejected client stops refreshes without ending the login", () => {
     const told = { type: "misconfigured", cause: "invalid_client", atMs: 3 } as const
 
     expect(state(LOGIN, turn(), report(2, told))).toMatchObject({
@@ -305,7 +309,7 @@ describe("reports of turns without a result", () => {
     })
   })
 
-  test("a report about another turn, or by another member than its holder, is refused", () => {
+  test("a report about another refresh lock, or by another member than its holder, is rejected", () => {
     const open = state(LOGIN, turn("a"))
 
     expect(refusal(open, report(7, UNSPENT))).toBe("not-this-turn")

@@ -29,11 +29,11 @@ function signedState(...entries: readonly LogEntry[]): ClusterState {
   }, state())
 }
 
-test("a login whose first refresh was refused can go back to its program", () => {
+test("a login whose first refresh was rejected can go back to its program", () => {
   expect(isRefusedUnused(signedState(STRICT, LOGIN, turn(), report(3, REJECTED)))).toBe(true)
 })
 
-test("requests that never reached the server don't keep a refused login from going back", () => {
+test("requests that never reached the server don't keep a rejected login from going back", () => {
   const refused = signedState(
     STRICT,
     LOGIN,
@@ -54,7 +54,7 @@ test.each([
   expect(isRefusedUnused(signedState(...entries))).toBe(false)
 })
 
-test("a refused login stays with the cluster if the audit log no longer tells how it began", () => {
+test("a rejected login stays with the cluster if the audit log no longer tells how it began", () => {
   const refused = signedState(STRICT, LOGIN, turn(), report(3, REJECTED))
 
   expect(isRefusedUnused({ ...refused, ledger: { ...refused.ledger, lines: [] } })).toBe(false)

@@ -61,7 +61,7 @@ test("a recovery keeps the login and its pair, and gives every member a new id",
   expect(members.map(({ id }) => id)).toEqual(["a.7", "b.7", "c.7"])
 })
 
-test("a recovery puts the open turn of a lost member in doubt, as if its token had been sent twice", () => {
+test("a recovery puts the open refresh lock of a lost member in doubt, as if its token had been sent twice", () => {
   const held = recoveredAfter(turn("b")).turn
 
   expect(held).toMatchObject({ holder: "b.7", doubt: { spent: false, sends: 2, sinceMs: 50 } })
@@ -74,7 +74,7 @@ test("a recovery leaves the survivor's own turn to its record, unless its store 
   expect(recovered(before, { ...A, isRestored: true }).turn?.doubt).toMatchObject({ sends: 2 })
 })
 
-test("a token refused after a recovery does not end the login, since a lost member may have used it", () => {
+test("a token rejected after a recovery does not end the login, since a lost member may have used it", () => {
   const taken = folded(recoveredAfter(), turn("a.7"))
   const refused = folded(taken, report(99, REJECTED, "a.7"))
 
@@ -94,7 +94,7 @@ describe("a member that returns after a recovery", () => {
     expect(folded(recoveredAfter(), bequest(2, { epoch: 2 }))).toMatchObject({ epoch: 2 })
   })
 
-  test("a member that returns after a recovery brings the doubt about its own turn", () => {
+  test("a member that returns after a recovery brings the doubt about its own refresh lock", () => {
     for (const next of [
       folded(recoveredAfter(), bequest(5, {}, "c.7")),
       folded(recoveredAfter(), bequest(1, {}, "c.7")),
@@ -117,11 +117,11 @@ describe("a member that returns after a recovery", () => {
     ],
     ["in a cluster that was never recovered", state(STRICT, LOGIN), bequest(5, { by: "b" })],
     ["under its former id", recoveredAfter(), bequest(5, { by: "b" })],
-  ])("a returning member's pair is refused %s", (_, before, entry) => {
+  ])("a returning member's pair is rejected %s", (_, before, entry) => {
     expect(refusal(before, entry)).not.toBeNull()
   })
 
-  test("a returning member's pair is refused without a signature", () => {
+  test("a returning member's pair is rejected without a signature", () => {
     expect(refusal(recoveredAfter(), bequest(5), { signed: false })).toBe("bad-signature")
   })
 })

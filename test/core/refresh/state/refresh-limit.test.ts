@@ -16,7 +16,7 @@ function logOf(...said: readonly (readonly [what: string, atMs: number])[]): Aud
 
 const pairOf = (generation: number): TokenPair => ({ generation, issuedAtMs: 5_000 }) as TokenPair
 
-test("the fifth newest answer of the server decides when a token is replaced on demand", () => {
+test("the fifth newest response of the server decides when a token is replaced on demand", () => {
   const answers = ["result", "misconfigured", "retry-later", "result", "in-doubt", "result"]
   const ledger = logOf(...answers.map((what, at) => [what, at * 1_000] as const))
   const pair = pairOf(4)

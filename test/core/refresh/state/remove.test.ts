@@ -84,7 +84,7 @@ test.each([
   ["that leave out somebody who came meanwhile", keys(2, "a")],
   ["of a number that is taken", keys(1, "a", "c")],
   ["that leave a gap", keys(3, "a", "c")],
-])("new encryption keys %s are refused", (_, next) => {
+])("new encryption keys %s are rejected", (_, next) => {
   expect(refusal(state(FIRST, LOGIN), removal("b", next))).toBe("stale-keys")
 })
 

@@ -30,7 +30,7 @@ describe("a caller's wait for a token", () => {
       "an answer that says why left a doubt",
       { cause: "invalid_target", holder: "a", inDoubtSince: NOW, nextAttemptAt: UNTIL + 1 },
     ],
-  ])("waiting is in vain if %s", (_, status) => {
+  ])("waiting is without success if %s", (_, status) => {
     expect(shouldFailFast({ ...STATUS, ...status }, UNTIL)).toBe(true)
   })
 
@@ -53,7 +53,7 @@ describe("a caller's wait for a token", () => {
   })
 })
 
-test("a refusal by the server is told from a fault on the way to it", () => {
+test("a rejection by the server is told from a fault on the way to it", () => {
   expect(["unauthorized_client", "use_dpop_nonce"].map(permanentFailureOf)).toEqual(
     Array(2).fill("refused"),
   )

@@ -238,11 +238,11 @@ describe("the stage after the token has ended", () => {
     expect(stage(open, { ...late, wallMs: ENDS + 3_614_999 })).toBe("refreshing")
     expect(stage(open, { ...late, wallMs: ENDS + 3_615_000 })).toBe("connecting slow_answer")
     // As long as the holder is connected, the others wait for it, however long that takes. It will
-    // report an answer, or that its courier has ended.
+    // report a response, or that its refresh worker has ended.
     expect(stage(open, { wallMs: ENDS + 900_000 })).toBe("connecting slow_answer")
   })
 
-  test("an absent holder of the turn is named after fifteen seconds", () => {
+  test("an absent holder of the refresh lock is named after fifteen seconds", () => {
     const open = state(LOGIN, turn("b"))
 
     expect(stage(open, { ...nobody, wallMs: ENDS + 14_999 })).toBe("refreshing")
@@ -317,7 +317,7 @@ describe("the time at which a stage changes by itself", () => {
   })
 })
 
-test("the suspects are the members that may have used a refused token, or else the holder of the open turn", () => {
+test("the suspects are the members that may have used a rejected token, or else the holder of the open refresh lock", () => {
   expect(suspectsOf(refused(state(LOGIN, turn("a"))))).toEqual(["b"])
   expect(suspectsOf(state(LOGIN, turn("a")))).toEqual(["a"])
   expect(suspectsOf(state(LOGIN))).toEqual([])

@@ -22,7 +22,7 @@ describe("the preview of a takeover", () => {
     },
   )
 
-  test("a takeover without an open turn is safe with a quorum, and risky without one", () => {
+  test("a takeover without an open refresh lock is safe with a quorum, and risky without one", () => {
     expect(previewTakeOver(state(STRICT, LOGIN), "a", true)).toEqual({ type: "safe" })
     expect(previewTakeOver(state(STRICT, LOGIN), "a", false)).toEqual({
       type: "risky",
@@ -31,7 +31,7 @@ describe("the preview of a takeover", () => {
     })
   })
 
-  test("a takeover of a turn in doubt is risky, also for its holder", () => {
+  test("a takeover of a refresh lock in doubt is risky, also for its holder", () => {
     const doubt = state(STRICT, LOGIN, turn("a"), report(3, DOUBT))
     const risk = { type: "risky", because: "in_doubt", holder: "a" }
 
@@ -39,7 +39,7 @@ describe("the preview of a takeover", () => {
     expect(previewTakeOver(doubt, "b", true)).toEqual(risk)
   })
 
-  test("a takeover of an open turn is risky for all but its holder", () => {
+  test("a takeover of an open refresh lock is risky for all but its holder", () => {
     const open = state(LOGIN, turn("b"))
 
     expect(previewTakeOver(open, "b", false)).toEqual({ type: "safe" })

@@ -1,5 +1,5 @@
-// The profile's socket: what a guest is told, what it may ask for, and what remains of the socket
-// when its host ends.
+// The profile's socket: what an IPC client is told, what it may ask for, and what remains of the
+// socket when its primary process ends.
 
 import { once } from "node:events"
 import { existsSync, mkdirSync, statSync, writeFileSync } from "node:fs"
@@ -25,7 +25,7 @@ import { isPosix, pretend } from "../../../helpers/portable.ts"
 import { createServer } from "../../../helpers/tcp.ts"
 
 test.runIf(isPosix)(
-  "the host's socket is closed to other users, and replaces one that a dead host left",
+  "the primary process's socket is closed to other users, and replaces one that a dead primary process left",
   async () => {
     const path = join(testDirectory(), "socket")
     writeFileSync(path, "left behind")
@@ -39,7 +39,7 @@ test.runIf(isPosix)(
 )
 
 test.runIf(isPosix)(
-  "a host that opens its socket does not change the umask of the application",
+  "a primary process that opens its socket does not change the umask of the application",
   async () => {
     const umask = vi.spyOn(process, "umask")
     onTestFinished(() => umask.mockRestore())
@@ -51,7 +51,7 @@ test.runIf(isPosix)(
   },
 )
 
-test("a host that closes removes its socket and disconnects its guests", async () => {
+test("a primary process that closes removes its socket and disconnects its IPC clients", async () => {
   const { path, server } = await serveMember()
   const link = await linkTo(path)
   const ended = new Promise<void>((closed) => {
@@ -66,7 +66,7 @@ test("a host that closes removes its socket and disconnects its guests", async (
 })
 
 test.runIf(isPosix)(
-  "a guest that connects while the host starts is welcomed afterwards",
+  "an IPC client that connects while the primary process starts is welcomed afterwards",
   async () => {
     const path = join(testDirectory(), "socket")
     let start = (): void => {}
@@ -87,7 +87,7 @@ test.runIf(isPosix)(
   },
 )
 
-test.runIf(isPosix)("a host that fails to start removes its socket", async () => {
+test.runIf(isPosix)("a primary process that fails to start removes its socket", async () => {
   const path = join(testDirectory(), "socket")
 
   await expect(
@@ -98,7 +98,7 @@ test.runIf(isPosix)("a host that fails to start removes its socket", async () =>
 })
 
 test.runIf(isPosix)(
-  "a new host's socket can be distinguished from the previous one's",
+  "a new primary process's socket can be distinguished from the previous one's",
   async () => {
     const { path, server } = await serveMember()
     const mark = socketMark(path)
@@ -113,7 +113,7 @@ test.runIf(isPosix)(
   },
 )
 
-test("a guest gets the member's state with the welcome, and each change once", async () => {
+test("an IPC client gets the member's state with the welcome, and each change once", async () => {
   const { path, member } = await serveMember()
   const link = await linkTo(path)
   const views: PrimaryView[] = []
@@ -134,7 +134,7 @@ test("a guest gets the member's state with the welcome, and each change once", a
   expect(views[0]).toEqual({ token: TOKEN, status: member.status(), provider: null })
 })
 
-test("a guest is told about the member's refreshes and connections as they happen", async () => {
+test("an IPC client is told about the member's refreshes and connections as they happen", async () => {
   const { path, member } = await serveMember()
   const link = await linkTo(path)
   const heard: unknown[] = []
@@ -161,8 +161,9 @@ test("a guest is told about the member's refreshes and connections as they happe
   await vi.waitFor(() => expect(heard).toEqual([attempt, gone]))
 })
 
-// If all guests woke up at once to read that a refresh has begun, they would slow the refresh down.
-test("changes of the state are collected for a moment before they are sent to guests, except a new token", async () => {
+// If all IPC clients woke up at once to read that a refresh has begun, they would slow the refresh
+// down.
+test("changes of the state are collected for a moment before they are sent to IPC clients, except a new token", async () => {
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] })
   onTestFinished(() => void vi.useRealTimers())
   const { path, member } = await serveMember()
@@ -174,8 +175,8 @@ test("changes of the state are collected for a moment before they are sent to gu
     heir: () => {},
     closed: () => {},
   })
-  // The host sends its answer after everything that it has sent before. So once this call returns,
-  // the guest has received all earlier events.
+  // The primary process sends its response after everything that it has sent before. So once this
+  // call returns, the IPC client has received all earlier events.
   const look = (): Promise<unknown> => link.call({ type: "look" }, 1_000)
 
   member.tell({ type: "member", id: "m.2", connected: false })
@@ -192,7 +193,7 @@ test("changes of the state are collected for a moment before they are sent to gu
   expect(heard).toEqual(["a token"])
 })
 
-test("a guest's demands reach the member, and its calls return the answer or the error", async () => {
+test("an IPC client's demands reach the member, and its calls return the response or the error", async () => {
   const { path, member } = await serveMember()
   const link = await linkTo(path)
   const closed = vi.fn<() => void>()
@@ -212,7 +213,7 @@ test("a guest's demands reach the member, and its calls return the answer or the
   expect(closed).not.toHaveBeenCalled()
 })
 
-test("the two guests that stay longest are the next hosts, and another one follows when one leaves", async () => {
+test("the two IPC clients that stay longest are the next primary processes, and another one follows when one leaves", async () => {
   const { path } = await serveMember()
   const told: string[] = []
   const links = new Map<string, IpcLink>()
@@ -231,7 +232,7 @@ test("the two guests that stay longest are the next hosts, and another one follo
   await vi.waitFor(() => expect(told.slice(4)).toEqual(["c true"]))
 })
 
-test("an unexpected error of the host reaches the guest without its text", async () => {
+test("an unexpected error of the primary process reaches the IPC client without its text", async () => {
   const { path, member } = await serveMember()
   const link = await linkTo(path)
   member.failure = new TypeError("holds a secret")
@@ -242,7 +243,7 @@ test("an unexpected error of the host reaches the guest without its text", async
   expect(String(error)).not.toContain("secret")
 })
 
-test("a guest's request that times out does not end the connection", async () => {
+test("an IPC client's request that times out does not end the connection", async () => {
   const { path, member } = await serveMember()
   const link = await linkTo(path)
   member.stuck = true
@@ -255,7 +256,7 @@ test("a guest's request that times out does not end the connection", async () =>
   expect(await link.call({ type: "look" }, 1_000)).toEqual(EMPTY_ANSWER)
 })
 
-test("on Windows a socket is a named pipe, and a file's path is refused with the way to name one", () => {
+test("on Windows a socket is a named pipe, and a file's path is rejected with the way to name one", () => {
   const at =
     (path: string): (() => string) =>
     () =>
@@ -268,8 +269,8 @@ test("on Windows a socket is a named pipe, and a file's path is refused with the
   }
 })
 
-// unix(7): sun_path ends after 108 bytes on Linux, 104 on macOS, and a longer one is cut or refused
-// much later.
+// unix(7): sun_path ends after 108 bytes on Linux, 104 on macOS, and a longer one is cut or
+// rejected much later.
 test.runIf(isPosix).each(process.platform === "linux" ? ["linux", "darwin"] : ["darwin"])(
   "a socket whose path is too long for one is reached by a shorter name on %s",
   async (system) => {

@@ -1,4 +1,4 @@
-// The file that holds a profile's key: who can read it, and when quorate refuses it.
+// The file that holds a profile's key: who can read it, and when quorate rejects it.
 
 import { chmodSync, mkdirSync, readdirSync, readFileSync, statSync } from "node:fs"
 import { symlinkSync, writeFileSync } from "node:fs"
@@ -41,7 +41,7 @@ test("a key file is never overwritten", () => {
   expect(readdirSync(directory)).toEqual(["key"])
 })
 
-test.each([0, 31, 33, 64])("a key file of %d bytes is refused, and not changed", (length) => {
+test.each([0, 31, 33, 64])("a key file of %d bytes is rejected, and not changed", (length) => {
   const path = join(testDirectory(), "key")
   writeFileSync(path, new Uint8Array(length), { mode: 0o600 })
 
@@ -51,7 +51,7 @@ test.each([0, 31, 33, 64])("a key file of %d bytes is refused, and not changed",
 })
 
 test.runIf(isPosix).each([0o640, 0o604, 0o622])(
-  "a key file of mode %o is refused, and the error names the fix",
+  "a key file of mode %o is rejected, and the error names the fix",
   (mode) => {
     const path = join(testDirectory(), "key")
     createKeyFile(path)
@@ -64,7 +64,7 @@ test.runIf(isPosix).each([0o640, 0o604, 0o622])(
   },
 )
 
-test.runIf(isPosix)("a symbolic link or a directory is refused as a key file", () => {
+test.runIf(isPosix)("a symbolic link or a directory is rejected as a key file", () => {
   const directory = testDirectory()
   createKeyFile(join(directory, "key"))
   symlinkSync(join(directory, "key"), join(directory, "link"))

@@ -99,7 +99,7 @@ function election(place: ProfileDirectory, patienceMs = 200): PrimaryElection {
 }
 
 test.runIf(isPosix)(
-  "a host on Windows proves to its guests that it is theirs, and serves those of 0.1.0",
+  "a host on Windows proves to its IPC clients that it is theirs, and serves those of 0.1.0",
   async () => {
     const place = profile()
     await hosted(place)
@@ -119,7 +119,7 @@ test.runIf(isPosix).each([
   ["a welcome", WELCOME],
   ["a welcome with a wrong proof", { ...WELCOME, proof: new Uint8Array(PROOF_BYTES) }],
   ["a refusal", { type: "refused", failure: failureToSend(new Error("pay here")) }],
-])("a guest on Windows does not believe %s of another user's pipe", async (_, answer) => {
+])("an IPC client on Windows does not believe %s of another user's pipe", async (_, answer) => {
   const place = profile()
   const heard = await stranger(place.socket, answer)
 
@@ -132,7 +132,7 @@ test.runIf(isPosix).each([
 })
 
 test.runIf(isPosix)(
-  "where another user has made its pipe a host on Windows takes another name, and its guests find it",
+  "where another user has made its pipe a host on Windows takes another name, and its IPC clients find it",
   async () => {
     const place = profile()
     const taken = place.socket

@@ -1,5 +1,5 @@
 /**
- * Interactive logins at servers that deviate from the standard in their answers, or don't answer
+ * Interactive logins at servers that deviate from the standard in their responses, or don't answer
  * for a while.
  */
 
@@ -40,7 +40,7 @@ const REFUSED = {
   hint: expect.stringMatching(/clientSecret/),
 }
 
-/** A server whose token endpoint gives these answers in turn, the last one for ever. */
+/** A server whose token endpoint gives these responses in turn, the last one for ever. */
 async function server(answers: readonly Answer[], device: object = {}): Promise<LoginServer> {
   const left = [...answers]
   const next = (): Answer => (left.length > 1 ? left.shift() : left[0]) ?? GATEWAY
@@ -87,7 +87,7 @@ async function server(answers: readonly Answer[], device: object = {}): Promise<
 const onDevice = (at: LoginServer): Promise<LoginResponse> => deviceLogin(at, () => {})
 
 /**
- * A browser login whose user logs in at once. The redirect's answer is made up here, so no local
+ * A browser login whose user logs in at once. The redirect's response is made up here, so no local
  * server is needed.
  */
 const inBrowser = (
@@ -165,7 +165,7 @@ test.for([
   ["another body", { message: "Unauthorized" }, {}],
   ["a page", "<html>Sign in to the Wi-Fi</html>", { "www-authenticate": 'Basic realm="proxy"' }],
 ] as const)(
-  "a 401 with %s doesn't count as a refused client, and the login can be repeated",
+  "a 401 with %s doesn't count as a rejected client, and the login can be repeated",
   async ([, body, headers]) => {
     const unclear = { code: "LOGIN_FAILED", kind: "retryable", statusCause: "http_401" }
 
@@ -189,7 +189,7 @@ test.for([
   ["in camel case", { accessToken: "a", refreshToken: "r", expiresIn: 60 }],
   ["as a form", "access_token=a&refresh_token=r&expires_in=60&token_type=bearer"],
   ["in a wrapper", { data: { access_token: "a", refresh_token: "r", expires_in: 60 } }],
-] as const)("a login reads its tokens from an answer %s", async ([, body]) => {
+] as const)("a login reads its tokens from a response %s", async ([, body]) => {
   const headers = { "content-type": "text/plain" }
   const device = { interval: "0.01", expires_in: "60" }
   const read = { access_token: "a", refresh_token: "r", token_type: "bearer", expires_in: 60 }
@@ -236,7 +236,7 @@ test("a device login reads numbers that the server writes as text", async () => 
   expect(shown).toMatchObject([{ expiresInSeconds: 900 }])
 })
 
-test("a login with a code is refused at once if the server answers only after the code has ended", async () => {
+test("a login with a code is rejected at once if the server answers only after the code has ended", async () => {
   const at = await server([TOKENS], { expires_in: 600, interval: 3_000_000 })
   const show = vi.fn<(code: DeviceCode) => void>()
 
@@ -261,7 +261,7 @@ test("a login with an ID token of the user's own tenant succeeds at the address 
   expect(JSON.parse((await onDevice(common)).text)).toMatchObject({ refresh_token: "r" })
 })
 
-test("a browser login that asks for an ID token sends a nonce, and refuses the token of another login", async () => {
+test("a browser login that asks for an ID token sends a nonce, and rejects the token of another login", async () => {
   const encoded = (part: object): string => Buffer.from(JSON.stringify(part)).toString("base64url")
   /**
    * Logs in at a server. Its ID token contains the nonce that `repeated` returns for the nonce in

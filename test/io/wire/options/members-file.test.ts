@@ -33,7 +33,7 @@ test.each([
   ["4001", "0.0.0.0 is only for listening"],
   ["0.0.0.0:4001", "0.0.0.0 is only for listening"],
 ])(
-  "a new members file with the address %s, which nobody can call, is refused",
+  "a new members file with the address %s, which nobody can call, is rejected",
   (address, problem) => {
     const text = fileWith({ addresses: [address] })
 
@@ -42,11 +42,11 @@ test.each([
   },
 )
 
-test("a new members file in another encoding than UTF-8 is refused: a name would be wrong", () => {
+test("a new members file in another encoding than UTF-8 is rejected: a name would be wrong", () => {
   expect(() => readMembersFile(fileWith({ name: "Fi\ufffd" }), true)).toThrow("not in UTF-8")
 })
 
-test("a members file that cannot be read is refused by its line", () => {
+test("a members file that cannot be read is rejected by its line", () => {
   const text = fileWith({}).replace(/,\n\s*"members"/, '\n  "members"')
 
   expect(() => readMembersFile(text, true)).toThrow("line 3: a comma is missing")

@@ -62,7 +62,7 @@ test("provider options become settings that all members may know, without the cl
   })
 })
 
-test("invalid options are refused with all their problems, and the error quotes no value", () => {
+test("invalid options are rejected with all their problems, and the error quotes no value", () => {
   const message = refusal({
     profile: "",
     provider: {
@@ -132,7 +132,7 @@ test.each([
   ["replayPolicy", { replayPolicy: "grace" }, "grace:SECONDS"],
   ["replayPolicy", { replayPolicy: "grace:99999999" }, "whole number of seconds"],
   ["replayPolicy", { replayPolicy: "strict:30" }, "grace:SECONDS"],
-])("a provider with a wrong %s is refused: %j", (field, change, why) => {
+])("a provider with a wrong %s is rejected: %j", (field, change, why) => {
   const provider = { issuer: "https://as.example", clientId: "c", ...change }
 
   const message = refusal({ profile: "p", provider })
@@ -173,7 +173,7 @@ test.each([
   ["https://example.com/#x", "fragment"],
   ["https://example.com/?x", "query"],
   ["nonsense", "https"],
-])("the issuer %s is refused", (issuer, why) => {
+])("the issuer %s is rejected", (issuer, why) => {
   expect(refusal({ profile: "p", provider: { issuer, clientId: "c" } })).toContain(why)
 })
 
@@ -194,7 +194,7 @@ test.each([
   "laptop:4001",
   "/ip4/999.1.1.1/tcp/0",
   "/ip6/127.0.0.1/tcp/0",
-])("the listen address %s is refused", (address) => {
+])("the listen address %s is rejected", (address) => {
   expect(refusal({ profile: "p", cluster: { listen: [address] } })).toContain("cluster.listen")
 })
 

@@ -1,6 +1,6 @@
 /**
  * `credential`: gives a token to another program that asks for credentials. Decides what to do when
- * that program reports that a server refused the token.
+ * that program reports that a server rejected the token.
  */
 
 import type { QuorateError } from "#base/errors"
@@ -97,7 +97,7 @@ function misunderstood(tool: string): QuorateError {
 
 /**
  * Handles the other program's wish to store or erase credentials. quorate keeps none for it, so
- * there is nothing to do, with one exception: git asks to erase a token after a server refused it,
+ * there is nothing to do, with one exception: git asks to erase a token after a server rejected it,
  * and then the token is replaced.
  */
 async function handleReport(context: Context, ask: Ask): Promise<void> {

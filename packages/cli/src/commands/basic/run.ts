@@ -124,7 +124,7 @@ async function runMember(base: Context, options: Omit<RunOptions, "variable">): 
   tell(stoppedBy(signal))
 }
 
-/** Makes this member a witness. @throws QuorateError if the cluster refuses. */
+/** Makes this member a witness. @throws QuorateError if the cluster rejects. */
 async function becomeWitness(
   session: Session,
   signal: AbortSignal,

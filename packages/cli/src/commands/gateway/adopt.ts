@@ -1,7 +1,7 @@
 /**
- * `quorate adopt`: lets a program use quorate's login. This file decides what is refused and what
- * the user is asked before anything changes. `packages/gateway/src/moves/mover.ts` then moves
- * the program's own login into the cluster.
+ * `quorate adopt`: lets a program use quorate's login. This file decides what is rejected and what
+ * the user is asked before anything changes. `packages/gateway/src/moves/mover.ts` then moves the
+ * program's own login into the cluster.
  */
 
 import { attempt, quote } from "#base/errors"
@@ -52,7 +52,7 @@ export async function adopt(context: Context, named: string, options: AdoptOptio
   const { output, profile } = context
   const path = programFile(context, "adopt", named)
   const gateway = await gatewayAt(options.gateway)
-  // Refuses a file that cannot be changed safely before anything starts.
+  // Rejects a file that cannot be changed safely before anything starts.
   plannedChange(path, options, ANY_PLACEHOLDER, tokenUrlAt(gateway), false)
   const { gatewayClients: clients } = openProfileDirectory(profile)
   addUserLogin(profile)

@@ -1,5 +1,5 @@
 /**
- * Works out how `adopt` changes a program's file, and refuses a file that it doesn't understand
+ * Works out how `adopt` changes a program's file, and rejects a file that it doesn't understand
  * before anything starts.
  */
 

@@ -67,7 +67,9 @@ export function withLogin(
   }
 }
 
-/** Removes what the program has saved of the gateway's answers, and its own server doesn't send. */
+/**
+ * Removes what the program has saved of the gateway's responses, and its own server doesn't send.
+ */
 function lifeEdits(text: string, at: string): readonly Edit[] {
   const besides = at.slice(0, at.lastIndexOf("/"))
   const lives = new Map(

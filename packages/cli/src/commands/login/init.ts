@@ -1,5 +1,5 @@
 /**
- * `init`: sets up a profile. Decides when a second `init` is refused. Each error names the option
+ * `init`: sets up a profile. Decides when a second `init` is rejected. Each error names the option
  * that caused it.
  */
 

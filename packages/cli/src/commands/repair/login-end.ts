@@ -13,7 +13,7 @@ export interface LoginEnd {
   /**
    * - `logged-out`: a device ended the login.
    * - `lifetime`: the server ends every login after this time.
-   * - `repeated`: quorate sent the refresh token again, because the first answer was lost.
+   * - `repeated`: quorate sent the refresh token again, because the first response was lost.
    * - `elsewhere`: something outside quorate ended the login.
    */
   readonly because: "logged-out" | "lifetime" | "repeated" | "elsewhere"

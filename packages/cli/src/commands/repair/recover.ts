@@ -1,7 +1,7 @@
 /**
- * `recover`: continues the cluster from this device after too many others were lost for good. Tells
- * the user what that means, and offers a new login; the member decides whether this device is the
- * right one, and what it keeps.
+ * `recover`: continues the cluster from this device after too many others were lost permanently.
+ * Tells the user what that means, and offers a new login; the member decides whether this device is
+ * the right one, and what it keeps.
  */
 
 import { quote, refusedError, quotedNames } from "#base/errors"

@@ -128,7 +128,7 @@ async function regainMajority(
     keep: status.members.map(({ id }) => id),
   })
   // The recovery gives each device a new ID. If a device is removed before it has heard of that, it
-  // doesn't believe for more than a minute that it was removed, and can't be let in again.
+  // doesn't believe for more than a minute that it was removed, and can't be admitted again.
   const back = removed.filter(({ connected }) => connected).map(({ id }) => keyOf(id))
   await waitUntil(session, signal, RETURN_MS, ({ members }) =>
     back.every((key) => members.some(({ connected, id }) => connected && keyOf(id) === key)),

@@ -1,6 +1,6 @@
 /**
  * `remove`: removes another device. Decides which device the user means. The cluster decides
- * whether removing it is safe, and refuses it otherwise.
+ * whether removing it is safe, and rejects it otherwise.
  */
 
 import { quote, type QuorateError, retryableError, usageError, quotedNames } from "#base/errors"

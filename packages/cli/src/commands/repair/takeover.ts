@@ -20,7 +20,7 @@ export interface TakeoverOptions {
 }
 
 /**
- * How long to wait for the new token, in ms. That includes the connection, the answer and the
+ * How long to wait for the new token, in ms. That includes the connection, the response and the
  * commit.
  */
 const OUTCOME_MS = 30_000
@@ -97,7 +97,7 @@ interface Waiting {
 
 function newerToken(session: Session, before: ClusterStatus): Waiting {
   let stop = (): void => {}
-  // If the login had already ended before, its status doesn't change until the answer comes.
+  // If the login had already ended before, its status doesn't change until the response comes.
   const wasDead = isDead(before)
   let isUnused = false
   const token = new Promise<Token>((resolve, reject) => {
@@ -133,7 +133,7 @@ function throwIfHopeless(cost: TakeOverPreview, status: ClusterStatus): Possible
   return cost
 }
 
-/** For a login whose only refresh token was refused by the server. */
+/** For a login whose only refresh token was rejected by the server. */
 const REFUSED = `The server has rejected the refresh token of this login. It can be sent once more, in case the rejection was temporary. If it is rejected again, you have to log in, and some servers then revoke the account's other logins with this application.`
 
 const TOLERATED = `The login is not at risk. The other devices may get no new token until they have connected to this one again.`

@@ -15,7 +15,7 @@ import type { InitOptions } from "../login/init.ts"
 
 const COLUMN = 24
 
-/** @throws QuorateError kind `usage` if the user gives no answer. */
+/** @throws QuorateError kind `usage` if the user gives no response. */
 export async function askForClient(context: Context): Promise<InitOptions> {
   const { output, signal } = context
   output.note(`which service is the login for?\n${listText(output.columns)}`)

@@ -1,5 +1,5 @@
 /**
- * The login of `up`. If the server refuses the client, or isn't at its address, the user is asked
+ * The login of `up`. If the server rejects the client, or isn't at its address, the user is asked
  * for that again. Only before the first login, because until then a profile can be set up again
  * without losing anything.
  */

@@ -91,7 +91,7 @@ function post(path: string, secret: string, body: string | null = null): Promise
   return fetch(path, { method: "POST", headers: { authorization: `Bearer ${secret}` }, body })
 }
 
-/** Returns null if the server refused the code. Rejects if the server doesn't answer. */
+/** Returns null if the server rejected the code. Rejects if the server doesn't answer. */
 async function enter(code: string): Promise<string | null> {
   const response = await post("enter", code)
   if (!response.ok) return null
