@@ -173,6 +173,18 @@ describe("the source", () => {
     expect(problems).toEqual([])
   })
 
+  test("no declaration brings back a name that the glossary has replaced", () => {
+    const replaced =
+      /\b(?:class|function|interface|type) (?!TurnAway)\w*(?:Courier|Guest|(?<!In|take)Turn|Terms)/
+
+    expect("export class OwnTurn {").toMatch(replaced)
+    expect(
+      TYPESCRIPT.filter(
+        (path) => isProduct(path) && replaced.test(readFileSync(join(ROOT, path), "utf8")),
+      ),
+    ).toEqual([])
+  })
+
   // The authors and users of an application cannot run commands for it. The command has its own
   // texts for its users in `packages/gateway/src/command-words.ts`.
   test("only the command and its gateway speak of commands and their options", () => {
