@@ -20,10 +20,10 @@ export async function starts(rounds: number): Promise<readonly Line[]> {
     const token = ["token", "--profile", options.profile]
     const node = (...args: readonly string[]): readonly string[] => [process.execPath, ...args]
     const refresh = node(PACKAGE.command, ...token, "--force")
-    const ipcClient = inTurn(rounds, { nothing: node("-e", "0"), refreshed: refresh })
+    const ipcClient = alternating(rounds, { nothing: node("-e", "0"), refreshed: refresh })
     // The primary process stores its token when it closes. The commands read it from there.
     await primary?.ask({ type: "close" })
-    const alone = inTurn(rounds, {
+    const alone = alternating(rounds, {
       nothing: node("-e", "0"),
       bare: node("-e", BARE, join(options.profile, "state.db")),
       valid: node(PACKAGE.command, ...token),
@@ -84,7 +84,7 @@ const BARE = `
  * @returns the processor time of each, in ms. The first two rounds aren't counted: the first one
  *   stores V8's compiled code.
  */
-function inTurn<K extends string>(
+function alternating<K extends string>(
   rounds: number,
   commands: Readonly<Record<K, readonly string[]>>,
 ): Record<K, number[]> {

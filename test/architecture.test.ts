@@ -138,7 +138,7 @@ function commandLine(): RegExp {
   const commands = files
     .filter((path) => path.endsWith(".ts") && !groups.includes(path))
     .map((path) => basename(path, ".ts"))
-  const declared = ["program.ts", ...groups.map((path) => `commands/${path}`)]
+  const declared = ["command-line.ts", ...groups.map((path) => `commands/${path}`)]
     .map((path) => readFileSync(join(cli, path), "utf8"))
     .join("\n")
   const flags = [...declared.matchAll(/"(?:-\w, )?(--[a-z-]+)/g)].map(([, flag = ""]) => flag)
@@ -175,7 +175,7 @@ describe("the source", () => {
 
   test("no declaration brings back a name that the glossary has replaced", () => {
     const replaced =
-      /\b(?:class|function|interface|type) (?!TurnAway)\w*(?:Courier|Guest|(?<!In|take)Turn|Terms)/
+      /\b(?:class|function|interface|type) (?!TurnAway)\w*(?:Courier|Guest|(?<!take)Turn|Terms)/
 
     expect("export class OwnTurn {").toMatch(replaced)
     expect(

@@ -8,7 +8,7 @@ import type { Redis as RedisOfIoredis } from "ioredis"
 
 import { codeOf, oldPackageError } from "../../core/base/errors.ts"
 import { invalidOption, missingPackageError } from "./errors.ts"
-import { inTurn, readSentinelUrl, type SentinelUrl } from "./redis-sentinel.ts"
+import { inRotation, readSentinelUrl, type SentinelUrl } from "./redis-sentinel.ts"
 import { labelOf, readStoreUrl, SCHEMES, SENTINEL_EXAMPLE, tlsOf } from "./store-url.ts"
 
 export interface RedisLink {
@@ -138,7 +138,7 @@ function dialerOfSentinels({ database, name, label, redis, sentinels }: Sentinel
     return secure ? { tls, sentinelTLS: tls } : {}
   }
   readTls()
-  const dial = inTurn(sentinels, async (inOrder) =>
+  const dial = inRotation(sentinels, async (inOrder) =>
     openIoredis({ ...settings, ...readTls(), ...NO_RECONNECT, sentinels: inOrder }),
   )
   return { label, dial }
@@ -181,7 +181,7 @@ export function dialerOfClient(client: RedisClient): RedisDialer {
   if ("call" in client && typeof client.duplicate === "function") {
     const { sentinels } = (client as { readonly options?: SentinelOptions }).options ?? {}
     if (sentinels?.length) {
-      const dial = inTurn(sentinels, (inOrder) => ioredisCopy(client, { sentinels: inOrder }))
+      const dial = inRotation(sentinels, (inOrder) => ioredisCopy(client, { sentinels: inOrder }))
       return { label: "Redis", dial }
     }
     return { label: "Redis", dial: (node) => ioredisCopy(client, node ?? {}) }

@@ -59,7 +59,7 @@ export function readSentinelUrl(text: string): SentinelUrl | null {
  * seconds for that Sentinel before it asks the next one, but an attempt of ours ends sooner. If
  * each attempt began with the first Sentinel, none would ever reach the others.
  */
-export function inTurn<A, L>(
+export function inRotation<A, L>(
   sentinels: readonly A[],
   connect: (sentinels: readonly A[]) => Promise<L>,
 ): () => Promise<L> {

@@ -118,7 +118,7 @@ async function serve(
         // Run every step, even if an earlier one fails. If the member went on without its lock, it
         // would serve IPC clients beside the next primary process. If the lock stayed taken, no
         // process could become the primary while this application runs.
-        await inTurn([
+        await inOrder([
           () => lastAnswer({ coordinator, clock: systemClock, lock: courierLock }),
           () => updateTokenCache(coordinator, storage, profile.atRest),
           () => ipcClients.close(),
@@ -137,7 +137,7 @@ async function serve(
  * Runs all steps and ignores their errors, because a closing session has no caller who could fix a
  * disk.
  */
-async function inTurn(steps: readonly (() => unknown)[]): Promise<void> {
+async function inOrder(steps: readonly (() => unknown)[]): Promise<void> {
   for (const step of steps) {
     try {
       await step()

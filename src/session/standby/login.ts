@@ -144,7 +144,7 @@ export class StandbyLogin {
   }
 
   #checkInTurn(restoredId: string | null): Promise<void> {
-    return this.#inTurn(() => this.#check(restoredId)).then(
+    return this.#serially(() => this.#check(restoredId)).then(
       () => this.#changed(null),
       (error: unknown) => {
         this.#options.log?.info("cannot open the standby login", { error })
@@ -257,7 +257,7 @@ export class StandbyLogin {
    * @param template what {@link StandbyLogin.template} returned before the user was asked.
    */
   create(login: LoginTokens, template: SavedLogin): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#serially(async () => {
       const { clock, store } = this.#options
       const shared = await this.#savedLogin()
       if (shared.epoch !== template.epoch || shared.member !== template.member)
@@ -314,7 +314,7 @@ export class StandbyLogin {
    */
   take(): Promise<SavedLogin | "unreadable" | null> {
     const { store } = this.#options
-    return this.#inTurn(async () => {
+    return this.#serially(async () => {
       const binding = store.readBinding()
       if (binding?.id == null) return null
       store.writeBinding({ ...binding, id: null, access: null })
@@ -327,7 +327,7 @@ export class StandbyLogin {
 
   /** Call this at a logout. It may change nothing in the cluster, so no check would notice it. */
   async endIfAfterLogout(): Promise<void> {
-    await this.#inTurn(async () => {
+    await this.#serially(async () => {
       if (this.#options.store.readBinding()?.isAfterLogout === true) await this.#delete(false)
     })
   }
@@ -344,10 +344,10 @@ export class StandbyLogin {
 
   async close(): Promise<void> {
     this.#isClosed = true
-    await this.#inTurn(() => this.#stop())
+    await this.#serially(() => this.#stop())
   }
 
-  #inTurn<T>(work: () => Promise<T>): Promise<T> {
+  #serially<T>(work: () => Promise<T>): Promise<T> {
     const result = this.#queue.then(work)
     this.#queue = result.catch(() => {})
     return result
