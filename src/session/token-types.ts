@@ -5,7 +5,7 @@ import type { TokenTarget } from "../core/oauth/targets.ts"
 import type { Clock } from "../core/ports/clock.ts"
 import type { CurrentToken } from "../core/ports/coordinator.ts"
 import type { Unmet } from "../core/refresh/token-request.ts"
-import { bound } from "../io/http/fetch.ts"
+import { bound } from "../io/http/authorization.ts"
 import { proverFor } from "../io/oauth/proofs.ts"
 
 /**

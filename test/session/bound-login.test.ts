@@ -6,7 +6,7 @@ import { generateKeyPairSync } from "node:crypto"
 import { expect, test, vi } from "vitest"
 
 import { visit } from "../process/cli/person.ts"
-import { isBound } from "../../src/io/http/fetch.ts"
+import { isBound } from "../../src/io/http/authorization.ts"
 import { mockedServer } from "../helpers/mocked-server.ts"
 import { app, inBrowser } from "./login/mocked-login.ts"
 import { directory, open, server } from "./profiles.ts"

@@ -12,13 +12,8 @@ import type {
   InternalAxiosRequestConfig,
 } from "axios"
 
-import {
-  authorizationOf,
-  isReadOnce,
-  requestHeaders,
-  type TokenToSend,
-  wantsProof,
-} from "#http/fetch"
+import { authorizationOf, requestHeaders, type TokenToSend, wantsProof } from "#http/authorization"
+import { isReadOnce } from "#http/fetch"
 import { RejectedTokens } from "#http/rejected-tokens"
 import { oldPackageError, quote, usageError } from "#base/errors"
 import type { Session } from "#api/types"

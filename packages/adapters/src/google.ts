@@ -7,7 +7,8 @@
 import { AuthClient } from "google-auth-library"
 
 import { oldPackageError } from "#base/errors"
-import { authorizationOf, isReadOnce } from "#http/fetch"
+import { authorizationOf } from "#http/authorization"
+import { isReadOnce } from "#http/fetch"
 import { RejectedTokens } from "#http/rejected-tokens"
 import type { Session, Token } from "#api/types"
 import { plainToken } from "./plain-token.ts"

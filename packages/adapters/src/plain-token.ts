@@ -3,7 +3,7 @@
  * bound to a key, because every API would reject it without a proof.
  */
 
-import { isBound, type TokenToSend } from "#http/fetch"
+import { isBound, type TokenToSend } from "#http/authorization"
 import { usageError } from "#base/errors"
 
 /**

@@ -4,7 +4,7 @@
  * everything else.
  */
 
-import { isBound } from "#http/fetch"
+import { isBound } from "#http/authorization"
 import { openLog } from "#internal/io/machine/log"
 import { cachedToken, type StoredLogin } from "#internal/session/profile/cached-token"
 import { tokenFits } from "#internal/session/token-match"

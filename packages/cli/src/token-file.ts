@@ -20,7 +20,7 @@ import {
 import { join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
 
-import { authorizationOf } from "#http/fetch"
+import { authorizationOf } from "#http/authorization"
 import { attempt, codeOf } from "#base/errors"
 import { retryPauseMs } from "#base/random"
 import { TIMER_MS_MAX } from "#base/wait"

@@ -10,7 +10,7 @@ import type { HttpBindings } from "@hono/node-server"
 import { RESPONSE_ALREADY_SENT } from "@hono/node-server/utils/response"
 import { type Context, Hono, type Next } from "hono"
 
-import { requestHeaders } from "#http/fetch"
+import { requestHeaders } from "#http/authorization"
 import type { Log, LogEvent } from "#internal/core/ports/log"
 import type { GetTokenOptions, Token } from "#api/types"
 import type { JsonObject } from "#oauth/json"

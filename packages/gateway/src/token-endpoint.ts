@@ -9,7 +9,7 @@
 
 import { isQuorateError } from "#base/errors"
 import { keyOfTarget } from "#oauth/targets"
-import { isBound } from "#http/fetch"
+import { isBound } from "#http/authorization"
 import { orAborted } from "#internal/session/keep-alive"
 import type { JsonObject } from "#oauth/json"
 import { loginFactsOf } from "#plugin/handover"

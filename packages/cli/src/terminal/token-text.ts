@@ -1,7 +1,7 @@
 /** What `token` prints: the token alone, a header, or an object. */
 
 import { tokenJson } from "#internal/session/json"
-import { authorizationOf, isBound } from "#http/fetch"
+import { authorizationOf, isBound } from "#http/authorization"
 import type { Token, Unmet } from "#api/types"
 import type { Output } from "./output.ts"
 

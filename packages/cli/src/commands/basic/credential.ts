@@ -5,7 +5,7 @@
 
 import type { QuorateError } from "#base/errors"
 import { refusesLogin } from "#internal/io/oauth/sts"
-import { isBound } from "#http/fetch"
+import { isBound } from "#http/authorization"
 import type { Context } from "../../context.ts"
 import {
   type Ask,
