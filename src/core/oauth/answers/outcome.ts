@@ -24,6 +24,8 @@ const UNSENDABLE = /^(?:INVALID_URL|INSECURE_URL|ERR_INVALID_[A-Z_]+)$/
 const RETRY_DELAY_MS_DEFAULT = 30_000
 /** The server behind a proxy may be restarting. The usual backoff soon exceeds this delay. */
 export const NOT_THERE_DELAY_MS = 1_000
+/** A proxy that rejects a password may lock the account after a few attempts. */
+const PROXY_LOGIN_DELAY_MS = 300_000
 /** After a rejection that says nothing against the refresh token. */
 const REFUSED_DELAY_MS = 3_600_000
 /** By then the other request for the same token has completed. */
@@ -233,6 +235,7 @@ function classifyStatus(
     const isOdd = status >= 400 && status < 500 && status !== 407
     const isRefusal = isOdd && isJsonObject(parseJson(text))
     if (meaning === "refused" || isRefusal) return unclear("unclear")
+    if (status === 407) return later(false, PROXY_LOGIN_DELAY_MS)
     if (meaning === "not-there") return later(false, NOT_THERE_DELAY_MS)
   }
   return { type: "in-doubt", spent: false, cause }
