@@ -153,7 +153,7 @@ async function commandNames(): Promise<readonly string[]> {
   const names = [...list.split("\n\n", 1)[0]!.matchAll(/^ {2}([a-z]+) /gm)].map(
     ([, name = ""]) => name,
   )
-  return [...names.filter((name) => name !== "help"), "gateway secret", "mcp secret"]
+  return [...names.filter((name) => name !== "help"), "gateway secret", "mcp login", "mcp secret"]
 }
 
 test("the manual has the exit code of each kind of error", () => {
@@ -180,7 +180,7 @@ test("the manual's `quorate` commands and their options exist", async () => {
   for (const line of lines) {
     for (const [, words = ""] of line.matchAll(/(?<![\w/.-])quorate ([a-z][^|;&)#]*)/g)) {
       const [first = "", second = ""] = words.split(" ")
-      const name = second === "secret" ? `${first} secret` : first
+      const name = names.includes(`${first} ${second}`) ? `${first} ${second}` : first
       if (!names.includes(name) && first !== "help") problems.push(line)
       else if (first !== "help") {
         const flags = known.get(name) ?? [...(await flagsOf(name)), ...global]

@@ -59,7 +59,8 @@ test.each(
       what: "a desktop and two laptops with one name",
       machines: ["laptop", "laptop", "desk"],
       starts: [0, 10, 20],
-      votes: 1,
+      // While a member runs an older release, only the names tell machines apart.
+      votes: program.version < "0.6.0" ? 1 : 3,
     },
   ]),
 )(

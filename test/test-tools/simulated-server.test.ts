@@ -70,13 +70,13 @@ describe("a use of the first token after its successor was used", () => {
     const { refreshToken, family } = as.mint()
     const first = bodyOf(as.post(refreshToken, 0))
     as.post(first.refresh_token ?? "", 1)
-    return { first, again: as.post(refreshToken, 1e9), lives: !as.isRevoked(family) }
+    return { again: as.post(refreshToken, 1e9), lives: !as.isRevoked(family) }
   }
 
-  test("the simulated server always repeats its first response for the same idempotency key", () => {
-    const { first, again, lives } = late({ type: "idempotent" })
+  test("the simulated server rejects it under idempotent, but keeps the login", () => {
+    const { again, lives } = late({ type: "idempotent" })
 
-    expect(bodyOf(again)).toEqual(first)
+    expect(bodyOf(again)).toEqual({ error: "invalid_grant" })
     expect(lives).toBe(true)
   })
 

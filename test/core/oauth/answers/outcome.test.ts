@@ -182,7 +182,13 @@ describe("a proxy says that no server got the request", () => {
 // These responses were once taken for a wrong address, and the cluster stopped until a user asked
 // for a refresh. But a proxy gives the same responses while its server is being replaced.
 describe("the token endpoint is missing", () => {
-  test.each([404, 405, 406, 407, 410, 411, 413, 414, 415, 421, 431])(
+  test("a proxy that rejects its password isn't asked again for five minutes", () => {
+    const later = { type: "retry-later", delayMs: 300_000, maybeSpent: false, cause: "http_407" }
+
+    expect(judge(407, { body: "denied" })).toEqual(later)
+  })
+
+  test.each([404, 405, 406, 410, 411, 413, 414, 415, 421, 431])(
     "a %i is retried with the usual backoff, unless it is an HTML page",
     (status) => {
       const cause = `http_${status}`
