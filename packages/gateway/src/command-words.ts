@@ -25,6 +25,7 @@ export const COMMAND_WORDS: Readonly<Record<string, string>> = {
   profile: "--profile",
   'key: "file"': "--key file",
   'mode: "cached-only"': "--cached-only",
+  'mode: "force"': "--force",
   'way: "browser"': "`quorate login --browser`",
   'way: "device"': "`quorate login --device`",
   dpop: "--dpop",
