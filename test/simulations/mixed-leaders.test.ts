@@ -60,7 +60,7 @@ test.each(
       machines: ["laptop", "laptop", "desk"],
       starts: [0, 10, 20],
       // While a member runs an older release, only the names tell machines apart.
-      votes: program.version < "0.6.0" ? 1 : 3,
+      votes: program.version < "0.5.0" ? 1 : 3,
     },
   ]),
 )(

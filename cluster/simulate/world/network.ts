@@ -431,10 +431,11 @@ class Network implements SimulatedNetwork {
     })
   }
 
-  #programOf({ codec, handlers, program, self }: Node): PeerRelease | undefined {
+  #programOf({ handlers, program, self }: Node): PeerRelease | undefined {
     const { bootMinute, machine } = this.#machines.get(keyOf(self)) ?? {}
-    // Released programs don't say more than the machine's name.
-    const more = codec === TODAYS_CODEC ? { bootMinute, resends: handlers?.resends } : {}
+    // Releases before 0.5.0 don't say more than the machine's name.
+    const isEarly = /^0\.[1-4]\./.test(program?.release ?? "")
+    const more = isEarly ? {} : { bootMinute, resends: handlers?.resends }
     return program && { ...program, machine, ...more }
   }
 
