@@ -69,6 +69,7 @@ export type {
   PairingAttempt,
   ProviderChange,
   ProviderOptions,
+  RecoverOptions,
   Removal,
   RemovalOptions,
   ServerTokens,
