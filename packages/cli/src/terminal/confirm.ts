@@ -151,7 +151,7 @@ async function asked(
   if (isSecret) stderr.write(question)
   try {
     const answer = await Promise.race([lines.question(question, { signal }), ended])
-    if (isSecret) stderr.write("\n")
+    if (isSecret || answer === null) stderr.write("\n")
     return answer
   } catch (error) {
     stderr.write("\n")

@@ -3,7 +3,7 @@ import { PassThrough } from "node:stream"
 import { expect, test } from "vitest"
 
 import type { Output } from "../../src/terminal/output.ts"
-import { whenAgreed } from "../../src/terminal/confirm.ts"
+import { confirmed, whenAgreed } from "../../src/terminal/confirm.ts"
 
 test("after Ctrl-C at a question the user is told what has not been done", async () => {
   const notes: string[] = []
@@ -25,4 +25,15 @@ test("after Ctrl-C at a question the user is told what has not been done", async
 
   await expect(asked).rejects.toThrow("interrupted")
   expect(notes).toEqual(["the device was not removed"])
+})
+
+test("Ctrl-D declines a question whose default is yes, and ends the line", async () => {
+  const stdin = Object.assign(new PassThrough(), { isTTY: true })
+  const stderr = new PassThrough({ encoding: "utf8" })
+
+  const answer = confirmed("Go on?", new AbortController().signal, { stderr, stdin }, true)
+  stdin.end()
+
+  expect(await answer).toBe(false)
+  expect(stderr.read()).toBe("Go on? [Y/n] \n")
 })
