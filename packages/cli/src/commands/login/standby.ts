@@ -15,11 +15,13 @@ export const STANDBY_CREATED =
 const SINGLE_GRANT =
   "Your provider allows only one login per account, so this logs your other devices out."
 
+const WITNESS_COMMANDS = "quorate witness URL, or quorate invite --witness"
+
 function explanationFor(status: ClusterStatus): string {
   return [
     "A standby login is a second login that only this device uses, while it can't reach the others.",
     status.singleGrant === true ? SINGLE_GRANT : standbyWarningOf(status),
-    "For such a provider, add a witness instead: quorate witness URL, or quorate invite --witness",
+    `For such a provider, add a witness instead: ${WITNESS_COMMANDS}`,
     "Choose the same account as on your other devices.",
   ].join("\n")
 }
@@ -68,7 +70,8 @@ export async function offerStandby(
   logIn: LogInStandby,
 ): Promise<boolean> {
   if (status.fallbackAdvice !== "standby-login" || !canAsk(output)) return false
-  const question = `${explanationFor(status)}\nWithout one it gets no new tokens then. Create a standby login now?`
+  const problem = "This device gets no new tokens while it can't reach your other devices."
+  const question = `${problem}\n${explanationFor(status)}\nCreate a standby login now?`
   if (!(await confirmed(question, signal, process, status.standbyRisk === undefined))) {
     output.note(LATER)
     return true
@@ -97,11 +100,20 @@ export async function offerFallback(
 }
 
 /** Returns what the user has to know after a standby login was created. */
-export function notesAfterStandby({ singleGrant, stage }: ClusterStatus): readonly string[] {
-  if (singleGrant !== true || stage !== "relogin") return []
+export function notesAfterStandby(
+  status: Pick<ClusterStatus, "quorum" | "singleGrant" | "stage">,
+): readonly string[] {
+  if (status.stage !== "relogin" || !status.quorum) return []
+  // The rejection of an imported or idle login is no proof of a single grant.
+  if (status.singleGrant !== true) {
+    return [
+      "the shared login is no longer valid. To restore it: quorate login",
+      `if it worked until now, the server may allow only one login per account. Then add a witness instead: ${WITNESS_COMMANDS}`,
+    ]
+  }
   return [
     "the server allows only one login per account, and has revoked the shared login. To restore it: quorate login",
-    "instead of a standby login, add an always-on device: quorate invite --witness",
+    `instead of a standby login, add a witness: ${WITNESS_COMMANDS}`,
   ]
 }
 
