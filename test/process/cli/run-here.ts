@@ -28,9 +28,16 @@ export interface RunningHere {
 
 /**
  * What the command reads. A string is all of stdin. With functions, the command has a terminal, and
- * each function answers one question.
+ * each function answers one question. Its stdout goes to a pipe, unless `isStdoutTerminal` is set.
  */
-export type Input = string | readonly (() => string | Promise<string>)[]
+export type Input = string | (readonly Answer[] & { readonly isStdoutTerminal?: boolean })
+
+type Answer = () => string | Promise<string>
+
+/** Answers for a command that also prints its result to the terminal. */
+export function atTerminal(...answers: readonly Answer[]): Input {
+  return Object.assign([...answers], { isStdoutTerminal: true })
+}
 
 let last: Promise<unknown> = Promise.resolve()
 
@@ -62,6 +69,7 @@ async function run(
 ): Promise<CommandResult> {
   const stdin = typeof input === "string" ? new PassThrough() : terminalOf(input, stderr)
   if (typeof input === "string") stdin.end(input)
+  else if (input.isStdoutTerminal === true) Object.assign(stdout, { isTTY: true })
   // Some commands start themselves again.
   const program = [process.execPath, programOf("packages/cli/src/entry.ts")]
   const restore = replaced({ argv: program, env: environment, stdin, stdout, stderr })

@@ -1,11 +1,12 @@
 import { existsSync } from "node:fs"
 import { join } from "node:path"
 
-import { expect, test } from "vitest"
+import { expect, onTestFinished, test } from "vitest"
 
 import { invitedLaptop } from "./devices.ts"
 import { visit } from "./person.ts"
 import { lab } from "./quorate.ts"
+import { atTerminal } from "./run-here.ts"
 
 test(
   "without a quorum `login` offers a standby login at a terminal",
@@ -100,3 +101,44 @@ test("without a terminal `join` only advises a standby login", { tags: "long" },
     stderr: expect.stringContaining("To create one: quorate login --standby"),
   })
 })
+
+test("`invite` offers a standby login once the device has joined", { tags: "long" }, async () => {
+  const one = await lab()
+  await one.loggedIn()
+  const no = (): string => "n"
+
+  // The first question is whether to keep quorate running.
+  const inviting = one.startHere(atTerminal(no, no), "invite")
+  const [ticket] = await inviting.prints(/QUORATE1\w+/)
+  await one.start("join", ticket, "--profile", join(one.directory, "laptop")).ended
+
+  expect(await inviting.ended).toMatchObject({
+    code: 0,
+    stderr: expect.stringMatching(/joined[^]*now\? \[Y\/n\][^]*later: quorate login --standby/),
+  })
+})
+
+test.runIf(process.platform === "linux")(
+  "`up` offers a standby login, and `invite` names `up` if it doesn't wait for the device",
+  { tags: "long" },
+  async () => {
+    const one = await lab()
+    // Without a PATH there is no service manager.
+    one.environment = { DISPLAY: "", WAYLAND_DISPLAY: "", PATH: one.directory }
+    await one.loggedIn()
+    await one.start("run").prints(/started/)
+    const laptop = ["--profile", join(one.directory, "laptop")]
+    const invited = await one.run("invite")
+    expect(invited.stderr).toContain("to work without it: quorate up")
+    // The process that `up` leaves running is not a child of this one.
+    onTestFinished(async () => void (await one.run("service", "uninstall", ...laptop)))
+
+    const joining = one.startHere([() => ""], "up", invited.stdout.trim(), ...laptop)
+    await visit(await joining.printsNote(/or open (\S+)/))
+
+    expect(await joining.ended).toMatchObject({
+      code: 0,
+      stderr: expect.stringMatching(/now\? \[Y\/n\][^]*has a standby login now/),
+    })
+  },
+)
