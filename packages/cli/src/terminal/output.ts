@@ -45,7 +45,7 @@ export interface Streams {
  */
 export const COMMANDS_WITH_LOGIN: readonly string[] =
   `up down init set login logout token refresh credential run service status devices gateway adopt
-  release invite join reset takeover recover remove leave harden doctor audit conformance
+  release invite join witness reset takeover recover remove leave harden doctor audit conformance
   completion`.split(/\s+/)
 
 export class Output {
