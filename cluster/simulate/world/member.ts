@@ -369,7 +369,7 @@ export class Profile implements SimulatedMember {
     this.#world.watch.died(this)
   }
 
-  crashCourier(): void {
+  crashRefreshWorker(): void {
     this.#worker.crash()
   }
 

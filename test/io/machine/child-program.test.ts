@@ -15,7 +15,7 @@ test("a program lies beside its file, in the language of that file, or there is 
   const beside = new URL("../../../src/member/refresh-worker/start-process.ts", import.meta.url)
     .href
 
-  expect(programBeside(beside, "program")).toMatch(/courier.program\.ts$/)
+  expect(programBeside(beside, "program")).toMatch(/refresh-worker.program\.ts$/)
   expect(programBeside(beside.replace(/\.ts$/, ".js"), "program")).toBeNull()
   expect(programBeside(undefined, "program")).toBeNull()
 })
