@@ -6,7 +6,7 @@
  */
 
 import { type ChildProcess, spawn } from "node:child_process"
-import { existsSync, mkdtempSync, rmSync } from "node:fs"
+import { existsSync, globSync, mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 
@@ -71,15 +71,25 @@ function staticChecks(): Part {
 }
 
 /**
- * What `npm test` runs of the library. Slow searches and comparisons with releases are not in it.
+ * What `npm test` runs of the library: consensus, the refresh, the network and the fallback.
  */
 const LIBRARY = [
   "test/core/",
   "test/member/",
   ...["crypto", "files", "http", "storage", "wire"].map((folder) => `test/io/${folder}/`),
+  "test/io/network/transport.test.ts",
   "test/session/session.test.ts",
+  "test/session/standby/single-grant.test.ts",
+  ...["first-seeds", "standby", "standby-button"].map((name) => `test/simulations/${name}.test.ts`),
   "test/architecture.test.ts",
   "test/import-graph.test.ts",
+]
+/** These files in the folders above simulate many clusters, and would double the time. */
+const SLOW = [
+  "test/core/raft/fuzz.test.ts",
+  "test/member/membership/lost-memory.test.ts",
+  "test/member/message-count.test.ts",
+  "test/member/time/wrong-clocks.test.ts",
 ]
 /**
  * A cluster of three real processes, which also tries the CLI, and one file of each other package.
@@ -95,13 +105,19 @@ const SMOKE = [
   "packages/server-plugin/test/plugin.test.ts",
 ]
 
+/** Lists the tests in these files and folders. Vitest's `--exclude` doesn't apply to projects. */
+function testFiles(paths: readonly string[], exclude: readonly string[]): readonly string[] {
+  const patterns = paths.map((path) => (path.endsWith("/") ? `${path}**/*.test.ts` : path))
+  return globSync(patterns, { cwd: ROOT, exclude })
+}
+
 function quick(): readonly Part[] {
-  const projects = ["core", "unit", "alone", "process"].flatMap(project)
-  const missing = [...LIBRARY, ...SMOKE].filter((path) => !existsSync(join(ROOT, path)))
+  const projects = ["core", "unit", "search", "alone", "process"].flatMap(project)
+  const missing = [...LIBRARY, ...SLOW, ...SMOKE].filter((path) => !existsSync(join(ROOT, path)))
   if (missing.length > 0) throw new Error(`These tests no longer exist: ${missing.join(", ")}`)
   return [
     staticChecks(),
-    tests("The library", false, ...projects, ...SHORT, "--maxWorkers=2", ...LIBRARY),
+    tests("The library", false, ...projects, ...SHORT, "--maxWorkers=2", ...testFiles(LIBRARY, SLOW)),
     tests("The smoke tests", true, ...projects, ...SHORT, "--maxWorkers=2", ...SMOKE),
   ]
 }
@@ -131,7 +147,7 @@ function long(): readonly Part[] {
   }
   const isReached = installOthers()
   if (!isReached) notRun.push("test/process/others needs the npm registry")
-  const excluded = unable.flatMap(({ tests: files }) => ["--exclude", files])
+  const excluded = unable.map(({ tests: files }) => files)
   const tagged = ["--tags-filter", "long"]
   const projects = ["unit", "alone", "process", ...(isReached ? ["others"] : [])].flatMap(project)
   return [
@@ -142,8 +158,8 @@ function long(): readonly Part[] {
       "--project",
       "external",
       ...NOT_THOROUGH,
-      ...excluded,
       "--maxWorkers=1",
+      ...testFiles(["test/external/"], excluded),
     ),
     tests("The long tests", true, ...projects, ...tagged),
   ]

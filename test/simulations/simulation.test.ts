@@ -32,8 +32,8 @@ async function simulated(
   return { coverage, broken }
 }
 
-test("clusters with random faults never send a token twice and never lose a login: 30 seeds", async () => {
-  const { broken, coverage } = await simulated(30)
+test("clusters with random faults never send a token twice and never lose a login: 30 seeds", { tags: "long" }, async () => {
+  const { broken, coverage } = await simulated(30, false, 4)
 
   expect(broken).toEqual([])
   expect(coverage.counting).toBeGreaterThanOrEqual(30)
