@@ -117,7 +117,14 @@ function quick(): readonly Part[] {
   if (missing.length > 0) throw new Error(`These tests no longer exist: ${missing.join(", ")}`)
   return [
     staticChecks(),
-    tests("The library", false, ...projects, ...SHORT, "--maxWorkers=2", ...testFiles(LIBRARY, SLOW)),
+    tests(
+      "The library",
+      false,
+      ...projects,
+      ...SHORT,
+      "--maxWorkers=2",
+      ...testFiles(LIBRARY, SLOW),
+    ),
     tests("The smoke tests", true, ...projects, ...SHORT, "--maxWorkers=2", ...SMOKE),
   ]
 }

@@ -32,12 +32,16 @@ async function simulated(
   return { coverage, broken }
 }
 
-test("clusters with random faults never send a token twice and never lose a login: 30 seeds", { tags: "long" }, async () => {
-  const { broken, coverage } = await simulated(30, false, 4)
+test(
+  "clusters with random faults never send a token twice and never lose a login: 30 seeds",
+  { tags: "long" },
+  async () => {
+    const { broken, coverage } = await simulated(30, false, 4)
 
-  expect(broken).toEqual([])
-  expect(coverage.counting).toBeGreaterThanOrEqual(30)
-})
+    expect(broken).toEqual([])
+    expect(coverage.counting).toBeGreaterThanOrEqual(30)
+  },
+)
 
 test(
   "60 more seeds keep every rule, and reach every verdict, entry and cause",

@@ -28,7 +28,7 @@ test("`gateway secret --look` prints a credential that can only read, not the cl
   expect(clients.clientWithSecret(whole)).toMatchObject({ name: "prometheus", rights: ALL_RIGHTS })
 })
 
-test("`gateway secret --look --opens` is rejected, because the credential would open another account's page", async () => {
+test("a read-only gateway secret can't be limited to one account, because it opens the whole dashboard", async () => {
   const context = {
     output: {},
     profile: "",
