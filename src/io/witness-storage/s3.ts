@@ -14,6 +14,14 @@ import {
 import { readDocument } from "../http/small-request.ts"
 
 /**
+ * MinIO ignores `If-Match` if the object is missing. A write from an old copy would then bring back
+ * an old state of a deleted object. So a write to an `endpoint` is preceded by a read, unless the
+ * storage has confirmed its revision within this time, in ms. No read closes the gap completely:
+ * another device's write and a deletion can still both fall between the confirmation and the write.
+ */
+const CONFIRMED_MS = 3_000
+
+/**
  * @param url `s3://BUCKET/KEY`, with the optional parameters `endpoint` and `region`.
  * @param deadline returns the signal that ends a call.
  */
@@ -35,18 +43,29 @@ export function s3Storage(url: string, name: string, deadline: () => AbortSignal
       throw new StorageError("unreachable", codeOf(error) ?? "no response in time")
     }
   }
+  // This uses the wall clock, because the monotonic one stops while the machine sleeps.
+  let confirmed: { readonly revision: string; readonly atMs: number } | null = null
+  const isConfirmed = (revision: string): boolean =>
+    confirmed?.revision === revision && Math.abs(Date.now() - confirmed.atMs) < CONFIRMED_MS
+  /** Reads or writes the object. Only a successful response confirms a revision. */
+  const call = async (headers: Record<string, string>, put?: Uint8Array): Promise<Response> => {
+    const atMs = Date.now()
+    confirmed = null
+    const response = await send(headers, put)
+    if (response.status === 200) confirmed = { revision: etagOf(response), atMs }
+    return response
+  }
   const read: WitnessStorage["read"] = async () => {
-    const response = await send({ "cache-control": "no-cache" })
+    const response = await call({ "cache-control": "no-cache" })
     if (response.status !== 200) return absent(response)
     return { revision: etagOf(response), bytes: new Uint8Array(await response.arrayBuffer()) }
   }
   return {
     read,
     async swap(from, bytes) {
-      // MinIO ignores `If-Match` if the object is missing. The write would then bring back an old
-      // state of an object that was deleted.
-      if (from !== null && searchParams.has("endpoint") && (await read()) === null) return null
-      const response = await send(
+      const mustRead = from !== null && searchParams.has("endpoint") && !isConfirmed(from)
+      if (mustRead && (await read()) === null) return null
+      const response = await call(
         from === null ? { "if-none-match": "*" } : { "if-match": from },
         bytes,
       )

@@ -100,10 +100,15 @@ describe("git", () => {
 })
 
 describe("S3", () => {
-  /** A bucket with one object. `ignored` names the conditions that it doesn't check. */
-  async function bucket(ignored: readonly string[] = []): Promise<string> {
+  /**
+   * A bucket with one object. `ignored` names the conditions that it doesn't check, and `methods`
+   * gets the method of each request. A DELETE needs no credentials.
+   */
+  async function bucket(ignored: readonly string[] = [], methods: unknown[] = []): Promise<string> {
     let object: { readonly body: Buffer; readonly etag: string } | null = null
     const server = createServer((request, response) => {
+      methods.push(request.method)
+      if (request.method === "DELETE") object = null
       void buffer(request).then((body) => {
         const fail = (status: number, code: string): unknown =>
           response.writeHead(status).end(`<Error><Code>${code}</Code></Error>`)
@@ -144,6 +149,44 @@ describe("S3", () => {
   test("a deleted object isn't created by a write with its old revision", async () => {
     const storage = s3Storage(await bucket(["if-match"]), "object", never)
     expect(await storage.swap('"old"', randomBytes(1))).toBeNull()
+  })
+
+  /** Stops the clock, and returns a storage whose object exists. */
+  async function written(ignored: readonly string[], methods: unknown[] = []) {
+    vi.useFakeTimers({ toFake: ["Date"] })
+    onTestFinished(() => void vi.useRealTimers())
+    const url = await bucket(ignored, methods)
+    const storage = s3Storage(url, "object", never)
+    const remove = (): Promise<unknown> =>
+      fetch(new URL(url).searchParams.get("endpoint") ?? "", { method: "DELETE" })
+    return { remove, storage, revision: await storage.swap(null, randomBytes(8)) }
+  }
+
+  test("the two writes of a refresh need one read", async () => {
+    const methods: unknown[] = []
+    const { revision, storage } = await written([], methods)
+    vi.setSystemTime(Date.now() + 3_600_000)
+    await storage.swap(await storage.swap(revision, randomBytes(8)), randomBytes(8))
+    const found = await storage.read()
+    await storage.swap(await storage.swap(found?.revision ?? "", randomBytes(8)), randomBytes(8))
+    expect(methods.slice(1).join(" ")).toBe("GET PUT PUT GET PUT PUT")
+  })
+
+  test.for([3_000, -3_000])(
+    "an object that was deleted isn't written again when the clock has moved by %i ms",
+    async (ms) => {
+      const { remove, revision, storage } = await written(["if-match"])
+      await remove()
+      vi.setSystemTime(Date.now() + ms)
+      expect(await storage.swap(revision, randomBytes(8))).toBeNull()
+    },
+  )
+
+  test("an object that was found missing isn't written again", async () => {
+    const { remove, revision, storage } = await written(["if-match"])
+    await remove()
+    expect(await storage.read()).toBeNull()
+    expect(await storage.swap(revision, randomBytes(8))).toBeNull()
   })
 
   test("a missing bucket or permission isn't a missing object", async () => {
