@@ -86,6 +86,20 @@ export const STATES: Readonly<Record<string, readonly [changes: Changes, says: s
     { cause: "no_quorum", quorum: false, isEnding: true, members: [LAPTOP, device("desk", AWAY)] },
     "then stops",
   ],
+  "storage-denied": [
+    {
+      cause: "no_quorum",
+      quorum: false,
+      isEnding: true,
+      storageWitness: "denied",
+      members: [
+        LAPTOP,
+        device("desk", AWAY),
+        device("storage", { ...AWAY, capability: "witness" }),
+      ],
+    },
+    "the storage denies access",
+  ],
   "written-off": [
     {
       cause: "in_doubt",

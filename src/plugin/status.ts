@@ -5,4 +5,7 @@ export { othersToLogIn } from "../core/refresh/status/permissions.ts"
 export { ASK_USER_AFTER_MS } from "../core/standby/switch.ts"
 export { etagOf } from "../io/wire/gateway.ts"
 export { statusJson, tokenJson } from "../session/json.ts"
-export { describeStorageProblem } from "../core/ports/witness-storage.ts"
+export {
+  describeStorageFailure,
+  describeStorageProblem,
+} from "../core/refresh/status/storage-texts.ts"

@@ -5,12 +5,9 @@
 
 import { inLine, QuorateError, usageError } from "../../core/base/errors.ts"
 import type { AtRest } from "../../core/ports/crypto.ts"
-import {
-  describeStorageProblem,
-  StorageError,
-  type WitnessStorage,
-} from "../../core/ports/witness-storage.ts"
+import { StorageError, type WitnessStorage } from "../../core/ports/witness-storage.ts"
 import { keyOf } from "../../core/refresh/state/members.ts"
+import { describeStorageProblem } from "../../core/refresh/status/storage-texts.ts"
 import { isWitnessUrl, WITNESS_URL_RULE } from "../../io/wire/options/witness-url.ts"
 import { checkSwap } from "../../io/witness-storage/check-swap.ts"
 import { gitStorage } from "../../io/witness-storage/git.ts"

@@ -5,7 +5,12 @@
  */
 
 import { describeStage } from "#api/describe"
-import { describeLogin, describeOutlook, othersToLogIn } from "#plugin/status"
+import {
+  describeLogin,
+  describeOutlook,
+  describeStorageFailure,
+  othersToLogIn,
+} from "#plugin/status"
 import { stageTexts } from "#api/texts"
 import { ActivityLog, type ClusterView, NEWS_MAX } from "./activity-log.ts"
 import type { Language, Member, News, Picture } from "./page/picture.ts"
@@ -54,6 +59,11 @@ function ownerAndOutlook(status: ClusterStatus): Pick<Picture, "isEnding" | "out
   }
 }
 
+function storageFailure(status: ClusterStatus): Pick<Picture, "storageFailure"> {
+  const { en, zh } = inEachLanguage((language) => describeStorageFailure(status, language))
+  return en === null || zh === null ? {} : { storageFailure: { en, zh } }
+}
+
 export class DashboardContent implements Show {
   readonly act: NonNullable<Show["act"]>
   readonly #session: Session
@@ -82,6 +92,7 @@ export class DashboardContent implements Show {
     return {
       demo: false,
       ...ownerAndOutlook(status),
+      ...storageFailure(status),
       mayLogIn:
         (status.stage === "relogin" || status.standby === "needed") &&
         status.cause !== "removed" &&

@@ -7,13 +7,14 @@ import { DashboardContent } from "../../src/dashboard/content.ts"
 const MEMBER = { role: "voter", capability: "full", generation: 1, lastSeen: null } as const
 
 /** The dashboard of a device that has had no quorum and no token for this long. */
-function dashboardAfter(ms: number) {
+function dashboardAfter(ms: number, storageWitness?: string) {
   const since = Date.now() - ms
   const status: ClusterStatus = {
     ...STATUS_ZERO,
     cause: "no_quorum",
     standby: "possible",
     since,
+    storageWitness,
     noQuorumSince: since,
     members: [
       { ...MEMBER, id: "a", name: "desk", connected: false, self: false },
@@ -47,4 +48,13 @@ test("after 30 s without a quorum the button creates a standby login", async () 
   })
   await content.act({ do: "log-in", here: true })
   expect(login).toHaveBeenCalledWith(expect.objectContaining({ standby: true }))
+})
+
+test("the page says why the storage witness can't be used", () => {
+  expect(dashboardAfter(0, "missing").content.look().storageFailure).toEqual({
+    en: expect.stringMatching(/storage witness: its object isn't at this URL\. Use the same URL/),
+    zh: expect.stringContaining("没有它的对象"),
+  })
+  for (const state of [undefined, "ok", "pending"])
+    expect(dashboardAfter(0, state).content.look()).not.toHaveProperty("storageFailure")
 })

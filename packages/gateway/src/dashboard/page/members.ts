@@ -2,7 +2,7 @@
 
 import { byId, ElementList, make, put, write } from "./dom.ts"
 import type { Frame, Member } from "./picture.ts"
-import { say } from "./words.ts"
+import { say, speaks } from "./words.ts"
 
 export interface Row {
   readonly root: HTMLTableRowElement
@@ -32,6 +32,7 @@ export class Members {
   )
   readonly #box = byId("rows")
   readonly #update = byId("update")
+  readonly #storage = byId("storage")
 
   show(frame: Frame): void {
     const { members } = frame
@@ -46,6 +47,8 @@ export class Members {
     const outdated = members.filter(({ isOutdated }) => isOutdated === true)
     write(this.#update, say("update", { who: outdated.map(({ name }) => name).join(", ") }))
     this.#update.hidden = outdated.length === 0
+    write(this.#storage, frame.storageFailure?.[speaks()] ?? "")
+    this.#storage.hidden = frame.storageFailure === undefined
   }
 
   protected row(_member: Member): Row {

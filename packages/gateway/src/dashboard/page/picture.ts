@@ -29,6 +29,8 @@ export interface Picture {
    * known, or if something else is more urgent.
    */
   readonly outlook?: Readonly<Record<Language, readonly string[]>>
+  /** Why this device can't use the storage witness, and what to do. Absent if nothing is wrong. */
+  readonly storageFailure?: Readonly<Record<Language, string>>
   /** True if the user can log in from the page. @defaultValue false */
   readonly mayLogIn?: boolean
   readonly stage: Stage
