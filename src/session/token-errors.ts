@@ -10,6 +10,7 @@ import {
 } from "../core/base/errors.ts"
 import { nameOfTarget, type TokenTarget } from "../core/oauth/targets.ts"
 import { describeStage, reasonOf } from "../core/refresh/status/describe.ts"
+import { describeStorageFailure } from "../core/refresh/status/storage-texts.ts"
 import type { Reason } from "../core/refresh/status/texts.ts"
 import { permanentFailureOf } from "../core/refresh/status/fail-fast.ts"
 import type { AttemptEvent, ClusterStatus } from "./types.ts"
@@ -109,7 +110,8 @@ export function timedOut(status: ClusterStatus): QuorateError {
   const login = action === null && status.stopsAt !== undefined ? "Call `login()`." : null
   const takeover = status.restoredFrom === undefined ? null : TAKEOVER_HINT
   const standby = status.standby === "possible" || status.standby === "needed" ? STANDBY_HINT : null
-  const advice = [detail && `${detail}.`, action, standby ?? login, takeover, next]
+  const storage = status.quorum ? null : describeStorageFailure(status)
+  const advice = [detail && `${detail}.`, storage, action, standby ?? login, takeover, next]
     .filter((text) => text !== null)
     .join(" ")
   return new QuorateError("TIMEOUT", "retryable", message, {

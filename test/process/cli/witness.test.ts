@@ -106,8 +106,9 @@ test("the other commands know the storage witness", { tags: ["long"] }, async ()
     ["harden", "--yes"],
     ["remove", "storage"],
   ]) {
-    const { code, stderr } = await one.run(...command, ...desk)
+    const { code, stderr, stdout } = await one.run(...command, ...desk)
     expect(code, stderr).toBe(0)
+    expect(stdout).not.toContain("Its access token")
   }
   const { value } = await one.json("token", "--force", ...desk)
   expect(value).toHaveProperty("access_token")

@@ -57,7 +57,8 @@ export function nextSteps(status: ClusterStatus, isEarly = false): readonly stri
   return [first, ...fallback, ...(isEarly ? [] : later)]
 }
 
-const ADD_WITNESS = "to prevent this, add an always-on device later: quorate invite --witness"
+const ADD_WITNESS =
+  "to prevent this, add a witness later: quorate witness URL, or quorate invite --witness"
 const LOG_IN_HERE = "continue on this device alone: quorate login --standby"
 
 function stepsForSharedLogin(status: ClusterStatus): readonly string[] {

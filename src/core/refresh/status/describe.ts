@@ -10,6 +10,7 @@ import type { StatusMeaning } from "../../oauth/answers/http-status.ts"
 import { textOfKind } from "../../oauth/servers/refusals.ts"
 import type { RefusalReason } from "../../oauth/types.ts"
 import { parseCause } from "../causes.ts"
+import { isStorageWitness } from "../state/members.ts"
 import type { Capability, MemberId } from "../types.ts"
 import { othersToLogIn } from "./permissions.ts"
 import type { Stage } from "./status.ts"
@@ -169,8 +170,9 @@ function devicesForQuorum(members: StageStatus["members"], texts: AllStageTexts)
   return namesOf(missing === 1 ? unreachable : others).join(texts.or)
 }
 
+/** Leaves out the storage witness, which the user can't open. */
 function namesOf(members: StageStatus["members"]): readonly string[] {
-  return members.map(({ name }) => name)
+  return members.filter(({ id }) => !isStorageWitness(id)).map(({ name }) => name)
 }
 
 const HALF_DAY_MS = 43_200_000

@@ -5,7 +5,7 @@
 
 import { quote, type QuorateError, retryableError, usageError, quotedNames } from "#base/errors"
 import { shellWord } from "#base/typed"
-import { keyOf } from "#internal/core/refresh/state/members"
+import { isStorageWitness, keyOf } from "#internal/core/refresh/state/members"
 import { fingerprint } from "#internal/io/crypto/member-key"
 import type { ClusterStatus, InvitedMember, MemberStatus, Session } from "#api/types"
 import type { Context } from "../../context.ts"
@@ -66,7 +66,8 @@ export async function remove(
       const member = memberMeant(meant, before.members)
       const keep = kept.map((device) => memberMeant(device, before.members).id)
       agreeToLeave(member.id, before.members, agree)
-      const expiresAtMs = before.expiresAt
+      const hadTokens = !isStorageWitness(member.id)
+      const expiresAtMs = hadTokens ? before.expiresAt : null
       if (compromised) {
         const removal = await removeStolen(session, member, { keep, yes }, context)
         return { ...member, ...removal, expiresAtMs, unended: unendedText(session.status()) }
@@ -77,7 +78,7 @@ export async function remove(
       // A member that was refreshing may have used the refresh token. Using it a second time could
       // end the login, so the refresh is left to the next caller that needs a token.
       if (before.holder !== member.id && !(await waitForReplacement(session, before, context))) {
-        output.note(notReplacedText(member.name, session.status()))
+        if (hadTokens) output.note(notReplacedText(member.name, session.status()))
       }
       return { ...member, ...removal, expiresAtMs, unended: null }
     }),

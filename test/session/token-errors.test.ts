@@ -1,0 +1,29 @@
+import { expect, test } from "vitest"
+
+import { STORAGE_WITNESS_KEY } from "../../src/core/refresh/state/members.ts"
+import { describeStage } from "../../src/core/refresh/status/describe.ts"
+import { STATUS_ZERO } from "../../src/io/wire/status-fields.ts"
+import { timedOut } from "../../src/session/token-errors.ts"
+import type { ClusterStatus } from "../../src/session/types.ts"
+
+const VOTER = { role: "voter", capability: "full", generation: 1, lastSeen: null } as const
+const AWAY = { ...VOTER, connected: false, self: false }
+const WITHOUT_STORAGE: ClusterStatus = {
+  ...STATUS_ZERO,
+  cause: "no_quorum",
+  storageWitness: "denied",
+  members: [
+    { ...AWAY, id: "a", name: "desk" },
+    { ...VOTER, id: "b", name: "laptop", connected: true, self: true },
+    { ...AWAY, id: `${STORAGE_WITNESS_KEY}.1`, name: "storage", capability: "witness" },
+  ],
+}
+
+test("a timeout names the problem of the storage witness, if that costs the quorum", () => {
+  expect(timedOut(WITHOUT_STORAGE).hint).toMatch(/the storage denies access.*SSH_AUTH_SOCK/)
+  expect(timedOut({ ...WITHOUT_STORAGE, quorum: true, cause: null }).hint).not.toContain("storage")
+})
+
+test("the user isn't asked to open the storage witness", () => {
+  expect(describeStage({ ...WITHOUT_STORAGE, standby: "needed" }).title).toMatch(/open desk$/)
+})
