@@ -37,6 +37,18 @@ describe("two devices that never meet", () => {
     expect(apart.storage.counts).toEqual(before)
   })
 
+  test("a device that is alone knows that the other one can continue", async () => {
+    const apart = await Apart.paired()
+    const { desk, laptop } = apart
+    await apart.open(laptop)
+    expect(laptop.status()).toMatchObject({
+      ifClosed: { cause: null, successors: [desk.member.id] },
+      irreplaceable: [],
+    })
+    apart.off(laptop)
+    expect(await apart.visits(desk)).toEqual([true])
+  })
+
   test.for([50, 4_000])("they get tokens if a call takes %i ms", async (callMs) => {
     const apart = await Apart.paired()
     const { desk, laptop } = apart

@@ -14,7 +14,7 @@ import {
   nextConfig,
   type VotersView,
 } from "../planner/voters.ts"
-import { isFull } from "../state/members.ts"
+import { isFull, isStorageWitness } from "../state/members.ts"
 import { allowsTakeover } from "../../oauth/policy.ts"
 import type { ClusterState, MemberId } from "../types.ts"
 
@@ -55,10 +55,13 @@ export function outlookOf(view: OutlookView): Outlook | null {
   const there = others.filter((one) => isThere(one) && !beside.includes(one.id))
   const candidates = there.filter(({ id }) => isFull(state, id))
   const none = (cause: OutlookCause): Outlook => ({ successors: [], cause })
-  if (others.length === 0) return none("alone")
-  if (there.length === 0) return none("away")
-  if (candidates.length === 0) return none("reader")
   const obstacle = lockObstacle(view, there)
+  const partners = storagePartners(view)
+  if (partners.length > 0)
+    return obstacle === null ? { successors: partners, cause: null } : none(obstacle)
+  if (others.every(({ id }) => isStorageWitness(id))) return none("alone")
+  if (there.every(({ id }) => isStorageWitness(id))) return none("away")
+  if (candidates.length === 0) return none("reader")
   if (obstacle !== null) return none(obstacle)
   const staying = candidates.filter(({ stays }) => stays)
   if (staying.length === 0) return none("command")
@@ -75,7 +78,9 @@ export function outlookOf(view: OutlookView): Outlook | null {
  * The devices without which the remaining ones have no majority. If one of them vanishes, refreshes
  * wait until it is back.
  */
-export function irreplaceable({ config, members }: VotersView): readonly MemberId[] {
+export function irreplaceable(view: VotersView): readonly MemberId[] {
+  const { config, members } = view
+  if (storagePartners(view).length > 0) return []
   const there = members.filter(isThere)
   if (members.length < 2 || !areQuorum(config, there)) return []
   return config.voters.filter(
@@ -86,6 +91,18 @@ export function irreplaceable({ config, members }: VotersView): readonly MemberI
         there.filter(({ id }) => id !== gone),
       ),
   )
+}
+
+/**
+ * The other voters that have a quorum with a working storage witness. They needn't be connected,
+ * because they load it when they start.
+ */
+function storagePartners({ config, members, self }: VotersView): readonly MemberId[] {
+  const { voters } = config
+  const storage = members.find((one) => isStorageWitness(one.id) && isThere(one))
+  if (storage === undefined || voters.length !== 3 || !voters.includes(storage.id)) return []
+  const partners = members.filter((one) => one.isFull === true && voters.includes(one.id))
+  return partners.map(({ id }) => id).filter((id) => id !== self)
 }
 
 function isThere({ leaving, upMs }: MemberPresence): boolean {
