@@ -325,6 +325,18 @@ describe("changes of the members", () => {
     expect([desk, laptop].map((one) => one.status().storageWitness)).toEqual([undefined, undefined])
   })
 
+  test("a device that goes off right after removing the witness doesn't block the other", async () => {
+    const apart = await Apart.paired()
+    const { desk, home, laptop } = apart
+    await apart.visits(laptop)
+    await apart.open(desk)
+    await apart.run(desk, "remove", { member: apart.witnessOf(desk), holderIsGone: false })
+    await home.runFor(1_000)
+    apart.off(desk)
+    expect(await apart.visits(laptop)).toEqual([true])
+    expect(apart.harm).toEqual([])
+  })
+
   test("a removed device can't read the object any more", async () => {
     const apart = await Apart.paired()
     const { desk, laptop } = apart

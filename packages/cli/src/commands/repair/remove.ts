@@ -36,6 +36,8 @@ export interface RemoveOptions {
  * may be no program to refresh after it has ended.
  */
 const SUPERSEDING_MS = 10_000
+/** How long the votes may take to move after the storage witness was removed, in ms. */
+const VOTES_MS = 30_000
 /** Say what the command waits for after this time, in ms. */
 const SILENT_MS = 3_000
 /**
@@ -66,8 +68,7 @@ export async function remove(
       const member = memberMeant(meant, before.members)
       const keep = kept.map((device) => memberMeant(device, before.members).id)
       agreeToLeave(member.id, before.members, agree)
-      const hadTokens = !isStorageWitness(member.id)
-      const expiresAtMs = hadTokens ? before.expiresAt : null
+      const expiresAtMs = before.expiresAt
       if (compromised) {
         const removal = await removeStolen(session, member, { keep, yes }, context)
         return { ...member, ...removal, expiresAtMs, unended: unendedText(session.status()) }
@@ -75,10 +76,15 @@ export async function remove(
       if (!(await waitUntil(session, signal, FIND_DEVICES_MS, ({ quorum }) => quorum)))
         throw tooFewToRemove(member, session.status())
       const removal = await session.removeMember(member.id, { holderIsGone, keep })
+      if (isStorageWitness(member.id)) {
+        // It had no token. The command stays while the votes move, which takes several writes.
+        await waitUntil(session, signal, VOTES_MS, hasOddVoters)
+        return { ...member, ...removal, expiresAtMs: null, unended: null }
+      }
       // A member that was refreshing may have used the refresh token. Using it a second time could
       // end the login, so the refresh is left to the next caller that needs a token.
       if (before.holder !== member.id && !(await waitForReplacement(session, before, context))) {
-        if (hadTokens) output.note(notReplacedText(member.name, session.status()))
+        output.note(notReplacedText(member.name, session.status()))
       }
       return { ...member, ...removal, expiresAtMs, unended: null }
     }),
@@ -112,6 +118,10 @@ export async function remove(
     ]),
   )
   return isDone
+}
+
+function hasOddVoters({ members }: ClusterStatus): boolean {
+  return members.filter(({ role }) => role === "voter").length % 2 === 1
 }
 
 /**
