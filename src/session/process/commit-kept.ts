@@ -8,15 +8,20 @@ import { existsSync } from "node:fs"
 import { setTimeout as pause } from "node:timers/promises"
 
 import type { KeyLocation } from "../../core/base/key-location.ts"
+import type { ClusterStatus } from "../../core/ports/coordinator.ts"
+import { describeStorageFailure } from "../../core/refresh/status/storage-texts.ts"
 import { profileDirectory } from "../../io/machine/profile.ts"
 import { sqliteJournal } from "../../io/storage/sqlite-journal.ts"
 import { openKey } from "../profile/settings.ts"
 import { parentProfile } from "../standby/files.ts"
+import { isAnotherConnected } from "../wait-for-status.ts"
 import { openSession } from "./open-profile.ts"
 
 const LOOK_MS = 50
 const CAUSES_WHEN_STOPPED: readonly (string | null)[] = ["store_failed", "store_full", "outdated"]
 const LIFE_MS = 60_000
+/** How long to look for another device if the storage witness can't be used, in ms. */
+const FIND_DEVICE_MS = 5_000
 
 /**
  * @param members the members file, if the application named one.
@@ -37,14 +42,21 @@ export async function commitKept(
   const session = await openSession(options, false, Infinity, true, null, known)
   const journal = sqliteJournal(courierDb)
   try {
-    const until = performance.now() + LIFE_MS
-    // The journal deletes a response once it is in the log. If the store has failed, this process
-    // gives up the primary role immediately, so that another can take over.
-    const mayCommit = (): boolean =>
-      performance.now() < until && !CAUSES_WHEN_STOPPED.includes(session.status().cause)
-    while (journal.answered().length > 0 && mayCommit()) await pause(LOOK_MS)
+    const fromMs = performance.now()
+    // The journal deletes a response once it is in the log.
+    while (journal.answered().length > 0 && mayCommit(session.status(), performance.now() - fromMs))
+      await pause(LOOK_MS)
   } finally {
     journal.close()
     await session.close()
   }
+}
+
+/** Returns false if this process should give up the primary role, so that another can take over. */
+export function mayCommit(status: ClusterStatus, ageMs: number): boolean {
+  if (ageMs >= LIFE_MS || CAUSES_WHEN_STOPPED.includes(status.cause)) return false
+  // This process doesn't get the application's environment, which may have the storage's
+  // credentials. The application couldn't use them while it is an IPC client of this process.
+  const lacksStorage = !status.quorum && describeStorageFailure(status) !== null
+  return !lacksStorage || ageMs < FIND_DEVICE_MS || isAnotherConnected(status)
 }

@@ -1,8 +1,11 @@
+// What a session does while its device can't use the storage witness.
+
 import { expect, test } from "vitest"
 
 import { STORAGE_WITNESS_KEY } from "../../src/core/refresh/state/members.ts"
 import { describeStage } from "../../src/core/refresh/status/describe.ts"
 import { STATUS_ZERO } from "../../src/io/wire/status-fields.ts"
+import { mayCommit } from "../../src/session/process/commit-kept.ts"
 import { timedOut } from "../../src/session/token-errors.ts"
 import type { ClusterStatus } from "../../src/session/types.ts"
 
@@ -26,4 +29,16 @@ test("a timeout names the problem of the storage witness, if that costs the quor
 
 test("the user isn't asked to open the storage witness", () => {
   expect(describeStage({ ...WITHOUT_STORAGE, standby: "needed" }).title).toMatch(/open desk$/)
+})
+
+test("the committer soon leaves the primary role to a program that has the credentials", () => {
+  const members = WITHOUT_STORAGE.members.map((one) => ({
+    ...one,
+    connected: one.name !== "storage",
+  }))
+  expect(mayCommit(WITHOUT_STORAGE, 1_000)).toBe(true)
+  expect(mayCommit(WITHOUT_STORAGE, 5_000)).toBe(false)
+  expect(mayCommit({ ...WITHOUT_STORAGE, members }, 5_000)).toBe(true)
+  for (const storageWitness of [undefined, "ok", "pending"])
+    expect(mayCommit({ ...WITHOUT_STORAGE, storageWitness }, 5_000)).toBe(true)
 })
