@@ -7,6 +7,7 @@ import { HABITS } from "../../cluster/simulate/availability/habits.ts"
 import { HOUR_MS } from "../../cluster/simulate/availability/household.ts"
 import { runWeek } from "../../cluster/simulate/availability/week.ts"
 import { runSeed } from "../../cluster/simulate/story/story.ts"
+import { TODAY } from "../../cluster/simulate/world/member-release.ts"
 import type { RecoverPreview } from "../../src/core/ports/commands.ts"
 import { writeNote } from "../../src/member/storage-witness/note.ts"
 import { Apart } from "./storage-household.ts"
@@ -292,6 +293,20 @@ describe("an old copy of the witness doesn't prove that its device is current", 
 })
 
 describe("changes of the members", () => {
+  test("no witness is added until every device has been seen with 0.7.0", async () => {
+    const apart = await Apart.paired({ isConfigured: false })
+    const { desk, home, storage } = apart
+    Object.assign(home.world, { programs: [{ ...TODAY, version: "0.6.0" }] })
+    await apart.meet()
+    apart.part()
+    Object.assign(home.world, { programs: [TODAY] })
+    storage.isConfigured = () => true
+    await apart.open(desk)
+    expect([desk.status().storageWitness, apart.witnessOf(desk)]).toEqual(["update_needed", "none"])
+    await apart.meet()
+    expect(apart.votersOf(desk)).toEqual(["m0", "m1", "storage"])
+  })
+
   test("a device with the URL of a removed witness leaves the next one alone", async () => {
     const apart = await Apart.paired()
     const { desk, laptop, storage } = apart

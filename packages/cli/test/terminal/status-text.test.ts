@@ -1,5 +1,6 @@
 import { expect, test } from "vitest"
 
+import { fallbackLines } from "../../src/terminal/fallback-advice.ts"
 import { devicesText, statusLine, statusText } from "../../src/terminal/status-text.ts"
 import type { ClusterStatus } from "../../../../src/session/types.ts"
 import { SETTLED } from "../samples.ts"
@@ -271,4 +272,9 @@ test("a restored device whose only peer is a witness is told to recover, not to 
   const text = statusText({ ...WELL, stage: "connecting", cause: "restored", members }, look)
 
   expect(text).toMatch(/what to do +a witness or read-only device can't readmit this one/)
+})
+
+test("where a server allows one grant, the storage witness is offered first", () => {
+  const lines = fallbackLines({ ...WELL, singleGrant: true, fallbackAdvice: "witness" })
+  expect(/quorate \w+ \S+/.exec(lines.join(" "))?.[0]).toBe("quorate witness URL.")
 })
