@@ -18,7 +18,7 @@ import { bugsOf, type Kind, KINDS, seedBug } from "./patches.ts"
 
 /** A bug counts as not found after this many seeds. */
 const SEEDS: Readonly<Record<Kind, number>> = {
-  raft: 200,
+  raft: 2_000,
   refresh: 2_000,
   standby: 200,
   levels: 2_000,
