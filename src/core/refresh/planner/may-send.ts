@@ -1,7 +1,7 @@
 /**
  * Decides whether a refresh token may be sent. Every refresh request passes {@link maySend}
- * immediately before it goes to the refresh worker (the refresh worker), with or without the
- * refresh lock. `member/refresh/send-gate.ts` collects the state.
+ * immediately before it goes to the refresh worker, with or without the refresh lock.
+ * `member/refresh/send-gate.ts` collects the state.
  *
  * The rest of this folder only schedules attempts. A scheduling mistake can delay a refresh, but a
  * mistake here can replay a refresh token, and the server may then revoke the grant (RFC 9700
