@@ -29,6 +29,7 @@ export const RARE_DAYS: Readonly<Record<string, SideStory>> = {
   hardened,
   workerDiesRecording,
   logoutDuringRefresh,
+  restartsWithLock,
 }
 
 const STRICT = { policy: { type: "strict" }, lifetimeSeconds: 3_600 } as const
@@ -154,19 +155,40 @@ async function leaderReturnsWhileAsking(random: Random, observer: Observer): Pro
 
 /**
  * The application restarts while its worker waits for the response to a request without the lock.
+ * At its next restart, only the journal has the new pair.
  */
 async function restartsWhileAlone(random: Random, observer: Observer): Promise<void> {
   const options = { observer, fallback: "eager", courierSurvives: true } as const
   const [day, learner] = await cutOff(random, options)
+  const before = day.at(learner).status().generation
   await whileServerWorks(day, learner, 50_000, async () => {
-    learner.crash()
-    learner.start()
-    await day.run(1_000)
+    await restart(day, learner)
     day.use(learner)
   })
+  await restart(day, learner)
+  await day.until("it uses its own pair", () => day.at(learner).status().generation > before)
   day.world.network.heal()
   await day.endsWell(day.world.members)
   if (day.world.server.counts.sentTwice > 0) throw new Error("a refresh token was sent twice")
+}
+
+/** The same with the lock. This server allows a resend, but the worker's response comes first. */
+async function restartsWithLock(random: Random, observer: Observer): Promise<void> {
+  const policy = { type: pick(random, ["idempotent", "multi-use"] as const) }
+  const day = new Day(random, { observer, policy, lifetimeSeconds: 3_600, courierSurvives: true })
+  await day.begin(below(random, 2))
+  const member = day.member(0)
+  await whileServerWorks(day, member, 50_000, async () => {
+    await restart(day, member)
+    day.use(member)
+  })
+  await day.endsWell(day.world.members)
+}
+
+async function restart(day: Day, member: SimulatedMember): Promise<void> {
+  member.crash()
+  member.start()
+  await day.run(1_000)
 }
 
 /** Only the journal knows of the rejection when the member gets the lock. */
