@@ -4,6 +4,7 @@ import { expect, test } from "vitest"
 
 import { loginAnswer } from "../../cluster/simulate/story/login.ts"
 import { IGNORE_ALL } from "../../cluster/simulate/world/watch.ts"
+import { REQUEST_LIFE_MS } from "../../src/core/refresh/timings.ts"
 import { Cluster } from "../helpers/simulated-cluster.ts"
 
 const MINUTE_MS = 60_000
@@ -275,5 +276,45 @@ test.each(["detected", "moved"] as const)(
 
     for (const at of [0, 2])
       expect(cluster.status(at)).toMatchObject({ cause: null, epoch: 1, generation: 2 })
+  },
+)
+
+test.each([{ type: "strict" }, { type: "confirm" }] as const)(
+  "after a lost request without the lock, a restart does not shorten the wait between resends: $type",
+  async (policy) => {
+    const sentAtMs: number[] = []
+    const cluster: Cluster = await Cluster.loggedIn({
+      members: 1,
+      learners: 1,
+      policy,
+      fallback: "eager",
+      lastResort: "resend",
+      lifetimeSeconds: 120,
+      watch: { ...IGNORE_ALL, leaves: () => void sentAtMs.push(cluster.nowMs) },
+    })
+    const { network, server } = cluster.world
+    const laptop = cluster.member(1)
+    const useUntil = async (requests: number): Promise<void> => {
+      cluster.demand(1, true)
+      await cluster.until("a request leaves", () => sentAtMs.length === requests, HOUR_MS)
+    }
+    network.partition(cluster.members.map(({ id }) => [id]))
+    cluster.world.setRoute({ requestLost: 1 })
+    await useUntil(1)
+    await cluster.runFor(3 * MINUTE_MS)
+    network.heal()
+    await cluster.runFor(MINUTE_MS)
+    await useUntil(2)
+
+    laptop.crashMachine()
+    cluster.world.setRoute({ requestLost: 0 })
+    laptop.start()
+    await cluster.runFor(5_000)
+    await useUntil(3)
+
+    const [, second = 0, third = 0] = sentAtMs
+    expect(third - second).toBeGreaterThanOrEqual(REQUEST_LIFE_MS)
+    await cluster.until("both have the new pair", () => cluster.all("1.2"))
+    expect(server.counts.revoked).toBe(0)
   },
 )

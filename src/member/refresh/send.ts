@@ -215,7 +215,9 @@ export class RefreshSender {
         return prepared ?? this.#prepare(endpoint, pair, target ?? null)
       },
       send: (request) => {
-        const attempt = lock.doubt === null ? 1 : this.#newestAttempt(pair, lock) + 1
+        // A resend is never attempt 1, even if the first request was made without the lock. The
+        // number is how the log, and a later run, can tell that there was a resend.
+        const attempt = lock.doubt === null ? 1 : Math.max(this.#newestAttempt(pair, lock), 1) + 1
         return this.#sendWithRefreshWorker(
           lock,
           pair,
