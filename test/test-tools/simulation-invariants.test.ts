@@ -209,6 +209,29 @@ describe("a second send is named by the row that allows it", () => {
     expect(reasonOf(now, [...lost, sentRequest({ fate: "refused" })], rules)).toBe("not-allowed")
   })
 
+  test("under reject the simulator allows a request after a rejection whose lock was replaced, but not by the rejected member", () => {
+    const rules = { policy: simple("reject"), ...PROOF }
+    const before = [
+      sentRequest(),
+      sentRequest({ attempt: 2, fate: "refused" }),
+      sentRequest({ member: m1, turn: 8 }),
+    ]
+
+    expect(reasonOf(sentRequest({ member: m1, turn: 9 }), before, rules)).toBe("takeover")
+    expect(reasonOf(sentRequest({ turn: 9 }), before, rules)).toBe("not-allowed")
+  })
+
+  test("the simulator allows the last resort after the holder's own request without the lock", () => {
+    const rules = { policy: simple("strict"), ...PROOF, lastResort: "resend" as const }
+    const reason = (first: Sent, atMs = LATER): SendReason =>
+      reasonOf(sentRequest({ attempt: 2, atMs }), [first], rules)
+
+    expect(reason(sentRequest({ turn: 0 }))).toBe("last-resort")
+    expect(reason(sentRequest({ turn: 0 }), LATER - 1)).toBe("not-allowed")
+    expect(reason(sentRequest({ turn: 0, member: m1 }))).toBe("not-allowed")
+    expect(reason(sentRequest({ turn: 6 }))).toBe("not-allowed")
+  })
+
   test("the simulator always allows the first request", () => {
     expect(reasonOf(sentRequest(), [], { policy: simple("strict"), ...PROOF })).toBe("first")
   })

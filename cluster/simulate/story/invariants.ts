@@ -86,9 +86,10 @@ function byPolicy(now: Sent, before: readonly Sent[], rules: Rules): SendReason 
   const first = open[0]
   if (first === undefined) return before.length === 0 ? "first" : "again"
   const { policy, lastResort } = rules
-  const sameLock = first.member === now.member && first.key.turn === now.key.turn
-  const again = sameLock && now.key.attempt > first.key.attempt
-  const second = open.length === 1 && again
+  const isOwn = isHoldersOwn(first, now)
+  const sameLock = first.key.turn === now.key.turn
+  const again = isOwn && sameLock && now.key.attempt > first.key.attempt
+  const second = open.length === 1 && (again || (isOwn && !sameLock))
   const sinceMs = now.atMs - first.atMs
   switch (policy.type) {
     case "grace":
@@ -106,7 +107,7 @@ function byPolicy(now: Sent, before: readonly Sent[], rules: Rules): SendReason 
     case "reject":
       // The holder itself may send it once more, and so may one other member. If there was no
       // response then, it is sent again and again, but not after a rejection.
-      return open.length <= 2 || open.every((one) => isUnknownTo(now.member, one))
+      return open.length <= 2 || open.every((one) => isUnknownTo(now.member, one, first))
         ? "takeover"
         : "not-allowed"
     case "multi-use":
@@ -117,9 +118,19 @@ function byPolicy(now: Sent, before: readonly Sent[], rules: Rules): SendReason 
   }
 }
 
-/** A new pair is known only to the member that has recorded it, until the log has it. */
-function isUnknownTo(sender: SimulatedMember, { fate, isForgotten, member }: Sent): boolean {
+/**
+ * A new pair is known only to the member that has recorded it, until the log has it. So is a
+ * rejection under the first lock: another member may replace that lock before its holder reports.
+ */
+function isUnknownTo(sender: SimulatedMember, one: Sent, first: Sent): boolean {
+  const { fate, isForgotten, key, member } = one
+  if (fate === "refused") return member !== sender && key.turn === first.key.turn
   return fate === "unknown" || (fate === "granted" && (member !== sender || isForgotten))
+}
+
+/** True if the sender of `now` made `one` too, under the same lock or before it had one. */
+function isHoldersOwn(one: Sent, now: Sent): boolean {
+  return one.member === now.member && (one.key.turn === now.key.turn || isAlone(one))
 }
 
 /**
@@ -132,10 +143,9 @@ function isLastResort(now: Sent, open: readonly Sent[], policy: ReplayPolicy): b
   return (open.length === 1 || isKnown) && areOwnAndGone(now, open)
 }
 
-function areOwnAndGone({ atMs, key, member }: Sent, open: readonly Sent[]): boolean {
-  const isOwn = (one: Sent): boolean => one.member === member && one.key.turn === key.turn
+function areOwnAndGone(now: Sent, open: readonly Sent[]): boolean {
   const lastMs = Math.max(...open.map((one) => one.atMs))
-  return open.every(isOwn) && atMs - lastMs >= LAST_RESORT_MS
+  return open.every((one) => isHoldersOwn(one, now)) && now.atMs - lastMs >= LAST_RESORT_MS
 }
 
 /**
