@@ -215,9 +215,7 @@ export class RefreshSender {
         return prepared ?? this.#prepare(endpoint, pair, target ?? null)
       },
       send: (request) => {
-        // A resend is never attempt 1, even if the first request was made without the lock. The
-        // number is how the log, and a later run, can tell that there was a resend.
-        const attempt = lock.doubt === null ? 1 : Math.max(this.#newestAttempt(pair, lock), 1) + 1
+        const attempt = lock.doubt === null ? 1 : this.#attemptOfResend(pair, lock)
         return this.#sendWithRefreshWorker(
           lock,
           pair,
@@ -317,6 +315,15 @@ export class RefreshSender {
   async #noteRetryAfter(exchange: Exchange): Promise<void> {
     const outcome = await this.#options.endpoint()?.interpret(exchange)
     if (outcome?.type === "retry-later" && !outcome.maybeSpent) this.#retryAfterMs = outcome.delayMs
+  }
+
+  /**
+   * A single lost request counts as attempt 1, even if it was made without the lock. Otherwise the
+   * log, and a later run, couldn't tell its resend from it, and wouldn't wait for that one.
+   */
+  #attemptOfResend(currentPair: TokenPair, lock: RefreshLock): number {
+    const logged = lock.doubt?.sends === 1 ? 1 : 0
+    return Math.max(this.#newestAttempt(currentPair, lock), logged) + 1
   }
 
   #newestAttempt(currentPair: TokenPair, lock: RefreshLock): number {
