@@ -4,9 +4,9 @@ import { join } from "node:path"
 
 import { defineConfig, type ViteUserConfig } from "vitest/config"
 
-import { tooOldNode } from "./src/io/machine/node-version.ts"
+import { nodeVersionProblem } from "./src/io/machine/node-version.ts"
 
-if (tooOldNode() !== null) {
+if (nodeVersionProblem() !== null) {
   // `npx` finds the Node of this repository first.
   process.stderr.write(
     `This is Node ${process.versions.node}. Begin with npx instead: npx vitest run FILE\n`,

@@ -11,7 +11,7 @@ import { join } from "node:path"
 
 import { WebSocket } from "ws"
 
-import { secretOf } from "../packages/gateway/src/clients.ts"
+import { readOrCreateClientSecret } from "../packages/gateway/src/clients.ts"
 import { machineMs } from "../cluster/harness/protocol.ts"
 import { type CrowdProcess, withCrowd } from "./crowd.ts"
 import { buildPackage, PACKAGE } from "./package.ts"
@@ -35,7 +35,7 @@ export async function gateways(rounds: number): Promise<readonly Line[]> {
   return withCrowd(1, 0, async ({ processes: [primary], options: { profile } }) => {
     if (primary === undefined) throw new Error("no host")
     const clients = join(profile, "gateway")
-    const headers = { authorization: `Bearer ${secretOf(clients, "default")}` }
+    const headers = { authorization: `Bearer ${readOrCreateClientSecret(clients, "default")}` }
     const [port = 0] = await primary.ask({ type: "serve", clients })
     const access = { url: `http://127.0.0.1:${port}`, headers }
     const sockets = await connected(access, CLIENTS.few)

@@ -6,7 +6,7 @@
 import { execFileSync } from "node:child_process"
 import { readdirSync, readFileSync } from "node:fs"
 
-import { processesWith } from "../src/io/machine/lock-holder.ts"
+import { findProcessesWithFileOpen } from "../src/io/machine/lock-holder.ts"
 
 /**
  * Returns the processes that have `program` in their command line, with everything that the system
@@ -86,7 +86,7 @@ export function refreshWorkersOf(
  * and hosts that commit the response of a refresh worker.
  */
 export function servantsOf(courierDb: string): readonly { pid: number; shown: string }[] {
-  const here = new Set(processesWith(courierDb))
+  const here = new Set(findProcessesWithFileOpen(courierDb))
   return [...processesRunning("/program."), ...processesRunning("/committer.")].filter(({ pid }) =>
     here.has(pid),
   )

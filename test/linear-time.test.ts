@@ -5,7 +5,7 @@ import type { IncomingMessage } from "node:http"
 
 import { expect, test } from "vitest"
 
-import { withValue } from "../packages/gateway/src/moves/documents.ts"
+import { replaceValueAtPointer } from "../packages/gateway/src/moves/documents.ts"
 import { withoutPasteMarks } from "../src/core/base/typed.ts"
 import { matchDate } from "../src/core/oauth/dates.ts"
 import { parseTokenImport } from "../src/core/oauth/import.ts"
@@ -39,7 +39,7 @@ test("an address with many slashes", () => {
 test("a program's file with many spaces", () => {
   const rest = `"note":"a${many(" ")}b"}`
 
-  expect(withValue(`{"token":"old",${rest}`, "/token", "new") === `{"token":"new",${rest}`).toBe(
-    true,
-  )
+  expect(
+    replaceValueAtPointer(`{"token":"old",${rest}`, "/token", "new") === `{"token":"new",${rest}`,
+  ).toBe(true)
 })

@@ -9,12 +9,12 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } f
 import { basename, dirname, join } from "node:path"
 import { setTimeout as pause } from "node:timers/promises"
 
-import { below, type Random } from "../../src/core/base/random.ts"
-import type { Persisted } from "../../src/core/raft/types.ts"
+import { randomIntBelow, type Random } from "../../src/core/base/random.ts"
+import type { PersistedState } from "../../src/core/raft/types.ts"
 import { profileDirectory } from "../../src/io/machine/profile.ts"
 import { sqliteStorage } from "../../src/io/storage/sqlite.ts"
 import { decodeState } from "../../src/io/wire/entries.ts"
-import { unsignedEntry } from "../../src/io/wire/signed.ts"
+import { decodeEntryWithoutSignature } from "../../src/io/wire/signed.ts"
 import { attempts } from "../harness/journals.ts"
 import { servantsOf } from "../processes.ts"
 import type { Lab } from "./lab.ts"
@@ -169,7 +169,7 @@ class Disk {
   writeTo(directory: string, random: Random): void {
     mkdirSync(directory, { mode: 0o700 })
     const names = new Map(this.#names)
-    const kept = below(random, this.#renamed.length + 1)
+    const kept = randomIntBelow(random, this.#renamed.length + 1)
     for (const change of this.#renamed.slice(0, kept)) change(names)
     for (const [name, { pending, synced }] of names) {
       const survived = pending.filter(() => random() < 0.5).map((one) => torn(one, random))
@@ -214,7 +214,7 @@ function applied(content: Buffer, { at, bytes }: Change): Buffer {
 function torn(change: Change, random: Random): Change {
   const { bytes } = change
   if (bytes === null || bytes.length <= SECTOR || random() < 0.7) return change
-  const sectors = 1 + below(random, Math.floor(bytes.length / SECTOR))
+  const sectors = 1 + randomIntBelow(random, Math.floor(bytes.length / SECTOR))
   return { ...change, bytes: bytes.subarray(0, sectors * SECTOR) }
 }
 
@@ -241,13 +241,13 @@ function judge(directory: string, spent: number, { posted, told }: Promised): st
   }
 }
 
-function generationOf(persisted: Persisted | null): number {
+function generationOf(persisted: PersistedState | null): number {
   if (persisted === null) throw new Error("the state is gone")
   const { entries, snapshot } = persisted
   let generation =
     snapshot.data.length === 0 ? 0 : (decodeState(snapshot.data).pair?.generation ?? 0)
   for (const raw of entries) {
-    const entry = raw.type === "app" ? unsignedEntry(raw.data) : null
+    const entry = raw.type === "app" ? decodeEntryWithoutSignature(raw.data) : null
     if (entry?.type === "login" || entry?.type === "result") generation = entry.pair.generation
   }
   return generation

@@ -8,7 +8,7 @@ import { once } from "node:events"
 import type { AddressInfo } from "node:net"
 
 import { DemoActivityLog } from "./web/activity-log.ts"
-import { Dashboard, type Show } from "../../packages/gateway/src/dashboard/server.ts"
+import { Dashboard, type DashboardDataSource } from "../../packages/gateway/src/dashboard/server.ts"
 import { DashboardLog } from "./web/log.ts"
 import { demoFiles, LOOPBACK, servePage } from "../page-server.ts"
 import type { Account } from "./account.ts"
@@ -70,7 +70,7 @@ export async function playInBrowser(given: Account, play: Play): Promise<void> {
   const log = new DashboardLog(playground.world.stores)
   const look = (watched = { playground, activity, log, lives: new Map<number, number>() })
   const often = setInterval(changed, LOOK_EVERY_MS)
-  const show: Show = {
+  const show: DashboardDataSource = {
     look: () => pictureOf(look),
     watch: (tell) => {
       listeners.add(tell)

@@ -10,7 +10,7 @@ import { join } from "node:path"
 
 import type { TokenResponse } from "../../src/core/oauth/types.ts"
 import { openProfileDirectory, type ProfileDirectory } from "../../src/io/machine/profile.ts"
-import { keyOf } from "../../src/core/refresh/state/members.ts"
+import { publicKeyFromMemberId } from "../../src/core/refresh/state/members.ts"
 import type { Account, Counts } from "./account.ts"
 import { Member, RefusalError } from "../harness/child.ts"
 import { countSent, type Sent } from "../harness/journals.ts"
@@ -213,7 +213,7 @@ export class World {
 
   /** Returns the name of a member that the log mentions. */
   nameOf(id: string): string | null {
-    return this.#names.get(keyOf(id)) ?? null
+    return this.#names.get(publicKeyFromMemberId(id)) ?? null
   }
 
   /** Returns what the members sent, according to the journals of all their logins. */
@@ -268,7 +268,7 @@ export class World {
     if (token?.here === true && token.generation > 1)
       this.#refreshedBy.set(token.generation, member.name)
     if (seen === null) return
-    if (seen.id !== null) this.#names.set(keyOf(seen.id), member.name)
+    if (seen.id !== null) this.#names.set(publicKeyFromMemberId(seen.id), member.name)
     if (seen.generation > 0) this.#knewLogin.add(member.name)
     // A member that doesn't know the login yet may ask for one. A member that knew it must never
     // ask, even after a restart.

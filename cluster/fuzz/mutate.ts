@@ -3,10 +3,10 @@
  * random numbers always give the same input.
  */
 
-import { below, type Random } from "../../src/core/base/random.ts"
+import { randomIntBelow, type Random } from "../../src/core/base/random.ts"
 
 function pick<T>(random: Random, from: readonly T[]): T {
-  const found = from[below(random, from.length)]
+  const found = from[randomIntBelow(random, from.length)]
   if (found === undefined) throw new RangeError("nothing to pick from")
   return found
 }
@@ -33,16 +33,18 @@ const changed = (bytes: Uint8Array, at: number, to: number): Uint8Array => {
 }
 
 const EDITS: readonly Edit[] = [
-  (bytes, at, random) => changed(bytes, at, (bytes[at] ?? 0) ^ (1 << below(random, 8))),
+  (bytes, at, random) => changed(bytes, at, (bytes[at] ?? 0) ^ (1 << randomIntBelow(random, 8))),
   (bytes, at, random) => changed(bytes, at, pick(random, EDGES)),
   (bytes, at) => bytes.slice(0, at),
-  (bytes, at, random) => splice(bytes, at, 1 + below(random, 8), new Uint8Array()),
+  (bytes, at, random) => splice(bytes, at, 1 + randomIntBelow(random, 8), new Uint8Array()),
   (bytes, at, random) => {
-    const twice = bytes.slice(at, at + 1 + below(random, 32))
+    const twice = bytes.slice(at, at + 1 + randomIntBelow(random, 32))
     return splice(bytes, at, 0, twice)
   },
   (bytes, at, random) => {
-    const noise = Uint8Array.from({ length: 1 + below(random, 8) }, () => below(random, 256))
+    const noise = Uint8Array.from({ length: 1 + randomIntBelow(random, 8) }, () =>
+      randomIntBelow(random, 256),
+    )
     return splice(bytes, at, 0, noise)
   },
   // A length of four gigabytes.
@@ -52,8 +54,8 @@ const EDITS: readonly Edit[] = [
 /** Makes one to four changes. */
 export function mutateBytes(random: Random, sample: Uint8Array): Uint8Array {
   let bytes = sample
-  for (let left = 1 + below(random, 4); left > 0; left -= 1) {
-    bytes = pick(random, EDITS)(bytes, below(random, bytes.length + 1), random)
+  for (let left = 1 + randomIntBelow(random, 4); left > 0; left -= 1) {
+    bytes = pick(random, EDITS)(bytes, randomIntBelow(random, bytes.length + 1), random)
   }
   return bytes
 }
@@ -84,17 +86,18 @@ const ODD: readonly unknown[] = [
  */
 const LARGE = new Uint8Array(70_000)
 
-const odd = (random: Random): unknown => (below(random, 2_000) === 0 ? LARGE : pick(random, ODD))
+const odd = (random: Random): unknown =>
+  randomIntBelow(random, 2_000) === 0 ? LARGE : pick(random, ODD)
 
 type Parts = Readonly<Record<string, unknown>>
 
 /** Returns a copy in which one part is replaced, removed or doubled. */
 export function mutateValue(random: Random, value: unknown): unknown {
-  if (below(random, 4) === 0) return odd(random)
+  if (randomIntBelow(random, 4) === 0) return odd(random)
   if (Array.isArray(value) && value.length > 0) {
-    const at = below(random, value.length)
+    const at = randomIntBelow(random, value.length)
     const items: readonly unknown[] = value
-    return below(random, 5) === 0
+    return randomIntBelow(random, 5) === 0
       ? [...items, items[at]]
       : items.map((item, index) => (index === at ? mutateValue(random, item) : item))
   }
@@ -105,7 +108,7 @@ export function mutateValue(random: Random, value: unknown): unknown {
   const keys = Object.keys(parts)
   if (keys.length === 0) return { odd: odd(random) }
   const key = pick(random, keys)
-  switch (below(random, 6)) {
+  switch (randomIntBelow(random, 6)) {
     case 0: {
       const { [key]: _, ...rest } = parts
       return rest

@@ -1,6 +1,6 @@
 /** Fuzzes a decoder, and keeps the input of each fault so that it can become a test. */
 
-import { below, type Random } from "../../src/core/base/random.ts"
+import { randomIntBelow, type Random } from "../../src/core/base/random.ts"
 import { mutateBytes, mutateValue } from "./mutate.ts"
 import type { Surface } from "./surfaces.ts"
 
@@ -87,22 +87,22 @@ function inputFor(surface: Surface, random: Random): Uint8Array {
   if (wrap === undefined) return packed
   try {
     const whole = wrap(packed)
-    return below(random, 16) === 0 ? mutateBytes(random, whole) : whole
+    return randomIntBelow(random, 16) === 0 ? mutateBytes(random, whole) : whole
   } catch {
     return packed
   }
 }
 
 function changedOf({ bytes, pack, values }: Surface, random: Random): Uint8Array {
-  const at = below(random, values.length + bytes.length)
+  const at = randomIntBelow(random, values.length + bytes.length)
   const value = values[at]
   if (at < values.length) {
     try {
       const packed = pack(mutateValue(random, value))
-      return below(random, 4) === 0 ? mutateBytes(random, packed) : packed
+      return randomIntBelow(random, 4) === 0 ? mutateBytes(random, packed) : packed
     } catch {
       // Our encoder can't write this value, but others could, so change the bytes instead.
     }
   }
-  return mutateBytes(random, bytes[below(random, bytes.length)] ?? new Uint8Array())
+  return mutateBytes(random, bytes[randomIntBelow(random, bytes.length)] ?? new Uint8Array())
 }

@@ -20,7 +20,7 @@ import {
 import { decodeEntry, decodeState, encodeEntry, encodeState } from "../../src/io/wire/entries.ts"
 import { FrameError } from "../../src/io/wire/errors.ts"
 import { decodeExchange } from "../../src/io/wire/exchange.ts"
-import { FrameDecoder, frameOf } from "../../src/io/wire/frame.ts"
+import { FrameDecoder, framePackedBytes } from "../../src/io/wire/frame.ts"
 import { parseHello, parseLinkMessage } from "../../src/io/wire/messages.ts"
 import { pack } from "../../src/io/wire/pack.ts"
 import {
@@ -29,7 +29,11 @@ import {
   parseJoinRequest,
   REQUEST_BYTES_MAX,
 } from "../../src/io/wire/pairing.ts"
-import { decodeSigned, encodeSigned, unsignedEntry } from "../../src/io/wire/signed.ts"
+import {
+  decodeSigned,
+  encodeSigned,
+  decodeEntryWithoutSignature,
+} from "../../src/io/wire/signed.ts"
 import {
   ENTRIES,
   ENTRIES_2,
@@ -100,7 +104,7 @@ function framed(
     values,
     bytes: values.map((value) => pack(value)),
     pack,
-    wrap: frameOf,
+    wrap: framePackedBytes,
     feed(bytes) {
       let some = false
       refuses(() => {
@@ -243,7 +247,7 @@ export const SURFACES: readonly Surface[] = [
     feed: (bytes) =>
       accepted(
         () => checkRoundTrip(bytes, decodeSigned, encodeSigned),
-        () => unsignedEntry(bytes),
+        () => decodeEntryWithoutSignature(bytes),
       ),
   },
   {

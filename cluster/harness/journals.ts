@@ -8,7 +8,7 @@ import { existsSync } from "node:fs"
 import { DatabaseSync } from "node:sqlite"
 
 import type { AttemptKey } from "../../src/core/refresh/types.ts"
-import { recordContext } from "../../src/member/refresh-worker/send-request.ts"
+import { responseEncryptionContext } from "../../src/member/refresh-worker/send-request.ts"
 import type { Identity } from "../../src/core/ports/crypto.ts"
 import { decodeExchange } from "../../src/io/wire/exchange.ts"
 
@@ -46,7 +46,10 @@ export function attempts(courierDb: string): readonly Attempt[] {
 /** True if the complete response was recorded, and not only how the request failed. */
 export function isAnswered({ sealed, ...key }: Attempt, identity: Identity): boolean {
   if (sealed === null) return false
-  return decodeExchange(identity.open(sealed, recordContext(key))).response?.complete === true
+  return (
+    decodeExchange(identity.open(sealed, responseEncryptionContext(key))).response?.complete ===
+    true
+  )
 }
 
 export interface Sent {

@@ -5,7 +5,7 @@
  * the same login goes on to the next one and no token was used twice.
  */
 
-import { between, type Random, seededRandom } from "../../src/core/base/random.ts"
+import { randomBetween, type Random, seededRandom } from "../../src/core/base/random.ts"
 import { readCachedToken } from "../../src/session/profile/cached-token.ts"
 import { pick } from "../simulate/world/pick.ts"
 import type { Served } from "./account.ts"
@@ -141,8 +141,8 @@ async function series(
 
 async function killOnce(world: World, random: Random, count: Count): Promise<void> {
   const { account, history } = world
-  const delayBeforeCommitMs = Math.round(between(random, 30, 300))
-  const delayAfterCommitMs = Math.round(between(random, 0, 100))
+  const delayBeforeCommitMs = Math.round(randomBetween(random, 30, 300))
+  const delayAfterCommitMs = Math.round(randomBetween(random, 0, 100))
   await account.turn({ delayBeforeCommitMs, delayAfterCommitMs })
   const hosts = new Map(world.profiles.map((profile) => [profile, world.host(profile)]))
   const asker = pick(random, world.seats)

@@ -3,7 +3,12 @@
  * same steps. Which step a fault actually hits depends on the machine's speed.
  */
 
-import { below, between, type Random, seededRandom } from "../../src/core/base/random.ts"
+import {
+  randomIntBelow,
+  randomBetween,
+  type Random,
+  seededRandom,
+} from "../../src/core/base/random.ts"
 import { pick } from "../simulate/world/pick.ts"
 
 /** The steps of a refresh, in order. */
@@ -144,15 +149,17 @@ export function planOf(seed: number, number: number, seats: number, reach: Reach
   for (let at = 0; at < 4; at += 1) random()
   const first = strike(random, AIMS[number % AIMS.length] ?? "idle", reach)
   const second = strike(random, pick(random, STEPS), reach)
-  const some = Array.from({ length: 1 + below(random, 3) }, () => below(random, seats))
+  const some = Array.from({ length: 1 + randomIntBelow(random, 3) }, () =>
+    randomIntBelow(random, seats),
+  )
   // This happens when an API rejects the token that all workers use.
   const everybody = Array.from({ length: seats }, (_, at) => at)
   return {
     number,
-    delayBeforeCommitMs: Math.round(between(random, 20, 400)),
-    delayAfterCommitMs: Math.round(between(random, 0, 60)),
+    delayBeforeCommitMs: Math.round(randomBetween(random, 20, 400)),
+    delayAfterCommitMs: Math.round(randomBetween(random, 0, 60)),
     tokenSeconds: reach.hasStore && number % 4 === 2 ? TOKEN_SECONDS.short : TOKEN_SECONDS.usual,
-    linkMs: random() < 0.5 ? 0 : Math.round(between(random, 1, 40)),
+    linkMs: random() < 0.5 ? 0 : Math.round(randomBetween(random, 1, 40)),
     askers: reach.hasStore && number % 3 === 0 ? everybody : some,
     strikes: random() < 0.4 && !isHopeless(first, second) ? [first, second] : [first],
   }
@@ -181,12 +188,12 @@ function strike(random: Random, aim: Step, reach: Reach): Strike {
     fault: fault(random, aim, reach),
     aim,
     afterMs: Math.round(random() * WITHIN_MS[aim]),
-    whom: random() < 0.7 ? "holder" : below(random, 3),
+    whom: random() < 0.7 ? "holder" : randomIntBelow(random, 3),
   }
 }
 
 function fault(random: Random, aim: Step, { hasDisk, hasStore }: Reach): Fault {
-  const forMs = Math.round(between(random, FOR_MS.min, FOR_MS.max))
+  const forMs = Math.round(randomBetween(random, FOR_MS.min, FOR_MS.max))
   if (hasStore && random() < STORE_SHARE) {
     const how = pick(random, hasDisk ? STORE_FAULTS : STORE_FAULTS.filter((one) => one !== "full"))
     return { type: "store", how, forMs }
@@ -206,11 +213,11 @@ function fault(random: Random, aim: Step, { hasDisk, hasStore }: Reach): Fault {
     return { type: "kill", what }
   }
   if (drawn < 0.6) {
-    const ms = Math.round(between(random, FOR_MS.min, STOP_MS_MAX))
+    const ms = Math.round(randomBetween(random, FOR_MS.min, STOP_MS_MAX))
     return { type: "stop", what: pick(random, ["host", "courier"] as const), forMs: ms }
   }
   if (drawn < 0.68) {
-    const offMs = Math.round(between(random, -DAY_MS, DAY_MS))
+    const offMs = Math.round(randomBetween(random, -DAY_MS, DAY_MS))
     return { type: "clock", offMs, forMs }
   }
   if (drawn < 0.84) {

@@ -1,6 +1,6 @@
 /** Runs rounds for the given time. At the end it always ends every process that it started. */
 
-import { between, seededRandom } from "../../src/core/base/random.ts"
+import { randomBetween, seededRandom } from "../../src/core/base/random.ts"
 import { fleetGround } from "./fleet.ts"
 import { tokensIn } from "./history.ts"
 import { membersGround } from "./members.ts"
@@ -59,7 +59,7 @@ export async function runFaults({ store, ...run }: Run & Pick<Faults, "store">):
 
 function devices(seed: number): WorldOptions {
   const random = seededRandom(seed)
-  const ipcClients = DEVICES.map(() => 1 + Math.floor(between(random, 0, 2)))
+  const ipcClients = DEVICES.map(() => 1 + Math.floor(randomBetween(random, 0, 2)))
   return { profiles: DEVICES, guests: ipcClients, ground: membersGround(DEVICES, true) }
 }
 

@@ -7,7 +7,7 @@
 import { readFileSync } from "node:fs"
 
 import { readTokens } from "../../src/core/oauth/answers/tokens.ts"
-import { processesWith } from "../../src/io/machine/lock-holder.ts"
+import { findProcessesWithFileOpen } from "../../src/io/machine/lock-holder.ts"
 import type { ProfileDirectory } from "../../src/io/machine/profile.ts"
 import type { Identity } from "../../src/core/ports/crypto.ts"
 import type { ProviderOptions } from "../../src/session/types.ts"
@@ -171,7 +171,9 @@ export class World {
     const { directories, strikeStore } = this.ground
     const running = this.running(profile)
     if (strikeStore !== null) return running[0] ?? null
-    const pids = new Set(directories(profile).flatMap(({ hostLock }) => processesWith(hostLock)))
+    const pids = new Set(
+      directories(profile).flatMap(({ hostLock }) => findProcessesWithFileOpen(hostLock)),
+    )
     return running.find(({ member }) => pids.has(member.pid ?? 0)) ?? null
   }
 

@@ -6,7 +6,7 @@
 
 import type { AddressInfo } from "node:net"
 
-import type { News } from "../../packages/gateway/src/dashboard/page/picture.ts"
+import type { ActivityEntry } from "../../packages/gateway/src/dashboard/page/picture.ts"
 import { DashboardContent } from "../../packages/gateway/src/dashboard/content.ts"
 import { Dashboard } from "../../packages/gateway/src/dashboard/server.ts"
 import type { ClusterStatus, MemberStatus, Session } from "../../src/session/types.ts"
@@ -174,13 +174,13 @@ function statusOf({
   }
 }
 
-function storyOf({ epoch }: ClusterStatus): readonly News[] {
+function storyOf({ epoch }: ClusterStatus): readonly ActivityEntry[] {
   const told = (
-    what: News["what"],
+    what: ActivityEntry["what"],
     who: string,
     minutes: number,
     ms: number | null = null,
-  ): News => ({
+  ): ActivityEntry => ({
     id: -minutes,
     atMs: Date.now() - minutes * MINUTE_MS,
     what,

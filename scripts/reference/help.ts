@@ -3,7 +3,7 @@
 import type { Command } from "commander"
 
 import { Output } from "../../packages/cli/src/terminal/output.ts"
-import { commandLine } from "../../packages/cli/src/command-line.ts"
+import { buildCommandParser } from "../../packages/cli/src/command-line.ts"
 
 export interface Help {
   /** For example `quorate invite`. */
@@ -25,7 +25,7 @@ interface Term {
 /** Returns the help of `quorate` itself, with all its commands. */
 export function programHelp(): Help {
   return helpOf(
-    commandLine(new Output(false), new AbortController().signal, () => {}),
+    buildCommandParser(new Output(false), new AbortController().signal, () => {}),
     "",
   )
 }

@@ -8,7 +8,7 @@ import { globSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 
 import { KNOWN_SERVERS } from "../../src/core/oauth/servers/find.ts"
-import type { SecondLogin } from "../../src/core/oauth/servers/known-server.ts"
+import type { SecondLoginEffect } from "../../src/core/oauth/servers/known-server.ts"
 import { ROOT } from "../../cluster/programs.ts"
 import { apiReference, entryReference } from "./api.ts"
 import { commandReference } from "./commands.ts"
@@ -58,7 +58,7 @@ function serverTable(): string {
   return table(["Server", "Replay policy"], rows)
 }
 
-const SECOND_LOGINS: Readonly<Record<SecondLogin, string>> = {
+const SECOND_LOGINS: Readonly<Record<SecondLoginEffect, string>> = {
   evicts: "Revokes the first, so quorate refuses a standby login",
   "may-evict": "May revoke the first, depending on a setting",
   "shares-grant": "Works, but reuse or revocation of one may revoke both",

@@ -7,7 +7,7 @@ import { QuorateError } from "../core/base/errors.ts"
 import { systemClock } from "../io/machine/clock.ts"
 import { openLog } from "../io/machine/log.ts"
 import { accountName, parseFleetOptions } from "../io/wire/options/fleet.ts"
-import { wantedLog } from "../session/check-options.ts"
+import { parseLogOption } from "../session/check-options.ts"
 import { keepAliveDuring } from "../session/keep-alive.ts"
 import type { GetTokenOptions, Session, Token } from "../session/types.ts"
 import { type Fleet, openFleet } from "./fleet.ts"
@@ -33,7 +33,9 @@ interface OpenAccount {
 /** @throws QuorateError `INVALID_OPTIONS`, `KEY_UNUSABLE`. */
 export async function openAccounts(options: AccountsOptions): Promise<Accounts> {
   const settings = parseFleetOptions(options, true)
-  return new OpenAccounts(await keepAliveDuring(openFleet(settings, openLog(wantedLog(options)))))
+  return new OpenAccounts(
+    await keepAliveDuring(openFleet(settings, openLog(parseLogOption(options)))),
+  )
 }
 
 export class OpenAccounts implements Accounts {

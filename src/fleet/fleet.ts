@@ -8,7 +8,7 @@ import { setTimeout as pause } from "node:timers/promises"
 
 import { wrongOptions } from "../session/check-options.ts"
 import { invariant } from "../core/base/assert.ts"
-import { fleetKeys, withinRecord } from "../io/crypto/fleet-key.ts"
+import { fleetKeys, withPlaintextKeyring } from "../io/crypto/fleet-key.ts"
 import { nodeCrypto } from "../io/crypto/node-crypto.ts"
 import { sendExchange } from "../io/oauth/exchange.ts"
 import { MetadataCache } from "../io/oauth/metadata-cache.ts"
@@ -26,12 +26,12 @@ import { FLEET_KEY, isFleetKey, readFleetKey } from "../io/machine/keys/fleet-se
 import { hostName } from "../io/machine/system-names.ts"
 import { FleetLogin } from "./member/login.ts"
 import type { FleetParts } from "./member/types.ts"
-import { LockOrder } from "./member/lock-order.ts"
+import { LockContentionTracker } from "./member/lock-order.ts"
 import { ServerClock } from "../member/time/server-clock.ts"
 import type { FleetStore } from "../core/ports/fleet-store.ts"
 import type { Log } from "../core/ports/log.ts"
 import type { FleetSettings } from "../io/wire/options/fleet.ts"
-import { slotsIn, type SpoolSlots } from "./spool.ts"
+import { openSpoolSlots, type SpoolSlots } from "./spool.ts"
 
 const HOST_LENGTH_MAX = 64
 /** If no caller has named the account, the log shows this many characters of the record's name. */
@@ -65,7 +65,7 @@ export class Fleet {
     this.log = log
     this.origins = parseOrigins(settings.origins)
     const { identity, records } = fleetKeys(keys)
-    const slots = (this.#slots = slotsIn({
+    const slots = (this.#slots = openSpoolSlots({
       path: settings.spool,
       identity,
       log,
@@ -77,7 +77,7 @@ export class Fleet {
       engine: fleetStore,
       records,
       identity,
-      crypto: withinRecord(nodeCrypto),
+      crypto: withPlaintextKeyring(nodeCrypto),
       clock: systemClock,
       random: Math.random,
       // The clocks of servers are usually right, so the authorization server's time is only
@@ -93,7 +93,7 @@ export class Fleet {
       send: sendExchange,
       lives: new Map(),
       network: () => currentNetwork(identity.memberKey),
-      lockOrder: new LockOrder(Math.random),
+      lockOrder: new LockContentionTracker(Math.random),
       lastResort: settings.lastResort,
       // A login that no caller uses is not kept alive.
       idleLimitMs: 0,

@@ -7,9 +7,9 @@ import { QuorateError } from "../core/base/errors.ts"
 import type { ProviderSettings } from "../core/oauth/types.ts"
 import { systemClock } from "../io/machine/clock.ts"
 import { openLog } from "../io/machine/log.ts"
-import { noDevices } from "./member/commands.ts"
+import { rejectDeviceCommand } from "./member/commands.ts"
 import { parseFleetOptions } from "../io/wire/options/fleet.ts"
-import { wantedLog } from "../session/check-options.ts"
+import { parseLogOption } from "../session/check-options.ts"
 import { keepAliveDuring } from "../session/keep-alive.ts"
 import { logEvents } from "../session/log-events.ts"
 import { isSameClient } from "../session/login/provider.ts"
@@ -24,7 +24,7 @@ import { type Fleet, openFleet } from "./fleet.ts"
  */
 export async function openFleetSession(options: object): Promise<Session> {
   const settings = parseFleetOptions(options, false)
-  const log = openLog(wantedLog(options))
+  const log = openLog(parseLogOption(options))
   const fleet = await keepAliveDuring(openFleet(settings, log))
   const session = await sessionOf(fleet, settings.account, () => fleet.close())
   fleet.commitOrphanedResponses()
@@ -40,7 +40,7 @@ export async function inspectFleetLogin(
   options: object,
 ): Promise<{ readonly status: ClusterStatus; readonly settings: ProviderSettings | null }> {
   const settings = parseFleetOptions(options, false)
-  const fleet = await openFleet(settings, openLog(wantedLog(options)))
+  const fleet = await openFleet(settings, openLog(parseLogOption(options)))
   const login = fleet.login(settings.account)
   try {
     await login.start()
@@ -87,7 +87,7 @@ export async function sessionOf(
     provider,
     sharedSecret: () => coordinator.clientSecret(),
     ...(canRecoverFrom && { canRecoverFrom }),
-    invite: noDevices,
+    invite: rejectDeviceCommand,
     closes,
     release,
   })

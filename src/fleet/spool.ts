@@ -9,18 +9,18 @@ import { existsSync, readdirSync } from "node:fs"
 import { join } from "node:path"
 import { setTimeout as pause } from "node:timers/promises"
 
-import { attempt } from "../core/base/errors.ts"
+import { tryOrNull } from "../core/base/errors.ts"
 import { DetachedRefreshWorker } from "../member/refresh-worker/detached.ts"
 import { InlineRefreshWorker } from "../member/refresh-worker/inline.ts"
 import { nodeCrypto } from "../io/crypto/node-crypto.ts"
 import { connectEarly } from "../io/oauth/early-connection.ts"
 import { sendExchange } from "../io/oauth/exchange.ts"
 import { systemClock } from "../io/machine/clock.ts"
-import { closeToGroup } from "../io/files/close-to-group.ts"
+import { removeGroupAccess } from "../io/files/close-to-group.ts"
 import { createKeyFile, readKeyFile } from "../io/machine/keys/key-file.ts"
 import { machineLock } from "../io/machine/lock.ts"
 import { openProfileDirectory } from "../io/machine/profile.ts"
-import { loginIn } from "./member/claimed-worker.ts"
+import { loginNameFromAttemptKey } from "./member/claimed-worker.ts"
 import {
   NO_ATTEMPT,
   type WorkerSlot,
@@ -66,7 +66,7 @@ interface SpoolOptions {
   readonly handIn: (login: string) => Promise<void>
 }
 
-export function slotsIn(options: SpoolOptions): SpoolSlots {
+export function openSpoolSlots(options: SpoolOptions): SpoolSlots {
   const { identity, path } = options
   return path === null ? inMemory(identity) : new Spool({ ...options, path }).slots
 }
@@ -139,7 +139,7 @@ class Spool {
   #releaseSoon(slot: WorkerSlot): void {
     setTimeout(() => {
       // A journal that can't be read keeps its slot. Throwing here would end the application.
-      if (this.#locks.has(slot) && attempt(() => isEmpty(slot)) === true) this.#drop(slot)
+      if (this.#locks.has(slot) && tryOrNull(() => isEmpty(slot)) === true) this.#drop(slot)
     }, KEEP_MS).unref()
   }
 
@@ -199,7 +199,7 @@ class Spool {
       await pause(BUSY_CHECK_MS, undefined, { ref: false })
       if (this.#isClosed) return
     }
-    const logins = new Set(slot.courier.kept().map(({ key }) => loginIn(key)))
+    const logins = new Set(slot.courier.kept().map(({ key }) => loginNameFromAttemptKey(key)))
     await Promise.all([...logins].map((login) => this.#options.handIn(login)))
     this.#releaseSoon(slot)
   }
@@ -220,7 +220,7 @@ class Spool {
     const path = join(this.#path, directory)
     if (cached !== undefined || !existsSync(path)) return cached ?? null
     try {
-      closeToGroup(path)
+      removeGroupAccess(path)
       const name = readKeyFile(nameFile(path))
       if (name !== null) this.#names.set(directory, base64Url(name))
     } catch (error) {

@@ -10,12 +10,12 @@
 import type { Entry } from "../core/raft/types.ts"
 import { queueRankOf } from "../core/refresh/planner/schedule.ts"
 import type { SignedEntry } from "../core/refresh/state/apply-signed.ts"
-import type { Instant, MemberId, ResultEntry } from "../core/refresh/types.ts"
+import type { ClockReadings, MemberId, ResultEntry } from "../core/refresh/types.ts"
 import { type LoginOwner, LoginRunner, type LoginRunnerOptions } from "./login-runner.ts"
 import { ClusterLogout, type ClusterLogoutOptions } from "./logout.ts"
 import type { ReplicatedLog } from "./raft/replicated-log.ts"
-import { plannerOf } from "./refresh/earliest.ts"
-import { cameFromRemoved, FinalResults } from "./refresh/final-results.ts"
+import { createRefreshPlanner } from "./refresh/earliest.ts"
+import { isPairFromRemovedMember, PostRemovalResults } from "./refresh/final-results.ts"
 import { PeerCheck } from "./refresh/peer-check.ts"
 import { endpointOfCluster } from "./refresh/send.ts"
 import { PendingRevocations, type PendingRevocationsOptions } from "./revocation.ts"
@@ -32,7 +32,7 @@ export interface ClusterLoginOptions
 }
 
 export class ClusterLogin {
-  readonly finalResults: FinalResults
+  readonly finalResults: PostRemovalResults
   readonly logout: ClusterLogout
   readonly peerCheck: PeerCheck
   readonly runner: LoginRunner
@@ -55,7 +55,7 @@ export class ClusterLogin {
       owner: this.#owner(),
       patientClock: sleep.patientClock,
       peerCheck: this.peerCheck,
-      planner: plannerOf(options, stateMachine),
+      planner: createRefreshPlanner(options, stateMachine),
       rank: () => queueRankOf(self, replicatedLog.leader, stateMachine.state.members),
     })
     const { commands, targets } = this.runner
@@ -66,7 +66,7 @@ export class ClusterLogin {
       statusChanged: () => this.runner.emit({ type: "status", status: member.status() }),
       confirmed: (epoch) => this.pendingRevocations.logoutConfirmed(epoch),
     })
-    this.finalResults = new FinalResults({ ...parts, targets })
+    this.finalResults = new PostRemovalResults({ ...parts, targets })
   }
 
   #owner(): LoginOwner {
@@ -92,7 +92,7 @@ export class ClusterLogin {
     }
   }
 
-  now(): Instant {
+  now(): ClockReadings {
     const { replicatedLog, server } = this.#options
     return server.instant(replicatedLog.parts.stateMachine.state.members.length === 1)
   }
@@ -137,7 +137,8 @@ export class ClusterLogin {
   applied(applied: AppliedEntry, ours: boolean): void {
     const { runner, stateMachine } = this.#options.replicatedLog.parts
     this.runner.applied(applied, ours)
-    if (runner.status.role !== "leader" || !cameFromRemoved(applied, stateMachine.state)) return
+    if (runner.status.role !== "leader" || !isPairFromRemovedMember(applied, stateMachine.state))
+      return
     // The removed member knows the tokens of this pair, so the leader has it refreshed.
     const { epoch, pair } = stateMachine.state
     this.runner.decide({ type: "demand", epoch, generation: pair?.generation ?? 0, force: false })

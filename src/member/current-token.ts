@@ -11,7 +11,7 @@ import type { LoginCommands } from "./login.ts"
 import { sameToken } from "./remote/ipc-client.ts"
 import type { StateMachine } from "./state/state-machine.ts"
 
-export interface CallersTokenOptions {
+export interface ServedTokenOptions {
   readonly planner: Pick<RefreshPlanner, "uncommittedPair">
   readonly stateMachine: StateMachine
   readonly loginCommands: LoginCommands
@@ -22,14 +22,14 @@ export interface CallersTokenOptions {
   readonly changed: (token: CurrentToken | null) => void
 }
 
-export class CallersToken {
-  readonly #options: CallersTokenOptions
+export class ServedToken {
+  readonly #options: ServedTokenOptions
   /** The decrypted token of a pair that is in use before the log has it. */
   #uncommitted: { readonly of: TokenPair; readonly token: CurrentToken | null } | null = null
   #announced: CurrentToken | null
   #withRefusals: { readonly of: CurrentToken; readonly token: CurrentToken } | null = null
 
-  constructor(options: CallersTokenOptions) {
+  constructor(options: ServedTokenOptions) {
     this.#options = options
     this.#announced = options.stateMachine.token
   }

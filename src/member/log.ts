@@ -7,7 +7,7 @@
 import type { Config, RaftEvent } from "../core/raft/types.ts"
 import type { RefreshPlanner } from "../core/refresh/planner/planner.ts"
 import type { PlannerEffect, PlannerInput } from "../core/refresh/planner/types.ts"
-import type { ApplyResult, Instant, LogEntry, MemberId } from "../core/refresh/types.ts"
+import type { ApplyResult, ClockReadings, LogEntry, MemberId } from "../core/refresh/types.ts"
 import { type Log, type LogFields, shortId } from "../core/ports/log.ts"
 
 type MaybeLog = Log | null | undefined
@@ -184,7 +184,7 @@ export function logPlannerEffect(log: MaybeLog, effect: PlannerEffect): void {
 }
 
 /** Logs why this member closed a connection. The peer was rejected, or has stopped responding. */
-export function logRefused(log: MaybeLog, reason: string, key: string | undefined): void {
+export function logClosedConnection(log: MaybeLog, reason: string, key: string | undefined): void {
   log?.info("closed a connection", { reason, peer: key === undefined ? null : shortId(key) })
 }
 
@@ -192,7 +192,7 @@ export function logRefused(log: MaybeLog, reason: string, key: string | undefine
 export function logRetry(
   log: MaybeLog,
   input: PlannerInput,
-  member: { readonly planner: Pick<RefreshPlanner, "heldUntil">; now(): Instant },
+  member: { readonly planner: Pick<RefreshPlanner, "heldUntil">; now(): ClockReadings },
 ): void {
   const isFailure =
     input.type === "offline-ended"

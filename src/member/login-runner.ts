@@ -12,12 +12,12 @@ import type { ProposalEnd } from "../core/raft/types.ts"
 import type { RefreshPlanner } from "../core/refresh/planner/planner.ts"
 import type { PlannerInput } from "../core/refresh/planner/types.ts"
 import type { QueueRank } from "../core/refresh/planner/schedule.ts"
-import { keyOf } from "../core/refresh/state/members.ts"
-import { endsSoon, loginEnd } from "../core/refresh/status/status.ts"
-import type { ClusterState, Instant, TokenPair } from "../core/refresh/types.ts"
+import { publicKeyFromMemberId } from "../core/refresh/state/members.ts"
+import { loginExpiresSoon, loginExpiryFields } from "../core/refresh/status/status.ts"
+import type { ClusterState, ClockReadings, TokenPair } from "../core/refresh/types.ts"
 import type { Clock } from "../core/ports/clock.ts"
 import type { ClusterStatus, CoordinatorEvent, CurrentToken } from "../core/ports/coordinator.ts"
-import { CallersToken } from "./current-token.ts"
+import { ServedToken } from "./current-token.ts"
 import { logApplied, logPlannerInput, logRetry } from "./log.ts"
 import { LoginCommands, type LoginCommandsOptions } from "./login.ts"
 import type { Proposals, SharedLog } from "./raft/proposals.ts"
@@ -44,7 +44,7 @@ export interface LoginOwner {
   decided(): void
   /** The store failed or an invariant broke. The login has to stop here permanently. */
   stop(error: unknown): void
-  now(): Instant
+  now(): ClockReadings
   status(): ClusterStatus
   stageInput(): StageInput
   /** Subscribers have just got another token. */
@@ -84,7 +84,7 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
   readonly sender: RefreshSender
   readonly targets: Targets
   readonly #options: LoginRunnerOptions
-  readonly #callersToken: CallersToken
+  readonly #callersToken: ServedToken
   readonly #renewals: TargetRenewals
   readonly #statusChanges: StatusChanges
   readonly #wakeUpAt: (at: number | null) => void
@@ -129,7 +129,7 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
       sender: this.sender,
     })
     this.commands = new LoginCommands(options, stateMachine, proposals)
-    this.#callersToken = new CallersToken({
+    this.#callersToken = new ServedToken({
       ...options,
       loginCommands: this.commands,
       isRemoved: () => owner.isRemoved === true,
@@ -231,9 +231,9 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
     notes?.learn(pair.epoch, box)
     // The programs that this device may serve depend on the pair and on the members.
     const readers = members.filter(({ capability }) => capability !== "witness")
-    const devices = readers.map(({ id }) => keyOf(id))
+    const devices = readers.map(({ id }) => publicKeyFromMemberId(id))
     // Every former member may still have the keys of 0.4.0.
-    const known = [...members.map(({ id }) => id), ...removed].map(keyOf)
+    const known = [...members.map(({ id }) => id), ...removed].map(publicKeyFromMemberId)
     const isSecret = devices.length > 1 && known.every((key) => devices.includes(key))
     const oldKeys = isSecret ? (box.programKeys ?? []) : null
     programs?.learn({ devices, oldKeys, programs: box.programs ?? {} })
@@ -264,7 +264,7 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
     const { clock, owner, stateMachine } = this.#options
     this.emit({ type: "token", token })
     if (!this.isHeard) return
-    if (endsSoon(loginEnd(stateMachine.state, token), clock.wallMs()))
+    if (loginExpiresSoon(loginExpiryFields(stateMachine.state, token), clock.wallMs()))
       this.emit({ type: "status", status: owner.status() })
     owner.tokenGiven?.()
   }

@@ -3,26 +3,30 @@
  * that a quorum commits. If two of them compete, core/refresh/state/apply.ts decides.
  */
 
-import { QuorateError, removed } from "../core/base/errors.ts"
-import { canBeKept } from "../core/oauth/answers/tokens.ts"
+import { QuorateError, deviceRemovedError } from "../core/base/errors.ts"
+import { fitsInLogEntry } from "../core/oauth/answers/tokens.ts"
 import type { RefreshParameters, ProviderSettings } from "../core/oauth/types.ts"
-import { isFull, wasRemoved } from "../core/refresh/state/members.ts"
+import { isFullMember, wasRemoved } from "../core/refresh/state/members.ts"
 import { throwIfForbiddenHere } from "../core/refresh/status/permissions.ts"
 import { previewTakeOver, type TakeOverPreview } from "../core/refresh/status/takeover-risk.ts"
 import type { ClusterState, Epoch, Lineage, MemberId } from "../core/refresh/types.ts"
 import type { LoginTokens } from "../core/ports/commands.ts"
 import type { CurrentToken, MemberStatus } from "../core/ports/coordinator.ts"
 import type { Crypto, Identity } from "../core/ports/crypto.ts"
-import type { KeptLoginNotes } from "../core/ports/login-notes.ts"
+import type { LoginNotesStore } from "../core/ports/login-notes.ts"
 import type { SharedPrograms } from "../core/ports/shared-programs.ts"
 import type { Storage } from "../core/ports/storage.ts"
 import { differingSetting } from "../io/wire/options/settings.ts"
 import type { Proposals } from "./raft/proposals.ts"
-import { type AccessBox, fitTokens, newFacts } from "./state/access-box.ts"
+import { type AccessBox, trimTokensToFit, newFacts } from "./state/access-box.ts"
 import { encryptTokenPair } from "./state/encrypted-tokens.ts"
-import { givenTokens, isKnownLogin } from "./state/known-login.ts"
-import { readsSecrets, refreshText } from "./state/refresh-secret.ts"
-import { REVOKES, secretContext, type StateMachine } from "./state/state-machine.ts"
+import { lineagesToRemember, isKnownLogin } from "./state/known-login.ts"
+import { supportsIdempotencySecret, serializeRefreshSecret } from "./state/refresh-secret.ts"
+import {
+  REVOKED_LOGOUT_SUFFIX,
+  clientSecretEncryptionContext,
+  type StateMachine,
+} from "./state/state-machine.ts"
 
 export interface LoginCommandsOptions {
   readonly self: MemberId
@@ -35,7 +39,7 @@ export interface LoginCommandsOptions {
    */
   readonly members?: (() => readonly MemberStatus[]) | undefined
   readonly programs?: SharedPrograms | undefined
-  readonly notes?: KeptLoginNotes | undefined
+  readonly notes?: LoginNotesStore | undefined
 }
 
 const NOTHING = new Uint8Array(0)
@@ -85,7 +89,10 @@ export class LoginCommands {
     const secretBox =
       secret === null
         ? null
-        : this.#stateMachine.keyring.seal(Buffer.from(secret, "utf8"), secretContext(clusterId))
+        : this.#stateMachine.keyring.seal(
+            Buffer.from(secret, "utf8"),
+            clientSecretEncryptionContext(clusterId),
+          )
     const verdict = await this.#proposals.submit({ type: "provider", settings, secretBox })
     if (verdict.type === "ignored") {
       throw new QuorateError(
@@ -103,7 +110,7 @@ export class LoginCommands {
       throw new QuorateError("USAGE", "usage", "the token response has no refresh_token")
     }
     await this.#proposals.until(() => this.#stateMachine.state.keys.length > 0)
-    if (wasRemoved(this.#stateMachine.state, this.#options.self)) throw removed()
+    if (wasRemoved(this.#stateMachine.state, this.#options.self)) throw deviceRemovedError()
     throwIfForbiddenHere("log in", this.#stateMachine.devices())
     const { clusterId } = this.#stateMachine.state
     const lineage = this.#options.crypto.lineage(clusterId, refreshToken)
@@ -114,13 +121,16 @@ export class LoginCommands {
       refreshToken,
       terms: this.#refreshParametersOf(login.terms ?? null, refreshToken),
     }
-    const text = refreshText(secret)
+    const text = serializeRefreshSecret(secret)
     const { state } = this.#stateMachine
-    const given = givenTokens(state, this.#box(), lineage, login)
+    const given = lineagesToRemember(state, this.#box(), lineage, login)
     const finding = this.#options.notes?.known(epoch).finding
     const facts = { ...newFacts(login, this.#options.programs?.known()), given, finding }
-    const { tokens } = fitTokens(this.#stateMachine.state, text, { tokens: login.tokens, facts })
-    if (!canBeKept(text)) throw tokenTooLong("refresh token")
+    const { tokens } = trimTokensToFit(this.#stateMachine.state, text, {
+      tokens: login.tokens,
+      facts,
+    })
+    if (!fitsInLogEntry(text)) throw tokenTooLong("refresh token")
     if (tokens.accessToken !== login.tokens.accessToken) throw tokenTooLong("access token")
     const pair = encryptTokenPair(
       this.#stateMachine.state.clusterId,
@@ -139,7 +149,7 @@ export class LoginCommands {
       },
     )
     const verdict = await this.#proposals.submit({ type: "login", pair })
-    if (verdict.type === "ignored" && verdict.refusal === "not-a-member") throw removed()
+    if (verdict.type === "ignored" && verdict.refusal === "not-a-member") throw deviceRemovedError()
     // Another process may have given the same tokens at the same moment.
     const sameToken = verdict.type === "ignored" ? this.#tokenOfKnownLogin(login, lineage) : null
     if (sameToken !== null) return sameToken
@@ -191,7 +201,7 @@ export class LoginCommands {
   ): RefreshParameters | null {
     const { crypto, identity, members } = this.#options
     const isWanted = this.provider()?.replayPolicy.type === "idempotent"
-    if (!isWanted || members === undefined || !members().every(readsSecrets))
+    if (!isWanted || members === undefined || !members().every(supportsIdempotencySecret))
       return refreshParameters
     const signature = identity.sign(Buffer.from(`quorate idempotency secret\n${refreshToken}`))
     return { parameters: [], ...refreshParameters, idempotencySecret: crypto.digest(signature) }
@@ -252,7 +262,7 @@ export class LoginCommands {
   progress(quorum: boolean): void {
     if (!quorum || this.#isProposingLogout || !this.isLoggedOut()) return
     // This member may have become a witness meanwhile, and witnesses may not log out.
-    if (!isFull(this.#stateMachine.state, this.#options.self)) return
+    if (!isFullMember(this.#stateMachine.state, this.#options.self)) return
     this.#isProposingLogout = true
     void this.#proposeLogout()
   }
@@ -268,7 +278,7 @@ export class LoginCommands {
   }
 
   async #submitLogout(epoch: Epoch): Promise<void> {
-    const suffix = this.#hasRevoked ? REVOKES : ""
+    const suffix = this.#hasRevoked ? REVOKED_LOGOUT_SUFFIX : ""
     await this.#proposals.submit({ type: "logout", epoch }, undefined, suffix)
   }
 }

@@ -11,9 +11,13 @@
  * A notice only makes a member stop using a login, so no state of the log depends on it.
  */
 
-import { attempt } from "../core/base/errors.ts"
+import { tryOrNull } from "../core/base/errors.ts"
 import type { LogoutNotice, WireMessage } from "../core/ports/transport.ts"
-import { isFull, isStorageWitness, keyOf } from "../core/refresh/state/members.ts"
+import {
+  isFullMember,
+  isStorageWitness,
+  publicKeyFromMemberId,
+} from "../core/refresh/state/members.ts"
 import { throwIfForbiddenHere } from "../core/refresh/status/permissions.ts"
 import type { ClusterState, Epoch, MemberId } from "../core/refresh/types.ts"
 import { decodeMessage, encodeMessage } from "../io/wire/messages.ts"
@@ -50,7 +54,7 @@ export class ClusterLogout {
   constructor(options: ClusterLogoutOptions) {
     this.#options = options
     const bytes = options.storage.readBlob("logout-notice")
-    const saved = bytes && attempt(() => decodeMessage(bytes))
+    const saved = bytes && tryOrNull(() => decodeMessage(bytes))
     this.#notice = saved?.type === "logout" ? saved : null
   }
 
@@ -67,7 +71,7 @@ export class ClusterLogout {
     const { state } = stateMachine
     const newest = this.#newestLogin(this.#options.carryOver.readDisk().state)
     const epoch = newest ?? state.epoch
-    const mayOthersHaveOwn = epoch > 0 && state.members.length > 1 && isFull(state, self)
+    const mayOthersHaveOwn = epoch > 0 && state.members.length > 1 && isFullMember(state, self)
     if (newest === null && !mayOthersHaveOwn) return
     throwIfForbiddenHere("log out", stateMachine.devices())
     // A peer may have logged in for itself since it last confirmed.
@@ -130,10 +134,10 @@ export class ClusterLogout {
     const { addressBook, carryOver, crypto, ownLoginEpoch, stateMachine, transport } = this.#options
     const { by, epoch, revokes, signature } = notice
     if (!addressBook.isFull(by, stateMachine.state)) return
-    if (!crypto.verify(keyOf(by), this.#statement(notice), signature)) return
+    if (!crypto.verify(publicKeyFromMemberId(by), this.#statement(notice), signature)) return
     // A recovery changes all IDs, so a notice can't end a later login that has the same number.
     const disk = carryOver.readDisk().state
-    if (!isFull(disk, by)) return
+    if (!isFullMember(disk, by)) return
     // The notice ends no login that this member hasn't seen yet. Otherwise a stolen device could
     // name a high epoch, and so end all future logins.
     this.#logOutHere(Math.min(epoch, disk.epoch), revokes)
@@ -174,7 +178,7 @@ export class ClusterLogout {
     const { peers, storage } = this.#options
     this.#notice = notice
     // If the disk is full, it is passed on until the process exits.
-    attempt(() => storage.writeBlob("logout-notice", encodeMessage(notice)))
+    tryOrNull(() => storage.writeBlob("logout-notice", encodeMessage(notice)))
     for (const id of peers.connected()) this.#tell(id)
   }
 

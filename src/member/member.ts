@@ -13,12 +13,12 @@
  * because the simulator runs this file too.
  */
 
-import { isQuorateError, QuorateError, removed } from "../core/base/errors.ts"
-import type { Persisted } from "../core/raft/types.ts"
+import { isQuorateError, QuorateError, deviceRemovedError } from "../core/base/errors.ts"
+import type { PersistedState } from "../core/raft/types.ts"
 import type { ClusterStatus } from "../core/ports/coordinator.ts"
 import type { Storage } from "../core/ports/storage.ts"
 import { ClusterLogin } from "./cluster-login.ts"
-import { logRefused } from "./log.ts"
+import { logClosedConnection } from "./log.ts"
 import { Membership, type MembershipListener } from "./membership/membership.ts"
 import type { LogListener } from "./raft/log-listener.ts"
 import { ReplicatedLog } from "./raft/replicated-log.ts"
@@ -99,7 +99,7 @@ export class Member {
     replicatedLog.replay(persisted)
     if (!membership.isRemoved) return
     replicatedLog.stop()
-    parts.proposals.close(removed())
+    parts.proposals.close(deviceRemovedError())
   }
 
   #logListener(): LogListener {
@@ -138,7 +138,7 @@ export class Member {
       removed: () => {
         this.#stopUnits()
         void this.login.finalResults.start(() => Promise.resolve())
-        this.login.runner.end(removed())
+        this.login.runner.end(deviceRemovedError())
       },
       failed: (error) => this.#stop(error),
     }
@@ -181,7 +181,7 @@ export class Member {
         login.runner.emit({ type: "member", id, connected: up })
       },
       refused: (reason, key) => {
-        logRefused(log, reason, key)
+        logClosedConnection(log, reason, key)
         if (key !== undefined) peers.refused(reason, key)
         login.runner.updateStage()
       },
@@ -286,7 +286,7 @@ function isOver({ hasStopped, isClosed }: RunState, membership: Membership): boo
   return isClosed || hasStopped || !membership.isActive
 }
 
-function loaded(storage: Storage): Persisted {
+function loaded(storage: Storage): PersistedState {
   const persisted = storage.load()
   if (persisted !== null) return persisted
   throw new QuorateError("STORE_UNUSABLE", "store", "the store was never initialised")

@@ -8,7 +8,7 @@
  * first looks for a newer login on this device and on the peers.
  */
 
-import { attempt } from "../core/base/errors.ts"
+import { tryOrNull } from "../core/base/errors.ts"
 import { isRevoked } from "../core/oauth/answers/revocation.ts"
 import { serverOfSettings } from "../core/oauth/servers/find.ts"
 import type { DeletedLogin } from "../core/ports/commands.ts"
@@ -42,7 +42,7 @@ export async function revokeLogin({ logout, ...options }: RevocationOptions): Pr
 /** Returns null if there is no login, or if this member may not open its refresh token. */
 function currentSecret(stateMachine: RevocationOptions["stateMachine"]): RefreshSecret | null {
   const { pair } = stateMachine.state
-  return pair && attempt(() => stateMachine.refreshSecret(pair))
+  return pair && tryOrNull(() => stateMachine.refreshSecret(pair))
 }
 
 /** Returns null if the server can't revoke logins. */
@@ -275,7 +275,7 @@ export class PendingRevocations {
   #read(): readonly PendingRevocation[] {
     const { identity, storage } = this.#options
     const bytes = storage.readBlob("unended") ?? new Uint8Array()
-    const text = attempt(() => Buffer.from(identity.open(bytes, CONTEXT)).toString("utf8"))
+    const text = tryOrNull(() => Buffer.from(identity.open(bytes, CONTEXT)).toString("utf8"))
     return text === null ? [] : (JSON.parse(text) as readonly PendingRevocation[])
   }
 
@@ -291,6 +291,6 @@ export class PendingRevocations {
     const seal = (): Uint8Array =>
       crypto.sealTo(identity.encryptionKey, Buffer.from(JSON.stringify(logins), "utf8"), CONTEXT)
     // If the disk is full, this is remembered until the process exits.
-    attempt(() => storage.writeBlob("unended", logins.length === 0 ? new Uint8Array() : seal()))
+    tryOrNull(() => storage.writeBlob("unended", logins.length === 0 ? new Uint8Array() : seal()))
   }
 }

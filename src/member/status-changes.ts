@@ -6,7 +6,7 @@
 import {
   deriveStage,
   type Stage,
-  type StageOf,
+  type DerivedStage,
   type StageView,
 } from "../core/refresh/status/status.ts"
 import type { LockNumber } from "../core/refresh/types.ts"
@@ -21,7 +21,7 @@ export interface StageInput extends Omit<StageView, "lockSinceMs"> {
   readonly failoverLeftMs?: number | undefined
 }
 
-export interface StageSince extends StageOf {
+export interface StageSince extends DerivedStage {
   /** Since when the stage holds, in ms since 1970, even if its cause has changed. */
   readonly sinceMs: number
 }
@@ -32,12 +32,12 @@ export interface StageSince extends StageOf {
  */
 const BAD_NEWS_AFTER_MS = 250
 
-function isBadNews({ stage }: StageOf): boolean {
+function isBadNews({ stage }: DerivedStage): boolean {
   return stage === "connecting" || stage === "relogin"
 }
 
 /** An election among connected voters is routine, so it isn't shown as the loss of the quorum. */
-function stageDespiteFailover(view: StageView, failoverLeftMs = 0): StageOf {
+function stageDespiteFailover(view: StageView, failoverLeftMs = 0): DerivedStage {
   const stage = deriveStage(view)
   if (stage.cause !== "no_quorum" || failoverLeftMs === 0) return stage
   const afterElection = deriveStage({ ...view, quorum: true })
@@ -53,7 +53,7 @@ export class StatusChanges {
   #lastStage: { readonly stage: Stage; readonly sinceMs: number } | null = null
   /** `sinceMs` is on the monotonic clock. */
   #lock: { readonly number: LockNumber; readonly sinceMs: number } | null = null
-  #announced: StageOf | null = null
+  #announced: DerivedStage | null = null
   /**
    * Since when there is bad news that was not announced yet, on the monotonic clock. Null if there
    * is none.

@@ -3,15 +3,19 @@
  * core/refresh/status/status.ts derives the stage itself (`ready`, `relogin` and so on).
  */
 
-import { defined } from "../core/base/defined.ts"
+import { omitUndefined } from "../core/base/defined.ts"
 import { expiryDateMs } from "../core/base/expiry.ts"
 import { type LastResort, nextResendMs } from "../core/refresh/planner/resend-rules.ts"
 import { hasHybridTokens, withoutHybridKey } from "../core/refresh/state/token-keys.ts"
 import { levelOf } from "../core/refresh/state/levels.ts"
-import { isStorageWitness, keyOf, memberOf } from "../core/refresh/state/members.ts"
+import {
+  isStorageWitness,
+  publicKeyFromMemberId,
+  findMemberById,
+} from "../core/refresh/state/members.ts"
 import { refreshesWithoutQuorum } from "../core/refresh/status/fail-fast.ts"
-import { loginEnd, suspectsOf } from "../core/refresh/status/status.ts"
-import type { ClusterState, Instant, MemberId } from "../core/refresh/types.ts"
+import { loginExpiryFields, possibleTokenSenders } from "../core/refresh/status/status.ts"
+import type { ClusterState, ClockReadings, MemberId } from "../core/refresh/types.ts"
 import {
   type ClusterStatus,
   type CurrentToken,
@@ -22,7 +26,11 @@ import type { ProviderSettings } from "../core/oauth/types.ts"
 import type { RefreshPlanner } from "../core/refresh/planner/planner.ts"
 import type { ServerClock } from "./time/server-clock.ts"
 import type { MemberPresence } from "../core/refresh/planner/voters.ts"
-import { irreplaceable, outlookOf, type OutlookView } from "../core/refresh/status/if-closed.ts"
+import {
+  quorumCriticalMembers,
+  predictOutlookIfClosed,
+  type OutlookView,
+} from "../core/refresh/status/if-closed.ts"
 import type { ClusterLogin } from "./cluster-login.ts"
 import type { Membership } from "./membership/membership.ts"
 import type { LogParts, ReplicatedLog } from "./raft/replicated-log.ts"
@@ -51,7 +59,7 @@ export interface LoginView {
   readonly planner: RefreshPlanner
   readonly server: ServerClock
   readonly stateMachine: StateMachine
-  readonly at: Instant
+  readonly at: ClockReadings
   /** See `nextResendMs`. */
   readonly holderResends: boolean | undefined
 }
@@ -80,7 +88,7 @@ export function loginStatus(
   const isOver = stage === "relogin" || nextMs === null
   return {
     ...loginFactsForStatus(token),
-    ...defined({ server: address }),
+    ...omitUndefined({ server: address }),
     stage,
     cause,
     since: sinceMs,
@@ -89,7 +97,7 @@ export function loginStatus(
     epoch: state.epoch,
     expiresAt: dated?.expiresAtMs ?? null,
     ...(isEnding && dated !== null ? { stopsAt: dated.expiresAtMs } : {}),
-    ...loginEnd(state, dated),
+    ...loginExpiryFields(state, dated),
     holder: state.turn?.holder ?? null,
     inDoubtSince: doubt === null ? null : Math.round(wallMs - (at.wall - doubt.sinceMs)),
     clockOffsetMs: server.offsetMs,
@@ -102,7 +110,7 @@ export function loginStatus(
  *
  * @param isThere says whether a member is connected.
  */
-export function resendMs(
+export function inDoubtResendAtMs(
   { at, holderResends, planner }: LoginView,
   isThere: (id: MemberId) => boolean,
   lastResort: LastResort,
@@ -136,7 +144,7 @@ export function loginStage(
     needsRefresh: planner.needsRefresh,
     lacksAccessToken: lacksAccessToken(stateMachine.token),
     heldUntilMs: heldMs === null ? null : at.wall + heldMs - at.now,
-    mayResend: resendMs(view, isThere, lastResort) !== null,
+    mayResend: inDoubtResendAtMs(view, isThere, lastResort) !== null,
   }
 }
 
@@ -166,8 +174,8 @@ export class StatusReport {
       quorum: replicatedLog.hasQuorum && !run.hasStopped,
       leader: replicatedLog.leader,
       leaderSeenAt: leaderSeenMs === null ? null : Math.round(wallMs - (at.now - leaderSeenMs)),
-      suspects: suspectsOf(state),
-      ...defined({
+      suspects: possibleTokenSenders(state),
+      ...omitUndefined({
         restoredFrom: oldDisk.restoredFromMs ?? undefined,
         copied: oldDisk.isCopied || undefined,
         unendedSince: login.pendingRevocations.sinceMs ?? undefined,
@@ -188,7 +196,7 @@ export class StatusReport {
       members: peers.list({ ...state, members: this.#knownMembers() }, raft.config).map((one) => {
         const isRestored = voting.hasLostLog(one.id) || undefined
         const loggedOut = login.logout.isLoggedOut(one.id)
-        return { ...one, ...defined({ isRestored, loggedOut }) }
+        return { ...one, ...omitUndefined({ isRestored, loggedOut }) }
       }),
     }
   }
@@ -217,7 +225,7 @@ export class StatusReport {
       stopped: run.hasStopped,
       isOutdated: run.isOutdated,
       isDiskFull: run.isDiskFull,
-      isWitness: memberOf(stateMachine.state, self)?.capability === "witness",
+      isWitness: findMemberById(stateMachine.state, self)?.capability === "witness",
       removed: membership.isRemoved,
       restored: rejoin.waitsForOthers,
       refreshesAlone: refreshesWithoutQuorum(fallback, policy),
@@ -254,7 +262,7 @@ export class StatusReport {
       (one) => state.members.includes(one) || voters.includes(one.id) || learners.includes(one.id),
     )
     // A member that was admitted again is listed once, under its newest ID.
-    return [...new Map(known.map((one) => [keyOf(one.id), one])).values()]
+    return [...new Map(known.map((one) => [publicKeyFromMemberId(one.id), one])).values()]
   }
 
   /** The state of the log, but with the known members and the pair that callers get here. */
@@ -280,7 +288,7 @@ export class StatusReport {
     const electionMs = runner.status.leader === null ? runner.wakeAt : null
     if (stateMachine.state.turn?.doubt == null)
       return planner.heldUntil(view.at) ?? electionMs ?? nextWakeAt
-    return electionMs ?? resendMs(view, this.#isThere, lastResort)
+    return electionMs ?? inDoubtResendAtMs(view, this.#isThere, lastResort)
   }
 }
 
@@ -303,7 +311,7 @@ function outlook(options: StatusReportOptions): Pick<ClusterStatus, "ifClosed" |
   if (run.hasStopped || !isCurrent) return {}
   const members = voting.presences().map((presence) => judgedByToken(options, presence))
   const view: OutlookView = { self, config, members, state, handsOver: run.handsOver }
-  const now = outlookOf(view)
+  const now = predictOutlookIfClosed(view)
   if (now === null) return {}
   const fromMs = now.cause === "command" ? whenOthersCarryOn(view, options) : null
   return {
@@ -312,7 +320,7 @@ function outlook(options: StatusReportOptions): Pick<ClusterStatus, "ifClosed" |
       cause: now.cause,
       from: fromMs === null ? null : Math.round(server.read().wallMs + fromMs - clock.nowMs()),
     },
-    irreplaceable: irreplaceable(view),
+    irreplaceable: quorumCriticalMembers(view),
   }
 }
 
@@ -345,7 +353,7 @@ function whenOthersCarryOn(view: OutlookView, { voting }: StatusReportOptions): 
       // A connected member catches up within moments.
       caughtUp: presence.upMs !== null,
     }))
-    return outlookOf({ ...view, members })?.cause === null
+    return predictOutlookIfClosed({ ...view, members })?.cause === null
   }
   return moments.find(isEnough) ?? null
 }

@@ -7,7 +7,7 @@ import type { Clock } from "../core/ports/clock.ts"
 import type { RefreshWorker, Journal } from "../core/ports/refresh-worker.ts"
 import type { Crypto, Identity } from "../core/ports/crypto.ts"
 import type { Log } from "../core/ports/log.ts"
-import type { KeptLoginNotes } from "../core/ports/login-notes.ts"
+import type { LoginNotesStore } from "../core/ports/login-notes.ts"
 import type { SharedPrograms } from "../core/ports/shared-programs.ts"
 import type { Storage } from "../core/ports/storage.ts"
 import type { SendExchange, TokenEndpoint } from "../core/ports/token-endpoint.ts"
@@ -88,7 +88,7 @@ export interface MemberOptions
    */
   readonly programs?: SharedPrograms | undefined
   /** This member's copy of the notes for standby logins. Absent if it keeps none. */
-  readonly notes?: KeptLoginNotes | undefined
+  readonly notes?: LoginNotesStore | undefined
   /** Absent if this device has no URL of a storage witness. */
   readonly storageWitness?: StorageWitnessLink | undefined
   /** The log for support. Absent if none is wanted. */

@@ -1,11 +1,11 @@
 /** For packages: the placeholders that adopted programs hold instead of a refresh token. */
 
 export {
-  derivedFrom,
+  deriveKeyForPurpose,
   digestOf,
   isPlaceholder,
   isSameText,
   placeholderId,
-  placeholdersWith,
-  placeholderWith,
+  allPlaceholdersForSecret,
+  placeholderFromSecret,
 } from "../io/machine/keys/placeholders.ts"

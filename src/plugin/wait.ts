@@ -1,3 +1,8 @@
 /** For packages: waiting until the status of a session meets a condition. */
 
-export { isAnotherConnected, isComplete, isReady, waitUntil } from "../session/wait-for-status.ts"
+export {
+  isAnotherConnected,
+  hasLoadedSavedState,
+  isReady,
+  waitUntil,
+} from "../session/wait-for-status.ts"

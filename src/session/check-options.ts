@@ -5,10 +5,10 @@
  */
 
 import { type QuorateError, quote, usageError } from "../core/base/errors.ts"
-import { isKeyLocation, KEY_LOCATIONS } from "../core/base/key-location.ts"
+import { isKeyLocation, KEY_LOCATION_RULE } from "../core/base/key-location.ts"
 import { readTarget, type TokenTarget } from "../core/oauth/targets.ts"
 import { parseReplayPolicy } from "../core/oauth/policy.ts"
-import { isKeyHolder, KEY_HOLDER, type KeyOptions } from "../core/ports/key-holder.ts"
+import { isKeyHolder, KEY_HOLDER_DESCRIPTION, type KeyOptions } from "../core/ports/key-holder.ts"
 import type { WriteLog } from "../core/ports/log.ts"
 import { type Origins, parseOrigins } from "../io/http/origins.ts"
 import { warnOnce } from "../io/http/warn-once.ts"
@@ -29,7 +29,7 @@ export function checkProfileOption(options: SessionOptions): string {
 /** Returns the options for the profile's key. @throws QuorateError `INVALID_OPTIONS`. */
 export function keyOptions({ asking, key, signal }: SessionOptions): KeyOptions {
   if (key !== undefined && !isKeyLocation(key) && !isKeyHolder(key))
-    throw wrongOptions(`key: ${KEY_LOCATIONS}; or ${KEY_HOLDER}`)
+    throw wrongOptions(`key: ${KEY_LOCATION_RULE}; or ${KEY_HOLDER_DESCRIPTION}`)
   if (asking !== undefined && typeof asking !== "function")
     throw wrongOptions("asking: must be a function")
   if (signal !== undefined && !(signal instanceof AbortSignal))
@@ -38,7 +38,7 @@ export function keyOptions({ asking, key, signal }: SessionOptions): KeyOptions 
 }
 
 /** Returns the application's own log function. @throws QuorateError `INVALID_OPTIONS`. */
-export function wantedLog({ log }: { readonly log?: unknown }): WriteLog | undefined {
+export function parseLogOption({ log }: { readonly log?: unknown }): WriteLog | undefined {
   if (log === undefined || typeof log === "function") return log as WriteLog | undefined
   throw wrongOptions("log: must be a function")
 }
@@ -49,7 +49,7 @@ export function wantedLog({ log }: { readonly log?: unknown }): WriteLog | undef
  *
  * @throws QuorateError `INVALID_OPTIONS`.
  */
-export function wantedProvider(options: SessionOptions): ProfileRecord["provider"] {
+export function parseProviderOptions(options: SessionOptions): ProfileRecord["provider"] {
   const given = options.provider
   if (given === undefined) return null
   const policy = parseReplayPolicy(given.replayPolicy ?? "strict")
@@ -96,7 +96,7 @@ export function checkGetTokenOptions(options: GetTokenOptions): void {
  *
  * @throws QuorateError `INVALID_OPTIONS` for an option with which no call can succeed.
  */
-export function noticeGetTokenOptions(options: GetTokenOptions): void {
+export function warnOnBadGetTokenOptions(options: GetTokenOptions): void {
   const { rejected, signal } = options
   if (rejected !== undefined && typeof rejected !== "string")
     throw wrongOptions("rejected: must be a string, such as `token.accessToken`")
@@ -121,7 +121,7 @@ function getTokenProblem({ minTtlMs, mode, rejected, timeoutMs }: GetTokenOption
 }
 
 /** Returns the origins that may get the token. @throws QuorateError `INVALID_OPTIONS`. */
-export function wantedOrigins({ origins }: { readonly origins?: unknown }): Origins {
+export function parseOriginsOption({ origins }: { readonly origins?: unknown }): Origins {
   return parseOrigins(origins)
 }
 
@@ -130,7 +130,7 @@ export function wantedOrigins({ origins }: { readonly origins?: unknown }): Orig
  *
  * @throws QuorateError `INVALID_OPTIONS`.
  */
-export function targetOf(options: TokenTarget): TokenTarget | null {
+export function parseTargetOptions(options: TokenTarget): TokenTarget | null {
   const { audience, resource, scope } = options
   if (audience === undefined && resource === undefined && scope === undefined) return null
   const target = readTarget(options)

@@ -7,11 +7,11 @@
 
 import { createHmac } from "node:crypto"
 
-import { attempt } from "../core/base/errors.ts"
+import { tryOrNull } from "../core/base/errors.ts"
 import { atRest } from "../io/crypto/at-rest.ts"
 import { isLoopbackAddress } from "../io/crypto/ticket.ts"
 import { type Rendezvous, rendezvous } from "../io/machine/local-addresses.ts"
-import type { Answering } from "../io/network/mdns.ts"
+import type { MdnsResponder } from "../io/network/mdns.ts"
 import type { ReportedAddresses, PeerAddressesOptions } from "../io/network/peer-addresses.ts"
 import type { Storage } from "../core/ports/storage.ts"
 import { blobText } from "./profile/blob-text.ts"
@@ -41,7 +41,7 @@ export interface DiscoveryOptions {
 /** `io/network/mdns.ts` */
 export interface Lan {
   readonly ask: (names: readonly string[], forMs: number) => Promise<readonly Uint8Array[]>
-  readonly answer: (textFor: (name: string) => Uint8Array | null) => Answering
+  readonly answer: (textFor: (name: string) => Uint8Array | null) => MdnsResponder
 }
 
 const BLOB = "whereabouts"
@@ -58,7 +58,7 @@ export interface LocalDiscovery {
   /** Asks the local network where the member listens. */
   readonly ask: (member: string) => Promise<readonly string[]>
   /** Responds to members that ask for this member. */
-  readonly answer: (member: string, addresses: () => readonly string[]) => Answering | undefined
+  readonly answer: (member: string, addresses: () => readonly string[]) => MdnsResponder | undefined
   /** Returns the addresses that were left on this machine for a member. */
   readonly find: (member: string) => readonly string[]
   /**
@@ -85,7 +85,7 @@ export function localDiscovery({
       const texts = (await lan?.ask([name], ANSWER_MS)) ?? []
       const read = (text: Uint8Array): string =>
         Buffer.from(sealed.open(text, name)).toString("utf8")
-      return texts.flatMap((text) => nonEmptyLines(attempt(() => read(text)) ?? ""))
+      return texts.flatMap((text) => nonEmptyLines(tryOrNull(() => read(text)) ?? ""))
     },
     answer: (member, addresses) =>
       lan?.answer((name) => {
@@ -103,7 +103,7 @@ export function localDiscovery({
 export function discovery(options: DiscoveryOptions): Discovery {
   const { key, storage } = options
   const near = localDiscovery(options)
-  let answering: Answering | undefined
+  let answering: MdnsResponder | undefined
   return {
     whereabouts: {
       knownAddresses: JSON.parse(blobText(storage, BLOB) ?? "{}"),

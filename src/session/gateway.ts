@@ -7,8 +7,8 @@
 import { systemClock } from "../io/machine/clock.ts"
 import { openLog } from "../io/machine/log.ts"
 import { gatewayAddressProblem, type GatewayAddress } from "../member/remote/gateway-connection.ts"
-import { ThroughGateway } from "../member/remote/gateway.ts"
-import { wantedLog, wantedOrigins, wrongOptions } from "./check-options.ts"
+import { GatewayCoordinator } from "../member/remote/gateway.ts"
+import { parseLogOption, parseOriginsOption, wrongOptions } from "./check-options.ts"
 import { keepAliveDuring } from "./keep-alive.ts"
 import { logEvents } from "./log-events.ts"
 import { ClusterSession } from "./session.ts"
@@ -17,9 +17,9 @@ import type { Session } from "./types.ts"
 /** @throws QuorateError `INVALID_OPTIONS`, `GATEWAY_REFUSED`. */
 export async function openThroughGateway(options: object): Promise<Session> {
   const address = addressOf(options)
-  const origins = wantedOrigins(options)
-  const coordinator = new ThroughGateway({ address, clock: systemClock })
-  logEvents(coordinator, openLog(wantedLog(options)))
+  const origins = parseOriginsOption(options)
+  const coordinator = new GatewayCoordinator({ address, clock: systemClock })
+  logEvents(coordinator, openLog(parseLogOption(options)))
   await keepAliveDuring(coordinator.start())
   return new ClusterSession({
     coordinator,

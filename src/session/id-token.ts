@@ -37,7 +37,7 @@ export function validIdToken(
 }
 
 /** See `Session.idToken`. @param startedAt when the caller asked, on the uptime clock. */
-export async function idTokenFrom(
+export async function obtainIdToken(
   { clock, coordinator, getToken }: IdTokenSource,
   { minTtlMs, ...wait }: IdTokenOptions,
   startedAt: number = clock.uptimeMs(),
@@ -55,7 +55,7 @@ export async function idTokenFrom(
   // A lagging process has only received a token that it had missed, and more may follow.
   if (arrived !== null && unmet === undefined)
     if (token === null || (isOlder(token, arrived) && wasIssuedBefore(arrived, startedAt) === true))
-      return idTokenFrom({ clock, coordinator, getToken }, { minTtlMs, ...wait }, startedAt)
+      return obtainIdToken({ clock, coordinator, getToken }, { minTtlMs, ...wait }, startedAt)
   const next = current() ?? validIdToken(coordinator.token(), clock)
   if (next !== null) return next
   if (unmet === undefined) throw noIdToken()

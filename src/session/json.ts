@@ -3,7 +3,7 @@
  * in snake_case and times in whole Unix seconds. Programs rely on these keys.
  */
 
-import { STATUS_NAMES, TIMES } from "../io/wire/status-fields.ts"
+import { STATUS_NAMES, TIME_FIELD_NAMES } from "../io/wire/status-fields.ts"
 import type { ClusterStatus, MemberStatus, Token } from "./types.ts"
 
 export type JsonValue =
@@ -29,7 +29,7 @@ function inSnakeCase(from: object): JsonObject {
   return Object.fromEntries(
     entries.map(([name, value]: [string, JsonValue]) => [
       name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`),
-      TIMES.has(name) && typeof value === "number" ? unixSeconds(value) : value,
+      TIME_FIELD_NAMES.has(name) && typeof value === "number" ? unixSeconds(value) : value,
     ]),
   )
 }

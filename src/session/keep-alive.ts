@@ -21,7 +21,7 @@ export async function keepAliveDuring<T>(work: Promise<T>): Promise<T> {
  *
  * @throws the error of `work`; the signal's reason.
  */
-export function orAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
+export function raceWithAbort<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
   return new Promise((resolve, reject) => {
     const aborted = (): void => reject(signal.reason)
     work.then(resolve, reject).finally(() => signal.removeEventListener("abort", aborted))

@@ -5,8 +5,8 @@
  */
 
 import { usageError } from "../core/base/errors.ts"
-import { loadPart } from "../core/base/late.ts"
-import { GET_NODE, tooOldNode } from "../io/machine/node-version.ts"
+import { awaitLazyImport } from "../core/base/late.ts"
+import { INSTALL_NODE_HINT, nodeVersionProblem } from "../io/machine/node-version.ts"
 import type { Joining, JoinOptions } from "./invite/prepare-join.ts"
 import type { Accounts, AccountsOptions, FleetSessionOptions } from "../fleet/types.ts"
 import type {
@@ -47,20 +47,20 @@ export async function openSession(
   options: SessionOptions | GatewaySessionOptions | FleetSessionOptions | FollowerSessionOptions,
 ): Promise<Session> {
   if (isThroughGateway(options)) {
-    const { openThroughGateway } = await loadPart(import("./gateway.ts"))
+    const { openThroughGateway } = await awaitLazyImport(import("./gateway.ts"))
     return openThroughGateway(options)
   }
   if (isThroughStore(options)) {
     refuseOldNode()
-    const { openFleetSession } = await loadPart(import("../fleet/open.ts"))
+    const { openFleetSession } = await awaitLazyImport(import("../fleet/open.ts"))
     return openFleetSession(options)
   }
   if (typeof options === "object" && options !== null && "follow" in options) {
-    const { followTool } = await loadPart(import("./other-tool.ts"))
+    const { followTool } = await awaitLazyImport(import("./other-tool.ts"))
     return followTool(options)
   }
   refuseOldNode()
-  const { openSession: open } = await loadPart(import("./process/open-profile.ts"))
+  const { openSession: open } = await awaitLazyImport(import("./process/open-profile.ts"))
   return open(options)
 }
 
@@ -72,7 +72,7 @@ export async function openSession(
  */
 export async function openAccounts(options: AccountsOptions): Promise<Accounts> {
   refuseOldNode()
-  const { openAccounts: open } = await loadPart(import("../fleet/accounts.ts"))
+  const { openAccounts: open } = await awaitLazyImport(import("../fleet/accounts.ts"))
   return open(options)
 }
 
@@ -81,9 +81,9 @@ export async function openAccounts(options: AccountsOptions): Promise<Accounts> 
  * @throws QuorateError `USAGE`.
  */
 function refuseOldNode(): void {
-  const problem = tooOldNode()
+  const problem = nodeVersionProblem()
   if (problem === null) return
-  const how = process.versions["electron"] === undefined ? GET_NODE : "update Electron"
+  const how = process.versions["electron"] === undefined ? INSTALL_NODE_HINT : "update Electron"
   const error = usageError("USAGE", `${problem}: ${how}`, how)
   // Most programs don't catch this error. Node then prints `stack`, and a list of quorate's
   // functions would hide the message.
@@ -117,7 +117,7 @@ function clusterOf(options: unknown): object {
  */
 export async function prepareJoin(options: JoinOptions): Promise<Joining> {
   refuseOldNode()
-  const { prepareJoin: prepare } = await loadPart(import("./invite/prepare-join.ts"))
+  const { prepareJoin: prepare } = await awaitLazyImport(import("./invite/prepare-join.ts"))
   return prepare(options)
 }
 
@@ -141,6 +141,6 @@ export async function joinCluster(
 ): Promise<Joined | null> {
   refuseOldNode()
   const { ifNeeded, ...options } = given
-  const { hasCluster, joinCluster: join } = await loadPart(import("./invite/join.ts"))
+  const { hasCluster, joinCluster: join } = await awaitLazyImport(import("./invite/join.ts"))
   return ifNeeded === true && hasCluster(options) ? null : join(options)
 }

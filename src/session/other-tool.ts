@@ -5,13 +5,13 @@
 
 import { isAbsolute } from "node:path"
 
-import { parseJson, pointedAt } from "../core/oauth/json.ts"
+import { parseJson, resolveJsonPointer } from "../core/oauth/json.ts"
 import { systemClock } from "../io/machine/clock.ts"
 import { openLog } from "../io/machine/log.ts"
-import { readFollowed, watchFollowed } from "../io/files/followed-file.ts"
+import { readFollowedFile, watchFollowedFile } from "../io/files/followed-file.ts"
 import { OtherToolCoordinator, type ToolToken } from "../member/remote/other-tool.ts"
-import { hasTokenWithin, readBorrowed } from "../io/wire/options/other-tool-token.ts"
-import { wantedLog, wantedOrigins, wrongOptions } from "./check-options.ts"
+import { containsAccessToken, readBorrowedToken } from "../io/wire/options/other-tool-token.ts"
+import { parseLogOption, parseOriginsOption, wrongOptions } from "./check-options.ts"
 import { logEvents } from "./log-events.ts"
 import { ClusterSession } from "./session.ts"
 import type { FollowedTool, Session } from "./types.ts"
@@ -21,30 +21,30 @@ const POINTER = /^(?:\/(?:[^~/]|~[01])*)*$/
 /** @throws QuorateError `INVALID_OPTIONS`. */
 export async function followTool(options: object): Promise<Session> {
   const { path, read = "" } = toolOf(options)
-  const origins = wantedOrigins(options)
+  const origins = parseOriginsOption(options)
   const coordinator = new OtherToolCoordinator({
     clock: systemClock,
     read: () => tokenIn(path, read),
-    watch: (changed) => watchFollowed(path, changed),
+    watch: (changed) => watchFollowedFile(path, changed),
   })
-  logEvents(coordinator, openLog(wantedLog(options)))
+  logEvents(coordinator, openLog(parseLogOption(options)))
   await coordinator.start()
   const release = (): void => {}
   return new ClusterSession({ coordinator, clock: systemClock, origins, provider: null, release })
 }
 
 function tokenIn(path: string, read: NonNullable<FollowedTool["read"]>): ToolToken {
-  const file = readFollowed(path)
+  const file = readFollowedFile(path)
   if (file === null || file === "unreadable") return file
   try {
     if (typeof read === "function") {
       const document = read(file.text)
-      return document === undefined ? "unreadable" : readBorrowed(document, file.modifiedAtMs)
+      return document === undefined ? "unreadable" : readBorrowedToken(document, file.modifiedAtMs)
     }
     const document = parseJson(file.text)
     if (document === undefined) return "unreadable"
-    const token = readBorrowed(pointedAt(document, read), file.modifiedAtMs)
-    return token === null && hasTokenWithin(document) ? "elsewhere" : token
+    const token = readBorrowedToken(resolveJsonPointer(document, read), file.modifiedAtMs)
+    return token === null && containsAccessToken(document) ? "elsewhere" : token
   } catch {
     // The application's `read` function threw, perhaps because the file is half written. Its error
     // isn't reported, because it may contain the token.

@@ -5,7 +5,7 @@
 
 import { retryableError } from "../core/base/errors.ts"
 import type { ClusterStatus, Coordinator } from "../core/ports/coordinator.ts"
-import { keyOf } from "../core/refresh/state/members.ts"
+import { publicKeyFromMemberId } from "../core/refresh/state/members.ts"
 import type { RecoverOptions, RecoverPreview } from "./types.ts"
 import { waitUntil } from "./wait-for-status.ts"
 
@@ -17,10 +17,10 @@ function absentDevices(
   { survivors }: RecoverPreview,
   { members }: ClusterStatus,
 ): ClusterStatus["members"] {
-  const present = new Set(survivors.map(({ id }) => keyOf(id)))
+  const present = new Set(survivors.map(({ id }) => publicKeyFromMemberId(id)))
   return members.filter(
     ({ capability, connected, id }) =>
-      capability !== "witness" && !connected && !present.has(keyOf(id)),
+      capability !== "witness" && !connected && !present.has(publicKeyFromMemberId(id)),
   )
 }
 
@@ -35,8 +35,10 @@ export async function removeAbsent(
   // A backup still lists the devices that were removed after it was made.
   const isRestored = before.cause === "restored" || before.restoredFrom !== undefined
   if (keep === undefined && !(newLogin && isRestored)) return
-  const kept = new Set(keep?.map(keyOf))
-  const unwanted = absentDevices(recovery, before).filter(({ id }) => !kept.has(keyOf(id)))
+  const kept = new Set(keep?.map(publicKeyFromMemberId))
+  const unwanted = absentDevices(recovery, before).filter(
+    ({ id }) => !kept.has(publicKeyFromMemberId(id)),
+  )
   if (unwanted.length === 0) return
   const hasRestarted = ({ leader }: ClusterStatus): boolean =>
     leader !== null && !before.members.some(({ id }) => id === leader)

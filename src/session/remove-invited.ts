@@ -4,8 +4,8 @@
  * the same. Also finds the devices whose inviter is unknown, since the log forgets old invitations.
  */
 
-import { invitedThrough } from "../core/refresh/state/inviters.ts"
-import { keyOf } from "../core/refresh/state/members.ts"
+import { transitiveInvitees } from "../core/refresh/state/inviters.ts"
+import { publicKeyFromMemberId } from "../core/refresh/state/members.ts"
 import type { ClusterStatus, Coordinator, MemberStatus } from "../core/ports/coordinator.ts"
 import type { InvitedMember, RemovalOptions } from "./types.ts"
 
@@ -19,7 +19,7 @@ export async function removeInvited(
   // Reads the member list again each time, because an invited device can itself invite more until
   // it is removed.
   const next = (): MemberStatus | undefined =>
-    invitedThrough([id, ...foundMembers.keys()], coordinator.status().members, keep)[0]
+    transitiveInvitees([id, ...foundMembers.keys()], coordinator.status().members, keep)[0]
   for (let member = next(); member !== undefined; member = next()) {
     const removed = withInvited && (await isRemoved(coordinator, member.id, holderIsGone))
     foundMembers.set(member.id, { id: member.id, name: member.name, removed })
@@ -32,13 +32,14 @@ export async function removeInvited(
  * was pushed out by newer ones. A thief can push out the entry of a device by inviting and removing
  * many others.
  */
-export function ofUnknownOrigin(
+export function membersWithUnknownInviter(
   { members }: Pick<ClusterStatus, "members">,
   keep: readonly string[] = [],
 ): readonly MemberStatus[] {
-  const stays = new Set(keep.map(keyOf))
+  const stays = new Set(keep.map(publicKeyFromMemberId))
   return members.filter(
-    ({ id, invitedBy, self }) => !self && invitedBy === undefined && !stays.has(keyOf(id)),
+    ({ id, invitedBy, self }) =>
+      !self && invitedBy === undefined && !stays.has(publicKeyFromMemberId(id)),
   )
 }
 
@@ -53,6 +54,8 @@ async function isRemoved(
   } catch {
     // The device may have left by itself. If it is refreshing, or if there is no quorum, it is
     // still a member, and the result says that it wasn't removed.
-    return !coordinator.status().members.some((member) => keyOf(member.id) === keyOf(id))
+    return !coordinator
+      .status()
+      .members.some((member) => publicKeyFromMemberId(member.id) === publicKeyFromMemberId(id))
   }
 }

@@ -6,16 +6,16 @@
 import { isQuorateError, sessionClosed, usageError } from "../core/base/errors.ts"
 import { reportHandover } from "../io/files/handover.ts"
 import type { Origins } from "../io/http/origins.ts"
-import { loadPart } from "../core/base/late.ts"
+import { awaitLazyImport } from "../core/base/late.ts"
 import type { ReplayPolicy, TokenResponse } from "../core/oauth/types.ts"
-import { keyOf } from "../core/refresh/state/members.ts"
+import { publicKeyFromMemberId } from "../core/refresh/state/members.ts"
 import { needsLoginFirst } from "../core/refresh/status/fail-fast.ts"
 import { throwIfForbiddenHere } from "../core/refresh/status/permissions.ts"
 import type { TakeOverPreview } from "../core/refresh/status/takeover-risk.ts"
 import type { Clock } from "../core/ports/clock.ts"
 import type {
-  Answer,
-  Argument,
+  CommandReturnValue,
+  CommandArgument,
   CommandName,
   LoginTokens,
   Newcomer,
@@ -28,20 +28,20 @@ import { checkGetTokenOptions, checkLoginOptions } from "./check-options.ts"
 import type { ServedInvitation } from "./device-types.ts"
 import type { KeepAccessToken, LoginFacts, SessionHandover } from "./handover-types.ts"
 import { keepAliveDuring } from "./keep-alive.ts"
-import { idTokenFrom } from "./id-token.ts"
+import { obtainIdToken } from "./id-token.ts"
 import { AnswerQueue, RedirectInbox } from "./login/redirect-inbox.ts"
 import { hasStoredLogin } from "./login/stored-login.ts"
-import { tokensIn } from "./login/given-tokens.ts"
+import { parseGivenTokens } from "./login/given-tokens.ts"
 import {
   changedSettings,
   currentProvider,
-  firstSettings,
+  firstLoginProviderSettings,
   isSameClient,
-  wholeOptions,
+  completeProviderOptions,
 } from "./login/provider.ts"
 import type { KnownProvider } from "./profile/inspect.ts"
 import { removeAbsent } from "./remove-absent.ts"
-import { ofUnknownOrigin, removeInvited } from "./remove-invited.ts"
+import { membersWithUnknownInviter, removeInvited } from "./remove-invited.ts"
 import type { FallbackCoordinator } from "./standby/coordinator.ts"
 import { loginRequired } from "./token-errors.ts"
 import { TokenSession } from "./tokens.ts"
@@ -124,7 +124,7 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
       throw usageError("USAGE", message)
     }
     const getToken = (requirement?: GetTokenOptions): Promise<Token> => this.getToken(requirement)
-    return idTokenFrom({ ...this.#parts, getToken }, options)
+    return obtainIdToken({ ...this.#parts, getToken }, options)
   }
 
   status(): ClusterStatus {
@@ -140,7 +140,7 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
     this.alive(given)
     const { coordinator, provider } = this.#parts
     const settings = provider?.settings ?? coordinator.provider()
-    const login = tokensIn(given, issuedAtMs, settings)
+    const login = parseGivenTokens(given, issuedAtMs, settings)
     const options = given as LoginOptions
     if (login === null) checkLoginOptions(options)
     if (options.standby) return keepAliveDuring(this.#logInStandby(options, login))
@@ -165,7 +165,7 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
     if (!(await this.#hasLogin(options))) return void (await this.login(options))
     // `takeFromFile` has to know whether its tokens are the login that is kept here.
     const { coordinator } = this.#parts
-    const given = tokensIn(options, Date.now(), coordinator.provider())?.tokens
+    const given = parseGivenTokens(options, Date.now(), coordinator.provider())?.tokens
     reportHandover(given?.refreshToken, given?.accessToken === coordinator.token()?.accessToken)
   }
 
@@ -198,7 +198,7 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
     const { coordinator, provider } = this.#parts
     const agreed = coordinator.provider()
     if (provider !== null && (agreed === null || !isSameClient(agreed, provider.settings))) {
-      const settings = firstSettings(provider, this.status().members, policy)
+      const settings = firstLoginProviderSettings(provider, this.status().members, policy)
       await coordinator.run("configure", { settings, clientSecret: provider.clientSecret })
     }
     return coordinator.run("login", { login })
@@ -237,7 +237,7 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
     const { standby } = this.status()
     if (options.ifNeeded === true && (standby === "ready" || standby === "active"))
       return this.getToken({ signal: options.signal })
-    const { logInStandby } = await loadPart(import("./login/log-in.ts"))
+    const { logInStandby } = await awaitLazyImport(import("./login/log-in.ts"))
     const dependencies = { coordinator, fallback, inbox: this.#inbox, queue: this.#answers }
     return publicToken(
       await logInStandby(this.#untilClosed(options), dependencies),
@@ -262,7 +262,7 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
         "log in on a device that is a member of the cluster",
       )
     }
-    const { logIn } = await loadPart(import("./login/log-in.ts"))
+    const { logIn } = await awaitLazyImport(import("./login/log-in.ts"))
     return logIn(this.#untilClosed(options), {
       coordinator,
       provider: () => currentProvider(provider, coordinator.provider(), sharedSecret),
@@ -277,10 +277,10 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
   async setProvider(change: ProviderChange): Promise<void> {
     this.alive(change)
     this.#refuseRemoved()
-    const { parseSessionOptions } = await loadPart(import("../io/wire/options/session.ts"))
+    const { parseSessionOptions } = await awaitLazyImport(import("../io/wire/options/session.ts"))
     const { coordinator } = this.#parts
     const knownSettings = coordinator.provider() ?? this.#parts.provider?.settings ?? null
-    const options = wholeOptions(change, knownSettings)
+    const options = completeProviderOptions(change, knownSettings)
     const { provider } = parseSessionOptions({ profile: ".", provider: options })
     if (provider === null) return
     const { clientSecret } = provider
@@ -370,7 +370,9 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
     const { coordinator } = this.#parts
     const { compromised = false, holderIsGone = compromised } = options
     // A recovery gives each device a new ID, and another one when it comes back.
-    const known = coordinator.status().members.find((member) => keyOf(member.id) === keyOf(id))
+    const known = coordinator
+      .status()
+      .members.find((member) => publicKeyFromMemberId(member.id) === publicKeyFromMemberId(id))
     const settings = coordinator.provider()
     const isPublic = settings === null || settings.clientAuthentication === "none"
     const knowsClientSecret = known?.capability === "full" && !isPublic
@@ -383,7 +385,7 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
     const invited = await keepAliveDuring(
       removeInvited(coordinator, id, { ...options, holderIsGone }),
     )
-    const unclear = compromised ? ofUnknownOrigin(coordinator.status(), options.keep) : []
+    const unclear = compromised ? membersWithUnknownInviter(coordinator.status(), options.keep) : []
     return {
       revoked,
       ...(knowsClientSecret ? { knowsClientSecret } : {}),
@@ -429,7 +431,11 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
   async importLogin(tokens: ServerTokens, epoch: Epoch): Promise<void> {
     this.alive()
     const { coordinator, provider } = this.#parts
-    const login = tokensIn({ tokens }, Date.now(), provider?.settings ?? coordinator.provider())
+    const login = parseGivenTokens(
+      { tokens },
+      Date.now(),
+      provider?.settings ?? coordinator.provider(),
+    )
     if (login === null) throw usageError("USAGE", "there are no tokens to import")
     await keepAliveDuring(this.#store({ ...login, after: epoch }))
   }
@@ -448,7 +454,10 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
     )
   }
 
-  #run<C extends CommandName>(command: C, argument: Argument<C>): Promise<Answer<C>> {
+  #run<C extends CommandName>(
+    command: C,
+    argument: CommandArgument<C>,
+  ): Promise<CommandReturnValue<C>> {
     this.alive()
     return keepAliveDuring(this.#parts.coordinator.run(command, argument))
   }

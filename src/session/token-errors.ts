@@ -3,7 +3,7 @@
 import {
   QuorateError,
   quote,
-  removed,
+  deviceRemovedError,
   retryableError,
   usageError,
   refusedError,
@@ -81,7 +81,7 @@ const TOOL_REASONS: ReadonlySet<Reason> = new Set([
 
 export function loginRequired(status: ClusterStatus): QuorateError {
   const { cause } = status
-  if (cause === "removed") return removed()
+  if (cause === "removed") return deviceRemovedError()
   const { action, title } = describeStage(status)
   // The hint is to call `login()`, with two exceptions: opening another device may save the login,
   // or the login belongs to another tool and the user has to log in there.
@@ -134,7 +134,7 @@ export function quorumNotFound(status: ClusterStatus): QuorateError {
  *
  * @param cause of the status, or of the attempt that has just failed.
  */
-export function noTokenComes(
+export function failFastError(
   status: ClusterStatus,
   cause: string | null = status.cause,
 ): QuorateError {
@@ -152,7 +152,7 @@ export function noTokenComes(
 
 /** The error for a caller that makes only one attempt, after that attempt has failed. */
 export function attemptFailed(status: ClusterStatus, cause: string): QuorateError {
-  if (permanentFailureOf(cause) !== null) return noTokenComes(status, cause)
+  if (permanentFailureOf(cause) !== null) return failFastError(status, cause)
   const { detail } = describeStage({ ...status, stage: "connecting", cause })
   return new QuorateError("NO_VALID_TOKEN", "retryable", detail ?? "the refresh failed", {
     hint: "you are still logged in. Try again later",
@@ -166,9 +166,9 @@ export function attemptFailed(status: ClusterStatus, cause: string): QuorateErro
  * If the response was lost, the refresh token may be sent again. If the login is no longer valid,
  * the status says so.
  */
-export function failureOf(event: AttemptEvent, status: ClusterStatus): QuorateError | null {
+export function errorThatEndsWait(event: AttemptEvent, status: ClusterStatus): QuorateError | null {
   const { cause, durationMs, outcome } = event
   const isOpen = outcome === "unspent" || outcome === "retry-later" || outcome === "misconfigured"
   if (!isOpen || durationMs === null || permanentFailureOf(cause) === null) return null
-  return noTokenComes(status, cause)
+  return failFastError(status, cause)
 }

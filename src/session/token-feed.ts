@@ -12,13 +12,18 @@ import {
   type CoordinatorEvent,
   type CurrentToken,
   isTargetOfLogin,
-  refusalOf,
+  targetRejectionReason,
   tokenFor,
 } from "../core/ports/coordinator.ts"
-import { orAborted } from "./keep-alive.ts"
+import { raceWithAbort } from "./keep-alive.ts"
 import type { SessionDependencies } from "./session.ts"
 import { targetRefused, targetUnknown } from "./token-errors.ts"
-import { bestToken, isRejected, isSameToken, mayLag } from "./token-match.ts"
+import {
+  bestTokenWhileRateLimited,
+  isRejected,
+  isSameToken,
+  mayHaveStaleToken,
+} from "./token-match.ts"
 import { TokenWait } from "./token-wait.ts"
 import type { GetTokenOptions } from "./types.ts"
 
@@ -72,7 +77,7 @@ export class TokenFeed {
     const token = this.#parts.coordinator.token()
     if (token === null || target === null) return
     if (!isTargetOfLogin(token, target)) throw targetUnknown(target)
-    const refusal = refusalOf(token, target)
+    const refusal = targetRejectionReason(token, target)
     if (refusal !== null) throw targetRefused(target, refusal)
   }
 
@@ -80,7 +85,7 @@ export class TokenFeed {
   mayRejectNewer(rejected: string | undefined): boolean {
     if (rejected === undefined) return false
     const { coordinator } = this.#parts
-    if (coordinator.confirm === undefined && !mayLag(coordinator.status())) return false
+    if (coordinator.confirm === undefined && !mayHaveStaleToken(coordinator.status())) return false
     return ![...this.#seenTokens].some((seen) => isRejected(seen, rejected))
   }
 
@@ -91,10 +96,10 @@ export class TokenFeed {
     let isReading = coordinator.confirm !== undefined
     void coordinator.confirm?.().then(() => (isReading = false))
     const isPending = (): boolean =>
-      this.#closed === null && (isReading || mayLag(coordinator.status()))
+      this.#closed === null && (isReading || mayHaveStaleToken(coordinator.status()))
     while (clock.nowMs() < untilMs && isPending()) {
       const pause = new Promise<void>((wake) => clock.timer(clock.nowMs() + CATCH_UP_POLL_MS, wake))
-      await (signal === undefined ? pause : orAborted(pause, signal))
+      await (signal === undefined ? pause : raceWithAbort(pause, signal))
     }
     if (this.#closed !== null) throw this.#closed
   }
@@ -147,7 +152,7 @@ export class TokenFeed {
     if (seen === null) return token.expiresAtMs <= clock.wallMs() ? token : null
     if (!isSameToken(token, seen)) return null
     const leftMs = token.endsAtUptimeMs - clock.uptimeMs()
-    return bestToken(token, leftMs, { ...call, force }, clock) && token
+    return bestTokenWhileRateLimited(token, leftMs, { ...call, force }, clock) && token
   }
 
   #remember(token: CurrentToken | null): void {

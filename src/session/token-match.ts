@@ -5,12 +5,12 @@
 
 import { createHash } from "node:crypto"
 
-import { HOLD_MS } from "../core/refresh/state/refresh-limit.ts"
+import { REFRESH_LIMIT_WINDOW_MS } from "../core/refresh/state/refresh-limit.ts"
 import {
   type Candidate,
   type TokenRequirement,
-  type Unmet,
-  unmetBy,
+  type UnmetOption,
+  findUnmetOption,
 } from "../core/refresh/token-request.ts"
 import type { TokenVersion } from "../core/refresh/types.ts"
 import type { Clock } from "../core/ports/clock.ts"
@@ -27,10 +27,13 @@ export function tokenFits(
   leftMs: number,
   requirement: TokenRequirement,
 ): boolean {
-  return leftMs > 0 && unmetBy(candidateOf(accessToken, leftMs, requirement), requirement) === null
+  return (
+    leftMs > 0 &&
+    findUnmetOption(toTokenCandidate(accessToken, leftMs, requirement), requirement) === null
+  )
 }
 
-export function candidateOf(
+export function toTokenCandidate(
   accessToken: string,
   leftMs: number,
   { rejected }: TokenRequirement,
@@ -39,7 +42,7 @@ export function candidateOf(
 }
 
 /** True if other members may have a newer token than this process. */
-export function mayLag({ generation, members, quorum }: ClusterStatus): boolean {
+export function mayHaveStaleToken({ generation, members, quorum }: ClusterStatus): boolean {
   return !quorum || members.some((member) => (member.generation ?? 0) > generation)
 }
 
@@ -50,16 +53,16 @@ export function mayLag({ generation, members, quorum }: ClusterStatus): boolean 
 export function wasIssuedBefore(token: CurrentToken, uptimeMs: number): boolean | null {
   if (token.refreshedHere) return false
   if (token.held === undefined) return null
-  return token.held.forLifeMs - HOLD_MS < uptimeMs - ISSUE_TIME_ERROR_MS
+  return token.held.forLifeMs - REFRESH_LIMIT_WINDOW_MS < uptimeMs - ISSUE_TIME_ERROR_MS
 }
 
 /**
  * Returns for how many more ms a refresh is held back if its reason is `unmet`, which is what the
  * token lacks for a caller. Returns 0 if one may be made now.
  */
-export function heldMs(
+export function refreshHoldRemainingMs(
   { endsAtUptimeMs, held }: Pick<CurrentToken, "endsAtUptimeMs" | "held">,
-  unmet: Unmet,
+  unmet: UnmetOption,
   clock: Pick<Clock, "uptimeMs">,
 ): number {
   if (held === undefined) return 0
@@ -67,39 +70,45 @@ export function heldMs(
   const leftMs = untilMs - clock.uptimeMs()
   // Some servers give no new token before the current one expires. With all other servers, a
   // refresh is held back for a minute at most.
-  const mostMs = Math.max(endsAtUptimeMs - clock.uptimeMs(), HOLD_MS)
+  const mostMs = Math.max(endsAtUptimeMs - clock.uptimeMs(), REFRESH_LIMIT_WINDOW_MS)
   // If `leftMs` is more than a minute above `mostMs`, it was saved before the machine restarted,
   // and means nothing now. If it is less than that above, the server's time was corrected.
-  return leftMs <= mostMs + HOLD_MS ? Math.min(Math.max(leftMs, 0), mostMs) : 0
+  return leftMs <= mostMs + REFRESH_LIMIT_WINDOW_MS ? Math.min(Math.max(leftMs, 0), mostMs) : 0
 }
 
 /**
  * Returns the current token if it lacks something that the caller wants, but no refresh may be made
  * for that now. Returns null otherwise.
  */
-export function bestToken(
+export function bestTokenWhileRateLimited(
   token: CurrentToken,
   leftMs: number,
   requirement: TokenRequirement,
   clock: Clock,
 ): Token | null {
-  const unmet = unmetBy(candidateOf(token.accessToken, leftMs, requirement), requirement)
+  const unmet = findUnmetOption(
+    toTokenCandidate(token.accessToken, leftMs, requirement),
+    requirement,
+  )
   const isUsable = leftMs > 0 && token.accessToken !== ""
-  if (!isUsable || unmet === null || heldMs(token, unmet, clock) === 0) return null
-  return answerOf(token, "cache", leftMs, requirement, clock)
+  if (!isUsable || unmet === null || refreshHoldRemainingMs(token, unmet, clock) === 0) return null
+  return tokenForCaller(token, "cache", leftMs, requirement, clock)
 }
 
 /** Returns the token for this caller, and says what it lacks. */
-export function answerOf(
+export function tokenForCaller(
   token: CurrentToken,
   source: Token["source"],
   leftMs: number,
   requirement: TokenRequirement,
   clock: Clock,
 ): Token {
-  const unmet = unmetBy(candidateOf(token.accessToken, leftMs, requirement), requirement)
+  const unmet = findUnmetOption(
+    toTokenCandidate(token.accessToken, leftMs, requirement),
+    requirement,
+  )
   if (unmet === null) return publicToken(token, source, clock)
-  const refreshableAt = Math.round(clock.wallMs() + heldMs(token, unmet, clock))
+  const refreshableAt = Math.round(clock.wallMs() + refreshHoldRemainingMs(token, unmet, clock))
   return { ...publicToken(token, source, clock), unmet, refreshableAt }
 }
 

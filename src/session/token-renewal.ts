@@ -3,10 +3,16 @@
  * another, until one satisfies the caller or the refresh rate limit allows no better one.
  */
 
-import { stillUnmetBy } from "../core/refresh/token-request.ts"
+import { findUnmetOptionAfterWait } from "../core/refresh/token-request.ts"
 import { type CurrentToken, lacksAccessToken } from "../core/ports/coordinator.ts"
 import type { FeedParts, TokenCall, TokenFeed } from "./token-feed.ts"
-import { candidateOf, heldMs, isSameToken, mayLag, wasIssuedBefore } from "./token-match.ts"
+import {
+  toTokenCandidate,
+  refreshHoldRemainingMs,
+  isSameToken,
+  mayHaveStaleToken,
+  wasIssuedBefore,
+} from "./token-match.ts"
 import { UnusableTokens } from "./token-unusable.ts"
 
 export interface Renewed {
@@ -37,7 +43,7 @@ export class TokenRenewal {
     this.#force = call.mode === "force"
     this.#startedAtUptimeMs = parts.clock.uptimeMs()
     this.#deadlineMs = parts.clock.nowMs() + call.timeoutMs
-    this.#isCatchingUp = mayLag(status) && status.holder === null
+    this.#isCatchingUp = mayHaveStaleToken(status) && status.holder === null
   }
 
   async run(): Promise<Renewed> {
@@ -72,20 +78,21 @@ export class TokenRenewal {
     const { clock } = this.#parts
     const leftMs = lacksAccessToken(token) ? 0 : token.endsAtUptimeMs - clock.uptimeMs()
     const arrival = {
-      ...candidateOf(token.accessToken, leftMs, this.#call),
+      ...toTokenCandidate(token.accessToken, leftMs, this.#call),
       isReissued: token.accessToken === this.#replaced?.accessToken,
       predatesCall: this.#predatesCall,
     }
-    const unmet = stillUnmetBy(arrival, { ...this.#call, force: this.#force })
+    const unmet = findUnmetOptionAfterWait(arrival, { ...this.#call, force: this.#force })
     if (leftMs > 0 && unmet === null) return true
     this.#replaced = token
-    return leftMs > 0 && unmet !== null && heldMs(token, unmet, clock) > 0
+    return leftMs > 0 && unmet !== null && refreshHoldRemainingMs(token, unmet, clock) > 0
   }
 
   async #nextUsableToken(): Promise<CurrentToken> {
     const { clock, coordinator } = this.#parts
     const seen = this.#replaced
-    const force = this.#force && (seen === null || heldMs(seen, "force", clock) === 0)
+    const force =
+      this.#force && (seen === null || refreshHoldRemainingMs(seen, "force", clock) === 0)
     const unusable = new UnusableTokens(seen, clock)
     if (!force) unusable.throwIfRetryIsTooEarly(coordinator)
     let token = await this.#feed.next(seen, this.#inTime(), force)

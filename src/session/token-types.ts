@@ -4,9 +4,9 @@ import { expiryDateMs } from "../core/base/expiry.ts"
 import type { TokenTarget } from "../core/oauth/targets.ts"
 import type { Clock } from "../core/ports/clock.ts"
 import type { CurrentToken } from "../core/ports/coordinator.ts"
-import type { Unmet } from "../core/refresh/token-request.ts"
+import type { UnmetOption } from "../core/refresh/token-request.ts"
 import { bound } from "../io/http/authorization.ts"
-import { proverFor } from "../io/oauth/proofs.ts"
+import { cachedProofSigner } from "../io/oauth/proofs.ts"
 
 /**
  * An access token. `epoch` identifies the login, and `generation` the token pair within it. The
@@ -34,7 +34,7 @@ export interface Token {
    * The option of `getToken` that this token doesn't satisfy, when no better token is currently
    * available. Absent if it satisfies all of them.
    */
-  readonly unmet?: Unmet | undefined
+  readonly unmet?: UnmetOption | undefined
   /**
    * Set together with `unmet`: the time from which the same call will refresh, in ms since 1970.
    * Until then it returns this token, to limit the load on the authorization server.
@@ -42,7 +42,7 @@ export interface Token {
   readonly refreshableAt?: number | undefined
 }
 
-export type { Unmet }
+export type { UnmetOption }
 
 /**
  * By default, `getToken` returns the login's main access token. With `resource`, `audience` or
@@ -105,5 +105,5 @@ export function publicToken(token: CurrentToken, source: Token["source"], clock:
   const { accessToken, dpopKey, tokenType, generation, epoch, scope } = token
   const expiresAt = expiryDateMs(token, clock)
   const plain = { accessToken, tokenType, expiresAt, generation, epoch, scope, source }
-  return dpopKey === undefined ? plain : bound(plain, proverFor(dpopKey))
+  return dpopKey === undefined ? plain : bound(plain, cachedProofSigner(dpopKey))
 }

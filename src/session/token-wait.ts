@@ -7,11 +7,11 @@ import {
   type CoordinatorEvent,
   type CurrentToken,
   isTargetOfLogin,
-  refusalOf,
+  targetRejectionReason,
   tokenFor,
 } from "../core/ports/coordinator.ts"
 import {
-  isUnreadable,
+  isFleetRecordUnreadable,
   needsLoginFirst,
   lacksVoters,
   QUORUM_SEARCH_MS,
@@ -20,9 +20,9 @@ import {
 import { isOlder, type TokenVersion } from "../core/refresh/types.ts"
 import {
   attemptFailed,
-  failureOf,
+  errorThatEndsWait,
   loginRequired,
-  noTokenComes,
+  failFastError,
   quorumNotFound,
   targetRefused,
   targetUnknown,
@@ -105,7 +105,7 @@ export class TokenWait {
     if (token !== null && isOlder(seen ?? { epoch: 0, generation: 0 }, token))
       return this.#succeed(token)
     if (target === null) return
-    const refusal = refusalOf(newest, target)
+    const refusal = targetRejectionReason(newest, target)
     if (refusal !== null) this.fail(targetRefused(target, refusal))
     else if (!isTargetOfLogin(newest, target)) this.fail(targetUnknown(target))
   }
@@ -121,9 +121,9 @@ export class TokenWait {
     if (best !== null) return this.#succeed(best)
     // The standby login brings the token, whatever has ended the shared login.
     if (status.stage === "relogin") return
-    if (this.#insists && !isUnreadable(status.cause)) return
+    if (this.#insists && !isFleetRecordUnreadable(status.cause)) return
     const failsFast = shouldFailFast(status, this.#untilMs)
-    if (failsFast && !this.#canRecoverFrom(status.cause)) return this.fail(noTokenComes(status))
+    if (failsFast && !this.#canRecoverFrom(status.cause)) return this.fail(failFastError(status))
     // This program's own settings may mend the problem long before the next attempt.
     const waitMs = failsFast ? 0 : (status.nextAttemptAt ?? 0) - this.#options.clock.wallMs()
     this.#lookAfter(waitMs + OLD_PROBLEM_MS)
@@ -138,7 +138,7 @@ export class TokenWait {
     const isOver = event.durationMs !== null && event.outcome !== "rejected"
     if (failFast && isOver && event.cause !== null)
       return this.fail(attemptFailed(status(), event.cause))
-    const error = failureOf(event, this.#options.status())
+    const error = errorThatEndsWait(event, this.#options.status())
     if (error === null) return
     if (!this.#canRecoverFrom(event.cause)) return this.fail(error)
     // The forced attempt has been made. From now on the status decides.

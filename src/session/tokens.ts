@@ -7,19 +7,23 @@ import { fetchWith } from "../io/http/fetch.ts"
 import {
   PendingRefreshError,
   type QuorateError,
-  refuseUnlessObject,
+  assertOptionsObject,
   sessionClosed,
 } from "../core/base/errors.ts"
 import type { TokenTarget } from "../core/oauth/targets.ts"
 import { type CoordinatorEvent, type CurrentToken, tokenFor } from "../core/ports/coordinator.ts"
 import { needsLoginFirst } from "../core/refresh/status/fail-fast.ts"
 import { callListener } from "./call-listener.ts"
-import { checkGetTokenOptions, noticeGetTokenOptions, targetOf } from "./check-options.ts"
+import {
+  checkGetTokenOptions,
+  warnOnBadGetTokenOptions,
+  parseTargetOptions,
+} from "./check-options.ts"
 import { keepAliveDuring } from "./keep-alive.ts"
 import type { SessionDependencies } from "./session.ts"
 import { loginRequired, noValidToken, witnessHasNoTokens } from "./token-errors.ts"
 import { type FeedParts, type TokenCall, TokenFeed } from "./token-feed.ts"
-import { answerOf, bestToken, isSameToken, tokenFits } from "./token-match.ts"
+import { tokenForCaller, bestTokenWhileRateLimited, isSameToken, tokenFits } from "./token-match.ts"
 import { TokenRenewal } from "./token-renewal.ts"
 import { publicToken } from "./token-types.ts"
 import type { GetTokenOptions, SessionEvent, TargetSession, Token } from "./types.ts"
@@ -55,7 +59,7 @@ export class TokenSession {
   /** @throws QuorateError `CLOSED`, or `INVALID_OPTIONS` if the options aren't an object. */
   protected alive(options: unknown = {}): void {
     if (this.#isClosed) throw sessionClosed()
-    refuseUnlessObject(options)
+    assertOptionsObject(options)
   }
 
   /** Ends all waits with this error. Later calls fail. */
@@ -85,10 +89,10 @@ export class TokenSession {
   /** @param isConfirmed true if this call has already waited for the coordinator to catch up. */
   async #get(options: GetTokenOptions, isConfirmed: boolean): Promise<Token> {
     this.alive(options)
-    noticeGetTokenOptions(options)
+    warnOnBadGetTokenOptions(options)
     options.signal?.throwIfAborted()
     const { clock, coordinator } = this.#parts
-    const target = targetOf(options)
+    const target = parseTargetOptions(options)
     const token = this.#feed.current(target)
     const mode = options.mode ?? "refresh-if-needed"
     const at = clock.uptimeMs()
@@ -111,7 +115,7 @@ export class TokenSession {
       }
     }
     this.#throwIfRefreshCannotHelp(requirement.force)
-    const best = token && bestToken(token, leftMs, requirement, clock)
+    const best = token && bestTokenWhileRateLimited(token, leftMs, requirement, clock)
     if (best !== null) {
       coordinator.used(target ?? undefined)
       return best
@@ -135,7 +139,7 @@ export class TokenSession {
     coordinator.used(call.target ?? undefined)
     const requirement = { ...call, force: call.mode === "force" && isUnchanged }
     const leftMs = token.endsAtUptimeMs - clock.uptimeMs()
-    return answerOf(token, this.#sourceOf(token), leftMs, requirement, clock)
+    return tokenForCaller(token, this.#sourceOf(token), leftMs, requirement, clock)
   }
 
   #peek(target: TokenTarget | null): Token {
@@ -153,7 +157,7 @@ export class TokenSession {
   }
 
   for(given: TokenTarget): TargetSession {
-    const target = targetOf(given)
+    const target = parseTargetOptions(given)
     const getToken = (options?: GetTokenOptions): Promise<Token> =>
       this.#get({ ...options, ...target }, false)
     return {

@@ -25,7 +25,7 @@ import type {
   RecoverOptions,
 } from "./device-types.ts"
 
-export type { Newcomer, RecoverPreview, Survivor } from "../core/ports/commands.ts"
+export type { Newcomer, RecoverPreview, RespondingMember } from "../core/ports/commands.ts"
 export type {
   AttemptEvent,
   ClusterStatus,
@@ -42,7 +42,7 @@ export type {
   ProviderOptions,
   SessionOptions,
 } from "../io/wire/options/session.ts"
-export type { Token, Unmet, GetTokenOptions, IdToken, IdTokenOptions } from "./token-types.ts"
+export type { Token, UnmetOption, GetTokenOptions, IdToken, IdTokenOptions } from "./token-types.ts"
 export type {
   EnsureLoginOptions,
   LoginStep,

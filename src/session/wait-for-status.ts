@@ -45,7 +45,7 @@ export function isAnotherConnected({ members }: Pick<ClusterStatus, "members">):
 /**
  * True if the status has the login and all members that `saved` has, or if this one was removed.
  */
-export function isComplete(status: ClusterStatus, saved: SavedCluster): boolean {
+export function hasLoadedSavedState(status: ClusterStatus, saved: SavedCluster): boolean {
   const ids = new Set(status.members.map(({ id }) => id))
   const hasAll = status.epoch >= saved.epoch && saved.members.every((id) => ids.has(id))
   return status.cause === "removed" || hasAll

@@ -6,7 +6,7 @@
 import type { AddressInfo } from "node:net"
 
 import { ActivityLog } from "../../packages/gateway/src/dashboard/activity-log.ts"
-import type { Picture, Stage } from "../../packages/gateway/src/dashboard/page/picture.ts"
+import type { DashboardState, Stage } from "../../packages/gateway/src/dashboard/page/picture.ts"
 import { Dashboard } from "../../packages/gateway/src/dashboard/server.ts"
 import type { DemoPicture, Line } from "../../cluster/demo/web/picture.ts"
 import { demoFiles, LOOPBACK, servePage } from "../../cluster/page-server.ts"
@@ -108,7 +108,7 @@ function membersOf(
   ids: readonly string[],
   generation: number,
   holder: string | null,
-): Picture["members"] {
+): DashboardState["members"] {
   return ids.map((id, at) => ({
     id,
     name: id,

@@ -12,7 +12,7 @@ import { crowdedPage } from "./crowded-page.ts"
 import { statePage, STATES } from "../../scripts/pictures/states.ts"
 import type { Session } from "../../src/index.ts"
 import type { Gateway } from "../../packages/gateway/src/server.ts"
-import { secretOf } from "../../packages/gateway/src/clients.ts"
+import { readOrCreateClientSecret } from "../../packages/gateway/src/clients.ts"
 import { gatewayOf } from "../../packages/gateway/test/gateways.ts"
 import { directory, loggedIn, server } from "../session/profiles.ts"
 
@@ -37,7 +37,7 @@ async function startDashboard(name = "laptop"): Promise<{
 }> {
   const { profile, session } = await loggedIn(await server(), { name })
   const clients = join(profile, "gateway")
-  secretOf(clients, "default")
+  readOrCreateClientSecret(clients, "default")
   const gateway = await gatewayOf(session, { clients, stateDb: join(profile, "state.db") })
   return { gateway, session, clients }
 }
@@ -90,7 +90,7 @@ test("the dashboard waits for a gateway that is away, and asks for a secret if t
   await page.until(tells(2))
   await second.close()
   const strangers = join(directory(), "gateway")
-  const secret = secretOf(strangers, "default")
+  const secret = readOrCreateClientSecret(strangers, "default")
   await again(strangers)
   await page.until(shows("Enter the gateway's secret"))
   await page.evaluate(`document.querySelector("#secret").value = ${JSON.stringify(secret)}`)

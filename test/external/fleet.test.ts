@@ -6,7 +6,7 @@ import { setTimeout as pause } from "node:timers/promises"
 import { expect, test } from "vitest"
 
 import { programOf } from "../../cluster/programs.ts"
-import { between, seededRandom } from "../../src/core/base/random.ts"
+import { randomBetween, seededRandom } from "../../src/core/base/random.ts"
 import type { FleetSessionOptions } from "../../src/fleet/types.ts"
 import { redisServer } from "../../cluster/stores/redis-server.ts"
 import { application, type Program, startServer } from "../process/session/programs.ts"
@@ -45,7 +45,7 @@ test(
         const { posts } = server.counters()
         void victim.token({ mode: "force" }).catch(() => {})
         while (server.counters().posts === posts) await pause(2)
-        await pause(between(random, 0, 130))
+        await pause(randomBetween(random, 0, 130))
         await victim.kill()
         victim = await start("victim")
 

@@ -13,7 +13,7 @@ import type {
 import type { HardState } from "../../src/core/raft/types.ts"
 import type { Fallback } from "../../src/core/refresh/planner/may-send.ts"
 import type { LastResort } from "../../src/core/refresh/planner/resend-rules.ts"
-import { apply, genesis } from "../../src/core/refresh/state/apply.ts"
+import { apply, initialClusterState } from "../../src/core/refresh/state/apply.ts"
 import type { Capability, ClusterState } from "../../src/core/refresh/types.ts"
 import type { ClusterStatus } from "../../src/core/ports/coordinator.ts"
 import { loginAnswer, providerSettings } from "../../cluster/simulate/story/login.ts"
@@ -27,7 +27,7 @@ import {
 } from "../../cluster/simulate/world/watch.ts"
 import { CLUSTER, simulatedWorld, type World } from "../../cluster/simulate/world/world.ts"
 import { decodeState } from "../../src/io/wire/entries.ts"
-import { unsignedEntry } from "../../src/io/wire/signed.ts"
+import { decodeEntryWithoutSignature } from "../../src/io/wire/signed.ts"
 
 export interface ClusterOptions {
   /** How many members may vote. @defaultValue 3 */
@@ -140,11 +140,12 @@ export class Cluster {
     const { persisted } = this.member(at).disk.content
     if (persisted === null) throw new Error(`member ${at} never ran`)
     const { snapshot, entries } = persisted
-    let state = snapshot.data.length > 0 ? decodeState(snapshot.data) : genesis(CLUSTER, [])
+    let state =
+      snapshot.data.length > 0 ? decodeState(snapshot.data) : initialClusterState(CLUSTER, [])
     for (const entry of entries) {
       if (entry.type !== "app") continue
       const context = { index: entry.index, proposal: entry.id, signed: true }
-      state = apply(state, unsignedEntry(entry.data), context).state
+      state = apply(state, decodeEntryWithoutSignature(entry.data), context).state
     }
     return state
   }

@@ -3,7 +3,7 @@
 
 import { expect, test } from "vitest"
 
-import { below, seededRandom } from "../../src/core/base/random.ts"
+import { randomIntBelow, seededRandom } from "../../src/core/base/random.ts"
 import { Cluster } from "../helpers/simulated-cluster.ts"
 
 /** The wall-clock time at the simulation's time 0. */
@@ -74,7 +74,7 @@ test.each(Array.from({ length: 30 }, (_, seed) => seed))(
   "what a device promises for its closing comes true in the situation %i",
   async (seed) => {
     const random = seededRandom(seed)
-    const upTo = (max: number): number => below(random, max + 1)
+    const upTo = (max: number): number => randomIntBelow(random, max + 1)
     const cluster = await Cluster.loggedIn({
       members: [1, 3][upTo(1)] ?? 1,
       learners: upTo(2),

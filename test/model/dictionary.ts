@@ -3,7 +3,7 @@
  * turns by index and proposal, and members by ID. It learns new names during the run.
  */
 
-import { keyOf } from "../../src/core/refresh/state/members.ts"
+import { publicKeyFromMemberId } from "../../src/core/refresh/state/members.ts"
 import type { LogEntry } from "../../src/core/refresh/types.ts"
 import { nodeCrypto } from "../../src/io/crypto/node-crypto.ts"
 import { CLUSTER } from "../../cluster/simulate/world/world.ts"
@@ -30,7 +30,7 @@ export class Dictionary {
   /** @param members - the IDs, in the order in which the genesis lists them. */
   constructor(members: readonly string[]) {
     // Compare only the keys, because a member that lost its log comes back under a new ID.
-    this.#members = members.map(keyOf)
+    this.#members = members.map(publicKeyFromMemberId)
   }
 
   /** Called when there is a new token. The model may not know it yet. */
@@ -88,7 +88,7 @@ export class Dictionary {
           type: "turn",
           turn: this.#asked.get(id) ?? 0,
           token: this.#heads.get(`${entry.epoch}.${entry.generation}`) ?? UNKNOWN,
-          holder: this.#members.indexOf(keyOf(entry.holder)),
+          holder: this.#members.indexOf(publicKeyFromMemberId(entry.holder)),
           replaces: entry.replaces === null ? 0 : this.turn(entry.replaces),
         }
       case "report": {
@@ -109,11 +109,14 @@ export class Dictionary {
       case "vouch":
         return {
           type: "vouch",
-          member: this.#members.indexOf(keyOf(entry.member)),
+          member: this.#members.indexOf(publicKeyFromMemberId(entry.member)),
           token: this.#heads.get(`${entry.epoch}.${entry.generation}`) ?? UNKNOWN,
         }
       case "remove":
-        return { type: "remove", member: this.#members.indexOf(keyOf(entry.member)) }
+        return {
+          type: "remove",
+          member: this.#members.indexOf(publicKeyFromMemberId(entry.member)),
+        }
       default:
         return entry satisfies never
     }

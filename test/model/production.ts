@@ -5,12 +5,12 @@
  */
 
 import type { ReplayPolicy } from "../../src/core/oauth/types.ts"
-import { apply, genesis } from "../../src/core/refresh/state/apply.ts"
+import { apply, initialClusterState } from "../../src/core/refresh/state/apply.ts"
 import type {
   ClusterState,
   LogEntry,
   MemberInfo,
-  Refusal,
+  IgnoredEntryReason,
   Report,
   TokenPair,
 } from "../../src/core/refresh/types.ts"
@@ -21,7 +21,7 @@ import { at } from "./state.ts"
 export type Comparable = Omit<View, "lastLock" | "members">
 
 /** What production's rules return: the next view, or the reason why they ignore the entry. */
-export type RuleResult = Comparable | Refusal
+export type RuleResult = Comparable | IgnoredEntryReason
 
 const BYTES = new Uint8Array([1])
 const BOX = { algorithm: "none", key: 1, bytes: BYTES }
@@ -100,7 +100,7 @@ export class Production {
     const outside = (bits: number): string[] =>
       this.#members.filter((_, member) => has(bits, member)).map(({ id }) => id)
     return {
-      ...genesis("model", []),
+      ...initialClusterState("model", []),
       members: this.#members.filter((_, member) => !has(view.removed, member)),
       removed: outside(view.removed),
       provider: {

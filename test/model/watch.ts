@@ -21,7 +21,7 @@ import {
   type WorldWatch,
 } from "../../cluster/simulate/world/watch.ts"
 import type { World } from "../../cluster/simulate/world/world.ts"
-import { unsignedEntry } from "../../src/io/wire/signed.ts"
+import { decodeEntryWithoutSignature } from "../../src/io/wire/signed.ts"
 import type { Reply, TraceEvent } from "./events.ts"
 
 type ApplyListener = (raw: AppEntry, applied: AppliedEntry) => void
@@ -204,7 +204,7 @@ export class Recorder {
   #proposed(member: SimulatedMember, id: string, data: Uint8Array): void {
     if (this.#seen.has(id)) return
     this.#seen.add(id)
-    const entry = unsignedEntry(data)
+    const entry = decodeEntryWithoutSignature(data)
     if (entry.type === "turn" && entry.consent) this.#stop("the user's consent")
     if (entry.type === "result" && entry.turn === null)
       this.#stop("existing tokens are encrypted again")

@@ -3,10 +3,10 @@
  * fields of an entry fit the state before it, so that the rule for its unusual field is reached.
  */
 
-import { below, type Random } from "../../src/core/base/random.ts"
+import { randomIntBelow, type Random } from "../../src/core/base/random.ts"
 import type { AppEntry } from "../../src/core/raft/types.ts"
 import { newestPosition } from "../../src/core/refresh/state/audit-log.ts"
-import { firstIdOf, keyOf } from "../../src/core/refresh/state/members.ts"
+import { firstIdOf, publicKeyFromMemberId } from "../../src/core/refresh/state/members.ts"
 import type {
   ClusterState,
   KeySet,
@@ -30,7 +30,8 @@ const crypto = seededCrypto(() => 0, false)
 const anyone = identityFrom(new Uint8Array(64).fill(1))
 const box = { algorithm: "SIMULATED", key: 1, bytes: new Uint8Array(8) }
 
-const signer = (id: MemberId): Identity => simulatedIdentity({ ...anyone, memberKey: keyOf(id) })
+const signer = (id: MemberId): Identity =>
+  simulatedIdentity({ ...anyone, memberKey: publicKeyFromMemberId(id) })
 
 class Author {
   readonly #random: Random
@@ -51,12 +52,12 @@ class Author {
   }
 
   #one<T>(...from: readonly T[]): T {
-    return from[below(this.#random, from.length)]!
+    return from[randomIntBelow(this.#random, from.length)]!
   }
 
   /** Returns the first value in nine of ten cases. */
   #mostly<T>(usual: T, ...odd: readonly T[]): T {
-    return below(this.#random, 10) > 0 ? usual : this.#one(...odd)
+    return randomIntBelow(this.#random, 10) > 0 ? usual : this.#one(...odd)
   }
 
   #member(): MemberId {
@@ -80,16 +81,16 @@ class Author {
     return {
       epoch: this.#mostly(next, epoch, epoch + 2),
       generation: this.#mostly(generation, generation + 1, 1),
-      lineage: `l${below(this.#random, 1_000)}`,
+      lineage: `l${randomIntBelow(this.#random, 1_000)}`,
       parent: this.#mostly(isLogin ? null : (pair?.lineage ?? null), "another", null),
       accessBox: box,
       refreshBox: box,
-      issuedAtMs: below(this.#random, 1_000),
+      issuedAtMs: randomIntBelow(this.#random, 1_000),
       lifetimeMs: 3_600_000,
       refreshLifetimeMs: null,
       scope: null,
       subject: this.#mostly(pair?.subject ?? null, "ada", "bob"),
-      resent: below(this.#random, 5) === 0,
+      resent: randomIntBelow(this.#random, 5) === 0,
       by: this.#member(),
     }
   }
@@ -101,7 +102,7 @@ class Author {
   }
 
   #report(): Report {
-    const atMs = below(this.#random, 1_000)
+    const atMs = randomIntBelow(this.#random, 1_000)
     const cause = this.#one("http_503", "ECONNRESET")
     return this.#one<Report>(
       { type: "unspent", cause },
@@ -112,7 +113,7 @@ class Author {
         spent: atMs > 500,
         atMs,
         sentAtMs: null,
-        sends: below(this.#random, 4),
+        sends: randomIntBelow(this.#random, 4),
       },
       { type: "rejected", cause: "invalid_grant", atMs },
       { type: "misconfigured", cause: "invalid_client", atMs },
@@ -136,9 +137,11 @@ class Author {
   #newcomer(): LogEntry {
     const { keys, members, removed } = this.#state
     const known = this.#one(...members)
-    const isBack = below(this.#random, 3) === 0
-    const key = isBack ? keyOf(known.id) : this.#one(...KEYS)
-    const times = [...members.map(({ id }) => id), ...removed].filter((id) => keyOf(id) === key)
+    const isBack = randomIntBelow(this.#random, 3) === 0
+    const key = isBack ? publicKeyFromMemberId(known.id) : this.#one(...KEYS)
+    const times = [...members.map(({ id }) => id), ...removed].filter(
+      (id) => publicKeyFromMemberId(id) === key,
+    )
     const member: MemberInfo = {
       id: `${key}.${times.length + this.#mostly(1, 0)}`,
       name: key,
@@ -151,7 +154,7 @@ class Author {
       member,
       wraps: [{ key: this.#mostly(newest, newest + 1), access: new Uint8Array(4), refresh: null }],
       replaces: this.#mostly(isBack ? known.id : null, known.id, null),
-      atMs: below(this.#random, 1_000),
+      atMs: randomIntBelow(this.#random, 1_000),
     }
   }
 
@@ -171,7 +174,7 @@ class Author {
   #invent(): LogEntry {
     const { turn: lock, refused } = this.#state
     const random = this.#random
-    switch (below(random, 16)) {
+    switch (randomIntBelow(random, 16)) {
       case 0:
         return this.#provider()
       case 1:
@@ -222,9 +225,9 @@ class Author {
           ...this.#about(),
           holder: this.#member(),
           replaces: this.#mostly(lock?.number ?? null, null, 1),
-          atMs: below(random, 1_000),
+          atMs: randomIntBelow(random, 1_000),
           waitedMs: this.#mostly(this.#state.retry?.notBeforeMs ?? null, null, 5),
-          consent: below(random, 5) === 0,
+          consent: randomIntBelow(random, 5) === 0,
         }
     }
   }

@@ -6,8 +6,8 @@
 
 import type { AppEntry } from "../../src/core/raft/types.ts"
 import { applySigned } from "../../src/core/refresh/state/apply-signed.ts"
-import { genesis } from "../../src/core/refresh/state/apply.ts"
-import { recovered, type Survivor } from "../../src/core/refresh/state/recover.ts"
+import { initialClusterState } from "../../src/core/refresh/state/apply.ts"
+import { recovered, type RecoveringMember } from "../../src/core/refresh/state/recover.ts"
 import type { LogEntry, MemberInfo } from "../../src/core/refresh/types.ts"
 import { nodeCrypto } from "../../src/io/crypto/node-crypto.ts"
 import { parseTicket, type Ticket, ticketText } from "../../src/io/crypto/ticket.ts"
@@ -16,7 +16,12 @@ import { readEntry } from "../../src/member/state/signed-entries.ts"
 import type { Crypto } from "../../src/core/ports/crypto.ts"
 import { seededCrypto } from "../../cluster/simulate/world/crypto.ts"
 import { type Admission, decodeAdmission, encodeAdmission } from "../../src/io/wire/admission.ts"
-import { decodeEntry, decodeImage, encodeEntry, encodeState } from "../../src/io/wire/entries.ts"
+import {
+  decodeEntry,
+  decodeSnapshotData,
+  encodeEntry,
+  encodeState,
+} from "../../src/io/wire/entries.ts"
 import { encodeExchange } from "../../src/io/wire/exchange-bytes.ts"
 import { decodeExchange } from "../../src/io/wire/exchange.ts"
 import { encodeFrame, FrameDecoder } from "../../src/io/wire/frame.ts"
@@ -72,7 +77,7 @@ export const CONSENSUS: Readonly<Record<string, Format>> = {
     (value: LogEntry) => encodeEntry(value, 2),
   ),
   "signed entry": format(decodeSigned, encodeSigned),
-  snapshot: format(decodeImage, ({ state, former }) => encodeState(state, former)),
+  snapshot: format(decodeSnapshotData, ({ state, former }) => encodeState(state, former)),
 }
 
 /**
@@ -115,7 +120,7 @@ export interface Story {
 
 /** Returns the state of a new cluster, as in a snapshot. */
 export function startOf(clusterId: string, founders: readonly MemberInfo[]): Uint8Array {
-  return encodeState(genesis(clusterId, founders))
+  return encodeState(initialClusterState(clusterId, founders))
 }
 
 /**
@@ -124,7 +129,7 @@ export function startOf(clusterId: string, founders: readonly MemberInfo[]): Uin
  */
 export function statesOf({ clusterId, entries, isReal, start }: Story): readonly Uint8Array[] {
   const crypto: Crypto = isReal ? nodeCrypto : seededCrypto(() => 0, false)
-  let { state } = decodeImage(start)
+  let { state } = decodeSnapshotData(start)
   return entries.map((raw) => {
     const read = readEntry(raw.data, clusterId, crypto)
     if (read !== null) {
@@ -136,6 +141,6 @@ export function statesOf({ clusterId, entries, isReal, start }: Story): readonly
 }
 
 /** Returns the state with which a survivor continues when the quorum is lost forever. */
-export function recoveredFrom(state: Uint8Array, survivor: Survivor): Uint8Array {
-  return encodeState(recovered(decodeImage(state).state, survivor))
+export function recoveredFrom(state: Uint8Array, survivor: RecoveringMember): Uint8Array {
+  return encodeState(recovered(decodeSnapshotData(state).state, survivor))
 }

@@ -7,7 +7,7 @@ import type { ClusterCoordinatorOptions } from "../../src/member/coordinator.ts"
 import type { RefreshWorker } from "../../src/core/ports/refresh-worker.ts"
 import { type Crypto, hasRefreshParameters, type Keyring } from "../../src/core/ports/crypto.ts"
 import type { WireMessage } from "../../src/core/ports/transport.ts"
-import { frameOf } from "../../src/io/wire/frame.ts"
+import { framePackedBytes } from "../../src/io/wire/frame.ts"
 import type { MemberRelease } from "../../cluster/simulate/world/member-release.ts"
 import type { SimulatedCoordinator } from "../../cluster/simulate/world/coordinator.ts"
 import { programOf, VERSIONS } from "./releases.ts"
@@ -29,7 +29,8 @@ async function memberOf(version: string): Promise<MemberRelease> {
     // Later releases ignore fields and messages that they don't know.
     codec: {
       encode: write,
-      decode: (bytes) => (readOpen ? readOpen(frameOf(bytes)) : read(bytes)) as WireMessage | null,
+      decode: (bytes) =>
+        (readOpen ? readOpen(framePackedBytes(bytes)) : read(bytes)) as WireMessage | null,
     },
     // The release has all methods that a simulated coordinator needs, except `run`.
     coordinator: (options) => {

@@ -4,10 +4,10 @@
 import { expect, test } from "vitest"
 
 import { type MemberRelease, TODAY } from "../../cluster/simulate/world/member-release.ts"
-import type { Programs, SharedPrograms } from "../../src/core/ports/shared-programs.ts"
-import { keyOf } from "../../src/core/refresh/state/members.ts"
+import type { PlaceholdersByDevice, SharedPrograms } from "../../src/core/ports/shared-programs.ts"
+import { publicKeyFromMemberId } from "../../src/core/refresh/state/members.ts"
 import { ClientFiles, placeholderFor, revokeClient } from "../../packages/gateway/src/clients.ts"
-import { placeholderId, placeholdersWith } from "../../src/io/machine/keys/placeholders.ts"
+import { placeholderId, allPlaceholdersForSecret } from "../../src/io/machine/keys/placeholders.ts"
 import { sharedPrograms } from "../../src/io/machine/keys/shared-programs.ts"
 import { directory } from "../session/profiles.ts"
 import { Cluster } from "../helpers/simulated-cluster.ts"
@@ -16,11 +16,11 @@ import { releasedMembers } from "./released-member.ts"
 const released = await releasedMembers()
 
 /** Returns today's program for a device whose gateway has these clients. */
-function withClients(clients: string, heard: Programs[] = []): MemberRelease {
+function withClients(clients: string, heard: PlaceholdersByDevice[] = []): MemberRelease {
   return {
     ...TODAY,
     coordinator: (options) => {
-      const own = sharedPrograms(clients, keyOf(options.self))
+      const own = sharedPrograms(clients, publicKeyFromMemberId(options.self))
       const programs: SharedPrograms = {
         known: () => own.known(),
         learn: (news) => (heard.push(news.programs), own.learn(news)),
@@ -67,7 +67,7 @@ test.each(released.filter(({ version }) => version < "0.5"))(
   "a device of $version leaves out the list of programs when it refreshes, and an updated device puts the list back",
   async (old) => {
     const [first, second] = [directory(), directory()]
-    const heard: Programs[] = []
+    const heard: PlaceholdersByDevice[] = []
     const placeholder = placeholderFor(first, "adopted.rclone")
     const { refresh } = await clusterOf([withClients(first, heard), withClients(second), old])
     const list = heard.at(-1)
@@ -86,7 +86,7 @@ test("a revocation on another device travels through 0.5.0, whose list loses the
   const placeholder = placeholderFor(first, "adopted.rclone")
   const id = placeholderId(placeholder)
   const program = released.find(({ version }) => version === "0.5.0") ?? TODAY
-  let heard: Programs = {}
+  let heard: PlaceholdersByDevice = {}
   const programs: SharedPrograms = { known: () => heard, learn: (news) => (heard = news.programs) }
   const old: MemberRelease = {
     ...program,
@@ -107,7 +107,7 @@ test("a removed device can't make a placeholder that the others accept, even if 
   const clients = directory()
   const key = "k".repeat(43)
   const own = placeholderFor(clients, "adopted.rclone")
-  const [, made = ""] = placeholdersWith("any secret", [key])
+  const [, made = ""] = allPlaceholdersForSecret("any secret", [key])
   const old = withKeys([key])
   const { cluster, refresh } = await clusterOf([withClients(clients), old, old])
   await refresh(1, "1.2")

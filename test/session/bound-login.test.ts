@@ -6,7 +6,7 @@ import { generateKeyPairSync } from "node:crypto"
 import { expect, test, vi } from "vitest"
 
 import { visit } from "../process/cli/person.ts"
-import { isBound } from "../../src/io/http/authorization.ts"
+import { isDpopBound } from "../../src/io/http/authorization.ts"
 import { mockedServer } from "../helpers/mocked-server.ts"
 import { app, inBrowser } from "./login/mocked-login.ts"
 import { directory, open, server } from "./profiles.ts"
@@ -84,5 +84,5 @@ test("a server without DPoP issues ordinary tokens, even if the login has a key"
 
   const token = await session.getToken()
   expect(token.tokenType).toBe("Bearer")
-  expect(isBound(token)).toBe(false)
+  expect(isDpopBound(token)).toBe(false)
 })

@@ -5,7 +5,7 @@ import { join } from "node:path"
 import { expect, onTestFinished, test, vi } from "vitest"
 
 import { rendezvous } from "../../src/io/machine/local-addresses.ts"
-import { answerQuestions, askNetwork } from "../../src/io/network/mdns.ts"
+import { createMdnsResponder, queryMdns } from "../../src/io/network/mdns.ts"
 import { discovery, type Lan } from "../../src/session/discovery.ts"
 import { memoryStorage } from "../../cluster/simulate/world/storage.ts"
 import { freePort } from "../../cluster/free-port.ts"
@@ -52,13 +52,13 @@ test("discovery queries use names that change daily, and an unknown peer's respo
   const lan: Lan = {
     async ask(names, forMs) {
       asked.push(...names)
-      const told = await askNetwork(names, Math.min(forMs, 100), {
+      const told = await queryMdns(names, Math.min(forMs, 100), {
         port,
         interfaces: ["127.0.0.1"],
       })
       return poison === null ? told : [poison, ...told]
     },
-    answer: (textFor) => answerQuestions(textFor, { port, interfaces: ["127.0.0.1"] }),
+    answer: (textFor) => createMdnsResponder(textFor, { port, interfaces: ["127.0.0.1"] }),
   }
   const of = (key: string) =>
     discovery({
@@ -99,7 +99,7 @@ test("a member that started without a network answers on it later, once it misse
     storage: memoryStorage(),
     lan: {
       ask: () => Promise.resolve([]),
-      answer: (textFor) => answerQuestions(textFor, { port, interfaces }),
+      answer: (textFor) => createMdnsResponder(textFor, { port, interfaces }),
     },
     folder: rendezvous(join(testDirectory(), "near")),
   })

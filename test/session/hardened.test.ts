@@ -3,12 +3,12 @@
 
 import { join } from "node:path"
 import { expect, onTestFinished, test, vi } from "vitest"
-import { HYBRID } from "../../src/core/refresh/state/token-keys.ts"
+import { HYBRID_WRAP_TAG } from "../../src/core/refresh/state/token-keys.ts"
 import type { KeySet } from "../../src/core/refresh/types.ts"
 import { prepareJoin, type Session } from "../../src/index.ts"
 import { joinCluster } from "../../src/session/invite/join.ts"
 import { sqliteView } from "../../src/io/storage/sqlite.ts"
-import { unsignedEntry } from "../../src/io/wire/signed.ts"
+import { decodeEntryWithoutSignature } from "../../src/io/wire/signed.ts"
 import { directory, loggedIn, open, server } from "./profiles.ts"
 
 async function joined(session: Session): Promise<{ session: Session; profile: string }> {
@@ -22,7 +22,7 @@ async function joined(session: Session): Promise<{ session: Session; profile: st
 function keySets(profile: string): readonly KeySet[] {
   const entries = sqliteView(join(profile, "state.db")).load()?.entries ?? []
   return entries.flatMap((one) => {
-    const entry = one.type === "app" ? unsignedEntry(one.data) : null
+    const entry = one.type === "app" ? decodeEntryWithoutSignature(one.data) : null
     return entry?.type === "keys" ? [entry.keys] : []
   })
 }
@@ -39,7 +39,7 @@ test("three hardened devices encrypt their token keys against quantum computers,
   await expect
     .poll(() => all.map((one) => [one.status().hardened, one.status().withoutHybridKey]))
     .toEqual([1, 2, 3].map(() => [true, []]))
-  await expect.poll(() => keySets(profile).at(-1)?.wraps[0]?.refresh?.[0]).toBe(HYBRID)
+  await expect.poll(() => keySets(profile).at(-1)?.wraps[0]?.refresh?.[0]).toBe(HYBRID_WRAP_TAG)
   const wraps = keySets(profile).at(-1)?.wraps ?? []
   const { generation } = await phone.session.getToken({ mode: "force" })
   await phone.session.close()
@@ -49,7 +49,7 @@ test("three hardened devices encrypt their token keys against quantum computers,
   expect(atOnce.generation).toBe(generation)
   expect(desk.status().withoutHybridKey).toBeUndefined()
   expect(wraps.map(({ access, refresh }) => [access, refresh?.[0]])).toEqual(
-    [1, 2, 3].map(() => [null, HYBRID]),
+    [1, 2, 3].map(() => [null, HYBRID_WRAP_TAG]),
   )
   for (const one of [desk, laptop.session, again])
     await expect.poll(async () => (await one.getToken()).generation).toBe(generation)

@@ -11,13 +11,13 @@ import type {
   CoordinatorEvent,
   CurrentToken,
 } from "../../src/core/ports/coordinator.ts"
-import { HOLD_MS } from "../../src/core/refresh/state/refresh-limit.ts"
+import { REFRESH_LIMIT_WINDOW_MS } from "../../src/core/refresh/state/refresh-limit.ts"
 import * as tokenRequest from "../../src/core/refresh/token-request.ts"
 import type { Demand } from "../../src/core/refresh/types.ts"
 import { type GetTokenOptions, joinCluster, type Session } from "../../src/index.ts"
 import { systemClock } from "../../src/io/machine/clock.ts"
-import { STATUS_ZERO } from "../../src/io/wire/status-fields.ts"
-import { idTokenFrom } from "../../src/session/id-token.ts"
+import { INITIAL_CLUSTER_STATUS } from "../../src/io/wire/status-fields.ts"
+import { obtainIdToken } from "../../src/session/id-token.ts"
 import { TokenSession } from "../../src/session/tokens.ts"
 import { directory, loggedIn, open, server } from "./profiles.ts"
 
@@ -44,7 +44,7 @@ class LaggingMember extends Announcer<CoordinatorEvent> {
   }
 
   status(): ClusterStatus {
-    return { ...STATUS_ZERO, quorum: this.#missed.length === 0 }
+    return { ...INITIAL_CLUSTER_STATUS, quorum: this.#missed.length === 0 }
   }
 
   used(): void {}
@@ -83,7 +83,7 @@ class LaggingMember extends Announcer<CoordinatorEvent> {
       generation,
       scope: null,
       refreshedHere: false,
-      held: { forLifeMs: nowMs - ageMs + HOLD_MS, onDemandMs: 0 },
+      held: { forLifeMs: nowMs - ageMs + REFRESH_LIMIT_WINDOW_MS, onDemandMs: 0 },
     }
     this.emit({ type: "token", token: this.#token })
   }
@@ -132,7 +132,7 @@ test("however far a member lags, the ID token satisfies the request after at mos
         const parts = { clock: systemClock, coordinator: member as unknown as Coordinator }
         const session = new TokenSession(parts)
 
-        const { expiresAt } = await idTokenFrom(
+        const { expiresAt } = await obtainIdToken(
           { ...parts, getToken: (options) => session.getToken(options) },
           { minTtlMs },
         )

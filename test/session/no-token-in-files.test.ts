@@ -8,7 +8,7 @@ import { expect, test } from "vitest"
 
 import { sqliteView } from "../../src/io/storage/sqlite.ts"
 import { decodeState } from "../../src/io/wire/entries.ts"
-import { unsignedEntry } from "../../src/io/wire/signed.ts"
+import { decodeEntryWithoutSignature } from "../../src/io/wire/signed.ts"
 import { loggedIn, open, server } from "./profiles.ts"
 
 function forms(secret: string): readonly string[] {
@@ -64,7 +64,7 @@ test("a token is in no file of the profile, and in no event, status or error", a
 function sealedToken(profile: string): Buffer {
   const persisted = sqliteView(join(profile, "state.db")).load()
   const entries = (persisted?.entries ?? []).flatMap((entry) =>
-    entry.type === "app" ? [unsignedEntry(entry.data)] : [],
+    entry.type === "app" ? [decodeEntryWithoutSignature(entry.data)] : [],
   )
   const pairs = entries.flatMap((entry) =>
     entry.type === "login" || entry.type === "result" ? [entry.pair] : [],

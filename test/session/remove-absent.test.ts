@@ -1,7 +1,7 @@
 import { expect, test } from "vitest"
 
 import type { Coordinator, MemberStatus } from "../../src/core/ports/coordinator.ts"
-import { STATUS_ZERO } from "../../src/io/wire/status-fields.ts"
+import { INITIAL_CLUSTER_STATUS } from "../../src/io/wire/status-fields.ts"
 import { removeAbsent } from "../../src/session/remove-absent.ts"
 import type { RecoverOptions, RecoverPreview } from "../../src/session/types.ts"
 
@@ -37,11 +37,11 @@ test.for<[string, RecoverOptions, readonly string[]]>([
 ])("a recovery with the cause %s and the options %j removes %j", async ([cause, options, ids]) => {
   const removed: unknown[] = []
   const restarted = {
-    status: () => ({ ...STATUS_ZERO, leader: "desk.1" }),
+    status: () => ({ ...INITIAL_CLUSTER_STATUS, leader: "desk.1" }),
     run: (_: string, argument: { member: string }) =>
       Promise.resolve(removed.push(argument.member)),
   } as unknown as Coordinator
-  const before = { ...STATUS_ZERO, cause, members }
+  const before = { ...INITIAL_CLUSTER_STATUS, cause, members }
 
   await removeAbsent(restarted, RECOVERY, before, options, new AbortController().signal)
 

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest"
 
-import { ofUnknownOrigin, removeInvited } from "../../src/session/remove-invited.ts"
+import { membersWithUnknownInviter, removeInvited } from "../../src/session/remove-invited.ts"
 import type { RemovalOptions } from "../../src/session/types.ts"
 import { Cluster } from "../helpers/simulated-cluster.ts"
 
@@ -50,5 +50,7 @@ test("if the log does not say who invited a device, the device is named, unless 
   await cluster.runFor(5_000)
   const [, founder, kept] = cluster.members.map(({ id }) => id)
 
-  expect(ofUnknownOrigin(cluster.status(0), [kept!]).map(({ id }) => id)).toEqual([founder])
+  expect(membersWithUnknownInviter(cluster.status(0), [kept!]).map(({ id }) => id)).toEqual([
+    founder,
+  ])
 })

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest"
-import { leftMs } from "../../src/session/profile/cached-token.ts"
+import { remainingLifetimeMs } from "../../src/session/profile/cached-token.ts"
 import { ClusterSession } from "../../src/session/session.ts"
 import { memberClock, virtualScheduler } from "../../cluster/simulate/world/clock.ts"
 import { FakeMember } from "../io/machine/fake-member.ts"
@@ -79,13 +79,13 @@ test("a session does not return a token that expired while the machine was aslee
 test("a cached token is used only while it is valid by both the wall clock and the uptime", () => {
   const { scheduler, clock, token } = machine()
   scheduler.runFor(300_000)
-  expect(leftMs(token, clock)).toBe(300_000)
+  expect(remainingLifetimeMs(token, clock)).toBe(300_000)
 
   const rebooted = memberClock(scheduler, { bootedAtMs: scheduler.nowMs })
   scheduler.runFor(400_000)
   expect(rebooted.uptimeMs()).toBeLessThan(token.endsAtUptimeMs)
-  expect(leftMs(token, rebooted)).toBe(-100_000)
+  expect(remainingLifetimeMs(token, rebooted)).toBe(-100_000)
 
   clock.jumpWall(-4 * HOUR)
-  expect(leftMs(token, clock)).toBe(-100_000)
+  expect(remainingLifetimeMs(token, clock)).toBe(-100_000)
 })

@@ -4,7 +4,7 @@ import { expect, test } from "vitest"
 
 import { STORAGE_WITNESS_KEY } from "../../src/core/refresh/state/members.ts"
 import { describeStage } from "../../src/core/refresh/status/describe.ts"
-import { STATUS_ZERO } from "../../src/io/wire/status-fields.ts"
+import { INITIAL_CLUSTER_STATUS } from "../../src/io/wire/status-fields.ts"
 import { mayCommit } from "../../src/session/process/commit-kept.ts"
 import { timedOut } from "../../src/session/token-errors.ts"
 import type { ClusterStatus } from "../../src/session/types.ts"
@@ -12,7 +12,7 @@ import type { ClusterStatus } from "../../src/session/types.ts"
 const VOTER = { role: "voter", capability: "full", generation: 1, lastSeen: null } as const
 const AWAY = { ...VOTER, connected: false, self: false }
 const WITHOUT_STORAGE: ClusterStatus = {
-  ...STATUS_ZERO,
+  ...INITIAL_CLUSTER_STATUS,
   cause: "no_quorum",
   storageWitness: "denied",
   members: [

@@ -4,7 +4,7 @@
 
 import { describe, expect, test } from "vitest"
 
-import { between, seededRandom } from "../../src/core/base/random.ts"
+import { randomBetween, seededRandom } from "../../src/core/base/random.ts"
 import type { ReplayPolicy } from "../../src/core/oauth/types.ts"
 import { pick } from "../../cluster/simulate/world/pick.ts"
 import { Cluster, type ClusterOptions } from "../helpers/simulated-cluster.ts"
@@ -148,12 +148,12 @@ test.each(Array.from({ length: 30 }, (_, at) => at + 1))(
     const { world } = cluster
     world.setRoute(pick(random, [{ replyLost: 1 }, { requestLost: 1 }, { slowMs: 9_000 }]))
     await ask(cluster)
-    const dies = between(random, 0, 15_000)
+    const dies = randomBetween(random, 0, 15_000)
     await cluster.runFor(Math.min(dies, 2_000))
     world.setRoute({ replyLost: 0, requestLost: 0 })
     await cluster.runFor(Math.max(dies - 2_000, 0))
     cluster.member(0).crash()
-    await cluster.runFor(between(random, 0, 30_000))
+    await cluster.runFor(randomBetween(random, 0, 30_000))
     cluster.member(0).start()
     await cluster.until("it has a token again", () => cluster.heads()[0] !== "-")
 

@@ -3,7 +3,7 @@
 
 import { expect, test } from "vitest"
 
-import { below, seededRandom } from "../../src/core/base/random.ts"
+import { randomIntBelow, seededRandom } from "../../src/core/base/random.ts"
 import { pick } from "../../cluster/simulate/world/pick.ts"
 import {
   IGNORE_ALL,
@@ -187,8 +187,8 @@ test.each([
 test("if all machines but one fall asleep with all their members, the remaining one has a quorum", async () => {
   for (let seed = 1; seed <= 12; seed += 1) {
     const random = seededRandom(seed)
-    const names = ["laptop", "desk", "phone", "server"].slice(0, 2 + below(random, 3))
-    const more = Array.from({ length: below(random, 3) }, () => pick(random, names))
+    const names = ["laptop", "desk", "phone", "server"].slice(0, 2 + randomIntBelow(random, 3))
+    const more = Array.from({ length: randomIntBelow(random, 3) }, () => pick(random, names))
     const cluster = await joined(...names, ...more)
     await cluster.runFor(10 * MINUTE_MS)
     const on = (machine: string) =>

@@ -3,7 +3,12 @@
 
 import { expect, test } from "vitest"
 
-import { below, between, type Random, seededRandom } from "../../src/core/base/random.ts"
+import {
+  randomIntBelow,
+  randomBetween,
+  type Random,
+  seededRandom,
+} from "../../src/core/base/random.ts"
 import { Cluster } from "../helpers/simulated-cluster.ts"
 
 const MINUTE_MS = 60_000
@@ -75,7 +80,7 @@ test("if the device without a vote is killed, the other of two devices can refre
 test("the last open device has a quorum, in whatever order and at whatever moment after the first minute the others are closed", async () => {
   for (let seed = 1; seed <= 25; seed += 1) {
     const random = seededRandom(seed)
-    const cluster = await joined(2 + below(random, 3))
+    const cluster = await joined(2 + randomIntBelow(random, 3))
     for (let round = 0; round < 6; round += 1) {
       const [last = 0, ...others] = cluster.members
         .filter(({ coordinator }) => coordinator !== null)
@@ -85,14 +90,14 @@ test("the last open device has a quorum, in whatever order and at whatever momen
       for (const at of others) {
         if (random() < 0.3) continue
         closing.push(close(cluster, at, random))
-        await cluster.runFor(between(random, 0, random() < 0.6 ? 250 : 20_000))
+        await cluster.runFor(randomBetween(random, 0, random() < 0.6 ? 250 : 20_000))
       }
       await cluster.finish(Promise.all(closing))
 
       expect(await refresh(cluster, last), `seed ${seed}, round ${round}`).toBeLessThan(SOON_MS)
 
       for (const { at } of cluster.members) if (random() < 0.7) open(cluster, at)
-      await cluster.runFor(between(random, MINUTE_MS / 4, MINUTE_MS))
+      await cluster.runFor(randomBetween(random, MINUTE_MS / 4, MINUTE_MS))
     }
     expect(cluster.world.server.counts).toMatchObject({ sentTwice: 0, revoked: 0 })
   }
@@ -107,7 +112,7 @@ test("if two of three devices are closed within a quarter of a second over a slo
     const closing: Promise<void>[] = []
     for (const at of others) {
       closing.push(close(cluster, at, random))
-      await cluster.runFor(between(random, 0, 250))
+      await cluster.runFor(randomBetween(random, 0, 250))
     }
     await cluster.finish(Promise.all(closing))
 

@@ -4,7 +4,7 @@ import { describe, expect, test } from "vitest"
 
 import type { Device } from "../../cluster/simulate/availability/device.ts"
 import { HOUR_MS } from "../../cluster/simulate/availability/household.ts"
-import { revokesOneGrant } from "../../src/session/standby/matching.ts"
+import { revokesGrantsSeparately } from "../../src/session/standby/matching.ts"
 import { providerSettings } from "../../cluster/simulate/story/login.ts"
 import { SHARED, twoDevices } from "./standby-household.ts"
 
@@ -171,8 +171,10 @@ describe("ending", () => {
   test("only a server that is known to revoke single grants gets other revocations", () => {
     const settings = providerSettings({ type: "strict" })
 
-    expect(revokesOneGrant(settings)).toBe(false)
-    expect(revokesOneGrant({ ...settings, issuer: "https://example.authkit.app" })).toBe(true)
+    expect(revokesGrantsSeparately(settings)).toBe(false)
+    expect(revokesGrantsSeparately({ ...settings, issuer: "https://example.authkit.app" })).toBe(
+      true,
+    )
   })
 
   test("a restored disk deletes the standby login unsent", async () => {

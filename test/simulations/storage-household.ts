@@ -6,7 +6,7 @@ import type { Device } from "../../cluster/simulate/availability/device.ts"
 import { HOUR_MS, Household } from "../../cluster/simulate/availability/household.ts"
 import type { SimulatedStorage } from "../../cluster/simulate/world/witness-storage.ts"
 import type { World } from "../../cluster/simulate/world/world.ts"
-import type { Argument, CommandName } from "../../src/core/ports/commands.ts"
+import type { CommandArgument, CommandName } from "../../src/core/ports/commands.ts"
 import { isStorageWitness } from "../../src/core/refresh/state/members.ts"
 
 export class Apart {
@@ -92,7 +92,11 @@ export class Apart {
     }
   }
 
-  run<C extends CommandName>(device: Device, command: C, argument: Argument<C>): Promise<unknown> {
+  run<C extends CommandName>(
+    device: Device,
+    command: C,
+    argument: CommandArgument<C>,
+  ): Promise<unknown> {
     return this.home.finish(device.application.shared.run(command, argument))
   }
 

@@ -4,7 +4,7 @@
 import { describe, expect, test } from "vitest"
 import { genesis } from "../../src/core/raft/durability.ts"
 import type { AppendRequest, Entry, Write } from "../../src/core/raft/types.ts"
-import { genesis as genesisState } from "../../src/core/refresh/state/apply.ts"
+import { initialClusterState as genesisState } from "../../src/core/refresh/state/apply.ts"
 import { RaftChecker } from "../../cluster/simulate/story/raft-checker.ts"
 import { memoryDisk } from "../../cluster/simulate/world/storage.ts"
 import type { SimulatedMember } from "../../cluster/simulate/world/watch.ts"

@@ -6,10 +6,10 @@
  * A member deletes entries when there is a newer token, so this file keeps them for a while.
  */
 
-import type { Entry, Persisted } from "../../../src/core/raft/types.ts"
+import type { Entry, PersistedState } from "../../../src/core/raft/types.ts"
 import type { LogEntry } from "../../../src/core/refresh/types.ts"
 import { sqliteView } from "../../../src/io/storage/sqlite.ts"
-import { unsignedEntry } from "../../../src/io/wire/signed.ts"
+import { decodeEntryWithoutSignature } from "../../../src/io/wire/signed.ts"
 import type { Line } from "./picture.ts"
 
 const LINES_MAX = 24
@@ -29,7 +29,7 @@ export class DashboardLog {
 
   /** Reads all disks. If a store can't be read now, its last state stays. */
   read(): void {
-    const found = new Map<string, Persisted>()
+    const found = new Map<string, PersistedState>()
     for (const [member, path] of this.#disks) {
       try {
         const persisted = sqliteView(path).load()
@@ -63,7 +63,7 @@ export class DashboardLog {
    */
   #holders(
     { held, index, term }: Line,
-    found: ReadonlyMap<string, Persisted>,
+    found: ReadonlyMap<string, PersistedState>,
     isOverwritten: boolean,
   ): readonly string[] {
     return [...this.#disks.keys()].filter((member) => {
@@ -114,7 +114,7 @@ type Content = Pick<Line, "kind"> & Partial<Pick<Line, "cause" | "epoch" | "gene
 function contentOf(data: Uint8Array): Content {
   let entry: LogEntry
   try {
-    entry = unsignedEntry(data)
+    entry = decodeEntryWithoutSignature(data)
   } catch {
     // A newer version wrote this entry. The members skip it too.
     return { kind: "other" }

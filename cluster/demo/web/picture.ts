@@ -3,7 +3,7 @@
  * offers.
  */
 
-import type { Picture } from "../../../packages/gateway/src/dashboard/page/picture.ts"
+import type { DashboardState } from "../../../packages/gateway/src/dashboard/page/picture.ts"
 
 /** The actions by name. `who` is a member. */
 export type Order =
@@ -16,7 +16,7 @@ export type Order =
 /** What the user has done to a member, until it is undone. */
 export type Harm = "asleep" | "cut" | "frozen" | "killed" | "starting"
 
-export interface DemoPicture extends Picture {
+export interface DemoPicture extends DashboardState {
   readonly raft: Raft
   /** Null while there is a quorum, or if no member is running. */
   readonly fallback: Fallback | null

@@ -4,7 +4,12 @@
  * has secured, as `core/ports/fleet-store.ts` requires.
  */
 
-import { below, between, type Random, seededRandom } from "../../../src/core/base/random.ts"
+import {
+  randomIntBelow,
+  randomBetween,
+  type Random,
+  seededRandom,
+} from "../../../src/core/base/random.ts"
 import { isOlder, type TokenVersion } from "../../../src/core/refresh/types.ts"
 import { type FleetProcess, FleetWorld, NO_STORE_FAULTS } from "./world.ts"
 import { pick } from "../world/pick.ts"
@@ -37,18 +42,18 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   crash: (world, random) => anyOf(world, random).crash(),
   "crash container": (world, random) => anyOf(world, random).crashContainer(),
   start: (world) => world.processes.forEach((process) => process.start()),
-  failover: (world, random) => world.store.restart(below(random, 6)),
+  failover: (world, random) => world.store.restart(randomIntBelow(random, 6)),
   eviction: (world) => world.store.evict(),
   "store away": (world) => world.store.reach(false),
   "store back": (world) => world.store.reach(true),
   "store away for one": (world, random) => void (anyOf(world, random).reaches = false),
   "store back for all": (world) => world.processes.forEach((process) => (process.reaches = true)),
-  "store slow": (world, random) => world.setStore({ slowMs: between(random, 5, 3_000) }),
+  "store slow": (world, random) => world.setStore({ slowMs: randomBetween(random, 5, 3_000) }),
   "store breaks": (world, random) => world.setStore({ broken: random() / 3 }),
   "notices lost": (world, random) =>
     world.setStore({ noticeLost: random(), noticeTwice: random() }),
   "store well": (world) => world.setStore(NO_STORE_FAULTS),
-  "server slow": (world, random) => world.setRoute({ slowMs: between(random, 0, 5_000) }),
+  "server slow": (world, random) => world.setRoute({ slowMs: randomBetween(random, 0, 5_000) }),
   "server refuses": (world) => world.setRoute({ refused: 0.5 }),
   "server well": (world) => world.setRoute(NO_ROUTE_FAULTS),
 }
@@ -76,7 +81,7 @@ export async function runFleetSeed(seed: number): Promise<FleetReport> {
   const random = seededRandom(seed)
   const world = new FleetWorld({
     random,
-    processes: 2 + below(random, 4),
+    processes: 2 + randomIntBelow(random, 4),
     hasSpool: random() < 0.7,
     isSpoolShared: seed % 2 === 0,
     lifetimeSeconds: 3_600,
@@ -107,7 +112,7 @@ export async function runFleetSeed(seed: number): Promise<FleetReport> {
       faults[name] = (faults[name] ?? 0) + 1
     }
     use(anyOf(world, random))
-    const ms = between(random, 10, 8_000)
+    const ms = randomBetween(random, 10, 8_000)
     await world.runFor(ms)
     at += ms
     look()

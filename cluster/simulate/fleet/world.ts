@@ -7,14 +7,14 @@
 import { createHash } from "node:crypto"
 import { setImmediate as settled } from "node:timers/promises"
 
-import { between, type Random } from "../../../src/core/base/random.ts"
+import { randomBetween, type Random } from "../../../src/core/base/random.ts"
 import type { ReplayPolicy } from "../../../src/core/oauth/types.ts"
 import type { FleetSettings } from "../../../src/io/wire/options/fleet.ts"
 import { atRest } from "../../../src/io/crypto/at-rest.ts"
-import { withinRecord } from "../../../src/io/crypto/fleet-key.ts"
+import { withPlaintextKeyring } from "../../../src/io/crypto/fleet-key.ts"
 import { FleetLogin } from "../../../src/fleet/member/login.ts"
 import { type WorkerSlot, createSlots } from "../../../src/fleet/member/worker-slots.ts"
-import { LockOrder } from "../../../src/fleet/member/lock-order.ts"
+import { LockContentionTracker } from "../../../src/fleet/member/lock-order.ts"
 import { ServerClock } from "../../../src/member/time/server-clock.ts"
 import type { FleetStore } from "../../../src/core/ports/fleet-store.ts"
 import { type MemberClock, memberClock, type Scheduler, virtualScheduler } from "../world/clock.ts"
@@ -145,7 +145,7 @@ export class FleetWorld implements RequestWorld<Directory> {
   #carry(leg: EngineLeg, arrive: () => void, fail: () => void): void {
     const { broken, noticeLost, noticeTwice, slowMs } = this.#faults
     const after = (then: () => void): void => {
-      this.scheduler.schedule(this.scheduler.nowMs + between(this.random, 0, slowMs), then)
+      this.scheduler.schedule(this.scheduler.nowMs + randomBetween(this.random, 0, slowMs), then)
     }
     if (leg !== "notice") return after(this.random() < broken ? fail : arrive)
     if (this.random() >= noticeLost) after(arrive)
@@ -200,14 +200,14 @@ export class FleetProcess {
       wallOffsetMs: WORLD_EPOCH_MS,
     }))
     const fleetStore = this.#store(life)
-    const lockOrder = new LockOrder(random)
+    const lockOrder = new LockContentionTracker(random)
     const opener = { clock, life, process: this }
     const login = (this.login = new FleetLogin({
       engine: fleetStore,
       name: RECORD,
       records: atRest(FLEET_SECRET),
       identity: this.#identity,
-      crypto: withinRecord(this.#crypto),
+      crypto: withPlaintextKeyring(this.#crypto),
       clock,
       random,
       server: new ServerClock(clock, { readBlob: () => null, writeBlob: () => {} }),

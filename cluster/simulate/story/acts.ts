@@ -3,7 +3,7 @@
  * decides which of them a seed uses.
  */
 
-import { below, between, type Random } from "../../../src/core/base/random.ts"
+import { randomIntBelow, randomBetween, type Random } from "../../../src/core/base/random.ts"
 import { pick } from "../world/pick.ts"
 import { NO_ROUTE_FAULTS } from "../world/request.ts"
 import { type Garbage, type ServerFaults, NO_SERVER_FAULTS } from "../world/server.ts"
@@ -57,7 +57,7 @@ const PROCESSES: readonly Act[] = [
     const member = story.member()
     story.note(`the application of ${nameOf(member)} dies`)
     member.crash()
-    story.later(between(story.random, 100, 20_000), () => member.start())
+    story.later(randomBetween(story.random, 100, 20_000), () => member.start())
   }),
   fault("die-in-post", 6, (story) => {
     const member = story.member()
@@ -70,9 +70,9 @@ const PROCESSES: readonly Act[] = [
         if (who === "courier") return member.crashRefreshWorker()
         if (who === "machine") member.crashMachine()
         else member.crash()
-        story.later(between(story.random, 100, 60_000), () => member.start())
+        story.later(randomBetween(story.random, 100, 60_000), () => member.start())
       },
-      between(story.random, 0, 250),
+      randomBetween(story.random, 0, 250),
     )
     return false
   }),
@@ -80,20 +80,20 @@ const PROCESSES: readonly Act[] = [
     const member = story.member()
     story.note(`the machine of ${nameOf(member)} dies`)
     member.crashMachine()
-    story.later(between(story.random, 1_000, 90_000), () => member.start())
+    story.later(randomBetween(story.random, 1_000, 90_000), () => member.start())
   }),
   fault("die-at-send", 3, (story) => {
     const member = story.member()
     story.note(`${nameOf(member)} will die right after sending a message`)
-    member.dieAtSend(1 + below(story.random, 20))
-    story.later(between(story.random, 5_000, 30_000), () => member.start())
+    member.dieAtSend(1 + randomIntBelow(story.random, 20))
+    story.later(randomBetween(story.random, 5_000, 30_000), () => member.start())
   }),
   fault("sleep", 3, (story) => {
     const member = story.member()
     const fallAsleep = (): void => {
       story.note(`${nameOf(member)} sleeps`)
       member.sleep()
-      story.later(between(story.random, 500, story.random() < 0.3 ? 300_000 : 40_000), () =>
+      story.later(randomBetween(story.random, 500, story.random() < 0.3 ? 300_000 : 40_000), () =>
         member.wake(),
       )
     }
@@ -102,7 +102,7 @@ const PROCESSES: readonly Act[] = [
     // The system announces the sleep, and then waits for an unknown time.
     story.note(`${nameOf(member)} is told that its system will sleep`)
     story.world.ask(() => coordinator.suspend())
-    story.later(between(story.random, 0, 5_000), fallAsleep)
+    story.later(randomBetween(story.random, 0, 5_000), fallAsleep)
   }),
 ]
 
@@ -111,8 +111,8 @@ const DISKS: readonly Act[] = [
     const member = story.member()
     const death = pick(story.random, DISK_DEATHS)(story.random)
     story.note(`${nameOf(member)} will die at a write (${death.type})`)
-    member.disk.plan(1 + below(story.random, 8), death)
-    story.later(between(story.random, 5_000, 30_000), () => {
+    member.disk.plan(1 + randomIntBelow(story.random, 8), death)
+    story.later(randomBetween(story.random, 5_000, 30_000), () => {
       // An unsynced write is only lost if the machine dies too.
       if (!member.running && story.random() < 0.5) member.crashMachine()
       member.start()
@@ -122,13 +122,13 @@ const DISKS: readonly Act[] = [
     const member = story.member()
     story.note(`the disk of ${nameOf(member)} fails once`)
     const written = story.random() < 0.5
-    member.disk.plan(1 + below(story.random, 8), { type: "io-error", written })
+    member.disk.plan(1 + randomIntBelow(story.random, 8), { type: "io-error", written })
   }),
   fault("disk-full", 1, (story) => {
     const member = story.member()
     story.note(`the disk of ${nameOf(member)} is full`)
     member.disk.fill(true)
-    story.later(between(story.random, 2_000, 60_000), () => member.disk.fill(false))
+    story.later(randomBetween(story.random, 2_000, 60_000), () => member.disk.fill(false))
   }),
   fault("rollback", 2, (story) => rollBack(story, "settled")),
   fault("rollback-in-turn", 1, (story) => rollBack(story, "in-turn")),
@@ -140,14 +140,14 @@ const CLOCKS: readonly Act[] = [
     const ms = (story.random() < 0.5 ? 1 : -1) * FOUR_HOURS_MS
     story.note(`the clock of ${nameOf(member)} jumps by ${ms} ms`)
     member.jumpClock(ms)
-    story.later(between(story.random, 5_000, 120_000), () => member.rightClock())
+    story.later(randomBetween(story.random, 5_000, 120_000), () => member.rightClock())
   }),
 ]
 
 const NETWORK: readonly Act[] = [
   fault("partition", 3, (story) => {
     const { members } = story.world
-    const cut = below(story.random, members.length) + 1
+    const cut = randomIntBelow(story.random, members.length) + 1
     const groups = [members.slice(0, cut), members.slice(cut)].map((group) =>
       group.map(({ id }) => id),
     )
@@ -168,10 +168,10 @@ const NETWORK: readonly Act[] = [
   fault("lossy", 2, (story) => {
     story.note("the network misbehaves")
     story.world.network.setFaults({
-      loss: between(story.random, 0, 0.3),
-      duplication: between(story.random, 0, 0.3),
-      reorder: between(story.random, 0, 0.3),
-      delayMs: [1, between(story.random, 5, 400)],
+      loss: randomBetween(story.random, 0, 0.3),
+      duplication: randomBetween(story.random, 0, 0.3),
+      reorder: randomBetween(story.random, 0, 0.3),
+      delayMs: [1, randomBetween(story.random, 5, 400)],
       silent: story.random() < 0.3,
     })
   }),
@@ -245,7 +245,7 @@ const PEOPLE: readonly Act[] = [
     // hand in the response.
     world.setRoute({ slowMs: 5_000 })
     people.use(other, true)
-    story.later(between(random, 500, 2_000), () => {
+    story.later(randomBetween(random, 500, 2_000), () => {
       world.setRoute({ slowMs: 0 })
       people.circle.remove(by, world.members.find(({ carrying }) => carrying) ?? other, true)
     })
@@ -253,7 +253,7 @@ const PEOPLE: readonly Act[] = [
   }),
   fault("silence", 0.4, (story) => {
     story.note("all devices are idle for a while")
-    story.rest(between(story.random, ...SILENCE_MS))
+    story.rest(randomBetween(story.random, ...SILENCE_MS))
   }),
   fault("logout", 0.7, (story) => story.people.logout(story.member())),
 ]
@@ -279,7 +279,7 @@ export function orderly(story: StoryContext): void {
 }
 
 function serve(story: StoryContext, faults: Partial<ServerFaults>): void {
-  const retryAfterSeconds = 1 + below(story.random, 30)
+  const retryAfterSeconds = 1 + randomIntBelow(story.random, 30)
   story.note(`the server: ${JSON.stringify(faults)}`)
   story.world.server.setFaults({ ...faults, retryAfterSeconds })
 }

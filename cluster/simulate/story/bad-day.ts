@@ -5,7 +5,7 @@
  * the user may have ended it.
  */
 
-import { below, between } from "../../../src/core/base/random.ts"
+import { randomIntBelow, randomBetween } from "../../../src/core/base/random.ts"
 import { pick } from "../world/pick.ts"
 import { Day, FOUND_MS, MINUTE_MS, REFRESHED_MS } from "./day.ts"
 import type { SideStory } from "./side-stories.ts"
@@ -22,20 +22,20 @@ export const BAD_DAYS: Readonly<Record<string, SideStory>> = {
  * starts again while all others are off.
  */
 async function writtenOff(day: Day): Promise<void> {
-  await day.begin(1 + below(day.random, 2))
+  await day.begin(1 + randomIntBelow(day.random, 2))
   const [lost, ...others] = day.world.members
   const survivor = pick(day.random, others)
   lost?.crashMachine()
-  await day.run(between(day.random, 1_000, 2 * MINUTE_MS))
+  await day.run(randomBetween(day.random, 1_000, 2 * MINUTE_MS))
   await day.recover(survivor, true)
   day.use(survivor)
-  await day.run(between(day.random, 0, MINUTE_MS))
+  await day.run(randomBetween(day.random, 0, MINUTE_MS))
   await day.login(survivor)
   for (const one of others) one.crashMachine()
   lost?.start()
   if (lost !== undefined) await day.until("it has a token", () => day.at(lost).token() !== null)
   if (lost !== undefined) day.use(lost)
-  await day.run(between(day.random, 1_000, 5 * MINUTE_MS))
+  await day.run(randomBetween(day.random, 1_000, 5 * MINUTE_MS))
   await day.endsWell(day.world.members)
 }
 
@@ -50,7 +50,7 @@ async function restored(day: Day): Promise<void> {
   const backup = laptop.disk.image()
   const others = [await day.admit(laptop)]
   if (day.random() < 0.3) others.push(await day.admit(laptop))
-  await day.run(between(day.random, 1_000, 15 * MINUTE_MS))
+  await day.run(randomBetween(day.random, 1_000, 15 * MINUTE_MS))
   day.use(laptop)
   await day.run(REFRESHED_MS)
   day.record.restore(laptop, backup, "detected")
@@ -77,12 +77,12 @@ async function restored(day: Day): Promise<void> {
 
 /** The devices can't find each other for hours, until the network connects them again. */
 async function moved(day: Day): Promise<void> {
-  await day.begin(1 + below(day.random, 2))
+  await day.begin(1 + randomIntBelow(day.random, 2))
   const { members, network } = day.world
   network.partition(members.map(({ id }) => [id]))
-  for (let hours = below(day.random, 4); hours >= 0; hours -= 1) {
+  for (let hours = randomIntBelow(day.random, 4); hours >= 0; hours -= 1) {
     for (const member of members) day.use(member)
-    await day.run(between(day.random, MINUTE_MS, 60 * MINUTE_MS))
+    await day.run(randomBetween(day.random, MINUTE_MS, 60 * MINUTE_MS))
   }
   network.heal()
   await day.endsWell(members)
@@ -93,20 +93,20 @@ async function moved(day: Day): Promise<void> {
  * devices.
  */
 async function stolen(day: Day): Promise<void> {
-  await day.begin(1 + below(day.random, 2))
+  await day.begin(1 + randomIntBelow(day.random, 2))
   const [thief, ...own] = day.world.members
   if (thief === undefined) return
   const isUsed = day.random() < 0.5
   if (isUsed) day.world.network.partition([[thief.id], own.map(({ id }) => id)])
   else thief.crashMachine()
-  await day.run(between(day.random, 1_000, MINUTE_MS))
+  await day.run(randomBetween(day.random, 1_000, MINUTE_MS))
   const owner = pick(day.random, own)
   await day.revoke(owner)
   await day.recover(owner, true)
   await day.remove(owner, thief)
   if (isUsed) day.use(thief)
   await day.login(owner)
-  await day.run(between(day.random, 1_000, MINUTE_MS))
+  await day.run(randomBetween(day.random, 1_000, MINUTE_MS))
   day.world.network.heal()
   thief.start()
   await day.endsWell(own)

@@ -3,10 +3,10 @@
  * applications that use the token. The day ends with an error as soon as an invariant is broken.
  */
 
-import { between, type Random } from "../../../src/core/base/random.ts"
+import { randomBetween, type Random } from "../../../src/core/base/random.ts"
 import type { TokenTarget } from "../../../src/core/oauth/targets.ts"
 import type { ReplayPolicy } from "../../../src/core/oauth/types.ts"
-import { keyOf } from "../../../src/core/refresh/state/members.ts"
+import { publicKeyFromMemberId } from "../../../src/core/refresh/state/members.ts"
 import type { Capability } from "../../../src/core/refresh/types.ts"
 import type { SimulatedCoordinator } from "../world/coordinator.ts"
 import { pick } from "../world/pick.ts"
@@ -89,7 +89,7 @@ export class Day {
     await this.login(first)
     for (let count = 0; count < others; count += 1) await this.admit(first)
     if (this.random() < 0.5) this.use(first)
-    await this.run(between(this.random, REFRESHED_MS, 2 * REFRESHED_MS))
+    await this.run(randomBetween(this.random, REFRESHED_MS, 2 * REFRESHED_MS))
   }
 
   at(member: SimulatedMember): SimulatedCoordinator {
@@ -160,7 +160,9 @@ export class Day {
   remove(by: SimulatedMember, device: SimulatedMember): Promise<void> {
     // After a recovery, the cluster knows the device by another ID than the device does.
     const { members } = this.at(by).status()
-    const id = members.find((one) => keyOf(one.id) === keyOf(device.id))?.id ?? device.id
+    const id =
+      members.find((one) => publicKeyFromMemberId(one.id) === publicKeyFromMemberId(device.id))
+        ?.id ?? device.id
     this.record.exceptions.giveUp(device.id)
     return this.ask(by, (one) => one.remove(id, true))
   }

@@ -16,7 +16,7 @@ import {
   type TokenVersion,
 } from "../../../src/core/refresh/types.ts"
 import type { ClusterStatus, CurrentToken } from "../../../src/core/ports/coordinator.ts"
-import { STEADY_MS } from "../../../src/member/time/server-clock.ts"
+import { CLOCK_JUMP_THRESHOLD_MS } from "../../../src/member/time/server-clock.ts"
 import { nextSteps } from "../../../packages/cli/src/terminal/next-steps.ts"
 import type { Risk } from "./exceptions.ts"
 import { type LogReader, quorumHolds } from "./log-reader.ts"
@@ -171,7 +171,7 @@ function goesOn(now: Sent, before: readonly Sent[], { lastResort, policy }: Rule
 export function reopensWindow(now: Sent, before: readonly Sent[], { policy }: Rules): boolean {
   const isAffected = ["0.1.0", "0.2.0"].includes(now.member.program?.version ?? "")
   const wasAhead = ({ aheadMs, member }: Sent): boolean =>
-    member === now.member && aheadMs - now.aheadMs >= STEADY_MS
+    member === now.member && aheadMs - now.aheadMs >= CLOCK_JUMP_THRESHOLD_MS
   return isAffected && policy.type === "grace" && before.some(wasAhead)
 }
 

@@ -3,7 +3,12 @@
  * asleep with all members that run on them.
  */
 
-import { below, between, type Random, seededRandom } from "../../../src/core/base/random.ts"
+import {
+  randomIntBelow,
+  randomBetween,
+  type Random,
+  seededRandom,
+} from "../../../src/core/base/random.ts"
 import { isStorageWitness } from "../../../src/core/refresh/state/members.ts"
 import { isOlder } from "../../../src/core/refresh/types.ts"
 import { pick } from "../world/pick.ts"
@@ -46,7 +51,9 @@ export class Machines {
     const isToday = story.world.programs.length === 1
     this.#hasWrongClocks = isToday && random() < SHARE
     const isShared = isToday && random() < SHARE
-    this.#names = isShared ? ["laptop", "desk", "server"].slice(0, 2 + below(random, 2)) : []
+    this.#names = isShared
+      ? ["laptop", "desk", "server"].slice(0, 2 + randomIntBelow(random, 2))
+      : []
     this.#house()
   }
 
@@ -85,7 +92,7 @@ export class Machines {
     const { world } = this.#story
     const member = pick(this.#random, world.members)
     if (!member.running) return
-    const [offMs, wrongMs] = [between(this.#random, 1_000, 90_000), this.#wrong()]
+    const [offMs, wrongMs] = [randomBetween(this.#random, 1_000, 90_000), this.#wrong()]
     this.#story.struck("wrong-boot")
     this.#story.note(`the machine of ${nameOf(member)} dies, and boots ${wrongMs} ms ahead`)
     member.crashMachine()
@@ -94,7 +101,7 @@ export class Machines {
       member.start()
     })
     const isRestarted = this.#random() < 0.5
-    this.#story.later(offMs + between(this.#random, 1_000, 90_000), () => {
+    this.#story.later(offMs + randomBetween(this.#random, 1_000, 90_000), () => {
       this.#story.note(`the clock of ${nameOf(member)} is set right`)
       if (isRestarted) member.crash()
       member.rightClock()
@@ -103,17 +110,17 @@ export class Machines {
   }
 
   #wrong(): number {
-    return Math.round(between(this.#random, -6, 3) * HOUR_MS)
+    return Math.round(randomBetween(this.#random, -6, 3) * HOUR_MS)
   }
 
   #closeLid(): void {
     const machine = pick(this.#random, this.#names)
     this.#story.struck("lid")
     const members = this.#tellSleep(machine)
-    this.#story.later(between(this.#random, 0, 3_000), () => {
+    this.#story.later(randomBetween(this.#random, 0, 3_000), () => {
       for (const member of members) member.sleep()
     })
-    const wakeMs = between(this.#random, 5_000, this.#random() < 0.3 ? 300_000 : 60_000)
+    const wakeMs = randomBetween(this.#random, 5_000, this.#random() < 0.3 ? 300_000 : 60_000)
     this.#story.later(wakeMs, () => {
       for (const member of this.#on(machine)) member.wake()
     })
@@ -205,7 +212,7 @@ export class Machines {
     world.setRoute({ refused: 1 })
     member.crashMachine()
     world.network.partition([[member.id]])
-    await this.#run(between(this.#random, ...OFF_MS))
+    await this.#run(randomBetween(this.#random, ...OFF_MS))
     const wrongMs = this.#wrong()
     this.#story.note(`${nameOf(member)} boots ${wrongMs} ms ahead, alone`)
     member.jumpClock(wrongMs)

@@ -3,7 +3,12 @@
  * without a user's help, or be told when the next attempt is made.
  */
 
-import { below, between, type Random, seededRandom } from "../../../src/core/base/random.ts"
+import {
+  randomIntBelow,
+  randomBetween,
+  type Random,
+  seededRandom,
+} from "../../../src/core/base/random.ts"
 import type { ReplayPolicy } from "../../../src/core/oauth/types.ts"
 import { pick } from "../world/pick.ts"
 import type { Outage } from "../world/server.ts"
@@ -27,12 +32,12 @@ const BACK_MS = 3 * MINUTE_MS
 export async function liveOutage(random: Random, observer: Observer): Promise<void> {
   const story = {
     minutes: pick(random, [1, 5, 60]),
-    status: random() < 0.6 ? 500 + below(random, 5) : 400 + below(random, 52),
-    ...(random() < 0.5 && { retryAfterSeconds: 1 + below(random, 120) }),
+    status: random() < 0.6 ? 500 + randomIntBelow(random, 5) : 400 + randomIntBelow(random, 52),
+    ...(random() < 0.5 && { retryAfterSeconds: 1 + randomIntBelow(random, 120) }),
     isProcessed: random() < 0.2,
   }
   observer.note(JSON.stringify(story))
-  await surviveOutage(story, below(random, 2 ** 31), observer)
+  await surviveOutage(story, randomIntBelow(random, 2 ** 31), observer)
 }
 
 /** @throws Error with what went wrong. */
@@ -49,8 +54,8 @@ export async function surviveOutage(
     ...(lifetimeSeconds !== undefined && { lifetimeSeconds }),
   })
   const { server } = day.world
-  await day.begin(below(day.random, 3))
-  await day.live(between(day.random, MINUTE_MS, 10 * MINUTE_MS))
+  await day.begin(randomIntBelow(day.random, 3))
+  await day.live(randomBetween(day.random, MINUTE_MS, 10 * MINUTE_MS))
   if (isProcessed) day.world.setRoute({ replyLost: 1 })
   else server.setFaults({ outage })
   await liveOn(day, minutes * MINUTE_MS)

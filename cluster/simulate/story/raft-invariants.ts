@@ -13,7 +13,7 @@ import type {
   Entry,
   Index,
   NodeId,
-  Persisted,
+  PersistedState,
   RaftMessage,
   RaftStatus,
   Term,
@@ -28,7 +28,7 @@ export interface NodeView {
    * What the node's log would be if all writes so far were on the disk. The same object until there
    * is a new write.
    */
-  readonly memory: Persisted
+  readonly memory: PersistedState
 }
 
 interface Committed {
@@ -59,7 +59,7 @@ export function printEntry(entry: Entry): string {
  * if it crashed now.
  */
 export class SafetyChecker {
-  readonly #diskOf: (id: NodeId) => Persisted
+  readonly #diskOf: (id: NodeId) => PersistedState
   readonly #leaders = new Map<Term, string>()
   readonly #entries = new Map<string, { readonly print: string; readonly prevTerm: Term }>()
   readonly #committed = new Map<Index, Committed>()
@@ -67,7 +67,7 @@ export class SafetyChecker {
   readonly #acked = new Map<NodeId, { readonly term: Term; readonly index: Index }>()
   readonly #seen = new Map<NodeId, NodeView>()
 
-  constructor(diskOf: (id: NodeId) => Persisted) {
+  constructor(diskOf: (id: NodeId) => PersistedState) {
     this.#diskOf = diskOf
   }
 
@@ -244,7 +244,7 @@ export class SafetyChecker {
   }
 }
 
-function entryAt(disk: Persisted, index: Index): Entry | undefined {
+function entryAt(disk: PersistedState, index: Index): Entry | undefined {
   return disk.entries[index - disk.snapshot.index - 1]
 }
 
@@ -252,7 +252,7 @@ function entryAt(disk: Persisted, index: Index): Entry | undefined {
  * True if the entry is in the log, or if a snapshot covers it. Snapshots only contain committed
  * entries.
  */
-function holds(disk: Persisted, index: Index, term: Term): boolean {
+function holds(disk: PersistedState, index: Index, term: Term): boolean {
   return disk.snapshot.index >= index || termOf(disk, index) === term
 }
 
@@ -297,7 +297,7 @@ function quorumsOverlap(a: readonly NodeId[], b: readonly NodeId[]): boolean {
   return fromA + fromB > common
 }
 
-function newestConfig(disk: Persisted): Config {
+function newestConfig(disk: PersistedState): Config {
   const newest = disk.entries.findLast(({ type }) => type === "config")
   return newest?.type === "config" ? newest.config : disk.snapshot.config
 }

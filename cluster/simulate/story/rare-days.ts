@@ -3,7 +3,7 @@
  * the policy, the token lifetime and all delays.
  */
 
-import { below, between, type Random } from "../../../src/core/base/random.ts"
+import { randomIntBelow, randomBetween, type Random } from "../../../src/core/base/random.ts"
 import { pick } from "../world/pick.ts"
 import type { SimulatedMember } from "../world/watch.ts"
 import { Day, type DayOptions, FOUND_MS, MINUTE_MS, REFRESHED_MS } from "./day.ts"
@@ -43,7 +43,7 @@ async function returnsAfterRecovery(random: Random, observer: Observer): Promise
   await day.refresh(lost)
   lost.crashMachine()
   await day.recover(survivor, false)
-  await day.run(between(random, 1_000, MINUTE_MS))
+  await day.run(randomBetween(random, 1_000, MINUTE_MS))
   day.world.network.heal()
   lost.start()
   await day.endsWell(day.world.members)
@@ -57,7 +57,7 @@ async function restoredBesideReader(random: Random, observer: Observer): Promise
   const reader = await day.admit(full, "owner-only")
   await day.run(MINUTE_MS)
   const backup = full.disk.image()
-  for (let count = below(random, 3); count >= 0; count -= 1) await day.refresh(full)
+  for (let count = randomIntBelow(random, 3); count >= 0; count -= 1) await day.refresh(full)
   await day.run(MINUTE_MS)
   day.record.restore(full, backup, pick(random, ["detected", "moved"] as const))
   full.start()
@@ -121,10 +121,10 @@ async function sleepsWhileAsking(random: Random, observer: Observer): Promise<vo
   const voter = day.withRole("voter")
   day.world.network.setFaults({ delayMs: [200, 400] })
   day.use(voter)
-  await day.run(between(random, 50, 300))
+  await day.run(randomBetween(random, 50, 300))
   await day.ask(voter, (one) => one.suspend())
   voter.sleep()
-  await day.run(between(random, 1_000, REFRESHED_MS))
+  await day.run(randomBetween(random, 1_000, REFRESHED_MS))
   voter.wake()
   day.at(voter).resume()
   await day.endsWell(day.world.members)
@@ -176,7 +176,7 @@ async function restartsWhileAlone(random: Random, observer: Observer): Promise<v
 async function restartsWithLock(random: Random, observer: Observer): Promise<void> {
   const policy = { type: pick(random, ["idempotent", "multi-use"] as const) }
   const day = new Day(random, { observer, policy, lifetimeSeconds: 3_600, courierSurvives: true })
-  await day.begin(below(random, 2))
+  await day.begin(randomIntBelow(random, 2))
   const member = day.member(0)
   await whileServerWorks(day, member, 50_000, async () => {
     await restart(day, member)
@@ -222,7 +222,7 @@ async function returnsAfterFailure(day: Day, member: SimulatedMember): Promise<v
 /** A captive portal's page replaces one response, and a later one never arrives. */
 async function responsesAreLost(random: Random, observer: Observer): Promise<void> {
   const day = new Day(random, { observer })
-  await day.begin(below(random, 2))
+  await day.begin(randomIntBelow(random, 2))
   const { members, server } = day.world
   server.setFaults({ garbage: "page" })
   day.use(pick(random, members))
@@ -275,10 +275,10 @@ async function rejectedWhileSuspectIsAway(random: Random, observer: Observer): P
 /** The server rejects the client until its administrator has repaired the registration. */
 async function clientIsRejected(random: Random, observer: Observer): Promise<void> {
   const day = new Day(random, { observer })
-  await day.begin(below(random, 3))
+  await day.begin(randomIntBelow(random, 3))
   day.world.server.setFaults({ outage: { status: 401, error: "invalid_client" } })
   day.use(pick(random, day.world.members))
-  await day.live(between(random, MINUTE_MS, REFRESHED_MS))
+  await day.live(randomBetween(random, MINUTE_MS, REFRESHED_MS))
   day.world.server.setFaults({ outage: null })
   await day.endsWell(day.world.members)
 }
@@ -286,7 +286,7 @@ async function clientIsRejected(random: Random, observer: Observer): Promise<voi
 /** The server responds with the tokens of another account. No caller may get them. */
 async function otherAccount(random: Random, observer: Observer): Promise<void> {
   const day = new Day(random, { observer, subject: "ada" })
-  await day.begin(below(random, 3))
+  await day.begin(randomIntBelow(random, 3))
   const member = pick(random, day.world.members)
   const before = day.at(member).status().generation
   day.world.server.setFaults({ subject: "bob" })
@@ -312,7 +312,7 @@ async function becomesWitness(random: Random, observer: Observer): Promise<void>
 /** The user hardens the cluster, and then invites a device and removes one. */
 async function hardened(random: Random, observer: Observer): Promise<void> {
   const day = new Day(random, { observer })
-  await day.begin(1 + below(random, 2))
+  await day.begin(1 + randomIntBelow(random, 2))
   const first = day.member(0)
   await day.ask(pick(random, day.world.members), (one) => one.run("harden", { preview: false }))
   await day.run(MINUTE_MS)
@@ -327,7 +327,7 @@ async function hardened(random: Random, observer: Observer): Promise<void> {
 /** The response is too long for the pipe, and the worker dies just after it has recorded it. */
 async function workerDiesRecording(random: Random, observer: Observer): Promise<void> {
   const day = new Day(random, { observer, courierSurvives: true })
-  await day.begin(below(random, 2))
+  await day.begin(randomIntBelow(random, 2))
   const member = day.member(0)
   await whileServerWorks(day, member, 3_000, () => {
     day.world.setRoute({ long: 1 })
@@ -340,7 +340,7 @@ async function workerDiesRecording(random: Random, observer: Observer): Promise<
 /** The response arrives after the logout, so its tokens must be revoked and never used. */
 async function logoutDuringRefresh(random: Random, observer: Observer): Promise<void> {
   const day = new Day(random, { observer })
-  await day.begin(below(random, 3))
+  await day.begin(randomIntBelow(random, 3))
   const { members } = day.world
   const member = pick(random, members)
   await whileServerWorks(day, member, 3_000, () =>

@@ -4,7 +4,7 @@
  * a server, and the rules of every story check that.
  */
 
-import { between, type Random } from "../../../src/core/base/random.ts"
+import { randomBetween, type Random } from "../../../src/core/base/random.ts"
 import { pick } from "../world/pick.ts"
 import type { ServerFaults } from "../world/server.ts"
 import { nameOf } from "./invariants.ts"
@@ -47,7 +47,7 @@ export class RefusingServer {
     this.#story.struck(kind)
     this.#story.note(`the server refuses: ${JSON.stringify(faults)}`)
     server.setFaults(faults)
-    this.#story.later(between(this.#random, 5_000, 200_000), () => {
+    this.#story.later(randomBetween(this.#random, 5_000, 200_000), () => {
       this.#story.note("the server refuses no more")
       server.setFaults({ refusedPlaces: [], refusesEarly: false, isLimited: false })
     })

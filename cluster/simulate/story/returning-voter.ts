@@ -4,7 +4,7 @@
  * refresh token.
  */
 
-import { below, between, type Random } from "../../../src/core/base/random.ts"
+import { randomIntBelow, randomBetween, type Random } from "../../../src/core/base/random.ts"
 import { pick } from "../world/pick.ts"
 import type { SimulatedMember } from "../world/watch.ts"
 import type { World } from "../world/world.ts"
@@ -44,7 +44,7 @@ export async function liveReturningVoter(random: Random, observer: Observer): Pr
   const plan: ReturnPlan = {
     absence: pick(random, ALL_ABSENCES),
     by: pick(random, ["takeover", "eager"] as const),
-    refreshes: 1 + below(random, 3),
+    refreshes: 1 + randomIntBelow(random, 3),
     delayMs: pick(random, [2, 2, 50, 600]),
   }
   observer.note(JSON.stringify(plan))
@@ -70,7 +70,7 @@ export async function returningVoter(
   const bringBack = ABSENCES[plan.absence](voter, day.world)
   for (let count = 0; count < plan.refreshes; count += 1)
     await day.refresh(other, async () => (plan.by === "takeover" ? day.takeOver(other) : undefined))
-  await day.run(between(random, MINUTE_MS, 90 * MINUTE_MS))
+  await day.run(randomBetween(random, MINUTE_MS, 90 * MINUTE_MS))
   bringBack()
   day.use(voter)
   await day.endsWell(members)

@@ -5,7 +5,7 @@
 
 import { seededRandom } from "../../../src/core/base/random.ts"
 import { applyWrite, genesis } from "../../../src/core/raft/durability.ts"
-import type { Entry, Persisted, Write } from "../../../src/core/raft/types.ts"
+import type { Entry, PersistedState, Write } from "../../../src/core/raft/types.ts"
 import type { Storage } from "../../../src/core/ports/storage.ts"
 import { type TestRunner, thrownBy } from "./runner.ts"
 import { apps, randomWrite } from "./writes.ts"
@@ -18,7 +18,7 @@ export interface StorageSubject {
   destroy(): void
 }
 
-const GENESIS: Persisted = genesis(
+const GENESIS: PersistedState = genesis(
   { voters: ["a"], learners: ["b", "c"] },
   Uint8Array.of(7, 0, 255),
 )

@@ -3,7 +3,7 @@
  * other. Faults of a network, and bytes from strangers, are tested beside each implementation.
  */
 
-import { keyOf } from "../../../src/core/refresh/state/members.ts"
+import { publicKeyFromMemberId } from "../../../src/core/refresh/state/members.ts"
 import type { MemberId, ResultEntry } from "../../../src/core/refresh/types.ts"
 import type { PeerAddress, Transport, WireMessage } from "../../../src/core/ports/transport.ts"
 import type { TestRunner } from "./runner.ts"
@@ -298,7 +298,7 @@ function removalRules({ expect }: TestRunner, rule: Rule): void {
 
   rule("a removed member cannot return under another id", async (world) => {
     const a = await world.start("a")
-    a.transport.approve([], [`${keyOf(world.idOf("b"))}.7`])
+    a.transport.approve([], [`${publicKeyFromMemberId(world.idOf("b"))}.7`])
 
     const b = await world.start("b")
 

@@ -5,7 +5,11 @@
  */
 
 import { QuorateError } from "../../../src/core/base/errors.ts"
-import type { Changed, FleetStore, StoreRecord } from "../../../src/core/ports/fleet-store.ts"
+import type {
+  RecordChangeListener,
+  FleetStore,
+  StoreRecord,
+} from "../../../src/core/ports/fleet-store.ts"
 
 /** The kind of message between a process and the store: a request, a response or a notification. */
 export type EngineLeg = "request" | "answer" | "notice"
@@ -54,7 +58,7 @@ interface Written {
 
 /** The subscription of one connection. */
 interface Watcher {
-  readonly changed: Changed
+  readonly changed: RecordChangeListener
   readonly again: () => void
 }
 

@@ -19,8 +19,8 @@ import type { BlobName, Storage } from "../../../src/core/ports/storage.ts"
 import type { TokenEndpoint } from "../../../src/core/ports/token-endpoint.ts"
 import type { Transport } from "../../../src/core/ports/transport.ts"
 import { type Admission, decodeAdmission } from "../../../src/io/wire/admission.ts"
-import { emptyLog, type MembersFile } from "../../../src/io/wire/members.ts"
-import { decidesAlone } from "../../../src/session/process/restored-store.ts"
+import { founderRaftState, type MembersFile } from "../../../src/io/wire/members.ts"
+import { isOnlyVoterInSavedState } from "../../../src/session/process/restored-store.ts"
 import { readSavedLogin } from "../../../src/session/standby/saved-login.ts"
 import type { SavedLogin } from "../../../src/session/standby/types.ts"
 import type { ClusterCoordinatorOptions } from "../../../src/member/coordinator.ts"
@@ -165,7 +165,7 @@ export class Profile implements SimulatedMember {
   enter(admission: Uint8Array): void {
     this.#enrolment = decodeAdmission(admission)
     this.#firstEnrolment = this.#enrolment
-    this.disk.openStorage().bootstrap(emptyLog(this.#enrolment.founders))
+    this.disk.openStorage().bootstrap(founderRaftState(this.#enrolment.founders))
   }
 
   /** The process restarts the member, with the ID that the other members now know. */
@@ -322,7 +322,7 @@ export class Profile implements SimulatedMember {
         later: (work) => work(),
       }),
       isRestored: noted !== undefined && isOlderThanNote(persisted, noted.progress),
-      isMoved: this.#isMoved && decidesAlone(persisted, id),
+      isMoved: this.#isMoved && isOnlyVoterInSavedState(persisted, id),
       isCurrent: noted?.bootedAtMs === bootedAtMs,
     }
   }

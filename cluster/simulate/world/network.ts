@@ -4,8 +4,8 @@
  * by the real wire code, but the network doesn't read them.
  */
 
-import { between, type Random } from "../../../src/core/base/random.ts"
-import { keyOf } from "../../../src/core/refresh/state/members.ts"
+import { randomBetween, type Random } from "../../../src/core/base/random.ts"
+import { publicKeyFromMemberId } from "../../../src/core/refresh/state/members.ts"
 import type { MemberId } from "../../../src/core/refresh/types.ts"
 import type {
   Introductions,
@@ -193,14 +193,17 @@ class Network implements SimulatedNetwork {
       clusterId: options.clusterId ?? "cluster",
       codec: options.codec ?? TODAYS_CODEC,
       program: options.program,
-      approved: options.approved === undefined ? null : new Set(options.approved.map(keyOf)),
+      approved:
+        options.approved === undefined
+          ? null
+          : new Set(options.approved.map(publicKeyFromMemberId)),
       removed: new Set(),
       handlers: null,
       introductions: null,
       up: new Map(),
     }
     return {
-      ...this.#machines.get(keyOf(self)),
+      ...this.#machines.get(publicKeyFromMemberId(self)),
       start: (handlers) => {
         node.handlers = handlers
         const earlier = this.#nodes.get(self)
@@ -212,7 +215,7 @@ class Network implements SimulatedNetwork {
       },
       approve: (peers, removed) => {
         node.removed = new Set(removed)
-        this.#approve(node, new Set(peers.map(({ id }) => keyOf(id))))
+        this.#approve(node, new Set(peers.map(({ id }) => publicKeyFromMemberId(id))))
       },
       introduce: (by) => void (node.introductions = by),
       listening: () => Promise.resolve(),
@@ -227,7 +230,7 @@ class Network implements SimulatedNetwork {
   }
 
   house(id: MemberId, machine: string, bootMinute: number | null = 0): void {
-    this.#machines.set(keyOf(id), { machine, bootMinute })
+    this.#machines.set(publicKeyFromMemberId(id), { machine, bootMinute })
   }
 
   cut(from: MemberId, to: MemberId): void {
@@ -432,7 +435,7 @@ class Network implements SimulatedNetwork {
   }
 
   #programOf({ handlers, program, self }: Node): PeerRelease | undefined {
-    const { bootMinute, machine } = this.#machines.get(keyOf(self)) ?? {}
+    const { bootMinute, machine } = this.#machines.get(publicKeyFromMemberId(self)) ?? {}
     // Releases before 0.5.0 don't say more than the machine's name.
     const isEarly = /^0\.[1-4]\./.test(program?.release ?? "")
     const more = isEarly ? {} : { bootMinute, resends: handlers?.resends }
@@ -446,7 +449,8 @@ class Network implements SimulatedNetwork {
   #call(caller: Node, called: Node): void {
     const { self } = caller
     const isOpen = this.#topology.open(self, called.self) && this.#topology.open(called.self, self)
-    const isRefused = admits(caller, called.self) && called.approved?.has(keyOf(self)) === false
+    const isRefused =
+      admits(caller, called.self) && called.approved?.has(publicKeyFromMemberId(self)) === false
     if (!isOpen || !isRefused || removes(called, self) || caller.clusterId !== called.clusterId)
       return
     const admissions = caller.introductions?.admissions() ?? []
@@ -514,12 +518,12 @@ class Network implements SimulatedNetwork {
   }
 
   #draw(range: readonly [number, number]): number {
-    return between(this.#random, range[0], range[1])
+    return randomBetween(this.#random, range[0], range[1])
   }
 }
 
 function admits({ approved, removed }: Node, id: MemberId): boolean {
-  return approved?.has(keyOf(id)) !== false && !removed.has(id)
+  return approved?.has(publicKeyFromMemberId(id)) !== false && !removed.has(id)
 }
 
 /**
@@ -527,7 +531,10 @@ function admits({ approved, removed }: Node, id: MemberId): boolean {
  */
 function removes({ approved, removed }: Node, id: MemberId): boolean {
   if (removed.has(id)) return true
-  return approved?.has(keyOf(id)) === false && [...removed].some((one) => keyOf(one) === keyOf(id))
+  return (
+    approved?.has(publicKeyFromMemberId(id)) === false &&
+    [...removed].some((one) => publicKeyFromMemberId(one) === publicKeyFromMemberId(id))
+  )
 }
 
 /** Returns null if the message is too long. */

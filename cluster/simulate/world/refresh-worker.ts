@@ -4,11 +4,11 @@
  * in `request.ts`.
  */
 
-import { between } from "../../../src/core/base/random.ts"
+import { randomBetween } from "../../../src/core/base/random.ts"
 import type { Exchange } from "../../../src/core/oauth/types.ts"
 import type { AttemptKey } from "../../../src/core/refresh/types.ts"
 import { InlineRefreshWorker } from "../../../src/member/refresh-worker/inline.ts"
-import { bringsTokens } from "../../../src/member/refresh-worker/send-request.ts"
+import { hasGrantedTokens } from "../../../src/member/refresh-worker/send-request.ts"
 import type { Clock } from "../../../src/core/ports/clock.ts"
 import type { RefreshWorker, Journal } from "../../../src/core/ports/refresh-worker.ts"
 import type { Crypto, Identity } from "../../../src/core/ports/crypto.ts"
@@ -223,8 +223,9 @@ export class SimulatedRefreshWorker<M extends Carried = SimulatedMember> {
             // The response is recorded a moment later. By then the log may have it already.
             const { random, scheduler } = this.#world
             const isShort = random() >= this.#world.route().long
-            if (isShort && (this.#trips.size === 1 || bringsTokens(exchange))) received(exchange)
-            const waitMs = between(random, ...RECORDING_MS)
+            if (isShort && (this.#trips.size === 1 || hasGrantedTokens(exchange)))
+              received(exchange)
+            const waitMs = randomBetween(random, ...RECORDING_MS)
             scheduler.schedule(scheduler.nowMs + waitMs, () =>
               whenAwake(() => {
                 this.#world.stir()

@@ -3,7 +3,7 @@
  * returns. Decides when each step happens and what is lost. `server.ts` decides the response.
  */
 
-import { between, type Random } from "../../../src/core/base/random.ts"
+import { randomBetween, type Random } from "../../../src/core/base/random.ts"
 import { RESPONSE_TIMEOUT_MS } from "../../../src/core/refresh/timings.ts"
 import type { Exchange } from "../../../src/core/oauth/types.ts"
 import type { Scheduler } from "./clock.ts"
@@ -199,6 +199,6 @@ export class SimulatedRequest<M = SimulatedMember> {
 
   #inTransit([min, max]: readonly [number, number], then: () => void): void {
     const { scheduler, random } = this.#world
-    scheduler.schedule(scheduler.nowMs + between(random, min, max), then)
+    scheduler.schedule(scheduler.nowMs + randomBetween(random, min, max), then)
   }
 }

@@ -13,7 +13,7 @@ import {
   type WitnessStorage,
 } from "../../../src/core/ports/witness-storage.ts"
 import { lastIndexOf } from "../../../src/core/raft/durability.ts"
-import type { Persisted, Write } from "../../../src/core/raft/types.ts"
+import type { PersistedState, Write } from "../../../src/core/raft/types.ts"
 import { isStorageWitness } from "../../../src/core/refresh/state/members.ts"
 import type { MemberId } from "../../../src/core/refresh/types.ts"
 import { encodeAdmission } from "../../../src/io/wire/admission.ts"
@@ -158,7 +158,7 @@ export class SimulatedStorage {
 }
 
 /** Returns the write that turns one disk into the other. */
-function difference(before: Persisted, after: Persisted): Write {
+function difference(before: PersistedState, after: PersistedState): Write {
   const cut = before.entries.find(
     ({ index, term }) => index > after.snapshot.index && termOf(after, index) !== term,
   )

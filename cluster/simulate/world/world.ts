@@ -9,14 +9,18 @@ import { createHash } from "node:crypto"
 import { invariant } from "../../../src/core/base/assert.ts"
 import type { Random } from "../../../src/core/base/random.ts"
 import type { ReplayPolicy } from "../../../src/core/oauth/types.ts"
-import { PACING } from "../../../src/core/raft/pacing.ts"
+import { DEFAULT_RAFT_TIMING } from "../../../src/core/raft/pacing.ts"
 import type { RaftOptions } from "../../../src/core/raft/types.ts"
 import type { Fallback } from "../../../src/core/refresh/planner/may-send.ts"
 import type { LastResort } from "../../../src/core/refresh/planner/resend-rules.ts"
 import type { MemberId } from "../../../src/core/refresh/types.ts"
 import type { Crypto, Identity } from "../../../src/core/ports/crypto.ts"
 import { KEY_BYTES } from "../../../src/io/crypto/aead.ts"
-import { emptyLog, type FoundingMember, type MembersFile } from "../../../src/io/wire/members.ts"
+import {
+  founderRaftState,
+  type FoundingMember,
+  type MembersFile,
+} from "../../../src/io/wire/members.ts"
 import { type Scheduler, virtualScheduler } from "./clock.ts"
 import { type MemberRelease, TODAY } from "./member-release.ts"
 import { simulatedNetwork, type SimulatedNetwork } from "./network.ts"
@@ -170,7 +174,7 @@ class Simulation implements World, ProfileWorld {
     this.#crypto = { ...crypto, randomBytes }
     this.#founders = foundersOf(options.voters, learners)
     for (const _ of this.#founders.members) {
-      this.arrive().disk.openStorage().bootstrap(emptyLog(this.#founders))
+      this.arrive().disk.openStorage().bootstrap(founderRaftState(this.#founders))
     }
   }
 
@@ -194,13 +198,13 @@ class Simulation implements World, ProfileWorld {
     const at = -(this.#alone += 1)
     const founders = { clusterId: "a1".repeat(16), members: [founderOf(at, "voter")] }
     const profile = this.#profile(at, identityOf(at), founders)
-    profile.disk.openStorage().bootstrap(emptyLog(founders))
+    profile.disk.openStorage().bootstrap(founderRaftState(founders))
     return profile
   }
 
   #profile(at: number, identity: Identity, founders: MembersFile): Profile {
     const { clocks, courierSurvives, lastResort, real = true } = this.#options
-    const { fallback = "proof", idleLimitMs = 0, pacing = PACING } = this.#options
+    const { fallback = "proof", idleLimitMs = 0, pacing = DEFAULT_RAFT_TIMING } = this.#options
     for (const from of [0, KEY_BYTES]) this.watch.madeKey?.(secretOf(at).subarray(from))
     const profile: Profile = new Profile(this, {
       at,

@@ -12,7 +12,12 @@ import type {
   InternalAxiosRequestConfig,
 } from "axios"
 
-import { authorizationOf, requestHeaders, type TokenToSend, wantsProof } from "#http/authorization"
+import {
+  authorizationHeaderValue,
+  requestHeaders,
+  type TokenToSend,
+  wantsNewDpopProof,
+} from "#http/authorization"
 import { isReadOnce } from "#http/fetch"
 import { RejectedTokens } from "#http/rejected-tokens"
 import { oldPackageError, quote, usageError } from "#base/errors"
@@ -98,13 +103,16 @@ export function attachSession(
     if (config === undefined || error.response?.status !== 401) throw error
     const refused = signed.get(config.headers)
     // One of the application's interceptors may have set other credentials since.
-    if (refused === undefined || config.headers.get("Authorization") !== authorizationOf(refused))
+    if (
+      refused === undefined ||
+      config.headers.get("Authorization") !== authorizationHeaderValue(refused)
+    )
       throw error
     const { headers, status } = error.response
     // Use an instance with the same settings but no interceptors, so that the application's
     // interceptors see the request and its response only once.
     const again = (): Promise<AxiosResponse> => instance.create().request(config)
-    if (!isReadOnce(config.data) && wantsProof(refused, status, challengeOf(headers))) {
+    if (!isReadOnce(config.data) && wantsNewDpopProof(refused, status, challengeOf(headers))) {
       sign(config, refused, { headers: pairsOf(headers) })
       return again()
     }

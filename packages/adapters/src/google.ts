@@ -7,7 +7,7 @@
 import { AuthClient } from "google-auth-library"
 
 import { oldPackageError } from "#base/errors"
-import { authorizationOf } from "#http/authorization"
+import { authorizationHeaderValue } from "#http/authorization"
 import { isReadOnce } from "#http/fetch"
 import { RejectedTokens } from "#http/rejected-tokens"
 import type { Session, Token } from "#api/types"
@@ -62,7 +62,9 @@ export class SessionAuthClient extends AuthClient {
   }
 
   #headers(token: Token): Headers {
-    return this.addSharedMetadataHeaders(new Headers({ authorization: authorizationOf(token) }))
+    return this.addSharedMetadataHeaders(
+      new Headers({ authorization: authorizationHeaderValue(token) }),
+    )
   }
 }
 

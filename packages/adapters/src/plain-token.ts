@@ -3,7 +3,7 @@
  * bound to a key, because every API would reject it without a proof.
  */
 
-import { isBound, type TokenToSend } from "#http/authorization"
+import { isDpopBound, type TokenToSend } from "#http/authorization"
 import { usageError } from "#base/errors"
 
 /**
@@ -12,7 +12,7 @@ import { usageError } from "#base/errors"
  * @throws QuorateError `USAGE` if the token is sender-constrained (DPoP).
  */
 export function plainToken<T extends TokenToSend>(token: T): T {
-  if (!isBound(token)) return token
+  if (!isDpopBound(token)) return token
   const message =
     "this login's tokens are bound to a key (DPoP), and this library cannot create DPoP proofs"
   throw usageError("USAGE", message, "use `session.fetch`, or log in without `dpop`")

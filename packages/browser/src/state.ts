@@ -7,7 +7,7 @@ import type { StageStatus } from "#api/describe"
 import { tokenFromJson } from "#plugin/gateway-client"
 import { isOlder, type TokenVersion } from "#plugin/tokens"
 import {
-  fields,
+  checkIsObject,
   finite,
   flag,
   listOf,
@@ -82,7 +82,7 @@ export function isValid(token: Token | null): token is Token {
  * Returns `state` after an event from the gateway. An older token, which a gateway may send when it
  * has just started, doesn't replace a valid one.
  */
-export function stateAfter(state: State, event: string, value: unknown): State {
+export function applyGatewayEvent(state: State, event: string, value: unknown): State {
   if (event === "token") {
     const token = tokenInEvent(value)
     const isStale = token !== null && isValid(state.token) && isOlder(token, state.token)
@@ -98,7 +98,7 @@ export function stateAfter(state: State, event: string, value: unknown): State {
     }
   }
   if (event !== "member") return state
-  const { connected, id } = fields(value, event)
+  const { connected, id } = checkIsObject(value, event)
   const members = state.status.members.map((one) =>
     one.id === id ? { ...one, connected: connected === true } : one,
   )
@@ -153,7 +153,7 @@ const status = shape<Status>({
 })
 
 function statusInEvent(value: unknown): Status {
-  const from = fields(value, "status")
+  const from = checkIsObject(value, "status")
   const [since, expiresAt, stopsAt] = [from["since"], from["expires_at"], from["stops_at"]].map(
     (seconds) => (typeof seconds === "number" ? seconds * 1_000 : seconds),
   )

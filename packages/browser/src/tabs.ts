@@ -5,7 +5,7 @@
  * lock from it.
  */
 
-import { between } from "#base/random"
+import { randomBetween } from "#base/random"
 import { type Demand, isOlder } from "#plugin/tokens"
 import type { GatewayLink } from "./gateway-connection.ts"
 import type { State } from "./state.ts"
@@ -30,7 +30,7 @@ type Message =
   | { readonly type: "demand"; readonly demand: Demand }
   | { readonly type: "used" }
 
-export interface Tab {
+export interface TabCallbacks {
   /** Called when this tab begins to lead. Opens the connection to the gateway. */
   readonly lead: () => GatewayLink
   readonly heard: (state: State) => void
@@ -43,9 +43,9 @@ type Channel = InstanceType<typeof BroadcastChannel>
 /** Pages have a document, but workers don't. */
 declare const document: EventTarget & { readonly visibilityState: "visible" | "hidden" }
 
-export class Tabs {
+export class TabCoordinator {
   readonly #name: string
-  readonly #tab: Tab
+  readonly #tab: TabCallbacks
   readonly #closed = new AbortController()
   readonly #channel: Channel | null
   #link: GatewayLink | null = null
@@ -56,7 +56,7 @@ export class Tabs {
   #thaw: () => void = () => {}
   #silence: ReturnType<typeof setTimeout> | undefined
 
-  constructor(name: string, tab: Tab) {
+  constructor(name: string, tab: TabCallbacks) {
     this.#name = name
     this.#tab = tab
     // Only `https:` pages and pages of this machine have locks. On other pages each tab has its own
@@ -164,7 +164,7 @@ export class Tabs {
   #checkLeader(): void {
     if (this.#link !== null || this.#silence !== undefined) return
     this.#say({ type: "hello" })
-    const ms = between(Math.random, SILENCE_MS.min, SILENCE_MS.max)
+    const ms = randomBetween(Math.random, SILENCE_MS.min, SILENCE_MS.max)
     const dueAt = Date.now() + ms
     this.#silence = setTimeout(() => {
       this.#silence = undefined

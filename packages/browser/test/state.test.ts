@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test, vi } from "vitest"
 
-import { FIRST_STATE, stateAfter } from "../src/state.ts"
+import { FIRST_STATE, applyGatewayEvent } from "../src/state.ts"
 
 /** The gateway's clock says 9,000 s, so the token may be refreshed in 20 s. */
 const SENT = {
@@ -23,7 +23,7 @@ test.each([
   vi.useFakeTimers({ toFake: ["Date"], now: 1_000 })
   onTestFinished(() => void vi.useRealTimers())
 
-  expect(stateAfter(FIRST_STATE, "token", { ...SENT, unmet }).token).toEqual({
+  expect(applyGatewayEvent(FIRST_STATE, "token", { ...SENT, unmet }).token).toEqual({
     accessToken: "a",
     tokenType: "Bearer",
     epoch: 1,

@@ -1,11 +1,11 @@
 /** Finds out whether adopted programs reach their gateway, for `status` and `doctor`. */
 
 import { shellWord } from "#base/typed"
-import { adoptedPrograms, givenBack } from "../../gateway/src/adopted.ts"
+import { adoptedPrograms, readLoginReleaseNote } from "../../gateway/src/adopted.ts"
 import type { GatewayIdentity } from "../../gateway/src/gateway-proof.ts"
-import { gatewaysIn } from "../../gateway/src/other-ports.ts"
-import { askGateway, currentAddress, strangerText } from "../../gateway/src/user-gateway.ts"
-import { commandFor } from "../../gateway/src/user-logins.ts"
+import { gatewayUrlsInFiles } from "../../gateway/src/other-ports.ts"
+import { identifyGateway, currentAddress, portTakenText } from "../../gateway/src/user-gateway.ts"
+import { cliPrefixForProfile } from "../../gateway/src/user-logins.ts"
 import { openProfileDirectory } from "#internal/io/machine/profile"
 import type { ClusterStatus } from "#api/types"
 import type { JsonObject } from "#internal/session/json"
@@ -24,13 +24,13 @@ export async function programStates(profile: string): Promise<readonly ProgramSt
   const directory = openProfileDirectory(profile)
   const answers = new Map<string, Promise<GatewayIdentity>>()
   const ask = (gateway: string): Promise<GatewayIdentity> => {
-    const answer = answers.get(gateway) ?? askGateway(gateway)
+    const answer = answers.get(gateway) ?? identifyGateway(gateway)
     answers.set(gateway, answer)
     return answer
   }
   return Promise.all(
     adoptedPrograms(directory).map(async ({ client, file }) => {
-      const [gateway = currentAddress()] = file === null ? [] : gatewaysIn([file])
+      const [gateway = currentAddress()] = file === null ? [] : gatewayUrlsInFiles([file])
       return { name: file ?? client, gateway, answers: await ask(gateway) }
     }),
   )
@@ -41,8 +41,8 @@ function programsProblem(profile: string, states: readonly ProgramState[]): stri
   const without = states.find(({ answers }) => answers !== "own")
   if (without === undefined) return null
   const { answers, gateway } = without
-  if (answers === "stranger") return strangerText(gateway)
-  return `No gateway runs at ${gateway}, so these programs get no new tokens. Run \`${commandFor(profile)} up\`.`
+  if (answers === "stranger") return portTakenText(gateway)
+  return `No gateway runs at ${gateway}, so these programs get no new tokens. Run \`${cliPrefixForProfile(profile)} up\`.`
 }
 
 export function programsCheck(profile: string, states: readonly ProgramState[]): readonly Check[] {
@@ -62,10 +62,10 @@ export function programsJson(states: readonly ProgramState[]): JsonObject {
 }
 
 /** Says which program has taken the login back, if there was no other login since. */
-export function givenBackText(profile: string, { epoch, stage }: ClusterStatus): string | null {
-  const given = givenBack(openProfileDirectory(profile).gatewayClients)
+export function releasedLoginText(profile: string, { epoch, stage }: ClusterStatus): string | null {
+  const given = readLoginReleaseNote(openProfileDirectory(profile).gatewayClients)
   if (stage !== "relogin" || given?.epoch !== epoch) return null
-  const again = `${commandFor(profile)} adopt ${shellWord(given.file)}`
+  const again = `${cliPrefixForProfile(profile)} adopt ${shellWord(given.file)}`
   return `No login: it was given back to ${given.file}.\nTo share it again: ${again}`
 }
 

@@ -10,14 +10,14 @@ import { remoteLogins } from "../../mcp/src/login-folder.ts"
 import {
   defaultProfileDirectory,
   loginDirectory,
-  namedDirectory,
+  resolveUserPath,
 } from "#internal/io/machine/profile"
 import { packageVersion } from "#internal/io/machine/version"
 import type { Context } from "./context.ts"
-import { usage } from "./failure.ts"
-import { mcpCommand } from "./mcp-arguments.ts"
+import { cliUsageError } from "./failure.ts"
+import { mcpLoginCommandText } from "./mcp-arguments.ts"
 import type { Output } from "./terminal/output.ts"
-import { folded } from "./terminal/text.ts"
+import { wrapTerminalText } from "./terminal/text.ts"
 import { addAdoptCommand, addGatewayCommand } from "./commands/gateway/options.ts"
 import { addDeviceCommands } from "./commands/devices/options.ts"
 import { addLoginCommands } from "./commands/login/options.ts"
@@ -25,9 +25,9 @@ import { addMcpCommand } from "./commands/mcp/options.ts"
 import { addRepairCommands } from "./commands/repair/options.ts"
 import { addShellCommands } from "./commands/shell/options.ts"
 import { addReset, addUpAndDown } from "./commands/up/options.ts"
-import { addUseCommands } from "./commands/basic/options.ts"
+import { addBasicCommands } from "./commands/basic/options.ts"
 import { shortHelp } from "./short-help.ts"
-import { type StoreChoice, storeOf } from "./store.ts"
+import { type StoreChoice, resolveFleetOptions } from "./store.ts"
 import { commandNamed, usageErrorOf } from "./usage.ts"
 
 /** Chats and word processors turn the two hyphens before an option into one long dash. */
@@ -51,7 +51,7 @@ export async function runProgram(
   const isAll = argv[at] === "help" && argv[at + 1] === "all"
   if (isAll) argv.splice(at, 2, "--help")
   let help = ""
-  const program = commandLine(output, signal, (text) => void (help += text), !isAll)
+  const program = buildCommandParser(output, signal, (text) => void (help += text), !isAll)
   if (argv[at] === "help") {
     // `help mcp login` means `mcp login --help`. Commander's own `help` reads only one word.
     argv.splice(at, 1)
@@ -68,7 +68,7 @@ export async function runProgram(
       const text = help
         .trimEnd()
         .replaceAll(/^\S.*(?:\n\S.*)*/gm, (paragraph) =>
-          folded(output.prose(paragraph.replaceAll("\n", " ")), output.columns),
+          wrapTerminalText(output.prose(paragraph.replaceAll("\n", " ")), output.columns),
         )
       if (text !== "") output.answer({ text }, text)
       return
@@ -91,7 +91,7 @@ function commandAt(argv: readonly string[]): number {
  * @param writeHelp - gets the help in pieces.
  * @param isShort - whether `--help` prints only the most important commands.
  */
-export function commandLine(
+export function buildCommandParser(
   output: Output,
   signal: AbortSignal,
   writeHelp: (text: string) => void,
@@ -101,14 +101,14 @@ export function commandLine(
   let command = ""
   const context = (): Context => {
     const options = program.opts<StoreChoice>()
-    const store = storeOf(options, command) ?? undefined
+    const store = resolveFleetOptions(options, command) ?? undefined
     const { account } = options
     const remote = remoteLogins().find(({ name }) => name === account)
     const profile = store === undefined ? (remote?.profile ?? profileOf(options)) : ""
-    const login = remote && mcpCommand("login", remote.asked)
+    const login = remote && mcpLoginCommandText("login", remote.asked)
     // A login at an MCP server has its own client and redirect address.
     if (login !== undefined && command === "login")
-      throw usage(`${account} is an MCP server`, `run: ${login}`)
+      throw cliUsageError(`${account} is an MCP server`, `run: ${login}`)
     if (account !== undefined) output.nameLogin(account, login)
     return { output, signal, store, profile }
   }
@@ -147,7 +147,7 @@ export function commandLine(
   addVersion(program, output)
   addUpAndDown(program, context)
   addLoginCommands(program, context)
-  addUseCommands(program, context)
+  addBasicCommands(program, context)
   addGatewayCommand(program, context)
   addAdoptCommand(program, context)
   addMcpCommand(program, context)
@@ -195,13 +195,13 @@ function profileOf(options: StoreChoice): string {
   if (account !== undefined) {
     const named = loginDirectory(account)
     if (named !== null) return named
-    throw usage(
+    throw cliUsageError(
       "--account must be a short name (letters, digits and - _ . @) or the name of a login that exists",
       "see: quorate logins",
     )
   }
   const environment = process.env["QUORATE_PROFILE"] ?? ""
   const path = options.profile ?? (environment === "" ? defaultProfileDirectory() : environment)
-  if (path === "") throw usage("--profile must be the path of a directory")
-  return namedDirectory(path)
+  if (path === "") throw cliUsageError("--profile must be the path of a directory")
+  return resolveUserPath(path)
 }

@@ -25,7 +25,7 @@ export interface Context {
  * and what was typed. Commander's last argument, the command itself, is left out, because the
  * function may have further parameters for other callers.
  */
-export function loadedAction<Name extends string>(
+export function lazyCommandAction<Name extends string>(
   context: () => Context,
   load: () => Promise<Record<Name, (context: Context, ...typed: never[]) => Promise<void> | void>>,
   name: Name,
@@ -34,7 +34,7 @@ export function loadedAction<Name extends string>(
 }
 
 /** Resolves when `signal` is aborted. */
-export function abortOf(signal: AbortSignal): Promise<void> {
+export function waitForAbort(signal: AbortSignal): Promise<void> {
   if (signal.aborted) return Promise.resolve()
   return new Promise((resolve) => {
     signal.addEventListener("abort", () => resolve(), { once: true })

@@ -18,12 +18,12 @@ import type { Output } from "./terminal/output.ts"
  * A request from the command line. What the program writes to stdin is read later, when the request
  * is answered.
  */
-export type Ask =
+export type CredentialRequest =
   | { readonly tool: "kubectl" }
   | { readonly tool: "aws"; readonly roleArn: string }
   | { readonly tool: "git" | "docker"; readonly host: string; readonly action: string }
 
-export interface Answer {
+export interface CredentialResponse {
   readonly value: JsonValue
   /** The response in the program's own format. */
   readonly text: string
@@ -34,22 +34,27 @@ export interface Answer {
 /**
  * The token must stay valid for this much longer, in ms, so that the program has time to use it.
  */
-export const LIFE_MS = 10_000
+export const CREDENTIAL_MIN_TTL_MS = 10_000
 
 /**
  * Returns how much longer the token must stay valid for this program, in ms. git and Docker ask
  * only once for work that may take long.
  */
-export function lifeFor({ tool }: Ask, login: StoredLogin | null): number {
+export function credentialMinTtlMs({ tool }: CredentialRequest, login: StoredLogin | null): number {
   const isLong = tool === "git" || tool === "docker"
-  return Math.max(LIFE_MS, isLong ? (login?.token?.halfLifeMs ?? 0) : 0)
+  return Math.max(CREDENTIAL_MIN_TTL_MS, isLong ? (login?.token?.halfLifeMs ?? 0) : 0)
 }
 
 const ROLE = /^arn:aws[a-z-]*:iam::\d{12}:role\/[\w+=,.@/-]+$/
 const HOST = /^[\w.-]+(?::\d{1,5})?$|^\[[\da-f:]+\](?::\d{1,5})?$/i
 
 /** Returns null for an unknown request. */
-export function askOf([tool, subject = "", action, ...rest]: readonly string[]): Ask | null {
+export function parseCredentialRequest([
+  tool,
+  subject = "",
+  action,
+  ...rest
+]: readonly string[]): CredentialRequest | null {
   if (rest.length > 0) return null
   if (tool === "kubectl") return subject === "" ? { tool } : null
   if (tool === "aws") {
@@ -60,7 +65,7 @@ export function askOf([tool, subject = "", action, ...rest]: readonly string[]):
 }
 
 /** False if the program only reports something and expects no credentials. */
-export function wantsToken(ask: Ask): boolean {
+export function wantsToken(ask: CredentialRequest): boolean {
   return !("action" in ask) || ask.action === "get"
 }
 
@@ -76,7 +81,9 @@ export function credentialOf({ expiresAt, idToken }: IdToken): Credential {
  *
  * @throws QuorateError `AWS_REFUSED`, `AWS_UNAVAILABLE`.
  */
-export type Reply = (token: Credential) => Promise<Answer | null> | Answer
+export type CredentialResponder = (
+  token: Credential,
+) => Promise<CredentialResponse | null> | CredentialResponse
 
 /**
  * Reads the program's input, which is possible only once.
@@ -84,7 +91,10 @@ export type Reply = (token: Credential) => Promise<Answer | null> | Answer
  * @returns a function that answers with a token, or the response itself if the program asks for a
  *   host that gets no token.
  */
-export function replyTo(ask: Ask, username?: string): Reply | Answer {
+export function prepareCredentialResponse(
+  ask: CredentialRequest,
+  username?: string,
+): CredentialResponder | CredentialResponse {
   switch (ask.tool) {
     case "kubectl":
       return execCredential
@@ -99,16 +109,19 @@ export function replyTo(ask: Ask, username?: string): Reply | Answer {
   }
 }
 
-export function printAnswer(output: Output, { isFault = false, text, value }: Answer): void {
+export function printAnswer(
+  output: Output,
+  { isFault = false, text, value }: CredentialResponse,
+): void {
   if (isFault) output.markFaulty()
   output.answer(value, text)
 }
 
-function json(value: JsonValue): Answer {
+function json(value: JsonValue): CredentialResponse {
   return { value, text: JSON.stringify(value) }
 }
 
-function execCredential({ accessToken, expiresAt }: Credential): Answer {
+function execCredential({ accessToken, expiresAt }: Credential): CredentialResponse {
   // The version in which the program asked. Java's client doesn't name one, so it gets the version
   // in our own help.
   const asked = /client\.authentication\.k8s\.io\/v1(?:beta1)?(?=")/.exec(
@@ -121,7 +134,7 @@ function execCredential({ accessToken, expiresAt }: Credential): Answer {
   })
 }
 
-async function awsProcess(roleArn: string, token: Credential): Promise<Answer | null> {
+async function awsProcess(roleArn: string, token: Credential): Promise<CredentialResponse | null> {
   const { assumeRole } = await import("#internal/io/oauth/sts")
   const { followProxyVariables } = await import("#http/proxy")
   // The script that started the command may have its own copy of `proxy.ts`. The copy that is
@@ -158,8 +171,11 @@ function usernameFor(host: string): string {
 /** Git and Docker send only a few lines. */
 const QUESTION_BYTES_MAX = 65_536
 
-function gitCredential(host: string, username = usernameFor(host)): Reply | Answer {
-  const request = gitRequest()
+function gitCredential(
+  host: string,
+  username = usernameFor(host),
+): CredentialResponder | CredentialResponse {
+  const request = readGitCredentialRequest()
   const name = request["host"]?.toLowerCase() ?? ""
   const isPrivate = request["protocol"] === "https" || isLoopback(name.replace(/:\d+$/, ""))
   // After an empty response git asks the next helper, or the user.
@@ -181,14 +197,17 @@ function question(): string {
 }
 
 /** Parses the `key=value` lines that git writes. */
-export function gitRequest(): Readonly<Record<string, string | undefined>> {
+export function readGitCredentialRequest(): Readonly<Record<string, string | undefined>> {
   const lines = question().split("\n")
   return Object.fromEntries(
     lines.map((line) => [line.split("=", 1)[0] ?? "", line.slice(line.indexOf("=") + 1)]),
   )
 }
 
-function dockerCredential(host: string, username = usernameFor(host)): Reply | Answer {
+function dockerCredential(
+  host: string,
+  username = usernameFor(host),
+): CredentialResponder | CredentialResponse {
   const server = question().trim()
   const askedHost = server.replace(/^https?:\/\//, "").replace(/\/.*/s, "")
   if (askedHost.toLowerCase() !== host) {

@@ -6,7 +6,7 @@
  * the time.
  */
 
-import { tooOldNode } from "#internal/io/machine/node-version"
+import { nodeVersionProblem } from "#internal/io/machine/node-version"
 
 // Other users can read the arguments of a process. A ticket or token among them gives access to the
 // login, so such arguments are overwritten before anything else is loaded. Other arguments stay,
@@ -17,7 +17,7 @@ if (process.argv.some((word) => /^(?:(?:join|up)$|--rejected)/.test(word)))
 /** How long the process may go on after its command has ended, in ms. */
 const LAST_MS = 3_000
 
-const problem = tooOldNode()
+const problem = nodeVersionProblem()
 if (problem !== null) {
   process.stderr.write(
     `quorate: ${problem}\nhint: install a newer one from nodejs.org, or the quorate executable, which needs no Node\n`,

@@ -13,7 +13,7 @@ export const ENDING_SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP", "SIGBREAK"] as con
 export type EndingSignal = (typeof ENDING_SIGNALS)[number]
 
 /** The label of each launch agent on macOS begins with this. */
-export const AGENT = "dev.quorate."
+export const LAUNCH_AGENT_PREFIX = "dev.quorate."
 
 /** Thrown by a command that was ended by a signal. */
 export class Interrupted extends Error {
@@ -60,6 +60,6 @@ export function exitCodeOf(error: unknown): number {
   if (!isQuorateError(error)) return CODE_OF_KIND.internal
   // launchd restarts every program that doesn't end with 0. It gives an agent its label in this
   // variable.
-  const isAgent = process.env["XPC_SERVICE_NAME"]?.startsWith(AGENT) === true
+  const isAgent = process.env["XPC_SERVICE_NAME"]?.startsWith(LAUNCH_AGENT_PREFIX) === true
   return isAgent && failsAgainAfterRestart(error) ? 0 : CODE_OF_KIND[error.kind]
 }

@@ -6,11 +6,18 @@
 import { realpathSync } from "node:fs"
 import { relative } from "node:path"
 
-import { attempt, codeOf, isQuorateError, quote, QuorateError, usageError } from "#base/errors"
+import {
+  tryOrNull,
+  errorCodeOrNull,
+  isQuorateError,
+  quote,
+  QuorateError,
+  usageError,
+} from "#base/errors"
 import { shellWord } from "#base/typed"
-import { forCommand } from "../../gateway/src/command-words.ts"
+import { rewriteHintForCli } from "../../gateway/src/command-words.ts"
 import { Interrupted } from "./exit.ts"
-import { loginIn } from "./nearby-login.ts"
+import { findProfileSubfolder } from "./nearby-login.ts"
 
 /** With `--json`, the last line of stdout has this object as `error`. */
 interface PrintedFailure {
@@ -20,13 +27,13 @@ interface PrintedFailure {
 }
 
 /** Returns what is printed of an error. */
-export function printedFailure(thrown: unknown): PrintedFailure {
-  const error = tooManyFiles(thrown) ?? thrown
+export function describeFailure(thrown: unknown): PrintedFailure {
+  const error = asTooManyFilesError(thrown) ?? thrown
   if (isQuorateError(error)) {
     const { code, message } = error
     // A command with a hint of its own doesn't look for a login.
     const isUsual = code === "NOT_INITIALIZED" && error.hint?.startsWith("call ") === true
-    const near = isUsual ? loginIn(currentFolder()) : null
+    const near = isUsual ? findProfileSubfolder(currentFolder()) : null
     const hint =
       near === null
         ? error.hint
@@ -34,14 +41,14 @@ export function printedFailure(thrown: unknown): PrintedFailure {
     return {
       code,
       message,
-      hint: hint === undefined ? null : hintWithInstallPlace(forCommand(hint)),
+      hint: hint === undefined ? null : hintWithInstallPlace(rewriteHintForCli(hint)),
     }
   }
   if (error instanceof Interrupted) {
     return { code: "INTERRUPTED", message: error.message, hint: null }
   }
   const isError = error instanceof Error
-  const systemCode = isError ? codeOf(error) : null
+  const systemCode = isError ? errorCodeOrNull(error) : null
   return {
     code: "INTERNAL",
     message: `internal error: ${isError ? error.name : typeof error}${systemCode === null ? "" : ` (${systemCode})`}`,
@@ -50,7 +57,7 @@ export function printedFailure(thrown: unknown): PrintedFailure {
 }
 
 /** Returns the root if the current folder was removed, because Node throws an error then. */
-const currentFolder = (): string => attempt(() => process.cwd()) ?? "/"
+const currentFolder = (): string => tryOrNull(() => process.cwd()) ?? "/"
 
 /**
  * A package that the command needs has to be installed next to the command. Plain `npm install`
@@ -59,7 +66,7 @@ const currentFolder = (): string => attempt(() => process.cwd()) ?? "/"
 function hintWithInstallPlace(hint: string): string {
   const [, typed = ""] = process.argv
   // The file may have been replaced while the command was running.
-  const program = attempt(() => realpathSync(typed)) ?? typed
+  const program = tryOrNull(() => realpathSync(typed)) ?? typed
   const place = /^(.*)[/\\]node_modules[/\\]quorate[/\\]/.exec(program)?.[1]
   const isGlobal = place !== undefined && relative(place, currentFolder()).startsWith("..")
   return isGlobal ? hint.replace("npm install", "npm install --global") : hint
@@ -69,7 +76,7 @@ function hintWithInstallPlace(hint: string): string {
  * Returns a clear error if the process has too many open files, whatever it was doing, otherwise
  * null.
  */
-export function tooManyFiles(error: unknown): QuorateError | null {
+export function asTooManyFilesError(error: unknown): QuorateError | null {
   for (let at = error; at instanceof Error; at = at.cause) {
     if (!("code" in at) || (at.code !== "EMFILE" && at.code !== "ENFILE")) continue
     return new QuorateError("STORE_UNUSABLE", "store", `too many files are open (${at.code})`, {
@@ -81,7 +88,7 @@ export function tooManyFiles(error: unknown): QuorateError | null {
 }
 
 /** Returns where an unexpected error was thrown, without its text. */
-export function framesOf(error: unknown): string {
+export function stackFramesText(error: unknown): string {
   const stack = error instanceof Error ? (error.stack ?? "") : ""
   return stack
     .split("\n")
@@ -90,6 +97,6 @@ export function framesOf(error: unknown): string {
 }
 
 /** An error for wrong use of the command line. Its exit code is 2. */
-export function usage(message: string, hint?: string): QuorateError {
+export function cliUsageError(message: string, hint?: string): QuorateError {
   return usageError("USAGE", message, hint)
 }

@@ -8,7 +8,7 @@ import type { StoredLogin } from "#internal/session/profile/cached-token"
 import { credential } from "./commands/basic/credential.ts"
 import { status } from "./commands/basic/status.ts"
 import { token } from "./commands/basic/token.ts"
-import type { PlainCommand } from "./plain-command.ts"
+import type { FastPathCommand } from "./plain-command.ts"
 import { runCommand } from "./run-command.ts"
 
 /**
@@ -16,7 +16,7 @@ import { runCommand } from "./run-command.ts"
  * @returns the exit code. Never throws.
  */
 export function runPlainCommand(
-  { account, json, name, options, profile, words }: PlainCommand,
+  { account, json, name, options, profile, words }: FastPathCommand,
   stored: StoredLogin | null,
 ): Promise<number> {
   return runCommand(json, async (output, signal) => {

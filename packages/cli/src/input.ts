@@ -6,13 +6,13 @@
 import { accessSync, closeSync, constants, fstatSync, openSync } from "node:fs"
 import { addAbortSignal } from "node:stream"
 
-import { attempt, codeOf, QuorateError } from "#base/errors"
+import { tryOrNull, errorCodeOrNull, QuorateError } from "#base/errors"
 import { parseClientSecret } from "#oauth/client-secret"
 import { decodeText } from "#oauth/text"
 import { permissionsHint } from "#internal/io/machine/disk-modes"
-import { namedDirectory } from "#internal/io/machine/profile"
+import { resolveUserPath } from "#internal/io/machine/profile"
 import { readWithin } from "#files/read-within"
-import { usage } from "./failure.ts"
+import { cliUsageError } from "./failure.ts"
 
 /**
  * A token response has a few kilobytes, so a file that is longer than this must be the wrong one.
@@ -88,12 +88,15 @@ async function readStdin(
 
 export function readFile(option: string, named: string, isSecret = false): string {
   // A shell leaves the tilde in `--import=~/x` as it is.
-  const path = named.startsWith("~") ? namedDirectory(named) : named
+  const path = named.startsWith("~") ? resolveUserPath(named) : named
   try {
     const descriptor = openSync(path, "r")
     try {
       if (isSecret && isOpenByMistake(path, fstatSync(descriptor).mode))
-        throw usage(`${option}: ${path} is accessible to other users`, permissionsHint(path, "600"))
+        throw cliUsageError(
+          `${option}: ${path} is accessible to other users`,
+          permissionsHint(path, "600"),
+        )
       const bytes = readWithin(descriptor, BYTES_MAX)
       if (bytes === null) throw inputTooLong(option)
       return decodeText(bytes)
@@ -102,8 +105,11 @@ export function readFile(option: string, named: string, isSecret = false): strin
     }
   } catch (error) {
     if (error instanceof QuorateError) throw error
-    const code = codeOf(error) ?? "unknown"
-    throw usage(`${option}: ${path} cannot be read (${code})`, "specify a file, or - for stdin")
+    const code = errorCodeOrNull(error) ?? "unknown"
+    throw cliUsageError(
+      `${option}: ${path} cannot be read (${code})`,
+      "specify a file, or - for stdin",
+    )
   }
 }
 
@@ -113,7 +119,7 @@ export function readFile(option: string, named: string, isSecret = false): strin
  */
 function isOpenByMistake(path: string, mode: number): boolean {
   if (process.getuid === undefined || (mode & 0o007) === 0 || (mode & 0o222) === 0) return false
-  return attempt(() => accessSync(path, constants.W_OK)) !== null
+  return tryOrNull(() => accessSync(path, constants.W_OK)) !== null
 }
 
 /**
@@ -122,13 +128,13 @@ function isOpenByMistake(path: string, mode: number): boolean {
  * @throws QuorateError kind `usage`.
  */
 export function readSecret(option: string, path: string, clientId: string): string {
-  return secretIn(readFile(option, path, true), `${option}: ${path}`, clientId)
+  return clientSecretFromText(readFile(option, path, true), `${option}: ${path}`, clientId)
 }
 
 /** @param source names the text in a message. @throws QuorateError kind `usage`. */
-export function secretIn(text: string, source: string, clientId: string): string {
+export function clientSecretFromText(text: string, source: string, clientId: string): string {
   const secret = parseClientSecret(text, clientId)
-  if (!secret.ok) throw usage(`${source} ${secret.problem}`, secret.hint)
+  if (!secret.ok) throw cliUsageError(`${source} ${secret.problem}`, secret.hint)
   return secret.value
 }
 
@@ -137,18 +143,19 @@ export function secretIn(text: string, source: string, clientId: string): string
  *
  * @throws QuorateError `USAGE`.
  */
-export function parametersIn(
+export function parseNameValueOptions(
   option: string,
   texts: readonly string[] = [],
 ): Readonly<Record<string, string>> {
   const pairs = texts.map((text) => {
     const at = text.indexOf("=")
-    if (at < 1) throw usage(`${option} must be NAME=VALUE`, `for instance: ${option} audience=api`)
+    if (at < 1)
+      throw cliUsageError(`${option} must be NAME=VALUE`, `for instance: ${option} audience=api`)
     return [text.slice(0, at), text.slice(at + 1)] as const
   })
   return Object.fromEntries(pairs)
 }
 
 function inputTooLong(option: string): QuorateError {
-  return usage(`${option}: longer than ${BYTES_MAX} bytes`)
+  return cliUsageError(`${option}: longer than ${BYTES_MAX} bytes`)
 }

@@ -11,8 +11,8 @@ import type { ClientAuthentication } from "#oauth/types"
 import type { RemoteLoginOptions } from "../../mcp/src/log-in.ts"
 import type { OwnClient } from "../../mcp/src/login-folder.ts"
 import type { RedirectChoice } from "../../mcp/src/redirect-ports.ts"
-import { usage } from "./failure.ts"
-import { parametersIn, readFile } from "./input.ts"
+import { cliUsageError } from "./failure.ts"
+import { parseNameValueOptions, readFile } from "./input.ts"
 import { keyLocationOf } from "./terminal/key-text.ts"
 
 export interface McpCommandOptions {
@@ -39,7 +39,7 @@ export interface McpCommandOptions {
   readonly transport?: string
 }
 
-export interface Remote {
+export interface McpRemoteConfig {
   /**
    * Null if there is no login: either the user's own `Authorization` header goes with every
    * request, or the connection isn't encrypted.
@@ -56,7 +56,7 @@ const NO_LIMIT = "a request waits as long as the client does"
 const NO_PING = "if the server ends the session, a new one starts automatically"
 
 /** Options of mcp-remote that are accepted without effect, and what quorate does instead. */
-export const NEEDLESS: Readonly<Record<string, string>> = {
+export const IGNORED_MCP_REMOTE_OPTIONS: Readonly<Record<string, string>> = {
   "--enable-proxy": "HTTPS_PROXY and NO_PROXY are always used",
   "--auth-timeout <seconds>": "you have five minutes to log in",
   "--keep-alive": NO_PING,
@@ -69,7 +69,7 @@ export const NEEDLESS: Readonly<Record<string, string>> = {
 }
 
 /** Options of mcp-remote that are rejected, and what to do instead. */
-export const REFUSED: Readonly<Record<string, string>> = {
+export const REJECTED_MCP_REMOTE_OPTIONS: Readonly<Record<string, string>> = {
   "--client-credentials": "quorate manages user logins; a service can request its own token",
   "--token-endpoint <url>": "it belongs to --client-credentials, which is not supported",
   "--use-id-token": "an MCP server needs the access token. To send another token, use --header",
@@ -80,7 +80,7 @@ export const REFUSED: Readonly<Record<string, string>> = {
  * Returns the command that makes the same login. It contains no secrets: the user puts them into a
  * file.
  */
-export function mcpCommand(verb: "join" | "login", login: RedirectChoice): string {
+export function mcpLoginCommandText(verb: "join" | "login", login: RedirectChoice): string {
   const { account, callbackPath, client, host, metadataUrl, parameters = {}, port } = login
   const texts = {
     "--account": account,
@@ -103,24 +103,30 @@ export function mcpCommand(verb: "join" | "login", login: RedirectChoice): strin
 }
 
 /** @throws QuorateError kind `usage` that names the argument. */
-export function remoteOf(
+export function parseMcpArguments(
   address: string,
   port: string | undefined,
   typed: McpCommandOptions,
-): Remote {
+): McpRemoteConfig {
   const url = URL.parse(address)
   if (url === null || !/^https?:$/.test(url.protocol) || url.username !== "")
-    throw usage("the server must be an http(s) URL without a name or password in it", EXAMPLE)
+    throw cliUsageError(
+      "the server must be an http(s) URL without a name or password in it",
+      EXAMPLE,
+    )
   if (/^sse-(?:only|first)$/.test(typed.transport ?? ""))
-    throw usage(
+    throw cliUsageError(
       "--transport: MCP has deprecated SSE",
       "use the server's newer address, which often ends in /mcp",
     )
   if (!/^http-(?:only|first)$/.test(typed.transport ?? "http-only"))
-    throw usage("--transport must be http-only or http-first")
+    throw cliUsageError("--transport must be http-only or http-first")
   const isSafe = url.protocol === "https:" || isLoopback(url.hostname)
   if (!isSafe && typed.allowHttp !== true) {
-    throw usage(`${address} is not encrypted`, "use https:, or --allow-http with a --header")
+    throw cliUsageError(
+      `${address} is not encrypted`,
+      "use https:, or --allow-http with a --header",
+    )
   }
   const headers = headersOf(typed)
   const isOwn = headers.some(([name]) => name === "authorization")
@@ -134,10 +140,12 @@ export function remoteOf(
 }
 
 /** @throws QuorateError kind `usage`, also if there is no login. */
-export function remoteLoginOf(...typed: Parameters<typeof remoteOf>): RemoteLoginOptions {
-  const { login } = remoteOf(...typed)
+export function parseMcpLoginArguments(
+  ...typed: Parameters<typeof parseMcpArguments>
+): RemoteLoginOptions {
+  const { login } = parseMcpArguments(...typed)
   if (login !== null) return login
-  throw usage("this server gets your own Authorization header, so it needs no login")
+  throw cliUsageError("this server gets your own Authorization header, so it needs no login")
 }
 
 const EXAMPLE = "for instance: quorate mcp https://mcp.example/mcp"
@@ -149,16 +157,16 @@ function loginOf(
 ): RemoteLoginOptions {
   const { account, callbackPath, clientMetadataUrl, host, resource } = typed
   if (resource !== undefined && typed.disableResourceParameter === true) {
-    throw usage("--resource and --disable-resource-parameter cannot be combined")
+    throw cliUsageError("--resource and --disable-resource-parameter cannot be combined")
   }
   if (port !== undefined && !(/^\d+$/.test(port) && +port > 0 && +port < 65_536)) {
-    throw usage("the port must be a number from 1 to 65535", EXAMPLE)
+    throw cliUsageError("the port must be a number from 1 to 65535", EXAMPLE)
   }
   if (host !== undefined && !isLoopback(host)) {
-    throw usage("--host must be localhost, 127.0.0.1 or [::1]")
+    throw cliUsageError("--host must be localhost, 127.0.0.1 or [::1]")
   }
   if (callbackPath !== undefined && !/^\/[\x21-\x7e]*$/.test(callbackPath)) {
-    throw usage("--callback-path must begin with /")
+    throw cliUsageError("--callback-path must begin with /")
   }
   return {
     url,
@@ -169,7 +177,7 @@ function loginOf(
     key: keyLocationOf(typed.key),
     metadata: objectOf("--static-oauth-client-metadata", typed.staticOauthClientMetadata),
     metadataUrl: clientMetadataUrl,
-    parameters: parametersIn("--authorize-param", typed.authorizeParam),
+    parameters: parseNameValueOptions("--authorize-param", typed.authorizeParam),
     port: port === undefined ? undefined : Number(port),
     resource: typed.disableResourceParameter === true ? null : resource,
     way: typed.deviceCode === true ? "device" : undefined,
@@ -181,7 +189,7 @@ function clientOf(text: string | undefined): OwnClient | undefined {
   if (info === undefined) return undefined
   const { client_id: clientId, client_secret: secret, token_endpoint_auth_method: method } = info
   if (typeof clientId !== "string" || clientId === "") {
-    throw usage("--static-oauth-client-info has no client_id")
+    throw cliUsageError("--static-oauth-client-info has no client_id")
   }
   const clientAuthentication = METHODS.find((name) => name === method)
   return typeof secret === "string"
@@ -200,7 +208,7 @@ function objectOf(
   const json = text.startsWith("@") ? readFile(option, text.slice(1)) : text
   const object = parseJson(expanded(json))
   if (isJsonObject(object)) return object
-  throw usage(`${option} must be a JSON object, or @FILE with one`)
+  throw cliUsageError(`${option} must be a JSON object, or @FILE with one`)
 }
 
 function headersOf({
@@ -216,7 +224,7 @@ function headersOf({
     const isHeader =
       /^[!#$%&'*+\-.^_`|~0-9a-z]+$/.test(name) && !/[^\t\x20-\x7e\x80-\xff]/.test(value)
     if (at > 0 && isHeader) return [name, value]
-    throw usage('--header must be "Name: value", without line breaks')
+    throw cliUsageError('--header must be "Name: value", without line breaks')
   })
 }
 
@@ -224,7 +232,8 @@ function headersOf({
 function expanded(text: string): string {
   return text.replaceAll(/\$\{(\w+)\}/g, (_, name: string) => {
     const value = process.env[name]
-    if (value === undefined) throw usage(`the environment has no ${name}, but an argument uses it`)
+    if (value === undefined)
+      throw cliUsageError(`the environment has no ${name}, but an argument uses it`)
     return value
   })
 }

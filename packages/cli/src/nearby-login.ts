@@ -6,7 +6,7 @@
 import { existsSync, readdirSync } from "node:fs"
 import { join } from "node:path"
 
-import { attempt } from "#base/errors"
+import { tryOrNull } from "#base/errors"
 
 /** Every profile that was set up has this file. */
 const STATE = "state.db"
@@ -19,8 +19,8 @@ const KEYS = ["key", "keychain"]
 const FOLDERS_MAX = 1_000
 
 /** @returns the name of a folder in `directory`, or null. */
-export function loginIn(directory: string): string | null {
-  const entries = attempt(() => readdirSync(directory, { withFileTypes: true })) ?? []
+export function findProfileSubfolder(directory: string): string | null {
+  const entries = tryOrNull(() => readdirSync(directory, { withFileTypes: true })) ?? []
   const folders = entries.filter((entry) => entry.isDirectory()).slice(0, FOLDERS_MAX)
   const has = (folder: string, file: string): boolean => existsSync(join(directory, folder, file))
   const found = folders.find(({ name }) => has(name, STATE) && KEYS.some((file) => has(name, file)))

@@ -55,7 +55,7 @@ export async function tokenFromProcess(
  * @returns its process ID.
  */
 export function spawnDetached(args: readonly string[], input: string): number | undefined {
-  const [program, ...first] = ownCommand([...process.execArgv, ...FOR_WAITING])
+  const [program, ...first] = ownCommand([...process.execArgv, ...LOW_MEMORY_V8_FLAGS])
   const child = spawn(program, [...first, ...args], {
     detached: true,
     windowsHide: true,
@@ -72,7 +72,7 @@ export function spawnDetached(args: readonly string[], input: string): number | 
  * Flags of V8 for a process that mostly waits. Without them V8 keeps up to 32 MB for new objects,
  * and starts threads that optimise code. That takes 10 MB and never pays off here.
  */
-export const FOR_WAITING: readonly string[] = [
+export const LOW_MEMORY_V8_FLAGS: readonly string[] = [
   "--max-semi-space-size=1",
   "--v8-pool-size=1",
   "--no-opt",
@@ -80,10 +80,10 @@ export const FOR_WAITING: readonly string[] = [
 ]
 
 /**
- * Has nearly the effect of {@link FOR_WAITING} in a process that was started without those flags.
+ * Has nearly the effect of {@link LOW_MEMORY_V8_FLAGS} in a process that was started without those flags.
  * The limit for new objects can't be changed any more, so their space is kept from growing.
  */
-export function saveMemory(): void {
+export function reduceV8MemoryUse(): void {
   // Other runtimes than Node lack these flags.
   if (process.versions["bun"] !== undefined || process.versions["deno"] !== undefined) return
   const v8 = process.getBuiltinModule("node:v8")

@@ -7,12 +7,12 @@
 import {
   defaultProfileDirectory,
   loginDirectory,
-  namedDirectory,
+  resolveUserPath,
 } from "#internal/io/machine/profile"
 import type { CredentialOptions } from "./commands/basic/credential.ts"
 import type { TokenOptions } from "./commands/basic/token.ts"
 
-export interface PlainCommand {
+export interface FastPathCommand {
   readonly name: "token" | "credential" | "status"
   /** The other program's request, for `credential`. */
   readonly words: readonly string[]
@@ -29,7 +29,7 @@ export interface PlainCommand {
  * value, or null if it has no value.
  */
 const OPTIONS: Readonly<
-  Record<PlainCommand["name"], Readonly<Record<string, readonly [string, Read | null]>>>
+  Record<FastPathCommand["name"], Readonly<Record<string, readonly [string, Read | null]>>>
 > = {
   token: {
     "--min-ttl": ["minTtl", milliseconds],
@@ -63,10 +63,12 @@ const DAY_SECONDS = 86_400
 const OPTION = /^[-\u2010-\u2015\u2212]/
 
 /** Returns null for a command line that needs the full parser. */
-export function plainCommand(argv: readonly string[]): PlainCommand | null {
+export function parseFastPathCommand(argv: readonly string[]): FastPathCommand | null {
   // A login in a store has no profile on this disk, so the full parser takes care of it.
   if (process.env["QUORATE_STORE"]) return null
-  const name = argv.find((word) => Object.hasOwn(OPTIONS, word)) as PlainCommand["name"] | undefined
+  const name = argv.find((word) => Object.hasOwn(OPTIONS, word)) as
+    | FastPathCommand["name"]
+    | undefined
   if (name === undefined) return null
   const words: string[] = []
   const options: Record<string, string | number | boolean> = {}
@@ -95,7 +97,7 @@ export function plainCommand(argv: readonly string[]): PlainCommand | null {
 
 function profileOf(account: string | null, profile: string | undefined): string | null {
   if (account === null) {
-    return namedDirectory(profile ?? (process.env["QUORATE_PROFILE"] || defaultProfileDirectory()))
+    return resolveUserPath(profile ?? (process.env["QUORATE_PROFILE"] || defaultProfileDirectory()))
   }
   // `--account` excludes `--profile` and `QUORATE_KEY`. The full parser tells the user why.
   if (profile !== undefined || process.env["QUORATE_KEY"]) return null

@@ -7,13 +7,13 @@
 import { readFileSync, realpathSync } from "node:fs"
 import { join } from "node:path"
 
-import { attempt } from "#base/errors"
+import { tryOrNull } from "#base/errors"
 import {
   adoptedPrograms,
   expireProgramTokens,
-  finishMoves,
-  givenBack,
-  tellOtherDevices,
+  finishMovesInBackground,
+  readLoginReleaseNote,
+  publishPlaceholders,
 } from "../../gateway/src/adopted.ts"
 import { hasPrograms } from "../../gateway/src/user-gateway.ts"
 import { userLogins } from "../../gateway/src/user-logins.ts"
@@ -22,8 +22,8 @@ import { openProfileDirectory } from "#internal/io/machine/profile"
 import { onDisk } from "#internal/session/profile/inspect"
 import type { Session } from "#api/types"
 import type { Context } from "./context.ts"
-import { printedFailure } from "./failure.ts"
-import { isKeptRunning, disableAutostart } from "./service/keep-running.ts"
+import { describeFailure } from "./failure.ts"
+import { hasLastingMember, disableAutostart } from "./service/keep-running.ts"
 
 /**
  * The name of a file next to the gateway's clients. It has the number of the login for which the
@@ -41,7 +41,7 @@ export async function expireTokensOnce(profile: string, epoch: number): Promise<
   const directory = openProfileDirectory(profile)
   if (adoptedPrograms(directory).length === 0) return
   const path = join(directory.gatewayClients, EPOCH)
-  const known = attempt(() => readFileSync(path, "utf8"))
+  const known = tryOrNull(() => readFileSync(path, "utf8"))
   if (known === String(epoch)) return
   await expireProgramTokens(directory)
   writeDurably(path, String(epoch))
@@ -58,8 +58,9 @@ export async function stopIfUnneeded(profile: string): Promise<void> {
   if (logins.some(hasPrograms)) return
   for (const login of logins) {
     const directory = openProfileDirectory(login)
-    const isEmpty = givenBack(directory.gatewayClients) !== null && onDisk(directory).epoch === 0
-    if (isEmpty && isKeptRunning(login)) await disableAutostart(login)
+    const isEmpty =
+      readLoginReleaseNote(directory.gatewayClients) !== null && onDisk(directory).epoch === 0
+    if (isEmpty && hasLastingMember(login)) await disableAutostart(login)
   }
 }
 
@@ -69,10 +70,10 @@ export async function stopIfUnneeded(profile: string): Promise<void> {
  * interrupted moves of logins.
  * @returns a function that ends this.
  */
-export function keepProgramsWorking(session: Session, { output, profile }: Context): () => void {
+export function syncProgramsOnNewLogin(session: Session, { output, profile }: Context): () => void {
   const failed = (error: unknown): void =>
     output.note(
-      `your adopted programs may still use an old token: ${printedFailure(error).message}`,
+      `your adopted programs may still use an old token: ${describeFailure(error).message}`,
     )
   const clients = openProfileDirectory(profile).gatewayClients
   let last = -1
@@ -80,7 +81,7 @@ export function keepProgramsWorking(session: Session, { output, profile }: Conte
     if (epoch === last || epoch === 0) return
     last = epoch
     expireTokensOnce(profile, epoch)
-      .then(() => tellOtherDevices(clients, session))
+      .then(() => publishPlaceholders(clients, session))
       .catch(failed)
   }
   const { epoch, stage } = session.status()
@@ -88,7 +89,7 @@ export function keepProgramsWorking(session: Session, { output, profile }: Conte
   const unsubscribe = session.subscribe((event) => {
     if (event.type === "token" && event.token !== null) follow(event.token.epoch)
   })
-  const stop = finishMoves(clients, session)
+  const stop = finishMovesInBackground(clients, session)
   return () => {
     unsubscribe()
     stop()

@@ -4,33 +4,33 @@
  * everything else.
  */
 
-import { isBound } from "#http/authorization"
+import { isDpopBound } from "#http/authorization"
 import { openLog } from "#internal/io/machine/log"
 import { cachedToken, type StoredLogin } from "#internal/session/profile/cached-token"
 import { tokenFits } from "#internal/session/token-match"
 import {
-  type Answer,
-  type Ask,
-  askOf,
+  type CredentialResponse,
+  type CredentialRequest,
+  parseCredentialRequest,
   type Credential,
   credentialOf,
-  LIFE_MS,
-  lifeFor,
+  CREDENTIAL_MIN_TTL_MS,
+  credentialMinTtlMs,
   printAnswer,
-  replyTo,
+  prepareCredentialResponse,
   wantsToken,
 } from "./credential-protocols.ts"
-import type { PlainCommand } from "./plain-command.ts"
+import type { FastPathCommand } from "./plain-command.ts"
 import { Output, type Streams } from "./terminal/output.ts"
 import { printToken } from "./terminal/token-text.ts"
 
 /** @returns the exit code, or null if the command itself has to run. */
-export async function quickToken(
-  { json, name, options, words }: PlainCommand,
+export async function tryPrintCachedToken(
+  { json, name, options, words }: FastPathCommand,
   stored: StoredLogin,
   streams: Streams = process,
 ): Promise<number | null> {
-  const ask = name === "credential" ? askOf(words) : null
+  const ask = name === "credential" ? parseCredentialRequest(words) : null
   const { force, header = false, idToken = false, minTtl, rejected, username } = options
   // The command itself checks these two, and says what is wrong with them.
   if (username !== undefined || rejected !== undefined) return null
@@ -39,9 +39,9 @@ export async function quickToken(
   const token = cachedToken(stored)
   if (token === null) return null
   // Other programs can't use a token that is bound to a key. The command itself says so.
-  if (ask !== null && !idToken && isBound(token)) return null
-  const minTtlMs = ask === null ? minTtl : lifeFor(ask, stored)
-  const livingIdToken = idToken ? token.idToken(LIFE_MS) : null
+  if (ask !== null && !idToken && isDpopBound(token)) return null
+  const minTtlMs = ask === null ? minTtl : credentialMinTtlMs(ask, stored)
+  const livingIdToken = idToken ? token.idToken(CREDENTIAL_MIN_TTL_MS) : null
   const credential = idToken ? livingIdToken && credentialOf(livingIdToken) : token
   if (credential === null) return null
   if (!idToken && !tokenFits(token.accessToken, token.leftMs, { force, minTtlMs })) return null
@@ -60,7 +60,10 @@ export async function quickToken(
   return (await output.flushed()) ? 0 : 1
 }
 
-async function answerWithToken(ask: Ask, token: Credential): Promise<Answer | null> {
-  const reply = replyTo(ask)
+async function answerWithToken(
+  ask: CredentialRequest,
+  token: Credential,
+): Promise<CredentialResponse | null> {
+  const reply = prepareCredentialResponse(ask)
   return typeof reply === "function" ? reply(token) : reply
 }

@@ -5,11 +5,11 @@
 
 import { closeSync, openSync } from "node:fs"
 
-import { attempt } from "#base/errors"
+import { tryOrNull } from "#base/errors"
 import { restartNeeded } from "#base/late"
 import { followProxyVariables } from "#http/proxy"
 import { ENDING_SIGNALS, type EndingSignal, exitCodeOf, Interrupted } from "./exit.ts"
-import { tooManyFiles } from "./failure.ts"
+import { asTooManyFilesError } from "./failure.ts"
 import { Output } from "./terminal/output.ts"
 
 /**
@@ -45,7 +45,7 @@ export async function runCommand(
     // An interrupted command may end with any error. The signal is the reason.
     const reported: unknown = signal.aborted
       ? signal.reason
-      : (restartNeeded(error) ?? tooManyFiles(error) ?? error)
+      : (restartNeeded(error) ?? asTooManyFilesError(error) ?? error)
     output.fail(reported)
     return exitCodeOf(reported)
   } finally {
@@ -61,6 +61,6 @@ let isService = false
  * the terminal was closed. It asks a service to read its files again.
  */
 export function reloadAtHangup(): void {
-  const hasTerminal = attempt(() => closeSync(openSync("/dev/tty", "r"))) !== null
+  const hasTerminal = tryOrNull(() => closeSync(openSync("/dev/tty", "r"))) !== null
   isService = !hasTerminal && process.platform !== "win32"
 }

@@ -5,7 +5,7 @@
 
 import type { Command } from "commander"
 
-import { folded } from "./terminal/text.ts"
+import { wrapTerminalText } from "./terminal/text.ts"
 
 const COMMON = ["up", "status", "token", "login", "devices", "invite"]
 
@@ -46,5 +46,5 @@ export function shortHelp(program: Command, columns: number): string {
     "",
     MORE,
   ]
-  return `${folded(text.join("\n"), columns)}\n`
+  return `${wrapTerminalText(text.join("\n"), columns)}\n`
 }

@@ -7,7 +7,7 @@
 import { isFleetKey } from "#internal/io/machine/keys/fleet-secret"
 import { storeKindOf } from "#internal/fleet/stores/store-url"
 import type { FleetSessionOptions } from "#internal/fleet/types"
-import { usage } from "./failure.ts"
+import { cliUsageError } from "./failure.ts"
 import { readFile } from "./input.ts"
 
 export interface StoreChoice {
@@ -34,28 +34,31 @@ const IN_STORE: ReadonlySet<string> = new Set([
 ])
 
 /** Returns null if the command is for a profile. @throws QuorateError `USAGE`. */
-export function storeOf(choice: StoreChoice, command: string): FleetSessionOptions | null {
+export function resolveFleetOptions(
+  choice: StoreChoice,
+  command: string,
+): FleetSessionOptions | null {
   const { account, profile, storeFile } = choice
   const isNamed = account !== undefined || storeFile !== undefined
   if (profile !== undefined && isNamed)
-    throw usage("--profile already selects the login: omit --account and --store-file")
+    throw cliUsageError("--profile already selects the login: omit --account and --store-file")
   const address = process.env[STORE_VARIABLE] ?? ""
   if (profile !== undefined || (address === "" && storeFile === undefined)) {
     if (account === undefined || !process.env[KEY_VARIABLE]) return null
     const message = `${KEY_VARIABLE} is for a login in a store, but no store is configured`
-    throw usage(message, `set ${STORE_VARIABLE} or pass --store-file`)
+    throw cliUsageError(message, `set ${STORE_VARIABLE} or pass --store-file`)
   }
   const url = (storeFile === undefined ? address : readFile("--store-file", storeFile, true)).trim()
   const store = storeKindOf(url)
   if (store === undefined) {
-    throw usage(
+    throw cliUsageError(
       `${storeFile === undefined ? STORE_VARIABLE : "--store-file"} is not the URL of a store`,
       "it must begin with redis://, redis+sentinel:// or postgres://, or with https:// for etcd",
     )
   }
   if (!IN_STORE.has(command)) {
     const message = `\`quorate ${command}\` is for logins that devices share, but this login is in a store`
-    throw usage(
+    throw cliUsageError(
       message,
       "every program that has the store's URL and the key can use this login. To use another login, give its --profile",
     )
@@ -78,7 +81,7 @@ export function storeOf(choice: StoreChoice, command: string): FleetSessionOptio
   // The variable contains the key itself, or says where it is.
   const key = process.env[KEY_VARIABLE] ?? ""
   if (key === "")
-    throw usage(
+    throw cliUsageError(
       `a login in a store needs its key: set ${KEY_VARIABLE}`,
       "give all processes the same key",
     )

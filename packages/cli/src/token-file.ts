@@ -20,16 +20,16 @@ import {
 import { join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
 
-import { authorizationOf } from "#http/authorization"
-import { attempt, codeOf } from "#base/errors"
+import { authorizationHeaderValue } from "#http/authorization"
+import { tryOrNull, errorCodeOrNull } from "#base/errors"
 import { retryPauseMs } from "#base/random"
 import { TIMER_MS_MAX } from "#base/wait"
 import { replaceFile } from "#files/name-draft"
-import { namedDirectory } from "#internal/io/machine/profile"
+import { resolveUserPath } from "#internal/io/machine/profile"
 import { unixSeconds } from "#internal/session/json"
 import type { Session, Token } from "#api/types"
 import type { Context } from "./context.ts"
-import { usage } from "./failure.ts"
+import { cliUsageError } from "./failure.ts"
 
 interface TokenFile {
   readonly path: string
@@ -50,16 +50,17 @@ const WRITE_RETRY_MS = [10_000, 60_000] as const
 /** Replace a token this long before it expires, in ms, if the member has not renewed it earlier. */
 const BEFORE_END_MS = 10_000
 /** The folder in a profile that names the files which were written. */
-export const WRITTEN_TOKENS = "written-tokens"
+export const TOKEN_FILE_NOTES_FOLDER = "written-tokens"
 
 const ENDED: ReadonlySet<unknown> = new Set(["LOGIN_REQUIRED", "NOT_A_MEMBER"])
 
 /** @param format - `plain`, `header`, or a template. @throws QuorateError kind `usage`. */
-export function tokenFile(file: string, format = "plain", isInPlace = false): TokenFile {
-  if (file === "") throw usage("--write-token must be the path of a file")
-  const named = namedDirectory(file)
+export function parseTokenFileOption(file: string, format = "plain", isInPlace = false): TokenFile {
+  if (file === "") throw cliUsageError("--write-token must be the path of a file")
+  const named = resolveUserPath(file)
   const stat = statSync(named, { throwIfNoEntry: false })
-  if (stat !== undefined && !stat.isFile()) throw usage(`--write-token: ${named} isn't a file`)
+  if (stat !== undefined && !stat.isFile())
+    throw cliUsageError(`--write-token: ${named} isn't a file`)
   // Replace the file that a link points to, not the link.
   const path = stat === undefined ? named : realpathSync(named)
   return { path, text: formatter(format), isInPlace }
@@ -67,7 +68,7 @@ export function tokenFile(file: string, format = "plain", isInPlace = false): To
 
 function formatter(format: string): TokenFile["text"] {
   if (format === "plain") return ({ accessToken }) => accessToken
-  if (format === "header") return (token) => `Authorization: ${authorizationOf(token)}`
+  if (format === "header") return (token) => `Authorization: ${authorizationHeaderValue(token)}`
   const names = [...format.matchAll(PLACE)].map(([, name = ""]) => name)
   const wrong = names.find((name) => !Object.hasOwn(VALUES, name))
   if (wrong !== undefined || !names.includes("access_token")) {
@@ -75,7 +76,7 @@ function formatter(format: string): TokenFile["text"] {
     const hint =
       "use plain, header, or a template that contains {access_token}. " +
       "It may also contain {token_type} and {expires_at}"
-    throw usage(`--token-format ${what}`, hint)
+    throw cliUsageError(`--token-format ${what}`, hint)
   }
   const isJson = /^\s*[[{]\s*["{[]/.test(format)
   return (token) =>
@@ -112,7 +113,7 @@ export async function keepTokenFile(
     try {
       discard(path, isInPlace)
     } catch (error) {
-      if (codeOf(error) !== "ENOENT") report(error)
+      if (errorCodeOrNull(error) !== "ENOENT") report(error)
     }
   }
   while (!signal.aborted) {
@@ -143,7 +144,7 @@ export async function keepTokenFile(
       if (!signal.aborted) report(error)
       // The login may have ended, or the device may have been removed, while no process was keeping
       // the file current.
-      if (ENDED.has(codeOf(error))) remove()
+      if (ENDED.has(errorCodeOrNull(error))) remove()
     }
     const until = AbortSignal.any([signal, news.signal])
     await sleep(Math.min(waitMs, TIMER_MS_MAX), undefined, { signal: until }).catch(() => {})
@@ -165,7 +166,7 @@ interface WrittenFile {
 }
 
 const digestOf = (text: string): string => createHash("sha256").update(text).digest("hex")
-const notesOf = (profile: string): string => join(profile, WRITTEN_TOKENS)
+const notesOf = (profile: string): string => join(profile, TOKEN_FILE_NOTES_FOLDER)
 
 function noteFile(profile: string, path: string, text: string): void {
   const notes = notesOf(profile)
@@ -180,8 +181,8 @@ function noteFile(profile: string, path: string, text: string): void {
  */
 export function removeTokenFiles(profile: string): void {
   const notes = notesOf(profile)
-  for (const name of attempt(() => readdirSync(notes)) ?? []) {
-    attempt(() => {
+  for (const name of tryOrNull(() => readdirSync(notes)) ?? []) {
+    tryOrNull(() => {
       const { digest, path } = JSON.parse(readFileSync(join(notes, name), "utf8")) as WrittenFile
       if (digestOf(readFileSync(path, "utf8")) === digest) discard(path)
     })
@@ -194,7 +195,7 @@ export function removeTokenFiles(profile: string): void {
  */
 function discard(path: string, isKept = false): void {
   truncateSync(path)
-  if (!isKept) attempt(() => rmSync(path))
+  if (!isKept) tryOrNull(() => rmSync(path))
 }
 
 /**
@@ -221,7 +222,7 @@ function write(file: Pick<TokenFile, "isInPlace" | "path">, text: string): void 
       const keepOwner = (): void => chownSync(draft, before.uid, before.gid)
       // A file that was open to everybody belongs to this user from now on, if this user may not
       // give it to its owner.
-      if (isOpen) attempt(keepOwner)
+      if (isOpen) tryOrNull(keepOwner)
       else keepOwner()
     }
     // Only now, so that this user's own group never gets the rights of the file's group.
@@ -229,9 +230,12 @@ function write(file: Pick<TokenFile, "isInPlace" | "path">, text: string): void 
     replaceFile(draft, path)
   } catch (error) {
     rmSync(draft, { force: true })
-    const code = codeOf(error) ?? "unknown"
+    const code = errorCodeOrNull(error) ?? "unknown"
     if (!isInPlace && before !== undefined && IRREPLACEABLE.has(code))
       return write({ path, isInPlace: true }, text)
-    throw usage(`${path} cannot be written (${code})`, "choose a file in a directory that you own")
+    throw cliUsageError(
+      `${path} cannot be written (${code})`,
+      "choose a file in a directory that you own",
+    )
   }
 }

@@ -6,7 +6,7 @@
 import type { Command, CommanderError } from "commander"
 
 import type { QuorateError } from "#base/errors"
-import { usage } from "./failure.ts"
+import { cliUsageError } from "./failure.ts"
 
 /** Turns commander's `error` into one that says what to do next. */
 export function usageErrorOf(
@@ -23,16 +23,16 @@ export function usageErrorOf(
     case "commander.help": {
       const name = argv[argv.indexOf("help") + 1]
       if (argv.includes("help") && name !== undefined) {
-        return usage(unknownCommand(`unknown command '${name}'`), help)
+        return cliUsageError(unknownCommand(`unknown command '${name}'`), help)
       }
-      return usage("a command is missing", help)
+      return cliUsageError("a command is missing", help)
     }
     case "commander.unknownCommand":
-      return usage(unknownCommand(first), namedElsewhere(first) ?? hint)
+      return cliUsageError(unknownCommand(first), namedElsewhere(first) ?? hint)
     case "commander.excessArguments":
-      return usage(tooMany(command ?? "quorate", program), hint)
+      return cliUsageError(tooMany(command ?? "quorate", program), hint)
     default:
-      return usage(WORDS[error.code]?.(first) ?? first, hint)
+      return cliUsageError(WORDS[error.code]?.(first) ?? first, hint)
   }
 }
 

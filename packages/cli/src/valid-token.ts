@@ -9,11 +9,11 @@ import {
   readStoredLogin,
   type StoredLogin,
 } from "#internal/session/profile/cached-token"
-import { targetOf } from "#internal/session/check-options"
+import { parseTargetOptions } from "#internal/session/check-options"
 import { tokenFits } from "#internal/session/token-match"
 import type { GetTokenOptions, IdToken, Token } from "#api/types"
 import type { Context } from "./context.ts"
-import { requireLogin, withSession } from "./with-session.ts"
+import { requireProfileOrStore, withSession } from "./with-session.ts"
 
 /**
  * @param use - gets the token as soon as it is known. The session is closed afterwards, which takes
@@ -27,10 +27,10 @@ export async function validToken(
 ): Promise<Token> {
   const used = (token: Token): Token => (use(token), token)
   const { mode, timeoutMs } = options
-  const target = targetOf(options)
+  const target = parseTargetOptions(options)
   const required = { ...options, force: mode === "force" }
   const cachedOnly = mode === "cached-only"
-  requireLogin(context)
+  requireProfileOrStore(context)
   const stored = await storedLogin(context)
   const cached = stored && cachedToken(stored, target)
   // The rejected token may be newer than the stored one. Only a running member can tell.
@@ -62,7 +62,7 @@ export async function validToken(
  * Like {@link validToken}, for the login's ID token. @throws the same errors as `Session.idToken`.
  */
 export async function validIdToken(context: Context, minTtlMs: number): Promise<IdToken> {
-  requireLogin(context)
+  requireProfileOrStore(context)
   const stored = await storedLogin(context)
   const knownToken = stored && (cachedToken(stored)?.idToken(minTtlMs) ?? null)
   if (knownToken !== null) return knownToken

@@ -6,7 +6,7 @@
 import { statSync } from "node:fs"
 import { basename, dirname } from "node:path"
 
-import { attempt, loginError } from "#base/errors"
+import { tryOrNull, loginError } from "#base/errors"
 import {
   loginsDirectory,
   openProfileDirectory,
@@ -15,11 +15,11 @@ import {
 import { sharedFolder } from "#internal/io/machine/shared-folder"
 import { notInitialized } from "#internal/session/profile/settings"
 import type { ClusterStatus, Session } from "#api/types"
-import { isComplete, isReady, waitUntil } from "#internal/session/wait-for-status"
+import { hasLoadedSavedState, isReady, waitUntil } from "#internal/session/wait-for-status"
 import type { ClusterOptions } from "#internal/io/wire/options/session"
 import type { Context } from "./context.ts"
-import { orAborted } from "#internal/session/keep-alive"
-import { closeAfterAnswer, printWaits } from "./terminal/waiting.ts"
+import { raceWithAbort } from "#internal/session/keep-alive"
+import { closeAfterPendingRefresh, printWaitReasons } from "./terminal/waiting.ts"
 
 /**
  * How long a member that has just started waits for the cluster's current state, in ms. If most
@@ -40,7 +40,7 @@ function isLoadingStorage({ members, storageWitness }: ClusterStatus): boolean {
 }
 
 /** Rejects a profile that does not exist, unless the login is in a store. */
-export function requireLogin({ profile, store }: Context): void {
+export function requireProfileOrStore({ profile, store }: Context): void {
   if (store === undefined) requireProfile(profile)
 }
 
@@ -59,7 +59,7 @@ export function requireProfile(path: string): void {
 export function isProfile(path: string): boolean {
   refuseWindowsShare(path)
   // If the path can't be examined, opening the session says why.
-  return attempt(() => statSync(path, { throwIfNoEntry: false })) !== undefined
+  return tryOrNull(() => statSync(path, { throwIfNoEntry: false })) !== undefined
 }
 
 /**
@@ -70,10 +70,10 @@ export async function withSession<T>(
   context: Context,
   work: (session: Session) => Promise<T>,
 ): Promise<T> {
-  return keepSession(context, async (session) => {
-    const stop = printWaits(context.output, () => session.status())
+  return withSessionUntilDone(context, async (session) => {
+    const stop = printWaitReasons(context.output, () => session.status())
     try {
-      return await orAborted(work(session), context.signal)
+      return await raceWithAbort(work(session), context.signal)
     } finally {
       stop()
     }
@@ -81,7 +81,7 @@ export async function withSession<T>(
 }
 
 /** Like {@link withSession}, for `work` that ends by itself when a signal comes. */
-export async function keepSession<T>(
+export async function withSessionUntilDone<T>(
   { output, patienceMs, profile, refreshes, signal, store, stored }: Context,
   work: (session: Session) => Promise<T>,
   /** Whether the command runs until a signal. Other processes may then leave long work to it. */
@@ -104,12 +104,12 @@ export async function keepSession<T>(
     )
   } else {
     const { openFleetSession } = await import("#internal/fleet/open")
-    session = await orAborted(openFleetSession(store), signal)
+    session = await raceWithAbort(openFleetSession(store), signal)
   }
   try {
     return await work(session)
   } finally {
-    await closeAfterAnswer(session, output)
+    await closeAfterPendingRefresh(session, output)
   }
 }
 
@@ -143,7 +143,7 @@ export async function waitForClusterState(
  * Waits until the member knows everything that was on its disk, or `patienceMs` have passed. For
  * decisions that would be wrong if a device or a login were missing.
  */
-export async function waitForWholeState(
+export async function waitForFullyLoadedState(
   session: Session,
   { profile, signal }: Context,
   patienceMs: number,
@@ -151,16 +151,16 @@ export async function waitForWholeState(
   const { onDisk } = await import("#internal/session/profile/inspect")
   const saved = onDisk(openProfileDirectory(profile))
   await waitForClusterState(session, signal, patienceMs)
-  return waitUntil(session, signal, patienceMs, (now) => isComplete(now, saved))
+  return waitUntil(session, signal, patienceMs, (now) => hasLoadedSavedState(now, saved))
 }
 
-/** Returns the member's state after {@link waitForWholeState}. */
-export async function wholeStatus(
+/** Returns the member's state after {@link waitForFullyLoadedState}. */
+export async function readFullyLoadedStatus(
   context: Context,
   patienceMs: number,
 ): Promise<{ readonly status: ClusterStatus; readonly isWhole: boolean }> {
   return withSession(context, async (session) => {
-    const isWhole = await waitForWholeState(session, context, patienceMs)
+    const isWhole = await waitForFullyLoadedState(session, context, patienceMs)
     return { status: session.status(), isWhole }
   })
 }

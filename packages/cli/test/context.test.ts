@@ -1,8 +1,8 @@
 import { Command } from "commander"
 import { expect, test, vi } from "vitest"
 
-import { orAborted } from "../../../src/session/keep-alive.ts"
-import { type Context, loadedAction } from "../src/context.ts"
+import { raceWithAbort } from "../../../src/session/keep-alive.ts"
+import { type Context, lazyCommandAction } from "../src/context.ts"
 import { Interrupted } from "../src/exit.ts"
 
 // A signal also makes the work fail that a starting command has begun. The process used to end with
@@ -10,7 +10,9 @@ import { Interrupted } from "../src/exit.ts"
 test("a command that fails after a signal reports only the signal", async () => {
   const signal = AbortSignal.abort(new Interrupted("SIGINT"))
 
-  await expect(orAborted(Promise.reject(new Error("too late")), signal)).rejects.toThrow("stopped")
+  await expect(raceWithAbort(Promise.reject(new Error("too late")), signal)).rejects.toThrow(
+    "stopped",
+  )
 })
 
 test("a command's function gets what was typed, and nothing else from commander", async () => {
@@ -21,7 +23,7 @@ test("a command's function gets what was typed, and nothing else from commander"
     .command("join [words...]")
     .option("--name <name>")
     .action(
-      loadedAction(
+      lazyCommandAction(
         () => context,
         async () => ({ join }),
         "join",

@@ -1,13 +1,13 @@
 import { expect, test } from "vitest"
 
 import { check, checksJson, checkText } from "../src/doctor/check.ts"
-import { whoCanRead, writable } from "../src/doctor/disk.ts"
+import { whoCanRead, checkDiskWritable } from "../src/doctor/disk.ts"
 import {
   checkLifetimes,
   localNetworkCheck,
   loginCheck,
   membersCheck,
-  recordingsCheck,
+  postQuantumCheck,
   releasesCheck,
 } from "../src/doctor/login.ts"
 import { statusText } from "../src/terminal/status-text.ts"
@@ -86,7 +86,7 @@ test.each([
   "doctor says %s whether a quantum computer could read recorded traffic, and never warns",
   (_, changes, detail, todo) => {
     const hardened = "withoutHybridKey" in changes ? { hardened: true } : {}
-    const { hint, ...found } = recordingsCheck({ ...SETTLED, ...hardened, ...changes })
+    const { hint, ...found } = postQuantumCheck({ ...SETTLED, ...hardened, ...changes })
 
     expect(found).toMatchObject({ result: "ok", detail: expect.stringContaining(detail) })
     expect(hint ?? "").toContain(todo)
@@ -153,7 +153,7 @@ test("`doctor` says who can read a profile on Windows, and whether the keychain 
 test.runIf(isPosix)(
   "`doctor` reports a directory that cannot be written, with the system's error code",
   () => {
-    expect(writable("/proc/no/such")).toMatchObject({
+    expect(checkDiskWritable("/proc/no/such")).toMatchObject({
       result: "fault",
       detail: expect.stringMatching(/ENOENT/),
     })

@@ -4,7 +4,7 @@ import { join } from "node:path"
 
 import { expect, onTestFinished, test } from "vitest"
 
-import { platformOf } from "../src/commands/devices/executable-platform.ts"
+import { readExecutablePlatform } from "../src/commands/devices/executable-platform.ts"
 
 test("the system and processor of an executable file are read from the file and named as `uname` does", () => {
   const directory = mkdtempSync(join(tmpdir(), "quorate-platform-"))
@@ -12,7 +12,7 @@ test("the system and processor of an executable file are read from the file and 
   const platform = (...bytes: readonly number[]): string | null => {
     const file = join(directory, "program")
     writeFileSync(file, Buffer.concat([Buffer.from(bytes)], 64))
-    return platformOf(file)
+    return readExecutablePlatform(file)
   }
   const elf = [0x7f, 0x45, 0x4c, 0x46, 2, 1, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 2, 0]
 
@@ -22,5 +22,5 @@ test("the system and processor of an executable file are read from the file and 
   // Neither a program for Windows nor one for an older processor has a name here.
   expect(platform(0x4d, 0x5a)).toBeNull()
   expect(platform(...elf, 3, 0)).toBeNull()
-  expect(platformOf(join(directory, "none"))).toBeNull()
+  expect(readExecutablePlatform(join(directory, "none"))).toBeNull()
 })

@@ -1,7 +1,7 @@
 import { expect, test, vi } from "vitest"
 
 import { exitCodeOf, Interrupted } from "../src/exit.ts"
-import { printedFailure, framesOf, tooManyFiles } from "../src/failure.ts"
+import { describeFailure, stackFramesText, asTooManyFilesError } from "../src/failure.ts"
 import { Output } from "../src/terminal/output.ts"
 import { type ErrorKind, PendingRefreshError, QuorateError } from "../../../src/core/base/errors.ts"
 
@@ -44,13 +44,13 @@ test("a command's JSON error always has a code, a message, and a hint or null", 
   })
   const bare = new QuorateError("TIMEOUT", "retryable", "too late")
 
-  expect(printedFailure(hinted)).toEqual({
+  expect(describeFailure(hinted)).toEqual({
     code: "LOGIN_REQUIRED",
     message: "a login is needed",
     hint: "log in",
   })
-  expect(printedFailure(bare)).toEqual({ code: "TIMEOUT", message: "too late", hint: null })
-  expect(printedFailure(new Interrupted("SIGINT"))).toMatchObject({
+  expect(describeFailure(bare)).toEqual({ code: "TIMEOUT", message: "too late", hint: null })
+  expect(describeFailure(new Interrupted("SIGINT"))).toMatchObject({
     code: "INTERRUPTED",
     hint: null,
   })
@@ -71,12 +71,12 @@ test("a command that has too many files open says so, whatever it was doing", ()
   const listening = new QuorateError("CANNOT_LISTEN", "usage", "cannot listen", { cause })
 
   for (const error of [cause, listening]) {
-    expect(tooManyFiles(error)).toMatchObject({
+    expect(asTooManyFilesError(error)).toMatchObject({
       kind: "store",
       hint: expect.stringContaining("ulimit"),
     })
   }
-  expect(tooManyFiles(new Error("another"))).toBeNull()
+  expect(asTooManyFilesError(new Error("another"))).toBeNull()
 })
 
 // The message of JSON.parse quotes the text that it could not read, and that text may contain a
@@ -89,7 +89,7 @@ test("a command shows neither the message nor the first stack lines of an unexpe
     error = caught
   }
 
-  const told = `${JSON.stringify(printedFailure(error))}${framesOf(error)}`
+  const told = `${JSON.stringify(describeFailure(error))}${stackFramesText(error)}`
 
   expect(told).toContain("SyntaxError")
   expect(told).toContain("    at ")

@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test, vi } from "vitest"
 
-import { printedFailure } from "../src/failure.ts"
-import { QuorateError, removed } from "../../../src/core/base/errors.ts"
+import { describeFailure } from "../src/failure.ts"
+import { QuorateError, deviceRemovedError } from "../../../src/core/base/errors.ts"
 
 test.each([
   ["/usr/lib/node_modules/quorate/dist/lib/entry.cjs", "run: npm install --global ioredis"],
@@ -17,7 +17,7 @@ test.each([
   })
   const error = new QuorateError("USAGE", "usage", "", { hint: "run: npm install ioredis" })
 
-  expect(printedFailure(error).hint).toBe(hint)
+  expect(describeFailure(error).hint).toBe(hint)
 })
 
 test("a failure is told in a folder that was removed meanwhile, too", () => {
@@ -27,7 +27,7 @@ test("a failure is told in a folder that was removed meanwhile, too", () => {
   onTestFinished(() => cwd.mockRestore())
   const error = new QuorateError("NOT_INITIALIZED", "login", "no login", { hint: "run: x" })
 
-  expect(printedFailure(error)).toEqual({
+  expect(describeFailure(error)).toEqual({
     code: "NOT_INITIALIZED",
     message: "no login",
     hint: "run: x",
@@ -35,7 +35,7 @@ test("a failure is told in a folder that was removed meanwhile, too", () => {
 })
 
 test("a removed device learns the two commands that let it in again", () => {
-  expect(printedFailure(removed()).hint).toBe(
+  expect(describeFailure(deviceRemovedError()).hint).toBe(
     "invite it again from another device (`quorate invite`), then run `quorate up` here",
   )
 })

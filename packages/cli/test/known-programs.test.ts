@@ -4,8 +4,8 @@ import { expect, test } from "vitest"
 
 import {
   ignoresTokenUrl,
-  keepsOldToken,
-  otherService,
+  programIgnoringRotation,
+  findMismatchedService,
   programsWithOldLibrary,
   whereToSetTokenUrl,
 } from "../src/commands/gateway/known-programs.ts"
@@ -41,7 +41,7 @@ test("a login of mutt_oauth2.py at another service is recognized by the service'
   const file = { authflow: "authcode", refresh_token: "r", access_token_expiration: "" }
   const at = (registration: string, server: string): string | null => {
     const text = JSON.stringify({ ...file, registration })
-    return otherService(text, loginInFileAt(text, "/refresh_token", null)!, server)
+    return findMismatchedService(text, loginInFileAt(text, "/refresh_token", null)!, server)
   }
 
   expect(at("google", "https://login.example")).toBe("Google")
@@ -59,7 +59,7 @@ test("an rclone remote without a token URL belongs to the service of its type", 
   const at = (type: string, server: string, url = ""): string | null => {
     const text = `[files]\ntype = ${type}\n${url}token = {"refresh_token":"r"}\n`
     const [login] = remotesIn(text)
-    return otherService(text, login!, server)
+    return findMismatchedService(text, login!, server)
   }
 
   expect(at("drive", "https://login.example")).toBe("Google")
@@ -74,7 +74,7 @@ test("offlineimap is known not to save a new refresh token", () => {
   const text = "[Repository Remote]\noauth2_refresh_token = secret\n"
   const login = loginInFileAt(text, "/Repository Remote/oauth2_refresh_token", null)
 
-  expect(login && keepsOldToken(login)).toBe("offlineimap")
+  expect(login && programIgnoringRotation(login)).toBe("offlineimap")
 })
 
 test("the user is told where a program has its token URL if its file doesn't name one", () => {

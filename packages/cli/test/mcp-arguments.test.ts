@@ -3,7 +3,11 @@ import { join } from "node:path"
 
 import { expect, test, vi } from "vitest"
 
-import { mcpCommand, type McpCommandOptions, remoteOf } from "../src/mcp-arguments.ts"
+import {
+  mcpLoginCommandText,
+  type McpCommandOptions,
+  parseMcpArguments,
+} from "../src/mcp-arguments.ts"
 import { redirectUris } from "../../mcp/src/redirect-ports.ts"
 import { directory } from "../../../test/session/profiles.ts"
 
@@ -15,7 +19,7 @@ test("`mcp` takes the secrets of its headers from the environment, and needs no 
   const said = { header: ["Authorization: Bearer ${KEY}"], headerFile: file }
 
   vi.stubEnv("KEY", "k1")
-  expect(remoteOf(URL, undefined, said)).toMatchObject({
+  expect(parseMcpArguments(URL, undefined, said)).toMatchObject({
     login: null,
     headers: [
       ["x-team", "blue"],
@@ -23,13 +27,13 @@ test("`mcp` takes the secrets of its headers from the environment, and needs no 
     ],
   })
   vi.stubEnv("KEY", undefined)
-  expect(() => remoteOf(URL, undefined, said)).toThrow("the environment has no KEY")
+  expect(() => parseMcpArguments(URL, undefined, said)).toThrow("the environment has no KEY")
 })
 
 test("a client that was registered by hand has one redirect URI, the same as with mcp-remote", () => {
   const info = '{ "client_id": "c", "client_secret": "${SECRET}" }'
   vi.stubEnv("SECRET", "s")
-  const { login } = remoteOf(URL, undefined, { staticOauthClientInfo: info })
+  const { login } = parseMcpArguments(URL, undefined, { staticOauthClientInfo: info })
 
   expect(login?.client).toMatchObject({ clientId: "c", clientSecret: "s" })
   // mcp-remote 0.15.1 derives this port from the server's URL.
@@ -44,22 +48,22 @@ test("the suggested login command contains everything that distinguishes the log
   const client = { clientId: "c", clientSecret: "hidden" }
   const name = { account: "my work", parameters: { prompt: "consent" }, url: `${URL}?a=1&b=2` }
 
-  expect(mcpCommand("login", { ...name, resource: null, client })).toBe(
+  expect(mcpLoginCommandText("login", { ...name, resource: null, client })).toBe(
     `quorate mcp login "${URL}?a=1&b=2" --account "my work" --disable-resource-parameter ` +
       '--authorize-param "prompt=consent" --static-oauth-client-info @FILE',
   )
-  expect(mcpCommand("join", { url: URL })).toBe(`quorate mcp join ${URL}`)
+  expect(mcpLoginCommandText("join", { url: URL })).toBe(`quorate mcp join ${URL}`)
 })
 
 test("a pattern of `--ignore-tool` hides only tools whose whole name matches", () => {
-  const { isIgnored } = remoteOf(URL, undefined, { ignoreTool: ["delete*", "a.b"] })
+  const { isIgnored } = parseMcpArguments(URL, undefined, { ignoreTool: ["delete*", "a.b"] })
 
   const tools = ["deleteTask", "delete", "undelete", "a.b", "axb"]
   expect(tools.filter((tool) => isIgnored?.(tool))).toEqual(["deleteTask", "delete", "a.b"])
 })
 
 test("a pattern of `--ignore-tool` with several stars is matched in linear time", () => {
-  const { isIgnored } = remoteOf(URL, undefined, { ignoreTool: ["*a*2*ab"] })
+  const { isIgnored } = parseMcpArguments(URL, undefined, { ignoreTool: ["*a*2*ab"] })
 
   const tools = ["a2ab", "xa12aab", "a2b", "2aab", "a2".repeat(100_000)]
   expect(tools.map((tool) => isIgnored?.(tool))).toEqual([true, true, false, false, false])
@@ -78,5 +82,5 @@ test.each<[string, string, string | undefined, McpCommandOptions, string]>([
   ["a parameter without a value", URL, undefined, { authorizeParam: ["x"] }, "NAME=VALUE"],
   ["another machine's port", URL, undefined, { host: "example.com" }, "--host must be"],
 ])("`mcp` rejects arguments with %s and says what is wrong", (_, url, port, said, problem) => {
-  expect(() => remoteOf(url, port, said)).toThrow(problem)
+  expect(() => parseMcpArguments(url, port, said)).toThrow(problem)
 })

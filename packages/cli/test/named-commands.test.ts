@@ -6,7 +6,7 @@ import { join } from "node:path"
 import type { Command } from "commander"
 import { expect, test } from "vitest"
 
-import { commandLine } from "../src/command-line.ts"
+import { buildCommandParser } from "../src/command-line.ts"
 import { Output } from "../src/terminal/output.ts"
 
 const ROOT = join(import.meta.dirname, "../../..")
@@ -15,7 +15,7 @@ const LITERAL = /"(?:[^"\\\n]|\\.)*"|`(?:[^`\\]|\\.)*`/g
 /** In backticks, or after a colon. That one ends with its sentence, or with the text. */
 const NAMED = /`quorate ([^`]+)`|: quorate ([^ .,;:)"]+(?: [^ ,;)"]*[^ .,;:)"])*)/g
 
-const program = commandLine(new Output(false), new AbortController().signal, () => {})
+const program = buildCommandParser(new Output(false), new AbortController().signal, () => {})
 
 function namedCommands(): readonly string[] {
   const texts = globSync("{src,packages/*/src}/**/*.ts", { cwd: ROOT }).flatMap((path) => {

@@ -4,7 +4,7 @@ import { join } from "node:path"
 
 import { expect, onTestFinished, test } from "vitest"
 
-import { loginIn } from "../src/nearby-login.ts"
+import { findProfileSubfolder } from "../src/nearby-login.ts"
 
 test("a command without a login finds the one that an application keeps in a subfolder, and ignores subfolders without a whole profile", () => {
   const directory = mkdtempSync(join(tmpdir(), "quorate-nearby-"))
@@ -16,10 +16,10 @@ test("a command without a login finds the one that an application keeps in a sub
 
   add("browser", "state.db")
   add("src", "key")
-  const before = loginIn(directory)
+  const before = findProfileSubfolder(directory)
   add("login", "state.db", "key")
 
   expect(before).toBeNull()
-  expect(loginIn(directory)).toBe("login")
-  expect(loginIn(join(directory, "none"))).toBeNull()
+  expect(findProfileSubfolder(directory)).toBe("login")
+  expect(findProfileSubfolder(join(directory, "none"))).toBeNull()
 })

@@ -3,8 +3,8 @@ import { join } from "node:path"
 import { beforeEach, expect, test, vi } from "vitest"
 
 import { defaultProfileDirectory, loginsDirectory } from "../../../src/io/machine/profile.ts"
-import { plainCommand } from "../src/plain-command.ts"
-import { commandLine } from "../src/command-line.ts"
+import { parseFastPathCommand } from "../src/plain-command.ts"
+import { buildCommandParser } from "../src/command-line.ts"
 import { COMMANDS_WITH_LOGIN, Output } from "../src/terminal/output.ts"
 
 beforeEach(() => {
@@ -14,7 +14,7 @@ beforeEach(() => {
 })
 
 const output = new Output(false)
-const parser = () => commandLine(output, new AbortController().signal, () => undefined)
+const parser = () => buildCommandParser(output, new AbortController().signal, () => undefined)
 
 /** What the full parser makes of a command's options. */
 function parsed(name: string, argv: readonly string[]): object {
@@ -40,7 +40,7 @@ test.each([
 ])("`quorate %s` means the same without the full parser", (line) => {
   const argv = line.split(" ")
 
-  const plain = plainCommand(argv)
+  const plain = parseFastPathCommand(argv)
 
   expect(plain?.options).toEqual(parsed(plain?.name ?? "", argv))
   expect(plain?.json).toBe(argv.includes("--json"))
@@ -64,21 +64,21 @@ test.each([
   "--profile= token",
   "--store-file url token",
 ])("`quorate %s` is left to the full parser", (line) => {
-  expect(plainCommand(line === "" ? [] : line.split(" "))).toBe(null)
+  expect(parseFastPathCommand(line === "" ? [] : line.split(" "))).toBe(null)
 })
 
 test("a login in a store is left to the full parser", () => {
   vi.stubEnv("QUORATE_STORE", "redis://127.0.0.1")
 
-  expect(plainCommand(["token"])).toBe(null)
+  expect(parseFastPathCommand(["token"])).toBe(null)
 })
 
 test("a plain command finds its profile by directory, account and environment", () => {
   vi.stubEnv("QUORATE_PROFILE", "/srv/login")
 
-  expect(plainCommand(["token"])?.profile).toBe("/srv/login")
-  expect(plainCommand(["token", "--profile", "/srv/other"])?.profile).toBe("/srv/other")
-  expect(plainCommand(["--account", "work", "status"])).toMatchObject({
+  expect(parseFastPathCommand(["token"])?.profile).toBe("/srv/login")
+  expect(parseFastPathCommand(["token", "--profile", "/srv/other"])?.profile).toBe("/srv/other")
+  expect(parseFastPathCommand(["--account", "work", "status"])).toMatchObject({
     account: "work",
     profile: join(loginsDirectory(), "work"),
   })

@@ -6,7 +6,7 @@ import { join } from "node:path"
 
 import { expect, onTestFinished, test, vi } from "vitest"
 
-import { keepProgramsWorking, expireTokensOnce } from "../src/programs-after-login.ts"
+import { syncProgramsOnNewLogin, expireTokensOnce } from "../src/programs-after-login.ts"
 import type { Output } from "../src/terminal/output.ts"
 import { clientForFile, writeNote } from "../../gateway/src/adopted.ts"
 import { placeholderFor } from "../../gateway/src/clients.ts"
@@ -47,7 +47,7 @@ test("a running process makes adopted programs ask for a new token after another
   const note = vi.fn<(text: string) => void>()
   const { signal } = new AbortController()
   const context = { profile, signal, output: { note } as unknown as Output }
-  onTestFinished(keepProgramsWorking(session, context))
+  onTestFinished(syncProgramsOnNewLogin(session, context))
   await vi.waitFor(() => expect(year()).toBe("2000"))
   save(2031)
 
@@ -71,7 +71,7 @@ test("a running process completes the adoption of a login that a killed command 
 
   const output = { note: vi.fn<(text: string) => void>() } as unknown as Output
   onTestFinished(
-    keepProgramsWorking(session, { signal: new AbortController().signal, output, profile }),
+    syncProgramsOnNewLogin(session, { signal: new AbortController().signal, output, profile }),
   )
 
   await vi.waitFor(() => expect(session.status()).toMatchObject({ epoch: epoch + 1 }))

@@ -5,7 +5,7 @@ import { join } from "node:path"
 
 import { expect, test } from "vitest"
 
-import { withFormerUrls, withLogin } from "../src/commands/gateway/released-file.ts"
+import { planTokenUrlRestore, planLoginRelease } from "../src/commands/gateway/released-file.ts"
 import { remotesIn } from "../../gateway/src/program-file.ts"
 import { directory } from "../../../test/session/profiles.ts"
 
@@ -27,7 +27,7 @@ test.each([
 ])("a released login goes to %s", (_, isShared, second, without) => {
   const file = settings()
 
-  const released = withLogin(
+  const released = planLoginRelease(
     file,
     { at: "/a/token/refresh_token", placeholder: OURS },
     "login",
@@ -54,13 +54,18 @@ test("a released file loses the lifetime that the program has saved from the gat
     `{\n  "refresh_token": "${token}",\n  "url": "${token === OURS ? GATEWAY : "https://auth.example/token"}"${life}\n}\n`
   writeFileSync(file, textOf(OURS, ',\n  "refresh_token_expires_in": 15552000'))
 
-  const { after } = withLogin(file, { at: "/refresh_token", placeholder: OURS }, "login", false)
+  const { after } = planLoginRelease(
+    file,
+    { at: "/refresh_token", placeholder: OURS },
+    "login",
+    false,
+  )
 
   expect(after).toBe(textOf("login", ""))
 })
 
 test("a program that has logged in by itself gets its former token URL back", () => {
-  const { after } = withFormerUrls(settings("own"))
+  const { after } = planTokenUrlRestore(settings("own"))
 
   expect(remotesIn(after).map(({ tokenUrl }) => tokenUrl)).toEqual([
     "https://auth.example/token",

@@ -4,9 +4,9 @@ import { join } from "node:path"
 import { expect, test } from "vitest"
 
 import { resetProfile } from "../src/commands/up/reset.ts"
-import { keepTokenFile, tokenFile } from "../src/token-file.ts"
+import { keepTokenFile, parseTokenFileOption } from "../src/token-file.ts"
 import type { Context } from "../src/context.ts"
-import { secretOf } from "../../gateway/src/clients.ts"
+import { readOrCreateClientSecret } from "../../gateway/src/clients.ts"
 import type { Session } from "../../../src/index.ts"
 import { openProfileDirectory } from "../../../src/io/machine/profile.ts"
 import { directory } from "../../../test/session/profiles.ts"
@@ -23,7 +23,7 @@ function fullProfile(): string {
     socket: __,
     ...parts
   } = openProfileDirectory(directory())
-  secretOf(gatewayClients, "my-api")
+  readOrCreateClientSecret(gatewayClients, "my-api")
   const drafts = ["key.0123456789ab.new", "state.db.before", "state.db.before-wal"]
   const beside = [
     "state.db-wal",
@@ -57,7 +57,7 @@ test("resetting a profile also removes the file that `run --write-token` wrote, 
   for (const path of paths) {
     const ended = new AbortController()
     const written = (): void => ended.abort()
-    const file = tokenFile(path)
+    const file = parseTokenFileOption(path)
     await keepTokenFile(
       session as unknown as Session,
       file,

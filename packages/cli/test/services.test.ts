@@ -1,8 +1,12 @@
 import { expect, test } from "vitest"
 
 import { serviceNamed } from "../src/commands/up/choose-service.ts"
-import { redirectFor, withAnyPort } from "../src/commands/login/redirect.ts"
-import { findServer, KNOWN_SERVERS, OFFERED } from "../../../src/core/oauth/servers/find.ts"
+import { defaultRedirectUri, withAnyPort } from "../src/commands/login/redirect.ts"
+import {
+  findServer,
+  KNOWN_SERVERS,
+  OFFERED_SERVICES,
+} from "../../../src/core/oauth/servers/find.ts"
 
 /** The answers to the questions that `up` asks about some services. */
 const ANSWERS: Readonly<Record<string, string>> = {
@@ -13,7 +17,7 @@ const ANSWERS: Readonly<Record<string, string>> = {
 }
 
 test("the issuer of every service that `up` offers leads to the facts about it", () => {
-  for (const { asks, issuer, name } of OFFERED) {
+  for (const { asks, issuer, name } of OFFERED_SERVICES) {
     const answer = ANSWERS[name] ?? ""
     const known = findServer(issuer.replace("*", answer))?.name
 
@@ -23,7 +27,7 @@ test("the issuer of every service that `up` offers leads to the facts about it",
 })
 
 test("`up` asks for a secret only where the kind of client that it describes has one", () => {
-  const withSecret = OFFERED.filter(({ hasSecret }) => hasSecret).map(({ name }) => name)
+  const withSecret = OFFERED_SERVICES.filter(({ hasSecret }) => hasSecret).map(({ name }) => name)
 
   expect(withSecret.join()).toBe(
     "Atlassian,Bitbucket Cloud,Box,Discord,Figma,GitHub,Google,HubSpot,Notion,Reddit,Twitch",
@@ -42,8 +46,8 @@ test("every entry about a server names its sources, and the day on which they we
 })
 
 test("a service can be chosen by its number, its name or the beginning of a word in it", () => {
-  expect(serviceNamed("1")).toBe(OFFERED[0])
-  expect(serviceNamed(String(OFFERED.length + 1))).toBeNull()
+  expect(serviceNamed("1")).toBe(OFFERED_SERVICES[0])
+  expect(serviceNamed(String(OFFERED_SERVICES.length + 1))).toBeNull()
   expect(serviceNamed("GITHUB")?.name).toBe("GitHub")
   expect(serviceNamed("entra")?.name).toBe("Microsoft Entra ID")
   // The word could mean GitHub or GitLab.
@@ -51,18 +55,20 @@ test("a service can be chosen by its number, its name or the beginning of a word
 })
 
 test("`up` tells users to register the redirect address that the login will use, even if the server accepts only localhost", () => {
-  expect(redirectFor("https://accounts.google.com")).toBe("http://127.0.0.1:8400/callback")
-  expect(redirectFor("https://login.microsoftonline.com/common/v2.0")).toBe(
+  expect(defaultRedirectUri("https://accounts.google.com")).toBe("http://127.0.0.1:8400/callback")
+  expect(defaultRedirectUri("https://login.microsoftonline.com/common/v2.0")).toBe(
     "http://localhost:8400/callback",
   )
-  expect(redirectFor("https://api.notion.com")).toBe("http://localhost:8400/callback")
+  expect(defaultRedirectUri("https://api.notion.com")).toBe("http://localhost:8400/callback")
   // Spotify does not accept the name localhost.
-  expect(redirectFor("https://accounts.spotify.com")).toBe("http://127.0.0.1:8400/callback")
+  expect(defaultRedirectUri("https://accounts.spotify.com")).toBe("http://127.0.0.1:8400/callback")
 })
 
 test("if the usual port is taken, the redirect address keeps the host that the server accepts", () => {
-  expect(withAnyPort(redirectFor("https://api.notion.com"))).toBe("http://localhost/callback")
-  expect(withAnyPort(redirectFor(null))).toBe("http://127.0.0.1/callback")
+  expect(withAnyPort(defaultRedirectUri("https://api.notion.com"))).toBe(
+    "http://localhost/callback",
+  )
+  expect(withAnyPort(defaultRedirectUri(null))).toBe("http://127.0.0.1/callback")
 })
 
 test.each([

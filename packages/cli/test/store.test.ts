@@ -4,7 +4,7 @@ import { join } from "node:path"
 
 import { expect, onTestFinished, test, vi } from "vitest"
 
-import { storeOf } from "../src/store.ts"
+import { resolveFleetOptions } from "../src/store.ts"
 
 function withVariables(variables: Readonly<Record<string, string>>): void {
   for (const name of ["QUORATE_STORE", "QUORATE_KEY"]) vi.stubEnv(name, variables[name] ?? "")
@@ -22,7 +22,7 @@ test.each([
 ])("the command recognizes the kind of store from %s", (url, store) => {
   withVariables({ QUORATE_STORE: url, QUORATE_KEY: KEY })
 
-  expect(storeOf({ account: "a" }, "token")).toEqual({
+  expect(resolveFleetOptions({ account: "a" }, "token")).toEqual({
     cluster: { [store]: url, account: "a" },
     key: "env:QUORATE_KEY",
   })
@@ -35,7 +35,7 @@ test("the command reads the store's URL from a file, and the key from the place 
   const storeFile = join(directory, "url")
   writeFileSync(storeFile, "postgres://u:p@db/app\n", { mode: 0o600 })
 
-  expect(storeOf({ storeFile }, "status")).toEqual({
+  expect(resolveFleetOptions({ storeFile }, "status")).toEqual({
     cluster: { postgres: "postgres://u:p@db/app", account: undefined },
     key: "file:/run/secrets/key",
   })
@@ -45,19 +45,19 @@ test("the command looks for a fleet's login under the prefix in QUORATE_PREFIX",
   withVariables({ QUORATE_STORE: "redis://db", QUORATE_KEY: KEY })
   vi.stubEnv("QUORATE_PREFIX", "app1")
 
-  expect(storeOf({}, "status")).toMatchObject({ cluster: { prefix: "app1" } })
+  expect(resolveFleetOptions({}, "status")).toMatchObject({ cluster: { prefix: "app1" } })
 })
 
 test("`--profile` takes precedence over the store in the environment", () => {
   withVariables({ QUORATE_STORE: "redis://db", QUORATE_KEY: KEY })
 
-  expect(storeOf({ profile: "here" }, "token")).toBeNull()
+  expect(resolveFleetOptions({ profile: "here" }, "token")).toBeNull()
 })
 
 test("without a store, `--account` names a login on this machine", () => {
   withVariables({})
 
-  expect(storeOf({ account: "work" }, "token")).toBeNull()
+  expect(resolveFleetOptions({ account: "work" }, "token")).toBeNull()
 })
 
 test.each([
@@ -71,7 +71,7 @@ test.each([
   (variables, choice, command, said) => {
     withVariables(variables)
 
-    expect(() => storeOf(choice, command)).toThrow(said)
-    expect(() => storeOf(choice, command)).not.toThrow(/secret/)
+    expect(() => resolveFleetOptions(choice, command)).toThrow(said)
+    expect(() => resolveFleetOptions(choice, command)).not.toThrow(/secret/)
   },
 )

@@ -11,7 +11,7 @@ import { join } from "node:path"
 
 import { describe, expect, test } from "vitest"
 
-import { keepTokenFile, nextCheckMs, tokenFile } from "../src/token-file.ts"
+import { keepTokenFile, nextCheckMs, parseTokenFileOption } from "../src/token-file.ts"
 import { type ErrorCode, QuorateError } from "../../../src/core/base/errors.ts"
 import type { Session } from "../../../src/session/types.ts"
 import { directory } from "../../../test/session/profiles.ts"
@@ -32,7 +32,7 @@ test.each<[ErrorCode, boolean]>([
   }
   const session = { getToken, subscribe: () => () => {} } as unknown as Session
 
-  await keepTokenFile(session, tokenFile(path), contextOf(ended), () => ended.abort())
+  await keepTokenFile(session, parseTokenFileOption(path), contextOf(ended), () => ended.abort())
 
   expect(existsSync(path)).toBe(stays)
 })
@@ -43,10 +43,15 @@ async function writeOnce(path: string, isInPlace = false): Promise<void> {
   const getToken = async (): Promise<object> => ({ accessToken: "at-2", expiresAt: 9e15 })
   const session = { getToken, subscribe: () => () => {} } as unknown as Session
   const errors: unknown[] = []
-  await keepTokenFile(session, tokenFile(path, "plain", isInPlace), contextOf(ended), (error) => {
-    errors.push(error)
-    ended.abort()
-  })
+  await keepTokenFile(
+    session,
+    parseTokenFileOption(path, "plain", isInPlace),
+    contextOf(ended),
+    (error) => {
+      errors.push(error)
+      ended.abort()
+    },
+  )
   expect(errors).toEqual([null])
 }
 
@@ -95,7 +100,7 @@ test("a token file that is written in place is current for a container that has 
     throw new QuorateError("LOGIN_REQUIRED", "retryable", "")
   }
   const session = { getToken, subscribe: () => () => {} } as unknown as Session
-  await keepTokenFile(session, tokenFile(path, "plain", true), contextOf(ended), () =>
+  await keepTokenFile(session, parseTokenFileOption(path, "plain", true), contextOf(ended), () =>
     ended.abort(),
   )
   expect([path, mounted].map((one) => readFileSync(one, "utf8"))).toEqual(["", ""])

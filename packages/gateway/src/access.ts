@@ -11,11 +11,11 @@
 import type { IncomingHttpHeaders } from "node:http"
 import { isIP } from "node:net"
 
-import type { Closing, CountRequest } from "./client-limits.ts"
+import type { CloseEmitter, CountRequest } from "./client-limits.ts"
 import type { Client, Clients, Right } from "./clients.ts"
 import { type Problem, problem } from "./problem.ts"
 
-export interface Guarded {
+export interface AccessControlContext {
   readonly clients: Clients
   readonly countRequest: CountRequest
   /** The account of the gateway's own login. */
@@ -31,8 +31,8 @@ export interface Guarded {
   readonly secure: boolean
 }
 
-/** What {@link problemOfOrigin} needs to know about an HTTP server. */
-export type KnownHosts = Pick<Guarded, "hosts" | "origins" | "secure">
+/** What {@link checkRequestOrigin} needs to know about an HTTP server. */
+export type KnownHosts = Pick<AccessControlContext, "hosts" | "origins" | "secure">
 
 export const SUBPROTOCOL = "quorate.v1"
 const SECRET_SUBPROTOCOL = "bearer."
@@ -44,8 +44,11 @@ const SECRET_SUBPROTOCOL = "bearer."
  * the gateway's, but the `Host` header still has the page's name. Addresses need no list, because a
  * page that was loaded from an address comes from the machine with that address.
  */
-export function problemOfOrigin(headers: IncomingHttpHeaders, guarded: KnownHosts): Problem | null {
-  const misnamed = problemOfHost(headers, guarded)
+export function checkRequestOrigin(
+  headers: IncomingHttpHeaders,
+  guarded: KnownHosts,
+): Problem | null {
+  const misnamed = checkHostHeader(headers, guarded)
   if (misnamed !== null) return misnamed
   const { host, origin } = headers
   if (origin !== undefined) {
@@ -60,7 +63,7 @@ export function problemOfOrigin(headers: IncomingHttpHeaders, guarded: KnownHost
 }
 
 /** The only check for the dashboard's page. The page isn't secret, so any site may link to it. */
-export function problemOfHost(
+export function checkHostHeader(
   { host = "" }: IncomingHttpHeaders,
   { hosts }: KnownHosts,
 ): Problem | null {
@@ -105,17 +108,17 @@ export type { Permit }
  */
 export function admit<R extends Right>(
   headers: IncomingHttpHeaders,
-  request: Closing,
-  guarded: Guarded,
+  request: CloseEmitter,
+  guarded: AccessControlContext,
   right: R,
   account?: string,
 ): Permit<R> | Problem {
-  const strange = problemOfOrigin(headers, guarded)
+  const strange = checkRequestOrigin(headers, guarded)
   if (strange !== null) return strange
   const secret =
     /^bearer +([^ ]+) *$/i.exec(headers.authorization ?? "")?.[1] ?? subprotocolSecret(headers)
   if (secret === null) return problem("UNAUTHORIZED", "the client's secret is missing", HINT)
-  const client = clientOrProblem(secret, guarded, right, account)
+  const client = authorizeClient(secret, guarded, right, account)
   if (isProblem(client)) return client
   const refused = guarded.countRequest(client.name, request)
   const wanted = account ?? client.login ?? guarded.own
@@ -132,8 +135,8 @@ export function admit<R extends Right>(
  */
 export function admitPlaceholder(
   placeholder: string,
-  request: Closing,
-  { clients, countRequest, own }: Guarded,
+  request: CloseEmitter,
+  { clients, countRequest, own }: AccessControlContext,
   isLocal: boolean,
 ): Permit<"refresh"> | Problem | null {
   const client = clients.clientWithSecret(placeholder)
@@ -144,20 +147,20 @@ export function admitPlaceholder(
 }
 
 /** The only rule that says which secret has which right to which account. */
-export function clientOrProblem(
+export function authorizeClient(
   secret: string,
-  { clients, own }: Guarded,
+  { clients, own }: AccessControlContext,
   right: Right,
   account?: string,
 ): Client | Problem {
   const client = clients.clientWithSecret(secret)
-  if (client === null) return NO_CLIENT
+  if (client === null) return UNKNOWN_CLIENT_PROBLEM
   const { accounts, login, rights } = client
   const home = login ?? own
   const wanted = account ?? home
   const isWhole = rights.includes("use")
   if (!rights.includes(right) || (!isWhole && wanted !== home))
-    return rights.includes("look") ? ONLY_LOOKS : NO_CLIENT
+    return rights.includes("look") ? ONLY_LOOKS : UNKNOWN_CLIENT_PROBLEM
   const opens = login === undefined ? accounts?.includes(wanted) !== false : wanted === login
   return right === "read" || opens ? client : FOREIGN_ACCOUNT
 }
@@ -168,7 +171,11 @@ export function isProblem(found: object): found is Problem {
 
 const HINT = "`quorate gateway secret` prints one; send it as Authorization: Bearer SECRET"
 /** The secret never belonged to a client, or it was revoked. */
-export const NO_CLIENT: Problem = problem("UNAUTHORIZED", "no client has this secret", HINT)
+export const UNKNOWN_CLIENT_PROBLEM: Problem = problem(
+  "UNAUTHORIZED",
+  "no client has this secret",
+  HINT,
+)
 
 const ONLY_LOOKS: Problem = problem(
   "UNAUTHORIZED",

@@ -9,10 +9,10 @@ import { accountMetrics } from "../../metrics/src/accounts.ts"
 import type { SessionMetrics } from "../../metrics/src/prometheus.ts"
 import type { Session } from "#api/types"
 import type { Permit } from "./access.ts"
-import type { Closing } from "./client-limits.ts"
+import type { CloseEmitter } from "./client-limits.ts"
 import { Feed } from "./events.ts"
 import type { Upstream } from "./proxy.ts"
-import { Tokens } from "./tokens.ts"
+import { GatewayTokenCache } from "./tokens.ts"
 
 /** Shows the state of an account, but gives no token. */
 export interface AccountView {
@@ -24,7 +24,7 @@ export interface AccountView {
 /** What the gateway's paths need to serve one account. */
 export interface AccountService extends AccountView {
   readonly session: Session
-  readonly tokens: Tokens
+  readonly tokens: GatewayTokenCache
   readonly feed: Feed
   /** The API behind the gateway's own account, or null if there is none. */
   readonly upstream: Upstream | null
@@ -87,9 +87,9 @@ export class AccountServices {
    * Returns the account's service. It stays open until `request` has closed, and for a while after
    * that.
    */
-  openFor(permit: Permit<"use" | "refresh">, request: Closing): Promise<AccountService>
-  openFor(permit: Permit<"look">, request: Closing): Promise<AccountView>
-  async openFor({ account }: Permit, request: Closing): Promise<AccountService> {
+  openFor(permit: Permit<"use" | "refresh">, request: CloseEmitter): Promise<AccountService>
+  openFor(permit: Permit<"look">, request: CloseEmitter): Promise<AccountView>
+  async openFor({ account }: Permit, request: CloseEmitter): Promise<AccountService> {
     const accounts = this.#accounts
     if (accounts === null || account === accounts.own) return this.#ownService
     const existing = this.#services.get(account)
@@ -130,7 +130,7 @@ export class AccountServices {
 
   async #open(accounts: AccountSource, account: string): Promise<AccountService> {
     const session = await accounts.open(account)
-    return serviceOf(session, {
+    return createAccountService(session, {
       metrics: this.#ownService.metrics,
       upstream: null,
       clientFiles: accounts.clientFiles?.(account) ?? null,
@@ -160,11 +160,11 @@ export class AccountServices {
 }
 
 /** Prepares what serves the session. */
-export async function serviceOf(
+export async function createAccountService(
   session: Session,
   more: Omit<AccountService, "session" | "tokens" | "feed">,
 ): Promise<AccountService> {
-  const tokens = await Tokens.of(session, systemClock)
+  const tokens = await GatewayTokenCache.of(session, systemClock)
   return { ...more, session, tokens, feed: new Feed(session, tokens) }
 }
 

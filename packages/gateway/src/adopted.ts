@@ -8,14 +8,14 @@ import { hash } from "node:crypto"
 import { readFileSync, rmSync } from "node:fs"
 import { basename, join } from "node:path"
 
-import { attempt } from "#base/errors"
-import { loadPart } from "#base/late"
+import { tryOrNull } from "#base/errors"
+import { awaitLazyImport } from "#base/late"
 import { isJsonObject, parseJson } from "#oauth/json"
 import { writeDurably } from "#files/change-file"
-import { ADOPTED, hasUntoldPrograms } from "#plugin/programs"
+import { ADOPTED_CLIENT_PREFIX, hasUnannouncedPrograms } from "#plugin/programs"
 import type { ProfileDirectory } from "#internal/io/machine/profile"
 import type { Session } from "#api/types"
-import { namesIn, removeClient } from "./clients.ts"
+import { listClientNames, removeClient } from "./clients.ts"
 import { hasMoves } from "./moves/records.ts"
 
 const NOTE = ".program."
@@ -36,20 +36,20 @@ interface AdoptedProgram {
 /** Returns the name of the gateway's client for the program with this file. */
 export function clientForFile(path: string): string {
   const digest = hash("sha256", path, "hex").slice(0, 8)
-  return `${ADOPTED}${basename(path)
+  return `${ADOPTED_CLIENT_PREFIX}${basename(path)
     .replaceAll(/[^\w.-]/g, "_")
     .slice(0, 40)}.${digest}`
 }
 
 /** Returns the adopted programs of a profile. */
 export function adoptedPrograms({ gatewayClients }: ProfileDirectory): readonly AdoptedProgram[] {
-  return namesIn(gatewayClients)
-    .filter((name) => name.startsWith(ADOPTED))
+  return listClientNames(gatewayClients)
+    .filter((name) => name.startsWith(ADOPTED_CLIENT_PREFIX))
     .map((client) => ({ client, file: noteOf(gatewayClients, client)?.file ?? null }))
 }
 
 function noteOf(clients: string, client: string): ProgramNote | null {
-  const text = attempt(() => readFileSync(join(clients, NOTE + client), "utf8"))
+  const text = tryOrNull(() => readFileSync(join(clients, NOTE + client), "utf8"))
   const note = text === null ? null : parseJson(text)
   return isJsonObject(note) ? (note as unknown as ProgramNote) : null
 }
@@ -66,12 +66,12 @@ interface GivenBack extends ProgramNote {
   readonly epoch: number
 }
 
-export function writeGivenBack(clients: string, note: GivenBack): void {
+export function writeLoginReleaseNote(clients: string, note: GivenBack): void {
   writeNote(clients, GIVEN_BACK, note)
 }
 
 /** Returns null if no program has ever taken the profile's login back. */
-export function givenBack(clients: string): GivenBack | null {
+export function readLoginReleaseNote(clients: string): GivenBack | null {
   return noteOf(clients, GIVEN_BACK) as GivenBack | null
 }
 
@@ -87,13 +87,13 @@ export function removeProgram(clients: string, client: string): void {
  * @throws QuorateError `NO_QUORUM` (retryable) if there is no login yet because one is still being
  *   moved.
  */
-export async function finishCutOffMoves(
+export async function finishInterruptedMoves(
   clients: string,
   session: Session,
   shown: string | null = null,
 ): Promise<void> {
   if (!hasMoves(clients)) return
-  const { Mover } = await loadPart(import("./moves/mover.ts"))
+  const { Mover } = await awaitLazyImport(import("./moves/mover.ts"))
   let waiting: readonly unknown[]
   try {
     waiting = await Mover.run(clients, session, (mover) => mover.settle(shown))
@@ -108,13 +108,13 @@ export async function finishCutOffMoves(
  * Finishes interrupted moves of logins as soon as the cluster can be asked.
  * @returns a function that stops trying.
  */
-export function finishMoves(clients: string, session: Session): () => void {
+export function finishMovesInBackground(clients: string, session: Session): () => void {
   if (!hasMoves(clients)) return () => {}
   let isBusy = false
   const tryNow = (): void => {
     if (isBusy) return
     isBusy = true
-    finishCutOffMoves(clients, session)
+    finishInterruptedMoves(clients, session)
       .finally(() => {
         isBusy = false
         if (!hasMoves(clients)) stop()
@@ -134,9 +134,9 @@ export function finishMoves(clients: string, session: Session): () => void {
  *
  * @returns false if the others only learn of the change at this device's next refresh.
  */
-export async function tellOtherDevices(clients: string, session: Session): Promise<boolean> {
+export async function publishPlaceholders(clients: string, session: Session): Promise<boolean> {
   const { members, stage } = session.status()
-  if (members.length === 1 || stage === "relogin" || !hasUntoldPrograms(clients)) return true
+  if (members.length === 1 || stage === "relogin" || !hasUnannouncedPrograms(clients)) return true
   if (!members.some(({ capability, self }) => self && capability === "full")) return false
   const token = await session.getToken({ mode: "force", timeoutMs: TELLING_MS }).catch(() => null)
   return token !== null && token.unmet === undefined
@@ -149,8 +149,8 @@ export async function tellOtherDevices(clients: string, session: Session): Promi
 export async function expireProgramTokens(directory: ProfileDirectory): Promise<void> {
   const files = adoptedPrograms(directory).flatMap(({ file }) => (file === null ? [] : [file]))
   if (files.length === 0) return
-  const { expireToken } = await loadPart(import("./program-file.ts"))
+  const { expireToken } = await awaitLazyImport(import("./program-file.ts"))
   // If a file is gone or can't be changed now, its program asks when its old token's expiry time
   // comes.
-  for (const file of files) attempt(() => expireToken(file))
+  for (const file of files) tryOrNull(() => expireToken(file))
 }

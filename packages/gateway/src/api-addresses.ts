@@ -20,7 +20,7 @@ const NAMES_HOST = /^(?:https?:)?\/\//i
 const ABSOLUTE_URL = /https?:\/\/[^\s<>"',;]+/gi
 
 /** Returns {@link UPSTREAM_PATH} if a client's path begins with it, or else an empty string. */
-export function prefixOf(asked: string): string {
+export function upstreamPathPrefix(asked: string): string {
   return asked.startsWith(`${UPSTREAM_PATH}/`) ? UPSTREAM_PATH : ""
 }
 
@@ -38,7 +38,7 @@ export function headerRewriter(
   const isTls = socket instanceof TLSSocket || headers["x-forwarded-proto"] === "https"
   const origin = headers.host === undefined ? "" : `http${isTls ? "s" : ""}://${headers.host}`
 
-  const requested = `${api.origin}${base}${asked.slice(prefixOf(asked).length)}`
+  const requested = `${api.origin}${base}${asked.slice(upstreamPathPrefix(asked).length)}`
 
   /** Returns the gateway's path for a reference. Null if the reference needs no change. */
   const pathFor = (reference: string, outside: string | null): string | null => {
@@ -48,7 +48,7 @@ export function headerRewriter(
     const { hash, pathname, search } = target
     if (pathname !== base && !pathname.startsWith(`${base}/`)) return outside
     const path = pathname.slice(base.length) || "/"
-    return `${NEEDS_PREFIX.test(path) ? UPSTREAM_PATH : prefixOf(asked)}${path}${search}${hash}`
+    return `${NEEDS_PREFIX.test(path) ? UPSTREAM_PATH : upstreamPathPrefix(asked)}${path}${search}${hash}`
   }
   // Many clients request a link as it is, so an absolute one has to stay absolute.
   const linkFor = (reference: string): string => {

@@ -11,10 +11,10 @@ import type { Duplex } from "node:stream"
 import { headersOf, forwardedHeaders } from "#http/headers"
 import { apiProtocols, type Permit, SUBPROTOCOL } from "./access.ts"
 import type { AccountService } from "./accounts.ts"
-import { OF_THE_HOST, type Upstream } from "./proxy.ts"
+import { HOST_SCOPED_HEADERS, type Upstream } from "./proxy.ts"
 
 /** A client's request for a WebSocket. */
-export interface Opening {
+export interface WebSocketUpgrade {
   readonly request: IncomingMessage
   readonly socket: Duplex
   /** The bytes that came after the request. */
@@ -25,8 +25,8 @@ export interface Opening {
  * @throws RequestProblem, QuorateError if the API didn't answer. The client has no response yet in
  *   that case.
  */
-export async function joinApi(
-  { head, request, socket }: Opening,
+export async function proxyWebSocketToApi(
+  { head, request, socket }: WebSocketUpgrade,
   { feed, session, tokens }: AccountService,
   upstream: Upstream,
   permit: Permit<"use">,
@@ -44,7 +44,7 @@ export async function joinApi(
       : headersOf(answer)
   const isPage = request.headers.origin !== undefined
   const lines = passing
-    .filter(([name]) => !isPage || !OF_THE_HOST.has(name.toLowerCase()))
+    .filter(([name]) => !isPage || !HOST_SCOPED_HEADERS.has(name.toLowerCase()))
     .map(([name, value]) => `${name}: ${value}`)
   // A browser that offered protocols expects one of them in the response. If it offered only the
   // gateway's own, the API has seen none, and the gateway chooses.

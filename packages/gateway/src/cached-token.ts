@@ -6,22 +6,22 @@
 
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:http"
 
-import { attempt } from "#base/errors"
+import { tryOrNull } from "#base/errors"
 import { etagOf } from "#plugin/status"
 import type { Token } from "#api/types"
-import { admit, type Guarded, isProblem } from "./access.ts"
+import { admit, type AccessControlContext, isProblem } from "./access.ts"
 import type { AccountServices } from "./accounts.ts"
-import type { Closing } from "./client-limits.ts"
+import type { CloseEmitter } from "./client-limits.ts"
 import { JSON_HEADERS } from "./problem.ts"
-import type { Tokens } from "./tokens.ts"
+import type { GatewayTokenCache } from "./tokens.ts"
 
 /** Request headers that change the response. */
 const ROUTED_HEADERS = ["origin", "if-none-match", "quorate-rejected"]
 /** The client's limit applies, but a request that is passed on must not be counted twice. */
-const CLOSED_AT_ONCE: Closing = { once: (_, listener) => listener() }
+const CLOSED_AT_ONCE: CloseEmitter = { once: (_, listener) => listener() }
 
 interface Parts {
-  readonly guarded: Guarded
+  readonly guarded: AccessControlContext
   readonly services: AccountServices
 }
 
@@ -34,7 +34,7 @@ export function answerFromCache(
   if (method !== "GET" || url !== "/v1/token") return false
   if (ROUTED_HEADERS.some((name) => name in headers)) return false
   // The router meets the same error, and turns it into a response.
-  const cached = attempt(() => cachedTokenFor(headers, parts))
+  const cached = tryOrNull(() => cachedTokenFor(headers, parts))
   if (cached === null) return false
   writeToken(outgoing, cached.token, cached.tokens)
   return true
@@ -43,7 +43,7 @@ export function answerFromCache(
 function cachedTokenFor(
   headers: IncomingHttpHeaders,
   { guarded, services }: Parts,
-): { readonly token: Token; readonly tokens: Tokens } | null {
+): { readonly token: Token; readonly tokens: GatewayTokenCache } | null {
   const permit = admit(headers, CLOSED_AT_ONCE, guarded, "use")
   const service = isProblem(permit) ? null : services.ownFor(permit)
   // Without a valid token, `peekToken` would start a refresh that `getToken` might hold back.
@@ -54,7 +54,11 @@ function cachedTokenFor(
 /**
  * Writes to Node's response directly, because a `Response` would need a web stream for its body.
  */
-export function writeToken(outgoing: ServerResponse, token: Token, tokens: Tokens): void {
+export function writeToken(
+  outgoing: ServerResponse,
+  token: Token,
+  tokens: GatewayTokenCache,
+): void {
   const body = JSON.stringify(tokens.json(token))
   const own = { etag: etagOf(token), "content-length": Buffer.byteLength(body) }
   outgoing.writeHead(200, { ...JSON_HEADERS, ...own }).end(body)

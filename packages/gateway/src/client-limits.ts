@@ -11,7 +11,7 @@ import { type Problem, problem } from "./problem.ts"
  */
 const OPEN_MAX = 2_048
 
-export interface Closing {
+export interface CloseEmitter {
   once(event: "close", listener: () => void): unknown
 }
 
@@ -19,7 +19,7 @@ export interface Closing {
  * Counts a request of a client until it closes. Returns the problem if the client has too many open
  * requests, or null.
  */
-export type CountRequest = (client: string, request: Closing) => Problem | null
+export type CountRequest = (client: string, request: CloseEmitter) => Problem | null
 
 export function requestCounter(): CountRequest {
   const counts = new Map<string, number>()

@@ -7,24 +7,24 @@ import { randomBytes, timingSafeEqual } from "node:crypto"
 import { existsSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 
-import { attempt, usageError } from "#base/errors"
+import { tryOrNull, usageError } from "#base/errors"
 import {
-  derivedFrom,
+  deriveKeyForPurpose,
   digestOf,
   isPlaceholder,
   placeholderId,
-  placeholdersWith,
-  placeholderWith,
+  allPlaceholdersForSecret,
+  placeholderFromSecret,
 } from "#plugin/placeholders"
 import {
-  ADOPTED,
+  ADOPTED_CLIENT_PREFIX,
   ENTRIES_MAX,
-  haveOthersPrograms,
-  isOthersPlaceholderId,
+  hasRemoteAdoptedPrograms,
+  isRemotePlaceholderId,
   isRevokedHere,
   KEY_CHARACTERS,
-  othersPlaceholders,
-  programKeysIn,
+  remotePlaceholderMatcher,
+  readProgramKeys,
   readKeyFile,
   revokePlaceholder,
   sharedRevocations,
@@ -40,7 +40,7 @@ export const DEFAULT_CLIENT = "default"
  */
 const SECRET_BYTES = 32
 /**
- * What keys are derived for: `dashboard` for a read-only key (see {@link passWith}), and `owner`
+ * What keys are derived for: `dashboard` for a read-only key (see {@link deriveReadOnlyKey}), and `owner`
  * for the key with which the client's owner can act on the dashboard. Neither key reveals the
  * secret.
  */
@@ -61,7 +61,7 @@ const LOOK_EVERY_MS = 500
  * @throws QuorateError `USAGE` if no client can have this name, or there are too many.
  *   `KEY_UNUSABLE`, which names the file, if the file can't be used.
  */
-export function secretOf(directory: string, name: string): string {
+export function readOrCreateClientSecret(directory: string, name: string): string {
   checkName(name)
   mkdirSync(directory, { recursive: true, mode: 0o700 })
   const path = join(directory, name)
@@ -81,7 +81,7 @@ export function secretOf(directory: string, name: string): string {
 
 /** The gateway makes its default client by itself, so that one is never rejected. */
 function refuseBeyondLimit(directory: string, name: string): void {
-  const names = namesIn(directory)
+  const names = listClientNames(directory)
   if (name !== DEFAULT_CLIENT && names.length >= CLIENTS_MAX) {
     const hint = "revoke one that you no longer use: quorate gateway secret NAME --revoke"
     throw usageError("USAGE", `a gateway can have at most ${CLIENTS_MAX} clients`, hint)
@@ -96,14 +96,14 @@ function refuseBeyondLimit(directory: string, name: string): void {
 export const isSharedClient = (name: string): boolean =>
   isAdopted(name) || name.startsWith(OTHER_DEVICE)
 
-const isAdopted = (name: string): boolean => name.startsWith(ADOPTED)
+const isAdopted = (name: string): boolean => name.startsWith(ADOPTED_CLIENT_PREFIX)
 
 /**
  * Returns a read-only key that is derived from a client's secret. It opens metrics, status and the
  * dashboard, but no tokens. It is revoked together with the secret.
  */
-export function passWith(secret: string): string {
-  return derivedFrom(digestOf(secret), "dashboard")
+export function deriveReadOnlyKey(secret: string): string {
+  return deriveKeyForPurpose(digestOf(secret), "dashboard")
 }
 
 /**
@@ -114,7 +114,7 @@ export function passWith(secret: string): string {
  * @throws QuorateError `USAGE`, `KEY_UNUSABLE`.
  */
 export function placeholderFor(directory: string, name: string): string {
-  return placeholderWith(secretOf(directory, name))
+  return placeholderFromSecret(readOrCreateClientSecret(directory, name))
 }
 
 /**
@@ -125,9 +125,10 @@ export function placeholderFor(directory: string, name: string): string {
 export function removeClient(directory: string, name: string): boolean {
   checkName(name)
   // Compare the exact name first, because the file of `editor` may also open as `Editor`.
-  if (!namesIn(directory).includes(name)) return false
+  if (!listClientNames(directory).includes(name)) return false
   // On a full disk the client must still be removed.
-  if (isAdopted(name)) attempt(() => writeFileSync(join(directory, RELEASED), "", { mode: 0o600 }))
+  if (isAdopted(name))
+    tryOrNull(() => writeFileSync(join(directory, RELEASED), "", { mode: 0o600 }))
   rmSync(join(directory, name), { force: true })
   return true
 }
@@ -140,16 +141,16 @@ export function removeClient(directory: string, name: string): boolean {
  */
 export function revokeClient(directory: string, name: string): boolean {
   checkName(name)
-  const isOwn = namesIn(directory).includes(name)
+  const isOwn = listClientNames(directory).includes(name)
   const id = name.slice(OTHER_DEVICE.length)
-  if (!isOwn && name.startsWith(OTHER_DEVICE) && isOthersPlaceholderId(directory, id)) {
+  if (!isOwn && name.startsWith(OTHER_DEVICE) && isRemotePlaceholderId(directory, id)) {
     revokePlaceholder(directory, id, true)
     return true
   }
   const secret = isOwn ? readSecret(directory, name) : null
-  const keys = programKeysIn(directory)
+  const keys = readProgramKeys(directory)
   if (secret !== null)
-    for (const one of placeholdersWith(secret, keys))
+    for (const one of allPlaceholdersForSecret(secret, keys))
       revokePlaceholder(directory, placeholderId(one), isAdopted(name))
   return removeClient(directory, name)
 }
@@ -165,7 +166,7 @@ const OF_MOVES = /^(?:\.move\.|\.program\.given-back$|\.released$)/
  * Returns null if the file may not be used. `quorate gateway secret` says what is wrong with it.
  */
 function readSecret(directory: string, name: string): Uint8Array | null {
-  return attempt(() => readKeyFile(join(directory, name), KEY_CHARACTERS))
+  return tryOrNull(() => readKeyFile(join(directory, name), KEY_CHARACTERS))
 }
 
 /** Returns why no client can have this name, or null if one can. */
@@ -187,7 +188,7 @@ export function checkName(name: string): void {
  */
 function refuseOtherCase(directory: string, name: string, path: string): void {
   if (!existsSync(path)) return
-  const names = namesIn(directory)
+  const names = listClientNames(directory)
   const known = names.find((other) => other.toLowerCase() === name.toLowerCase())
   if (known === undefined || names.includes(name)) return
   throw usageError(
@@ -197,7 +198,7 @@ function refuseOtherCase(directory: string, name: string, path: string): void {
   )
 }
 
-export function namesIn(directory: string): readonly string[] {
+export function listClientNames(directory: string): readonly string[] {
   try {
     return readdirSync(directory).filter((name) => NAME.test(name))
   } catch {
@@ -240,7 +241,7 @@ export interface Client {
 
 /** The rights of a client's own secret. */
 export const ALL_RIGHTS: readonly Right[] = ["read", "look", "use"]
-export const ONLY_LOOK: readonly Right[] = ["look"]
+export const VIEW_ONLY_RIGHTS: readonly Right[] = ["look"]
 export const ONLY_REFRESH: readonly Right[] = ["refresh"]
 
 /** Knows the gateway's clients. */
@@ -298,7 +299,7 @@ export class ClientFiles implements Clients {
   keyFor(name: string, purpose: KeyPurpose): string | null {
     this.#look()
     const digest = this.#digests.get(name)
-    return digest === undefined ? null : derivedFrom(digest, purpose)
+    return digest === undefined ? null : deriveKeyForPurpose(digest, purpose)
   }
 
   has(client: Client): boolean {
@@ -320,8 +321,8 @@ export class ClientFiles implements Clients {
   }
 
   mayHaveMovedLogins(shown: string): boolean {
-    const files = attempt(() => readdirSync(this.#directory)) ?? []
-    if (files.some((name) => OF_MOVES.test(name)) || haveOthersPrograms(this.#directory))
+    const files = tryOrNull(() => readdirSync(this.#directory)) ?? []
+    if (files.some((name) => OF_MOVES.test(name)) || hasRemoteAdoptedPrograms(this.#directory))
       return true
     if (!files.some((name) => OF_PROGRAMS.test(name))) return false
     // An adopted program may still have its former refresh token in memory.
@@ -344,28 +345,35 @@ export class ClientFiles implements Clients {
 
   #look(): void {
     const now = performance.now()
-    const changedAtMs = attempt(() => statSync(this.#directory).mtimeMs)
+    const changedAtMs = tryOrNull(() => statSync(this.#directory).mtimeMs)
     if (changedAtMs === this.#changedAtMs && now - this.#lookedAtMs < LOOK_EVERY_MS) return
     this.#changedAtMs = changedAtMs
     this.#lookedAtMs = now
     const digests = new Map<string, Buffer>()
-    const oldKeys = programKeysIn(this.#directory)
-    this.#shown = namesIn(this.#directory).flatMap((name): (readonly [Buffer, Client])[] => {
-      const secret = readSecret(this.#directory, name)
-      if (secret === null) return []
-      const digest = digestOf(secret)
-      digests.set(name, digest)
-      const owner = name === DEFAULT_CLIENT ? (["act"] as const) : []
-      const program = { name, digest, rights: ONLY_REFRESH, isForHere: isAdopted(name) }
-      return [
-        [digest, { name, digest, rights: ALL_RIGHTS }],
-        [digestOf(derivedFrom(digest, "dashboard")), { name, digest, rights: ONLY_LOOK }],
-        [digestOf(derivedFrom(digest, "owner")), { name, digest, rights: owner }],
-        ...placeholdersWith(secret, oldKeys).map((one) => [digestOf(one), program] as const),
-      ]
-    })
+    const oldKeys = readProgramKeys(this.#directory)
+    this.#shown = listClientNames(this.#directory).flatMap(
+      (name): (readonly [Buffer, Client])[] => {
+        const secret = readSecret(this.#directory, name)
+        if (secret === null) return []
+        const digest = digestOf(secret)
+        digests.set(name, digest)
+        const owner = name === DEFAULT_CLIENT ? (["act"] as const) : []
+        const program = { name, digest, rights: ONLY_REFRESH, isForHere: isAdopted(name) }
+        return [
+          [digest, { name, digest, rights: ALL_RIGHTS }],
+          [
+            digestOf(deriveKeyForPurpose(digest, "dashboard")),
+            { name, digest, rights: VIEW_ONLY_RIGHTS },
+          ],
+          [digestOf(deriveKeyForPurpose(digest, "owner")), { name, digest, rights: owner }],
+          ...allPlaceholdersForSecret(secret, oldKeys).map(
+            (one) => [digestOf(one), program] as const,
+          ),
+        ]
+      },
+    )
     this.#digests = digests
-    this.#hasOthersPlaceholder = othersPlaceholders(this.#directory)
+    this.#hasOthersPlaceholder = remotePlaceholderMatcher(this.#directory)
     this.#sharedRevocations = sharedRevocations(this.#directory)
   }
 }

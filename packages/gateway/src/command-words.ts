@@ -4,7 +4,7 @@
  */
 
 /** What the command says instead of the text between backticks in a hint. */
-export const COMMAND_WORDS: Readonly<Record<string, string>> = {
+export const CLI_HINT_REPLACEMENTS: Readonly<Record<string, string>> = {
   "openSession({ profile, provider })": "`quorate up`",
   "joinCluster()": "`quorate join`",
   "login()": "`quorate login`",
@@ -37,9 +37,9 @@ export const COMMAND_WORDS: Readonly<Record<string, string>> = {
 }
 
 /** Returns a hint of the library in the words of the command. */
-export function forCommand(hint: string): string {
+export function rewriteHintForCli(hint: string): string {
   return hint
-    .replaceAll(/`([^`]+)`/g, (whole, name: string) => COMMAND_WORDS[name] ?? whole)
+    .replaceAll(/`([^`]+)`/g, (whole, name: string) => CLI_HINT_REPLACEMENTS[name] ?? whole)
     .replaceAll(
       /\b(c|C)all `quorate /g,
       (_, c: string) => `${c === "c" ? "run" : "Run"} \`quorate `,

@@ -10,7 +10,7 @@ import type { Session, SessionEvent, Token } from "#api/types"
 import type { JsonObject } from "#oauth/json"
 import { etagOf, statusJson } from "#plugin/status"
 import type { Permit } from "./access.ts"
-import type { Tokens } from "./tokens.ts"
+import type { GatewayTokenCache } from "./tokens.ts"
 
 /** The events that clients get. The outcome of an attempt is only used for metrics. */
 type GatewayEvent = Exclude<SessionEvent, { type: "attempt" }>
@@ -32,12 +32,12 @@ export interface Listener {
 
 export class Feed {
   readonly #session: Session
-  readonly #tokens: Tokens
+  readonly #tokens: GatewayTokenCache
   readonly #listeners = new Set<Listener>()
   readonly #slowListeners = new Set<Listener>()
   readonly #unsubscribe: () => void
 
-  constructor(session: Session, tokens: Tokens) {
+  constructor(session: Session, tokens: GatewayTokenCache) {
     this.#session = session
     this.#tokens = tokens
     this.#unsubscribe = session.subscribe((event) => this.#happened(event))

@@ -13,14 +13,14 @@
 import { createHmac, randomBytes } from "node:crypto"
 import { request, type ServerResponse } from "node:http"
 
-import { codeOf } from "#base/errors"
-import { within } from "#base/wait"
-import { readDocument } from "#http/small-request"
+import { errorCodeOrNull } from "#base/errors"
+import { withTimeoutOrNull } from "#base/wait"
+import { sendSmallRequest } from "#http/small-request"
 import { parseTarget } from "#http/target"
 import { systemClock } from "#internal/io/machine/clock"
 import { isJsonObject, type JsonObject } from "#oauth/json"
 import { isSameText } from "#plugin/placeholders"
-import { happens } from "./listen-address.ts"
+import { waitForEventOrError } from "./listen-address.ts"
 import { JSON_HEADERS } from "./problem.ts"
 
 export const PROOF_PATH = "/oauth/gateway"
@@ -74,7 +74,11 @@ export class Successors {
  *
  * @param port the port at which the gateway was asked.
  */
-export function proofFor(number: string, port: number, keys: readonly string[]): JsonObject | null {
+export function gatewayIdentityProof(
+  number: string,
+  port: number,
+  keys: readonly string[],
+): JsonObject | null {
   if (!NUMBER.test(number)) return null
   const proofs = (port: string): readonly string[] =>
     keys.map((key) => proofForPort(key, number, port))
@@ -100,7 +104,7 @@ export async function askProof(
   const late = AbortSignal.timeout(ANSWER_MS)
   const ended = signal === undefined ? late : AbortSignal.any([signal, late])
   try {
-    const response = await readDocument(url, { accept: "application/json" }, ended)
+    const response = await sendSmallRequest(url, { accept: "application/json" }, ended)
     const answer: unknown = await response.json().catch(() => null)
     const { proofs, tls_proofs: tlsProofs } = isJsonObject(answer) ? answer : {}
     const given = target.secure ? tlsProofs : proofs
@@ -111,7 +115,7 @@ export async function askProof(
     signal?.throwIfAborted()
     // After any other error there is a program that took the connection, but it doesn't speak HTTP
     // or doesn't answer.
-    return NOT_LISTENING.has(codeOf(error)) ? "absent" : "stranger"
+    return NOT_LISTENING.has(errorCodeOrNull(error)) ? "absent" : "stranger"
   }
 }
 
@@ -144,8 +148,8 @@ export async function followGateway(
   const proven = await askProof(address, key, signal)
   if (proven !== "own") return { proven, ended: Promise.resolve(false) }
   const sent = request(url, { agent: false, signal }, (response) => response.resume()).end()
-  const ended = happens(sent, "close")
-  await within(systemClock, ANSWER_MS, happens(sent, "response"))
+  const ended = waitForEventOrError(sent, "close")
+  await withTimeoutOrNull(systemClock, ANSWER_MS, waitForEventOrError(sent, "response"))
   return { proven, ended }
 }
 

@@ -11,7 +11,7 @@ import {
   type Client,
   type Clients,
   type KeyPurpose,
-  ONLY_LOOK,
+  VIEW_ONLY_RIGHTS,
   ONLY_REFRESH,
   type Right,
   ALL_RIGHTS,
@@ -26,7 +26,7 @@ type Purpose = "client" | "look" | "refresh"
 
 const RIGHTS: Readonly<Record<Purpose, readonly Right[]>> = {
   client: ALL_RIGHTS,
-  look: ONLY_LOOK,
+  look: VIEW_ONLY_RIGHTS,
   refresh: ONLY_REFRESH,
 }
 

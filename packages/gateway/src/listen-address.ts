@@ -9,7 +9,7 @@ import type { AddressInfo, Server } from "node:net"
 import { connect } from "node:net"
 import { createSecureContext } from "node:tls"
 
-import { attempt, codeOf, QuorateError, usageError } from "#base/errors"
+import { tryOrNull, errorCodeOrNull, QuorateError, usageError } from "#base/errors"
 import { isLoopback } from "#oauth/loopback"
 import { fileVersion } from "#files/file-version"
 import { readWithin } from "#files/read-within"
@@ -73,7 +73,7 @@ export function readTls(certFile: string, keyFile: string): Tls {
     [{ cert, key }, `${keyFile} is not the key of ${certFile}`],
   ] as const
   for (const [files, message] of checks)
-    if (attempt(() => createSecureContext(files)) === null) throw usageError("USAGE", message)
+    if (tryOrNull(() => createSecureContext(files)) === null) throw usageError("USAGE", message)
   return {
     cert,
     key,
@@ -82,7 +82,7 @@ export function readTls(certFile: string, keyFile: string): Tls {
       if (now === version) return null
       version = now
       // Between the two new files they don't fit together.
-      return attempt(() => readTls(certFile, keyFile))
+      return tryOrNull(() => readTls(certFile, keyFile))
     },
   }
 }
@@ -92,7 +92,7 @@ function pem(file: string): Buffer {
     const bytes = readWithin(file, PEM_BYTES_MAX)
     if (bytes !== null) return bytes
   } catch (error) {
-    const message = `${file} cannot be read (${codeOf(error) ?? "unknown"})`
+    const message = `${file} cannot be read (${errorCodeOrNull(error) ?? "unknown"})`
     throw usageError("USAGE", message)
   }
   throw usageError("USAGE", `${file} is too long for a certificate or a key`)
@@ -105,7 +105,7 @@ function pem(file: string): Buffer {
  * @throws QuorateError `CANNOT_LISTEN`, which names the address; `STORE_UNUSABLE` if there is
  *   another file at the socket's path.
  */
-export async function listenIn(
+export async function listenAtAddress(
   server: Server,
   address: ListenAddress,
   secure: boolean,
@@ -134,7 +134,7 @@ async function listenAtFile(server: Server, path: string): Promise<void> {
   } catch (error) {
     name.release()
     // For a folder that doesn't exist, Node says EACCES.
-    const why = codeOf(error) === "EACCES" ? "ENOENT" : codeOf(error)
+    const why = errorCodeOrNull(error) === "EACCES" ? "ENOENT" : errorCodeOrNull(error)
     throw cannotListen(path, { code: why })
   }
   server.once("close", () => name.release())
@@ -143,14 +143,14 @@ async function listenAtFile(server: Server, path: string): Promise<void> {
 async function answers(path: string): Promise<boolean> {
   const name = socketName(path)
   const socket = connect(name.path)
-  const isAnswered = await happens(socket, "connect")
+  const isAnswered = await waitForEventOrError(socket, "connect")
   socket.destroy()
   name.release()
   return isAnswered
 }
 
 /** Returns false if an error comes instead of the event. */
-export function happens(emitter: EventEmitter, event: string): Promise<boolean> {
+export function waitForEventOrError(emitter: EventEmitter, event: string): Promise<boolean> {
   return once(emitter, event).then(
     () => true,
     () => false,
@@ -158,7 +158,7 @@ export function happens(emitter: EventEmitter, event: string): Promise<boolean> 
 }
 
 function cannotListen(address: string, error: unknown): QuorateError {
-  const code = codeOf(error) ?? "unknown"
+  const code = errorCodeOrNull(error) ?? "unknown"
   const why = WHY[code] ?? code
   return new QuorateError("CANNOT_LISTEN", "usage", `cannot listen at ${address}: ${why}`, {
     cause: error,

@@ -5,10 +5,10 @@
 
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http"
 
-import { admit, type Guarded, isProblem } from "./access.ts"
+import { admit, type AccessControlContext, isProblem } from "./access.ts"
 import { requestCounter } from "./client-limits.ts"
 import { ClientFiles } from "./clients.ts"
-import { type ListenAddress, listenIn } from "./listen-address.ts"
+import { type ListenAddress, listenAtAddress } from "./listen-address.ts"
 import { type Problem, problem, problemOf } from "./problem.ts"
 
 interface McpServersOptions {
@@ -33,7 +33,7 @@ export interface RemoteMcpServer {
 export async function serveMcpServers(
   options: McpServersOptions,
 ): Promise<{ readonly url: string; close(): void }> {
-  const guarded: Guarded = {
+  const guarded: AccessControlContext = {
     clients: new ClientFiles(options.clients),
     countRequest: requestCounter(),
     own: "default",
@@ -55,7 +55,7 @@ export async function serveMcpServers(
   const server = createServer((request, response) => {
     answer(request, response).catch((error: unknown) => refuse(response, problemOf(error)))
   })
-  const url = await listenIn(server, options.place, false)
+  const url = await listenAtAddress(server, options.place, false)
   return {
     url,
     close() {

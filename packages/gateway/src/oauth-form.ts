@@ -4,7 +4,7 @@
  * those.
  */
 
-import { attempt } from "#base/errors"
+import { tryOrNull } from "#base/errors"
 import { isJsonObject, parseForm, parseJson } from "#oauth/json"
 
 export type OAuthForm = Readonly<Record<string, unknown>>
@@ -32,7 +32,7 @@ async function bodyForm(body: string, type: string): Promise<OAuthForm | null> {
     return isJsonObject(json) ? json : null
   }
   if (!/^multipart\/form-data/i.test(type)) return parseForm(body)
-  const response = attempt(() => new Response(body, { headers: { "content-type": type } }))
+  const response = tryOrNull(() => new Response(body, { headers: { "content-type": type } }))
   const data = await response?.formData().catch(() => null)
   return data ? Object.fromEntries(data) : null
 }
@@ -58,6 +58,6 @@ const LOGINS: ReadonlySet<unknown> = new Set([
 ])
 
 /** True if the program wants to log in by itself. */
-export function isLogin(form: OAuthForm): boolean {
+export function isLoginGrantRequest(form: OAuthForm): boolean {
   return LOGINS.has(form["grant_type"])
 }

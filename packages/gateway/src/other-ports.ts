@@ -7,10 +7,10 @@
 import type { Server } from "node:http"
 import { createServer, type Server as TcpServer } from "node:net"
 
-import { attempt } from "#base/errors"
+import { tryOrNull } from "#base/errors"
 import { readWithin } from "#files/read-within"
 import type { Successors } from "./gateway-proof.ts"
-import { happens } from "./listen-address.ts"
+import { waitForEventOrError } from "./listen-address.ts"
 
 /**
  * Files that are longer than this are ignored, in bytes. A program's file with logins is much
@@ -26,16 +26,16 @@ const ADDRESS = /(https?):\\?\/\\?\/([\w.:[\]-]+)\\?\/oauth\\?\/token/g
 const OWN_HOSTS: ReadonlySet<string> = new Set(["127.0.0.1", "localhost"])
 
 /** Returns the addresses of gateways that these files name. */
-export function gatewaysIn(files: readonly string[]): readonly string[] {
-  const texts = files.map((file) => attempt(() => readWithin(file, FILE_BYTES_MAX)))
+export function gatewayUrlsInFiles(files: readonly string[]): readonly string[] {
+  const texts = files.map((file) => tryOrNull(() => readWithin(file, FILE_BYTES_MAX)))
   const found = texts.flatMap((text) => [...(text?.toString("utf8") ?? "").matchAll(ADDRESS)])
   const addresses = found.map(([, scheme, host]) => URL.parse(`${scheme}://${host}`)?.origin)
   return [...new Set(addresses.filter((address) => address !== undefined))]
 }
 
 /** Returns the ports of this machine among the gateways that these files name. */
-export function portsIn(files: readonly string[]): readonly number[] {
-  return gatewaysIn(files)
+export function localGatewayPortsInFiles(files: readonly string[]): readonly number[] {
+  return gatewayUrlsInFiles(files)
     .map((address) => new URL(address))
     .filter(({ hostname, protocol }) => protocol === "http:" && OWN_HOSTS.has(hostname))
     .map(({ port }) => Number(port))
@@ -48,7 +48,7 @@ export function portsIn(files: readonly string[]): readonly number[] {
  * keeps it. If a process of this user asks to follow the gateway at one of them, it gets that port
  * for as long as its request is open. Returns a function that ends all this.
  */
-export async function alsoListenAt(
+export async function forwardPortsToGateway(
   ports: readonly number[],
   gateway: Server,
   successors: Successors,
@@ -73,7 +73,7 @@ export async function alsoListenAt(
     server.close()
     waiting.once("close", () => listen(port, RETRIES))
   }
-  await Promise.all([...servers.values()].map((server) => happens(server, "listening")))
+  await Promise.all([...servers.values()].map((server) => waitForEventOrError(server, "listening")))
   return () => {
     for (const server of servers.values()) server.close()
     servers.clear()

@@ -4,7 +4,7 @@
  */
 
 import { type ErrorCode, type ErrorKind, isQuorateError } from "#base/errors"
-import { forCommand } from "./command-words.ts"
+import { rewriteHintForCli } from "./command-words.ts"
 
 /** The codes that only the gateway has. All others come from the library. */
 export type GatewayCode =
@@ -90,7 +90,7 @@ export function problemOf(error: unknown): Problem {
   }
   const { code, message } = error
   // The hint names commands, because everyone who runs a gateway has the command.
-  const hint = error.hint === undefined ? null : forCommand(error.hint)
+  const hint = error.hint === undefined ? null : rewriteHintForCli(error.hint)
   // A 403 would mean that the gateway rejects its own client.
   const status = BY_THE_SERVER.has(code) ? 502 : STATUS_OF_KIND[error.kind]
   return { status, code, message, hint, retryAfter: status === 503 ? RETRY_SECONDS : null }

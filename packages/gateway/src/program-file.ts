@@ -8,23 +8,23 @@
 import {
   isJsonObject,
   type JsonObject,
-  fieldsOf,
-  objectOf,
-  plainName,
+  fieldFinder,
+  asObjectOrEmpty,
+  normalizeFieldName,
   parseJson,
-  pointedAt,
+  resolveJsonPointer,
 } from "#oauth/json"
 import { matchDate } from "#oauth/dates"
 import { savedNames } from "#oauth/saved-tokens"
 import { changeFile } from "#files/change-file"
 import {
   documentOf,
-  escaped,
+  escapeJsonPointerToken,
   type Scalar,
-  scalarsIn,
+  listScalarValues,
   textAt,
-  textsIn,
-  withValue,
+  listStringValues,
+  replaceValueAtPointer,
 } from "./moves/documents.ts"
 import { readProgramFile } from "./moves/files.ts"
 import { isPlaceholder } from "#plugin/placeholders"
@@ -61,7 +61,7 @@ export function remotesIn(text: string): readonly FileLogin[] {
   if (format !== "lines") return []
   return Object.entries(root).flatMap(([name, remote]) => {
     if (!isJsonObject(remote) || !isJsonObject(remote["token"])) return []
-    const at = `/${escaped(name)}`
+    const at = `/${escapeJsonPointerToken(name)}`
     const { client_id: clientId = "", client_secret: secret = "", token } = remote
     const { refresh_token: refreshToken } = token
     if (typeof refreshToken !== "string" || refreshToken === "") return []
@@ -95,7 +95,7 @@ export function loginInFileAt(text: string, at: string, urlAt: string | null): F
   if (refreshToken === "") return null
   const beside = neighbours(text, at)
   const named = (names: readonly string[]): string | null => {
-    const found = fieldsOf(beside)(...names).find((value) => typeof value === "string")
+    const found = fieldFinder(beside)(...names).find((value) => typeof value === "string")
     return typeof found === "string" && found !== "" ? found : null
   }
   const url = urlAt === null ? named(TOKEN_URL) : textAt(text, urlAt)
@@ -120,7 +120,7 @@ function neighbours(text: string, at: string): JsonObject {
   const names = at.split("/")
   const around = names
     .slice(1)
-    .map((_, depth) => pointedAt(root, names.slice(0, depth + 1).join("/")))
+    .map((_, depth) => resolveJsonPointer(root, names.slice(0, depth + 1).join("/")))
   return Object.assign({}, ...around.filter(isJsonObject)) as JsonObject
 }
 
@@ -141,14 +141,15 @@ export function problemOfToken(text: string, { at, refreshToken }: FileLogin): s
  * file moves to the past.
  */
 export function expiryEdits(text: string, refreshToken: string): readonly Edit[] {
-  const scalars = scalarsIn(text)
+  const scalars = listScalarValues(text)
   const { root } = documentOf(text)
   const expiriesBeside = (place: string): readonly string[] => {
     const at = place.slice(0, place.lastIndexOf("/"))
     // `STRAVA_EXPIRES_AT` belongs to `STRAVA_REFRESH_TOKEN`.
-    const [, prefix] = /^(.*)refreshtoken$/.exec(plainName(place.slice(at.length + 1))) ?? []
-    const { expiry } = savedNames(objectOf(pointedAt(root, at)), {}, prefix)
-    return expiry.map((name) => `${at}/${escaped(name)}`)
+    const [, prefix] =
+      /^(.*)refreshtoken$/.exec(normalizeFieldName(place.slice(at.length + 1))) ?? []
+    const { expiry } = savedNames(asObjectOrEmpty(resolveJsonPointer(root, at)), {}, prefix)
+    return expiry.map((name) => `${at}/${escapeJsonPointerToken(name)}`)
   }
   const places = scalars.filter(([, value]) => value === refreshToken).map(([at]) => at)
   const expiries = new Set(places.flatMap(expiriesBeside))
@@ -188,7 +189,7 @@ export function editsTo(
   placeholder: string,
   tokenUrl: string,
 ): readonly Edit[] {
-  const copies = textsIn(text).filter(([, value]) => value === refreshToken)
+  const copies = listStringValues(text).filter(([, value]) => value === refreshToken)
   const remotes = remotesIn(text).filter((remote) => remote.refreshToken === refreshToken)
   const urls = remotes.some((remote) => remote.at === at)
     ? remotes.map((remote) => remote.urlAt)
@@ -215,7 +216,7 @@ export function edited(
   gone: string | null = null,
 ): string | null {
   let result: string | null = text
-  for (const { after, at } of edits) result = result && withValue(result, at, after)
+  for (const { after, at } of edits) result = result && replaceValueAtPointer(result, at, after)
   return gone !== null && result !== null && hasText(result, gone) ? null : result
 }
 
@@ -231,8 +232,8 @@ function hasText(text: string, one: string): boolean {
  */
 export function restored(text: string, edits: readonly Edit[]): string {
   return edits.reduce((result, { after, at, before }) => {
-    const value = pointedAt(documentOf(result).root, at)
-    return value === after ? (withValue(result, at, before) ?? result) : result
+    const value = resolveJsonPointer(documentOf(result).root, at)
+    return value === after ? (replaceValueAtPointer(result, at, before) ?? result) : result
   }, text)
 }
 
@@ -263,7 +264,7 @@ export function formerUrl(tokenUrl: string | null): string | null {
  */
 export function expireToken(file: string): void {
   const { encoding, text } = readProgramFile(file)
-  const placeholders = textsIn(text).filter(([, value]) => isPlaceholder(value))
+  const placeholders = listStringValues(text).filter(([, value]) => isPlaceholder(value))
   const after = edited(
     text,
     placeholders.flatMap(([, value]) => expiryEdits(text, value)),

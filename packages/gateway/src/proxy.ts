@@ -18,15 +18,15 @@ import { pipeline } from "node:stream/promises"
 
 import { usageError } from "#base/errors"
 import { isLoopback } from "#oauth/loopback"
-import { agentTo } from "#http/agent"
+import { httpAgentForUrl } from "#http/agent"
 import { addSystemAuthorities } from "#http/authorities"
-import { requestHeaders, wantsProof } from "#http/authorization"
+import { requestHeaders, wantsNewDpopProof } from "#http/authorization"
 import { type Header, headersOf, forwardedHeaders } from "#http/headers"
 import { RejectedTokens } from "#http/rejected-tokens"
 import type { Session, Token } from "#api/types"
-import { headerRewriter, OUTSIDE_PATH, prefixOf } from "./api-addresses.ts"
+import { headerRewriter, OUTSIDE_PATH, upstreamPathPrefix } from "./api-addresses.ts"
 import { problem, RequestProblem } from "./problem.ts"
-import { letFinish } from "./request.ts"
+import { drainRequestBody } from "./request.ts"
 
 /** A body of up to this many bytes is kept for a second attempt. */
 const KEPT_BYTES_MAX = 1_048_576
@@ -50,7 +50,7 @@ const CONTINUE_MS = 1_000
  * The API's cookies would reach every other local program. Other headers would delete those
  * programs' cookies, or forbid `http:`.
  */
-export const OF_THE_HOST: ReadonlySet<string> = new Set([
+export const HOST_SCOPED_HEADERS: ReadonlySet<string> = new Set([
   "set-cookie",
   "clear-site-data",
   "strict-transport-security",
@@ -106,7 +106,7 @@ export class Upstream {
     this.#rejected = new RejectedTokens(session)
     this.#options = options
     this.#base = pathname.replace(/\/$/, "")
-    this.#agent = agentTo(href)
+    this.#agent = httpAgentForUrl(href)
   }
 
   /**
@@ -151,7 +151,7 @@ export class Upstream {
       outgoing.destroy()
     } finally {
       this.#keptBytes -= isKept ? bytes : 0
-      if (!incoming.complete) letFinish(incoming)
+      if (!incoming.complete) drainRequestBody(incoming)
     }
   }
 
@@ -205,7 +205,7 @@ export class Upstream {
     const token = await this.#session.getToken({ signal })
     let answer = await send({ token })
     const challenge = answer.headers["www-authenticate"] ?? null
-    if (mayRepeat() && wantsProof(token, answer.statusCode ?? 0, challenge)) {
+    if (mayRepeat() && wantsNewDpopProof(token, answer.statusCode ?? 0, challenge)) {
       const refused = { headers: headersOf(answer) }
       answer.destroy()
       answer = await send({ token, refused })
@@ -254,7 +254,7 @@ export class Upstream {
     signal: AbortSignal,
   ): ClientRequest {
     const { url } = this.#options
-    const path = this.#base + asked.slice(prefixOf(asked).length)
+    const path = this.#base + asked.slice(upstreamPathPrefix(asked).length)
     const method = incoming.method ?? "GET"
     const target = { method, url: `${url.origin}${path}` }
     const signed = Object.entries(requestHeaders(token, target, refused)).flat()
@@ -283,7 +283,7 @@ function forwardHead(
   for (const [written, value] of forwardedHeaders(answer)) {
     const name = written.toLowerCase()
     // The gateway decides which pages may read the response.
-    if (mayCors && (name.startsWith("access-control-") || OF_THE_HOST.has(name))) continue
+    if (mayCors && (name.startsWith("access-control-") || HOST_SCOPED_HEADERS.has(name))) continue
     outgoing.appendHeader(name, rewrite(name, value))
   }
   outgoing.writeHead(answer.statusCode ?? 502)

@@ -35,7 +35,7 @@ interface TokenQuery {
 }
 
 /** Returns the target that the query names, or null if it names none. @throws RequestProblem. */
-export function targetQuery(
+export function parseTargetQuery(
   query: Readonly<Record<string, string | undefined>>,
 ): TokenTarget | null {
   const target = readTarget(query)
@@ -44,7 +44,7 @@ export function targetQuery(
 }
 
 /** @throws RequestProblem if the query has a value that isn't allowed. */
-export function tokenQuery(
+export function parseTokenQuery(
   query: Readonly<Record<string, string | undefined>>,
   rejected: string | undefined,
 ): TokenQuery {
@@ -67,7 +67,7 @@ function seconds(name: string, text: string | undefined, most: number): number |
   return Math.min(Number(text), most) * 1_000
 }
 
-export interface RefreshOrder {
+export interface RefreshRequestBody {
   /** Null means the current epoch. */
   readonly epoch: number | null
   readonly generation: number | null
@@ -78,8 +78,10 @@ export interface RefreshOrder {
  * Reads the body of `POST /v1/refresh`. Without a body the request is for the current token.
  * @throws RequestProblem.
  */
-export async function refreshOrder(incoming: IncomingMessage): Promise<RefreshOrder> {
-  const text = await bodyOf(incoming)
+export async function readRefreshRequestBody(
+  incoming: IncomingMessage,
+): Promise<RefreshRequestBody> {
+  const text = await readLimitedBody(incoming)
   const value = text.trim() === "" ? {} : parseObject(text)
   const { epoch = null, force = false, generation = null, ...rest } = value
   if (
@@ -102,13 +104,13 @@ interface ProofOrder {
 }
 
 /** Reads the body of `POST /v1/proof`. @throws RequestProblem. */
-export async function proofOrder(incoming: IncomingMessage): Promise<ProofOrder> {
+export async function readDpopProofRequest(incoming: IncomingMessage): Promise<ProofOrder> {
   const {
     method = "GET",
     nonce = null,
     url,
     ...rest
-  } = parseObject(await bodyOf(incoming, URL_BYTES_MAX))
+  } = parseObject(await readLimitedBody(incoming, URL_BYTES_MAX))
   const target = typeof url === "string" ? URL.parse(url) : null
   const isMethod = typeof method === "string" && /^[A-Za-z]{1,32}$/.test(method)
   const isNonce = nonce === null || typeof nonce === "string"
@@ -132,7 +134,7 @@ function parseObject(text: string): JsonObject {
  * Reads the body with events. A stream's own iterator would close the connection if it ends early,
  * and the response could not be sent.
  */
-export async function bodyOf(
+export async function readLimitedBody(
   incoming: IncomingMessage,
   bytesMax: number = BODY_BYTES_MAX,
 ): Promise<string> {
@@ -160,7 +162,7 @@ export async function bodyOf(
  * True if the program runs on this machine. A proxy on this machine says so if it passes on a
  * request from another machine.
  */
-export function isFromHere({ headers, socket }: IncomingMessage): boolean {
+export function isFromThisMachine({ headers, socket }: IncomingMessage): boolean {
   const { remoteAddress } = socket
   // A Unix socket has no address.
   const isLocal = remoteAddress === undefined || /^(?:::ffff:)?127\.|^::1$/.test(remoteAddress)
@@ -172,7 +174,7 @@ export function isFromHere({ headers, socket }: IncomingMessage): boolean {
  * Lets a client finish sending although it was answered early, and drops the rest. If the
  * connection ended now, the client wouldn't see the response.
  */
-export function letFinish(incoming: IncomingMessage): void {
+export function drainRequestBody(incoming: IncomingMessage): void {
   const late = setTimeout(() => incoming.destroy(), FINISH_MS).unref()
   incoming
     .unpipe()

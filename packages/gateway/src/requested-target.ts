@@ -41,7 +41,7 @@ export function targetForRequest(
 }
 
 /** True if the program names scopes, and the token has all of them and more. */
-export function asksForLess(form: OAuthForm, scope: string): boolean {
+export function requestsNarrowerScope(form: OAuthForm, scope: string): boolean {
   const asked = split(textIn(form, "scope"))
   const has = split(scope)
   return asked.length > 0 && asked.every((word) => has.includes(word)) && !isSameSet(asked, has)

@@ -21,46 +21,46 @@ import type { AccountServices, AccountService, AccountView } from "./accounts.ts
 import {
   admit,
   admitPlaceholder,
-  problemOfOrigin,
-  type Guarded,
+  checkRequestOrigin,
+  type AccessControlContext,
   isProblem,
-  NO_CLIENT,
+  UNKNOWN_CLIENT_PROBLEM,
   type Permit,
 } from "./access.ts"
-import { tellOtherDevices } from "./adopted.ts"
+import { publishPlaceholders } from "./adopted.ts"
 import { writeToken } from "./cached-token.ts"
 import type { Right } from "./clients.ts"
-import { PROOF_PATH, proofFor, type Successors } from "./gateway-proof.ts"
+import { PROOF_PATH, gatewayIdentityProof, type Successors } from "./gateway-proof.ts"
 import { Dashboard } from "./dashboard/server.ts"
 import description from "./openapi.json" with { type: "json" }
 import { NOT_FOUND, type Problem, JSON_HEADERS, problemAnswer, problemOf } from "./problem.ts"
 import type { Upstream } from "./proxy.ts"
 import {
-  bodyOf,
-  isFromHere,
-  letFinish,
-  proofOrder,
-  type RefreshOrder,
-  refreshOrder,
-  targetQuery,
-  tokenQuery,
+  readLimitedBody,
+  isFromThisMachine,
+  drainRequestBody,
+  readDpopProofRequest,
+  type RefreshRequestBody,
+  readRefreshRequestBody,
+  parseTargetQuery,
+  parseTokenQuery,
   URL_BYTES_MAX,
 } from "./request.ts"
-import { isLogin, type OAuthForm, readForm, placeholderOf } from "./oauth-form.ts"
+import { isLoginGrantRequest, type OAuthForm, readForm, placeholderOf } from "./oauth-form.ts"
 import {
   LOGIN_HAS_MOVED,
-  LOGS_IN_ELSEWHERE,
-  metadataOf,
+  LOGIN_UNSUPPORTED_RESPONSE,
+  authorizationServerMetadata,
   UNKNOWN_PLACEHOLDER,
   type OAuthAnswer,
-  refusal,
+  oauthErrorResponse,
   REVOCATION_PATH,
   TOKEN_PATH,
   TokenEndpoint,
 } from "./token-endpoint.ts"
-import { isKnown, type Source } from "./tokens.ts"
+import { matchesIfNoneMatch, type TargetTokenSource } from "./tokens.ts"
 
-export interface Parts {
+export interface GatewayRouteDependencies {
   readonly services: AccountServices
   /** True if there are accounts besides the gateway's own. */
   readonly hasAccounts: boolean
@@ -70,7 +70,7 @@ export interface Parts {
   readonly proofKeys: () => readonly string[]
   readonly successors: Successors
   readonly health: Health
-  readonly guarded: Guarded
+  readonly guarded: AccessControlContext
   readonly dashboard: Dashboard
   readonly log: Log | null
 }
@@ -87,7 +87,7 @@ type RouteContext = Context<Env>
  */
 const WAIT_MS = 30_000
 
-export function gatewayApp(parts: Parts): Hono<Env> {
+export function gatewayApp(parts: GatewayRouteDependencies): Hono<Env> {
   const app = new Hono<Env>()
   const { debug } = parts.log ?? {}
   if (debug !== undefined) app.use((asked, next) => logged(asked, next, debug))
@@ -153,7 +153,7 @@ export function gatewayApp(parts: Parts): Hono<Env> {
  * Adds the token endpoint for programs that only know OAuth. They send their placeholder in the
  * body, as if it were a refresh token.
  */
-function addTokenEndpoint(app: Hono<Env>, parts: Parts): void {
+function addTokenEndpoint(app: Hono<Env>, parts: GatewayRouteDependencies): void {
   const { services, guarded } = parts
   const endpoint = new TokenEndpoint()
   const answered = ({ body, status }: OAuthAnswer): Response =>
@@ -161,13 +161,18 @@ function addTokenEndpoint(app: Hono<Env>, parts: Parts): void {
   app.on("POST", [TOKEN_PATH, REVOCATION_PATH], async (asked) => {
     const { incoming, outgoing } = asked.env
     const { authorization, "content-type": type = "" } = incoming.headers
-    const form = await readForm(await bodyOf(incoming, URL_BYTES_MAX), type, asked.req.query())
-    if (form === null) return answered(refusal(400, "invalid_request", "the body is not a form"))
+    const form = await readForm(
+      await readLimitedBody(incoming, URL_BYTES_MAX),
+      type,
+      asked.req.query(),
+    )
+    if (form === null)
+      return answered(oauthErrorResponse(400, "invalid_request", "the body is not a form"))
     const placeholder = placeholderOf(form, authorization)
-    const isLocal = isFromHere(incoming)
+    const isLocal = isFromThisMachine(incoming)
     const permit = admitPlaceholder(placeholder, outgoing, guarded, isLocal)
     const isRevocation = asked.req.path === REVOCATION_PATH
-    if (!isRevocation && isLogin(form)) return answered(LOGS_IN_ELSEWHERE)
+    if (!isRevocation && isLoginGrantRequest(form)) return answered(LOGIN_UNSUPPORTED_RESPONSE)
     // To revoke an unknown token counts as a success (RFC 7009).
     if (permit === null && isRevocation) return jsonAnswer({})
     if (permit === null)
@@ -183,7 +188,7 @@ function addTokenEndpoint(app: Hono<Env>, parts: Parts): void {
       service
         .then(
           ({ clientFiles, session }) =>
-            clientFiles !== null && tellOtherDevices(clientFiles, session),
+            clientFiles !== null && publishPlaceholders(clientFiles, session),
         )
         .catch(() => {})
       return jsonAnswer({})
@@ -196,7 +201,7 @@ function addTokenEndpoint(app: Hono<Env>, parts: Parts): void {
   app.get(PROOF_PATH, ({ env, req }) => {
     const { number = "", successor } = req.query()
     const keys = parts.proofKeys()
-    const proof = proofFor(number, env.incoming.socket.localPort ?? 0, keys)
+    const proof = gatewayIdentityProof(number, env.incoming.socket.localPort ?? 0, keys)
     if (proof === null) return jsonAnswer({}, {}, 400)
     if (successor === undefined) return jsonAnswer(proof)
     const waits = parts.successors.add({ number, claim: successor, keys }, proof, env.outgoing)
@@ -206,7 +211,7 @@ function addTokenEndpoint(app: Hono<Env>, parts: Parts): void {
   app.on(
     "GET",
     described.map((name) => `/.well-known/${name}`),
-    ({ req }) => jsonAnswer(metadataOf(new URL(req.url).origin)),
+    ({ req }) => jsonAnswer(authorizationServerMetadata(new URL(req.url).origin)),
   )
 }
 
@@ -215,7 +220,11 @@ function addTokenEndpoint(app: Hono<Env>, parts: Parts): void {
  * its own. rclone does that after a `release`: while it runs it reads the new login from its file,
  * but goes on asking at the gateway. Where no login can have moved, the token will never work.
  */
-function mayHaveMoved(form: OAuthForm, shown: string, { guarded, services }: Parts): boolean {
+function mayHaveMoved(
+  form: OAuthForm,
+  shown: string,
+  { guarded, services }: GatewayRouteDependencies,
+): boolean {
   const { clients } = guarded
   if (clients.wasRevoked?.(shown) !== false) return false
   if (clients.mayHaveMovedLogins?.(shown) !== true && !services.hasOtherDevices) return false
@@ -229,14 +238,14 @@ function mayHaveMoved(form: OAuthForm, shown: string, { guarded, services }: Par
 const RETRY_SOON = { "retry-after": "5" }
 
 /** Answers the requests that need no secret. */
-function answerWithoutSecret(parts: Parts) {
+function answerWithoutSecret(parts: GatewayRouteDependencies) {
   return async (asked: RouteContext, next: Next): Promise<Response | undefined> => {
     const { incoming, outgoing } = asked.env
     if (Dashboard.isAt(asked.req.path)) {
       await parts.dashboard.answer(incoming, outgoing)
       return RESPONSE_ALREADY_SENT
     }
-    const refused = problemOfOrigin(incoming.headers, parts.guarded)
+    const refused = checkRequestOrigin(incoming.headers, parts.guarded)
     if (refused !== null) return answerProblem(asked, refused)
     allowOrigin(incoming, outgoing)
     if (asked.req.method === "OPTIONS") return preflight(incoming)
@@ -295,7 +304,7 @@ const OWN_PATHS: ReadonlySet<string> = new Set([
 function answerProblem(asked: RouteContext, what: Problem): Response {
   asked.set("problem", what.code)
   const { incoming } = asked.env
-  if (!incoming.complete) letFinish(incoming)
+  if (!incoming.complete) drainRequestBody(incoming)
   const { body, ...rest } = problemAnswer(what)
   return new Response(body, rest)
 }
@@ -357,9 +366,12 @@ async function answerMetrics({ metrics }: AccountView): Promise<Response> {
 }
 
 async function answerTokenRequest(asked: RouteContext, service: AccountService): Promise<Response> {
-  const source = await service.tokens.sourceFor(service.session, targetQuery(asked.req.query()))
+  const source = await service.tokens.sourceFor(
+    service.session,
+    parseTargetQuery(asked.req.query()),
+  )
   const { session } = source
-  const { minTtlMs, rejected, waitMs } = tokenQuery(
+  const { minTtlMs, rejected, waitMs } = parseTokenQuery(
     asked.req.query(),
     asked.req.header("quorate-rejected"),
   )
@@ -370,7 +382,7 @@ async function answerTokenRequest(asked: RouteContext, service: AccountService):
   const next = isListening
     ? await nextToken(source, named, waitMs, signal)
     : await session.getToken({ minTtlMs, rejected, timeoutMs: waitMs ?? WAIT_MS, signal })
-  if (next !== null && (named === null || !isKnown(named, next)))
+  if (next !== null && (named === null || !matchesIfNoneMatch(named, next)))
     return answerToken(asked, next, source)
   const etag = next === null ? {} : { etag: etagOf(next) }
   return new Response(null, { status: 304, headers: { "cache-control": "no-store", ...etag } })
@@ -388,7 +400,7 @@ const AHEAD_MS = [10_000, 0]
  * is still the current one.
  */
 async function nextToken(
-  { session, tokens }: Source,
+  { session, tokens }: TargetTokenSource,
   known: string,
   waitMs: number,
   signal: AbortSignal,
@@ -401,7 +413,7 @@ async function nextToken(
     if (next !== null || signal.aborted || tokens.remainingMs(known) > minTtlMs) return next
     try {
       const renewed = await session.getToken({ minTtlMs, timeoutMs: restMs(), signal })
-      if (!isKnown(known, renewed)) return renewed
+      if (!matchesIfNoneMatch(known, renewed)) return renewed
       tokens.correctExpiry(renewed)
     } catch (error) {
       // Send the error only when the wait is over. Otherwise a client that asks again at once would
@@ -417,8 +429,8 @@ async function nextToken(
 /**
  * Checks the secret again, because it may have been revoked while the request waited for the token.
  */
-function answerToken(asked: RouteContext, current: Token, { tokens }: Source): Response {
-  if (!asked.get("permit").holds) return answerProblem(asked, NO_CLIENT)
+function answerToken(asked: RouteContext, current: Token, { tokens }: TargetTokenSource): Response {
+  if (!asked.get("permit").holds) return answerProblem(asked, UNKNOWN_CLIENT_PROBLEM)
   writeToken(asked.env.outgoing, current, tokens)
   return RESPONSE_ALREADY_SENT
 }
@@ -427,9 +439,12 @@ async function answerRefreshRequest(
   asked: RouteContext,
   service: AccountService,
 ): Promise<Response> {
-  const source = await service.tokens.sourceFor(service.session, targetQuery(asked.req.query()))
+  const source = await service.tokens.sourceFor(
+    service.session,
+    parseTargetQuery(asked.req.query()),
+  )
   const { session, tokens } = source
-  const order = await refreshOrder(asked.env.incoming)
+  const order = await readRefreshRequestBody(asked.env.incoming)
   const { signal } = asked.req.raw
   const { current } = tokens
   let newest = await session.getToken({ signal, ...wantedVersion(current, order) })
@@ -448,9 +463,9 @@ async function answerProofRequest(
   asked: RouteContext,
   { session }: AccountService,
 ): Promise<Response> {
-  const { nonce, ...line } = await proofOrder(asked.env.incoming)
+  const { nonce, ...line } = await readDpopProofRequest(asked.env.incoming)
   const bound = await session.getToken({ signal: asked.req.raw.signal })
-  if (!asked.get("permit").holds) return answerProblem(asked, NO_CLIENT)
+  if (!asked.get("permit").holds) return answerProblem(asked, UNKNOWN_CLIENT_PROBLEM)
   const refused = nonce === null ? undefined : { headers: [["dpop-nonce", nonce]] as const }
   return jsonAnswer(requestHeaders(bound, line, refused))
 }
@@ -461,7 +476,7 @@ async function answerProofRequest(
  */
 function wantedVersion(
   current: Token | null,
-  { epoch, force, generation }: RefreshOrder,
+  { epoch, force, generation }: RefreshRequestBody,
 ): GetTokenOptions {
   if (current === null) return force ? { mode: "force" } : {}
   const named = {

@@ -20,8 +20,8 @@ import { getRequestListener } from "@hono/node-server"
 import { openLog } from "#internal/io/machine/log"
 import { sessionMetrics } from "../../metrics/src/prometheus.ts"
 import type { Session } from "#api/types"
-import { AccountServices, type AccountSource, serviceOf } from "./accounts.ts"
-import { type Guarded, opensWebSocket } from "./access.ts"
+import { AccountServices, type AccountSource, createAccountService } from "./accounts.ts"
+import { type AccessControlContext, opensWebSocket } from "./access.ts"
 import { answerFromCache } from "./cached-token.ts"
 import { requestCounter } from "./client-limits.ts"
 import { ClientFiles, type Clients } from "./clients.ts"
@@ -30,10 +30,10 @@ import { dashboardAccess } from "./dashboard/access.ts"
 import { DashboardContent } from "./dashboard/content.ts"
 import { Dashboard, DASHBOARD_PATH } from "./dashboard/server.ts"
 import { Successors } from "./gateway-proof.ts"
-import { type ListenAddress, listenIn, refuseClearText, type Tls } from "./listen-address.ts"
-import { alsoListenAt } from "./other-ports.ts"
+import { type ListenAddress, listenAtAddress, refuseClearText, type Tls } from "./listen-address.ts"
+import { forwardPortsToGateway } from "./other-ports.ts"
 import { Upstream, type UpstreamOptions } from "./proxy.ts"
-import { gatewayApp, type Health, type Parts } from "./routes.ts"
+import { gatewayApp, type Health, type GatewayRouteDependencies } from "./routes.ts"
 import { serveSockets } from "./websockets.ts"
 
 export interface GatewayOptions {
@@ -97,7 +97,7 @@ export async function startGateway(session: Session, options: GatewayOptions): P
   const clientFiles =
     typeof known === "string" ? known : (accounts?.clientFiles?.(accounts.own) ?? null)
   const clients = typeof known === "string" ? new ClientFiles(known) : known
-  const guarded: Guarded = {
+  const guarded: AccessControlContext = {
     clients,
     countRequest: requestCounter(),
     own: accounts?.own ?? DEFAULT_ACCOUNT,
@@ -105,7 +105,7 @@ export async function startGateway(session: Session, options: GatewayOptions): P
     origins: new Set(origins),
     secure: tls !== null,
   }
-  const service = await serviceOf(session, {
+  const service = await createAccountService(session, {
     metrics: sessionMetrics(session, { clientType: "gateway" }),
     upstream: options.upstream && new Upstream(session, options.upstream),
     clientFiles,
@@ -146,8 +146,8 @@ export async function startGateway(session: Session, options: GatewayOptions): P
     await closeServer(server, [services, dashboard])
   }
   try {
-    const url = await listenIn(server, place, tls !== null)
-    leaveOthers = await alsoListenAt(options.otherPorts ?? [], server, successors)
+    const url = await listenAtAddress(server, place, tls !== null)
+    leaveOthers = await forwardPortsToGateway(options.otherPorts ?? [], server, successors)
     const page = place.type === "unix" ? null : `${url}${DASHBOARD_PATH}#${access.invite()}`
     return { url, dashboard: page, close }
   } catch (error) {
@@ -190,7 +190,7 @@ function healthOf(session: Session, isOfStore: boolean): Health & { readonly end
  */
 const LISTENER = { overrideGlobalObjects: false, autoCleanupIncoming: false } as const
 
-function listenerOf(parts: Parts): RequestListener {
+function listenerOf(parts: GatewayRouteDependencies): RequestListener {
   const listener = getRequestListener(gatewayApp(parts).fetch, LISTENER)
   const route: RequestListener = (incoming, outgoing) => void listener(incoming, outgoing)
   // Only the router logs requests.

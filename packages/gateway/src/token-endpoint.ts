@@ -9,18 +9,18 @@
 
 import { isQuorateError } from "#base/errors"
 import { keyOfTarget } from "#oauth/targets"
-import { isBound } from "#http/authorization"
-import { orAborted } from "#internal/session/keep-alive"
+import { isDpopBound } from "#http/authorization"
+import { raceWithAbort } from "#internal/session/keep-alive"
 import type { JsonObject } from "#oauth/json"
 import { loginFactsOf } from "#plugin/handover"
 import type { Token } from "#api/types"
 import type { Permit } from "./access.ts"
 import type { AccountService } from "./accounts.ts"
-import { finishCutOffMoves } from "./adopted.ts"
-import { forCommand } from "./command-words.ts"
+import { finishInterruptedMoves } from "./adopted.ts"
+import { rewriteHintForCli } from "./command-words.ts"
 import type { OAuthForm } from "./oauth-form.ts"
-import { asksForLess, targetForRequest } from "./requested-target.ts"
-import { commandFor } from "./user-logins.ts"
+import { requestsNarrowerScope, targetForRequest } from "./requested-target.ts"
+import { cliPrefixForProfile } from "./user-logins.ts"
 
 export const TOKEN_PATH = "/oauth/token"
 export const REVOCATION_PATH = "/oauth/revoke"
@@ -41,23 +41,27 @@ const SEEN_MS = 60_000
  * The lifetime of a placeholder, for programs that expect one. Some save it, and `release` removes
  * it again.
  */
-export const PLACEHOLDER_LIFE = { refresh_token_expires_in: 15_552_000 } as const
+export const PLACEHOLDER_EXPIRY_FIELDS = { refresh_token_expires_in: 15_552_000 } as const
 
 export interface OAuthAnswer {
   readonly status: number
   readonly body: JsonObject
 }
 
-export function refusal(status: number, error: string, description: string): OAuthAnswer {
+export function oauthErrorResponse(
+  status: number,
+  error: string,
+  description: string,
+): OAuthAnswer {
   return { status, body: { error, error_description: description } }
 }
 
 /** The program has to ask again later. */
 function unavailable(description: string): OAuthAnswer {
-  return refusal(503, "temporarily_unavailable", description)
+  return oauthErrorResponse(503, "temporarily_unavailable", description)
 }
 
-export const UNKNOWN_PLACEHOLDER: OAuthAnswer = refusal(
+export const UNKNOWN_PLACEHOLDER: OAuthAnswer = oauthErrorResponse(
   400,
   "invalid_grant",
   "this is not a placeholder of this gateway: run `quorate gateway secret NAME --refresh-token`",
@@ -76,7 +80,7 @@ export const LOGIN_HAS_MOVED: OAuthAnswer = unavailable(
  * For a program that uses quorate's login but wants to log in by itself, as
  * `rclone config reconnect` does.
  */
-export const LOGS_IN_ELSEWHERE: OAuthAnswer = refusal(
+export const LOGIN_UNSUPPORTED_RESPONSE: OAuthAnswer = oauthErrorResponse(
   400,
   "unsupported_grant_type",
   "this program uses quorate's login. Run `quorate login` to log in again, or " +
@@ -88,7 +92,7 @@ export const LOGS_IN_ELSEWHERE: OAuthAnswer = refusal(
  *
  * @param origin the gateway's address, as the client calls it.
  */
-export function metadataOf(origin: string): JsonObject {
+export function authorizationServerMetadata(origin: string): JsonObject {
   return {
     issuer: origin,
     token_endpoint: `${origin}${TOKEN_PATH}`,
@@ -121,22 +125,27 @@ export class TokenEndpoint {
     try {
       // The gateway may have to open another login of the user first. If that takes too long, it
       // continues in the background, and the next request finds it done.
-      const service = await orAborted(entering, late)
+      const service = await raceWithAbort(entering, late)
       const { clientFiles, session } = service
       if (clientFiles !== null)
-        await orAborted(finishCutOffMoves(clientFiles, session, placeholder), late)
+        await raceWithAbort(finishInterruptedMoves(clientFiles, session, placeholder), late)
       if (form["grant_type"] !== "refresh_token")
-        return refusal(400, "unsupported_grant_type", "only the refresh_token grant is supported")
+        return oauthErrorResponse(
+          400,
+          "unsupported_grant_type",
+          "only the refresh_token grant is supported",
+        )
       return await this.#tokenFor(form, placeholder, service, permit, signal)
     } catch (error) {
       if (!isQuorateError(error)) return unavailable("the gateway failed")
-      if (error.code.startsWith("TARGET_")) return refusal(400, "invalid_target", error.message)
+      if (error.code.startsWith("TARGET_"))
+        return oauthErrorResponse(400, "invalid_target", error.message)
       if (error.kind === "login") {
         // The program may have got the login back while it waited.
         if (!permit.holds) return LOGIN_HAS_MOVED
-        const hint = forCommand(error.hint ?? "run `quorate login`")
-        const named = hint.replaceAll("`quorate ", `\`${commandFor(permit.account)} `)
-        return refusal(400, "invalid_grant", `${error.message}: ${named}`)
+        const hint = rewriteHintForCli(error.hint ?? "run `quorate login`")
+        const named = hint.replaceAll("`quorate ", `\`${cliPrefixForProfile(permit.account)} `)
+        return oauthErrorResponse(400, "invalid_grant", `${error.message}: ${named}`)
       }
       return unavailable(error.message)
     }
@@ -152,15 +161,23 @@ export class TokenEndpoint {
     const facts = loginFactsOf(service.session)
     const target = targetForRequest(form, facts, service.tokens.current?.scope ?? null)
     if (target === "unknown")
-      return refusal(400, "invalid_target", "the login does not cover this API: see --target")
+      return oauthErrorResponse(
+        400,
+        "invalid_target",
+        "the login does not cover this API: see --target",
+      )
     const { session, tokens } = await service.tokens.sourceFor(service.session, target)
     const key = `${permit.account} ${permit.client} ${target === null ? "" : keyOfTarget(target)}`
     const rejected = this.#tokenRefusedByApi(key, form)
     const wish = { minTtlMs: MIN_TTL_MS, rejected, timeoutMs: WAIT_MS, signal }
     const token = await session.getToken(wish)
     if (!permit.holds) return LOGIN_HAS_MOVED
-    if (isBound(token))
-      return refusal(400, "invalid_request", "the login's tokens are bound to a key (DPoP)")
+    if (isDpopBound(token))
+      return oauthErrorResponse(
+        400,
+        "invalid_request",
+        "the login's tokens are bound to a key (DPoP)",
+      )
     this.#rememberGiven(key, token, rejected !== undefined)
     const body = {
       ...loginFactsOf(service.session).serverFields,
@@ -169,9 +186,10 @@ export class TokenEndpoint {
       // Go's library takes 0 for a token that never ends.
       expires_in: Math.max(1, Number(tokens.json(token)["expires_in"])),
       refresh_token: placeholder,
-      ...PLACEHOLDER_LIFE,
+      ...PLACEHOLDER_EXPIRY_FIELDS,
       // Some libraries fail if the response names more scopes than they asked for.
-      ...(token.scope !== null && !asksForLess(form, token.scope) && { scope: token.scope }),
+      ...(token.scope !== null &&
+        !requestsNarrowerScope(form, token.scope) && { scope: token.scope }),
     }
     return { status: 200, body }
   }

@@ -6,36 +6,36 @@
 
 import { isQuorateError } from "#base/errors"
 import { expiryDateMs } from "#base/expiry"
-import { within } from "#base/wait"
+import { withTimeoutOrNull } from "#base/wait"
 import { keyOfTarget, type TokenTarget } from "#oauth/targets"
 import type { Clock } from "#internal/core/ports/clock"
-import { orAborted } from "#internal/session/keep-alive"
+import { raceWithAbort } from "#internal/session/keep-alive"
 import type { Session, Token } from "#api/types"
 import type { JsonObject } from "#oauth/json"
 import { etagOf, tokenJson } from "#plugin/status"
 import { isOlder } from "#plugin/tokens"
 
 /** True if `If-None-Match` names the token. A proxy may have turned the tag into a weak one. */
-export function isKnown(ifNoneMatch: string, token: Token): boolean {
+export function matchesIfNoneMatch(ifNoneMatch: string, token: Token): boolean {
   const etag = etagOf(token)
   return ifNoneMatch.split(",").some((tag) => tag.trim().replace(/^W\//, "") === etag)
 }
 
 type TokenSession = Pick<Session, "getToken" | "subscribe">
 
-export class Tokens {
+export class GatewayTokenCache {
   readonly #session: TokenSession
   readonly #clock: Clock
   readonly #unsubscribe: () => void
-  readonly #others = new Map<string, Promise<Source>>()
+  readonly #others = new Map<string, Promise<TargetTokenSource>>()
   #newest: Token | null = null
   /** True if the login has ended and there is no new one. */
   hasLoginEnded = false
   #endsAtUptimeMs = 0
 
   /** When the promise resolves, the current token is known. */
-  static async of(session: TokenSession, clock: Clock): Promise<Tokens> {
-    const tokens = new Tokens(session, clock)
+  static async of(session: TokenSession, clock: Clock): Promise<GatewayTokenCache> {
+    const tokens = new GatewayTokenCache(session, clock)
     // If no token is valid, don't refresh yet, because no client has asked.
     const token = await session.getToken({ mode: "cached-only" }).catch(() => null)
     if (token !== null) tokens.#see(token)
@@ -63,7 +63,7 @@ export class Tokens {
    * the newest token.
    */
   remainingMs(ifNoneMatch: string): number {
-    const isNewest = this.#newest !== null && isKnown(ifNoneMatch, this.#newest)
+    const isNewest = this.#newest !== null && matchesIfNoneMatch(ifNoneMatch, this.#newest)
     return isNewest ? Math.max(0, this.#leftMs()) : Infinity
   }
 
@@ -90,16 +90,16 @@ export class Tokens {
    */
   async next(ifNoneMatch: string, waitMs: number, signal: AbortSignal): Promise<Token | null> {
     const { current } = this
-    if (current !== null && !isKnown(ifNoneMatch, current)) return current
+    if (current !== null && !matchesIfNoneMatch(ifNoneMatch, current)) return current
     let unsubscribe = (): void => {}
     const news = new Promise<Token>((resolve) => {
       unsubscribe = this.#session.subscribe((event) => {
         if (event.type !== "token" || event.token === null) return
-        if (!isKnown(ifNoneMatch, event.token)) resolve(event.token)
+        if (!matchesIfNoneMatch(ifNoneMatch, event.token)) resolve(event.token)
       })
     })
     try {
-      return await within(this.#clock, waitMs, orAborted(news, signal))
+      return await withTimeoutOrNull(this.#clock, waitMs, raceWithAbort(news, signal))
     } catch {
       return null
     } finally {
@@ -114,7 +114,7 @@ export class Tokens {
    * @param target null for the login's first token.
    * @throws QuorateError `TARGET_UNKNOWN`, `TARGET_REFUSED`.
    */
-  async sourceFor(session: Session, target: TokenTarget | null): Promise<Source> {
+  async sourceFor(session: Session, target: TokenTarget | null): Promise<TargetTokenSource> {
     if (target === null) return { session, tokens: this }
     const key = keyOfTarget(target)
     const existing = this.#others.get(key)
@@ -126,7 +126,7 @@ export class Tokens {
     })
     const made =
       this.#others.get(key) ??
-      Tokens.of(own, this.#clock).then((tokens) => ({ session: own, tokens }))
+      GatewayTokenCache.of(own, this.#clock).then((tokens) => ({ session: own, tokens }))
     this.#others.set(key, made)
     return made
   }
@@ -158,7 +158,7 @@ export class Tokens {
 }
 
 /** The session and the tokens that answer requests for one target. */
-export interface Source {
+export interface TargetTokenSource {
   readonly session: TokenSession
-  readonly tokens: Tokens
+  readonly tokens: GatewayTokenCache
 }

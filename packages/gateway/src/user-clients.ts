@@ -7,7 +7,7 @@ import { realpathSync } from "node:fs"
 
 import { isPlaceholder } from "#plugin/placeholders"
 import { type Client, ClientFiles, type Clients, type KeyPurpose } from "./clients.ts"
-import { clientsOf, userLogins } from "./user-logins.ts"
+import { gatewayClientsFolder, userLogins } from "./user-logins.ts"
 
 /** A new login may go unnoticed for this long, in ms. */
 const LOOK_EVERY_MS = 500
@@ -73,7 +73,7 @@ export class UserClients implements Clients {
   }
 
   #filesOf(login: string): ClientFiles {
-    const files = this.#files.get(login) ?? new ClientFiles(clientsOf(login))
+    const files = this.#files.get(login) ?? new ClientFiles(gatewayClientsFolder(login))
     this.#files.set(login, files)
     return files
   }

@@ -11,14 +11,18 @@ import { mkdirSync, readFileSync } from "node:fs"
 import { createServer } from "node:net"
 import { join } from "node:path"
 
-import { attempt } from "#base/errors"
+import { tryOrNull } from "#base/errors"
 import { writeDurably } from "#files/change-file"
-import { ADOPTED, haveOthersPrograms, programKeyOf } from "#plugin/programs"
+import {
+  ADOPTED_CLIENT_PREFIX,
+  hasRemoteAdoptedPrograms,
+  readOrCreateProgramKey,
+} from "#plugin/programs"
 import type { MemberStatus } from "#api/types"
-import { namesIn } from "./clients.ts"
+import { listClientNames } from "./clients.ts"
 import { askProof, type GatewayIdentity } from "./gateway-proof.ts"
-import { happens } from "./listen-address.ts"
-import { clientsOf, gatewayFolder, userLogins } from "./user-logins.ts"
+import { waitForEventOrError } from "./listen-address.ts"
+import { gatewayClientsFolder, gatewayFolder, userLogins } from "./user-logins.ts"
 
 /** These are the keys for QUOR on a telephone. */
 const DEFAULT_PORT = 7_867
@@ -34,7 +38,7 @@ export async function gatewayAddress(): Promise<string> {
   if (recordedPort() !== null) return currentAddress()
   // Newer releases record the port when they adopt a program. The file of a program that 0.3.0 has
   // adopted names the default port.
-  const hasOldReleases = userLogins().some((profile) => hasAdopted(clientsOf(profile)))
+  const hasOldReleases = userLogins().some((profile) => hasAdopted(gatewayClientsFolder(profile)))
   const port = hasOldReleases ? DEFAULT_PORT : await freePort()
   mkdirSync(gatewayFolder(), { recursive: true, mode: 0o700 })
   writeDurably(portFile(), String(port))
@@ -54,7 +58,7 @@ function addressWithPort(port: number): string {
 }
 
 /** Tells the user that another program has the port that the adopted programs' files name. */
-export function strangerText(url: string): string {
+export function portTakenText(url: string): string {
   return `FAILURE: another program listens at ${url}, where your programs send their client secrets. Find out which one it is and stop it. If it is a gateway of quorate 0.3.0 or older, start it again with this version.`
 }
 
@@ -62,13 +66,13 @@ export function strangerText(url: string): string {
  * The key with which this user's gateway proves itself to the user's other processes. It is on no
  * other device, so not even a device that has the login can pose as the gateway.
  */
-export function userKey(): string {
-  return programKeyOf(gatewayFolder())
+export function gatewayIdentityKey(): string {
+  return readOrCreateProgramKey(gatewayFolder())
 }
 
 /** Finds out whether the gateway at an address belongs to this user. */
-export function askGateway(address: string, signal?: AbortSignal): Promise<GatewayIdentity> {
-  return askProof(address, userKey(), signal)
+export function identifyGateway(address: string, signal?: AbortSignal): Promise<GatewayIdentity> {
+  return askProof(address, gatewayIdentityKey(), signal)
 }
 
 /**
@@ -87,7 +91,7 @@ export function devicesWithOldPlaceholders(members: readonly MemberStatus[]): re
 const portFile = (): string => join(gatewayFolder(), "port")
 
 function recordedPort(): number | null {
-  const port = Number(attempt(() => readFileSync(portFile(), "utf8")) ?? "")
+  const port = Number(tryOrNull(() => readFileSync(portFile(), "utf8")) ?? "")
   return Number.isInteger(port) && port > 0 && port <= 65_535 ? port : null
 }
 
@@ -96,19 +100,19 @@ function recordedPort(): number | null {
  * a gateway has to run.
  */
 export function hasPrograms(profile: string): boolean {
-  const clients = clientsOf(profile)
-  return hasAdopted(clients) || haveOthersPrograms(clients)
+  const clients = gatewayClientsFolder(profile)
+  return hasAdopted(clients) || hasRemoteAdoptedPrograms(clients)
 }
 
 const hasAdopted = (clients: string): boolean =>
-  namesIn(clients).some((name) => name.startsWith(ADOPTED))
+  listClientNames(clients).some((name) => name.startsWith(ADOPTED_CLIENT_PREFIX))
 
 /**
  * Returns the first free port, beginning with the default one. The default port also counts as free
  * if a gateway of this user has it.
  */
 async function freePort(): Promise<number> {
-  if ((await askGateway(addressWithPort(DEFAULT_PORT))) === "own") return DEFAULT_PORT
+  if ((await identifyGateway(addressWithPort(DEFAULT_PORT))) === "own") return DEFAULT_PORT
   for (let port = DEFAULT_PORT; port < DEFAULT_PORT + OTHER_PORTS; port += 1)
     if (await isPortFree(port)) return port
   return DEFAULT_PORT
@@ -116,7 +120,7 @@ async function freePort(): Promise<number> {
 
 async function isPortFree(port: number): Promise<boolean> {
   const server = createServer().listen({ port, host: "127.0.0.1", exclusive: true })
-  const isFree = await happens(server, "listening")
+  const isFree = await waitForEventOrError(server, "listening")
   server.close()
   return isFree
 }

@@ -8,7 +8,7 @@ import { hash } from "node:crypto"
 import { existsSync, mkdirSync, readdirSync, readFileSync, realpathSync } from "node:fs"
 import { basename, dirname, isAbsolute, join } from "node:path"
 
-import { attempt } from "#base/errors"
+import { tryOrNull } from "#base/errors"
 import { shellWord } from "#base/typed"
 import { writeDurably } from "#files/change-file"
 import {
@@ -34,14 +34,14 @@ export function userLogins(): readonly string[] {
   const folder = gatewayFolder()
   const elsewhere = namesIn(folder)
     .filter((name) => name.startsWith(ELSEWHERE))
-    .flatMap((name) => attempt(() => readFileSync(join(folder, name), "utf8")) ?? [])
+    .flatMap((name) => tryOrNull(() => readFileSync(join(folder, name), "utf8")) ?? [])
   const all = [
     defaultProfileDirectory(),
     ...namesIn(logins).map((name) => join(logins, name)),
     ...elsewhere,
   ]
   const profiles = all.filter((path) => existsSync(profileDirectory(path).stateDb))
-  return [...new Set(profiles.flatMap((path) => attempt(() => realpathSync(path)) ?? []))]
+  return [...new Set(profiles.flatMap((path) => tryOrNull(() => realpathSync(path)) ?? []))]
 }
 
 /** Makes the user's gateway serve this profile too, wherever it is. */
@@ -60,7 +60,7 @@ export function addUserLogin(profile: string): void {
  * @param profile the folder of a profile. For any other text the command begins with `quorate`
  *   alone.
  */
-export function commandFor(profile: string): string {
+export function cliPrefixForProfile(profile: string): string {
   if (!isAbsolute(profile) || isSamePath(profile, defaultProfileDirectory())) return "quorate"
   const name = basename(profile)
   const isNamed = isSamePath(profile, join(loginsDirectory(), name))
@@ -68,15 +68,15 @@ export function commandFor(profile: string): string {
 }
 
 function isSamePath(a: string, b: string): boolean {
-  const real = (path: string): string => attempt(() => realpathSync(path)) ?? path
+  const real = (path: string): string => tryOrNull(() => realpathSync(path)) ?? path
   return real(a) === real(b)
 }
 
 /** Returns the folder with the clients of a login's gateway. */
-export function clientsOf(profile: string): string {
+export function gatewayClientsFolder(profile: string): string {
   return profileDirectory(profile).gatewayClients
 }
 
 function namesIn(directory: string): readonly string[] {
-  return (attempt(() => readdirSync(directory)) ?? []).toSorted()
+  return (tryOrNull(() => readdirSync(directory)) ?? []).toSorted()
 }

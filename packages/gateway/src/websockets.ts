@@ -7,10 +7,10 @@ import type { IncomingMessage, Server } from "node:http"
 import type { Duplex } from "node:stream"
 import type { Socket } from "node:net"
 
-import { admit, type Guarded, isProblem, SUBPROTOCOL } from "./access.ts"
+import { admit, type AccessControlContext, isProblem, SUBPROTOCOL } from "./access.ts"
 import type { AccountServices, AccountService } from "./accounts.ts"
-import { joinApi } from "./api-websocket.ts"
-import { Dashboard, socketsFor } from "./dashboard/server.ts"
+import { proxyWebSocketToApi } from "./api-websocket.ts"
+import { Dashboard, createWebSocketServer } from "./dashboard/server.ts"
 import { type Problem, problem, problemAnswer, problemOf } from "./problem.ts"
 
 /** The WebSocket status for a server that ends. Another one may take its place. */
@@ -20,10 +20,10 @@ const GOING_AWAY = 1_001
 export function serveSockets(
   server: Server,
   services: AccountServices,
-  guarded: Guarded,
+  guarded: AccessControlContext,
   dashboard: Dashboard,
 ): void {
-  const sockets = socketsFor(SUBPROTOCOL)
+  const sockets = createWebSocketServer(SUBPROTOCOL)
   server.on("upgrade", (request: IncomingMessage, socket: Duplex, head: Buffer) => {
     socket.on("error", () => {})
     if (Dashboard.isAt(request.url ?? "")) {
@@ -38,7 +38,7 @@ export function serveSockets(
       const join = async (service: AccountService): Promise<void> =>
         service.upstream === null
           ? refuse(socket, NOT_FOUND)
-          : joinApi(opening, service, service.upstream, permit)
+          : proxyWebSocketToApi(opening, service, service.upstream, permit)
       const fail = (error: unknown): void => refuse(socket, problemOf(error))
       services.openFor(permit, socket).then(join).catch(fail)
       return

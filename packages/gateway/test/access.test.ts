@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest"
 
-import { passWith, revokeClient, secretOf } from "../src/clients.ts"
+import { deriveReadOnlyKey, revokeClient, readOrCreateClientSecret } from "../src/clients.ts"
 import { listen, raw, say, served, soon } from "./gateways.ts"
 
 test("the gateway answers only a client with a secret, except for its health check", async () => {
@@ -64,7 +64,7 @@ test("the gateway rejects a page of another origin or host name, even with the s
 
 test("a running gateway accepts a new client and rejects a revoked one", async () => {
   const one = await served()
-  const secret = secretOf(one.clients, "editor")
+  const secret = readOrCreateClientSecret(one.clients, "editor")
   const authorization = `Bearer ${secret}`
   const statusOf = async (): Promise<unknown> =>
     (await one.ask("/v1/status", { headers: { authorization } })).status
@@ -72,7 +72,7 @@ test("a running gateway accepts a new client and rejects a revoked one", async (
   await soon(async () => expect(await statusOf()).toBe(200))
   const { frames, socket } = await listen({ ...one, secret })
   const closed = new Promise((resolve) => socket.addEventListener("close", resolve))
-  expect(secretOf(one.clients, "editor")).toBe(secret)
+  expect(readOrCreateClientSecret(one.clients, "editor")).toBe(secret)
   expect(revokeClient(one.clients, "editor")).toBe(true)
   await soon(async () => expect(await statusOf()).toBe(401))
   const { accessToken } = await one.session.getToken({ mode: "force" })
@@ -91,7 +91,7 @@ test("a client whose secret was replaced gets no later token, by any kind of str
   const polled = one.ask("/v1/token?wait=60", { headers: { "if-none-match": '"1.1"' } })
 
   revokeClient(one.clients, "default")
-  const authorization = `Bearer ${secretOf(one.clients, "default")}`
+  const authorization = `Bearer ${readOrCreateClientSecret(one.clients, "default")}`
   await soon(async () => expect((await one.ask("/v1/status")).status).toBe(401))
   const { accessToken } = await one.session.getToken({ mode: "force" })
 
@@ -105,7 +105,7 @@ test("a client whose secret was replaced gets no later token, by any kind of str
 test("a read-only secret opens metrics and status, but no token and no API", async () => {
   const url = new URL("http://127.0.0.1:1")
   const one = await served({ upstream: { url, silenceMs: 1_000 } })
-  const authorization = `Bearer ${passWith(one.secret)}`
+  const authorization = `Bearer ${deriveReadOnlyKey(one.secret)}`
   const statusOf = async (path: string, method = "GET"): Promise<unknown> =>
     (await one.ask(path, { method, headers: { authorization } })).status
 
@@ -118,7 +118,9 @@ test("a read-only secret opens metrics and status, but no token and no API", asy
   for (const path of ["/metrics", "/v1/status", "/v1/refresh"]) {
     expect(await statusOf(path, "POST")).toBe(401)
   }
-  await expect(listen({ ...one, secret: passWith(one.secret) })).rejects.toThrow("not opened")
+  await expect(listen({ ...one, secret: deriveReadOnlyKey(one.secret) })).rejects.toThrow(
+    "not opened",
+  )
   const refused = await one.ask("/v1/token", { headers: { authorization } })
   expect(await refused.json()).toMatchObject({
     error: { message: expect.stringMatching(/read-only/) },

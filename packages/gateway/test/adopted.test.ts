@@ -9,10 +9,10 @@ import {
   adoptedPrograms,
   clientForFile,
   expireProgramTokens,
-  finishCutOffMoves,
+  finishInterruptedMoves,
   writeNote,
 } from "../src/adopted.ts"
-import { secretOf } from "../src/clients.ts"
+import { readOrCreateClientSecret } from "../src/clients.ts"
 import { profileDirectory } from "../../../src/io/machine/profile.ts"
 import { directory, open, server } from "../../../test/session/profiles.ts"
 
@@ -39,11 +39,11 @@ test("a login that 0.3.0 had not finished moving gets into the cluster once", as
   const { as, clients, record, session } = await cutOff()
   const left = readFileSync(record)
 
-  await finishCutOffMoves(clients, session)
+  await finishInterruptedMoves(clients, session)
   expect(await session.getToken({ mode: "force" })).toMatchObject({ epoch: 1, generation: 2 })
   // The gateway of 0.3.0 may have been killed before it removed the record.
   writeFileSync(record, left)
-  await finishCutOffMoves(clients, session)
+  await finishInterruptedMoves(clients, session)
 
   expect(existsSync(record)).toBe(false)
   expect(await session.getToken({ mode: "force" })).toMatchObject({ epoch: 1, generation: 3 })
@@ -53,7 +53,7 @@ test("a login that 0.3.0 had not finished moving gets into the cluster once", as
 test("a login that the program has refreshed in the meantime stays with the program", async () => {
   const { clients, file, record, session } = await cutOff("newer")
 
-  await finishCutOffMoves(clients, session)
+  await finishInterruptedMoves(clients, session)
 
   expect([existsSync(record), session.status().epoch]).toEqual([false, 0])
   expect(readFileSync(file, "utf8")).toBe(settings("newer"))
@@ -63,11 +63,13 @@ test("a login whose file was renamed waits until a program shows its placeholder
   const { clients, file, record, session } = await cutOff()
   renameSync(file, `${file}.old`)
 
-  await expect(finishCutOffMoves(clients, session)).rejects.toMatchObject({ code: "NO_QUORUM" })
-  await expect(finishCutOffMoves(clients, session, "another")).rejects.toMatchObject({
+  await expect(finishInterruptedMoves(clients, session)).rejects.toMatchObject({
     code: "NO_QUORUM",
   })
-  await finishCutOffMoves(clients, session, PLACEHOLDER)
+  await expect(finishInterruptedMoves(clients, session, "another")).rejects.toMatchObject({
+    code: "NO_QUORUM",
+  })
+  await finishInterruptedMoves(clients, session, PLACEHOLDER)
 
   expect(existsSync(record)).toBe(false)
   expect(await session.getToken()).toMatchObject({ epoch: 1 })
@@ -79,8 +81,8 @@ test("after a new login, adopted programs treat their access token as expired", 
   const file = join(directory(), "rclone.conf")
   const client = clientForFile(file)
   writeFileSync(file, settings(PLACEHOLDER))
-  secretOf(gatewayClients, client)
-  secretOf(gatewayClients, "adopted.by-0.3.0.12345678")
+  readOrCreateClientSecret(gatewayClients, client)
+  readOrCreateClientSecret(gatewayClients, "adopted.by-0.3.0.12345678")
   writeNote(gatewayClients, client, { file })
 
   await expireProgramTokens(profile)

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest"
 
-import { passWith, revokeClient, secretOf } from "../src/clients.ts"
+import { deriveReadOnlyKey, revokeClient, readOrCreateClientSecret } from "../src/clients.ts"
 import { raw, served } from "./gateways.ts"
 
 /** The default value, so that the request means the same but takes the router. */
@@ -22,14 +22,16 @@ test("the cached token has the same headers and fields as from the router", asyn
 
 test("the cached token is rejected wherever the router rejects it", async () => {
   const one = await served()
-  const secret = secretOf(one.clients, "editor")
+  const secret = readOrCreateClientSecret(one.clients, "editor")
   const authorization = `Bearer ${secret}`
   const statuses = (headers: Record<string, string>): Promise<unknown> =>
     Promise.all(["/v1/token", ROUTED].map(async (path) => (await raw(one, path, headers)).status))
 
   expect(await statuses({ authorization })).toEqual([200, 200])
   expect(await statuses({})).toEqual([401, 401])
-  expect(await statuses({ authorization: `Bearer ${passWith(secret)}` })).toEqual([401, 401])
+  expect(await statuses({ authorization: `Bearer ${deriveReadOnlyKey(secret)}` })).toEqual([
+    401, 401,
+  ])
   expect(await statuses({ authorization, host: "other.example" })).toEqual([403, 403])
   expect(await statuses({ authorization, origin: "https://other.example" })).toEqual([403, 403])
   expect(await statuses({ authorization, "sec-fetch-site": "cross-site" })).toEqual([403, 403])

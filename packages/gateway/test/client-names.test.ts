@@ -3,7 +3,7 @@ import { join } from "node:path"
 
 import { expect, test } from "vitest"
 
-import { problemOfName, revokeClient, secretOf } from "../src/clients.ts"
+import { problemOfName, revokeClient, readOrCreateClientSecret } from "../src/clients.ts"
 import { pretend } from "../../../test/helpers/portable.ts"
 import { testDirectory } from "../../../test/io/storage/directory.ts"
 
@@ -27,19 +27,21 @@ const ignoresCase = existsSync(import.meta.filename.toUpperCase())
 
 test("a gateway's client can only be revoked by its exact name", () => {
   const clients = join(testDirectory(), "gateway")
-  const secret = secretOf(clients, "editor")
+  const secret = readOrCreateClientSecret(clients, "editor")
 
   expect(revokeClient(clients, "Editor")).toBe(false)
 
-  expect(secretOf(clients, "editor")).toBe(secret)
+  expect(readOrCreateClientSecret(clients, "editor")).toBe(secret)
 })
 
 test.runIf(ignoresCase)(
   "a second client can't get a name that leads to the first one's file",
   () => {
     const clients = join(testDirectory(), "gateway")
-    secretOf(clients, "editor")
+    readOrCreateClientSecret(clients, "editor")
 
-    expect(() => secretOf(clients, "Editor")).toThrow("a client named editor already exists")
+    expect(() => readOrCreateClientSecret(clients, "Editor")).toThrow(
+      "a client named editor already exists",
+    )
   },
 )

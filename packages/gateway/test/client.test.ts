@@ -3,7 +3,7 @@
 
 import { describe, expect, onTestFinished, test, vi } from "vitest"
 
-import { secretOf } from "../src/clients.ts"
+import { readOrCreateClientSecret } from "../src/clients.ts"
 import { parseListenAddress } from "../src/listen-address.ts"
 import { openSession, type Session, type SessionEvent } from "../../../src/index.ts"
 import type { AuthorizationServer } from "../../../cluster/authorization-server/start.ts"
@@ -20,7 +20,7 @@ async function through({ gateway, secret }: Pick<Served, "gateway" | "secret">):
 async function opened(as: AuthorizationServer): Promise<Caller> {
   const { refreshToken, session } = await loggedIn(as)
   const clients = directory()
-  const secret = secretOf(clients, "default")
+  const secret = readOrCreateClientSecret(clients, "default")
   const gateway = await gatewayOf(session, { clients })
   return { refreshToken, session: await through({ gateway, secret }) }
 }

@@ -3,9 +3,9 @@ import { join } from "node:path"
 
 import { expect, test } from "vitest"
 
-import { printedFailure } from "../../cli/src/failure.ts"
+import { describeFailure } from "../../cli/src/failure.ts"
 import { QuorateError } from "../../../src/core/base/errors.ts"
-import { COMMAND_WORDS } from "../src/command-words.ts"
+import { CLI_HINT_REPLACEMENTS } from "../src/command-words.ts"
 import { problemOf } from "../src/problem.ts"
 
 const ROOT = join(import.meta.dirname, "../../..")
@@ -20,7 +20,7 @@ test.each([
   ["check `status().members`", "check `quorate devices`"],
   ["it must answer `get` and `store`", "it must answer `get` and `store`"],
 ])("on a terminal and for a gateway's client, %j becomes %j", (hint, expected) => {
-  expect(printedFailure(refused(hint)).hint).toBe(expected)
+  expect(describeFailure(refused(hint)).hint).toBe(expected)
   expect(problemOf(refused(hint)).hint).toBe(expected)
 })
 
@@ -34,9 +34,9 @@ test("the command replaces every method and option in the library's hints with i
   const named = [...code.matchAll(/`([a-zA-Z]+(?:\([^`$]*\)[.\w]*|: "\w[\w-]*"))`/g)]
     .map(([, name = ""]) => name)
     .filter((name) => !code.includes(`= \`${name}\``))
-  const unused = Object.keys(COMMAND_WORDS).filter((name) => !code.includes(`\`${name}\``))
+  const unused = Object.keys(CLI_HINT_REPLACEMENTS).filter((name) => !code.includes(`\`${name}\``))
 
   expect(named.length).toBeGreaterThan(10)
-  expect(named.filter((name) => !Object.hasOwn(COMMAND_WORDS, name))).toEqual([])
+  expect(named.filter((name) => !Object.hasOwn(CLI_HINT_REPLACEMENTS, name))).toEqual([])
   expect(unused).toEqual([])
 })

@@ -5,7 +5,7 @@ import { join } from "node:path"
 
 import { expect, test } from "vitest"
 
-import { syntaxErrorOf, textAt, withValue } from "../src/moves/documents.ts"
+import { syntaxErrorOf, textAt, replaceValueAtPointer } from "../src/moves/documents.ts"
 import { readProgramFile } from "../src/moves/files.ts"
 import { edited, expiryEdits, loginInFileAt, problemOfToken } from "../src/program-file.ts"
 import { changeFile, isTorn } from "../../../src/io/files/change-file.ts"
@@ -30,10 +30,10 @@ test.each([
 ])("changing a value in %s changes nothing else", (_, text) => {
   expect(textAt(text, AT)).toBe("old")
 
-  const changed = withValue(text, AT, "new") ?? ""
+  const changed = replaceValueAtPointer(text, AT, "new") ?? ""
 
   expect(textAt(changed, AT)).toBe("new")
-  expect(withValue(changed, AT, "old")).toBe(text)
+  expect(replaceValueAtPointer(changed, AT, "old")).toBe(text)
   expect(changed).toHaveLength(text.length)
 })
 
@@ -53,13 +53,15 @@ test.each([
   ["a line with JSON", 't = {"a":1,"life":9}\n[x]\ny = 1\n', 't = {"a":1}\n[x]\ny = 1\n'],
   ["YAML", "a: 1\nlife: 9\n", "a: 1\n"],
 ])("a value is removed from %s together with its name", (_, text, expected) => {
-  expect(withValue(text, text.startsWith("t") ? "/t/life" : "/life", null)).toBe(expected)
+  expect(replaceValueAtPointer(text, text.startsWith("t") ? "/t/life" : "/life", null)).toBe(
+    expected,
+  )
 })
 
 test("in a YAML file with logins for two hosts, only the named login changes", () => {
   const text = "hosts:\n  home:\n    refresh_token: old\n  work:\n    refresh_token: old\n"
 
-  expect(withValue(text, "/hosts/work/refresh_token", "new")).toBe(
+  expect(replaceValueAtPointer(text, "/hosts/work/refresh_token", "new")).toBe(
     "hosts:\n  home:\n    refresh_token: old\n  work:\n    refresh_token: new\n",
   )
   expect(textAt(text, "/refresh_token")).toBeUndefined()
@@ -89,7 +91,7 @@ test.each([
   writeFileSync(path, bytes)
   const { encoding, text } = readProgramFile(path)
 
-  changeFile(path, text, withValue(text, "/a", "new") ?? "", encoding)
+  changeFile(path, text, replaceValueAtPointer(text, "/a", "new") ?? "", encoding)
 
   const expected = Buffer.from(
     bytes.toString("latin1").replace(/o(\0?)l(\0?)d/, "n$1e$2w"),
@@ -138,5 +140,5 @@ test.each([
 test("a YAML mapping with thousands of keys can be changed", { tags: ["long"] }, () => {
   const keys = Array.from({ length: 30_000 }, (_, at) => `key${at}: ${at}\n`).join("")
 
-  expect(withValue(`${keys}token: old\n`, "/token", "new")).toBe(`${keys}token: new\n`)
+  expect(replaceValueAtPointer(`${keys}token: old\n`, "/token", "new")).toBe(`${keys}token: new\n`)
 })

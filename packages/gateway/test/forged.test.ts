@@ -8,7 +8,7 @@ import type { AddressInfo } from "node:net"
 import { expect, onTestFinished, test, vi } from "vitest"
 
 import { systemClock } from "../../../src/io/machine/clock.ts"
-import { ThroughGateway } from "../../../src/member/remote/gateway.ts"
+import { GatewayCoordinator } from "../../../src/member/remote/gateway.ts"
 import { selfSigned } from "./certificate.ts"
 import { served } from "./gateways.ts"
 
@@ -41,7 +41,7 @@ test("a forged API behind the gateway gets no token, whatever NODE_TLS_REJECT_UN
 test("a forged gateway gets no secret, whatever NODE_TLS_REJECT_UNAUTHORIZED says", async () => {
   const { heard, url } = await forged()
   const address = { url, secret: "secret" }
-  const coordinator = new ThroughGateway({ address, clock: systemClock })
+  const coordinator = new GatewayCoordinator({ address, clock: systemClock })
   onTestFinished(() => coordinator.close())
 
   await coordinator.start()

@@ -6,7 +6,7 @@ import { join } from "node:path"
 
 import { onTestFinished, vi } from "vitest"
 
-import { secretOf } from "../src/clients.ts"
+import { readOrCreateClientSecret } from "../src/clients.ts"
 import { type Gateway, type GatewayOptions, startGateway } from "../src/server.ts"
 import type { Session } from "../../../src/index.ts"
 import type { AuthorizationServerOptions } from "../../../cluster/authorization-server/start.ts"
@@ -45,7 +45,7 @@ export async function inFrontOf(
   options: Partial<GatewayOptions> = {},
 ): Promise<Omit<Served, "as" | "session">> {
   const clients = join(directory(), "gateway")
-  const secret = secretOf(clients, "default")
+  const secret = readOrCreateClientSecret(clients, "default")
   const gateway = await gatewayOf(session, { clients, ...options })
   const ask = (path: string, init: RequestInit = {}): Promise<Response> => {
     const headers = new Headers(init.headers)

@@ -7,7 +7,7 @@ import { join } from "node:path"
 import { beforeEach, expect, test, vi } from "vitest"
 
 import type { AuthorizationServerOptions } from "../../../cluster/authorization-server/start.ts"
-import { codeOf, QuorateError } from "../../../src/core/base/errors.ts"
+import { errorCodeOrNull, QuorateError } from "../../../src/core/base/errors.ts"
 import { formatReplayPolicy } from "../../../src/core/oauth/policy.ts"
 import { readProgramFile } from "../src/moves/files.ts"
 import { type FileChange, Mover } from "../src/moves/mover.ts"
@@ -201,7 +201,7 @@ test("a login that the server rejects goes back to its program, wherever the com
     as.revokeFamily(tokenIn(file))
     Object.assign(kill.state, { at, writes: 0 })
     const error = await take(lab).catch((thrown: unknown) => thrown)
-    code = codeOf(error)
+    code = errorCodeOrNull(error)
     Object.assign(kill.state, { at: Infinity, writes: 0 })
     await settle()
     await session.getToken({ mode: "force", timeoutMs: 5_000 }).catch(() => null)

@@ -5,7 +5,7 @@ import type { AddressInfo } from "node:net"
 
 import { expect, onTestFinished, test } from "vitest"
 
-import { passWith, secretOf } from "../src/clients.ts"
+import { deriveReadOnlyKey, readOrCreateClientSecret } from "../src/clients.ts"
 import { KeyedClients, keyedSecret } from "../src/keyed-clients.ts"
 import { serveMcpServers } from "../src/mcp-servers.ts"
 import type { Session } from "../../../src/index.ts"
@@ -165,14 +165,14 @@ test("a profile's gateway only accepts actions with the owner's key, and that ke
   const enter = { method: "POST", headers: { authorization: `Bearer ${secret}` } }
   const entered = await fetch(`${gateway.url}/dashboard/enter`, enter)
   const { key } = (await entered.json()) as { readonly key: string }
-  const editor = secretOf(clients, "editor")
+  const editor = readOrCreateClientSecret(clients, "editor")
   const tokens = { own: (await session.getToken()).accessToken }
   await expect
     .poll(() => ask(gateway.url, "GET /v1/status", editor, tokens), { interval: 50 })
     .toBe(200)
   // The columns: the owner's secret, another client's secret, the secret that may only read the
   // status, and the owner's key.
-  const secrets = [secret, editor, passWith(secret), key]
+  const secrets = [secret, editor, deriveReadOnlyKey(secret), key]
   const rows: readonly Row[] = [
     ["GET /v1/token", "own", "own", 401, 401],
     ["WS /v1/ws", "own", "own", 401, 401],
@@ -201,7 +201,7 @@ test("requests to a remote MCP server keep the query of its URL, and no client c
   const remote = () => remoteAt(url, session)
   const served = await serveMcpServers({ clients, place: LOOPBACK, remote })
   onTestFinished(() => served.close())
-  const secret = secretOf(clients, "default")
+  const secret = readOrCreateClientSecret(clients, "default")
 
   for (const path of ["/notes", "/notes?read_only=false&x=1?&%70roject=c"])
     await ask(served.url, `POST ${path}`, secret, {})
@@ -213,7 +213,7 @@ test("requests to a remote MCP server keep the query of its URL, and no client c
 test("only a client with a full secret can use a remote MCP server", async () => {
   const { session } = await loggedIn(await server())
   const clients = directory()
-  const secret = secretOf(clients, "default")
+  const secret = readOrCreateClientSecret(clients, "default")
   const url = await api()
   const remote = (name: string) => (name === "notes" ? remoteAt(url, session) : null)
   const served = await serveMcpServers({ clients, place: LOOPBACK, remote })
@@ -225,6 +225,6 @@ test("only a client with a full secret can use a remote MCP server", async () =>
     ["GET /other", 404, 401, 401],
   ]
 
-  const secrets = [secret, passWith(secret), null]
+  const secrets = [secret, deriveReadOnlyKey(secret), null]
   expect(await answers(served.url, rows, secrets, tokens)).toEqual(rows)
 })

@@ -11,15 +11,21 @@ import {
   placeholderFor,
   removeClient,
   revokeClient,
-  secretOf,
+  readOrCreateClientSecret,
 } from "../src/clients.ts"
 import { askProof } from "../src/gateway-proof.ts"
 import { UserClients } from "../src/user-clients.ts"
-import { addUserLogin, clientsOf } from "../src/user-logins.ts"
+import { addUserLogin, gatewayClientsFolder } from "../src/user-logins.ts"
 import { freePort } from "../../../cluster/free-port.ts"
-import { placeholdersWith } from "../../../src/io/machine/keys/placeholders.ts"
-import { programKeyOf, programKeysIn } from "../../../src/io/machine/keys/program-keys.ts"
-import { hasUntoldPrograms, sharedPrograms } from "../../../src/io/machine/keys/shared-programs.ts"
+import { allPlaceholdersForSecret } from "../../../src/io/machine/keys/placeholders.ts"
+import {
+  readOrCreateProgramKey,
+  readProgramKeys,
+} from "../../../src/io/machine/keys/program-keys.ts"
+import {
+  hasUnannouncedPrograms,
+  sharedPrograms,
+} from "../../../src/io/machine/keys/shared-programs.ts"
 import { profileDirectory } from "../../../src/io/machine/profile.ts"
 import { directory } from "../../../test/session/profiles.ts"
 import { ownHome } from "../../mcp/test/remote.ts"
@@ -64,8 +70,11 @@ function standing(clients: string, placeholder: string): "accepted" | "revoked" 
 function threeDevices() {
   const devices = [directory(), directory(), directory()] as const
   const [adopter] = devices
-  const oldKeys = [programKeyOf(adopter)]
-  const [current = "", old = ""] = placeholdersWith(secretOf(adopter, "adopted.a"), oldKeys)
+  const oldKeys = [readOrCreateProgramKey(adopter)]
+  const [current = "", old = ""] = allPlaceholdersForSecret(
+    readOrCreateClientSecret(adopter, "adopted.a"),
+    oldKeys,
+  )
   const bystander = placeholderFor(adopter, "adopted.b")
   const refresh = (from: string, members: readonly string[] = devices): void => {
     const programs = sharedPrograms(from, from).known()
@@ -92,9 +101,9 @@ test.each([
     const client = there.clientWithSecret(placeholder)
     if (client !== null) there.revoke(client)
 
-    expect(hasUntoldPrograms(devices[at])).toBe(true)
+    expect(hasUnannouncedPrograms(devices[at])).toBe(true)
     refresh(devices[at])
-    expect(hasUntoldPrograms(devices[at])).toBe(false)
+    expect(hasUnannouncedPrograms(devices[at])).toBe(false)
 
     expect(everywhere(placeholder)).toEqual(["revoked", "revoked", "revoked"])
     expect(everywhere(bystander)).toEqual(["accepted", "accepted", "accepted"])
@@ -123,7 +132,7 @@ test("a released program is unknown on the other devices, and a local client is 
   const { devices, everywhere, placeholders, refresh } = threeDevices()
   placeholderFor(devices[0], "editor")
   revokeClient(devices[0], "editor")
-  expect(hasUntoldPrograms(devices[0])).toBe(false)
+  expect(hasUnannouncedPrograms(devices[0])).toBe(false)
 
   removeClient(devices[0], "adopted.a")
   refresh(devices[0])
@@ -139,9 +148,9 @@ test.each([
   for (let at = 0; at < limit; at += 1)
     writeFileSync(join(clients, prefix + at), String(at).padEnd(43, "x"), { mode: 0o600 })
 
-  expect(() => secretOf(clients, `${prefix}more`)).toThrow(message)
-  expect(accepts(clients, secretOf(clients, `${prefix}0`))).toBe(true)
-  expect(accepts(clients, secretOf(clients, "default"))).toBe(true)
+  expect(() => readOrCreateClientSecret(clients, `${prefix}more`)).toThrow(message)
+  expect(accepts(clients, readOrCreateClientSecret(clients, `${prefix}0`))).toBe(true)
+  expect(accepts(clients, readOrCreateClientSecret(clients, "default"))).toBe(true)
 })
 
 test("the user's gateway knows the first program of another login at once", () => {
@@ -152,16 +161,19 @@ test("the user's gateway knows the first program of another login at once", () =
   expect(clients.clientWithSecret("unknown")).toBe(null)
 
   addUserLogin(other)
-  const placeholder = placeholderFor(clientsOf(other), "adopted.rclone")
+  const placeholder = placeholderFor(gatewayClientsFolder(other), "adopted.rclone")
 
   expect(clients.clientWithSecret(placeholder)).toMatchObject({ login: other })
 })
 
 test("a program that 0.4.0 adopted keeps its placeholder, and nobody can make another one with its key", () => {
   const clients = directory()
-  const key = programKeyOf(clients)
-  const [, old = ""] = placeholdersWith(secretOf(clients, "adopted.rclone"), programKeysIn(clients))
-  const [, forged = ""] = placeholdersWith("another secret", [key])
+  const key = readOrCreateProgramKey(clients)
+  const [, old = ""] = allPlaceholdersForSecret(
+    readOrCreateClientSecret(clients, "adopted.rclone"),
+    readProgramKeys(clients),
+  )
+  const [, forged = ""] = allPlaceholdersForSecret("another secret", [key])
 
   expect([accepts(clients, old), accepts(clients, forged)]).toEqual([true, false])
   writeFileSync(join(clients, ".shared"), "torn {")
@@ -170,7 +182,7 @@ test("a program that 0.4.0 adopted keeps its placeholder, and nobody can make an
 
 test("a gateway proves that it knows the user's key, and another program can't get that proof by passing the question on", async () => {
   const folder = directory()
-  const key = programKeyOf(folder)
+  const key = readOrCreateProgramKey(folder)
   const { clients, gateway } = await served({ proofKeys: () => [key] })
   const relay = createServer((asked, answer) => {
     void fetch(`${gateway.url}${asked.url}`).then(async (response) =>
@@ -181,7 +193,7 @@ test("a gateway proves that it knows the user's key, and another program can't g
   await new Promise<void>((resolve) => relay.listen(port, "127.0.0.1", resolve))
 
   expect(await askProof(gateway.url, key)).toBe("own")
-  expect(await askProof(gateway.url, programKeyOf(clients))).toBe("stranger")
+  expect(await askProof(gateway.url, readOrCreateProgramKey(clients))).toBe("stranger")
   expect(await askProof(`http://127.0.0.1:${port}`, key)).toBe("stranger")
   await new Promise((resolve) => relay.close(resolve))
   expect(await askProof(`http://127.0.0.1:${port}`, key)).toBe("absent")

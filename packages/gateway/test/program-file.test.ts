@@ -3,7 +3,7 @@
 
 import { expect, test } from "vitest"
 
-import { textAt, textsIn, withValue } from "../src/moves/documents.ts"
+import { textAt, listStringValues, replaceValueAtPointer } from "../src/moves/documents.ts"
 import {
   edited,
   editsTo,
@@ -74,13 +74,13 @@ test.each([
   expect([login?.refreshToken, login?.tokenUrl]).toEqual(["r=1", "u"])
   expect(["/a~1b/refresh", "/a~1b/url"].map((at) => textAt(changed, at))).toEqual(["s2", "v"])
   expect(restored(changed, edits)).toBe(text)
-  expect(textsIn(text)).toContainEqual(["/a~1b/refresh", "r=1"])
+  expect(listStringValues(text)).toContainEqual(["/a~1b/refresh", "r=1"])
 })
 
 test("a missing field is added to a file of lines, but not to a JSON file", () => {
-  expect(withValue("[a]\nb = x\n[c]\n", "/c/d", "2")).toBe("[a]\nb = x\n[c]\nd = 2\n")
-  expect(withValue("[a]\nb = 1\n", "/c/d", "2")).toBeNull()
-  expect(withValue('{"c":{}}', "/c/d", "2")).toBeNull()
+  expect(replaceValueAtPointer("[a]\nb = x\n[c]\n", "/c/d", "2")).toBe("[a]\nb = x\n[c]\nd = 2\n")
+  expect(replaceValueAtPointer("[a]\nb = 1\n", "/c/d", "2")).toBeNull()
+  expect(replaceValueAtPointer('{"c":{}}', "/c/d", "2")).toBeNull()
 })
 
 test("only the expiry with the prefix of the refresh token moves to the past", () => {

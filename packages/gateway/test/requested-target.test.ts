@@ -1,6 +1,6 @@
 import { expect, test } from "vitest"
 
-import { asksForLess, targetForRequest } from "../src/requested-target.ts"
+import { requestsNarrowerScope, targetForRequest } from "../src/requested-target.ts"
 
 const mail = { scope: "imap smtp" }
 const calendar = { scope: "calendar" }
@@ -53,8 +53,8 @@ test.each([
 })
 
 test("only a program that asks for less than the token allows gets no scope in the response", () => {
-  expect(asksForLess({ scope: "openid" }, "openid imap")).toBe(true)
-  expect(asksForLess({ scope: "imap openid" }, "openid imap")).toBe(false)
-  expect(asksForLess({ scope: "openid other" }, "openid imap")).toBe(false)
-  expect(asksForLess({}, "openid imap")).toBe(false)
+  expect(requestsNarrowerScope({ scope: "openid" }, "openid imap")).toBe(true)
+  expect(requestsNarrowerScope({ scope: "imap openid" }, "openid imap")).toBe(false)
+  expect(requestsNarrowerScope({ scope: "openid other" }, "openid imap")).toBe(false)
+  expect(requestsNarrowerScope({}, "openid imap")).toBe(false)
 })

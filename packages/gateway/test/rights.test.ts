@@ -9,7 +9,7 @@ import { memberClock, virtualScheduler } from "../../../cluster/simulate/world/c
 import { memoryStorage } from "../../../cluster/simulate/world/storage.ts"
 import { CLUSTER } from "../../../cluster/simulate/world/world.ts"
 import type { ClusterState } from "../../../src/core/refresh/types.ts"
-import { ClientFiles, placeholderFor, secretOf } from "../src/clients.ts"
+import { ClientFiles, placeholderFor, readOrCreateClientSecret } from "../src/clients.ts"
 import { identityFrom } from "../../../src/io/crypto/identity.ts"
 import { nodeCrypto } from "../../../src/io/crypto/node-crypto.ts"
 import { encodeState } from "../../../src/io/wire/entries.ts"
@@ -79,7 +79,7 @@ test("each secret of the gateway opens what the manual says", () => {
   const clients = directory()
   const files = new ClientFiles(clients)
   const secrets = [
-    secretOf(clients, "default"),
+    readOrCreateClientSecret(clients, "default"),
     files.keyFor("default", "dashboard") ?? "",
     files.keyFor("default", "owner") ?? "",
     placeholderFor(clients, "adopted.rclone"),

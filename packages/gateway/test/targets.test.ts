@@ -4,7 +4,7 @@ import { join } from "node:path"
 
 import { expect, test } from "vitest"
 
-import { secretOf } from "../src/clients.ts"
+import { readOrCreateClientSecret } from "../src/clients.ts"
 import { isFor, loggedInForApis } from "../../../test/session/apis.ts"
 import { directory } from "../../../test/session/profiles.ts"
 import { gatewayOf } from "./gateways.ts"
@@ -12,7 +12,7 @@ import { gatewayOf } from "./gateways.ts"
 test("the gateway returns the token for the API in the query, and waits only for a newer token for that API", async () => {
   const { as, session } = await loggedInForApis()
   const clients = join(directory(), "gateway")
-  const secret = secretOf(clients, "default")
+  const secret = readOrCreateClientSecret(clients, "default")
   const gateway = await gatewayOf(session, { clients })
   const ask = (path: string, headers: object = {}, method = "GET"): Promise<Response> =>
     fetch(`${gateway.url}${path}`, {

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest"
 
-import { Tokens } from "../src/tokens.ts"
+import { GatewayTokenCache } from "../src/tokens.ts"
 import { systemClock } from "../../../src/io/machine/clock.ts"
 import { loggedIn, server } from "../../../test/session/profiles.ts"
 
@@ -8,7 +8,7 @@ test("the tokens of the gateway's clients don't expire early if the wall clock i
   const { session } = await loggedIn(await server({ accessTokenTtlSeconds: 300 }))
   let aheadMs = 0
   const clock = { ...systemClock, wallMs: () => systemClock.wallMs() + aheadMs }
-  const tokens = await Tokens.of(session, clock)
+  const tokens = await GatewayTokenCache.of(session, clock)
   const token = await session.getToken()
 
   aheadMs = 3_600_000

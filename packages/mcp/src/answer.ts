@@ -7,7 +7,7 @@ import type { IncomingMessage } from "node:http"
 
 import { createParser } from "eventsource-parser"
 
-import { attempt } from "#base/errors"
+import { tryOrNull } from "#base/errors"
 import {
   errorAnswer,
   type Message,
@@ -96,18 +96,18 @@ export async function* passEvents(
     for await (const part of answer.setEncoding("utf8") as AsyncIterable<string>) {
       yield part
       // A message that is too long for quorate may be the response. The client can still read it.
-      isAnswered ||= attempt(() => hasAnswer(part)) ?? true
+      isAnswered ||= tryOrNull(() => hasAnswer(part)) ?? true
     }
   } catch (error) {
     if (!isBroken(error)) throw error
   }
   if (isAnswered) return
-  if (position.lastEventId === null) yield lostEvent(id)
+  if (position.lastEventId === null) yield lostResponseEvent(id)
   else interrupted(position.lastEventId)
 }
 
 /** Tells a client in an event stream that the response to its request is lost. */
-export function lostEvent(id: MessageId): string {
+export function lostResponseEvent(id: MessageId): string {
   // The empty line ends an event that broke off.
   return `\n\ndata: ${errorAnswer(id, answerLostError().message)}\n\n`
 }
@@ -149,7 +149,7 @@ function eventReader(position: StreamPosition): (part: string) => readonly Messa
  * True if a stream begins like one of the old SSE transport. Its first event says where to send
  * messages.
  */
-export async function isOldStream(answer: IncomingMessage): Promise<boolean> {
+export async function isLegacySseStream(answer: IncomingMessage): Promise<boolean> {
   let first: string | undefined
   const parser = createParser({
     maxBufferSize: REASON_MAX,
@@ -165,7 +165,7 @@ export async function isOldStream(answer: IncomingMessage): Promise<boolean> {
 /**
  * Returns the messages of a whole response, whatever its type, because some servers don't name one.
  */
-export function messagesIn(text: string): readonly Message[] {
+export function parseResponseMessages(text: string): readonly Message[] {
   return readMessages(text) ?? eventReader(new StreamPosition())(`${text}\n\n`)
 }
 

@@ -7,7 +7,7 @@ import { EventEmitter, once } from "node:events"
 import type { Readable, Writable } from "node:stream"
 
 import { isQuorateError } from "#base/errors"
-import { type IsIgnored, nameOfTool, refuseHidden, withoutTools } from "./hidden-tools.ts"
+import { type IsIgnored, nameOfTool, rejectHiddenToolCall, withoutTools } from "./hidden-tools.ts"
 import type { HttpClient } from "./http-client.ts"
 import {
   errorAnswer,
@@ -15,7 +15,7 @@ import {
   type Message,
   MESSAGE_MAX,
   type MessageId,
-  versionIn,
+  declaredProtocolVersion,
   readMessages,
   RemoteError,
 } from "./message.ts"
@@ -137,7 +137,7 @@ class Client {
   /** Never fails. The client gets the error as a response, or the user reads it. */
   async #send(message: Message, signal: AbortSignal): Promise<void> {
     try {
-      refuseHidden(message, this.#options.isIgnored)
+      rejectHiddenToolCall(message, this.#options.isIgnored)
       await this.#server.send(message, signal)
     } catch (error) {
       if (signal.aborted) return
@@ -155,7 +155,7 @@ class Client {
   #cancelRequest(id: unknown): boolean {
     const pending = this.#pending.get(id as MessageId)
     pending?.cancel.abort()
-    return pending !== undefined && versionIn(pending.message) !== null
+    return pending !== undefined && declaredProtocolVersion(pending.message) !== null
   }
 
   async #deliver(message: Message): Promise<void> {
@@ -171,7 +171,7 @@ class Client {
     return (
       this.#options.isIgnored?.(nameOfTool(tool)) === true ||
       // Older protocols know no such headers.
-      (versionIn(request) !== null && hasInvalidHeaders(tool))
+      (declaredProtocolVersion(request) !== null && hasInvalidHeaders(tool))
     )
   }
 

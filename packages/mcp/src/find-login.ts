@@ -12,7 +12,7 @@ import {
 } from "#internal/io/oauth/protected-resource"
 import type { ProviderOptions } from "#api/types"
 import { type TokenSource, HttpClient, type HttpRequest } from "./http-client.ts"
-import { ownMessage, RemoteError } from "./message.ts"
+import { createBridgeMessage, RemoteError } from "./message.ts"
 import { RemoteServer } from "./remote-server.ts"
 
 /** What a caller already knows about the server. */
@@ -86,7 +86,7 @@ const PROBES = [
     },
   },
   { id: 1, method: "tools/call", params: { name: "quorate-asks-for-a-login", arguments: {} } },
-].map(ownMessage)
+].map(createBridgeMessage)
 
 /**
  * Returns the header `WWW-Authenticate` with which the server asks for a login. Returns null if it

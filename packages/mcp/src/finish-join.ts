@@ -6,7 +6,7 @@
 import { setTimeout as pause } from "node:timers/promises"
 
 import {
-  attempt,
+  tryOrNull,
   isQuorateError,
   quote,
   type QuorateError,
@@ -22,8 +22,8 @@ import { openKey } from "#plugin/profile-key"
 import { isAnotherConnected } from "#plugin/wait"
 import type { FoundLogin } from "./find-login.ts"
 import type { LoginFolder } from "./login-folder.ts"
-import { nameOfLogin, type RedirectChoice } from "./redirect-ports.ts"
-import { dropShortLogin } from "./short-login.ts"
+import { loginIdentityOptions, type RedirectChoice } from "./redirect-ports.ts"
+import { deleteAccessOnlyLogin } from "./short-login.ts"
 
 /** The remote server, and how the user named the login. */
 export interface WantedLogin {
@@ -48,7 +48,7 @@ export async function finishJoin(
   const { folder } = wanted
   for (const name of folder.profiles()) {
     // A damaged profile is no obstacle, because the user may be replacing it.
-    if (attempt(() => isCandidate(openProfileDirectory(folder.profile(name)))) !== true) continue
+    if (tryOrNull(() => isCandidate(openProfileDirectory(folder.profile(name)))) !== true) continue
     const token = await tokenOf(wanted, name, signal)
     if (token === null) continue
     if (name !== folder.record()?.profile) await useJoinedLogin(wanted, name, token)
@@ -70,7 +70,7 @@ async function tokenOf(
     const session = await openSession({ profile: wanted.folder.profile(name) })
     try {
       if (!(await isStillShared(session, signal))) return null
-      await refuseOther(session, wanted, name)
+      await assertLoginMatchesServer(session, wanted, name)
       return session.peekToken()
     } finally {
       await session.close()
@@ -109,7 +109,7 @@ async function isStillShared(session: Session, signal: AbortSignal): Promise<boo
  * @throws QuorateError `PROVIDER_MISMATCH` if the profile's login is for another server; the
  *   session's error if it has no token.
  */
-export async function refuseOther(
+export async function assertLoginMatchesServer(
   session: Session,
   { found, login, folder }: WantedLogin,
   name: string,
@@ -167,9 +167,9 @@ export async function useJoinedLogin(
   const { clientId = "" } = (await providerOf(folder.profile(name))) ?? {}
   const { account = null, url } = login
   const scopes = token?.scope?.split(" ") ?? []
-  dropShortLogin(folder)
+  deleteAccessOnlyLogin(folder)
   const record = { url, account, profile: name, issuer, clientId, scopes }
-  folder.writeRecord({ ...record, clientEndsAt: null, asked: nameOfLogin(login) })
+  folder.writeRecord({ ...record, clientEndsAt: null, asked: loginIdentityOptions(login) })
 }
 
 async function providerOf(profile: string): Promise<ProviderSettings | null> {

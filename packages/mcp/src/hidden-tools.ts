@@ -4,14 +4,14 @@
  */
 
 import { isJsonObject } from "#oauth/json"
-import { answerLostError, messagesIn } from "./answer.ts"
-import { type Message, ownMessage, RemoteError } from "./message.ts"
+import { answerLostError, parseResponseMessages } from "./answer.ts"
+import { type Message, createBridgeMessage, RemoteError } from "./message.ts"
 import { findAnswer, type ServerAnswer } from "./remote-session.ts"
 
 export type IsIgnored = (tool: string) => boolean
 
 /** @throws RemoteError if the message calls a hidden tool. */
-export function refuseHidden({ method, params }: Message, isIgnored?: IsIgnored): void {
+export function rejectHiddenToolCall({ method, params }: Message, isIgnored?: IsIgnored): void {
   const tool = String(params["name"])
   if (method !== "tools/call" || isIgnored?.(tool) !== true) return
   throw new RemoteError(`the tool ${tool} is hidden from this client`)
@@ -25,7 +25,7 @@ export function withoutTools(
   const tools = result?.["tools"]
   if (!Array.isArray(tools) || !tools.some(isHidden)) return text
   const shown = tools.filter((tool) => !isHidden(tool))
-  return ownMessage({ id, result: { ...result, tools: shown } }).text
+  return createBridgeMessage({ id, result: { ...result, tools: shown } }).text
 }
 
 export const nameOfTool = (tool: unknown): string =>
@@ -40,7 +40,8 @@ export async function readVisibleTools(
   isIgnored: IsIgnored,
 ): Promise<string> {
   const { text } = served
-  const answer = text === null ? await findAnswer(served, request) : messagesIn(text).at(-1)
+  const answer =
+    text === null ? await findAnswer(served, request) : parseResponseMessages(text).at(-1)
   if (answer === undefined) throw answerLostError()
   return withoutTools(answer, (tool) => isIgnored(nameOfTool(tool)))
 }

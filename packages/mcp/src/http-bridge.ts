@@ -9,10 +9,16 @@ import type { IncomingMessage, ServerResponse } from "node:http"
 import { pipeline } from "node:stream/promises"
 
 import { type Header, forwardedHeaders } from "#http/headers"
-import { answerLostError, lostEvent, type PassedStream, passEvents, readText } from "./answer.ts"
+import {
+  answerLostError,
+  lostResponseEvent,
+  type PassedStream,
+  passEvents,
+  readText,
+} from "./answer.ts"
 import { errorText } from "./bridge.ts"
 import { type EarlyStream, openEarly } from "./early-stream.ts"
-import { type IsIgnored, refuseHidden, readVisibleTools } from "./hidden-tools.ts"
+import { type IsIgnored, rejectHiddenToolCall, readVisibleTools } from "./hidden-tools.ts"
 import type { HttpClient, HttpRequest } from "./http-client.ts"
 import {
   errorAnswer,
@@ -22,14 +28,14 @@ import {
   readMessages,
   RemoteError,
 } from "./message.ts"
-import { type ServerAnswer, RemoteSession, SESSION } from "./remote-session.ts"
+import { type ServerAnswer, RemoteSession, MCP_SESSION_HEADER } from "./remote-session.ts"
 
 /**
  * Headers of clients that are not passed on. This program keeps the cookies itself, because some
  * clients keep none.
  */
-const NOT_TO_SERVER = ["accept-encoding", "content-length", "cookie", SESSION]
-const NOT_TO_CLIENT = ["content-length", "set-cookie", "www-authenticate", SESSION]
+const NOT_TO_SERVER = ["accept-encoding", "content-length", "cookie", MCP_SESSION_HEADER]
+const NOT_TO_CLIENT = ["content-length", "set-cookie", "www-authenticate", MCP_SESSION_HEADER]
 const EVENTS_TYPE = { "content-type": "text/event-stream" }
 const JSON_TYPE = { "content-type": "application/json" }
 const EVENTS_ALONE = ["accept", "text/event-stream"] as const
@@ -79,7 +85,7 @@ export class HttpBridge {
     const [first, ...others] = readMessages(text) ?? []
     if (first === undefined && method === "POST") return void outgoing.writeHead(400).end()
     const message = first && { ...first, text }
-    const name = headers[SESSION]?.toString() ?? null
+    const name = headers[MCP_SESSION_HEADER]?.toString() ?? null
     const known = this.#sessions.get(name ?? "")
     const session = known?.remote ?? new RemoteSession(this.#http, name)
     const own = forwardedHeaders(incoming, NOT_TO_SERVER)
@@ -88,7 +94,7 @@ export class HttpBridge {
     this.#interrupted.delete(`${name} ${lastEventId}`)
     try {
       if (this.#isIgnored !== undefined && others.length > 0) throw new RemoteError(BATCH)
-      if (message !== undefined) refuseHidden(message, this.#isIgnored)
+      if (message !== undefined) rejectHiddenToolCall(message, this.#isIgnored)
       const isListening = method === "GET" && lastEventId === null
       const early = isListening ? await known?.early?.take() : null
       const request = { method, headers: own, message, query, signal: gone.signal }
@@ -107,11 +113,12 @@ export class HttpBridge {
         return await reply(answer, outgoing, named, stream)
       }
       const shown = await readVisibleTools(answer, message, this.#isIgnored)
-      if (named !== null) outgoing.setHeader(SESSION, named)
+      if (named !== null) outgoing.setHeader(MCP_SESSION_HEADER, named)
       outgoing.writeHead(answer.head.statusCode ?? 502, JSON_TYPE).end(shown)
     } catch (error) {
       if (outgoing.headersSent || gone.signal.aborted) outgoing.destroy()
-      else if (resumed !== undefined) outgoing.writeHead(200, EVENTS_TYPE).end(lostEvent(resumed))
+      else if (resumed !== undefined)
+        outgoing.writeHead(200, EVENTS_TYPE).end(lostResponseEvent(resumed))
       else replyWithError(error, message, outgoing)
     }
   }
@@ -150,7 +157,7 @@ async function reply(
 ): Promise<void> {
   for (const [name, value] of forwardedHeaders(head, NOT_TO_CLIENT))
     outgoing.appendHeader(name, value)
-  if (session !== null) outgoing.setHeader(SESSION, session)
+  if (session !== null) outgoing.setHeader(MCP_SESSION_HEADER, session)
   outgoing.writeHead(head.statusCode ?? 502)
   if (text !== null) return void outgoing.end(text)
   outgoing.flushHeaders()

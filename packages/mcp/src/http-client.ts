@@ -9,10 +9,10 @@ import { type Agent, type IncomingMessage, request } from "node:http"
 import { request as tlsRequest } from "node:https"
 
 import { quote } from "#base/errors"
-import { agentTo } from "#http/agent"
-import { answerTo } from "#http/answer"
+import { httpAgentForUrl } from "#http/agent"
+import { waitForResponse } from "#http/answer"
 import { addSystemAuthorities } from "#http/authorities"
-import { requestHeaders, wantsProof } from "#http/authorization"
+import { requestHeaders, wantsNewDpopProof } from "#http/authorization"
 import { type Header, headersOf } from "#http/headers"
 import { openLog } from "#internal/io/machine/log"
 import type { Token } from "#api/types"
@@ -27,19 +27,23 @@ const KEEP_ALIVE_MS = 30_000
 const REDIRECTS_MAX = 5
 
 /** The request that a token is for. A user only waits for the response to a `POST`. */
-export type Asking = Pick<HttpRequest, "method" | "signal">
+export type TokenRequestContext = Pick<HttpRequest, "method" | "signal">
 
 /** Provides the access token. */
 export interface TokenSource {
   /** Returns null if the server has not asked for a token so far, or if the user has logged out. */
-  token(asking: Asking): Promise<Token | null>
+  token(asking: TokenRequestContext): Promise<Token | null>
   /**
    * Called after a 401, or after a 403 that asks for more rights.
    *
    * @param challenge the header `WWW-Authenticate`.
    * @returns the token for a second attempt, or null if the server's response stands.
    */
-  tokenAfterRefusal(refused: Token | null, challenge: string, asking: Asking): Promise<Token | null>
+  tokenAfterRefusal(
+    refused: Token | null,
+    challenge: string,
+    asking: TokenRequestContext,
+  ): Promise<Token | null>
   /**
    * Calls `ended` when the user logs out. Absent if there is no login.
    *
@@ -71,7 +75,7 @@ export class HttpClient {
     this.#access = access
     this.#headers = headers
     this.#cookies = hasCookies ? new Cookies() : null
-    this.#agent = agentTo(url.href)
+    this.#agent = httpAgentForUrl(url.href)
   }
 
   /**
@@ -93,7 +97,7 @@ export class HttpClient {
   async #sendWithToken(sent: HttpRequest): Promise<IncomingMessage> {
     const token = await this.#access.token(sent)
     let answer = await this.#sendOnce(sent, token)
-    if (token !== null && wantsProof(token, answer.statusCode ?? 0, challengeIn(answer))) {
+    if (token !== null && wantsNewDpopProof(token, answer.statusCode ?? 0, challengeIn(answer))) {
       answer.destroy()
       answer = await this.#sendOnce(sent, token, answer)
     }
@@ -161,7 +165,7 @@ export class HttpClient {
       headers: { ...(cookie !== undefined && { cookie }), ...own, ...signed },
     })
     outgoing.once("socket", (socket) => socket.setKeepAlive(true, KEEP_ALIVE_MS))
-    const answer = answerTo(outgoing)
+    const answer = waitForResponse(outgoing)
     outgoing.end(body)
     return answer
   }

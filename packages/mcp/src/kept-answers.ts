@@ -9,7 +9,7 @@ import { isJsonObject, type JsonObject } from "#oauth/json"
 import { setTimeout as pause } from "node:timers/promises"
 
 import type { HttpClient } from "./http-client.ts"
-import { isRequest, type Message, ownMessage, versionIn } from "./message.ts"
+import { isRequest, type Message, createBridgeMessage, declaredProtocolVersion } from "./message.ts"
 import type { LoginFolder } from "./login-folder.ts"
 import { RemoteServer } from "./remote-server.ts"
 
@@ -79,7 +79,7 @@ export class ServerWithCache {
     asked.usedAnswer = JSON.stringify(kept)
     work.catch(() => {}).finally(() => this.#requests.delete(message.id))
     this.#wasGreetedFromCache ||= message.method === "initialize"
-    await this.#deliver(ownMessage({ id: message.id, result: kept }))
+    await this.#deliver(createBridgeMessage({ id: message.id, result: kept }))
   }
 
   close(): Promise<void> {
@@ -93,7 +93,7 @@ export class ServerWithCache {
     if (method === "initialize") this.#version = String(params["protocolVersion"])
     const asked = {
       usedAnswer: null,
-      key: `${method} ${versionIn(message) ?? this.#version}`,
+      key: `${method} ${declaredProtocolVersion(message) ?? this.#version}`,
       message,
     }
     this.#requests.set(id, asked)
@@ -108,7 +108,7 @@ export class ServerWithCache {
     const list = CACHED_METHODS.exec(asked.message.method ?? "")?.[1]?.split("/")[0]
     const isOld = result !== null && JSON.stringify(withoutNextPage(result)) !== asked.usedAnswer
     if (list !== undefined && isOld)
-      await this.#deliver(ownMessage({ method: `notifications/${list}/list_changed` }))
+      await this.#deliver(createBridgeMessage({ method: `notifications/${list}/list_changed` }))
   }
 
   #cache(key: string, result: JsonObject): void {

@@ -16,15 +16,15 @@ import { finishJoin } from "./finish-join.ts"
 import {
   type ChosenClient,
   earlierClient,
-  LOGIN_MS,
+  USER_LOGIN_TIMEOUT_MS,
   type LoginNeeds,
   newClient,
-  replaceIfForgotten,
+  reuseOrReplaceClient,
 } from "./own-client.ts"
 import type { LoginProgress, LoginFolder, RemoteRecord } from "./login-folder.ts"
 import type { LoginRequirements } from "./shared-login.ts"
-import { nameOfLogin, type RedirectChoice, redirectUris } from "./redirect-ports.ts"
-import { dropShortLogin, keepShortLogin, readShortLogin } from "./short-login.ts"
+import { loginIdentityOptions, type RedirectChoice, redirectUris } from "./redirect-ports.ts"
+import { deleteAccessOnlyLogin, saveAccessOnlyLogin, readAccessOnlyLogin } from "./short-login.ts"
 import { isClientUnknown } from "./unknown-client.ts"
 import { endUnusedLogins } from "./unused-logins.ts"
 
@@ -62,7 +62,7 @@ export async function logIn(
     if (!lock.tryAcquire()) return "busy"
     folder.writeProgress({})
     const show = (step: LoginStep): void => {
-      const task = taskOf(step)
+      const task = loginStepInstruction(step)
       if (task !== null) folder.writeProgress({ task })
       progress(step)
     }
@@ -100,7 +100,7 @@ export async function logInStandby(
     parameters,
     progress,
     signal,
-    timeoutMs: LOGIN_MS,
+    timeoutMs: USER_LOGIN_TIMEOUT_MS,
   }
   const session = await openSession({ profile })
   try {
@@ -114,7 +114,7 @@ export async function logInStandby(
 const NEEDLESS = "the server requires no login"
 
 /** Returns what the user has to do now, in one line. Returns null if that hasn't changed. */
-export function taskOf(step: LoginStep): string | null {
+export function loginStepInstruction(step: LoginStep): string | null {
   if (step.type === "page") return `log in at ${step.url}`
   return step.type === "code" ? `open ${step.url} and enter the code ${step.userCode}` : null
 }
@@ -152,7 +152,7 @@ async function makeLogin(
   const scopes = scopesFor(found, options.scope, folder.record())
   const needs: LoginNeeds = { found, options, folder, scopes, signal }
   const before = earlierClient(needs)
-  const client = await (before === null ? newClient(needs) : replaceIfForgotten(before, needs))
+  const client = await (before === null ? newClient(needs) : reuseOrReplaceClient(before, needs))
   try {
     await logInAs(client, needs, progress)
   } catch (error) {
@@ -176,7 +176,7 @@ async function hasWorkingLogin(
   const known = folder.record()
   const missing = scopeWords(scope).filter((word) => !known?.scopes.includes(word))
   if (known === null || missing.length > 0) return false
-  const short = await readShortLogin(folder, known.profile, rejected)
+  const short = await readAccessOnlyLogin(folder, known.profile, rejected)
   if (short !== null) return short.isUsable
   const session = await openSession({ profile: folder.profile(known.profile) })
   try {
@@ -228,7 +228,7 @@ async function logInAs(
   // Called if the server gives an access token without a refresh token. The token is kept beside
   // the profile, and `login` still throws.
   const keepAccessToken: KeepAccessToken = async (tokens) => {
-    await keepShortLogin(folder, profile, tokens)
+    await saveAccessOnlyLogin(folder, profile, tokens)
     isShort = true
   }
   // A token that is bound to a key is useless without the session, which has the key.
@@ -244,16 +244,16 @@ async function logInAs(
       parameters: { ...(account !== null && accountPrompt(server, scopes)), ...parameters },
       progress,
       signal,
-      timeoutMs: LOGIN_MS,
+      timeoutMs: USER_LOGIN_TIMEOUT_MS,
     })
   } catch (error) {
     if (!isShort) throw error
   } finally {
     await session.close()
   }
-  if (!isShort) dropShortLogin(folder)
+  if (!isShort) deleteAccessOnlyLogin(folder)
   const record = { url, account, profile, issuer, clientId, clientEndsAt: endsAtMs, scopes }
-  folder.writeRecord({ ...record, asked: nameOfLogin(options) })
+  folder.writeRecord({ ...record, asked: loginIdentityOptions(options) })
 }
 
 /** Servers compare the whole address, so this takes the first registered port that is free. */

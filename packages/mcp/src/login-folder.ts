@@ -8,7 +8,7 @@ import { hash, randomBytes } from "node:crypto"
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { dirname, join } from "node:path"
 
-import { attempt } from "#base/errors"
+import { tryOrNull } from "#base/errors"
 import { isJsonObject, type JsonObject, parseJson } from "#oauth/json"
 import type { ClientAuthentication } from "#oauth/types"
 import { fileVersion } from "#files/file-version"
@@ -162,7 +162,9 @@ export class LoginFolder {
 
   /** Returns null if the file is missing or damaged. */
   read(name: string): JsonObject | null {
-    const content = parseJson(attempt(() => readFileSync(join(this.directory, name), "utf8")) ?? "")
+    const content = parseJson(
+      tryOrNull(() => readFileSync(join(this.directory, name), "utf8")) ?? "",
+    )
     return isJsonObject(content) ? content : null
   }
 
@@ -206,7 +208,7 @@ export interface RemoteLogin {
 }
 
 export function remoteLogins(): readonly RemoteLogin[] {
-  const names = attempt(() => readdirSync(remotesDirectory())) ?? []
+  const names = tryOrNull(() => readdirSync(remotesDirectory())) ?? []
   return names.toSorted().flatMap((directory) => {
     const folder = new LoginFolder(join(remotesDirectory(), directory))
     const record = folder.record()

@@ -57,7 +57,7 @@ export function readMessages(text: string): readonly Message[] | null {
 }
 
 /** Makes a message that neither the client nor the server has written. */
-export function ownMessage(fields: JsonObject): Message {
+export function createBridgeMessage(fields: JsonObject): Message {
   const value = { jsonrpc: "2.0", ...fields }
   return messageOf(value, JSON.stringify(value))
 }
@@ -86,7 +86,7 @@ function messageOf(value: JsonObject, text: string): Message {
  * Returns the protocol version that a request names itself. Returns null for an older protocol,
  * which agrees on the version with `initialize`.
  */
-export function versionIn({ params }: Message): string | null {
+export function declaredProtocolVersion({ params }: Message): string | null {
   const meta = params["_meta"]
   const version = isJsonObject(meta) ? meta[VERSION] : undefined
   return typeof version === "string" ? version : null
@@ -107,5 +107,5 @@ function textIn(message: unknown): string {
 
 /** An error of the bridge itself. JSON-RPC reserves the codes -32000 to -32099 for this. */
 export function errorAnswer(id: MessageId | null, message: string, code = -32_000): string {
-  return ownMessage({ id, error: { code, message } }).text
+  return createBridgeMessage({ id, error: { code, message } }).text
 }

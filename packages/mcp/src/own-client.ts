@@ -13,7 +13,7 @@ import type { OwnClient, LoginFolder } from "./login-folder.ts"
 import { redirectUris } from "./redirect-ports.ts"
 
 /** How long the user has for a login, in ms. */
-export const LOGIN_MS = 300_000
+export const USER_LOGIN_TIMEOUT_MS = 300_000
 
 /** The client for a login, and the profile that has it. */
 export interface ChosenClient extends OwnClient {
@@ -40,7 +40,9 @@ export function earlierClient({ found, options, folder, scopes }: LoginNeeds): C
   if (own !== undefined) return client
   // A server may grant a client only the scopes that it was registered with.
   const isEnough = scopes.every((scope) => known.scopes.includes(scope))
-  return isEnough && (endsAtMs === null || endsAtMs > Date.now() + LOGIN_MS) ? client : null
+  return isEnough && (endsAtMs === null || endsAtMs > Date.now() + USER_LOGIN_TIMEOUT_MS)
+    ? client
+    : null
 }
 
 /**
@@ -49,7 +51,7 @@ export function earlierClient({ found, options, folder, scopes }: LoginNeeds): C
  * one. So the new client is used only if the page accepts it, and then still rejects the earlier
  * one.
  */
-export async function replaceIfForgotten(
+export async function reuseOrReplaceClient(
   before: ChosenClient,
   needs: LoginNeeds,
 ): Promise<ChosenClient> {

@@ -18,7 +18,7 @@ export interface RedirectChoice extends RemoteName {
  * Everything that distinguishes a login from others at the same server, without the client's
  * secret.
  */
-export function nameOfLogin(options: RedirectChoice): RedirectChoice {
+export function loginIdentityOptions(options: RedirectChoice): RedirectChoice {
   const { account, callbackPath, client, host, metadataUrl, parameters, port, resource, url } =
     options
   const own = client && { clientId: client.clientId }

@@ -8,10 +8,10 @@ import type { IncomingMessage } from "node:http"
 import { longPause } from "#http/long-pause"
 import {
   readEvents,
-  isOldStream,
+  isLegacySseStream,
   isWebPage,
   answerLostError,
-  messagesIn,
+  parseResponseMessages,
   refusalReason,
   StreamPosition,
 } from "./answer.ts"
@@ -21,8 +21,8 @@ import {
   isAnswerTo,
   isRequest,
   type Message,
-  versionIn,
-  ownMessage,
+  declaredProtocolVersion,
+  createBridgeMessage,
   RemoteError,
 } from "./message.ts"
 import { findAnswer, type ServerAnswer, RemoteSession } from "./remote-session.ts"
@@ -91,7 +91,9 @@ export class RemoteServer {
 
   #post(message: Message, signal: AbortSignal): Promise<ServerAnswer> {
     const own =
-      versionIn(message) === null && message.method !== "initialize" ? this.#versionHeader() : []
+      declaredProtocolVersion(message) === null && message.method !== "initialize"
+        ? this.#versionHeader()
+        : []
     const headers = [BOTH_KINDS, JSON_BODY, ...own, ...this.#headers.headersFor(message)]
     return this.#session.send({ method: "POST", headers, message, signal })
   }
@@ -107,7 +109,7 @@ export class RemoteServer {
     let cursor: unknown
     for (let page = 0; page < PAGES_MAX; page += 1) {
       const params = { _meta, cursor }
-      const request = ownMessage({ id: `quorate-${page}`, method: "tools/list", params })
+      const request = createBridgeMessage({ id: `quorate-${page}`, method: "tools/list", params })
       const answer = await findAnswer(await this.#post(request, signal), request)
       const { nextCursor, tools } = answer?.result ?? {}
       if (!Array.isArray(tools)) return false
@@ -139,7 +141,7 @@ export class RemoteServer {
     }
     if (text === null) return this.#readStream(head, message, signal, tell)
     if (status >= 200 && status < 300 && !isRequest(message)) return
-    const answers = messagesIn(text)
+    const answers = parseResponseMessages(text)
     let isAnswered = false
     for (const next of answers) {
       if (next.method !== null || next.id !== null) isAnswered = (await tell(next)) || isAnswered
@@ -174,7 +176,7 @@ export class RemoteServer {
       }
       signal.throwIfAborted()
       if (!isRequest(message)) return
-      const isOver = position.lastEventId === null || versionIn(message) !== null
+      const isOver = position.lastEventId === null || declaredProtocolVersion(message) !== null
       if (isOver) break
       if (position.lastEventId !== before) silent = 0
       const waitMs = position.retryMs ?? RETRY_MS * 2 ** silent
@@ -204,7 +206,7 @@ export class RemoteServer {
     const soon = AbortSignal.any([signal, AbortSignal.timeout(OLD_STREAM_MS)])
     try {
       const { head, text } = await this.#open(soon, null)
-      return text === null && (await isOldStream(head))
+      return text === null && (await isLegacySseStream(head))
     } catch {
       signal.throwIfAborted()
       return false
@@ -214,7 +216,7 @@ export class RemoteServer {
 
 function isHeaderMismatch({ text }: ServerAnswer, message: Message): boolean {
   if (message.method !== "tools/call" || text === null) return false
-  return messagesIn(text).some(
+  return parseResponseMessages(text).some(
     (next) => isAnswerTo(next, message) && next.errorCode === HEADER_MISMATCH,
   )
 }

@@ -8,7 +8,7 @@
 import type { IncomingMessage } from "node:http"
 import { setTimeout as pause } from "node:timers/promises"
 
-import { readEvents, isEventStream, messagesIn, readText } from "./answer.ts"
+import { readEvents, isEventStream, parseResponseMessages, readText } from "./answer.ts"
 import type { HttpClient, HttpRequest } from "./http-client.ts"
 import { isAnswerTo, type Message, RemoteError } from "./message.ts"
 
@@ -31,12 +31,12 @@ export async function findAnswer(
   { head, text }: ServerAnswer,
   request: Message,
 ): Promise<Message | undefined> {
-  for await (const next of text === null ? readEvents(head) : messagesIn(text))
+  for await (const next of text === null ? readEvents(head) : parseResponseMessages(text))
     if (isAnswerTo(next, request)) return next
   return undefined
 }
 
-export const SESSION = "mcp-session-id"
+export const MCP_SESSION_HEADER = "mcp-session-id"
 const RETRY_MS = 500
 const RETRY_MAX_MS = 4_000
 /** How long the server may take to end the session after the client has gone, in ms. */
@@ -172,7 +172,10 @@ export class RemoteSession {
   async #send({ message, ...request }: SessionRequest): Promise<ServerAnswer> {
     const { method = "" } = message ?? {}
     const isRead = READ_ONLY_METHODS.test(method ?? "")
-    const own = this.name === null || method === "initialize" ? [] : [[SESSION, this.name] as const]
+    const own =
+      this.name === null || method === "initialize"
+        ? []
+        : [[MCP_SESSION_HEADER, this.name] as const]
     const sent = { ...request, headers: [...request.headers, ...own], body: message?.text }
     const endsAt = message === undefined ? 0 : performance.now() + this.#startMs
     for (let waitMs = RETRY_MS; ; waitMs = Math.min(waitMs * 2, RETRY_MAX_MS)) {
@@ -208,7 +211,7 @@ export class RemoteSession {
 }
 
 function sessionIdIn({ headers }: IncomingMessage): string | null {
-  const id = headers[SESSION]
+  const id = headers[MCP_SESSION_HEADER]
   return typeof id === "string" && /^[\x21-\x7e]+$/.test(id) ? id : null
 }
 
@@ -219,6 +222,6 @@ function sessionIdIn({ headers }: IncomingMessage): string | null {
 function isForgotten({ head: { statusCode }, text }: ServerAnswer, message: Message): boolean {
   if (statusCode === 404 || statusCode === 410) return true
   if (statusCode !== 400) return false
-  const own = messagesIn(text ?? "").find((reply) => isAnswerTo(reply, message))
+  const own = parseResponseMessages(text ?? "").find((reply) => isAnswerTo(reply, message))
   return own === undefined || /\bsession\b/i.test(own.error ?? "")
 }

@@ -5,7 +5,7 @@
  */
 
 import { isJsonObject, type JsonObject } from "#oauth/json"
-import { type Message, versionIn } from "./message.ts"
+import { type Message, declaredProtocolVersion } from "./message.ts"
 
 /** The field of the parameters that becomes the header `Mcp-Name`. */
 const NAME_FIELDS: Readonly<Record<string, string>> = {
@@ -38,7 +38,7 @@ export class RequestHeaders {
 
   /** The headers for a message; none for a message of an older protocol. */
   headersFor(message: Message): readonly (readonly [name: string, value: string])[] {
-    const version = versionIn(message)
+    const version = declaredProtocolVersion(message)
     if (version === null || message.method === null) return []
     const { method, params } = message
     const name = params[NAME_FIELDS[method] ?? ""]

@@ -5,17 +5,22 @@
  */
 
 import { setTimeout as pause } from "node:timers/promises"
-import { attempt, isQuorateError, type QuorateError, loginError } from "#base/errors"
-import { watchFollowed } from "#files/followed-file"
+import { tryOrNull, isQuorateError, type QuorateError, loginError } from "#base/errors"
+import { watchFollowedFile } from "#files/followed-file"
 import { openLog } from "#internal/io/machine/log"
-import { orAborted } from "#internal/session/keep-alive"
+import { raceWithAbort } from "#internal/session/keep-alive"
 import { readCachedToken } from "#plugin/cached-token"
 import type { TokenRequirement } from "#plugin/tokens"
 import type { Token } from "#api/types"
-import type { Asking, TokenSource } from "./http-client.ts"
+import type { TokenRequestContext, TokenSource } from "./http-client.ts"
 import { RemoteError } from "./message.ts"
 import type { LoginProgress, LoginFolder } from "./login-folder.ts"
-import { fingerprintOf, isShortLogin, MIN_LIFE_MS, readShortLogin } from "./short-login.ts"
+import {
+  fingerprintOf,
+  isAccessOnlyLogin,
+  MIN_LIFE_MS,
+  readAccessOnlyLogin,
+} from "./short-login.ts"
 import { isClientUnknown } from "./unknown-client.ts"
 
 /** What the login must bring. */
@@ -71,7 +76,7 @@ export class SharedLogin implements TokenSource {
     this.#options = options
   }
 
-  async token(asking: Asking): Promise<Token | null> {
+  async token(asking: TokenRequestContext): Promise<Token | null> {
     const { folder } = this.#options
     const version = folder.version()
     const { token, version: seen } = this.#known
@@ -79,7 +84,7 @@ export class SharedLogin implements TokenSource {
     if (isCurrent && token.expiresAt - Date.now() > MIN_LIFE_MS) return token
     const record = folder.record()
     if (record === null) return null
-    if (isShortLogin(folder)) return this.#ask({}, asking)
+    if (isAccessOnlyLogin(folder)) return this.#ask({}, asking)
     const cached = await readCachedToken(folder.profile(record.profile)).catch(() => null)
     if (cached === null || cached.leftMs <= MIN_LIFE_MS)
       return this.#ask({ minTtlMs: MIN_LIFE_MS }, asking)
@@ -90,7 +95,7 @@ export class SharedLogin implements TokenSource {
   async tokenAfterRefusal(
     refused: Token | null,
     header: string,
-    asking: Asking,
+    asking: TokenRequestContext,
   ): Promise<Token | null> {
     if (/\binsufficient_scope\b/.test(header)) return this.#askForMore(refused, header, asking)
     // Look again, because another program may have refreshed or logged out since.
@@ -105,14 +110,14 @@ export class SharedLogin implements TokenSource {
   onLogout(ended: () => void): () => void {
     const { folder } = this.#options
     const look = (): void => void (folder.record() === null && ended())
-    return watchFollowed(folder.recordFile, look) ?? (() => {})
+    return watchFollowedFile(folder.recordFile, look) ?? (() => {})
   }
 
   /** Requests that need a token at the same time share one response. */
-  async #ask(requirement: TokenRequirement, asking: Asking): Promise<Token> {
+  async #ask(requirement: TokenRequirement, asking: TokenRequestContext): Promise<Token> {
     this.#asking ??= this.#askCluster(requirement).finally(() => void (this.#asking = null))
     try {
-      return await orAborted(this.#asking, asking.signal)
+      return await raceWithAbort(this.#asking, asking.signal)
     } catch (error) {
       if (!isQuorateError(error)) throw error
       const isClientRefused = isClientUnknown(error)
@@ -126,7 +131,7 @@ export class SharedLogin implements TokenSource {
     const version = folder.version()
     const name = folder.record()?.profile
     if (name === undefined) throw loginEnded()
-    const short = await readShortLogin(folder, name, requirement.rejected)
+    const short = await readAccessOnlyLogin(folder, name, requirement.rejected)
     if (short?.isUsable === false) throw loginEnded()
     const token = short?.token ?? (await ask(folder.profile(name), requirement))
     // The user may have logged out meanwhile.
@@ -137,7 +142,11 @@ export class SharedLogin implements TokenSource {
     return token
   }
 
-  async #askForMore(refused: Token | null, header: string, asking: Asking): Promise<Token | null> {
+  async #askForMore(
+    refused: Token | null,
+    header: string,
+    asking: TokenRequestContext,
+  ): Promise<Token | null> {
     const { readChallenge } = await import("#internal/io/oauth/protected-resource")
     const { scope } = await readChallenge(header)
     if (refused === null || scope === null || asking.method !== "POST") return null
@@ -151,7 +160,10 @@ export class SharedLogin implements TokenSource {
    * @throws RemoteError that says what the user has to do, if the login takes longer than a client
    *   waits.
    */
-  async #logIn(requirements: LoginRequirements, { method, signal }: Asking): Promise<Token> {
+  async #logIn(
+    requirements: LoginRequirements,
+    { method, signal }: TokenRequestContext,
+  ): Promise<Token> {
     const { command, tellUser, folder, startLogin } = this.#options
     // Clients open event streams again by themselves, even while the user is away.
     if (method !== "POST") throw loginEnded()
@@ -181,7 +193,7 @@ const loginEnded = (): QuorateError => loginError("LOGIN_REQUIRED", "the login i
 /** True if the process that logs in still exists and waits for the user. */
 function isInProgress(progress: LoginProgress | null): boolean {
   if (progress === null || progress.end !== null) return false
-  return attempt(() => process.kill(progress.pid, 0)) ?? false
+  return tryOrNull(() => process.kill(progress.pid, 0)) ?? false
 }
 
 function wasDeclinedLately(progress: LoginProgress | null): boolean {

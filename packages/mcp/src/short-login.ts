@@ -8,7 +8,7 @@ import { hash } from "node:crypto"
 
 import type { TokenResponse } from "#oauth/types"
 import { openProfileDirectory } from "#internal/io/machine/profile"
-import { type AtRest, openKey } from "#plugin/profile-key"
+import { type AtRestCipher, openKey } from "#plugin/profile-key"
 import type { Token } from "#api/types"
 import type { LoginFolder } from "./login-folder.ts"
 
@@ -25,7 +25,7 @@ const ENDLESS_MS = 365 * 86_400_000
  */
 export const MIN_LIFE_MS = 10_000
 
-export async function keepShortLogin(
+export async function saveAccessOnlyLogin(
   folder: LoginFolder,
   profile: string,
   { accessToken, expiresInSeconds, scope, tokenType }: Omit<TokenResponse, "refreshToken">,
@@ -48,12 +48,12 @@ export async function keepShortLogin(
 }
 
 /** True if the last login brought no refresh token. */
-export function isShortLogin(folder: LoginFolder): boolean {
+export function isAccessOnlyLogin(folder: LoginFolder): boolean {
   return folder.read(FILE) !== null
 }
 
 /** Called after a later login has brought a refresh token. */
-export function dropShortLogin(folder: LoginFolder): void {
+export function deleteAccessOnlyLogin(folder: LoginFolder): void {
   folder.removeFile(FILE)
 }
 
@@ -61,7 +61,7 @@ export function dropShortLogin(folder: LoginFolder): void {
  * Returns the token of this profile's short login, or null if it has none. `isUsable` is false if
  * the token is about to end, or if `rejected` is its fingerprint.
  */
-export async function readShortLogin(
+export async function readAccessOnlyLogin(
   folder: LoginFolder,
   profile: string,
   rejected?: string,
@@ -79,6 +79,6 @@ export function fingerprintOf(accessToken: string): string {
   return `sha256:${hash("sha256", accessToken, "hex")}`
 }
 
-function openProfileKey(folder: LoginFolder, profile: string): Promise<AtRest> {
+function openProfileKey(folder: LoginFolder, profile: string): Promise<AtRestCipher> {
   return openKey(openProfileDirectory(folder.profile(profile)))
 }

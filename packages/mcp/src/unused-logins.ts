@@ -6,12 +6,12 @@
 import { rmSync } from "node:fs"
 
 import { retryableError } from "#base/errors"
-import { isFreeWithin } from "#internal/io/machine/lock"
+import { waitUntilLockIsFree } from "#internal/io/machine/lock"
 import { openProfileDirectory, profileDirectory } from "#internal/io/machine/profile"
 import { openSession } from "#api/open"
 import type { ClusterStatus, Session } from "#api/types"
 import { onDisk } from "#plugin/inspect"
-import { isAnotherConnected, isComplete, isReady, waitUntil } from "#plugin/wait"
+import { isAnotherConnected, hasLoadedSavedState, isReady, waitUntil } from "#plugin/wait"
 import type { LoginFolder } from "./login-folder.ts"
 
 /**
@@ -39,7 +39,7 @@ async function endLogin(profile: string, signal: AbortSignal): Promise<void> {
   } finally {
     await session.close()
   }
-  const isFree = await isFreeWithin(profileDirectory(profile).hostLock, OTHERS_MS, signal)
+  const isFree = await waitUntilLockIsFree(profileDirectory(profile).hostLock, OTHERS_MS, signal)
   if (isFree) rmSync(profile, { recursive: true, force: true })
 }
 
@@ -55,7 +55,7 @@ async function completeStatus(
   signal: AbortSignal,
 ): Promise<ClusterStatus> {
   const saved = onDisk(openProfileDirectory(profile))
-  const isKnown = (now: ClusterStatus): boolean => isReady(now) && isComplete(now, saved)
+  const isKnown = (now: ClusterStatus): boolean => isReady(now) && hasLoadedSavedState(now, saved)
   if (await waitUntil(session, signal, OTHERS_MS, isKnown)) return session.status()
   throw retryableError("NO_QUORUM", "it is unknown which machines have this login")
 }

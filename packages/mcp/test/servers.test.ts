@@ -1,6 +1,6 @@
 import { beforeEach, expect, onTestFinished, test } from "vitest"
 
-import { DEFAULT_CLIENT, secretOf } from "../../gateway/src/clients.ts"
+import { DEFAULT_CLIENT, readOrCreateClientSecret } from "../../gateway/src/clients.ts"
 import { serveMcpServers } from "../../gateway/src/mcp-servers.ts"
 import { HttpBridge } from "../src/http-bridge.ts"
 import { HttpClient } from "../src/http-client.ts"
@@ -18,7 +18,7 @@ test("one local address serves several remote MCP servers by name, but only to c
   const login = sharedLogin(folder, person(folder, options))
   const http = new HttpClient(new URL(remote.url), login, [])
   const clients = directory()
-  const secret = secretOf(clients, DEFAULT_CLIENT)
+  const secret = readOrCreateClientSecret(clients, DEFAULT_CLIENT)
   const served = await serveMcpServers({
     clients,
     place: { type: "tcp", host: "127.0.0.1", port: 0 },

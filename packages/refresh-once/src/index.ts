@@ -5,7 +5,7 @@
 
 import { nodeCipher } from "./encrypted/node-cipher.ts"
 import { folderPlatform } from "./folder/platform.ts"
-import { forgetInFolder } from "./folder/storage.ts"
+import { logOutInFolder } from "./folder/storage.ts"
 import { globalFetch } from "./global-fetch.ts"
 import { wrapFetch } from "./shared/wrap-fetch.ts"
 import { allSettled } from "./store/in-flight.ts"
@@ -58,7 +58,7 @@ export function refreshOnce(
  */
 export async function forget(token: string, options: RefreshOnceOptions = {}): Promise<void> {
   if (typeof token !== "string" || token === "") throw new TypeError("forget needs a token")
-  if (options.store === undefined) await forgetInFolder({ token }, options.folder)
+  if (options.store === undefined) await logOutInFolder({ token }, options.folder)
   else await storePlatform(fetch, options, IN_NODE).logOut({ token })
 }
 

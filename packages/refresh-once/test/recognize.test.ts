@@ -2,7 +2,7 @@
 
 import { expect, onTestFinished, test, vi } from "vitest"
 
-import { logOut, settle } from "../src/shared/algorithm.ts"
+import { logOut, refreshOrReuseResponse } from "../src/shared/algorithm.ts"
 import { exchange } from "../src/shared/exchange.ts"
 import type { Storage, TokenRecord } from "../src/shared/types.ts"
 import { wrapFetch } from "../src/shared/wrap-fetch.ts"
@@ -32,7 +32,8 @@ function client(answer: (count: number) => Response = standard) {
   const warn = vi.fn<(message: string, code: string) => void>()
   const once = wrapFetch({
     fetch: server,
-    refresh: (refresh) => settle(refresh, storage, (attempt) => exchange(attempt, server)),
+    refresh: (refresh) =>
+      refreshOrReuseResponse(refresh, storage, (attempt) => exchange(attempt, server)),
     logOut: (logout) => logOut(logout, storage),
     warn,
   })

@@ -8,13 +8,13 @@
 import type { IncomingMessage } from "node:http"
 import { peekBody } from "./peek-body.ts"
 import {
-  answerName,
+  responseRecordName,
   fingerprintOf,
-  isSameKey,
-  openAnswer,
+  hasSameIdempotencyKey,
+  decryptStoredResponse,
   type RefreshRequest,
   type StoredAnswer,
-  storedAnswer,
+  encryptStoredResponse,
 } from "./stored-answer.ts"
 import { type TokenAdapter, type TokenRecords, unitOfWork, type Write } from "./unit-of-work.ts"
 
@@ -70,7 +70,7 @@ export function refreshConcurrency(options: RefreshConcurrencyOptions): RefreshC
   const answers = records.adapter(MODEL)
   const tokens = records.adapter("RefreshToken")
   const stored = async ({ refreshToken }: RefreshRequest): Promise<StoredAnswer | undefined> =>
-    (await answers.find(answerName(refreshToken))) as unknown as StoredAnswer | undefined
+    (await answers.find(responseRecordName(refreshToken))) as unknown as StoredAnswer | undefined
 
   /**
    * Answers a request whose token has already been replaced. Resolves to false if the server should
@@ -87,7 +87,7 @@ export function refreshConcurrency(options: RefreshConcurrencyOptions): RefreshC
   ): Promise<boolean> => {
     const successor = await tokens.find(old.successor)
     const isUsed = !successor || successor.consumed !== undefined
-    if (!isSameKey(old, request)) {
+    if (!hasSameIdempotencyKey(old, request)) {
       // After `conflictSeconds` a request with the old token counts as a thief's, and the server
       // decides.
       const waitMs = old.answeredAtMs + conflictSeconds * 1_000 - Date.now()
@@ -106,7 +106,7 @@ export function refreshConcurrency(options: RefreshConcurrencyOptions): RefreshC
     }
     await check()
     if (context.status !== 200) return true
-    context.body = openAnswer(old, request)
+    context.body = decryptStoredResponse(old, request)
     context.set("idempotency-replayed", "true")
     return true
   }
@@ -154,10 +154,10 @@ function answerWrite(request: RefreshRequest, context: Context, writes: readonly
   return {
     type: "upsert",
     model: MODEL,
-    id: answerName(request.refreshToken),
+    id: responseRecordName(request.refreshToken),
     // The `grantId` makes sure that the response is removed together with the login's other
     // records.
-    payload: { ...storedAnswer(request, body, Date.now()), grantId: payload.grantId },
+    payload: { ...encryptStoredResponse(request, body, Date.now()), grantId: payload.grantId },
     expiresIn,
   }
 }

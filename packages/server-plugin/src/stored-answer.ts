@@ -27,11 +27,11 @@ export interface StoredAnswer {
 }
 
 /** The name of the record with the response for this refresh token. */
-export function answerName(refreshToken: string): string {
+export function responseRecordName(refreshToken: string): string {
   return base64Hash(`answer\n${refreshToken}`)
 }
 
-export function storedAnswer(
+export function encryptStoredResponse(
   request: RefreshRequest,
   body: Readonly<Record<string, unknown>>,
   nowMs: number,
@@ -49,7 +49,7 @@ export function storedAnswer(
 }
 
 /** Returns null if the record holds no response to this request. */
-export function openAnswer(
+export function decryptStoredResponse(
   { sealed }: StoredAnswer,
   request: RefreshRequest,
 ): Readonly<Record<string, unknown>> | null {
@@ -64,7 +64,10 @@ export function openAnswer(
   }
 }
 
-export function isSameKey({ keyHash }: StoredAnswer, { idempotencyKey }: RefreshRequest): boolean {
+export function hasSameIdempotencyKey(
+  { keyHash }: StoredAnswer,
+  { idempotencyKey }: RefreshRequest,
+): boolean {
   return keyHash === base64Hash(`key\n${idempotencyKey}`)
 }
 

@@ -117,7 +117,11 @@ export class QuorateError extends Error {
 }
 
 /** Returns the same error with another message and hint. */
-export function reworded(error: QuorateError, message: string, hint?: string): QuorateError {
+export function withErrorMessage(
+  error: QuorateError,
+  message: string,
+  hint?: string,
+): QuorateError {
   const { code, kind, statusCause } = error
   return new QuorateError(code, kind, message, { cause: error, hint, statusCause })
 }
@@ -145,7 +149,7 @@ export function isQuorateError(error: unknown): error is QuorateError {
  * The error for every call on a device that was removed, because no other member would accept its
  * tokens.
  */
-export function removed(): QuorateError {
+export function deviceRemovedError(): QuorateError {
   const message =
     "this device was removed: it no longer belongs to the devices that share the login"
   return new QuorateError("NOT_A_MEMBER", "refused", message, {
@@ -155,13 +159,13 @@ export function removed(): QuorateError {
 }
 
 /** @throws QuorateError `INVALID_OPTIONS`. */
-export function refuseUnlessObject(options: unknown): void {
+export function assertOptionsObject(options: unknown): void {
   if (typeof options === "object" && options !== null) return
   throw new QuorateError("INVALID_OPTIONS", "usage", "the options must be an object")
 }
 
 /** The code that the system or a package gave the error, such as `ENOENT`. Null if it has none. */
-export function codeOf(error: unknown): string | null {
+export function errorCodeOrNull(error: unknown): string | null {
   const code = typeof error === "object" && error !== null && "code" in error ? error.code : null
   return typeof code === "string" ? code : null
 }
@@ -170,14 +174,14 @@ export function codeOf(error: unknown): string | null {
  * Returns the error and everything that has caused it. `fetch` has the system's error in the
  * `cause` of its own error, and an attempt at several addresses has one error for each.
  */
-export function causesOf(error: unknown, depth = 0): readonly Error[] {
+export function errorCauseChain(error: unknown, depth = 0): readonly Error[] {
   if (!(error instanceof Error) || depth > 4) return []
   const inner = error instanceof AggregateError ? error.errors : []
-  return [error, ...[...inner, error.cause].flatMap((cause) => causesOf(cause, depth + 1))]
+  return [error, ...[...inner, error.cause].flatMap((cause) => errorCauseChain(cause, depth + 1))]
 }
 
 /** Returns the result of `work`, or null if it throws. For work whose errors all mean the same. */
-export function attempt<T>(work: () => T): T | null {
+export function tryOrNull<T>(work: () => T): T | null {
   try {
     return work()
   } catch {
@@ -215,7 +219,7 @@ export function quotedNames(devices: readonly { readonly name: string }[]): stri
 /**
  * Makes text from outside safe within one line: without line breaks, cursor movements or colours.
  */
-export function inLine(text: string): string {
+export function sanitizeLine(text: string): string {
   return text.replaceAll(/\p{C}/gu, "?")
 }
 

@@ -9,7 +9,7 @@
  */
 export type KeyLocation = "keychain" | "file" | `helper:${string}`
 
-export const KEY_LOCATIONS =
+export const KEY_LOCATION_RULE =
   "must be keychain, file, or helper: with the absolute path of a program"
 
 const HELPER_LOCATION = /^helper:(?:\/|[A-Za-z]:[\\/])[^\0\n]{1,4000}$/
@@ -35,12 +35,12 @@ export function isStoredKeyLocation(value: unknown): value is StoredKeyLocation 
 }
 
 /** The path of the program that keeps the key. Null if none does. */
-export function helperOf(location: StoredKeyLocation): string | null {
+export function keyHelperPath(location: StoredKeyLocation): string | null {
   return location.startsWith("helper:") ? location.slice("helper:".length) : null
 }
 
 /** The name of the application's `KeyHolder`. Null if there is none. */
-export function holderOf(location: StoredKeyLocation): string | null {
+export function keyHolderName(location: StoredKeyLocation): string | null {
   return location.startsWith("held:") ? location.slice("held:".length) : null
 }
 
@@ -48,6 +48,6 @@ export function holderOf(location: StoredKeyLocation): string | null {
 export function keyLocationText(location: StoredKeyLocation): string {
   if (location === "keychain") return "in the keychain"
   if (location === "file") return "in a file"
-  const holder = holderOf(location)
-  return holder === null ? `by ${helperOf(location)}` : `by the application itself (${holder})`
+  const holder = keyHolderName(location)
+  return holder === null ? `by ${keyHelperPath(location)}` : `by the application itself (${holder})`
 }

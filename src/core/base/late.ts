@@ -8,13 +8,13 @@
  * another way, its file gets a new name, and an older program asks for a restart.
  */
 
-import { codeOf, QuorateError } from "./errors.ts"
+import { errorCodeOrNull, QuorateError } from "./errors.ts"
 
 /**
  * @param part the promise of an `import()`.
  * @throws QuorateError `RESTART_NEEDED` (retryable).
  */
-export async function loadPart<T>(part: Promise<T>): Promise<T> {
+export async function awaitLazyImport<T>(part: Promise<T>): Promise<T> {
   try {
     return await part
   } catch (error) {
@@ -28,7 +28,8 @@ export function restartNeeded(error: unknown): QuorateError | null {
   // A replaced package lacks only some parts. If a whole package is missing ("Cannot find
   // package"), it was never installed.
   const isGone =
-    codeOf(error) === "ERR_MODULE_NOT_FOUND" && error.message.startsWith("Cannot find module")
+    errorCodeOrNull(error) === "ERR_MODULE_NOT_FOUND" &&
+    error.message.startsWith("Cannot find module")
   const isOther =
     error instanceof SyntaxError && error.message.includes("does not provide an export")
   if (!isGone && !isOther) return null

@@ -3,7 +3,7 @@
  *
  * @param max how many entries the map keeps.
  */
-export function setNewest<K, V>(map: Map<K, V>, key: K, value: V, max: number): void {
+export function setInBoundedMap<K, V>(map: Map<K, V>, key: K, value: V, max: number): void {
   map.delete(key)
   map.set(key, value)
   const [oldest] = map.keys()

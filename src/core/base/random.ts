@@ -33,7 +33,7 @@ export function seedOf(text: string): number {
 }
 
 /** A number in [min, max). */
-export function between(random: Random, min: number, max: number): number {
+export function randomBetween(random: Random, min: number, max: number): number {
   return min + random() * (max - min)
 }
 
@@ -49,10 +49,10 @@ export function retryPauseMs(
   maxMs: number,
 ): number {
   const ms = Math.min(firstMs * 2 ** failures, maxMs)
-  return between(random, ms / 2, ms)
+  return randomBetween(random, ms / 2, ms)
 }
 
 /** An integer in [0, bound). */
-export function below(random: Random, bound: number): number {
+export function randomIntBelow(random: Random, bound: number): number {
   return Math.floor(random() * bound)
 }

@@ -1,4 +1,4 @@
-/** Waits by a clock. Callers with an abort signal use `orAborted` of `session/keep-alive.ts`. */
+/** Waits by a clock. Callers with an abort signal use `raceWithAbort` of `session/keep-alive.ts`. */
 
 /** The longest delay that a timer of Node or of a browser takes, in ms: 24.8 days. */
 export const TIMER_MS_MAX: number = 2 ** 31 - 1
@@ -14,7 +14,11 @@ export function pause(clock: Timer, ms: number): Promise<void> {
 }
 
 /** Returns the result of `work`, or null if it takes longer than `ms`. */
-export async function within<T>(clock: Timer, ms: number, work: Promise<T>): Promise<T | null> {
+export async function withTimeoutOrNull<T>(
+  clock: Timer,
+  ms: number,
+  work: Promise<T>,
+): Promise<T | null> {
   let cancel = (): void => {}
   const timeout = new Promise<null>((resolve) => {
     cancel = clock.timer(clock.nowMs() + ms, () => resolve(null))

@@ -7,7 +7,7 @@
 import { quote } from "../base/errors.ts"
 import { type Parsed, parseLooseJson } from "../base/loose-json.ts"
 import { readNameValueLines } from "../base/name-value-lines.ts"
-import { isJsonObject, plainName } from "./json.ts"
+import { isJsonObject, normalizeFieldName } from "./json.ts"
 
 interface Field {
   readonly name: string
@@ -87,7 +87,7 @@ function secretAmong(fields: readonly Field[], clientId: string): Parsed<string>
   return { ok: false, problem, hint: "copy the correct one into a separate file" }
 }
 
-const plain = (name: string): string => plainName(name).replaceAll(/[\s.]/g, "")
+const plain = (name: string): string => normalizeFieldName(name).replaceAll(/[\s.]/g, "")
 
 /**
  * Pairs each secret with the ID that has the same parent and prefix, such as `GITHUB_SECRET` with

@@ -94,7 +94,7 @@ function dateAt(text: string, spans: DateText["spans"], isRegional: boolean): Da
   return { wallMs, offsetMs: hasZone ? offsetMs : null, isRegional, spans }
 }
 
-export interface ReadTime {
+export interface ParsedDate {
   /** Epoch ms. */
   readonly ms: number
   /** False if there was no time zone and the date was read as UTC. */
@@ -102,7 +102,7 @@ export interface ReadTime {
 }
 
 /** Reads a date in any form of {@link matchDate} that has only one meaning. */
-export function parseDate(text: string): ReadTime | null {
+export function parseDate(text: string): ParsedDate | null {
   const date = matchDate(text)
   return date && { ms: date.wallMs - (date.offsetMs ?? 0), hasZone: date.offsetMs !== null }
 }

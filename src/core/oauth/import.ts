@@ -8,11 +8,11 @@ import { quote } from "../base/errors.ts"
 import { type Parsed, parseLooseJson } from "../base/loose-json.ts"
 import { readNameValueLines } from "../base/name-value-lines.ts"
 import { findError, isErrorBody } from "./answers/dialects.ts"
-import { fieldsOf, isJsonObject, type JsonObject, parseForm } from "./json.ts"
+import { fieldFinder, isJsonObject, type JsonObject, parseForm } from "./json.ts"
 import { ASSUMED_LIFETIME_SECONDS, expiryOfSavedToken, secondsLeft } from "./answers/lifetime.ts"
 import { prefixedRefreshNames, savedNames, withStandardNames } from "./saved-tokens.ts"
 import { tokenProblem } from "./token-problem.ts"
-import { canBeKept, PAIR_BYTES_MAX, type ReadTokens, readTokens } from "./answers/tokens.ts"
+import { fitsInLogEntry, PAIR_BYTES_MAX, type ParsedTokens, readTokens } from "./answers/tokens.ts"
 import type { TokenResponse } from "./types.ts"
 
 type ImportedExpiry =
@@ -156,10 +156,10 @@ function pathTo(
 /** Returns the reason why the response can't start a login, or null. */
 function problemOfImport(
   response: JsonObject,
-  { faults, hasAccessToken, lifetime, tokens }: ReadTokens,
+  { faults, hasAccessToken, lifetime, tokens }: ParsedTokens,
   isFresh: boolean,
 ): string | null {
-  const fields = fieldsOf(response)
+  const fields = fieldFinder(response)
   const [refreshToken] = fields("refresh_token")
   if (refreshToken === undefined && isErrorBody(response)) {
     const code = findError(JSON.stringify(response), [])?.code
@@ -181,7 +181,7 @@ function problemOfImport(
   if (wrong !== null) return wrong
   if (accessToken !== undefined && !hasAccessToken)
     return "access_token must be a string of visible characters"
-  if (!canBeKept(tokens.accessToken, tokens.refreshToken)) {
+  if (!fitsInLogEntry(tokens.accessToken, tokens.refreshToken)) {
     return `the tokens are too long to be stored: together they exceed ${PAIR_BYTES_MAX} bytes`
   }
   if (faults.includes("scope")) return "scope must be a string or a list of them"
@@ -191,7 +191,7 @@ function problemOfImport(
     : "expires_at must be Unix seconds, or a date such as 2030-01-31T12:00:00Z"
 }
 
-function expiryOf({ hasAccessToken, lifetime }: ReadTokens, isFresh: boolean): ImportedExpiry {
+function expiryOf({ hasAccessToken, lifetime }: ParsedTokens, isFresh: boolean): ImportedExpiry {
   if (!hasAccessToken) return { type: "in", seconds: 0, assumed: false }
   const endMs = isFresh ? null : expiryOfSavedToken(lifetime)
   if (endMs !== null) return { type: "at", unixSeconds: endMs / 1_000 }
@@ -201,7 +201,7 @@ function expiryOf({ hasAccessToken, lifetime }: ReadTokens, isFresh: boolean): I
 
 function notesAbout(
   expiry: ImportedExpiry,
-  { faults, hasAccessToken, lifetime }: ReadTokens,
+  { faults, hasAccessToken, lifetime }: ParsedTokens,
 ): readonly string[] {
   const notes: string[] = []
   if (expiry.type === "at" && lifetime.lacksZone) {

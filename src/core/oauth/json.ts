@@ -10,7 +10,7 @@ export function isJsonObject(value: unknown): value is JsonObject {
 }
 
 /** Returns the value if it is an object. Returns an object without fields for anything else. */
-export function objectOf(value: unknown): JsonObject {
+export function asObjectOrEmpty(value: unknown): JsonObject {
   return isJsonObject(value) ? value : {}
 }
 
@@ -31,37 +31,37 @@ export function isAbsent(value: unknown): boolean {
 }
 
 /** Returns the values of all fields with one of these names, in the order of the names. */
-export type Fields = (...names: readonly string[]) => readonly unknown[]
+export type FieldFinder = (...names: readonly string[]) => readonly unknown[]
 
 /**
  * Finds fields by their names in RFC 6749, in any spelling: `expires_in` also finds `expiresIn` and
  * `ExpiresIn`.
  */
-export function fieldsOf(body: JsonObject): Fields {
+export function fieldFinder(body: JsonObject): FieldFinder {
   const known = Object.entries(body)
     .filter(([name, value]) => name.length <= NAME_LENGTH_MAX && !isAbsent(value))
-    .map(([name, value]) => ({ name: plainName(name), value }))
+    .map(([name, value]) => ({ name: normalizeFieldName(name), value }))
   return (...names) =>
     names.flatMap((wanted) => {
-      const plain = plainName(wanted)
+      const plain = normalizeFieldName(wanted)
       return known.filter(({ name }) => name === plain).map(({ value }) => value)
     })
 }
 
 /** Returns a field's name as it is in all spellings: `expiresin` for `expires_in`. */
-export function plainName(name: string): string {
+export function normalizeFieldName(name: string): string {
   return name.toLowerCase().replaceAll(/[_-]/g, "")
 }
 
 /** Returns the names in a JSON Pointer (RFC 6901). */
-export function pathOf(pointer = ""): readonly string[] {
+export function parseJsonPointer(pointer = ""): readonly string[] {
   const names = pointer.split("/").slice(1)
   return names.map((name) => name.replaceAll("~1", "/").replaceAll("~0", "~"))
 }
 
 /** Returns the value to which a JSON Pointer points, or undefined. "" is the whole document. */
-export function pointedAt(document: unknown, pointer = ""): unknown {
-  return pathOf(pointer).reduce<unknown>(
+export function resolveJsonPointer(document: unknown, pointer = ""): unknown {
+  return parseJsonPointer(pointer).reduce<unknown>(
     (value, name) =>
       typeof value === "object" && value !== null && Object.hasOwn(value, name)
         ? (value as JsonObject)[name]

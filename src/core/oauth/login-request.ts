@@ -73,7 +73,7 @@ export function accessParameters({ parameters }: LoginRequest): Parameters {
  *
  * @param own the caller's. They may change the login page, but not the access.
  */
-export function repeatedParameters(first: LoginRequest, own: Parameters = {}): Parameters {
+export function secondLoginParameters(first: LoginRequest, own: Parameters = {}): Parameters {
   const added = only(own, (name) => !SELECTORS.has(name))
   return { ...first.parameters, ...added, ...accessParameters(first) }
 }

@@ -7,7 +7,7 @@ import type { Parsed } from "../base/loose-json.ts"
 import type { RefreshParameters, SigningKey } from "./types.ts"
 
 /** The terms of a login, as the application or the user sets them. */
-export interface TermOptions {
+export interface RefreshParameterOptions {
   /** The resource indicator of the API that the tokens are for, or a list of them (RFC 8707). */
   readonly resource?: string | readonly string[] | undefined
   /** Extra parameters for each refresh request, if the server needs them. */
@@ -39,7 +39,9 @@ const LENGTH_MAX = 8_192
  * Checks the refresh parameters. The value is null if the login needs no refresh parameters. Then
  * devices with 0.1.0 can still refresh it.
  */
-export function checkedRefreshParameters(options: TermOptions): Parsed<RefreshParameters | null> {
+export function checkedRefreshParameters(
+  options: RefreshParameterOptions,
+): Parsed<RefreshParameters | null> {
   const { refreshParameters = {}, resource = [] } = options
   const resources = typeof resource === "string" ? [resource] : resource
   for (const one of resources) {

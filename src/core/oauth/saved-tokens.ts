@@ -12,10 +12,10 @@ import {
   LIFETIME_FIELDS,
   TIME_SECONDS_MIN,
 } from "./answers/lifetime.ts"
-import { type JsonObject, plainName } from "./json.ts"
+import { type JsonObject, normalizeFieldName } from "./json.ts"
 
 /** Names that the user has given, for a file whose names are not recognized. */
-export interface GivenNames {
+export interface CustomFieldNames {
   readonly accessToken?: string | undefined
   readonly refreshToken?: string | undefined
   readonly expiresAt?: string | undefined
@@ -42,26 +42,30 @@ const OTHER_ISSUE_TIME =
 const UNUSABLE_PREFIX = /old|prev|last|backup|crypt|hash/
 
 const isOneOf = (plain: string, names: readonly string[]): boolean =>
-  names.some((name) => plainName(name) === plain)
+  names.some((name) => normalizeFieldName(name) === plain)
 
 /** Returns the names of the fields that hold a refresh token with a prefix. */
 export function prefixedRefreshNames(object: JsonObject): readonly string[] {
   return Object.keys(object).filter((name) => {
-    const plain = plainName(name)
+    const plain = normalizeFieldName(name)
     const isText = typeof object[name] === "string"
     return isText && /.refreshtoken$/.test(plain) && !UNUSABLE_PREFIX.test(plain)
   })
 }
 
 /** @param prefix what the names of the login's fields begin with, in plain spelling. */
-export function savedNames(object: JsonObject, given: GivenNames = {}, prefix = ""): SavedNames {
+export function savedNames(
+  object: JsonObject,
+  given: CustomFieldNames = {},
+  prefix = "",
+): SavedNames {
   const keys = Object.keys(object)
   const plain = (name: string): string => {
-    const whole = plainName(name)
+    const whole = normalizeFieldName(name)
     return whole.startsWith(prefix) ? whole.slice(prefix.length) : whole
   }
   const find = (wanted: string): string | undefined =>
-    keys.find((name) => plainName(name) === prefix + wanted)
+    keys.find((name) => normalizeFieldName(name) === prefix + wanted)
   // `access` and `refresh` are common words, so they only count where no usual name is present.
   const short = (wanted: string): string | undefined => {
     const isShort = find("refreshtoken") === undefined && find("accesstoken") === undefined
@@ -108,7 +112,7 @@ function isTime(value: unknown): boolean {
  * Returns the object with the names of RFC 6749 added, so that it can be read like a token
  * response. Whitespace around the tokens is removed, because editors add it.
  */
-export function withStandardNames(object: JsonObject, given: GivenNames = {}): JsonObject {
+export function withStandardNames(object: JsonObject, given: CustomFieldNames = {}): JsonObject {
   const names = savedNames(object, given)
   const standard: Record<string, unknown> = { ...object }
   const put = (to: string, from: string | undefined): void => {
@@ -118,7 +122,7 @@ export function withStandardNames(object: JsonObject, given: GivenNames = {}): J
   put("access_token", names.access)
   put("refresh_token", names.refresh)
   const putUnlessKnown = (to: string, found: readonly string[], known: readonly string[]): void => {
-    if (!found.some((name) => isOneOf(plainName(name), known))) put(to, found[0])
+    if (!found.some((name) => isOneOf(normalizeFieldName(name), known))) put(to, found[0])
   }
   putUnlessKnown("expires_at", names.expiry, [...EXPIRY_FIELDS, ...LIFETIME_FIELDS])
   putUnlessKnown("expires_in", names.lifetime, LIFETIME_FIELDS)
@@ -126,7 +130,7 @@ export function withStandardNames(object: JsonObject, given: GivenNames = {}): J
   for (const name of ["token_type", "scope", "id_token", "client_id"])
     putUnlessKnown(
       name,
-      Object.keys(object).filter((key) => plainName(key) === plainName(name)),
+      Object.keys(object).filter((key) => normalizeFieldName(key) === normalizeFieldName(name)),
       [name],
     )
   put("expires_at", given.expiresAt)

@@ -9,7 +9,7 @@ import {
   checkedRefreshParameters,
   resourceProblem,
   resourcesOf,
-  type TermOptions,
+  type RefreshParameterOptions,
 } from "./refresh-parameters.ts"
 import type { RefreshParameters } from "./types.ts"
 
@@ -106,7 +106,7 @@ function firstTarget(targets: readonly TokenTarget[]): TokenTarget | null {
   return first.resource === undefined && first.audience === undefined ? null : first
 }
 
-export interface TargetOptions extends TermOptions {
+export interface TargetOptions extends RefreshParameterOptions {
   /**
    * The APIs and scopes for which this login can get tokens, 16 at most. Each has its own token.
    * Calls without a target get the token of the first one, if that specifies an API.
@@ -143,7 +143,7 @@ export function parametersAndTargets(
     (one, at, all) =>
       !isSameTarget(one, first ?? null) && all.findIndex((two) => isSameTarget(one, two)) === at,
   )
-  const own = resources.length === 0 ? parametersOf(first ?? null) : []
+  const own = resources.length === 0 ? targetParameters(first ?? null) : []
   const parameters = [...own, ...(refreshParameters.value?.parameters ?? [])]
   const isPlain = parameters.length === 0 && others.length === 0
   return {
@@ -156,7 +156,7 @@ export function parametersAndTargets(
   }
 }
 
-export function parametersOf(target: TokenTarget | null): Parameters {
+export function targetParameters(target: TokenTarget | null): Parameters {
   return NAMES.flatMap((name) => {
     const value = target?.[name]
     return value === undefined ? [] : [[name, value] as const]
@@ -167,7 +167,7 @@ export function parametersOf(target: TokenTarget | null): Parameters {
  * Returns the terms of a refresh for this target, which replace those of the login. A target with
  * only a scope is for the login's own API.
  */
-export function parametersFor(
+export function refreshParametersForTarget(
   refreshParameters: RefreshParameters | null,
   target: TokenTarget | null,
 ): RefreshParameters | null {
@@ -175,7 +175,7 @@ export function parametersFor(
   const isApi = target.resource !== undefined || target.audience !== undefined
   const replaced: readonly string[] = isApi ? NAMES : ["scope"]
   const others = (refreshParameters?.parameters ?? []).filter(([name]) => !replaced.includes(name))
-  return { ...refreshParameters, parameters: [...parametersOf(target), ...others] }
+  return { ...refreshParameters, parameters: [...targetParameters(target), ...others] }
 }
 
 /**
@@ -200,7 +200,10 @@ export function loginPageParameters(
 /**
  * Returns the scope that the login must ask for, so that a token for each target is possible later.
  */
-export function scopeWith(scope: string | null, targets: readonly TokenTarget[]): string | null {
+export function scopeIncludingTargets(
+  scope: string | null,
+  targets: readonly TokenTarget[],
+): string | null {
   const more = targets.flatMap((target) => target.scope?.split(" ") ?? [])
   if (more.length === 0) return scope
   return [...new Set([...(scope?.split(" ") ?? []), ...more])].join(" ")

@@ -4,14 +4,14 @@
  * member, or a client of a gateway.
  */
 
-import { defined } from "../base/defined.ts"
+import { omitUndefined } from "../base/defined.ts"
 import type { CauseCode, Outcome, ProviderSettings, SigningKey } from "../oauth/types.ts"
 import type { ServerFields } from "../oauth/answers/server-fields.ts"
 import { isSameTarget, keyOfTarget, type TokenTarget } from "../oauth/targets.ts"
 import type { Outlook } from "../refresh/status/if-closed.ts"
 import type { Stage, StageCause } from "../refresh/status/status.ts"
 import type { Capability, Epoch, Generation, MemberId, Demand } from "../refresh/types.ts"
-import type { Answer, Argument, CommandName } from "./commands.ts"
+import type { CommandReturnValue, CommandArgument, CommandName } from "./commands.ts"
 
 /** The newest committed access token, decrypted. */
 export interface CurrentToken {
@@ -46,13 +46,13 @@ export interface CurrentToken {
    * returns the token for each.
    */
   readonly targets?: readonly TokenTarget[] | undefined
-  readonly others?: readonly OtherToken[] | undefined
+  readonly others?: readonly OtherTargetToken[] | undefined
   readonly refused?: readonly RefusedTarget[] | undefined
   /**
    * Null if the login has no ID token. Absent if that isn't known here, because an older program
    * runs the member or fetched the tokens.
    */
-  readonly idToken?: IdTokenAtHand | null | undefined
+  readonly idToken?: CurrentIdToken | null | undefined
   /**
    * The key that this token is bound to (RFC 9449). Without a proof by this key the token is
    * useless. Absent if it isn't bound.
@@ -77,11 +77,11 @@ export interface CurrentToken {
    */
   readonly halfLifeMs?: number | undefined
   /** Until when this token won't be replaced. Absent if it may be replaced at any time. */
-  readonly held?: HeldToken | undefined
+  readonly held?: RefreshHoldTimes | undefined
 }
 
 /** The newest token for another target of the same login. */
-export interface OtherToken extends Pick<
+export interface OtherTargetToken extends Pick<
   CurrentToken,
   "accessToken" | "tokenType" | "expiresAtMs" | "endsAtUptimeMs" | "scope" | "held"
 > {
@@ -101,7 +101,7 @@ export interface RefusedTarget {
  * The ID token of a login (OIDC Core section 2). It holds personal data, so it never appears in a
  * log, an event or the status.
  */
-export interface IdTokenAtHand {
+export interface CurrentIdToken {
   readonly text: string
   /** As {@link CurrentToken.expiresAtMs}. */
   readonly expiresAtMs: number
@@ -113,7 +113,7 @@ export interface IdTokenAtHand {
  * Until when a valid token isn't replaced, on the machine's uptime clock. See
  * `core/refresh/state/refresh-limit.ts`.
  */
-export interface HeldToken {
+export interface RefreshHoldTimes {
   readonly forLifeMs: number
   readonly onDemandMs: number
 }
@@ -132,7 +132,7 @@ export function loginFactsForStatus(
   token: CurrentToken | null,
 ): Pick<ClusterStatus, "account" | "lostScope"> {
   const { account, lostScope } = token ?? {}
-  return defined({ account, lostScope })
+  return omitUndefined({ account, lostScope })
 }
 
 export interface MemberStatus {
@@ -437,7 +437,10 @@ export interface Coordinator {
    * @throws QuorateError as described for the command in {@link Commands}; `USAGE` if this program
    *   isn't a member.
    */
-  run<C extends CommandName>(command: C, argument: Argument<C>): Promise<Answer<C>>
+  run<C extends CommandName>(
+    command: C,
+    argument: CommandArgument<C>,
+  ): Promise<CommandReturnValue<C>>
   /**
    * The machine is about to sleep. Starts no more refreshes, waits for the response to one that is
    * in progress, and hands leadership to a member that stays awake. Resolves within 5 s whatever
@@ -513,7 +516,10 @@ function buildTokenFor(token: CurrentToken, target: TokenTarget | null): Current
 }
 
 /** Why the server gives no token for the target. Null if it didn't reject one. */
-export function refusalOf(token: CurrentToken | null, target: TokenTarget | null): string | null {
+export function targetRejectionReason(
+  token: CurrentToken | null,
+  target: TokenTarget | null,
+): string | null {
   const refusal = token?.refused?.find((refused) => isSameTarget(refused.target, target))
   return refusal?.cause ?? null
 }

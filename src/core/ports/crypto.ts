@@ -40,7 +40,7 @@ export interface Identity {
 }
 
 /** Encrypts the profile's own blobs with the key from the keychain or the key file. */
-export interface AtRest {
+export interface AtRestCipher {
   seal(plain: Uint8Array, context: string): Uint8Array
   /** @throws QuorateError `KEY_UNUSABLE` if the key doesn't fit or the bytes were changed. */
   open(sealed: Uint8Array, context: string): Uint8Array
@@ -87,7 +87,7 @@ export interface Keyring {
 const WITH_PARAMETERS = "+terms"
 
 /** The name of `algorithm` for a refresh token with or without refresh parameters. */
-export function algorithmFor(algorithm: string, hasRefreshParameters: boolean): string {
+export function refreshTokenAlgorithm(algorithm: string, hasRefreshParameters: boolean): string {
   return hasRefreshParameters ? algorithm + WITH_PARAMETERS : algorithm
 }
 

@@ -25,13 +25,13 @@ export interface StoreFinding {
  * Called when a record was written. Notices may be late, lost and repeated. Some stores send the
  * record along, which saves its readers a request.
  */
-export type Changed = (name: string, record: StoreRecord | null) => void
+export type RecordChangeListener = (name: string, record: StoreRecord | null) => void
 
 /**
  * Signs that the store was restored from a backup or has lost writes. They can show that even if
  * {@link FleetStore.life} hasn't changed.
  */
-export interface StoreSigns {
+export interface DataLossIndicators {
   /** Identifies the current run of the store. */
   readonly run: string
   /** The caller saves this text and passes it to the next call of {@link FleetStore.signs}. */
@@ -67,7 +67,7 @@ export interface FleetStore {
    *   Notices may have been lost, so the users of a record read it again.
    * @returns a function that ends the subscription.
    */
-  watch(changed: Changed, again: () => void): () => void
+  watch(changed: RecordChangeListener, again: () => void): () => void
   /**
    * Identifies the store's current life. It changes with a restart or a failover. Null if the store
    * doesn't say.
@@ -81,7 +81,7 @@ export interface FleetStore {
    *   true.
    * @returns null if this store doesn't say.
    */
-  signs?(noted: string | null): Promise<StoreSigns | null>
+  signs?(noted: string | null): Promise<DataLossIndicators | null>
   /**
    * Looks for settings with which the store loses writes or fills up. Absent if it has no such
    * settings.

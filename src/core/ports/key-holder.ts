@@ -27,7 +27,7 @@ export interface KeyHolder {
 }
 
 /** What opening a profile may need from the user, since a keychain may ask for its password. */
-export interface PersonOptions {
+export interface UserPromptOptions {
   /**
    * Called if the keychain or key holder hasn't responded within a second. It may be prompting the
    * user, who has 2 minutes to respond.
@@ -38,11 +38,11 @@ export interface PersonOptions {
 }
 
 /** The application's settings for the key of a profile that it opens. */
-export interface KeyOptions extends PersonOptions {
+export interface KeyOptions extends UserPromptOptions {
   readonly key?: KeyLocation | KeyHolder | null | undefined
 }
 
-export const KEY_HOLDER = "an object with `name`, `seal` and `open`"
+export const KEY_HOLDER_DESCRIPTION = "an object with `name`, `seal` and `open`"
 
 export function isKeyHolder(value: unknown): value is KeyHolder {
   if (typeof value !== "object" || value === null) return false

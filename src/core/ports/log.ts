@@ -7,7 +7,7 @@
  * nothing.
  */
 
-import { keyOf } from "../refresh/state/members.ts"
+import { publicKeyFromMemberId } from "../refresh/state/members.ts"
 import type { MemberId } from "../refresh/types.ts"
 
 /** `info` is what a user would notice or ask about. `debug` is every step that led there. */
@@ -38,6 +38,6 @@ const KEY_CHARACTERS_SHOWN = 12
 
 /** `z6MkhaXgBZDv.1` for a member whose key has 48 characters. */
 export function shortId(id: MemberId): string {
-  const key = keyOf(id)
+  const key = publicKeyFromMemberId(id)
   return `${key.slice(0, KEY_CHARACTERS_SHOWN)}${id.slice(key.length)}`
 }

@@ -14,7 +14,7 @@ export interface LoginNotes {
   readonly finding?: GrantFinding | undefined
 }
 
-export interface KeptLoginNotes {
+export interface LoginNotesStore {
   /** Returns the notes for the next token pair of this epoch. */
   known(epoch: Epoch): LoginNotes
   /** Keeps the notes of the newest token pair. */

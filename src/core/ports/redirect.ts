@@ -30,7 +30,7 @@ export interface Redirect {
  * Compares the parts of a redirect URI that are registered with the server. The response itself is
  * in the query.
  */
-export function isSamePlace(url: URL, expected: URL): boolean {
+export function isSameRedirectUri(url: URL, expected: URL): boolean {
   return (
     url.protocol === expected.protocol &&
     url.host === expected.host &&

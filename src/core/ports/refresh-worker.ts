@@ -5,14 +5,14 @@
 
 import type { Exchange, PreparedRequest } from "../oauth/types.ts"
 import type { OwnCause } from "../refresh/causes.ts"
-import type { SecondSend } from "../refresh/planner/resend-rules.ts"
+import type { SecondSendTiming } from "../refresh/planner/resend-rules.ts"
 import type { AttemptKey, AttemptRecord, Lineage, TokenKey, LockKey } from "../refresh/types.ts"
 
 /**
  * The request that repeats one that got no response. The refresh worker keeps listening on the
  * first connection.
  */
-export interface SecondRequest extends SecondSend {
+export interface SecondRequest extends SecondSendTiming {
   /**
    * Prepared separately, because a server accepts a proof or an assertion only once. If this
    * request gets no response either, its own `second` follows.
@@ -32,7 +32,7 @@ export type SendResult =
   /** The attempt was claimed, but its response was lost or couldn't be recorded. */
   | { readonly type: "in-doubt"; readonly cause: OwnCause }
 
-export type Judgement =
+export type AttemptVerdict =
   /** Another refresh worker holds the worker lock, so the response may still come. */
   | { readonly type: "busy" }
   /**
@@ -91,7 +91,7 @@ export interface RefreshWorker {
    *
    * @param proposal names the proposal that acquired the refresh lock.
    */
-  judge(key: AttemptKey, proposal: string): Judgement
+  judge(key: AttemptKey, proposal: string): AttemptVerdict
   /**
    * In how many attempts this token may have been sent. Null if another refresh worker holds the
    * worker lock.

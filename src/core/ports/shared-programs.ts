@@ -7,16 +7,16 @@
  * Each device's list: the digests of its programs' placeholders, and the placeholders that it has
  * revoked. The names are the devices' keys.
  */
-export type Programs = Readonly<Record<string, readonly string[]>>
+export type PlaceholdersByDevice = Readonly<Record<string, readonly string[]>>
 
 export interface SharedPrograms {
   /** Returns what the next token pair says. */
-  known(): Programs
+  known(): PlaceholdersByDevice
   /** Stores what the newest token pair says, and forgets the programs of all other devices. */
   learn(news: {
     /** The keys of the devices that may read access tokens. */
     readonly devices: readonly string[]
-    readonly programs: Programs
+    readonly programs: PlaceholdersByDevice
     /**
      * The keys with which 0.4.0 makes placeholders. Null if a device that may not read tokens any
      * more can have them.

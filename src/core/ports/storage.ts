@@ -1,6 +1,6 @@
 /** What a member keeps on its disk: the Raft state, and a few small named blobs. */
 
-import type { Persisted, Write } from "../raft/types.ts"
+import type { PersistedState, Write } from "../raft/types.ts"
 
 /**
  * The names of the blobs:
@@ -77,15 +77,15 @@ export interface StoreWrite extends Write {
  */
 export interface Storage {
   /** Null if the store has never been set up. */
-  load(): Persisted | null
+  load(): PersistedState | null
   /** Writes the first state of the log. @throws if the store already has one. */
-  bootstrap(persisted: Persisted): void
+  bootstrap(persisted: PersistedState): void
   commit(write: StoreWrite): void
   /**
    * Replaces the current state and the blob `admission` in one step. If `admission` is null, the
    * blob stays as it is.
    */
-  replace(persisted: Persisted, admission: Uint8Array | null): void
+  replace(persisted: PersistedState, admission: Uint8Array | null): void
   readBlob(name: BlobName): Uint8Array | null
   writeBlob(name: BlobName, bytes: Uint8Array): void
   close(): void

@@ -25,7 +25,7 @@ export interface ExchangeOptions {
    * A connection that was made in advance. The exchange uses it if it is still open and leads to
    * the same server. If not, the exchange closes it and makes a new one.
    */
-  readonly ahead?: ConnectionAhead | undefined
+  readonly ahead?: PreopenedConnection | undefined
   /**
    * The URL of the proxy to use, which may contain a password. Null for none.
    *
@@ -38,13 +38,13 @@ export interface ExchangeOptions {
  * A new connection, made before its only request is known. It carries nothing until then, and
  * closes after a few seconds without use.
  */
-export interface ConnectionAhead {
+export interface PreopenedConnection {
   /** Does nothing once the connection has been handed over. */
   close(): void
 }
 
 /** Connects to the host of a URL without sending a byte. Never throws. */
-export type DialAhead = (url: string, proxy?: string | null) => ConnectionAhead
+export type PreopenConnection = (url: string, proxy?: string | null) => PreopenedConnection
 
 /**
  * Sends one prepared request on a new connection. Never retries and never follows a redirect.

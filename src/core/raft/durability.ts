@@ -4,7 +4,7 @@
  */
 
 import { invariant } from "../base/assert.ts"
-import type { Config, Index, Persisted, Write, WriteSeq } from "./types.ts"
+import type { Config, Index, PersistedState, Write, WriteSeq } from "./types.ts"
 
 interface Pending {
   readonly seq: WriteSeq
@@ -70,7 +70,7 @@ export class Durability {
  * The disk of a node that has never run. All members of a cluster start from the same `config` and
  * `data`.
  */
-export function genesis(config: Config, data: Uint8Array): Persisted {
+export function genesis(config: Config, data: Uint8Array): PersistedState {
   return {
     hard: { term: 0, votedFor: null },
     snapshot: { index: 0, term: 0, config, data },
@@ -78,12 +78,12 @@ export function genesis(config: Config, data: Uint8Array): Persisted {
   }
 }
 
-export function lastIndexOf(disk: Persisted): Index {
+export function lastIndexOf(disk: PersistedState): Index {
   return disk.snapshot.index + disk.entries.length
 }
 
 /** Returns the disk after a write. The order is fixed: snapshot, truncation, append, hard state. */
-export function applyWrite(before: Persisted, write: Write): Persisted {
+export function applyWrite(before: PersistedState, write: Write): PersistedState {
   let { snapshot, entries } = before
   if (write.snapshot !== undefined) {
     const { value, keepTail } = write.snapshot

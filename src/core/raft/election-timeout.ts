@@ -3,7 +3,7 @@
  * votes.
  */
 
-import { between } from "../base/random.ts"
+import { randomBetween } from "../base/random.ts"
 import type { State } from "./state.ts"
 import type { Millis } from "./types.ts"
 
@@ -14,7 +14,7 @@ import type { Millis } from "./types.ts"
 export function drawElectionDelay(s: State, attempts: number = s.attempts): void {
   const share = attempts === 0 ? 1 : Math.min(1, 2 ** attempts / 8)
   const shortest = share * s.timeoutMs
-  s.electionDelay = between(s.random, shortest, 2 * shortest)
+  s.electionDelay = randomBetween(s.random, shortest, 2 * shortest)
   s.electionAt = s.now + s.electionDelay
 }
 
@@ -32,7 +32,7 @@ export function lengthenTimeout(s: State): void {
 }
 
 /** A node has responded to a message that was sent at `sentAt`. */
-export function answered(s: State, sentAt: Millis): void {
+export function shortenTimeoutIfFast(s: State, sentAt: Millis): void {
   if (s.now - sentAt >= SHORT_SHARE * s.timeoutMs) return
   s.timeoutMs = Math.max(s.timeoutMs / 2, s.options.electionMs)
 }

@@ -3,7 +3,7 @@
  * rejects them (Raft §5.3, §7).
  */
 
-import { isPairMajority } from "./quorum.ts"
+import { isTwoVoterMajority } from "./quorum.ts"
 import { followLeader } from "./role.ts"
 import {
   appendEntries,
@@ -57,7 +57,7 @@ export function receiveAppend(s: State, from: NodeId, request: AppendRequest): v
 export function receiveLeaderDurable(s: State, { term, index }: LeaderDurable): void {
   if (s.leaderDurable.term === term && s.leaderDurable.index >= index) return
   s.leaderDurable = { term, index }
-  countWithLeader(s)
+  advanceFollowerCommit(s)
 }
 
 /**
@@ -65,10 +65,10 @@ export function receiveLeaderDurable(s: State, { term, index }: LeaderDurable): 
  * which node does the counting. In a cluster where two nodes are a majority, this node can count
  * itself and its leader: an entry of this term came from that leader, which never drops it.
  */
-export function countWithLeader(s: State): void {
+export function advanceFollowerCommit(s: State): void {
   const { term, index } = s.leaderDurable
   if (s.role.type !== "follower" || term !== s.hard.term) return
-  if (!isVoter(s) || !isPairMajority(s.log.config)) return
+  if (!isVoter(s) || !isTwoVoterMajority(s.log.config)) return
   const both = Math.min(index, s.durability.index)
   if (both > s.commit && s.log.termAt(both) === term) s.commit = both
 }

@@ -5,7 +5,7 @@
  */
 
 import { invariant } from "../base/assert.ts"
-import { isOneStep, isWellFormed } from "./quorum.ts"
+import { isSingleVoterChange, isWellFormed } from "./quorum.ts"
 import type { Config, Entry, Index, Snapshot, Term } from "./types.ts"
 
 /**
@@ -166,7 +166,7 @@ export class RaftLog {
   hasLegalSteps(): boolean {
     return this.#configs.every((placed, i) => {
       const before = this.#configs[i - 1]
-      return before === undefined || isOneStep(before.config, placed.config)
+      return before === undefined || isSingleVoterChange(before.config, placed.config)
     })
   }
 

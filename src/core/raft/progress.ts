@@ -104,7 +104,7 @@ function confirm(progress: Progress, commit: Index): void {
  * until another node leads. So it sends everything again. If the rejection was outdated after all,
  * that costs a few messages.
  */
-export function refuse(progress: Progress, refused: Index, agreeable: Index): void {
+export function recordAppendRejection(progress: Progress, refused: Index, agreeable: Index): void {
   if (progress.inflight?.type === "snapshot") return
   if (refused < progress.match || refused !== progress.next - 1) return
   if (refused === progress.match && refused > 0) forgetConfirmed(progress)

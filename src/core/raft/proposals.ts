@@ -1,20 +1,20 @@
 /**
  * Proposals and configuration changes. A leader appends them to the log, a follower forwards its
  * own to the leader, and the proposer learns the outcome. Also passes on committed
- * entries (`passOnCommitted`).
+ * entries (`emitCommittedEntries`).
  */
 
-import { isOneStep, isWellFormed, sortedConfig } from "./quorum.ts"
-import { setNewest } from "../base/newest.ts"
-import { needLeader } from "./quiet.ts"
-import { followConfig } from "./replication.ts"
+import { isSingleVoterChange, isWellFormed, sortedConfig } from "./quorum.ts"
+import { setInBoundedMap } from "../base/newest.ts"
+import { ensureLeaderSearch } from "./quiet.ts"
+import { syncProgressWithConfig } from "./replication.ts"
 import {
   appendEntries,
-  type Forward,
+  type ForwardedProposal,
   isVoter,
   type Leader,
   sendAfterWrites,
-  settle,
+  settleProposal,
   type State,
 } from "./state.ts"
 import type { Config, Entry, ForwardRequest, ForwardResponse, NodeId, ProposalId } from "./types.ts"
@@ -32,17 +32,17 @@ const VERDICTS_MAX = 1024
 export function propose(s: State, id: ProposalId, data: Uint8Array): void {
   if (s.role.type === "leader") {
     if (mayAccept(s, s.role)) s.role.pending.set(appendApp(s, id, data), id)
-    else settle(s, id, "refused")
-  } else if (needLeader(s)) {
+    else settleProposal(s, id, "refused")
+  } else if (ensureLeaderSearch(s)) {
     s.forwards.set(id, { data, until: forwardUntil(s), to: null, mayBeAppended: false })
-    handOver(s)
+    forwardWaitingProposals(s)
   } else {
-    settle(s, id, "refused")
+    settleProposal(s, id, "refused")
   }
 }
 
 /** Sends the waiting proposals to the leader, or to the next leader if that one was replaced. */
-export function handOver(s: State): void {
+export function forwardWaitingProposals(s: State): void {
   const { leader } = s
   if (leader === null || s.forwards.size === 0) return
   for (const [id, forward] of s.forwards) {
@@ -65,13 +65,13 @@ function proposeAsLeader(
   s: State,
   leader: Leader,
   id: ProposalId,
-  { data, mayBeAppended }: Forward,
+  { data, mayBeAppended }: ForwardedProposal,
 ): void {
   const tail = s.log.slice(s.applied + 1, s.log.lastIndex)
   if (mayBeAppended && tail.some((entry) => entry.type === "app" && entry.id === id)) return
   s.forwards.delete(id)
   if (mayAccept(s, leader)) leader.pending.set(appendApp(s, id, data), id)
-  else settle(s, id, mayBeAppended ? "unknown" : "refused")
+  else settleProposal(s, id, mayBeAppended ? "unknown" : "refused")
 }
 
 function forwardUntil(s: State): number {
@@ -104,7 +104,7 @@ export function receiveForward(s: State, from: NodeId, request: ForwardRequest):
   if (accepted === undefined) {
     accepted = s.role.type === "leader" && s.role.progress.has(from) && mayAccept(s, s.role)
     if (accepted) appendApp(s, request.id, request.data)
-    setNewest(s.verdicts, request.id, accepted, VERDICTS_MAX)
+    setInBoundedMap(s.verdicts, request.id, accepted, VERDICTS_MAX)
   }
   sendAfterWrites(s, from, {
     type: "forward-response",
@@ -120,7 +120,7 @@ export function receiveForwardResponse(s: State, from: NodeId, response: Forward
   const forward = s.forwards.get(id)
   if (accepted || forward?.to !== from) return
   s.forwards.delete(id)
-  settle(s, id, forward.mayBeAppended ? "unknown" : "refused")
+  settleProposal(s, id, forward.mayBeAppended ? "unknown" : "refused")
 }
 
 /** Stops waiting for proposals that took too long. They may still be committed later. */
@@ -128,12 +128,12 @@ export function giveUpForwards(s: State): void {
   for (const [id, { until, to }] of s.forwards) {
     if (s.now < until) continue
     s.forwards.delete(id)
-    settle(s, id, to === null ? "refused" : "unknown")
+    settleProposal(s, id, to === null ? "refused" : "unknown")
   }
 }
 
 /** The time during which this machine slept doesn't count against the leader. */
-export function renewForwards(s: State): void {
+export function extendForwardDeadlines(s: State): void {
   if (s.waitingForLeaderSince !== null) s.waitingForLeaderSince = s.now
   for (const [id, forward] of s.forwards) {
     s.forwards.set(id, { ...forward, until: forwardUntil(s) })
@@ -154,22 +154,22 @@ export function changeConfig(s: State, id: ProposalId, wanted: Config): void {
     commit >= role.noopIndex &&
     log.configIndex <= commit &&
     isWellFormed(config) &&
-    isOneStep(log.config, config)
+    isSingleVoterChange(log.config, config)
   if (!allowed) {
-    settle(s, id, "refused")
+    settleProposal(s, id, "refused")
     return
   }
   const index = log.lastIndex + 1
   appendEntries(s, [{ type: "config", index, term: s.hard.term, config }])
   role.pending.set(index, id)
-  followConfig(s, role)
+  syncProgressWithConfig(s, role)
 }
 
 /**
  * Passes on the entries that are committed and on this node's disk, and before them the snapshot
  * that they follow.
  */
-export function passOnCommitted(s: State): void {
+export function emitCommittedEntries(s: State): void {
   if (s.restoring !== null) {
     if (s.restoring.seq > s.durability.written) return
     s.output.restore = s.restoring.snapshot
@@ -187,9 +187,9 @@ function settleCommitted(s: State, entry: Entry): void {
   const ownProposal = s.role.type === "leader" ? s.role.pending.get(entry.index) : undefined
   if (ownProposal !== undefined && s.role.type === "leader") {
     s.role.pending.delete(entry.index)
-    settle(s, ownProposal, "committed", entry.index)
+    settleProposal(s, ownProposal, "committed", entry.index)
   }
   if (entry.type === "app" && s.forwards.delete(entry.id)) {
-    settle(s, entry.id, "committed", entry.index)
+    settleProposal(s, entry.id, "committed", entry.index)
   }
 }

@@ -15,9 +15,15 @@
 
 import { preCampaign } from "./election.ts"
 import { majority } from "./quorum.ts"
-import { isQuorumOpen, probeAgain, quorumHeardAt, reportCommitAgain } from "./replication.ts"
+import { isAwaitingQuorum, probeAgain, quorumHeardAt, reportCommitAgain } from "./replication.ts"
 import { becomeFollower, searchLeader } from "./role.ts"
-import { isLoneVoter, isPromotable, NO_FAILED_SEARCHES, sendCall, type State } from "./state.ts"
+import {
+  isSelfOnlyVoter,
+  isPromotable,
+  NO_FAILED_SEARCHES,
+  sendLeaderProbe,
+  type State,
+} from "./state.ts"
 import type { Millis, NodeId } from "./types.ts"
 
 /**
@@ -39,13 +45,13 @@ export function nextSearchAt(s: State): Millis {
   const promotable = isPromotable(s)
   const { leader, waitingForLeaderSince, role, timeoutMs } = s
   // The only voter needs no other node's vote.
-  if (role.type === "follower" && leader === null && promotable && isLoneVoter(s)) return s.now
+  if (role.type === "follower" && leader === null && promotable && isSelfOnlyVoter(s)) return s.now
   if (s.searchUntil === null) return Infinity
   const answerBy =
     waitingForLeaderSince === null || leader === null
       ? Infinity
       : waitingForLeaderSince + ANSWER_SHARE * timeoutMs
-  const open = !isFinished(s) || isLoneVoter(s)
+  const open = !isFinished(s) || isSelfOnlyVoter(s)
   const wants = leader === null ? promotable || waitingForLeaderSince !== null : promotable && open
   return wants ? Math.min(answerBy, s.electionAt) : answerBy
 }
@@ -69,7 +75,7 @@ function isFinished({ commit, leader, log }: State): boolean {
  */
 export function tryToFindLeader(s: State): void {
   const hopeless = s.searchUntil === null || s.now >= s.searchUntil || !isQuorumNear(s)
-  if (hopeless && !isLoneVoter(s)) giveUpSearch(s)
+  if (hopeless && !isSelfOnlyVoter(s)) giveUpSearch(s)
   else if (isPromotable(s)) preCampaign(s)
   else askNextVoter(s)
   if (s.hasOwnDemand && (hopeless || s.attempts > ATTEMPTS_WITHOUT_LEARNERS)) callLearners(s)
@@ -93,7 +99,7 @@ function giveUpSearch(s: State): void {
 function callLearners(s: State): void {
   s.hasOwnDemand = false
   for (const id of s.log.config.learners) {
-    if (id !== s.options.self && !s.down.has(id)) sendCall(s, id)
+    if (id !== s.options.self && !s.down.has(id)) sendLeaderProbe(s, id)
   }
 }
 
@@ -106,7 +112,7 @@ function askNextVoter(s: State): void {
   const to = voters[s.attempts % voters.length]
   s.attempts += 1
   becomeFollower(s)
-  if (to !== undefined) sendCall(s, to)
+  if (to !== undefined) sendLeaderProbe(s, to)
 }
 
 /**
@@ -114,7 +120,7 @@ function askNextVoter(s: State): void {
  * time to respond, or if a search for another one begins. Returns false if the last search failed a
  * moment ago.
  */
-export function needLeader(s: State): boolean {
+export function ensureLeaderSearch(s: State): boolean {
   if (s.role.type === "leader" || s.waitingForLeaderSince !== null) return true
   if (s.searchUntil === null && s.leader === null && isTooSoon(s)) return false
   s.waitingForLeaderSince = s.now
@@ -136,7 +142,7 @@ function isTooSoon({ failedSearches, options, now }: State): boolean {
  * This node needs a decision but has no proposal to send, so it asks the leader whether it is
  * alive.
  */
-export function demandLeader(s: State): void {
+export function probeLeader(s: State): void {
   s.hasOwnDemand = true
   callLeader(s)
   s.hasOwnDemand &&= s.waitingForLeaderSince !== null
@@ -144,15 +150,15 @@ export function demandLeader(s: State): void {
 
 function callLeader(s: State): void {
   const waited = s.waitingForLeaderSince !== null
-  if (!needLeader(s) || waited || s.leader === null || s.role.type === "leader") return
-  sendCall(s, s.leader)
+  if (!ensureLeaderSearch(s) || waited || s.leader === null || s.role.type === "leader") return
+  sendLeaderProbe(s, s.leader)
 }
 
 /**
  * A peer needs a leader. If this node is the leader, it sends what the peer lacks. Otherwise this
  * node now needs the leader too, and looks for it.
  */
-export function receiveCall(s: State, from: NodeId): void {
+export function receiveLeaderProbe(s: State, from: NodeId): void {
   if (s.role.type === "leader") reportCommitAgain(s.role, from)
   else callLeader(s)
 }
@@ -198,6 +204,6 @@ export function hasQuorum(s: State, now: Millis): boolean {
 function silentFrom(s: State, now: Millis): Millis | null {
   if (s.role.type !== "leader")
     return s.waitingForLeaderSince ?? (isFinished(s) ? null : s.leaderSeenAt)
-  if (!isQuorumOpen(s, s.role)) return null
+  if (!isAwaitingQuorum(s, s.role)) return null
   return Math.max(quorumHeardAt(s, s.role, now), s.role.uncommittedSince ?? -Infinity)
 }

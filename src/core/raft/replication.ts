@@ -3,7 +3,7 @@
  * and commits (Raft §5.3, §5.4.2).
  */
 
-import { answered, lengthenTimeout } from "./election-timeout.ts"
+import { shortenTimeoutIfFast, lengthenTimeout } from "./election-timeout.ts"
 import { majorityValue, peersOf } from "./quorum.ts"
 import {
   acknowledge,
@@ -11,11 +11,11 @@ import {
   forgetConfirmed,
   newProgress,
   type Progress,
-  refuse,
+  recordAppendRejection,
   forgetReportedCommit,
 } from "./progress.ts"
 import { becomeFollower } from "./role.ts"
-import { isLoneVoter, type Leader, sendNow, type State } from "./state.ts"
+import { isSelfOnlyVoter, type Leader, sendNow, type State } from "./state.ts"
 import type { AppendResponse, Entry, Index, Millis, NodeId } from "./types.ts"
 
 /**
@@ -33,14 +33,18 @@ export function receiveAppendResponse(s: State, from: NodeId, response: AppendRe
   progress.heardAt = s.now
   progress.askedAt = null
   if (!response.ok) {
-    refuse(progress, response.refused, s.log.agreeableUpTo(response.index, response.hintTerm))
+    recordAppendRejection(
+      progress,
+      response.refused,
+      s.log.agreeableUpTo(response.index, response.hintTerm),
+    )
   } else if (response.index <= s.log.lastIndex) {
     acknowledge(progress, response.index)
   }
 }
 
 /** Keeps one {@link Progress} for each peer of the configuration in force, in sorted order. */
-export function followConfig(s: State, leader: Leader): void {
+export function syncProgressWithConfig(s: State, leader: Leader): void {
   const before = new Map(leader.progress)
   leader.progress.clear()
   for (const id of peersOf(s.log.config, s.options.self)) {
@@ -71,7 +75,7 @@ export function advanceCommit(s: State, leader: Leader): void {
   if (s.log.lastIndex === s.commit) return
   const reached = reachedByQuorum(s, leader, s.durability.index, ({ match }) => match)
   if (reached <= s.commit || s.log.termAt(reached) !== s.hard.term) return
-  if (leader.uncommittedSince !== null) answered(s, leader.uncommittedSince)
+  if (leader.uncommittedSince !== null) shortenTimeoutIfFast(s, leader.uncommittedSince)
   s.commit = reached
 }
 
@@ -184,7 +188,7 @@ export function broadcastHeartbeat(s: State, leader: Leader): void {
 }
 
 /** Asks all peers for a response after a sleep, because another node may lead by now. */
-export function askAllAgain(s: State, leader: Leader): void {
+export function reprobeAllPeers(s: State, leader: Leader): void {
   leader.graceFrom = s.now
   for (const id of leader.progress.keys()) probeAgain(leader, id)
   broadcastHeartbeat(s, leader)
@@ -195,7 +199,7 @@ export function askAllAgain(s: State, leader: Leader): void {
  * to it and elect no other node (openraft#2080).
  */
 export function checkQuorum(s: State, leader: Leader): void {
-  if (!isQuorumOpen(s, leader)) return
+  if (!isAwaitingQuorum(s, leader)) return
   const graceFrom = Math.max(leader.graceFrom, leader.uncommittedSince ?? 0)
   const since = Math.max(quorumHeardAt(s, leader, s.now), graceFrom)
   if (s.now - since < s.timeoutMs) return
@@ -207,7 +211,7 @@ export function checkQuorum(s: State, leader: Leader): void {
  * True while no majority has stored all entries, or while no majority has confirmed the commit
  * index.
  */
-export function isQuorumOpen(s: State, leader: Leader): boolean {
+export function isAwaitingQuorum(s: State, leader: Leader): boolean {
   if (s.log.lastIndex > s.commit) return true
   return reachedByQuorum(s, leader, s.commit, ({ confirmed }) => confirmed) < s.commit
 }
@@ -220,7 +224,7 @@ export function armHeartbeat(s: State, leader: Leader): void {
   const isOpen = s.log.lastIndex > s.commit
   if (!isOpen) leader.uncommittedSince = null
   else leader.uncommittedSince ??= s.now
-  const pause = isOpen && !isLoneVoter(s) ? s.options.heartbeatMs : pauseOf(s, leader)
+  const pause = isOpen && !isSelfOnlyVoter(s) ? s.options.heartbeatMs : pauseOf(s, leader)
   leader.heartbeatAt =
     pause === null ? null : Math.min(leader.heartbeatAt ?? Infinity, s.now + pause)
 }
@@ -247,7 +251,7 @@ function silenceOf(s: State, { askedAt }: Progress): Millis {
 }
 
 /** Called for any message of a peer. If the peer had been silent, the leader asks it at once. */
-export function hearPeer(s: State, leader: Leader, id: NodeId): void {
+export function recordPeerActivity(s: State, leader: Leader, id: NodeId): void {
   const progress = leader.progress.get(id)
   if (progress !== undefined && silenceOf(s, progress) > 0) probeAgain(leader, id)
 }

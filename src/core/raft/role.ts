@@ -3,14 +3,14 @@
  * node has to step down.
  */
 
-import { answered, drawElectionDelay } from "./election-timeout.ts"
-import { NO_FAILED_SEARCHES, saveHard, settle, type State } from "./state.ts"
+import { shortenTimeoutIfFast, drawElectionDelay } from "./election-timeout.ts"
+import { NO_FAILED_SEARCHES, saveHardState, settleProposal, type State } from "./state.ts"
 import type { NodeId, Term } from "./types.ts"
 
 /** Proposals that were waiting at this leader may still be committed under the next one. */
 function releasePending(s: State): void {
   if (s.role.type !== "leader") return
-  for (const [index, id] of s.role.pending) settle(s, id, "unknown", index)
+  for (const [index, id] of s.role.pending) settleProposal(s, id, "unknown", index)
 }
 
 /**
@@ -29,8 +29,8 @@ export function searchLeader(s: State): void {
 }
 
 /** The node has found a leader. The next search starts from the beginning. */
-export function hasLeader(s: State): void {
-  if (s.waitingForLeaderSince !== null) answered(s, s.waitingForLeaderSince)
+export function recordLeaderFound(s: State): void {
+  if (s.waitingForLeaderSince !== null) shortenTimeoutIfFast(s, s.waitingForLeaderSince)
   s.waitingForLeaderSince = null
   s.hasOwnDemand = false
   s.failedSearches = NO_FAILED_SEARCHES
@@ -47,7 +47,7 @@ export function hasLeader(s: State): void {
 export function becomeFollower(s: State, term: Term = s.hard.term): void {
   releasePending(s)
   if (term > s.hard.term || s.role.type === "leader") searchLeader(s)
-  if (term > s.hard.term) saveHard(s, { term, votedFor: null })
+  if (term > s.hard.term) saveHardState(s, { term, votedFor: null })
   s.role = { type: "follower" }
   s.leader = null
   drawElectionDelay(s)
@@ -61,7 +61,7 @@ export function followLeader(s: State, leader: NodeId): void {
   if (s.role.type !== "follower") becomeFollower(s)
   s.leader = leader
   s.leaderSeenAt = s.now
-  hasLeader(s)
+  recordLeaderFound(s)
   searchLeader(s)
   s.leaderTrustedUntil = s.now + s.timeoutMs
   s.electionAt = s.now + s.electionDelay

@@ -20,7 +20,7 @@ import type {
   Index,
   Millis,
   NodeId,
-  Persisted,
+  PersistedState,
   ProposalEnd,
   ProposalId,
   RaftMessage,
@@ -70,7 +70,7 @@ export interface FailedSearches {
 export const NO_FAILED_SEARCHES: FailedSearches = { count: 0, at: -Infinity }
 
 /** A proposal that another node has to append. */
-export interface Forward {
+export interface ForwardedProposal {
   readonly data: Uint8Array
   readonly until: Millis
   /** The leader to which the proposal was last sent. Null if it wasn't sent yet. */
@@ -156,7 +156,7 @@ export interface State {
   /** A snapshot that is being written to the disk. Nothing is applied until it is there. */
   restoring: { readonly snapshot: Snapshot; readonly seq: WriteSeq } | null
   /** Proposals that wait for a leader to commit them. */
-  readonly forwards: Map<ProposalId, Forward>
+  readonly forwards: Map<ProposalId, ForwardedProposal>
   /**
    * Whether each forwarded proposal was accepted. A repeated request gets the same response, even
    * if another node leads by then.
@@ -171,8 +171,8 @@ export interface State {
  * @throws {InvariantError} if the disk holds something that this core can't have written, or if the
  *   options can't work.
  */
-export function openState(
-  persisted: Persisted,
+export function restoreRaftState(
+  persisted: PersistedState,
   options: RaftOptions,
   random: Random,
   now: Millis,
@@ -217,7 +217,7 @@ export function openState(
   return state
 }
 
-export function isLoneVoter(s: State): boolean {
+export function isSelfOnlyVoter(s: State): boolean {
   return isOnlyVoter(s, s.options.self)
 }
 
@@ -250,7 +250,7 @@ export function sendAfterWrites(s: State, to: NodeId, message: RaftMessage): voi
 }
 
 /** Asks a node that may lead, or may know the leader, for a sign of it. */
-export function sendCall(s: State, to: NodeId): void {
+export function sendLeaderProbe(s: State, to: NodeId): void {
   sendAfterWrites(s, to, { type: "call", term: s.hard.term })
 }
 
@@ -262,7 +262,7 @@ export function sendNow(s: State, to: NodeId, message: RaftMessage): void {
   s.output.send.push({ to, message, after: 0 })
 }
 
-export function settle(
+export function settleProposal(
   s: State,
   id: ProposalId,
   result: ProposalEnd,
@@ -272,7 +272,7 @@ export function settle(
 }
 
 /** Writes the term and the vote as one record. Within a term a vote is never taken back. */
-export function saveHard(s: State, hard: HardState): void {
+export function saveHardState(s: State, hard: HardState): void {
   const sameTerm = hard.term === s.hard.term
   invariant(hard.term >= s.hard.term, "the term decreases")
   invariant(!sameTerm || s.hard.votedFor === null, "a second vote")

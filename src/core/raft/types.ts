@@ -78,7 +78,7 @@ export interface Snapshot {
 }
 
 /** What a node finds on its disk. `entries` follow the snapshot without a gap. */
-export interface Persisted {
+export interface PersistedState {
   readonly hard: HardState
   readonly snapshot: Snapshot
   readonly entries: readonly Entry[]
@@ -197,7 +197,7 @@ export interface TimeoutNow {
  * Consider a learner in an idle cluster without this message: the cluster sends nothing unasked,
  * and a learner can't start an election, so it would wait forever.
  */
-export interface Call {
+export interface LeaderProbe {
   readonly type: "call"
   readonly term: Term
 }
@@ -211,7 +211,7 @@ export type RaftMessage =
   | ForwardRequest
   | ForwardResponse
   | TimeoutNow
-  | Call
+  | LeaderProbe
 
 export type Input =
   /** Any message is accepted in any state. Whatever a peer sends, this input never throws. */

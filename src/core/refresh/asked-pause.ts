@@ -16,36 +16,36 @@ const MINUTE_MS = 60_000
 const FORM = /^later_([a-z0-9]{1,7})_(.+)$/
 
 /** Adds the delay that the server asked for to the cause. */
-export function withAskedPause(cause: CauseCode, askedMs: number): CauseCode {
+export function withRetryAfter(cause: CauseCode, askedMs: number): CauseCode {
   const start = `later_${Math.ceil(askedMs / MINUTE_MS).toString(36)}`
   const whole = `${start}_${cause}`
   return isCauseCode(whole) ? whole : `${start}_other`
 }
 
-/** Returns the cause as it was before {@link withAskedPause}. */
-export function withoutAskedPause(cause: CauseCode): CauseCode {
+/** Returns the cause as it was before {@link withRetryAfter}. */
+export function withoutRetryAfter(cause: CauseCode): CauseCode {
   return FORM.exec(cause)?.[2] ?? cause
 }
 
 /** Returns the delay in the cause, in ms. Null if the cause names none. */
-export function askedPauseMs(cause: CauseCode): number | null {
+export function retryAfterMsFromCause(cause: CauseCode): number | null {
   const minutes = FORM.exec(cause)?.[1]
   return minutes === undefined ? null : Number.parseInt(minutes, 36) * MINUTE_MS
 }
 
 /** Returns the report in the form that every release can read. */
-export function loggedReport(report: Report): Report {
+export function toCompatibleReport(report: Report): Report {
   if (report.type !== "retry-later" || report.delayMs <= LOGGED_PAUSE_MS_MAX) return report
   const { cause, delayMs, notBeforeMs } = report
   return {
     type: "retry-later",
-    cause: askedPauseMs(cause) === null ? withAskedPause(cause, delayMs) : cause,
+    cause: retryAfterMsFromCause(cause) === null ? withRetryAfter(cause, delayMs) : cause,
     delayMs: LOGGED_PAUSE_MS_MAX,
     notBeforeMs: notBeforeMs - delayMs + LOGGED_PAUSE_MS_MAX,
   }
 }
 
 /** Returns how long the delay really is, in ms. It begins at `notBeforeMs - delayMs`. */
-export function wholePauseMs({ cause, delayMs }: NonNullable<ClusterState["retry"]>): number {
-  return Math.max(delayMs, askedPauseMs(cause) ?? 0)
+export function fullRetryDelayMs({ cause, delayMs }: NonNullable<ClusterState["retry"]>): number {
+  return Math.max(delayMs, retryAfterMsFromCause(cause) ?? 0)
 }

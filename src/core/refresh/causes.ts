@@ -5,7 +5,7 @@
  */
 
 import { meaningOfCause, type StatusMeaning } from "../oauth/answers/http-status.ts"
-import { refusalIn } from "../oauth/answers/refused-target.ts"
+import { serverCodeFromTargetCause } from "../oauth/answers/refused-target.ts"
 import { kindOfCode, type RefusalKind } from "../oauth/servers/refusals.ts"
 import type { CauseCode, RefusalReason } from "../oauth/types.ts"
 
@@ -116,9 +116,9 @@ export type CertificateProblem = "untrusted" | "other_host" | "insecure"
 
 export type Cause =
   | { readonly type: "own"; readonly group: CauseGroup }
-  /** The server rejected only the target of a refresh. See `targetRefusal`. */
+  /** The server rejected only the target of a refresh. See `targetRejectionCause`. */
   | { readonly type: "target-refused" }
-  /** A rejection that says nothing against the refresh token. See `shownCause`. */
+  /** A rejection that says nothing against the refresh token. See `causeForDisplay`. */
   | { readonly type: "refusal"; readonly reason: RefusalReason }
   | { readonly type: "http-status"; readonly meaning: StatusMeaning }
   /** An error code of the server (RFC 6749 §5.2) that quorate knows. */
@@ -145,7 +145,7 @@ const SYSTEM_ERROR = /^E[A-Z]+(?:_[A-Z]+)*$/
 export function parseCause(code: CauseCode): Cause {
   const group = GROUP_OF.get(code)
   if (group !== undefined) return { type: "own", group }
-  if (refusalIn(code) !== null) return { type: "target-refused" }
+  if (serverCodeFromTargetCause(code) !== null) return { type: "target-refused" }
   const refusal = REFUSAL.exec(code)
   if (refusal !== null)
     return { type: "refusal", reason: (refusal[1] ?? "unclear") as RefusalReason }

@@ -11,7 +11,7 @@
 
 import { isCauseCode } from "../oauth/cause.ts"
 import type { CauseCode, RefusalReason } from "../oauth/types.ts"
-import { withoutAskedPause } from "./asked-pause.ts"
+import { withoutRetryAfter } from "./asked-pause.ts"
 
 /** What the log knows about the rejections of the current pair. */
 export interface Refusals {
@@ -39,10 +39,10 @@ const NAME_LENGTH = 5
 const NO_NETWORK = "x"
 const FORM = /^(refused|paused)_(\d)_(place|early|unclear)_([a-z0-9]{1,15})_(.+)$/
 
-/** Returns the rejections in a cause from {@link causeOf}. Returns null for any other cause. */
-export function refusalsOf(cause: CauseCode | null): Refusals | null {
+/** Returns the rejections in a cause from {@link encodeRefusalCause}. Returns null for any other cause. */
+export function decodeRefusalCause(cause: CauseCode | null): Refusals | null {
   const [, word, attempts, reason, names = "", code = ""] =
-    FORM.exec(withoutAskedPause(cause ?? "")) ?? []
+    FORM.exec(withoutRetryAfter(cause ?? "")) ?? []
   if (word === undefined) return null
   const networks = names === NO_NETWORK ? [] : (names.match(/.{1,5}/g) ?? [])
   return {
@@ -55,7 +55,13 @@ export function refusalsOf(cause: CauseCode | null): Refusals | null {
 }
 
 /** Returns the cause in which the log stores these rejections. */
-export function causeOf({ attempts, code, isOlder, networks, reason }: Refusals): CauseCode {
+export function encodeRefusalCause({
+  attempts,
+  code,
+  isOlder,
+  networks,
+  reason,
+}: Refusals): CauseCode {
   const names = networks.slice(0, NETWORKS_MAX).join("") || NO_NETWORK
   const start = `${isOlder ? "paused" : "refused"}_${Math.min(attempts, 9)}_${reason}_${names}`
   const cause = `${start}_${code}`
@@ -63,10 +69,10 @@ export function causeOf({ attempts, code, isOlder, networks, reason }: Refusals)
 }
 
 /** Returns a cause for users and programs, without the count, the networks and the delay. */
-export function shownCause(cause: CauseCode | null): CauseCode | null {
-  const refusals = refusalsOf(cause)
+export function causeForDisplay(cause: CauseCode | null): CauseCode | null {
+  const refusals = decodeRefusalCause(cause)
   if (refusals !== null) return `refused_${refusals.reason}_${refusals.code}`
-  return cause && withoutAskedPause(cause)
+  return cause && withoutRetryAfter(cause)
 }
 
 /** Returns the short name of a network, made from a hash of its addresses. */

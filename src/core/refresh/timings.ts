@@ -23,19 +23,19 @@
  * or a sleeping machine delays an order for so long, and then the refresh lock may have been
  * replaced.
  */
-export const ORDER_TAKEN_MS = 5_000
+export const ORDER_ACCEPT_TIMEOUT_MS = 5_000
 /**
  * A request is sent within this time after its order, or never. It is measured in uptime, which
  * includes sleep and can't be set by a user, and allows for a few round trips on a slow network.
  */
-export const ORDER_LIFE_MS = 15_000
+export const ORDER_SEND_TIMEOUT_MS = 15_000
 /** How long a refresh worker waits for the response. */
 export const RESPONSE_TIMEOUT_MS = 120_000
 /**
  * How long a request may still take to arrive after its worker has given up. This is used where
  * there is no time or no need for a longer wait.
  */
-export const SETTLE_MS = 10_000
+export const LATE_ARRIVAL_MS = 10_000
 /** Responses that leave the server's time more uncertain than this are ignored. */
 export const CLOCK_UNCERTAINTY_MS = 10_000
 /** How wrong a peer's time may be: the message took time, and the Date header has whole seconds. */

@@ -8,7 +8,7 @@
  */
 
 /** The option of `getToken` that a token does not satisfy. */
-export type Unmet = "minTtlMs" | "rejected" | "force"
+export type UnmetOption = "minTtlMs" | "rejected" | "force"
 
 export interface TokenRequirement {
   readonly minTtlMs?: number | undefined
@@ -38,10 +38,10 @@ export interface Arrival extends Candidate {
 export const CATCH_UP_MS = 3_000
 
 /** Returns the option that a token from before the call does not satisfy, or null. */
-export function unmetBy(
+export function findUnmetOption(
   { isRejected, leftMs }: Candidate,
   { force = false, minTtlMs = 0 }: TokenRequirement,
-): Unmet | null {
+): UnmetOption | null {
   if (force) return "force"
   if (isRejected) return "rejected"
   // No token satisfies a `minTtlMs` that is not a number. The option check reports it later.
@@ -52,8 +52,11 @@ export function unmetBy(
  * Returns the option for which the caller needs another refresh, or null if the wait is over. The
  * result of a refresh always ends the wait, because a second refresh would bring nothing better.
  */
-export function stillUnmetBy(arrival: Arrival, requirement: TokenRequirement): Unmet | null {
-  if (arrival.predatesCall) return unmetBy(arrival, requirement)
+export function findUnmetOptionAfterWait(
+  arrival: Arrival,
+  requirement: TokenRequirement,
+): UnmetOption | null {
+  if (arrival.predatesCall) return findUnmetOption(arrival, requirement)
   // The caller already had this token, so it predates the call whatever its dates say.
   return arrival.isRejected && !arrival.isReissued ? "rejected" : null
 }

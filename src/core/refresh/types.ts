@@ -136,7 +136,7 @@ export interface TokenPair {
 }
 
 /** The refresh lock and the signature of a `result`, without its pair. */
-export interface Proof {
+export interface ResultSignature {
   readonly turn: LockNumber | null
   readonly signature: Uint8Array
 }
@@ -164,11 +164,11 @@ export interface RefreshLock {
   /** The refresh lock that this one has replaced. Null if there was none. */
   readonly replaces: LockNumber | null
   /** Set once the holder has reported that it may have used the token and has no response. */
-  readonly doubt: Doubt | null
+  readonly doubt: InDoubtRefresh | null
 }
 
 /** The refresh token may have been used, and the response is missing. */
-export interface Doubt {
+export interface InDoubtRefresh {
   readonly cause: CauseCode
   /** There was a 200, but nothing in it could be read. So the token has been used. */
   readonly spent: boolean
@@ -184,7 +184,7 @@ export interface Doubt {
 }
 
 /** The clocks at the moment of an input, in ms. */
-export interface Instant {
+export interface ClockReadings {
   /** For backoff and timers. It never jumps. */
   readonly now: number
   /** The server's time, for lifetimes and for times in the log. */
@@ -284,7 +284,7 @@ export interface ClusterState {
   /**
    * Proves the current pair to members that have no leader. Null for a login, which isn't signed.
    */
-  readonly proof: Proof | null
+  readonly proof: ResultSignature | null
   readonly turn: RefreshLock | null
   /** The server has revoked the login of this version, so the user has to log in again. */
   readonly dead: {
@@ -338,7 +338,7 @@ export interface ClusterState {
 }
 
 /** Why an entry had no effect. */
-export type Refusal =
+export type IgnoredEntryReason =
   | "no-pair"
   | "wrong-epoch"
   | "wrong-generation"
@@ -370,4 +370,4 @@ export type Refusal =
 
 export type ApplyResult =
   | { readonly type: "applied" }
-  | { readonly type: "ignored"; readonly refusal: Refusal }
+  | { readonly type: "ignored"; readonly refusal: IgnoredEntryReason }

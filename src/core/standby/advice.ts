@@ -2,12 +2,12 @@
 
 import type { ReplayPolicy } from "../oauth/types.ts"
 import type { MemberStatus } from "../ports/coordinator.ts"
-import type { GrantVerdict } from "./second-login.ts"
+import type { StandbyAssessment } from "./second-login.ts"
 
 /** See `ClusterStatus.fallbackAdvice`. */
 export type FallbackAdvice = "standby-login" | "witness"
 
-export interface AdviceFacts extends GrantVerdict {
+export interface AdviceFacts extends StandbyAssessment {
   readonly members: readonly Pick<MemberStatus, "capability" | "role" | "self">[]
   readonly policy: ReplayPolicy["type"] | null
   /** False under `fallback: "never"`. */

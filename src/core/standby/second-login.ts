@@ -13,7 +13,7 @@ import type { LoginSpan } from "./login-history.ts"
 /** A login that was unused for longer than this may simply have expired. In ms. */
 const IDLE_MS_MAX = 86_400_000
 
-export interface Observation {
+export interface LoginHistories {
   /** The shared logins, oldest first. */
   readonly shared: readonly LoginSpan[]
   readonly standby: LoginSpan
@@ -22,7 +22,11 @@ export interface Observation {
 }
 
 /** Returns null if the histories show nothing. */
-export function findingOf({ isImmediate, shared, standby }: Observation): GrantFinding | null {
+export function inferSecondLoginFinding({
+  isImmediate,
+  shared,
+  standby,
+}: LoginHistories): GrantFinding | null {
   // Each log has its own estimate of the server's time, so moments this close can't be compared.
   const immediateAtMs = isImmediate ? (shared.at(-1)?.rejectedAtMs ?? null) : null
   if (immediateAtMs !== null) return { type: "single", atMs: immediateAtMs }
@@ -59,17 +63,17 @@ export function supersedes(news: GrantFinding, known: GrantFinding | null): bool
 /** See `ClusterStatus.standbyRisk`. */
 export type StandbyRisk = "setting" | "limit" | "suspected"
 
-export interface GrantVerdict {
+export interface StandbyAssessment {
   readonly singleGrant?: true
   readonly standbyRisk?: StandbyRisk
 }
 
 /** @param devices how many members could have a standby login. */
-export function grantVerdict(
+export function assessStandbyRisk(
   server: Pick<KnownServer, "loginsMax" | "secondLogin"> | null,
   finding: GrantFinding["type"] | null,
   devices: number,
-): GrantVerdict {
+): StandbyAssessment {
   const { loginsMax = Infinity, secondLogin } = server ?? {}
   if (secondLogin === "evicts" || finding === "single") return { singleGrant: true }
   if (devices + 1 > loginsMax) return { standbyRisk: "limit" }

@@ -21,7 +21,7 @@ export const FALL_BACK_AFTER_MS = 4_000
  */
 export const ASK_USER_AFTER_MS = 30_000
 
-export type Login = "shared" | "standby"
+export type LoginKind = "shared" | "standby"
 
 /**
  * Callers get the shared login's tokens in these states:
@@ -75,7 +75,7 @@ export interface SwitchFacts {
 
 export interface Decision {
   readonly state: SwitchState
-  readonly serves: Login
+  readonly serves: LoginKind
   /** True if the cluster is asked for a new token, although no caller may wait for one. */
   readonly refreshesShared: boolean
   /** True if the open demands go to the standby login. */
@@ -84,7 +84,7 @@ export interface Decision {
   readonly report: "active" | "ready" | "possible" | "needed" | null
 }
 
-const SERVES: Readonly<Record<SwitchState, Login>> = {
+const SERVES: Readonly<Record<SwitchState, LoginKind>> = {
   shared: "shared",
   leaving: "shared",
   stranded: "shared",
@@ -97,7 +97,7 @@ const SERVES: Readonly<Record<SwitchState, Login>> = {
  * @param served the login that callers got so far. It is all that the switch remembers, and all
  *   processes of a profile share it.
  */
-export function decide(served: Login, facts: SwitchFacts): Decision {
+export function decideLoginSwitch(served: LoginKind, facts: SwitchFacts): Decision {
   const state = served === "standby" && !mustReturn(facts) ? onStandby(facts) : onShared(facts)
   const serves = SERVES[state]
   const isBack = serves === "standby" && facts.cluster.state === "available"

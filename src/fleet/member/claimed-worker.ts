@@ -18,7 +18,7 @@ import {
 } from "../../core/refresh/types.ts"
 import type {
   RefreshWorker,
-  Judgement,
+  AttemptVerdict,
   RecordedAnswer,
   SendResult,
 } from "../../core/ports/refresh-worker.ts"
@@ -27,7 +27,7 @@ import type { RecordLog } from "./record-log.ts"
 import type { WorkerSlot, WorkerSlots } from "./worker-slots.ts"
 
 /** Returns the login that a key in a slot's journal belongs to. */
-export function loginIn({ parent }: AttemptKey): string {
+export function loginNameFromAttemptKey({ parent }: AttemptKey): string {
   return parent.slice(0, parent.indexOf(" "))
 }
 
@@ -135,7 +135,7 @@ export class ClaimedRefreshWorker implements RefreshWorker {
     this.#slot?.courier.intend(this.#prefix + parent, proposal)
   }
 
-  judge(key: AttemptKey, proposal: string): Judgement {
+  judge(key: AttemptKey, proposal: string): AttemptVerdict {
     const slot = this.#elsewhere.has(key.turn) ? null : this.#slotOfNewest()
     // Never report the attempt as unsent, because no journal here shows what another process did.
     if (slot === null) return { type: "judged", record: { type: "sending" } }

@@ -4,7 +4,7 @@
  */
 
 import { QuorateError } from "../../core/base/errors.ts"
-import { noClient } from "../../core/refresh/status/permissions.ts"
+import { clientNotConfiguredError } from "../../core/refresh/status/permissions.ts"
 import { previewTakeOver } from "../../core/refresh/status/takeover-risk.ts"
 import type { CommandTable } from "../../core/ports/commands.ts"
 import type { LoginRunner } from "../../member/login-runner.ts"
@@ -29,11 +29,11 @@ export function fleetCommands(options: FleetCommandOptions): CommandTable {
   return {
     configure: ({ clientSecret, settings }) => commands.configure(settings, clientSecret),
     login: async ({ login: tokens }) => {
-      if (stateMachine.state.provider === null) throw noClient()
+      if (stateMachine.state.provider === null) throw clientNotConfiguredError()
       return commands.login({ ...tokens, issuedAtMs: server.dateOf(tokens) })
     },
     logout: ({ heir: successor, refused }) =>
-      successor === undefined && refused !== true ? logout(false) : noDevices(),
+      successor === undefined && refused !== true ? logout(false) : rejectDeviceCommand(),
     revoke: () => revokeLogin({ ...options, logout: () => logout(true) }),
     "take-over": ({ preview }) => {
       const self = isElsewhere() ? "" : FLEET_MEMBER
@@ -43,18 +43,18 @@ export function fleetCommands(options: FleetCommandOptions): CommandTable {
     },
     // A program that wants to leave a ticket for others asks first whether it can.
     "leave-ticket": () => Promise.resolve(null),
-    admit: noDevices,
-    harden: noDevices,
-    leave: noDevices,
-    recover: noDevices,
-    remove: noDevices,
-    renounce: noDevices,
-    "witness-storage": noDevices,
+    admit: rejectDeviceCommand,
+    harden: rejectDeviceCommand,
+    leave: rejectDeviceCommand,
+    recover: rejectDeviceCommand,
+    remove: rejectDeviceCommand,
+    renounce: rejectDeviceCommand,
+    "witness-storage": rejectDeviceCommand,
   }
 }
 
 /** Rejects commands that only devices have. */
-export function noDevices(): Promise<never> {
+export function rejectDeviceCommand(): Promise<never> {
   const message = "a login in a store has no devices"
   return Promise.reject(
     new QuorateError("USAGE", "usage", message, {

@@ -5,11 +5,11 @@
 
 import { isDeepStrictEqual } from "node:util"
 
-import { genesis } from "../../core/refresh/state/apply.ts"
+import { initialClusterState } from "../../core/refresh/state/apply.ts"
 import { firstIdOf } from "../../core/refresh/state/members.ts"
 import type { ClusterState, MemberId } from "../../core/refresh/types.ts"
-import { RECORD_KEYS } from "../../io/crypto/fleet-key.ts"
-import type { Claim, FleetRecord } from "../../io/wire/fleet-record.ts"
+import { FLEET_KEY_NUMBER } from "../../io/crypto/fleet-key.ts"
+import type { SenderClaim, FleetRecord } from "../../io/wire/fleet-record.ts"
 
 /** The whole fleet is one member of its cluster, however many processes it has. */
 export const FLEET_MEMBER: MemberId = firstIdOf("fleet")
@@ -25,8 +25,13 @@ export function emptyRecord(name: string): FleetRecord {
     capability: "full",
     encryptionKey: new Uint8Array(KEY_BYTES),
   } as const
-  const keys = [{ number: RECORD_KEYS, wraps: [] }]
-  return { index: 0, life: null, claim: null, state: { ...genesis(name, [member]), keys } }
+  const keys = [{ number: FLEET_KEY_NUMBER, wraps: [] }]
+  return {
+    index: 0,
+    life: null,
+    claim: null,
+    state: { ...initialClusterState(name, [member]), keys },
+  }
 }
 
 /**
@@ -37,7 +42,7 @@ export function emptyRecord(name: string): FleetRecord {
  * comes back that knows the old login, with the same number and more refreshes. It would replace
  * the new login with the old one.
  */
-export function datedLogin(state: ClusterState, nowMs: number): ClusterState {
+export function withLoginTime(state: ClusterState, nowMs: number): ClusterState {
   return { ...state, incarnation: Math.max((state.incarnation ?? 0) + 1, nowMs) }
 }
 
@@ -47,10 +52,10 @@ export function datedLogin(state: ClusterState, nowMs: number): ClusterState {
  * the token. That process becomes the suspect, because the fleet's only member can't suspect
  * itself.
  */
-export function withSuspect(
+export function withSuspectedTokenUser(
   state: ClusterState,
-  before: Claim | null,
-  claimant: Pick<Claim, "run">,
+  before: SenderClaim | null,
+  claimant: Pick<SenderClaim, "run">,
 ): ClusterState {
   const isOther = before !== null && before.run !== claimant.run
   if (!isOther || state.provider?.settings.replayPolicy.type !== "reject") return state
@@ -62,7 +67,7 @@ export function withSuspect(
  * Compares the login, then the token pair, the refresh lock, and how far the refresh lock came. If
  * all are equal, the store's record wins.
  */
-export function knowsMore(one: FleetRecord, other: FleetRecord): boolean {
+export function isRecordAhead(one: FleetRecord, other: FleetRecord): boolean {
   const logins = [one.state.incarnation, other.state.incarnation] as const
   // Releases before 0.3.0 don't date logins.
   if (logins[0] !== undefined && logins[1] !== undefined && logins[0] !== logins[1]) {
@@ -84,7 +89,7 @@ function rankOf({ claim, state }: FleetRecord): readonly number[] {
  * Returns the state as it is stored. Of the audit log it keeps only the lines that the refresh
  * limit needs.
  */
-export function withFewerLines(state: ClusterState): ClusterState {
+export function withTrimmedAuditLog(state: ClusterState): ClusterState {
   const { lines, start } = state.ledger
   const gone = lines.slice(0, -LINES_KEPT)
   const hash = gone.at(-1)?.hash ?? start.hash
@@ -100,7 +105,7 @@ export function withFewerLines(state: ClusterState): ClusterState {
  * Returns `next`, but reuses the objects of `before` for all equal parts. Callers compare objects
  * to see what has changed.
  */
-export function sharing(before: ClusterState, next: ClusterState): ClusterState {
+export function reuseEqualParts(before: ClusterState, next: ClusterState): ClusterState {
   const names = Object.keys(next) as (keyof ClusterState)[]
   const same = names.filter((name) => isDeepStrictEqual(before[name], next[name]))
   return { ...next, ...Object.fromEntries(same.map((name) => [name, before[name]])) }

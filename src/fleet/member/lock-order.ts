@@ -4,7 +4,7 @@
  * back only delays a request. No process waits for a particular other one.
  */
 
-import { between, type Random } from "../../core/base/random.ts"
+import { randomBetween, type Random } from "../../core/base/random.ts"
 import type { QueueRank } from "../../core/refresh/planner/schedule.ts"
 import type { EntryOf, TokenPair } from "../../core/refresh/types.ts"
 import { pause } from "../../core/base/wait.ts"
@@ -22,7 +22,7 @@ const PARTS = 5
 const PAUSE_MS = { min: 200, max: 3_000 }
 
 /** What one process knows about competition from other processes, for all its logins. */
-export class LockOrder {
+export class LockContentionTracker {
   readonly #random: Random
   /** Grows while other processes are faster. A process that is alone never waits. */
   #pauseMs = 0
@@ -88,7 +88,7 @@ export class LockOrder {
    * processes would be closer together than a refresh takes.
    */
   #moment(): number {
-    const drawn = between(this.#random, 1 / PROCESSES_MAX, 1)
+    const drawn = randomBetween(this.#random, 1 / PROCESSES_MAX, 1)
     return 1 + Math.log(drawn) / Math.log(PROCESSES_MAX)
   }
 }
@@ -99,7 +99,7 @@ interface LoginOrderOptions extends Pick<FleetLoginOptions, "claimant" | "clock"
 }
 
 /** The rank of this process among the processes that share one login. */
-export class LoginOrder {
+export class LoginLockRank {
   readonly #options: LoginOrderOptions
   /** True if a caller waits for a newer token than the current one. */
   isAwaited = false

@@ -4,13 +4,13 @@
  * the refresh rules are the same as for every member.
  */
 
-import { attempt, isQuorateError, QuorateError } from "../../core/base/errors.ts"
+import { tryOrNull, isQuorateError, QuorateError } from "../../core/base/errors.ts"
 import { RESPONSE_TIMEOUT_MS } from "../../core/refresh/timings.ts"
 import type { TokenTarget } from "../../core/oauth/targets.ts"
 import type { ProviderSettings } from "../../core/oauth/types.ts"
 import type { QueueRank } from "../../core/refresh/planner/schedule.ts"
-import type { Instant, LogEntry, RefreshLock, Demand } from "../../core/refresh/types.ts"
-import type { Answer, Argument, CommandName } from "../../core/ports/commands.ts"
+import type { ClockReadings, LogEntry, RefreshLock, Demand } from "../../core/refresh/types.ts"
+import type { CommandReturnValue, CommandArgument, CommandName } from "../../core/ports/commands.ts"
 import type {
   ClusterStatus,
   Coordinator,
@@ -21,7 +21,7 @@ import type { StoreRecord } from "../../core/ports/fleet-store.ts"
 import type { TokenEndpoint } from "../../core/ports/token-endpoint.ts"
 import { type LoginOwner, LoginRunner } from "../../member/login-runner.ts"
 import { Proposals, type SharedLog } from "../../member/raft/proposals.ts"
-import { plannerOf } from "../../member/refresh/earliest.ts"
+import { createRefreshPlanner } from "../../member/refresh/earliest.ts"
 import { endpointOfCluster } from "../../member/refresh/send.ts"
 import { StateMachine } from "../../member/state/state-machine.ts"
 import type { StageInput } from "../../member/status-changes.ts"
@@ -29,11 +29,11 @@ import { ClaimedRefreshWorker } from "./claimed-worker.ts"
 import { fleetCommands } from "./commands.ts"
 import { OtherSenders } from "./other-senders.ts"
 import { FLEET_MEMBER } from "./compare-records.ts"
-import { ReadAgain } from "./read-again.ts"
-import { isOpen, RecordLog, type RecordLogHandlers } from "./record-log.ts"
+import { RecordRereadTimer } from "./read-again.ts"
+import { isClaimOutcomeUnknown, RecordLog, type RecordLogHandlers } from "./record-log.ts"
 import { fleetStatus, stageInputOf } from "./status.ts"
-import { pause, within } from "../../core/base/wait.ts"
-import { LoginOrder } from "./lock-order.ts"
+import { pause, withTimeoutOrNull } from "../../core/base/wait.ts"
+import { LoginLockRank } from "./lock-order.ts"
 import type { FleetLoginOptions } from "./types.ts"
 
 /**
@@ -59,9 +59,9 @@ export class FleetLogin implements Coordinator, LoginOwner {
   readonly #proposals: Proposals
   readonly #worker: ClaimedRefreshWorker
   readonly #elsewhere: OtherSenders
-  readonly #order: LoginOrder
+  readonly #order: LoginLockRank
   readonly #commands: ReturnType<typeof fleetCommands>
-  readonly #readAgain: ReadAgain
+  readonly #readAgain: RecordRereadTimer
   #sequence = 0
   #isAskingForLock = false
   #isReached = false
@@ -82,9 +82,9 @@ export class FleetLogin implements Coordinator, LoginOwner {
       stateMachine,
     }))
     const read = (): Promise<void> => this.#read()
-    const order = (this.#order = new LoginOrder({ ...options, log: record, read }))
+    const order = (this.#order = new LoginLockRank({ ...options, log: record, read }))
     this.#worker = new ClaimedRefreshWorker(options.slots, name, record, elsewhere)
-    this.#readAgain = new ReadAgain(clock, (why) => {
+    this.#readAgain = new RecordRereadTimer(clock, (why) => {
       // Another process gives notice of its refresh, and the notice is rarely lost. So this read
       // can wait until those of other logins are done.
       const look = async (): Promise<void> => void (this.#waitsForOther() && (await this.#read()))
@@ -109,7 +109,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
       courier: this.#worker,
       endpoint,
       owner: this,
-      planner: plannerOf(planning, stateMachine),
+      planner: createRefreshPlanner(planning, stateMachine),
       proposals,
       proposer,
       rank,
@@ -185,7 +185,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
    *   password for the store.
    */
   async start(): Promise<void> {
-    await within(this.#options.clock, START_MS, this.#read())
+    await withTimeoutOrNull(this.#options.clock, START_MS, this.#read())
     if (this.#log.isMissing) void this.#log.askOthers().then(() => this.#changed())
     if (isQuorateError(this.#trouble) && this.#trouble.kind !== "retryable") throw this.#trouble
     await this.#login.effectRunner.offerFoundPairs()
@@ -227,7 +227,10 @@ export class FleetLogin implements Coordinator, LoginOwner {
     return this.#stateMachine.clientSecret()
   }
 
-  run<C extends CommandName>(command: C, argument: Argument<C>): Promise<Answer<C>> {
+  run<C extends CommandName>(
+    command: C,
+    argument: CommandArgument<C>,
+  ): Promise<CommandReturnValue<C>> {
     return this.#commands[command](argument)
   }
 
@@ -279,7 +282,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
   get isBusy(): boolean {
     const { claim } = this.#log
     const { state } = this.#stateMachine
-    const isUnderWay = claim !== null && isOpen(claim, state)
+    const isUnderWay = claim !== null && isClaimOutcomeUnknown(claim, state)
     const isOver = this.#hasStopped || this.#worker.isUnsent
     return isUnderWay && !isOver && !this.#elsewhere.has(claim.turn)
   }
@@ -308,7 +311,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
     while (this.isBusy && clock.nowMs() < untilMs) await pause(clock, 20)
     // If the store has forgotten the login, this process may be the last one that knows it.
     const knowsLogin = !this.#hasStopped && this.#stateMachine.state.pair !== null
-    if (knowsLogin) await within(clock, LAST_READ_MS, this.#read())
+    if (knowsLogin) await withTimeoutOrNull(clock, LAST_READ_MS, this.#read())
     this.#stop()
     this.#login.close()
   }
@@ -340,7 +343,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
     if (this.#hasStopped) this.#worker.leave()
   }
 
-  now(): Instant {
+  now(): ClockReadings {
     return this.#options.server.instant(false)
   }
 
@@ -434,7 +437,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
     const { claimant, lastResort, server } = this.#options
     const isInDoubt = this.#stateMachine.state.turn?.doubt != null
     // This reads the journal, which may be closed or broken. A status must not fail.
-    const isHolder = isInDoubt && this.#isReached && attempt(() => this.hasEachRequest) === true
+    const isHolder = isInDoubt && this.#isReached && tryOrNull(() => this.hasEachRequest) === true
     return {
       at: this.now(),
       courier: this.#worker.kind,

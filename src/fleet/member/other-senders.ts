@@ -6,9 +6,9 @@
 import { UNKNOWN_SENDS } from "../../core/refresh/planner/resend-rules.ts"
 import { REQUEST_LIFE_MS } from "../../core/refresh/timings.ts"
 import type { RefreshLock, LockNumber } from "../../core/refresh/types.ts"
-import type { Claim } from "../../io/wire/fleet-record.ts"
+import type { SenderClaim } from "../../io/wire/fleet-record.ts"
 import type { FleetParts } from "./types.ts"
-import { isOpen, type RecordLog } from "./record-log.ts"
+import { isClaimOutcomeUnknown, type RecordLog } from "./record-log.ts"
 import type { StateMachine } from "../../member/state/state-machine.ts"
 
 interface OtherSendersOptions extends Pick<FleetParts, "claimant" | "slots" | "clock" | "server"> {
@@ -44,7 +44,7 @@ export class OtherSenders {
     const { claim } = log
     if (claim === null || this.#isOurs(claim)) return -Infinity
     if (claim.turn === lock.number && (lock.doubt?.sends ?? 0) > UNKNOWN_SENDS) return Infinity
-    if (!isOpen(claim, { ...stateMachine.state, turn: lock })) return -Infinity
+    if (!isClaimOutcomeUnknown(claim, { ...stateMachine.state, turn: lock })) return -Infinity
     // The process sends again, and its server may be out of reach for hours.
     if (lock.doubt !== null) return Infinity
     const name = `${claim.turn}.${claim.attempt}`
@@ -59,7 +59,7 @@ export class OtherSenders {
    * Returns true if this process has the claim's journal. Either the claim is its own, or an ended
    * run has left the journal on this machine.
    */
-  #isOurs({ run, spool }: Claim): boolean {
+  #isOurs({ run, spool }: SenderClaim): boolean {
     const { claimant, slots } = this.#options
     return spool === null ? run === claimant.run : slots.has(spool)
   }

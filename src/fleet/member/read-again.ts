@@ -18,7 +18,7 @@ const PAUSE_MS = { away: 100, waiting: 1_000, doubtful: 60_000, max: 3_000 }
  */
 type ReadReason = "now" | "away" | "waiting" | "doubtful"
 
-export class ReadAgain {
+export class RecordRereadTimer {
   readonly #clock: Clock
   readonly #read: (why: ReadReason) => void
   #pauseMs = 0

@@ -8,13 +8,13 @@
  */
 
 import { QuorateError } from "../../core/base/errors.ts"
-import { pause, within } from "../../core/base/wait.ts"
+import { pause, withTimeoutOrNull } from "../../core/base/wait.ts"
 import type { ProposalEnd } from "../../core/raft/types.ts"
-import { loggedSends, UNKNOWN_SENDS } from "../../core/refresh/planner/resend-rules.ts"
+import { encodeSendCount, UNKNOWN_SENDS } from "../../core/refresh/planner/resend-rules.ts"
 import type { ApplyResult, ClusterState, EntryOf, LogEntry } from "../../core/refresh/types.ts"
 import type { StoreRecord } from "../../core/ports/fleet-store.ts"
 import {
-  type Claim,
+  type SenderClaim,
   decodeFleetRecord,
   encodeFleetRecord,
   type FleetRecord,
@@ -22,17 +22,17 @@ import {
 import type { StateMachine } from "../../member/state/state-machine.ts"
 import type { FleetLoginOptions } from "./types.ts"
 import {
-  datedLogin,
+  withLoginTime,
   emptyRecord,
-  knowsMore,
-  sharing,
-  withFewerLines,
-  withSuspect,
+  isRecordAhead,
+  reuseEqualParts,
+  withTrimmedAuditLog,
+  withSuspectedTokenUser,
 } from "./compare-records.ts"
-import { currentLife, LOST_PREFIX } from "./store-life.ts"
+import { readStoreRunId, LOST_RECORD_RUN_ID_PREFIX } from "./store-life.ts"
 
 /** What identifies this process in a claim. */
-export type Claimant = Pick<Claim, "host" | "run">
+export type Claimant = Pick<SenderClaim, "host" | "run">
 
 interface RecordLogOptions extends Pick<
   FleetLoginOptions,
@@ -98,7 +98,7 @@ export class RecordLog {
     options.stateMachine.replaceState(this.#record.state)
   }
 
-  get claim(): Claim | null {
+  get claim(): SenderClaim | null {
     return this.#record.claim
   }
 
@@ -109,7 +109,7 @@ export class RecordLog {
 
   /** True if the store had forgotten the record's refresh lock, and perhaps a later one. */
   get isPutBack(): boolean {
-    return this.#record.life?.startsWith(LOST_PREFIX) === true
+    return this.#record.life?.startsWith(LOST_RECORD_RUN_ID_PREFIX) === true
   }
 
   /** True if the store has no record of this login, and this process knows none either. */
@@ -128,7 +128,7 @@ export class RecordLog {
     this.isAskingOthers = true
     const untilMs = clock.nowMs() + PUT_BACK_MS
     const asked = store.notify(name).catch((error: unknown) => this.#handlers.failed(error))
-    await within(clock, PUT_BACK_MS, asked)
+    await withTimeoutOrNull(clock, PUT_BACK_MS, asked)
     while (this.isMissing && clock.nowMs() < untilMs) await pause(clock, 20)
     this.isAskingOthers = false
   }
@@ -197,7 +197,7 @@ export class RecordLog {
       const securing = this.#afterLastWork(async () => ({
         refusal: await this.#secure(lock, attempt),
       }))
-      const secured = await within(this.#options.clock, SECURE_MS, securing)
+      const secured = await withTimeoutOrNull(this.#options.clock, SECURE_MS, securing)
       return secured === null ? "store_unsecured" : secured.refusal
     } catch {
       return "store_unreachable"
@@ -241,7 +241,8 @@ export class RecordLog {
       // If the journal is here, it has shown that the claimed attempt is over, or wasn't sent.
       const { spool } = claim
       const isHere = spool === null ? claim.run === run : spool === this.#options.spool()
-      if (!isHere && (claim.attempt !== attempt - 1 || isOpen(claim, state))) return false
+      if (!isHere && (claim.attempt !== attempt - 1 || isClaimOutcomeUnknown(claim, state)))
+        return false
       const next = {
         ...this.#record,
         index: this.#record.index + 1,
@@ -252,7 +253,7 @@ export class RecordLog {
     }
   }
 
-  #newClaim(lock: number, attempt: number): Claim {
+  #newClaim(lock: number, attempt: number): SenderClaim {
     const { claimant, server, spool } = this.#options
     return { ...claimant, spool: spool(), turn: lock, attempt, atMs: server.nowMs() }
   }
@@ -261,7 +262,7 @@ export class RecordLog {
   async #lifeWhenLockAllowed(): Promise<string | null> {
     const { clock } = this.#options
     for (;;) {
-      const { fromMs, life } = await currentLife(this.#options, this.#record.life)
+      const { fromMs, life } = await readStoreRunId(this.#options, this.#record.life)
       if (fromMs <= clock.nowMs() || this.#closed) return life
       await pause(clock, fromMs - clock.nowMs())
       await this.read()
@@ -295,8 +296,8 @@ export class RecordLog {
     const preview = this.#options.stateMachine.preview(id, index, entry)
     const { text, verdict } = preview
     const state = isLogin
-      ? datedLogin(preview.state, nowMs)
-      : withSuspect(preview.state, before.claim, this.#options.claimant)
+      ? withLoginTime(preview.state, nowMs)
+      : withSuspectedTokenUser(preview.state, before.claim, this.#options.claimant)
     // This process may only know an old state, and another process may have gone on.
     if (verdict.type === "ignored" && !isFresh) return this.#readAgain()
     if (verdict.type === "ignored") return this.#reportApplied(id, entry, verdict)
@@ -305,7 +306,7 @@ export class RecordLog {
       index,
       life: isLock || isLogin ? life : before.life,
       claim,
-      state: withFewerLines(state),
+      state: withTrimmedAuditLog(state),
     }
     try {
       // Other processes are always notified when a refresh lock ends, and rarely when it starts.
@@ -352,9 +353,9 @@ export class RecordLog {
       const known = this.#record
       if (revision === this.#revision && revision !== null) return this.#handlers.reached()
       const theirs = stored === null ? emptyRecord(name) : this.#open(stored.bytes)
-      if (!knowsMore(known, theirs)) {
+      if (!isRecordAhead(known, theirs)) {
         const before = known.state
-        const state = sharing(before, theirs.state)
+        const state = reuseEqualParts(before, theirs.state)
         this.#revision = revision
         this.#record = { ...theirs, state }
         stateMachine.replaceState(state)
@@ -371,9 +372,9 @@ export class RecordLog {
       // user decides.
       const lost =
         stored === null || known.state.turn?.doubt != null
-          ? `${LOST_PREFIX} ${this.#options.claimant.run}.${index}`
+          ? `${LOST_RECORD_RUN_ID_PREFIX} ${this.#options.claimant.run}.${index}`
           : theirs.life
-      const life = lost?.startsWith(LOST_PREFIX) === true ? lost : known.life
+      const life = lost?.startsWith(LOST_RECORD_RUN_ID_PREFIX) === true ? lost : known.life
       if (await this.#swap({ ...known, index, life }, true)) {
         this.#handlers.putBack()
         return this.#handlers.reached()
@@ -408,9 +409,9 @@ export class RecordLog {
 }
 
 /** Returns true while the outcome of the newest attempt is unknown. */
-export function isOpen(claim: Claim, { turn: lock }: ClusterState): boolean {
+export function isClaimOutcomeUnknown(claim: SenderClaim, { turn: lock }: ClusterState): boolean {
   if (lock === null || lock.number !== claim.turn) return false
   if (lock.doubt === null) return true
   const { sends } = lock.doubt
-  return sends !== UNKNOWN_SENDS && sends < loggedSends(claim.attempt)
+  return sends !== UNKNOWN_SENDS && sends < encodeSendCount(claim.attempt)
 }

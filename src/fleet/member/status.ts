@@ -7,7 +7,7 @@ import { isQuorateError } from "../../core/base/errors.ts"
 import type { LastResort } from "../../core/refresh/planner/resend-rules.ts"
 import type { ClusterStatus, CurrentToken } from "../../core/ports/coordinator.ts"
 import type { RefreshWorker } from "../../core/ports/refresh-worker.ts"
-import { loginStage, loginStatus, type LoginView, resendMs } from "../../member/status.ts"
+import { loginStage, loginStatus, type LoginView, inDoubtResendAtMs } from "../../member/status.ts"
 import type { StageInput, StageSince } from "../../member/status-changes.ts"
 import { FLEET_MEMBER } from "./compare-records.ts"
 
@@ -54,7 +54,7 @@ export function fleetStatus(
   const { failures, provider, turn: lock } = stateMachine.state
   const isWanted = planner.needsRefresh || failures > 0
   const usualMs = isWanted ? (planner.heldUntil(at) ?? planner.nextWakeAt) : null
-  const nextMs = lock?.doubt == null ? usualMs : resendMs(view, () => true, lastResort)
+  const nextMs = lock?.doubt == null ? usualMs : inDoubtResendAtMs(view, () => true, lastResort)
   const login = loginStatus(view, since, token, provider?.settings ?? null, nextMs)
   return {
     ...login,

@@ -19,7 +19,7 @@ const WAIT_MS = 15_000
 /** The name of the record in the store that notes the signs. No login has this name. */
 const SIGNS_RECORD = "signs"
 /** A life that starts with this marks a record that was missing. No store reports such a life. */
-export const LOST_PREFIX = "lost"
+export const LOST_RECORD_RUN_ID_PREFIX = "lost"
 
 type StoreLifeOptions = Pick<FleetParts, "engine" | "clock" | "lives">
 
@@ -29,7 +29,7 @@ type StoreLifeOptions = Pick<FleetParts, "engine" | "clock" | "lives">
  *
  * @param recordedLife the life noted in the login's record.
  */
-export async function currentLife(
+export async function readStoreRunId(
   options: StoreLifeOptions,
   recordedLife: string | null,
 ): Promise<{ readonly life: string | null; readonly fromMs: number }> {
@@ -39,7 +39,7 @@ export async function currentLife(
   const [life, signs = null] = await Promise.all([store.life(), store.signs?.(noted)])
   const isSame = recordedLife === null || recordedLife === life
   // The record was missing, and perhaps a refresh lock was lost with it.
-  if (recordedLife?.startsWith(LOST_PREFIX) === true)
+  if (recordedLife?.startsWith(LOST_RECORD_RUN_ID_PREFIX) === true)
     return { life, fromMs: fromMs(options, recordedLife) }
   if (signs === null) return { life, fromMs: isSame ? -Infinity : fromMs(options, String(life)) }
   return { life, fromMs: signs.text === noted ? -Infinity : await waitUntilMs(options, isSame) }

@@ -1,12 +1,12 @@
 /** The options of a fleet's login. */
 
-import type { AtRest, Crypto } from "../../core/ports/crypto.ts"
+import type { AtRestCipher, Crypto } from "../../core/ports/crypto.ts"
 import type { FleetStore } from "../../core/ports/fleet-store.ts"
 import type { FleetSettings } from "../../io/wire/options/fleet.ts"
 import type { MemberContext, MemberOptions } from "../../member/types.ts"
 import type { Claimant } from "./record-log.ts"
 import type { WorkerSlots } from "./worker-slots.ts"
-import type { LockOrder } from "./lock-order.ts"
+import type { LockContentionTracker } from "./lock-order.ts"
 
 /** What all logins of a process share. */
 export interface FleetParts extends Pick<
@@ -23,12 +23,12 @@ export interface FleetParts extends Pick<
 > {
   readonly engine: FleetStore
   readonly lastResort: FleetSettings["lastResort"]
-  readonly records: AtRest
-  /** See `withinRecord` of `io/crypto/fleet-key.ts`. */
+  readonly records: AtRestCipher
+  /** See `withPlaintextKeyring` of `io/crypto/fleet-key.ts`. */
   readonly crypto: Crypto
   readonly claimant: Claimant
   readonly slots: WorkerSlots
-  readonly lockOrder: LockOrder
+  readonly lockOrder: LockContentionTracker
   readonly endpoint: MemberOptions["endpoint"]
   /**
    * When this process first saw each life of the store, on the monotonic clock. The entry with

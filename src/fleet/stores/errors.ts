@@ -4,8 +4,8 @@
  */
 
 import {
-  codeOf,
-  inLine,
+  errorCodeOrNull,
+  sanitizeLine,
   QuorateError,
   quote,
   storeError,
@@ -30,8 +30,10 @@ export function unreachableError(label: string, error: unknown): QuorateError {
  * Returns true if the store's certificate isn't trusted. Another attempt would meet the same
  * certificate.
  */
-export function isUntrusted(error: unknown): boolean {
-  return /^(?:CERT_|DEPTH_ZERO_|ERR_TLS_|SELF_SIGNED_|UNABLE_TO_)/.test(codeOf(error) ?? "")
+export function isUntrustedCertificateError(error: unknown): boolean {
+  return /^(?:CERT_|DEPTH_ZERO_|ERR_TLS_|SELF_SIGNED_|UNABLE_TO_)/.test(
+    errorCodeOrNull(error) ?? "",
+  )
 }
 
 /** Makes the error for a store that answers, but rejects the request. */
@@ -55,7 +57,8 @@ export function missingPackageError(name: string, store: string, error: unknown)
   // The error code of `import` and `require`, and the text that Vite puts in place of a missing
   // package.
   const isMissing =
-    codeOf(error)?.endsWith("MODULE_NOT_FOUND") || messageOf(error).startsWith("Could not resolve ")
+    errorCodeOrNull(error)?.endsWith("MODULE_NOT_FOUND") ||
+    messageOf(error).startsWith("Could not resolve ")
   if (!isMissing) return error
   return invalidOption(`${store} needs the package ${name}`, `run: npm install ${name}`)
 }
@@ -63,7 +66,7 @@ export function missingPackageError(name: string, store: string, error: unknown)
 /** Returns null if the store answers, but doesn't reveal this to anyone or to this user. */
 export function nullIfWithheld<T>(asking: Promise<T>): Promise<T | null> {
   return asking.catch((error: unknown) => {
-    if (codeOf(error) === "STORE_UNUSABLE") return null
+    if (errorCodeOrNull(error) === "STORE_UNUSABLE") return null
     throw error
   })
 }
@@ -75,6 +78,8 @@ export function nullIfWithheld<T>(asking: Promise<T>): Promise<T | null> {
 export function messageOf(error: unknown): string {
   const first: unknown = error instanceof AggregateError ? error.errors[0] : error
   const text =
-    first instanceof Error ? first.message || (codeOf(first) ?? first.name) : quote(String(first))
-  return inLine(text.slice(0, MESSAGE_MAX))
+    first instanceof Error
+      ? first.message || (errorCodeOrNull(first) ?? first.name)
+      : quote(String(first))
+  return sanitizeLine(text.slice(0, MESSAGE_MAX))
 }

@@ -7,9 +7,9 @@ import type * as Http from "node:http"
 import type { Agent, ClientRequest, IncomingMessage } from "node:http"
 import type * as Https from "node:https"
 
-import { answerTo, bodyWithin } from "../../io/http/answer.ts"
+import { waitForResponse, readBodyWithLimit } from "../../io/http/answer.ts"
 import { NoAnswerError } from "./retry.ts"
-import { type StoreUrl, tlsOf } from "./store-url.ts"
+import { type StoreUrl, readStoreTlsOptions } from "./store-url.ts"
 
 const BYTES_MAX = 4_194_304
 /**
@@ -37,7 +37,7 @@ export const UNAUTHENTICATED = 16
  * Stands for a rejection that has no gRPC code. The gateway itself rejects a client certificate
  * with a common name, in plain text.
  */
-export const CERTIFICATE_WITH_NAME = 100
+export const COMMON_NAME_REJECTED_CODE = 100
 
 interface SentRequest {
   readonly request: ClientRequest
@@ -54,7 +54,7 @@ export class EtcdGateway {
   /** @param urls the members of one cluster. The first URL has the user and password. */
   constructor(urls: readonly StoreUrl[]) {
     // Reports an unreadable file at once.
-    urls.filter(({ secure }) => secure).forEach(tlsOf)
+    urls.filter(({ secure }) => secure).forEach(readStoreTlsOptions)
     this.#urls = urls
     this.#agents = urls.map((url) => {
       const { Agent } = httpFor(url)
@@ -127,7 +127,7 @@ export class EtcdGateway {
     const request = httpFor(url).request({
       // Read for each request, because certificates are renewed. The agent opens another connection
       // if they have changed.
-      ...(url.secure && tlsOf(url)),
+      ...(url.secure && readStoreTlsOptions(url)),
       agent: this.#agents[this.#memberIndex],
       host: url.host,
       port: url.port ?? 2379,
@@ -135,7 +135,7 @@ export class EtcdGateway {
       method: "POST",
       headers: { "content-type": "application/json", ...headers },
     })
-    const answer = answerTo(request)
+    const answer = waitForResponse(request)
     // A caller that waits for a token keeps the process alive. A connection doesn't.
     request.once("socket", (socket) => socket.unref())
     request.end(JSON.stringify(body))
@@ -161,7 +161,7 @@ function httpFor({ secure }: StoreUrl): typeof Http | typeof Https {
 /** @throws EtcdRefusal */
 function parseAnswer({ statusCode = 0 }: IncomingMessage, text: string): Json {
   if (statusCode === 400 && !text.startsWith("{"))
-    throw new EtcdRefusal(CERTIFICATE_WITH_NAME, text)
+    throw new EtcdRefusal(COMMON_NAME_REJECTED_CODE, text)
   const answer = JSON.parse(text) as Json
   const inner = (answer["error"] ?? null) as Json | string | null
   if (statusCode === 200 && inner === null) return answer
@@ -177,7 +177,7 @@ function parseAnswer({ statusCode = 0 }: IncomingMessage, text: string): Json {
 async function answerWithin(forMs: number, { answer, request }: SentRequest): Promise<Json> {
   request.setTimeout(forMs, () => request.destroy(new NoAnswerError(forMs)))
   const incoming = await answer
-  return parseAnswer(incoming, String(await bodyWithin(incoming, BYTES_MAX)))
+  return parseAnswer(incoming, String(await readBodyWithLimit(incoming, BYTES_MAX)))
 }
 
 async function eachLine(incoming: IncomingMessage, take: (line: string) => void): Promise<void> {

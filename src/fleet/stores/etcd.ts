@@ -7,22 +7,22 @@
 import { randomBytes } from "node:crypto"
 
 import type {
-  Changed,
+  RecordChangeListener,
   FleetStore,
   StoreFinding,
   StoreRecord,
-  StoreSigns,
+  DataLossIndicators,
 } from "../../core/ports/fleet-store.ts"
 import { nullIfWithheld, invalidOption } from "./errors.ts"
 import {
   EtcdGateway,
   EtcdRefusal,
   type Json,
-  CERTIFICATE_WITH_NAME,
+  COMMON_NAME_REJECTED_CODE,
   UNAUTHENTICATED,
 } from "./etcd-gateway.ts"
 import { etcdFindings } from "./etcd-findings.ts"
-import { labelOf, readStoreUrl, SCHEMES } from "./store-url.ts"
+import { storeDisplayName, readStoreUrl, SCHEMES } from "./store-url.ts"
 import { Store } from "./store.ts"
 import type { ChangeConnection } from "./subscription.ts"
 
@@ -54,7 +54,7 @@ const HINTS: Readonly<Record<number, string>> = {
   3: "check the user and password in the URL",
   8: "etcd is full: run etcdctl compact, defrag and alarm disarm",
   16: "check the user and password in the URL",
-  [CERTIFICATE_WITH_NAME]:
+  [COMMON_NAME_REJECTED_CODE]:
     "if etcd has users, it rejects client certificates with a common name: use one without",
 }
 /**
@@ -68,7 +68,7 @@ export function etcdFleetStore(store: string, options: EtcdFleetStoreOptions = {
     .split(",")
     .map((text) => (text.includes("://") ? text.trim() : scheme + text.trim()))
     .map((text) => readStoreUrl(text, "etcd", SCHEMES.etcd))
-  const label = urls.map((url) => labelOf("etcd", url)).join(", ")
+  const label = urls.map((url) => storeDisplayName("etcd", url)).join(", ")
   const isAnonymous = urls.every(
     ({ params, username }) => username === undefined && !params.has("cert"),
   )
@@ -162,7 +162,7 @@ class EtcdFleetStore extends Store implements FleetStore {
    * the revision by a number that only grows. A restored snapshot has the writes but no log, so the
    * number is smaller. A directory that was copied back starts another term, as each election does.
    */
-  async signs(noted: string | null): Promise<StoreSigns | null> {
+  async signs(noted: string | null): Promise<DataLossIndicators | null> {
     const status = await nullIfWithheld(this.#ask("maintenance/status", {}))
     if (status === null) return null
     const { header, raftIndex } = status
@@ -209,7 +209,7 @@ class EtcdFleetStore extends Store implements FleetStore {
     return this.callWithRetries((forMs) => this.#gateway.call(path, body, forMs))
   }
 
-  async #listen(tell: Changed): Promise<ChangeConnection> {
+  async #listen(tell: RecordChangeListener): Promise<ChangeConnection> {
     const first = `${this.#prefix}/change/`
     // The end of the range is the first key that no longer starts with `first`. "0" follows "/".
     const range = { key: base64(first), range_end: base64(`${this.#prefix}/change0`) }

@@ -90,7 +90,9 @@ interface Poll {
 }
 
 /** Polls the records that this process has used recently. */
-export function pollUsed(readAnnounced: (names: readonly string[]) => Promise<Announced>): Poll {
+export function pollRecentlyUsedRecords(
+  readAnnounced: (names: readonly string[]) => Promise<Announced>,
+): Poll {
   // By name: the last announced revision that this process knows, and when it used the record.
   const uses = new Map<string, { announced: string | null; atMs: number }>()
   let tell: ((name: string) => void) | null = null

@@ -15,7 +15,7 @@ import type { Client as ClientOfPg, ClientConfig } from "pg"
 import { oldPackageError } from "../../core/base/errors.ts"
 import { invalidOption, missingPackageError } from "./errors.ts"
 import { withDeadline } from "./retry.ts"
-import { labelOf, readStoreUrl, SCHEMES } from "./store-url.ts"
+import { storeDisplayName, readStoreUrl, SCHEMES } from "./store-url.ts"
 
 export type Row = Readonly<Record<string, unknown>>
 
@@ -137,7 +137,7 @@ export function postgresAccess(store: string | PostgresPool, option: string): Po
   const url = readStoreUrl(store, option, SCHEMES.postgres)
   let opening: Promise<PostgresPool & { end(): Promise<void> }> | null = null
   return {
-    label: labelOf("PostgreSQL", url),
+    label: storeDisplayName("PostgreSQL", url),
     pool: () => (opening ??= openPool(store)),
     async close() {
       const opened = opening

@@ -8,7 +8,7 @@ import { invalidOption } from "./errors.ts"
 /** The prefix must be short, because PostgreSQL truncates names of more than 63 bytes. */
 const PREFIX = /^[a-z_][a-z0-9_]{0,39}$/
 
-export interface Table {
+export interface TableStatements {
   readonly channel: string
   /** Users who may not create tables ask their administrator to run this. */
   readonly definition: string
@@ -39,7 +39,7 @@ const SELECT_DURABLY = `
 /** A write may arrive twice. The notice is sent in the same transaction. */
 const SELECT_AND_NOTIFY = `${SELECT_DURABLY}, CASE WHEN told = revision THEN pg_notify($5, name) END FROM written`
 
-export function tableOf(prefix: string): Table {
+export function buildTableStatements(prefix: string): TableStatements {
   if (!PREFIX.test(prefix)) {
     throw invalidOption(
       "prefix becomes the name of a table: use up to 40 lower-case letters, digits and _",
@@ -86,4 +86,5 @@ export function tableOf(prefix: string): Table {
  * Returns the timeline to which the database writes. It changes when a backup is restored or a
  * standby is promoted.
  */
-export const READ_LIFE = "SELECT substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8) AS life"
+export const READ_TIMELINE_SQL =
+  "SELECT substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8) AS life"

@@ -5,16 +5,16 @@
 
 import { randomBytes } from "node:crypto"
 
-import { codeOf } from "../../core/base/errors.ts"
+import { errorCodeOrNull } from "../../core/base/errors.ts"
 import type {
-  Changed,
+  RecordChangeListener,
   FleetStore,
   StoreFinding,
   StoreRecord,
-  StoreSigns,
+  DataLossIndicators,
 } from "../../core/ports/fleet-store.ts"
 import { nullIfWithheld, refusalError } from "./errors.ts"
-import { listen, type Listening, NOTIFY, pollUsed } from "./postgres-listen.ts"
+import { listen, type Listening, NOTIFY, pollRecentlyUsedRecords } from "./postgres-listen.ts"
 import {
   type QueryResult,
   runQuery,
@@ -23,7 +23,7 @@ import {
   type PostgresPool,
 } from "./postgres-pool.ts"
 import { postgresFindings, READ_SETTINGS } from "./postgres-findings.ts"
-import { READ_LIFE, type Table, tableOf } from "./postgres-table.ts"
+import { READ_TIMELINE_SQL, type TableStatements, buildTableStatements } from "./postgres-table.ts"
 import { Store } from "./store.ts"
 import type { ChangeConnection } from "./subscription.ts"
 
@@ -60,24 +60,24 @@ export function postgresFleetStore(
   store: string | PostgresPool,
   options: PostgresFleetStoreOptions = {},
 ): FleetStore {
-  const table = tableOf(options.prefix ?? "quorate")
+  const table = buildTableStatements(options.prefix ?? "quorate")
   const access = postgresAccess(store, "postgres")
   const direct = options.listen === undefined ? access : postgresAccess(options.listen, "listen")
   return new PostgresFleetStore(table, access, direct)
 }
 
 class PostgresFleetStore extends Store implements FleetStore {
-  readonly #table: Table
+  readonly #table: TableStatements
   readonly #access: PostgresAccess
   readonly #direct: PostgresAccess
-  readonly #poll = pollUsed((names) => this.#readAnnounced(names))
+  readonly #poll = pollRecentlyUsedRecords((names) => this.#readAnnounced(names))
   /**
    * Revisions whose commit the server has confirmed without a warning. Every synchronous standby
    * has them.
    */
   readonly #safeRevisions = new Set<string>()
 
-  constructor(table: Table, access: PostgresAccess, direct: PostgresAccess) {
+  constructor(table: TableStatements, access: PostgresAccess, direct: PostgresAccess) {
     super({
       label: access.label,
       authority: "sslrootcert",
@@ -87,7 +87,7 @@ class PostgresFleetStore extends Store implements FleetStore {
       hintFor: (error) =>
         error instanceof Error && error.message.endsWith("no encryption")
           ? "add ?sslmode=verify-full to the URL"
-          : HINTS[codeOf(error) ?? ""],
+          : HINTS[errorCodeOrNull(error) ?? ""],
       listen: (tell) => this.#listen(tell),
       maySleep: true,
     })
@@ -139,11 +139,11 @@ class PostgresFleetStore extends Store implements FleetStore {
   }
 
   async life(): Promise<string | null> {
-    const life = (await nullIfWithheld(this.#ask(READ_LIFE, [])))?.rows[0]?.["life"]
+    const life = (await nullIfWithheld(this.#ask(READ_TIMELINE_SQL, [])))?.rows[0]?.["life"]
     return typeof life === "string" ? life : null
   }
 
-  async signs(noted: string | null): Promise<StoreSigns | null> {
+  async signs(noted: string | null): Promise<DataLossIndicators | null> {
     const told = await nullIfWithheld(this.#ask(this.#table.signs, []))
     const { copy, run, whole } = told?.rows[0] ?? {}
     if (typeof copy !== "string") return null
@@ -173,7 +173,7 @@ class PostgresFleetStore extends Store implements FleetStore {
     const pool = await this.#access.pool()
     const query = (): Promise<QueryResult> => runQuery(pool, { text, values }, forMs, this.closed)
     const answer = await query().catch(async (error: unknown) => {
-      if (codeOf(error) !== "42P01") throw error
+      if (errorCodeOrNull(error) !== "42P01") throw error
       await this.#create(pool, forMs)
       return query()
     })
@@ -188,7 +188,7 @@ class PostgresFleetStore extends Store implements FleetStore {
     try {
       await runQuery(pool, { text: definition }, forMs, this.closed)
     } catch (error) {
-      const code = codeOf(error)
+      const code = errorCodeOrNull(error)
       // Another process was faster. The code is 23505 if both started at the same time.
       if (code === "42P07" || code === "23505") return
       if (code !== "42501") throw error
@@ -201,7 +201,7 @@ class PostgresFleetStore extends Store implements FleetStore {
     return listen(await this.#direct.pool(), this.#table.channel, this.closed, tell)
   }
 
-  async #listen(tell: Changed): Promise<ChangeConnection> {
+  async #listen(tell: RecordChangeListener): Promise<ChangeConnection> {
     const changed = (name: string): void => tell(name, null)
     const line = await this.#hear(changed)
     if (line.hasNotices) return line
@@ -218,5 +218,5 @@ class PostgresFleetStore extends Store implements FleetStore {
 function isTemporary(error: unknown): boolean {
   // Errors of the database have a severity. Errors of the connection have none.
   const isRefusal = error instanceof Error && "severity" in error
-  return !isRefusal || TEMPORARY_ERRORS.test(codeOf(error) ?? "")
+  return !isRefusal || TEMPORARY_ERRORS.test(errorCodeOrNull(error) ?? "")
 }

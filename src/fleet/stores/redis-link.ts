@@ -6,10 +6,16 @@
 
 import type { Redis as RedisOfIoredis } from "ioredis"
 
-import { codeOf, oldPackageError } from "../../core/base/errors.ts"
+import { errorCodeOrNull, oldPackageError } from "../../core/base/errors.ts"
 import { invalidOption, missingPackageError } from "./errors.ts"
-import { inRotation, readSentinelUrl, type SentinelUrl } from "./redis-sentinel.ts"
-import { labelOf, readStoreUrl, SCHEMES, SENTINEL_EXAMPLE, tlsOf } from "./store-url.ts"
+import { roundRobinConnector, readSentinelUrl, type SentinelUrl } from "./redis-sentinel.ts"
+import {
+  storeDisplayName,
+  readStoreUrl,
+  SCHEMES,
+  SENTINEL_EXAMPLE,
+  readStoreTlsOptions,
+} from "./store-url.ts"
 
 export interface RedisLink {
   call(command: string, ...args: readonly string[]): Promise<unknown>
@@ -109,13 +115,13 @@ export function dialerOfUrl(text: string): RedisDialer {
   const db = databaseIn(params.get("db") ?? (url.protocol === "unix:" ? "" : url.path.slice(1)))
   // Reports an unreadable file at once. Each connection reads the files again, because certificates
   // are renewed.
-  tlsOf(url)
+  readStoreTlsOptions(url)
   const settings = { ...path, db, username, password }
   return {
-    label: labelOf("Redis", url),
+    label: storeDisplayName("Redis", url),
     async dial(node) {
       // Each node of a cluster has a certificate for its own name.
-      const tls = secure && { tls: tlsOf({ ...url, host: node?.host ?? host }) }
+      const tls = secure && { tls: readStoreTlsOptions({ ...url, host: node?.host ?? host }) }
       return openIoredis({ ...settings, ...tls, ...NO_RECONNECT, ...node })
     },
   }
@@ -134,11 +140,11 @@ function dialerOfSentinels({ database, name, label, redis, sentinels }: Sentinel
   }
   const readTls = (): object => {
     // The certificate is for the node that the Sentinels name, not for a host in the URL.
-    const { servername: _, ...tls } = tlsOf(redis)
+    const { servername: _, ...tls } = readStoreTlsOptions(redis)
     return secure ? { tls, sentinelTLS: tls } : {}
   }
   readTls()
-  const dial = inRotation(sentinels, async (inOrder) =>
+  const dial = roundRobinConnector(sentinels, async (inOrder) =>
     openIoredis({ ...settings, ...readTls(), ...NO_RECONNECT, sentinels: inOrder }),
   )
   return { label, dial }
@@ -181,7 +187,9 @@ export function dialerOfClient(client: RedisClient): RedisDialer {
   if ("call" in client && typeof client.duplicate === "function") {
     const { sentinels } = (client as { readonly options?: SentinelOptions }).options ?? {}
     if (sentinels?.length) {
-      const dial = inRotation(sentinels, (inOrder) => ioredisCopy(client, { sentinels: inOrder }))
+      const dial = roundRobinConnector(sentinels, (inOrder) =>
+        ioredisCopy(client, { sentinels: inOrder }),
+      )
       return { label: "Redis", dial }
     }
     return { label: "Redis", dial: (node) => ioredisCopy(client, node ?? {}) }
@@ -300,12 +308,12 @@ async function nodeRedisCopy(client: NodeRedisClient, node: RedisNode | null): P
  * Redis 6.2 the code of a script's error is in the middle of the text.
  */
 export function replyCode(error: unknown): string | null {
-  if (!(error instanceof Error) || codeOf(error) !== null) return null
+  if (!(error instanceof Error) || errorCodeOrNull(error) !== null) return null
   return /^(?:.*@user_script.* -)?([A-Z]{2,}) /.exec(error.message)?.[1] ?? null
 }
 
 /** Returns the node that a cluster names in its rejection, or null if there is none. */
-export function nodeIn(error: unknown): RedisNode | null {
+export function redirectNodeFromError(error: unknown): RedisNode | null {
   const text = error instanceof Error ? error.message : ""
   const [, host, port] = /^(?:MOVED|ASK) \d+ \??(.*):(\d+)$/.exec(text) ?? []
   return port === undefined ? null : { ...(host && { host }), port: Number(port) }

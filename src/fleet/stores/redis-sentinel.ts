@@ -5,7 +5,13 @@
 
 import { quote, storeError } from "../../core/base/errors.ts"
 import { invalidOption, refusalError, messageOf } from "./errors.ts"
-import { labelOf, readStoreUrl, SCHEMES, SENTINEL_EXAMPLE, type StoreUrl } from "./store-url.ts"
+import {
+  storeDisplayName,
+  readStoreUrl,
+  SCHEMES,
+  SENTINEL_EXAMPLE,
+  type StoreUrl,
+} from "./store-url.ts"
 
 interface SentinelAddress {
   readonly host: string
@@ -43,7 +49,7 @@ export function readSentinelUrl(text: string): SentinelUrl | null {
   if (name === "")
     throw invalidOption("redis doesn't name the primary of its Sentinels", SENTINEL_EXAMPLE)
   return {
-    label: `Redis ${quote(name)} of ${urls.map((url) => labelOf("Sentinel", url)).join(", ")}`,
+    label: `Redis ${quote(name)} of ${urls.map((url) => storeDisplayName("Sentinel", url)).join(", ")}`,
     redis,
     sentinels: urls.map(({ host, port }) => ({ host, port: port ?? SENTINEL_PORT })),
     name,
@@ -59,7 +65,7 @@ export function readSentinelUrl(text: string): SentinelUrl | null {
  * seconds for that Sentinel before it asks the next one, but an attempt of ours ends sooner. If
  * each attempt began with the first Sentinel, none would ever reach the others.
  */
-export function inRotation<A, L>(
+export function roundRobinConnector<A, L>(
   sentinels: readonly A[],
   connect: (sentinels: readonly A[]) => Promise<L>,
 ): () => Promise<L> {

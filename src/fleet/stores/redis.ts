@@ -7,11 +7,11 @@
 import { randomBytes } from "node:crypto"
 
 import type {
-  Changed,
+  RecordChangeListener,
   FleetStore,
   StoreFinding,
   StoreRecord,
-  StoreSigns,
+  DataLossIndicators,
 } from "../../core/ports/fleet-store.ts"
 import { nullIfWithheld, invalidOption } from "./errors.ts"
 import { redisConnection, type UseRedis } from "./redis-connection.ts"
@@ -22,7 +22,7 @@ import {
   type RedisDialer,
   type RedisLink,
   type RedisNode,
-  nodeIn,
+  redirectNodeFromError,
   replyCode,
 } from "./redis-link.ts"
 import { redisFindings } from "./redis-findings.ts"
@@ -226,7 +226,7 @@ class RedisFleetStore extends Store implements FleetStore {
   }
 
   /** Each restart counts as a new life, because Redis may have lost its last second. */
-  async signs(noted: string | null): Promise<StoreSigns | null> {
+  async signs(noted: string | null): Promise<DataLossIndicators | null> {
     const run = await this.life()
     return run === null ? null : { run, text: run, isNew: run !== noted }
   }
@@ -279,11 +279,11 @@ class RedisFleetStore extends Store implements FleetStore {
 
   /** If a redirect names no host, it means the host that answered. */
   #nodeIn(error: unknown): RedisNode | null {
-    const node = nodeIn(error)
+    const node = redirectNodeFromError(error)
     return node && { ...this.#node, ...node }
   }
 
-  async #listen(tell: Changed): Promise<ChangeConnection> {
+  async #listen(tell: RecordChangeListener): Promise<ChangeConnection> {
     const hear = (text: string): void => {
       const [, revision = "", record = "", name] = /^(\S+) (\S*) ([^]*)$/.exec(text) ?? []
       if (name !== undefined) tell(name, record === "" ? null : recordOf(revision, record))

@@ -6,7 +6,7 @@
 import { readFileSync } from "node:fs"
 import type { ConnectionOptions } from "node:tls"
 
-import { codeOf } from "../../core/base/errors.ts"
+import { errorCodeOrNull } from "../../core/base/errors.ts"
 import { invalidOption } from "./errors.ts"
 
 /** The schemes of each store's URL. The value is true if the scheme uses TLS. */
@@ -108,7 +108,7 @@ function decoded(text: string, option: string): string {
 }
 
 /** Returns for example `Redis at db.example:6379`. */
-export function labelOf(store: string, { host, path, port, protocol }: StoreUrl): string {
+export function storeDisplayName(store: string, { host, path, port, protocol }: StoreUrl): string {
   if (protocol === "unix:") return `${store} at ${path}`
   const name = host.includes(":") ? `[${host}]` : host
   return `${store} at ${port === undefined ? name : `${name}:${port}`}`
@@ -118,7 +118,7 @@ export function labelOf(store: string, { host, path, port, protocol }: StoreUrl)
  * Reads the files named by `cacert`, `cert` and `key`. The command-line clients of Redis and etcd
  * use the same names. Invalid certificates are rejected, whatever the environment says.
  */
-export function tlsOf({ host, params }: StoreUrl): ConnectionOptions {
+export function readStoreTlsOptions({ host, params }: StoreUrl): ConnectionOptions {
   const files = { ca: params.get("cacert"), cert: params.get("cert"), key: params.get("key") }
   const named = Object.entries(files).flatMap(([name, path]) =>
     path === null ? [] : [[name, readNamedFile(path)] as const],
@@ -135,6 +135,8 @@ function readNamedFile(path: string): string {
   try {
     return readFileSync(path, "utf8")
   } catch (error) {
-    throw invalidOption(`can't read ${path}, which the store's URL names (${codeOf(error)})`)
+    throw invalidOption(
+      `can't read ${path}, which the store's URL names (${errorCodeOrNull(error)})`,
+    )
   }
 }

@@ -4,8 +4,8 @@
  */
 
 import { isQuorateError } from "../../core/base/errors.ts"
-import type { Changed } from "../../core/ports/fleet-store.ts"
-import { isUntrusted, refusalError, unreachableError } from "./errors.ts"
+import type { RecordChangeListener } from "../../core/ports/fleet-store.ts"
+import { isUntrustedCertificateError, refusalError, unreachableError } from "./errors.ts"
 import { retry } from "./retry.ts"
 import { Subscription, type SubscriptionOptions } from "./subscription.ts"
 
@@ -38,7 +38,7 @@ export class Store {
     this.#subscription = new Subscription(options, this.closed)
   }
 
-  watch(changed: Changed, again: () => void): () => void {
+  watch(changed: RecordChangeListener, again: () => void): () => void {
     return this.#subscription.watch(changed, again)
   }
 
@@ -46,14 +46,14 @@ export class Store {
   async callWithRetries<T>(attempt: (forMs: number) => Promise<T>): Promise<T> {
     const { authority, hintFor, mayRetry, label } = this.#options
     const mayPass = (error: unknown): boolean =>
-      !isQuorateError(error) && !isUntrusted(error) && mayRetry(error)
+      !isQuorateError(error) && !isUntrustedCertificateError(error) && mayRetry(error)
     try {
       const answer = await retry(attempt, this.closed, mayPass)
       this.#subscription.storeAnswered()
       return answer
     } catch (error) {
       if (isQuorateError(error)) throw error
-      const hint = isUntrusted(error)
+      const hint = isUntrustedCertificateError(error)
         ? `add its CA certificate to the URL: ?${authority}=/path/of/ca.pem`
         : hintFor(error)
       throw hint === undefined && mayRetry(error)

@@ -4,7 +4,7 @@
  * at rest.
  */
 
-import type { Changed, StoreRecord } from "../../core/ports/fleet-store.ts"
+import type { RecordChangeListener, StoreRecord } from "../../core/ports/fleet-store.ts"
 import { retryPauseMs } from "../../core/base/random.ts"
 import { withDeadline } from "./retry.ts"
 
@@ -37,7 +37,7 @@ export interface ChangeConnection {
 
 export interface SubscriptionOptions {
   /** Resolves when every later change will be reported. */
-  readonly listen: (tell: Changed) => Promise<ChangeConnection>
+  readonly listen: (tell: RecordChangeListener) => Promise<ChangeConnection>
   /**
    * True if the store may close idle connections. A new connection would wake the store, at its
    * owner's expense, so the next use subscribes again.
@@ -46,7 +46,7 @@ export interface SubscriptionOptions {
 }
 
 interface Watcher {
-  readonly changed: Changed
+  readonly changed: RecordChangeListener
   readonly readAgain: () => void
 }
 
@@ -70,7 +70,7 @@ export class Subscription {
     closed.addEventListener("abort", () => this.#end())
   }
 
-  watch(changed: Changed, readAgain: () => void): () => void {
+  watch(changed: RecordChangeListener, readAgain: () => void): () => void {
     const watcher = { changed, readAgain }
     this.#watchers.add(watcher)
     void this.#begin()

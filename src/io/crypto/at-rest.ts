@@ -3,7 +3,7 @@
  * `io/machine/keys/profile-key.ts` decides where the key is kept.
  */
 
-import type { AtRest } from "../../core/ports/crypto.ts"
+import type { AtRestCipher } from "../../core/ports/crypto.ts"
 import { aeadOpen, aeadSeal, concat, KEY_BYTES, keyUnusable, utf8 } from "./aead.ts"
 
 /** The first two bytes of an encrypted file: version 1, and algorithm 1 (AES-256-GCM). */
@@ -16,7 +16,7 @@ const HEADER: Uint8Array = Uint8Array.of(1, 1)
  *
  * @throws QuorateError `KEY_UNUSABLE` unless the key has 32 bytes.
  */
-export function atRest(key: Uint8Array): AtRest {
+export function atRest(key: Uint8Array): AtRestCipher {
   if (key.length !== KEY_BYTES)
     throw keyUnusable(`the profile's key has ${key.length} bytes, not 32`)
   const own = key.slice()

@@ -7,15 +7,15 @@
 
 import { hkdfSync } from "node:crypto"
 
-import type { AtRest, Crypto, Identity, Keyring } from "../../core/ports/crypto.ts"
-import { algorithmFor, hasRefreshParameters } from "../../core/ports/crypto.ts"
+import type { AtRestCipher, Crypto, Identity, Keyring } from "../../core/ports/crypto.ts"
+import { refreshTokenAlgorithm, hasRefreshParameters } from "../../core/ports/crypto.ts"
 import { KEY_BYTES, keyUnusable } from "./aead.ts"
 import { atRest } from "./at-rest.ts"
 import { identityFrom } from "./identity.ts"
 
 export interface FleetKeys {
   /** Encrypts a record. The context is the record's name. */
-  readonly records: AtRest
+  readonly records: AtRestCipher
   readonly identity: Identity
 }
 
@@ -79,7 +79,7 @@ function firstThatWorks<T, R>(list: readonly T[], work: (one: T) => R): R {
  * Returns `crypto` with a keyring that encrypts nothing. A fleet's record is encrypted as a whole,
  * so the tokens in it need no keys of their own.
  */
-export function withinRecord(crypto: Crypto): Crypto {
+export function withPlaintextKeyring(crypto: Crypto): Crypto {
   return { ...crypto, keyring: () => WITHIN_RECORD }
 }
 
@@ -88,21 +88,21 @@ const ALGORITHM = "record"
  * The key number that is written into a fleet's entries. There is no real key with this number,
  * because the record is encrypted as a whole.
  */
-export const RECORD_KEYS = 1
+export const FLEET_KEY_NUMBER = 1
 
 const WITHIN_RECORD: Keyring = {
   add: () => {},
-  has: (number) => number === RECORD_KEYS,
+  has: (number) => number === FLEET_KEY_NUMBER,
   wrap: () => {
     throw keyUnusable("a fleet doesn't share keys with devices")
   },
   seal: (plain, _, withRefreshParameters = false) => ({
-    algorithm: algorithmFor(ALGORITHM, withRefreshParameters),
-    key: RECORD_KEYS,
+    algorithm: refreshTokenAlgorithm(ALGORITHM, withRefreshParameters),
+    key: FLEET_KEY_NUMBER,
     bytes: plain.slice(),
   }),
   open: (encrypted) => {
-    if (encrypted.algorithm === algorithmFor(ALGORITHM, hasRefreshParameters(encrypted)))
+    if (encrypted.algorithm === refreshTokenAlgorithm(ALGORITHM, hasRefreshParameters(encrypted)))
       return encrypted.bytes
     throw keyUnusable("a fleet's record has a format that this version doesn't know")
   },

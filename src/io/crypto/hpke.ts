@@ -10,7 +10,7 @@ import { createHmac, createSecretKey, generateKeyPairSync, type KeyObject } from
 
 import { invariant } from "../../core/base/assert.ts"
 import { concat, decrypt, encrypt, KEY_BYTES, utf8 } from "./aead.ts"
-import { agree, publicBytes } from "./keys.ts"
+import { x25519SharedSecret, publicBytes } from "./keys.ts"
 
 /** The result of a {@link Sender}: the encapsulated key, then ciphertext and tag. */
 export interface Encapsulated {
@@ -51,10 +51,14 @@ export interface Sender {
 export function hpkeSender(recipient: Uint8Array, info: Uint8Array): Sender | null {
   if (recipient.length !== KEY_BYTES) return null
   const ephemeral = generateKeyPairSync("x25519")
-  const dh = agree(ephemeral.privateKey, recipient)
+  const dh = x25519SharedSecret(ephemeral.privateKey, recipient)
   if (dh === null) return null
   const enc = publicBytes(ephemeral.publicKey)
-  const { key, nonce } = schedule(HPKE_SUITE, extractAndExpand(dh, concat(enc, recipient)), info)
+  const { key, nonce } = hpkeKeySchedule(
+    HPKE_SUITE,
+    extractAndExpand(dh, concat(enc, recipient)),
+    info,
+  )
   let isUsed = false
   return {
     enc,
@@ -78,10 +82,10 @@ export function hpkeOpen(
   sealed: Encapsulated,
 ): Uint8Array | null {
   if (sealed.enc.length !== KEY_BYTES) return null
-  const dh = agree(recipient, sealed.enc)
+  const dh = x25519SharedSecret(recipient, sealed.enc)
   if (dh === null) return null
   const shared = extractAndExpand(dh, concat(sealed.enc, publicBytes(recipient)))
-  const { key, nonce } = schedule(HPKE_SUITE, shared, info)
+  const { key, nonce } = hpkeKeySchedule(HPKE_SUITE, shared, info)
   return decrypt(key, nonce, sealed.ciphertext)
 }
 
@@ -96,7 +100,7 @@ function extractAndExpand(dh: Uint8Array, context: Uint8Array): Uint8Array {
  *
  * @param shared the secret from the suite's KEM.
  */
-export function schedule(
+export function hpkeKeySchedule(
   suite: Uint8Array,
   shared: Uint8Array,
   info: Uint8Array,

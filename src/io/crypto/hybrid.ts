@@ -6,11 +6,11 @@
  */
 
 import { hkdfSync } from "node:crypto"
-import { loadPart } from "../../core/base/late.ts"
-import { HYBRID } from "../../core/refresh/state/token-keys.ts"
+import { awaitLazyImport } from "../../core/base/late.ts"
+import { HYBRID_WRAP_TAG } from "../../core/refresh/state/token-keys.ts"
 import { concat, decrypt, encrypt, KEY_BYTES, keyUnusable } from "./aead.ts"
-import { schedule, X_WING_SUITE } from "./hpke.ts"
-import { info, sealerTo } from "./sealed-to.ts"
+import { hpkeKeySchedule, X_WING_SUITE } from "./hpke.ts"
+import { hpkeInfo, sealerTo } from "./sealed-to.ts"
 import type * as XWing from "./x-wing.ts"
 
 const ENC_BYTES = 1_120
@@ -36,7 +36,7 @@ export interface HybridOpener {
 export function hybridOpener(signingSeed: Uint8Array): HybridOpener {
   let pair: XWing.Decapsulator | null = null
   const load = async (): Promise<Uint8Array> => {
-    library ??= await loadPart(import("./x-wing.ts"))
+    library ??= await awaitLazyImport(import("./x-wing.ts"))
     const seed = hkdfSync("sha256", signingSeed, "", "quorate hybrid key", KEY_BYTES)
     pair = library.decapsulator(new Uint8Array(seed))
     return pair.publicKey
@@ -60,7 +60,7 @@ export function hybridOpener(signingSeed: Uint8Array): HybridOpener {
 }
 
 function decrypted(secret: Uint8Array, sealed: Uint8Array, context: string): Uint8Array | null {
-  const { key, nonce } = schedule(X_WING_SUITE, secret, info(context))
+  const { key, nonce } = hpkeKeySchedule(X_WING_SUITE, secret, hpkeInfo(context))
   return decrypt(key, nonce, sealed)
 }
 
@@ -71,7 +71,7 @@ function decrypted(secret: Uint8Array, sealed: Uint8Array, context: string): Uin
  *
  * @throws QuorateError `KEY_UNUSABLE` if `recipient` is not a valid public key.
  */
-export function sealToEither(
+export function sealToX25519OrHybrid(
   recipient: Uint8Array,
   plain: Uint8Array,
   context: string,
@@ -79,6 +79,6 @@ export function sealToEither(
   if (recipient.length === KEY_BYTES) return sealerTo(recipient, context)(plain)
   const encapsulated = library?.encapsulate(recipient) ?? null
   if (encapsulated === null) throw keyUnusable("a member's hybrid key is invalid")
-  const { key, nonce } = schedule(X_WING_SUITE, encapsulated.secret, info(context))
-  return concat(Uint8Array.of(HYBRID), encapsulated.enc, encrypt(key, nonce, plain))
+  const { key, nonce } = hpkeKeySchedule(X_WING_SUITE, encapsulated.secret, hpkeInfo(context))
+  return concat(Uint8Array.of(HYBRID_WRAP_TAG), encapsulated.enc, encrypt(key, nonce, plain))
 }

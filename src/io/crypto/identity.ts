@@ -7,8 +7,8 @@
 
 import { randomBytes, sign } from "node:crypto"
 import { invariant } from "../../core/base/assert.ts"
-import { HYBRID } from "../../core/refresh/state/token-keys.ts"
-import type { AtRest, Identity } from "../../core/ports/crypto.ts"
+import { HYBRID_WRAP_TAG } from "../../core/refresh/state/token-keys.ts"
+import type { AtRestCipher, Identity } from "../../core/ports/crypto.ts"
 import { concat, KEY_BYTES, keyUnusable } from "./aead.ts"
 import { hybridOpener } from "./hybrid.ts"
 import { privateKey, publicBytes } from "./keys.ts"
@@ -24,7 +24,7 @@ const SECRET_BYTES: number = 2 * KEY_BYTES
  * Makes a new identity. Also returns its encrypted form, which is the content of the file
  * `identity`.
  */
-export function createIdentity(atRest: AtRest): {
+export function createIdentity(atRest: AtRestCipher): {
   readonly identity: Identity
   readonly sealed: Uint8Array
 } {
@@ -38,7 +38,7 @@ export function createIdentity(atRest: AtRest): {
  *
  * @throws QuorateError `KEY_UNUSABLE` if `atRest` has another key.
  */
-export function openIdentity(sealed: Uint8Array, atRest: AtRest): Identity {
+export function openIdentity(sealed: Uint8Array, atRest: AtRestCipher): Identity {
   const plain = atRest.open(sealed, CONTEXT)
   if (plain[0] !== FORMAT || plain.length !== 1 + SECRET_BYTES)
     throw keyUnusable("the encrypted identity has a format that this version doesn't know")
@@ -62,6 +62,8 @@ export function identityFrom(secret: Uint8Array): Identity {
     sign: (message) => new Uint8Array(sign(null, message, signing)),
     hybridKey: () => hybrid.key(),
     open: (sealed, context) =>
-      sealed[0] === HYBRID ? hybrid.open(sealed, context) : openSealed(opening, sealed, context),
+      sealed[0] === HYBRID_WRAP_TAG
+        ? hybrid.open(sealed, context)
+        : openSealed(opening, sealed, context),
   }
 }

@@ -8,14 +8,14 @@ import { timingSafeEqual } from "node:crypto"
 
 import { invariant } from "../../core/base/assert.ts"
 import {
-  algorithmFor,
+  refreshTokenAlgorithm,
   type EncryptionContext,
   hasRefreshParameters,
   type KeyPurpose,
   type Keyring,
 } from "../../core/ports/crypto.ts"
 import { aeadOpen, aeadSeal, concat, KEY_BYTES, keyUnusable, utf8 } from "./aead.ts"
-import { sealToEither } from "./hybrid.ts"
+import { sealToX25519OrHybrid } from "./hybrid.ts"
 
 /** AES-256-GCM with a numbered key of the cluster. The bytes are nonce, ciphertext and tag. */
 const ALGORITHM = "A256GCM"
@@ -55,7 +55,7 @@ export function keyring(): Keyring {
         purpose === "both"
           ? concat(keyOf(number, "access"), keyOf(number, "refresh"))
           : keyOf(number, purpose)
-      return sealToEither(publicKey, wrapped, context)
+      return sealToX25519OrHybrid(publicKey, wrapped, context)
     },
     seal: (plain, context, withRefreshParameters = false) => {
       const own = keys[keyPurpose(context)]
@@ -63,13 +63,13 @@ export function keyring(): Keyring {
       const key = own.get(number)
       if (key === undefined)
         throw keyUnusable(`this device has no key to encrypt a token (${context.purpose})`)
-      const algorithm = algorithmFor(ALGORITHM, withRefreshParameters)
+      const algorithm = refreshTokenAlgorithm(ALGORITHM, withRefreshParameters)
       const bytes = aeadSeal(key, plain, tokenPlace(algorithm, number, context))
       return { algorithm, key: number, bytes }
     },
     open: (encrypted, context) => {
       const { algorithm } = encrypted
-      if (algorithm !== algorithmFor(ALGORITHM, hasRefreshParameters(encrypted)))
+      if (algorithm !== refreshTokenAlgorithm(ALGORITHM, hasRefreshParameters(encrypted)))
         throw keyUnusable(
           `an encrypted token (${context.purpose}) has an algorithm that this version doesn't know`,
         )

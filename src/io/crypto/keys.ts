@@ -44,7 +44,7 @@ export function publicBytes(key: KeyObject): Uint8Array {
  * Returns the X25519 shared secret. Returns null for a public key that would make the secret
  * predictable (RFC 7748 §6.1, RFC 9180 §7.1.4).
  */
-export function agree(own: KeyObject, theirs: Uint8Array): Uint8Array | null {
+export function x25519SharedSecret(own: KeyObject, theirs: Uint8Array): Uint8Array | null {
   try {
     const secret = diffieHellman({ privateKey: own, publicKey: publicKey("X25519", theirs) })
     return timingSafeEqual(secret, new Uint8Array(KEY_BYTES)) ? null : new Uint8Array(secret)

@@ -8,8 +8,8 @@ import { hash, type KeyObject, verify as verifySignature } from "node:crypto"
 import { base58btc } from "multiformats/bases/base58"
 
 import { equalBytes } from "../../core/base/bytes.ts"
-import { attempt, usageError } from "../../core/base/errors.ts"
-import { setNewest } from "../../core/base/newest.ts"
+import { tryOrNull, usageError } from "../../core/base/errors.ts"
+import { setInBoundedMap } from "../../core/base/newest.ts"
 import { concat, KEY_BYTES } from "./aead.ts"
 import { publicKey } from "./keys.ts"
 
@@ -62,7 +62,7 @@ function verifier(memberKey: string): KeyObject {
   const keyInCache = verifiers.get(memberKey)
   if (keyInCache !== undefined) return keyInCache
   const created = publicKey("Ed25519", publicKeyOf(memberKey))
-  setNewest(verifiers, memberKey, created, VERIFIERS_MAX)
+  setInBoundedMap(verifiers, memberKey, created, VERIFIERS_MAX)
   return created
 }
 
@@ -72,5 +72,5 @@ function verifier(memberKey: string): KeyObject {
  */
 export function verify(memberKey: string, message: Uint8Array, signature: Uint8Array): boolean {
   if (signature.length !== SIGNATURE_BYTES) return false
-  return attempt(() => verifySignature(null, message, verifier(memberKey), signature)) ?? false
+  return tryOrNull(() => verifySignature(null, message, verifier(memberKey), signature)) ?? false
 }

@@ -6,7 +6,7 @@
 import { createHmac, hash, randomBytes } from "node:crypto"
 
 import type { Crypto } from "../../core/ports/crypto.ts"
-import { sealToEither } from "./hybrid.ts"
+import { sealToX25519OrHybrid } from "./hybrid.ts"
 import { keyring } from "./keyring.ts"
 import { verify } from "./member-key.ts"
 import { sealerTo } from "./sealed-to.ts"
@@ -22,7 +22,7 @@ const DIGEST_CHARACTERS = 22
 /** This object has no state, because `keyring()` returns a new keyring each time. */
 export const nodeCrypto: Crypto = {
   randomBytes: (length) => new Uint8Array(randomBytes(length)),
-  sealTo: sealToEither,
+  sealTo: sealToX25519OrHybrid,
   sealerTo,
   verify,
   digest: (data) => hash("sha256", data, "base64url").slice(0, DIGEST_CHARACTERS),

@@ -25,7 +25,7 @@ export function sealerTo(
   recipient: Uint8Array,
   context: string,
 ): (plain: Uint8Array) => Uint8Array {
-  const sender = hpkeSender(recipient, info(context))
+  const sender = hpkeSender(recipient, hpkeInfo(context))
   if (sender === null) throw keyUnusable("a member's encryption key is invalid")
   return (plain) => concat(Uint8Array.of(X25519_A256GCM), sender.enc, sender.seal(plain))
 }
@@ -41,12 +41,12 @@ export function openSealed(own: KeyObject, sealed: Uint8Array, context: string):
     throw keyUnusable(`"${context}" has a format that this version doesn't know`)
   const enc = sealed.subarray(1, 1 + KEY_BYTES)
   const ciphertext = sealed.subarray(1 + KEY_BYTES)
-  const plain = hpkeOpen(own, info(context), { enc, ciphertext })
+  const plain = hpkeOpen(own, hpkeInfo(context), { enc, ciphertext })
   if (plain === null) throw keyUnusable(`"${context}" was encrypted for another profile`)
   return plain
 }
 
 /** Binds a message to its context, so that it can't be decrypted for another purpose. */
-export function info(context: string): Uint8Array {
+export function hpkeInfo(context: string): Uint8Array {
   return utf8(`quorate seal-to\0${context}`)
 }

@@ -11,7 +11,7 @@ import { hash, randomInt } from "node:crypto"
 
 import type * as Opaque from "@serenity-kit/opaque"
 
-import { attempt } from "../../core/base/errors.ts"
+import { tryOrNull } from "../../core/base/errors.ts"
 import { badTicket, packIp4, unpackIp4 } from "./ticket.ts"
 
 export interface ShortCode {
@@ -149,7 +149,7 @@ export async function answerGuess(
     identifiers,
     keyStretching: KEY_STRETCHING,
   })
-  const login = attempt(() =>
+  const login = tryOrNull(() =>
     server.startLogin({
       serverSetup,
       registrationRecord,
@@ -162,7 +162,7 @@ export async function answerGuess(
   const { loginResponse: answer, serverLoginState } = login
   const proves = (proof: string): boolean => {
     const finish = { serverLoginState, finishLoginRequest: proof, identifiers }
-    return attempt(() => server.finishLogin(finish)) !== null
+    return tryOrNull(() => server.finishLogin(finish)) !== null
   }
   return { answer, proves }
 }
@@ -182,7 +182,7 @@ export async function startGuess(secret: number, ends: ConnectionKeys): Promise<
   const password = String(secret)
   const { clientLoginState, startLoginRequest } = client.startLogin({ password })
   const proof = (loginResponse: string): string | null => {
-    const finished = attempt(() =>
+    const finished = tryOrNull(() =>
       client.finishLogin({
         clientLoginState,
         loginResponse,

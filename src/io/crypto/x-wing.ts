@@ -9,9 +9,9 @@ import { randomBytes } from "node:crypto"
 import { sha3_256, shake256 } from "@noble/hashes/sha3.js"
 import { ml_kem768 } from "@noble/post-quantum/ml-kem.js"
 
-import { attempt } from "../../core/base/errors.ts"
+import { tryOrNull } from "../../core/base/errors.ts"
 import { concat, KEY_BYTES, utf8 } from "./aead.ts"
-import { agree, privateKey, publicBytes } from "./keys.ts"
+import { x25519SharedSecret, privateKey, publicBytes } from "./keys.ts"
 
 const LABEL = utf8("\\.//^\\")
 const { publicKey: ML_KEM_KEY_BYTES = 0, cipherText: ML_KEM_ENC_BYTES = 0 } = ml_kem768.lengths
@@ -43,7 +43,7 @@ export function decapsulator(seed: Uint8Array): Decapsulator {
     decapsulate: (enc) => {
       if (enc.length !== ML_KEM_ENC_BYTES + KEY_BYTES) return null
       const ephemeral = enc.subarray(ML_KEM_ENC_BYTES)
-      const dh = agree(x25519, ephemeral)
+      const dh = x25519SharedSecret(x25519, ephemeral)
       if (dh === null) return null
       const inner = ml_kem768.decapsulate(enc.subarray(0, ML_KEM_ENC_BYTES), mlKem.secretKey)
       return combined(inner, dh, ephemeral, x25519Key)
@@ -62,10 +62,10 @@ export function encapsulate(
 ): SharedSecret | null {
   const x25519Key = recipient.subarray(ML_KEM_KEY_BYTES)
   const own = privateKey("X25519", coins.subarray(KEY_BYTES))
-  const dh = x25519Key.length === KEY_BYTES ? agree(own, x25519Key) : null
+  const dh = x25519Key.length === KEY_BYTES ? x25519SharedSecret(own, x25519Key) : null
   const mlKemKey = recipient.subarray(0, ML_KEM_KEY_BYTES)
   // Fails for a key whose numbers are out of range (FIPS 203 §7.2).
-  const inner = attempt(() => ml_kem768.encapsulate(mlKemKey, coins.subarray(0, KEY_BYTES)))
+  const inner = tryOrNull(() => ml_kem768.encapsulate(mlKemKey, coins.subarray(0, KEY_BYTES)))
   if (dh === null || inner === null) return null
   const ephemeral = publicBytes(own)
   return {

@@ -21,8 +21,8 @@ import {
   writeSync,
 } from "node:fs"
 
-import { codeOf } from "../../core/base/errors.ts"
-import { makeNameDurable, removeDraft, replaceFile, sync } from "./name-draft.ts"
+import { errorCodeOrNull } from "../../core/base/errors.ts"
+import { fsyncParentDirectory, removeDraft, replaceFile, fsyncPath } from "./name-draft.ts"
 import { decodeFile, encodeFile, type TextEncoding } from "./text-encoding.ts"
 
 /**
@@ -58,12 +58,12 @@ export function changeFile(
     if (decodeFile(readFileSync(path), encoding).text !== before) return false
     replaceFile(draft, path)
   } catch (error) {
-    if (!IRREPLACEABLE.has(codeOf(error))) throw error
+    if (!IRREPLACEABLE.has(errorCodeOrNull(error))) throw error
     return overwrite(path, before, after, encoding)
   } finally {
     removeDraft(draft)
   }
-  makeNameDurable(path)
+  fsyncParentDirectory(path)
   return true
 }
 
@@ -90,7 +90,7 @@ function writeDraft(path: string, { gid, mode, uid }: Stats, text: Uint8Array): 
   writeFileSync(draft, text, { mode: 0o600, flag: hasList ? "w" : "wx" })
   // Sync the file in a separate step. `quorate/file` also runs in Node 18, which ignores the option
   // `flush` of `writeFileSync`.
-  sync(draft, "r+")
+  fsyncPath(draft, "r+")
   if (isPosix && !hasList) chownSync(draft, uid, gid)
   chmodSync(draft, mode)
 }
@@ -134,5 +134,5 @@ export function writeDurably(path: string, content: string | Uint8Array): void {
     throw error
   }
   replaceFile(draft, path)
-  makeNameDurable(path)
+  fsyncParentDirectory(path)
 }

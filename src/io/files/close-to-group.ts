@@ -11,7 +11,7 @@ import { join } from "node:path"
  * to the login. The modes are changed by path, without opening the files: closing a file would
  * release this process's locks on it.
  */
-export function closeToGroup(directory: string): void {
+export function removeGroupAccess(directory: string): void {
   if (process.getuid === undefined) return
   const close = (path: string): void => {
     // SQLite may have removed one of its files in the meantime.

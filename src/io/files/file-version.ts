@@ -2,10 +2,10 @@
 
 import { statSync } from "node:fs"
 
-import { attempt } from "../../core/base/errors.ts"
+import { tryOrNull } from "../../core/base/errors.ts"
 
 /** Returns a text that changes whenever one of the files does, and when one appears or goes. */
 export function fileVersion(...paths: readonly string[]): string {
-  const stats = paths.map((path) => attempt(() => statSync(path)))
+  const stats = paths.map((path) => tryOrNull(() => statSync(path)))
   return stats.map((stat) => stat && `${stat.ino} ${stat.mtimeMs} ${stat.size}`).join()
 }

@@ -6,7 +6,7 @@
 import { closeSync, constants, fstatSync, lstatSync, openSync, watch } from "node:fs"
 import { basename, dirname } from "node:path"
 
-import { attempt, codeOf } from "../../core/base/errors.ts"
+import { tryOrNull, errorCodeOrNull } from "../../core/base/errors.ts"
 import { decodeText } from "../../core/oauth/text.ts"
 import { readWithin } from "./read-within.ts"
 
@@ -27,7 +27,7 @@ const SETTLED_MS = 50
  * Returns null if there is no file, and "unreadable" if it is too long, not a regular file, or not
  * accessible.
  */
-export function readFollowed(path: string): FollowedFile | "unreadable" | null {
+export function readFollowedFile(path: string): FollowedFile | "unreadable" | null {
   let descriptor: number | null = null
   try {
     // Without O_NONBLOCK, opening a pipe would wait for its writer.
@@ -38,7 +38,7 @@ export function readFollowed(path: string): FollowedFile | "unreadable" | null {
     if (bytes === null) return "unreadable"
     return { text: decodeText(bytes), modifiedAtMs: stat.mtimeMs }
   } catch (error) {
-    return codeOf(error) === "ENOENT" ? null : "unreadable"
+    return errorCodeOrNull(error) === "ENOENT" ? null : "unreadable"
   } finally {
     if (descriptor !== null) closeSync(descriptor)
   }
@@ -51,7 +51,7 @@ export function readFollowed(path: string): FollowedFile | "unreadable" | null {
  * @returns a function that ends the watch. Null if the directory can't be watched or doesn't exist
  *   yet.
  */
-export function watchFollowed(path: string, changed: () => void): (() => void) | null {
+export function watchFollowedFile(path: string, changed: () => void): (() => void) | null {
   const name = basename(path)
   let timer: NodeJS.Timeout | undefined
   try {
@@ -62,7 +62,7 @@ export function watchFollowed(path: string, changed: () => void): (() => void) |
       // link.
       const isOther = about !== null && about !== name
       // An error here, such as `EACCES`, would end the application.
-      if (isOther && attempt(() => lstatSync(path).isSymbolicLink()) !== true) return
+      if (isOther && tryOrNull(() => lstatSync(path).isSymbolicLink()) !== true) return
       clearTimeout(timer)
       timer = setTimeout(changed, SETTLED_MS).unref()
     })

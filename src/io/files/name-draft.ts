@@ -3,7 +3,7 @@
 import { closeSync, existsSync, fsyncSync, linkSync, openSync, renameSync, rmSync } from "node:fs"
 import { dirname } from "node:path"
 
-import { codeOf } from "../../core/base/errors.ts"
+import { errorCodeOrNull } from "../../core/base/errors.ts"
 
 /**
  * How often to try in total, and the pause in between. On Windows an antivirus program, an indexer
@@ -38,7 +38,7 @@ export function renameUnlessExists(draft: string, path: string): boolean {
     linkSync(draft, path)
     return true
   } catch (error) {
-    const code = codeOf(error)
+    const code = errorCodeOrNull(error)
     if (code === "EEXIST") return false
     if (!NO_LINKS.has(code)) throw error
     if (existsSync(path)) return false
@@ -80,7 +80,7 @@ export function replaceFile(draft: string, path: string): void {
  *
  * @throws the system's error.
  */
-export function sync(path: string, flags = "r"): void {
+export function fsyncPath(path: string, flags = "r"): void {
   const descriptor = openSync(path, flags)
   try {
     fsyncSync(descriptor)
@@ -95,8 +95,8 @@ export function sync(path: string, flags = "r"): void {
  *
  * @throws the system's error.
  */
-export function makeNameDurable(path: string): void {
-  if (process.platform !== "win32") sync(dirname(path))
+export function fsyncParentDirectory(path: string): void {
+  if (process.platform !== "win32") fsyncPath(dirname(path))
 }
 
 function retryWhileInUse(work: () => void): void {
@@ -104,7 +104,7 @@ function retryWhileInUse(work: () => void): void {
     try {
       return work()
     } catch (error) {
-      if (tries === RETRY.tries || !IN_USE.has(codeOf(error))) throw error
+      if (tries === RETRY.tries || !IN_USE.has(errorCodeOrNull(error))) throw error
       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, RETRY.pauseMs)
     }
   }

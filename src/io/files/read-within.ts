@@ -5,7 +5,7 @@
 
 import { closeSync, fstatSync, openSync, readSync } from "node:fs"
 
-import { codeOf } from "../../core/base/errors.ts"
+import { errorCodeOrNull } from "../../core/base/errors.ts"
 
 const PIECE_BYTES = 65_536
 
@@ -34,7 +34,7 @@ function readPiece(descriptor: number, into: Buffer): number {
     return readSync(descriptor, into)
   } catch (error) {
     // On Windows this error means the end of a pipe.
-    if (codeOf(error) === "EOF") return 0
+    if (errorCodeOrNull(error) === "EOF") return 0
     throw error
   }
 }

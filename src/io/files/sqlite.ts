@@ -14,7 +14,7 @@ export type DatabaseSync = Sqlite.DatabaseSync
 export const DatabaseSync: typeof Sqlite.DatabaseSync = sqlite.DatabaseSync
 
 /** The result code SQLITE_FULL. */
-export const FULL = 13
+export const SQLITE_FULL_CODE = 13
 /** SQLITE_IOERR_SHMSIZE: the disk has no room for the index of the WAL. Nothing was written. */
 const NO_ROOM_FOR_INDEX = 4_874
 
@@ -22,6 +22,6 @@ const NO_ROOM_FOR_INDEX = 4_874
 export function sqliteCode(error: unknown): number | null {
   if (!(error instanceof Error) || !("errcode" in error)) return null
   const { errcode } = error
-  if (errcode === NO_ROOM_FOR_INDEX) return FULL
+  if (errcode === NO_ROOM_FOR_INDEX) return SQLITE_FULL_CODE
   return typeof errcode === "number" ? errcode & 0xff : null
 }

@@ -15,7 +15,7 @@ import { dial, parseTarget } from "./target.ts"
  */
 const IDLE_CONNECTION_MS = 4_000
 
-export function agentTo(url: string): Agent {
+export function httpAgentForUrl(url: string): Agent {
   const options = { keepAlive: true, timeout: IDLE_CONNECTION_MS }
   const target = parseTarget(url)
   // `parseTarget` rejects this URL, so no token is ever sent there, and Node's own agent will do.

@@ -3,7 +3,7 @@
 import type { ClientRequest, IncomingMessage } from "node:http"
 
 /** @throws the connection's error, which has a `code`. */
-export function answerTo(sent: ClientRequest): Promise<IncomingMessage> {
+export function waitForResponse(sent: ClientRequest): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
     sent.once("response", resolve).on("error", reject)
     // Some servers switch to another protocol without being asked. Then Node emits neither of the
@@ -13,7 +13,10 @@ export function answerTo(sent: ClientRequest): Promise<IncomingMessage> {
 }
 
 /** @throws an error with the code `TOO_LARGE`, or the connection's error. */
-export async function bodyWithin(answer: IncomingMessage, bytesMax: number): Promise<Buffer> {
+export async function readBodyWithLimit(
+  answer: IncomingMessage,
+  bytesMax: number,
+): Promise<Buffer> {
   const chunks: Uint8Array[] = []
   let bytes = 0
   for await (const chunk of answer as AsyncIterable<Uint8Array>) {

@@ -8,7 +8,7 @@ import { readFileSync, statSync } from "node:fs"
 import { isIP } from "node:net"
 import { type ConnectionOptions, getCACertificates } from "node:tls"
 
-import { attempt } from "../../core/base/errors.ts"
+import { tryOrNull } from "../../core/base/errors.ts"
 import { hasFlag } from "./proxy.ts"
 
 /** Error codes of a handshake that failed because no authority vouches for the certificate. */
@@ -64,16 +64,16 @@ export function readAuthorities(): boolean {
   // This flag of Node forbids the system's store.
   const usesOnlyBundled = hasFlag("--use-bundled-ca")
   const bundles = usesOnlyBundled ? [] : bundle === undefined ? BUNDLES : [bundle]
-  const version = [extra, ...bundles].map((file) => attempt(() => statSync(file).mtimeMs)).join()
+  const version = [extra, ...bundles].map((file) => tryOrNull(() => statSync(file).mtimeMs)).join()
   if (found?.version === version) return false
   // Node reads these files only once in a process, but they are renewed.
   const renewed = (found === null ? [extra] : [extra, ...bundles]).flatMap(certificatesIn)
-  const system = usesOnlyBundled ? null : attempt(() => getCACertificates("system"))
+  const system = usesOnlyBundled ? null : tryOrNull(() => getCACertificates("system"))
   found = { version, certificates: [...renewed, ...(system ?? [])] }
   return found.certificates.length > 0
 }
 
 function certificatesIn(file: string): readonly string[] {
-  const text = attempt(() => readFileSync(file, "latin1")) ?? ""
+  const text = tryOrNull(() => readFileSync(file, "latin1")) ?? ""
   return text.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? []
 }

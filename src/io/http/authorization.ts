@@ -6,7 +6,7 @@ export interface TokenToSend {
 }
 
 /** The value of the `Authorization` header. */
-export function authorizationOf({ accessToken, tokenType }: TokenToSend): string {
+export function authorizationHeaderValue({ accessToken, tokenType }: TokenToSend): string {
   return `${tokenType.toLowerCase() === "bearer" ? "Bearer" : tokenType} ${accessToken}`
 }
 
@@ -21,7 +21,7 @@ export interface RequestLine {
  * Makes the proofs that the owner of a token sends along with it (DPoP, RFC 9449). Only tokens that
  * are bound to a key have a prover.
  */
-export interface Prover {
+export interface DpopProver {
   proof(request: Required<RequestLine> & { readonly accessToken: string }): string
   /** Remembers the nonce that this server wants in later proofs. */
   rememberNonce(url: string, headers: readonly (readonly [string, string])[]): void
@@ -34,13 +34,13 @@ export interface Prover {
  */
 const PROVER = Symbol.for("quorate prover")
 
-type Bound = TokenToSend & { readonly [PROVER]?: Prover }
+type Bound = TokenToSend & { readonly [PROVER]?: DpopProver }
 
-export function bound<T extends TokenToSend>(token: T, prover: Prover): T {
+export function bound<T extends TokenToSend>(token: T, prover: DpopProver): T {
   return { ...token, [PROVER]: prover }
 }
 
-export function isBound(token: TokenToSend): boolean {
+export function isDpopBound(token: TokenToSend): boolean {
   return (token as Bound)[PROVER] !== undefined
 }
 
@@ -57,7 +57,7 @@ export function requestHeaders(
   answer?: { readonly headers: Iterable<readonly [string, string]> },
 ): Record<string, string> {
   const { [PROVER]: prover, accessToken } = token as Bound
-  const authorization = authorizationOf(token)
+  const authorization = authorizationHeaderValue(token)
   if (prover === undefined) return { authorization }
   if (answer !== undefined) prover.rememberNonce(url, [...answer.headers])
   return { authorization, dpop: prover.proof({ url, method, accessToken }) }
@@ -67,8 +67,14 @@ export function requestHeaders(
  * True if the server accepts the token but wants another proof, so that the same request may
  * succeed the second time.
  */
-export function wantsProof(token: TokenToSend, status: number, challenge: string | null): boolean {
+export function wantsNewDpopProof(
+  token: TokenToSend,
+  status: number,
+  challenge: string | null,
+): boolean {
   return (
-    isBound(token) && status === 401 && /use_dpop_nonce|invalid_dpop_proof/.test(challenge ?? "")
+    isDpopBound(token) &&
+    status === 401 &&
+    /use_dpop_nonce|invalid_dpop_proof/.test(challenge ?? "")
   )
 }

@@ -3,16 +3,19 @@
  * body can be read twice, it is sent once more with the next token.
  */
 
-import { isQuorateError, reworded } from "../../core/base/errors.ts"
-import { requestHeaders, type TokenToSend, wantsProof } from "./authorization.ts"
+import { isQuorateError, withErrorMessage } from "../../core/base/errors.ts"
+import { requestHeaders, type TokenToSend, wantsNewDpopProof } from "./authorization.ts"
 import { originGuard, type Origins } from "./origins.ts"
-import { RejectedTokens, type TokenGiver } from "./rejected-tokens.ts"
+import { RejectedTokens, type AccessTokenSource } from "./rejected-tokens.ts"
 
 /**
  * Makes a `fetch` for one session. A caller's signal ends the wait for a token and the request
  * itself, but never a refresh in progress.
  */
-export function fetchWith(session: TokenGiver<TokenToSend>, origins: Origins = null): typeof fetch {
+export function fetchWith(
+  session: AccessTokenSource<TokenToSend>,
+  origins: Origins = null,
+): typeof fetch {
   const rejected = new RejectedTokens(session)
   const checkOrigin = originGuard(origins)
   return async (input, init = {}) => {
@@ -24,7 +27,10 @@ export function fetchWith(session: TokenGiver<TokenToSend>, origins: Origins = n
     const copy = (): string | URL | Request =>
       canRepeat && input instanceof Request ? input.clone() : input
     let response = await sendWithToken(copy(), init, token)
-    if (canRepeat && wantsProof(token, response.status, response.headers.get("www-authenticate"))) {
+    if (
+      canRepeat &&
+      wantsNewDpopProof(token, response.status, response.headers.get("www-authenticate"))
+    ) {
       await response.body?.cancel()
       response = await sendWithToken(copy(), init, token, response)
     }
@@ -46,7 +52,7 @@ export function fetchWith(session: TokenGiver<TokenToSend>, origins: Origins = n
 function withResponse(error: unknown, response: Response): unknown {
   if (!isQuorateError(error)) return error
   // Not enumerable, so that a logged error doesn't show the response's URL and headers.
-  const copy = reworded(error, error.message, error.hint)
+  const copy = withErrorMessage(error, error.message, error.hint)
   return Object.defineProperty(copy, "response", { value: response })
 }
 

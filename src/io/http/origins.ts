@@ -1,6 +1,6 @@
 /** Decides to which origins `session.fetch` sends the access token, in Node and in browsers. */
 
-import { attempt, quote, usageError } from "../../core/base/errors.ts"
+import { tryOrNull, quote, usageError } from "../../core/base/errors.ts"
 import { isLoopback } from "../../core/oauth/loopback.ts"
 import { warnOnce } from "./warn-once.ts"
 
@@ -21,7 +21,7 @@ export function parseOrigins(given: unknown): Origins {
 
 /** A path is rejected, because it would suggest a restriction that doesn't exist. */
 function originOf(given: unknown): string | null {
-  const url = attempt(() => new URL(String(given)))
+  const url = tryOrNull(() => new URL(String(given)))
   if (url === null || !/^https?:\/\/[^*]+$/.test(url.origin)) return null
   return url.href.replace(/\/$/, "") === url.origin ? url.origin : null
 }
@@ -33,7 +33,7 @@ function originOf(given: unknown): string | null {
 export function originGuard(origins: Origins): (target: string, init: object) => void {
   let first: string | undefined
   return (target, init) => {
-    const url = attempt(() => new URL(target, page.location?.href))
+    const url = tryOrNull(() => new URL(target, page.location?.href))
     if (origins !== null) {
       if (url !== null && origins.has(url.origin)) return
       const message = `${url ? quote(url.origin) : "an invalid URL"} may not get the access token`

@@ -17,17 +17,17 @@ export interface TokenOptions {
 }
 
 /** A session, or an object that gives tokens like one. */
-export interface TokenGiver<T> {
+export interface AccessTokenSource<T> {
   getToken(options: TokenOptions): Promise<T>
 }
 
 /** Each client of a session has its own instance. */
 export class RejectedTokens<T extends { readonly accessToken: string }> {
-  readonly #session: TokenGiver<T>
+  readonly #session: AccessTokenSource<T>
   #refreshedAtMs: readonly number[] = []
   #lastRejected: string | null = null
 
-  constructor(session: TokenGiver<T>) {
+  constructor(session: AccessTokenSource<T>) {
     this.#session = session
   }
 

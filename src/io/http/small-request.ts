@@ -10,12 +10,12 @@
 import type { AgentOptions, IncomingMessage } from "node:http"
 
 import { isLoopback } from "../../core/oauth/loopback.ts"
-import { answerTo, bodyWithin, errorWithCode } from "./answer.ts"
+import { waitForResponse, readBodyWithLimit, errorWithCode } from "./answer.ts"
 import { addSystemAuthorities, authorities } from "./authorities.ts"
 import { headersOf } from "./headers.ts"
 import { proxyOf } from "./proxy.ts"
 import { dial, parseTarget } from "./target.ts"
-import { unpacked } from "./unpack.ts"
+import { decompressBody } from "./unpack.ts"
 
 const BYTES_MAX = 262_144
 const HEADER_BYTES_MAX = 524_288
@@ -45,7 +45,7 @@ export interface RequestContent {
  * @throws the connection's error, which has a `code`, or the signal's reason if the signal is
  *   aborted.
  */
-export async function readDocument(
+export async function sendSmallRequest(
   url: string,
   headers: Readonly<Record<string, string>>,
   signal: AbortSignal | undefined,
@@ -84,7 +84,7 @@ export async function readDocument(
     // Node loads all of `fetch` for the first `Response` of a process. Do that while the server is
     // working.
     sent.once("finish", () => void globalThis.Response)
-    const answer = answerTo(sent)
+    const answer = waitForResponse(sent)
     sent.end(put ?? body)
     return answer
   }
@@ -96,9 +96,10 @@ export async function readDocument(
       return sendRequest()
     })
     const { statusCode: status = 0 } = incoming
-    const packed = new Uint8Array(await bodyWithin(incoming, bytesMax))
+    const packed = new Uint8Array(await readBodyWithLimit(incoming, bytesMax))
     const coding = incoming.headers["content-encoding"]
-    const plain = coding === undefined ? packed : (unpacked(packed, coding, bytesMax) ?? packed)
+    const plain =
+      coding === undefined ? packed : (decompressBody(packed, coding, bytesMax) ?? packed)
     if (plain === "too-large") throw errorWithCode("TOO_LARGE")
     const headers = headersOf(incoming).map(([name, value]): [string, string] => [name, value])
     return new Response(plain.length === 0 ? null : plain, { status, headers })

@@ -49,7 +49,7 @@ export function parseTarget(text: string): Target | "INVALID_URL" | "INSECURE_UR
  * may not name an `http:` port of this machine, because any program here could have taken that
  * port.
  */
-export function mayNameEndpoint(issuer: string, endpoint: string): boolean {
+export function isEndpointAllowedForIssuer(issuer: string, endpoint: string): boolean {
   const target = parseTarget(endpoint)
   return typeof target !== "string" && (target.secure || URL.parse(issuer)?.protocol === "http:")
 }

@@ -6,7 +6,7 @@
 
 import { type Duplex, duplexPair } from "node:stream"
 
-import { codeOf } from "../../core/base/errors.ts"
+import { errorCodeOrNull } from "../../core/base/errors.ts"
 import { errorWithCode } from "./answer.ts"
 import { trustFor } from "./authorities.ts"
 
@@ -83,7 +83,7 @@ function codeOfRefusal(status: number): string {
  * itself had failed. The code for a certificate stays, because it says what is wrong.
  */
 function errorBeforeOpen(error: Error): Error {
-  const code = codeOf(error) ?? ""
+  const code = errorCodeOrNull(error) ?? ""
   // The proxy has ended the connection, or its response isn't HTTP.
   if (code === "ECONNRESET" || code.startsWith("HPE_")) return errorWithCode("PROXY_FAILED")
   return /^E(?:[A-Z]+|AI_[A-Z]+)$/.test(code) ? errorWithCode("PROXY_UNREACHABLE") : error

@@ -2,7 +2,7 @@
 
 import { brotliDecompressSync, gunzipSync, inflateSync } from "node:zlib"
 
-import { codeOf } from "../../core/base/errors.ts"
+import { errorCodeOrNull } from "../../core/base/errors.ts"
 
 const UNPACK = { gzip: gunzipSync, deflate: inflateSync, br: brotliDecompressSync }
 
@@ -11,7 +11,7 @@ const UNPACK = { gzip: gunzipSync, deflate: inflateSync, br: brotliDecompressSyn
  * @param bytesMax the longest result.
  * @returns null if the coding is unknown, or if the body isn't compressed that way.
  */
-export function unpacked(
+export function decompressBody(
   body: Uint8Array,
   coding: string,
   bytesMax: number,
@@ -22,6 +22,6 @@ export function unpacked(
   try {
     return new Uint8Array(unpack(body, { maxOutputLength: bytesMax }))
   } catch (error) {
-    return codeOf(error) === "ERR_BUFFER_TOO_LARGE" ? "too-large" : null
+    return errorCodeOrNull(error) === "ERR_BUFFER_TOO_LARGE" ? "too-large" : null
   }
 }

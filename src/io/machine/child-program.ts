@@ -9,7 +9,7 @@ import { basename, dirname, isAbsolute, join, resolve } from "node:path"
 import { fileURLToPath } from "node:url"
 import { getCallSites } from "node:util"
 
-import { attempt } from "../../core/base/errors.ts"
+import { tryOrNull } from "../../core/base/errors.ts"
 
 /**
  * True in an Electron application of the Mac App Store. Its executable has its own sandbox, and
@@ -74,7 +74,7 @@ export const canStartChildPrograms = (): boolean =>
  * of a file next to `base`: TypeScript in a checkout, JavaScript in the package. Returns null if
  * there is no such program.
  */
-export function programBeside(base: string | undefined, name: string): string | null {
+export function siblingProgramArgument(base: string | undefined, name: string): string | null {
   if (isQuorateExecutable()) return `${PROGRAM_OPTION}${name}`
   if (base === undefined || !base.startsWith("file:")) return null
   if (isMacStore() || isSingleExecutable() || !isInPackage()) return null
@@ -91,21 +91,21 @@ export function programBeside(base: string | undefined, name: string): string | 
  */
 function isInPackage(): boolean {
   const [here] = getCallSites(1, { sourceMap: false })
-  const file = pathOf(here?.scriptName ?? "")
+  const file = modulePathFromLocation(here?.scriptName ?? "")
   // A built file lies two folders below `package.json`, and this source three.
   const names = ["../..", "../../.."].map((up) =>
-    attempt<unknown>(
+    tryOrNull<unknown>(
       () => JSON.parse(readFileSync(join(dirname(file), up, "package.json"), "utf8")).name,
     ),
   )
-  return file === pathOf(import.meta.url) && names.includes("quorate")
+  return file === modulePathFromLocation(import.meta.url) && names.includes("quorate")
 }
 
 /**
  * V8 names an ES module by its URL, and a CommonJS file by its path, which on Windows may have
  * either kind of slashes.
  */
-export function pathOf(file: string): string {
+export function modulePathFromLocation(file: string): string {
   return file.startsWith("file:") ? fileURLToPath(file) : resolve(file)
 }
 
@@ -115,6 +115,6 @@ export function pathOf(file: string): string {
  * time. The two last arguments prevent that: Electron then starts as its own relauncher, finds that
  * an argument is missing, and ends. When Electron runs as Node, it ignores both.
  */
-export function asNode(args: readonly string[]): readonly string[] {
+export function runAsNodeArguments(args: readonly string[]): readonly string[] {
   return isElectron() ? [...args, "--type=relauncher", "--no-sandbox"] : args
 }

@@ -3,7 +3,7 @@
 import { readFileSync } from "node:fs"
 import { uptime } from "node:os"
 
-import { attempt } from "../../core/base/errors.ts"
+import { tryOrNull } from "../../core/base/errors.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import { TIMER_MS_MAX } from "../../core/base/wait.ts"
 
@@ -24,7 +24,7 @@ function fineClockMs(): number {
 }
 
 function systemUptimeMs(): number | null {
-  return attempt(() => uptime() * 1_000)
+  return tryOrNull(() => uptime() * 1_000)
 }
 
 /** libuv reads `mach_continuous_time` on macOS. */
@@ -84,7 +84,7 @@ export function refinedUptime(): () => number {
 export function readBootId(): string | null {
   if (systemUptimeMs() === null && !fineClockCountsSleep())
     return `process ${process.pid} at ${Date.now()}`
-  return attempt(() => readFileSync("/proc/sys/kernel/random/boot_id", "utf8").trim())
+  return tryOrNull(() => readFileSync("/proc/sys/kernel/random/boot_id", "utf8").trim())
 }
 
 /** Undefined until it was read. */

@@ -24,7 +24,7 @@ import { dirname, isAbsolute, join } from "node:path"
 import { pathToFileURL } from "node:url"
 import { Script } from "node:vm"
 
-import { attempt } from "../../core/base/errors.ts"
+import { tryOrNull } from "../../core/base/errors.ts"
 import { homeDirectory } from "./home.ts"
 import { missingDirectories } from "./profile.ts"
 
@@ -97,7 +97,9 @@ export function runPackageScript(
   const { href: url } = pathToFileURL(filename)
   const { exports, script } = runScript({ source, filename, compiled, require, load, url })
   if (cache !== null && (compiled === null || script.cachedDataRejected === true)) {
-    process.once("exit", () => attempt(() => saveCompiled(cache, bytes, script.createCachedData())))
+    process.once("exit", () =>
+      tryOrNull(() => saveCompiled(cache, bytes, script.createCachedData())),
+    )
   }
   return exports
 }
@@ -113,7 +115,7 @@ const hashOf = (source: Uint8Array, code: Uint8Array): Buffer =>
  * only the length of the source, and crashes if the code is damaged.
  */
 export function readCompiled(path: string, source: Uint8Array): Buffer | null {
-  const all = attempt(() => readOwn(path))
+  const all = tryOrNull(() => readOwn(path))
   if (all === null) return null
   const code = all.subarray(HASH_BYTES)
   return all.subarray(0, HASH_BYTES).equals(hashOf(source, code)) ? code : null
@@ -168,7 +170,7 @@ function cacheFile(use: string): string | null {
   const home = homeDirectory()
   const uid = process.getuid?.()
   if (home === null || uid === undefined) return null
-  if (attempt(() => statSync(home).uid) !== uid) return null
+  if (tryOrNull(() => statSync(home).uid) !== uid) return null
   const { XDG_CACHE_HOME: chosen = "" } = process.env
   const mac = process.platform === "darwin" ? join(home, "Library", "Caches") : null
   const caches = mac ?? (isAbsolute(chosen) ? chosen : join(home, ".cache"))

@@ -6,7 +6,7 @@
 import { mkdtempSync, rmdirSync, statSync } from "node:fs"
 import { dirname, join } from "node:path"
 
-import { attempt } from "../../core/base/errors.ts"
+import { tryOrNull } from "../../core/base/errors.ts"
 import { shellWord } from "../../core/base/typed.ts"
 
 /** Tells the user how to close a file or directory that other users can open. */
@@ -19,7 +19,7 @@ export function permissionsHint(path: string, mode: "600" | "700"): string {
 
 /** Makes a directory with mode 0700, and checks whether the disk has kept that mode. */
 function keepsModes(directory: string): boolean {
-  const probe = attempt(() => mkdtempSync(join(directory, ".quorate-")))
+  const probe = tryOrNull(() => mkdtempSync(join(directory, ".quorate-")))
   if (probe === null) return true
   try {
     return (statSync(probe).mode & 0o077) === 0

@@ -6,20 +6,20 @@
 import { homedir, userInfo } from "node:os"
 import { isAbsolute } from "node:path"
 
-import { attempt, usageError } from "../../core/base/errors.ts"
+import { tryOrNull, usageError } from "../../core/base/errors.ts"
 
 /** Returns null if neither `HOME` nor the system's list of users names a directory. */
 export function homeDirectory(): string | null {
   for (const ask of [homedir, () => userInfo().homedir]) {
     // Node throws if the system doesn't know the user, and returns an empty `HOME` unchanged.
-    const home = attempt(ask)
+    const home = tryOrNull(ask)
     if (home !== null && isAbsolute(home)) return home
   }
   return null
 }
 
 /** @throws QuorateError kind `usage` if there is no home directory. */
-export function neededHome(): string {
+export function requireHomeDirectory(): string {
   const home = homeDirectory()
   if (home !== null) return home
   throw usageError(

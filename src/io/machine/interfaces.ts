@@ -6,7 +6,7 @@
 
 import { networkInterfaces, type NetworkInterfaceInfo } from "node:os"
 
-import { attempt } from "../../core/base/errors.ts"
+import { tryOrNull } from "../../core/base/errors.ts"
 import { isLoopback } from "../../core/oauth/loopback.ts"
 
 export type Interfaces = ReturnType<typeof networkInterfaces>
@@ -38,7 +38,7 @@ const WILDCARDS: Readonly<Record<string, { family: string; loopback: string }>> 
 }
 
 /** `os.networkInterfaces()` throws in sandboxes, on Android and under `RestrictAddressFamilies`. */
-const systemInterfaces = (): Interfaces => attempt(() => networkInterfaces()) ?? {}
+const systemInterfaces = (): Interfaces => tryOrNull(() => networkInterfaces()) ?? {}
 
 /** Returns the addresses with which this machine is in a network, best first. Never throws. */
 export function externalAddresses(
@@ -55,7 +55,7 @@ export function hasNetworkFor(
   server: string | undefined,
   interfaces: Interfaces = systemInterfaces(),
 ): boolean {
-  const host = attempt(() => new URL(server ?? "").hostname)
+  const host = tryOrNull(() => new URL(server ?? "").hostname)
   if (host === null || isLoopback(host) || Object.keys(interfaces).length === 0) return true
   return externalAddresses(interfaces).length > 0
 }

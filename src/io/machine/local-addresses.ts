@@ -22,9 +22,9 @@ import {
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 
-import { attempt } from "../../core/base/errors.ts"
+import { tryOrNull } from "../../core/base/errors.ts"
 import { homeDirectory } from "./home.ts"
-import { refuseOthers } from "./profile.ts"
+import { assertPrivateDirectory } from "./profile.ts"
 import { isInside } from "./shared-folder.ts"
 import { runTool } from "./system-tool.ts"
 
@@ -75,7 +75,7 @@ export function temporaryDirectory(): string {
     return join(env["LOCALAPPDATA"] ?? join(home, "AppData", "Local"), "Temp")
   }
   if (platform !== "darwin" || env["TMPDIR"] !== undefined) return tmpdir()
-  const own = attempt(() => runTool("/usr/bin/getconf", ["DARWIN_USER_TEMP_DIR"]))
+  const own = tryOrNull(() => runTool("/usr/bin/getconf", ["DARWIN_USER_TEMP_DIR"]))
   return own?.trim() || tmpdir()
 }
 
@@ -84,13 +84,13 @@ export function rendezvous(directory: string = runtimeDirectory()): Rendezvous {
   const at = (name: string): string => {
     const stat = lstatSync(directory)
     if (!stat.isDirectory()) throw new Error("not a directory")
-    refuseOthers(directory, stat, process.getuid?.())
+    assertPrivateDirectory(directory, stat, process.getuid?.())
     return join(directory, name)
   }
   // All errors are ignored, because members also find each other in other ways.
   return {
     write: (name, text, isDurable = false) =>
-      attempt(() => {
+      tryOrNull(() => {
         mkdirSync(directory, { recursive: true, mode: 0o700 })
         const file = openSync(at(name), constants.O_WRONLY | constants.O_CREAT, 0o600)
         try {
@@ -102,13 +102,13 @@ export function rendezvous(directory: string = runtimeDirectory()): Rendezvous {
         return true
       }) ?? false,
     read: (name) =>
-      attempt(() => {
+      tryOrNull(() => {
         const path = at(name)
         return statSync(path).size > BYTES_MAX ? null : readFileSync(path, "utf8")
       }),
-    remove: (name) => void attempt(() => rmSync(at(name), { force: true })),
+    remove: (name) => void tryOrNull(() => rmSync(at(name), { force: true })),
     removeOld: (ageMs, isNeedless) =>
-      void attempt(() => {
+      void tryOrNull(() => {
         for (const path of readdirSync(directory).map(at))
           if (Date.now() - statSync(path).mtimeMs > ageMs || isNeedless(readFileSync(path, "utf8")))
             rmSync(path)

@@ -5,7 +5,7 @@
 
 import { readdirSync, readlinkSync } from "node:fs"
 
-import { attempt } from "../../core/base/errors.ts"
+import { tryOrNull } from "../../core/base/errors.ts"
 import { runTool } from "./system-tool.ts"
 
 /**
@@ -13,7 +13,7 @@ import { runTool } from "./system-tool.ts"
  * /proc, and macOS with `lsof`. On Windows it is unknown. A process that tries to get the lock also
  * has the file open for a moment.
  */
-export function processesWith(path: string): readonly number[] {
+export function findProcessesWithFileOpen(path: string): readonly number[] {
   const { platform } = process
   const pids = platform === "linux" ? fromProc(path) : platform === "win32" ? [] : fromLsof(path)
   return pids.filter((pid) => pid !== process.pid)
@@ -24,7 +24,7 @@ function fromProc(path: string): readonly number[] {
     .filter((name) => /^\d+$/.test(name))
     .filter((pid) => {
       const fds = `/proc/${pid}/fd`
-      return entriesOf(fds).some((fd) => attempt(() => readlinkSync(`${fds}/${fd}`)) === path)
+      return entriesOf(fds).some((fd) => tryOrNull(() => readlinkSync(`${fds}/${fd}`)) === path)
     })
     .map(Number)
 }
@@ -34,7 +34,7 @@ function fromProc(path: string): readonly number[] {
  * process's own locks. `lsof` fails if no process has the file open.
  */
 function fromLsof(path: string): readonly number[] {
-  const pids = attempt(() => runTool("/usr/sbin/lsof", ["-t", "--", path]))
+  const pids = tryOrNull(() => runTool("/usr/sbin/lsof", ["-t", "--", path]))
   return pids?.split("\n").filter(Boolean).map(Number) ?? []
 }
 
@@ -43,5 +43,5 @@ function fromLsof(path: string): readonly number[] {
  * just ended.
  */
 function entriesOf(directory: string): readonly string[] {
-  return attempt(() => readdirSync(directory)) ?? []
+  return tryOrNull(() => readdirSync(directory)) ?? []
 }

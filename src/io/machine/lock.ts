@@ -10,7 +10,12 @@
 import { closeSync, openSync } from "node:fs"
 import { setTimeout as sleep } from "node:timers/promises"
 
-import { codeOf, isQuorateError, QuorateError, usageError } from "../../core/base/errors.ts"
+import {
+  errorCodeOrNull,
+  isQuorateError,
+  QuorateError,
+  usageError,
+} from "../../core/base/errors.ts"
 import type { MachineLock } from "../../core/ports/machine-lock.ts"
 import { DatabaseSync, sqliteCode } from "../files/sqlite.ts"
 
@@ -58,7 +63,7 @@ export function machineLock(path: string): MachineLock {
  *
  * @throws the signal's reason.
  */
-export async function isFreeWithin(
+export async function waitUntilLockIsFree(
   path: string,
   ms: number,
   signal?: AbortSignal,
@@ -110,7 +115,7 @@ function makeFile(path: string): void {
   try {
     closeSync(openSync(path, "wx", 0o600))
   } catch (error) {
-    if (codeOf(error) !== "EEXIST") throw error
+    if (errorCodeOrNull(error) !== "EEXIST") throw error
   }
 }
 

@@ -5,7 +5,7 @@
  */
 
 import { InvariantError } from "../../core/base/assert.ts"
-import { codeOf, isQuorateError, quote } from "../../core/base/errors.ts"
+import { errorCodeOrNull, isQuorateError, quote } from "../../core/base/errors.ts"
 import type { Log, LogEvent, LogFields, LogLevel, WriteLog } from "../../core/ports/log.ts"
 
 const VARIABLE = "QUORATE_LOG"
@@ -101,5 +101,5 @@ function errorText(error: Error): string {
   if (isQuorateError(error)) return `${error.code}: ${error.message}`
   if (error instanceof InvariantError) return `${error.name}: ${error.message}`
   const place = /^[ \t]+at .*$/m.exec(error.stack ?? "")?.[0].trim()
-  return [error.name, codeOf(error), place].filter(Boolean).join(" ")
+  return [error.name, errorCodeOrNull(error), place].filter(Boolean).join(" ")
 }

@@ -8,7 +8,7 @@
  */
 
 import { externalAddresses } from "./interfaces.ts"
-import { listenTo, untilInputEnds } from "./system-tool.ts"
+import { spawnLineListener, scriptUntilParentExits } from "./system-tool.ts"
 
 const PROGRAMS: Partial<Record<NodeJS.Platform, string>> = {
   linux: "ip monitor address",
@@ -34,7 +34,7 @@ export function onNetworkChange(moved: () => void): () => void {
     addresses = now
     if (now !== "") moved()
   }
-  const listener = listenTo("sh", ["-c", untilInputEnds(program)], {
+  const listener = spawnLineListener("sh", ["-c", scriptUntilParentExits(program)], {
     heard: () => {
       clearTimeout(timer)
       timer = setTimeout(look, SETTLED_MS).unref()

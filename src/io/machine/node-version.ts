@@ -9,11 +9,11 @@
 const OLDEST = "22.19"
 
 /** What a program's developer can do, without changing the system's Node. */
-export const GET_NODE =
+export const INSTALL_NODE_HINT =
   "in your program's folder run `npm install node@24`, then `npx node` instead of `node`"
 
 /** Returns what to tell the user if Node is too old, otherwise null. */
-export function tooOldNode(version: string = process.versions.node): string | null {
+export function nodeVersionProblem(version: string = process.versions.node): string | null {
   const [major = 0, minor = 0] = version.split(".").map(Number)
   const [oldestMajor = 0, oldestMinor = 0] = OLDEST.split(".").map(Number)
   const isOld = major < oldestMajor || (major === oldestMajor && minor < oldestMinor)

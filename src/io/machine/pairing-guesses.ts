@@ -6,12 +6,12 @@
 
 import { readFileSync, writeFileSync } from "node:fs"
 
-import { attempt } from "../../core/base/errors.ts"
+import { tryOrNull } from "../../core/base/errors.ts"
 
 const GUESSES_MAX = 3
 const LOCK_MS = 600_000
 
-export interface Guesses {
+export interface PairingGuessLimiter {
   /**
    * The time before which no new code is given out (epoch ms). Null if a code may be given out now.
    */
@@ -23,12 +23,12 @@ export interface Guesses {
   failed(): void
 }
 
-export function guesses(path: string, wallMs: () => number): Guesses {
+export function createPairingGuessLimiter(path: string, wallMs: () => number): PairingGuessLimiter {
   const recent = (): readonly number[] => {
     const now = wallMs()
     // A missing or damaged file counts as no guesses, because an attacker who can change the
     // profile's files needs no code.
-    const times = attempt<unknown>(() => JSON.parse(readFileSync(path, "utf8")))
+    const times = tryOrNull<unknown>(() => JSON.parse(readFileSync(path, "utf8")))
     // A time in the future comes from a clock that was set back.
     return Array.isArray(times) ? times.filter((atMs) => Math.abs(now - atMs) < LOCK_MS) : []
   }
@@ -41,7 +41,7 @@ export function guesses(path: string, wallMs: () => number): Guesses {
       const failures = [...recent(), wallMs()].slice(-GUESSES_MAX)
       // If the disk is full, the guess isn't counted. An attacker gains little: each code is
       // invalid after one guess, and the user has to make the next code.
-      attempt(() => writeFileSync(path, JSON.stringify(failures), { mode: 0o600 }))
+      tryOrNull(() => writeFileSync(path, JSON.stringify(failures), { mode: 0o600 }))
     },
   }
 }

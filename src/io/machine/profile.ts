@@ -5,26 +5,26 @@
 import { existsSync, mkdirSync, realpathSync, type Stats, statfsSync, statSync } from "node:fs"
 import { dirname, isAbsolute, join, resolve } from "node:path"
 
-import { attempt, codeOf, QuorateError } from "../../core/base/errors.ts"
-import { closeToGroup } from "../files/close-to-group.ts"
+import { tryOrNull, errorCodeOrNull, QuorateError } from "../../core/base/errors.ts"
+import { removeGroupAccess } from "../files/close-to-group.ts"
 import { permissionsHint } from "./disk-modes.ts"
 import { networkFileSystem } from "./file-system.ts"
-import { homeDirectory, neededHome } from "./home.ts"
-import { pipeOf, pipeSecret } from "./windows/pipe.ts"
+import { homeDirectory, requireHomeDirectory } from "./home.ts"
+import { readOrCreatePipePath, pipeSecret } from "./windows/pipe.ts"
 import { isInside, type SharedFolder, sharedFolder } from "./shared-folder.ts"
-import { closeToOthers, isWindows } from "./windows/access.ts"
+import { restrictFolderToOwner, isWindows } from "./windows/access.ts"
 
 /**
  * The file in which 0.3.0 keeps a login in clear text while the login moves between a program's
  * file and the cluster. The file is in the folder of the gateway's clients, and no client can have
  * this name.
  */
-export const MOVING_LOGIN = ".moving"
+export const MOVING_LOGIN_FILE = ".moving"
 /**
  * While the primary process hands a login over to a program's file, it keeps the login here,
  * encrypted.
  */
-export const RELEASED_LOGIN = ".move.released"
+export const RELEASED_LOGIN_FILE = ".move.released"
 
 /** The files of one profile. None of them has to exist. */
 export interface ProfileDirectory {
@@ -77,12 +77,16 @@ export interface ProfileDirectory {
  */
 export function defaultProfileDirectory(): string {
   const { env, platform } = process
-  if (platform === "darwin") return join(neededHome(), "Library", "Application Support", "quorate")
+  if (platform === "darwin")
+    return join(requireHomeDirectory(), "Library", "Application Support", "quorate")
   if (platform === "win32")
-    return join(env["LOCALAPPDATA"] ?? join(neededHome(), "AppData", "Local"), "quorate")
+    return join(env["LOCALAPPDATA"] ?? join(requireHomeDirectory(), "AppData", "Local"), "quorate")
   // The XDG base directory specification says to ignore relative paths.
   const state = env["XDG_STATE_HOME"] ?? ""
-  return join(isAbsolute(state) ? state : join(neededHome(), ".local", "state"), "quorate")
+  return join(
+    isAbsolute(state) ? state : join(requireHomeDirectory(), ".local", "state"),
+    "quorate",
+  )
 }
 
 /**
@@ -105,19 +109,19 @@ export function loginDirectory(name: string): string | null {
  * `--profile=~/x`, and some settings files keep quotation marks. So this replaces `~` and removes
  * the quotation marks, unless there is a directory whose name really contains them.
  */
-export function namedDirectory(said: string): string {
+export function resolveUserPath(said: string): string {
   const plain = said.trim().replace(/^(["'])(.+)\1$/, "$2")
   if (plain === said && !said.startsWith("~")) return resolve(said)
   if (existsSync(said)) return resolve(said)
-  return /^~(?:[/\\]|$)/.test(plain) ? join(neededHome(), plain.slice(1)) : resolve(plain)
+  return /^~(?:[/\\]|$)/.test(plain) ? join(requireHomeDirectory(), plain.slice(1)) : resolve(plain)
 }
 
 /**
  * Returns a directory's path as Windows spells it, because Windows accepts capitals, short names
  * and both kinds of slashes. On other systems returns `path` itself.
  */
-export function systemSpelling(path: string): string {
-  return isWindows() ? (attempt(() => realpathSync.native(path)) ?? path) : path
+export function canonicalWindowsPath(path: string): string {
+  return isWindows() ? (tryOrNull(() => realpathSync.native(path)) ?? path) : path
 }
 
 /**
@@ -139,7 +143,7 @@ export function openProfileDirectory(path: string): ProfileDirectory {
     real = realpathSync(named)
     stat = statSync(real)
   } catch (error) {
-    const code = codeOf(error) ?? "unknown"
+    const code = errorCodeOrNull(error) ?? "unknown"
     const hint = code === "EACCES" ? OF_ANOTHER_USER : "Choose another directory."
     throw profileUnusable(path, `cannot be used (${code})`, hint, error)
   }
@@ -148,10 +152,10 @@ export function openProfileDirectory(path: string): ProfileDirectory {
   // Only an orchestrator such as Kubernetes leaves a directory like this: open to its group, and
   // with the bit that gives new files the same group.
   if (stat.uid === uid && (stat.mode & 0o2077) === 0o2070) {
-    closeToGroup(real)
+    removeGroupAccess(real)
     stat = statSync(real)
   }
-  refuseOthers(real, stat, uid)
+  assertPrivateDirectory(real, stat, uid)
   // Reject network file systems, as the released versions do. This check runs each time a profile
   // is opened, so it must be fast. `sharedFolder` finds more, but runs only for new profiles.
   refuseWindowsShare(real)
@@ -185,7 +189,7 @@ function makeDirectory(path: string): void {
     // already. If closing it fails, the profile still works, and `quorate doctor` reports who can
     // read it.
     const isOpen = isWindows() && !isInside(path, homeDirectory() ?? "")
-    if (missing === path && isOpen) closeToOthers(path)
+    if (missing === path && isOpen) restrictFolderToOwner(path)
   }
 }
 
@@ -213,7 +217,7 @@ export function profileDirectory(path: string): ProfileDirectory {
     guessesFile: join(path, "guesses"),
     gatewayClients: join(path, "gateway"),
     get socket() {
-      return isWindows() ? pipeOf(path) : join(path, "socket")
+      return isWindows() ? readOrCreatePipePath(path) : join(path, "socket")
     },
     get hostSecret() {
       return isWindows() ? pipeSecret(path) : null
@@ -225,7 +229,7 @@ export function profileDirectory(path: string): ProfileDirectory {
  * Rejects a directory that another user owns or may enter. `uid` is undefined on Windows, where
  * neither is checked.
  */
-export function refuseOthers(
+export function assertPrivateDirectory(
   path: string,
   stat: { readonly uid: number; readonly mode: number },
   uid: number | undefined,

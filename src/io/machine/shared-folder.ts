@@ -7,7 +7,7 @@
 import { readdirSync, readFileSync, realpathSync, statfsSync } from "node:fs"
 import { dirname, isAbsolute, relative, sep } from "node:path"
 
-import { attempt } from "../../core/base/errors.ts"
+import { tryOrNull } from "../../core/base/errors.ts"
 import {
   isNetworkMount,
   linuxMounts,
@@ -32,7 +32,7 @@ export interface SharedFolder {
 /** Returns null if the directory `path` is only on this machine, as far as the system says. */
 export function sharedFolder(path: string): SharedFolder | null {
   // On Windows the system's own name for the path shows the server behind a drive's letter.
-  const real = attempt(() => realpathSync.native(path)) ?? path
+  const real = tryOrNull(() => realpathSync.native(path)) ?? path
   const drive = networkDrive(real)
   if (drive !== null) return { type: "network", name: drive }
   const folder = syncedFolders().find(({ at }) => isInside(real, at))
@@ -50,7 +50,7 @@ const MARKS: readonly (readonly [mark: RegExp, name: string])[] = [
  * Returns the program that copies this folder or one above it, or null if none has left its mark.
  */
 function markedFolder(path: string): string | null {
-  const names = attempt(() => readdirSync(path)) ?? []
+  const names = tryOrNull(() => readdirSync(path)) ?? []
   const found = MARKS.find(([mark]) => names.some((name) => mark.test(name)))
   if (found !== undefined) return found[1]
   const parent = dirname(path)
@@ -59,7 +59,7 @@ function markedFolder(path: string): string | null {
 
 /** Returns the type of the file system, such as `ext4`, or null if the system doesn't say. */
 export function fileSystemType(path: string): string | null {
-  return process.platform === "win32" ? null : mountType(path, attempt(mounts) ?? [])
+  return process.platform === "win32" ? null : mountType(path, tryOrNull(mounts) ?? [])
 }
 
 function mounts(): readonly Mount[] {
@@ -71,7 +71,7 @@ function mounts(): readonly Mount[] {
 function networkDrive(real: string): string | null {
   if (process.platform === "win32") return real.startsWith("\\\\") ? "a network drive" : null
   if (process.platform === "linux") {
-    const byNumber = networkFileSystem(attempt(() => statfsSync(real).type) ?? 0)
+    const byNumber = networkFileSystem(tryOrNull(() => statfsSync(real).type) ?? 0)
     if (byNumber !== null) return byNumber
   }
   const type = fileSystemType(real)
@@ -109,7 +109,7 @@ function iCloudFolders(library: string): readonly SyncedFolder[] {
   const iCloud = { at: `${library}/Mobile Documents`, name: "iCloud Drive" }
   const linked = ["Desktop", "Documents"].flatMap((folder) => {
     const link = `${iCloud.at}/com~apple~CloudDocs/${folder}`
-    const at = attempt(() => realpathSync.native(link))
+    const at = tryOrNull(() => realpathSync.native(link))
     return at === null ? [] : [{ ...iCloud, at }]
   })
   return [iCloud, { at: `${library}/CloudStorage`, name: "a cloud service's folder" }, ...linked]
@@ -121,7 +121,7 @@ function iCloudFolders(library: string): readonly SyncedFolder[] {
  */
 function dropbox(files: readonly string[]): readonly SyncedFolder[] {
   return files.flatMap((file) => {
-    const accounts = attempt(() => JSON.parse(readFileSync(file, "utf8")) as unknown) ?? {}
+    const accounts = tryOrNull(() => JSON.parse(readFileSync(file, "utf8")) as unknown) ?? {}
     return Object.values(accounts).flatMap((account: unknown) => {
       const at: unknown = (account as { readonly path?: unknown } | null)?.path
       return typeof at === "string" && at !== "" ? [{ at, name: "Dropbox" }] : []

@@ -11,8 +11,8 @@
 
 import { existsSync } from "node:fs"
 
-import { attempt } from "../../core/base/errors.ts"
-import { type Listener, listenTo, untilInputEnds } from "./system-tool.ts"
+import { tryOrNull } from "../../core/base/errors.ts"
+import { type Listener, spawnLineListener, scriptUntilParentExits } from "./system-tool.ts"
 import { isWsl } from "./system-names.ts"
 
 export interface SleepWatcher {
@@ -28,7 +28,7 @@ export interface SleepWatcher {
 const BUS = "/run/dbus/system_bus_socket"
 const SIGNAL = /Manager\.PrepareForSleep \(true,?\)$/
 const LISTEN = `command -v gdbus >/dev/null || exit 1
-${untilInputEnds("gdbus monitor --system --dest org.freedesktop.login1 --object-path /org/freedesktop/login1")}`
+${scriptUntilParentExits("gdbus monitor --system --dest org.freedesktop.login1 --object-path /org/freedesktop/login1")}`
 const INHIBIT = [
   "--what=sleep",
   "--mode=delay",
@@ -61,7 +61,7 @@ export function receivesSleepNotifications(): boolean {
 export function beforeSleep({ sleep, wake }: SleepWatcher): () => void {
   const { DBUS_SYSTEM_BUS_ADDRESS: bus } = process.env
   // Under Node's permission model even `existsSync` throws.
-  const hasBus = bus !== undefined || attempt(() => existsSync(BUS)) === true
+  const hasBus = bus !== undefined || tryOrNull(() => existsSync(BUS)) === true
   if (process.platform !== "linux" || !hasBus) return () => {}
   let current: Listener | null = null
   let timer: NodeJS.Timeout | undefined
@@ -93,7 +93,7 @@ export function beforeSleep({ sleep, wake }: SleepWatcher): () => void {
     retryMs = Math.min(2 * retryMs, RETRY_MS.max)
   }
   const listen = (): void => {
-    const listener: Listener = listenTo("systemd-inhibit", INHIBIT, {
+    const listener: Listener = spawnLineListener("systemd-inhibit", INHIBIT, {
       env: bus === undefined ? {} : { DBUS_SYSTEM_BUS_ADDRESS: bus },
       heard: (line) => void heard(listener, line),
       ended: () => ended(listener),

@@ -27,7 +27,7 @@ let isStopping = false
  *
  * @returns a function that ends the watch.
  */
-export function beforeStop(watcher: StopWatcher): () => void {
+export function watchStopSignal(watcher: StopWatcher): () => void {
   // Windows has no such signal. Worker threads don't receive it, so there this does nothing.
   if (process.platform === "win32") return () => {}
   // All watchers share one listener, because Node warns if there are more than ten.

@@ -7,7 +7,7 @@
 import { hash } from "node:crypto"
 import { readFileSync, statSync } from "node:fs"
 
-import { attempt } from "../../core/base/errors.ts"
+import { tryOrNull } from "../../core/base/errors.ts"
 
 /**
  * Returns two marks for a file's place. One depends on the machine, and stays the same after
@@ -15,11 +15,11 @@ import { attempt } from "../../core/base/errors.ts"
  * machine and its containers, which can share a directory although they have different machine IDs.
  * If a store is still in its old place, at least one of the marks is the same.
  */
-export function marksOfPlace(file: string): readonly string[] {
+export function fileLocationFingerprints(file: string): readonly string[] {
   // The device is left out, because its number may change at each boot.
   const { ino } = statSync(file, { bigint: true })
   return ["/etc/machine-id", "/proc/sys/kernel/random/boot_id"].map((path) => {
-    const id = attempt(() => readFileSync(path, "utf8").trim()) ?? ""
+    const id = tryOrNull(() => readFileSync(path, "utf8").trim()) ?? ""
     return hash("sha256", `${id} ${ino}`).slice(0, 32)
   })
 }
@@ -31,12 +31,12 @@ export function marksOfPlace(file: string): readonly string[] {
  *
  * Returns null on other systems, and if the file system doesn't record that time.
  */
-export function markOfBirth(file: string): string | null {
+export function fileCreationFingerprint(file: string): string | null {
   const { birthtimeNs } = statSync(file, { bigint: true })
   return process.platform === "linux" && birthtimeNs > 0n ? `born-${birthtimeNs}` : null
 }
 
-/** Returns when the file was created, in epoch ms. Null wherever {@link markOfBirth} is null. */
-export function birthOf(file: string): number | null {
-  return markOfBirth(file) === null ? null : statSync(file).birthtimeMs
+/** Returns when the file was created, in epoch ms. Null wherever {@link fileCreationFingerprint} is null. */
+export function fileCreationTimeMs(file: string): number | null {
+  return fileCreationFingerprint(file) === null ? null : statSync(file).birthtimeMs
 }

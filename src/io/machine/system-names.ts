@@ -5,12 +5,12 @@
 
 import { hostname, release, userInfo } from "node:os"
 
-import { attempt } from "../../core/base/errors.ts"
+import { tryOrNull } from "../../core/base/errors.ts"
 
-export const hostName = (): string => attempt(hostname) ?? "localhost"
+export const hostName = (): string => tryOrNull(hostname) ?? "localhost"
 
 export const userName = (): string =>
-  attempt(() => userInfo().username) ?? String(process.getuid?.() ?? "user")
+  tryOrNull(() => userInfo().username) ?? String(process.getuid?.() ?? "user")
 
 /** True in the Linux that runs inside Windows. */
-export const isWsl = (): boolean => /microsoft/i.test(attempt(release) ?? "")
+export const isWsl = (): boolean => /microsoft/i.test(tryOrNull(release) ?? "")

@@ -6,7 +6,7 @@
 import { execFileSync, spawn } from "node:child_process"
 import { createInterface } from "node:readline"
 
-import { attempt } from "../../core/base/errors.ts"
+import { tryOrNull } from "../../core/base/errors.ts"
 
 const TOOL_MS = 5_000
 
@@ -42,7 +42,7 @@ const SYSTEM_PATH = "/usr/sbin:/sbin"
  * A shell's background job ignores Ctrl-C and Ctrl-\, so the shell has to survive them, or nothing
  * would end the job.
  */
-export function untilInputEnds(command: string): string {
+export function scriptUntilParentExits(command: string): string {
   return `trap '' INT QUIT
 trap 'kill $!' TERM HUP
 ${command} &
@@ -52,14 +52,14 @@ kill $!
 wait`
 }
 
-export function listenTo(
+export function spawnLineListener(
   program: string,
   args: readonly string[],
   { env = {}, heard, ended = () => {} }: ListenerOptions,
 ): Listener {
   const PATH = `${process.env["PATH"] ?? ""}:${SYSTEM_PATH}`
   // `spawn` throws if a sandbox forbids it, or if memory is short. Callers run in timers.
-  const child = attempt(() =>
+  const child = tryOrNull(() =>
     spawn(program, args, { cwd: "/", env: { PATH, ...env }, stdio: ["pipe", "pipe", "ignore"] }),
   )
   if (child === null) {

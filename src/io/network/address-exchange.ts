@@ -3,7 +3,7 @@
  * a third one.
  */
 
-import type { Sighting } from "../wire/messages.ts"
+import type { LastSeenAddresses } from "../wire/messages.ts"
 import type { Link } from "./link.ts"
 import type { Peer } from "./peer.ts"
 import { LOOPBACK, type PeerAddresses } from "./peer-addresses.ts"
@@ -50,7 +50,7 @@ export class AddressExchange {
   }
 
   /** Call this when a member reports its own addresses, or those of another member. */
-  seen(from: Peer, link: Link, sighting: Sighting): void {
+  seen(from: Peer, link: Link, sighting: LastSeenAddresses): void {
     const about = this.#peers.get(sighting.key)
     if (about === from) this.#learnAddresses(from, link, sighting.addresses)
     else if (about !== undefined && this.#peerAddresses.learnFromOther(sighting))

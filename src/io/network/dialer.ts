@@ -6,7 +6,7 @@
 
 import type { Connection } from "@libp2p/interface"
 
-import { causesOf, codeOf } from "../../core/base/errors.ts"
+import { errorCauseChain, errorCodeOrNull } from "../../core/base/errors.ts"
 import type { TcpService } from "./tcp-service.ts"
 import { CONNECT_MS, HANDSHAKE_MS } from "./timeouts.ts"
 import { after, orNullAfter } from "./timer.ts"
@@ -63,7 +63,7 @@ export class Dialer {
           this.cancel()
         },
         (error: unknown) => {
-          const code = causesOf(error).map(codeOf).find(isSystemCode) ?? null
+          const code = errorCauseChain(error).map(errorCodeOrNull).find(isSystemCode) ?? null
           if (this.#round === round) failures.push({ address, hasAnswered, code })
         },
       )

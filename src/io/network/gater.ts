@@ -7,7 +7,7 @@
 
 import type { ConnectionGater } from "@libp2p/interface"
 
-import { setNewest } from "../../core/base/newest.ts"
+import { setInBoundedMap } from "../../core/base/newest.ts"
 
 export interface MemberGater extends ConnectionGater {
   /**
@@ -92,7 +92,7 @@ export class HandshakeLimits {
     const lastAllowance = this.#allowances.get(address) ?? { left: BURST, atMs }
     const earned = ((atMs - lastAllowance.atMs) / 1_000) * PER_SECOND
     const now = { left: Math.min(BURST, lastAllowance.left + earned), atMs }
-    setNewest(this.#allowances, address, now, ADDRESSES_MAX)
+    setInBoundedMap(this.#allowances, address, now, ADDRESSES_MAX)
     return now
   }
 }

@@ -6,15 +6,15 @@
 
 import type { Connection, Stream } from "@libp2p/interface"
 
-import { attempt } from "../../core/base/errors.ts"
-import { keyOf } from "../../core/refresh/state/members.ts"
+import { tryOrNull } from "../../core/base/errors.ts"
+import { publicKeyFromMemberId } from "../../core/refresh/state/members.ts"
 import type { Introductions } from "../../core/ports/transport.ts"
 import { type Greeting, type Hello, parseHello, readGreeting } from "../wire/messages.ts"
 import { FramedStream } from "./framed-stream.ts"
 import { helloProblem, PROTOCOLS } from "./link.ts"
 import { peerIdText } from "./node.ts"
-import { isPlain } from "./tcp-address.ts"
-import { slackMs, STEP_MS } from "./timeouts.ts"
+import { isPlainTcpAddress } from "./tcp-address.ts"
+import { slackMs, PEER_STEP_TIMEOUT_MS } from "./timeouts.ts"
 import { after } from "./timer.ts"
 
 /**
@@ -49,7 +49,9 @@ export class UnknownCallers {
    * `await` in between. Otherwise its first bytes are lost.
    */
   readIntroduction(stream: Stream, connection: Connection, to: Introductions): void {
-    const cancel = after(STEP_MS + slackMs(connection), () => framed.abort("hello-timeout"))
+    const cancel = after(PEER_STEP_TIMEOUT_MS + slackMs(connection), () =>
+      framed.abort("hello-timeout"),
+    )
     const framed = new FramedStream(
       stream,
       {
@@ -61,7 +63,7 @@ export class UnknownCallers {
             : readGreeting(value)
           if (!this.#isOfCluster(hello, connection)) return
           const { addresses, admissions = [], member: id } = hello
-          to.called({ id, addresses: addresses.filter(isPlain), admissions })
+          to.called({ id, addresses: addresses.filter(isPlainTcpAddress), admissions })
         },
         ended: () => {
           cancel()
@@ -73,8 +75,8 @@ export class UnknownCallers {
   }
 
   #isOfCluster(hello: Hello, { remotePeer }: Connection): boolean {
-    const key = keyOf(hello.member)
+    const key = publicKeyFromMemberId(hello.member)
     if (helloProblem({ ...this.#hello, addresses: [] }, hello, key) !== null) return false
-    return attempt(() => peerIdText(this.#publicKeyOf(key))) === remotePeer.toString()
+    return tryOrNull(() => peerIdText(this.#publicKeyOf(key))) === remotePeer.toString()
   }
 }

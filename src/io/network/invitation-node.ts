@@ -18,7 +18,7 @@ import { Conversation } from "./take-turns.ts"
 import { memberGater } from "./gater.ts"
 import { JOIN_PROTOCOLS, type MemberPort } from "./member-port.ts"
 import { type InboundLimits, peerIdText, startNode, stopNode } from "./node.ts"
-import { endpointOf } from "./tcp-address.ts"
+import { parseTcpHostAndPort } from "./tcp-address.ts"
 import { stepSignal } from "./timeouts.ts"
 import { orNullAfter } from "./timer.ts"
 
@@ -50,11 +50,11 @@ export interface InvitationNode {
   /** The multiaddrs at which the other side can call, best first. */
   readonly addresses: readonly string[]
   /** Dials the other side. Never rejects. */
-  call(addresses: readonly string[]): Promise<CallResult>
+  call(addresses: readonly string[]): Promise<InviterCallResult>
   close(): Promise<void>
 }
 
-export type CallResult =
+export type InviterCallResult =
   | { readonly type: "open"; readonly conversation: Conversation }
   /** The machine answers, but no program is listening on that port any more. */
   | { readonly type: "closed" }
@@ -110,7 +110,8 @@ export async function startInvitationNode(options: InvitationNodeOptions): Promi
 /** Prefers the member's port at each address, except on loopback, where no firewall interferes. */
 function atMemberPort(own: readonly string[], member: readonly string[]): readonly string[] {
   const preferred = (address: string): string =>
-    member.find((one) => endpointOf(one)?.host === endpointOf(address)?.host) ?? address
+    member.find((one) => parseTcpHostAndPort(one)?.host === parseTcpHostAndPort(address)?.host) ??
+    address
   return [...new Set(own.map((one) => (isLoopbackAddress(one) ? one : preferred(one))))]
 }
 
@@ -132,9 +133,9 @@ export interface InviterCallOptions {
  *
  * @throws QuorateError like {@link startInvitationNode}; the signal's reason.
  */
-export async function callInviter(options: InviterCallOptions): Promise<CallResult> {
+export async function callInviter(options: InviterCallOptions): Promise<InviterCallResult> {
   const { addresses, frameBytesMax, host, listen = [], signal, signingSeed } = options
-  const { promise: first, resolve: settle } = Promise.withResolvers<CallResult>()
+  const { promise: first, resolve: settle } = Promise.withResolvers<InviterCallResult>()
   const node = await startInvitationNode({
     signingSeed,
     listen,

@@ -6,12 +6,12 @@
 
 import { isDeepStrictEqual } from "node:util"
 import type { Connection, Stream } from "@libp2p/interface"
-import { defined } from "../../core/base/defined.ts"
-import { keyOf } from "../../core/refresh/state/members.ts"
+import { omitUndefined } from "../../core/base/defined.ts"
+import { publicKeyFromMemberId } from "../../core/refresh/state/members.ts"
 import type { MemberId, ResultEntry } from "../../core/refresh/types.ts"
 import type { PeerRelease, WireMessage } from "../../core/ports/transport.ts"
 import { FrameError } from "../wire/errors.ts"
-import { encodeFrame, frameOf } from "../wire/frame.ts"
+import { encodeFrame, framePackedBytes } from "../wire/frame.ts"
 import {
   type Control,
   encodeMessage,
@@ -21,7 +21,7 @@ import {
   parseLinkMessage,
   readGreeting,
   readLinkMessage,
-  type Sighting,
+  type LastSeenAddresses,
 } from "../wire/messages.ts"
 import { closeConnection, FramedStream } from "./framed-stream.ts"
 import type { ReceiveLimit } from "./gater.ts"
@@ -86,7 +86,7 @@ export interface LinkHandlers {
   /** Called with a token pair that a removed member hands over. */
   finalResult(result: ResultEntry): void
   /** Called when the peer reports at which addresses it has reached other members. */
-  seen(members: readonly Sighting[]): void
+  seen(members: readonly LastSeenAddresses[]): void
   /** Called when {@link Link.relays} has changed. */
   relaysChanged(): void
   /** Called once, perhaps before the constructor returns. */
@@ -98,7 +98,7 @@ export function helloProblem(ours: Hello, theirs: Hello, provenKey: string): str
   if (theirs.version !== ours.version) return "wrong-version"
   if (theirs.clusterId !== ours.clusterId) return "wrong-cluster"
   if (theirs.genesis !== ours.genesis) return "wrong-genesis"
-  if (keyOf(theirs.member) !== provenKey || !/\.\d{1,15}$/.test(theirs.member)) {
+  if (publicKeyFromMemberId(theirs.member) !== provenKey || !/\.\d{1,15}$/.test(theirs.member)) {
     return "wrong-identity"
   }
   return null
@@ -184,7 +184,7 @@ export class Link {
     if (!this.ready) return false
     let frame: Uint8Array
     try {
-      frame = frameOf(encodeMessage(message))
+      frame = framePackedBytes(encodeMessage(message))
     } catch (error) {
       if (error instanceof FrameError) return false
       throw error
@@ -209,7 +209,7 @@ export class Link {
     if (!this.ready) return
     // Every release understands a report about a member's addresses, also from that member itself.
     if (!isDeepStrictEqual(addresses, this.#hello.addresses))
-      this.reportAddresses([{ key: keyOf(this.#hello.member), addresses }])
+      this.reportAddresses([{ key: publicKeyFromMemberId(this.#hello.member), addresses }])
     if (relays !== this.#hello.relays && !this.#isFirstRelease)
       this.#framed.send(encodeFrame({ type: "relays", relays }))
     this.#hello = { ...this.#hello, addresses, relays }
@@ -224,7 +224,7 @@ export class Link {
   }
 
   /** Tells the peer at which addresses other members were reached. */
-  reportAddresses(members: readonly Sighting[]): void {
+  reportAddresses(members: readonly LastSeenAddresses[]): void {
     if (members.length > 0) this.#framed.send(encodeFrame({ type: "seen", members }))
   }
 
@@ -324,7 +324,7 @@ export class Link {
     this.addresses = theirs.addresses
     this.relays = theirs.relays
     const { bootMinute, level, machine, oldest, release, resends } = theirs
-    this.program = { release, level, ...defined({ oldest, machine, bootMinute, resends }) }
+    this.program = { release, level, ...omitUndefined({ oldest, machine, bootMinute, resends }) }
     this.#framed.send(CONTROL.welcome)
   }
 

@@ -3,10 +3,10 @@
  * in use are retried with backoff. Meanwhile the member serves tokens and dials its peers.
  */
 
-import { codeOf, type QuorateError } from "../../core/base/errors.ts"
+import { errorCodeOrNull, type QuorateError } from "../../core/base/errors.ts"
 import { ipv6Fallback } from "../machine/interfaces.ts"
 import type { P2pOptions } from "./options.ts"
-import { type Reconnect, reconnect } from "./reconnect.ts"
+import { type Reconnect, startReconnectLoop } from "./reconnect.ts"
 import { withPort } from "./tcp-address.ts"
 import { cannotListen, type TcpService } from "./tcp-service.ts"
 
@@ -51,7 +51,7 @@ export class Listeners {
       if (listenFailed === undefined) throw this.#error()
       listenFailed(this.#error())
     }
-    this.#retry = reconnect({ attempt: async () => this.#tryMissing(), random })
+    this.#retry = startReconnectLoop({ attempt: async () => this.#tryMissing(), random })
   }
 
   /** @throws QuorateError `INVALID_OPTIONS` if none of the configured addresses works even now. */
@@ -102,7 +102,10 @@ export class Listeners {
     for (const address of this.#missing.keys()) {
       const error = await this.#listenAtBestPort(address)
       // A machine without IPv6 won't get it later.
-      if (error === null || (codeOf(error) === "EAFNOSUPPORT" && this.#options.listen.length > 1))
+      if (
+        error === null ||
+        (errorCodeOrNull(error) === "EAFNOSUPPORT" && this.#options.listen.length > 1)
+      )
         this.#missing.delete(address)
       else this.#missing.set(address, error)
     }

@@ -9,7 +9,7 @@ import { hash } from "node:crypto"
 import { readFileSync } from "node:fs"
 import { uptime } from "node:os"
 
-import { attempt } from "../../core/base/errors.ts"
+import { tryOrNull } from "../../core/base/errors.ts"
 import { hostName, isWsl } from "../machine/system-names.ts"
 
 /** Names that many machines have. */
@@ -30,12 +30,12 @@ export function machineHash(clusterId: string): string | undefined {
  * null in a sandbox that hides the uptime.
  */
 export function bootMinute(): number | null {
-  const seconds = isContainer() ? null : attempt(uptime)
+  const seconds = isContainer() ? null : tryOrNull(uptime)
   return seconds === null ? null : Math.round((Date.now() / 1_000 - seconds) / 60)
 }
 
 export function isContainer(): boolean {
-  const mounts = attempt(() => readFileSync("/proc/self/mountinfo", "utf8"))
+  const mounts = tryOrNull(() => readFileSync("/proc/self/mountinfo", "utf8"))
   // Docker, Podman and Kubernetes put a file of their own there.
   return / \/etc\/hosts /.test(mounts ?? "") || isWsl()
 }

@@ -10,7 +10,7 @@
 import { createSocket, type Socket } from "node:dgram"
 import { once } from "node:events"
 
-import { attempt } from "../../core/base/errors.ts"
+import { tryOrNull } from "../../core/base/errors.ts"
 import { externalAddresses } from "../machine/interfaces.ts"
 import { after } from "./timer.ts"
 
@@ -41,7 +41,7 @@ const PIECE_BYTES = 255
 /** How many questions to answer each second. No member asks that often. */
 const ANSWERS_A_SECOND = 20
 
-export interface Answering {
+export interface MdnsResponder {
   /** Call this when the machine may have joined another network, to answer questions there too. */
   readonly listen: () => void
   readonly end: () => void
@@ -51,7 +51,7 @@ export interface Answering {
  * Asks once for each name, and returns all answers that come within `forMs`. Any machine can send
  * a response, so check them.
  */
-export async function askNetwork(
+export async function queryMdns(
   names: readonly string[],
   forMs: number,
   { interfaces = localNetworkAddresses(), port = PORT }: MdnsOptions = {},
@@ -70,7 +70,7 @@ export async function askNetwork(
   )
   if (isOpen) {
     for (const ownAddress of interfaces) {
-      attempt(() => socket.setMulticastInterface(ownAddress))
+      tryOrNull(() => socket.setMulticastInterface(ownAddress))
       // `send` is asynchronous and uses whichever interface is set by then, so wait for it.
       for (const name of names) await sendQuestion(socket, name, port)
     }
@@ -85,18 +85,18 @@ function sendQuestion(socket: Socket, name: string, port: number): Promise<void>
 }
 
 /** Answers questions for a name if `textFor` returns a text for it. */
-export function answerQuestions(
+export function createMdnsResponder(
   textFor: (name: string) => Uint8Array | null,
   local: MdnsOptions = {},
-): Answering {
+): MdnsResponder {
   const socket = createSocket({ type: "udp4", reuseAddr: true }).unref()
   let left = ANSWERS_A_SECOND
   let isBound = false
   const listen = (): void => {
-    if (!isBound) return void attempt(() => socket.bind(local.port ?? PORT))
+    if (!isBound) return void tryOrNull(() => socket.bind(local.port ?? PORT))
     // Ignore errors, because joining fails for a network in which the socket already listens.
     for (const own of local.interfaces ?? localNetworkAddresses())
-      attempt(() => socket.addMembership(GROUP, own))
+      tryOrNull(() => socket.addMembership(GROUP, own))
   }
   socket.on("error", () => undefined)
   socket.on("listening", () => {
@@ -110,10 +110,10 @@ export function answerQuestions(
     if (left === ANSWERS_A_SECOND) after(1_000, () => (left = ANSWERS_A_SECOND))
     left -= 1
     // A forged packet may come from port 0. Sending to that port throws.
-    attempt(() => socket.send(answerPacket(packet, text), port, address, () => undefined))
+    tryOrNull(() => socket.send(answerPacket(packet, text), port, address, () => undefined))
   })
   listen()
-  return { listen, end: () => attempt(() => socket.close()) }
+  return { listen, end: () => tryOrNull(() => socket.close()) }
 }
 
 function localNetworkAddresses(): readonly string[] {

@@ -16,7 +16,7 @@ import { TIMER_MS_MAX } from "../../core/base/wait.ts"
 import { noiseCrypto } from "./noise-crypto.ts"
 import type { MemberGater } from "./gater.ts"
 import { cannotListen, type TcpComponents, TcpService } from "./tcp-service.ts"
-import { HANDSHAKE_MS, measureHandshake, slackMs, STEP_MS } from "./timeouts.ts"
+import { HANDSHAKE_MS, measureHandshake, slackMs, PEER_STEP_TIMEOUT_MS } from "./timeouts.ts"
 import { after } from "./timer.ts"
 
 /** Turns off libp2p's timers that would close idle connections. */
@@ -145,7 +145,7 @@ function limitConnections(node: Libp2p, connection: Connection): void {
   // noticing.
   const others = node.getConnections(connection.remotePeer).filter(isCall)
   for (const surplus of others.slice(0, -CONNECTIONS_OF_ONE)) surplus.abort(new Error("too many"))
-  after(STEP_MS + slackMs(connection), () => {
+  after(PEER_STEP_TIMEOUT_MS + slackMs(connection), () => {
     if (connection.streams.every(({ protocol }) => protocol === "")) {
       connection.abort(new Error("came for nothing"))
     }

@@ -11,9 +11,9 @@ import { hash, randomBytes } from "node:crypto"
 
 import { type ICryptoInterface, type KeyPair, pureJsCrypto } from "@chainsafe/libp2p-noise"
 
-import { attempt } from "../../core/base/errors.ts"
+import { tryOrNull } from "../../core/base/errors.ts"
 import { decrypt, encrypt, KEY_BYTES, NONCE_BYTES } from "../crypto/aead.ts"
-import { agree, privateKey, publicBytes } from "../crypto/keys.ts"
+import { x25519SharedSecret, privateKey, publicBytes } from "../crypto/keys.ts"
 
 const CHACHA = "chacha20-poly1305"
 
@@ -36,7 +36,7 @@ export function noiseCrypto(): ICryptoInterface {
     generateX25519KeyPair: () => keyPairOf(randomBytes(KEY_BYTES)),
     generateX25519KeyPairFromSeed: keyPairOf,
     generateX25519SharedKey(own, theirs) {
-      const secret = agree(privateKey("X25519", own.subarray()), theirs.subarray())
+      const secret = x25519SharedSecret(privateKey("X25519", own.subarray()), theirs.subarray())
       if (secret === null) throw new Error("invalid X25519 public key")
       return secret
     },
@@ -45,7 +45,7 @@ export function noiseCrypto(): ICryptoInterface {
 
 function hasNativeCipher(): boolean {
   const [key, nonce] = [new Uint8Array(KEY_BYTES), new Uint8Array(NONCE_BYTES)]
-  return attempt(() => encrypt(key, nonce, new Uint8Array(), undefined, CHACHA)) !== null
+  return tryOrNull(() => encrypt(key, nonce, new Uint8Array(), undefined, CHACHA)) !== null
 }
 
 function keyPairOf(seed: Uint8Array): KeyPair {

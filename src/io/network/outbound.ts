@@ -10,7 +10,7 @@ import { type Link, PROTOCOLS } from "./link.ts"
 import type { P2pOptions } from "./options.ts"
 import type { Peer } from "./peer.ts"
 import type { PeerAddresses } from "./peer-addresses.ts"
-import { reconnect } from "./reconnect.ts"
+import { startReconnectLoop } from "./reconnect.ts"
 import type { Relays } from "./relay.ts"
 import type { TcpService } from "./tcp-service.ts"
 import { stepSignal } from "./timeouts.ts"
@@ -40,7 +40,7 @@ export class Outbound {
     this.stop(peer)
     if (peer.listed === null || tcp === undefined) return
     peer.dialer = new Dialer(tcp, peer.peerId)
-    peer.redial = reconnect({
+    peer.redial = startReconnectLoop({
       attempt: async (failures) => this.dial(peer, failures),
       random: this.#options.random,
     })

@@ -6,9 +6,9 @@
 
 import { isDeepStrictEqual } from "node:util"
 
-import type { Sighting } from "../wire/messages.ts"
+import type { LastSeenAddresses } from "../wire/messages.ts"
 import { ADDRESSES_MAX } from "../wire/schemas.ts"
-import { isPlain } from "./tcp-address.ts"
+import { isPlainTcpAddress } from "./tcp-address.ts"
 
 /** The addresses that members have reported for themselves, by member key. */
 export type ReportedAddresses = Readonly<Record<string, readonly string[]>>
@@ -56,7 +56,7 @@ export class PeerAddresses {
   /** Looks for new addresses of a member that doesn't answer at any known one. */
   async seek(key: string, failures: number): Promise<readonly string[]> {
     const found = await this.#options.seek(key, failures)
-    return [...new Set(found.filter(isPlain))].slice(0, ADDRESSES_MAX)
+    return [...new Set(found.filter(isPlainTcpAddress))].slice(0, ADDRESSES_MAX)
   }
 
   /**
@@ -81,7 +81,7 @@ export class PeerAddresses {
    *
    * @returns true if one of these addresses is new.
    */
-  learnFromOther({ addresses, key }: Sighting): boolean {
+  learnFromOther({ addresses, key }: LastSeenAddresses): boolean {
     const known = this.find(key, [])
     this.#fromOthers.set(key, addresses)
     return addresses.some((address) => !known.includes(address))
@@ -92,7 +92,7 @@ export class PeerAddresses {
    *
    * @param isLocal true if that member is on this machine, so that it can use loopback addresses.
    */
-  reportedAddresses(keys: readonly string[], isLocal = false): readonly Sighting[] {
+  reportedAddresses(keys: readonly string[], isLocal = false): readonly LastSeenAddresses[] {
     return keys.flatMap((key) => {
       const addresses = usable(this.#fromMember.get(key) ?? [], isLocal)
       return addresses.length === 0 ? [] : [{ key, addresses }]

@@ -53,7 +53,7 @@ export interface Reconnect {
 }
 
 /** Starts the first attempt at once. */
-export function reconnect({ attempt, random }: ReconnectOptions): Reconnect {
+export function startReconnectLoop({ attempt, random }: ReconnectOptions): Reconnect {
   let failures = 0
   let upSinceMs: number | null = null
   let trying = false

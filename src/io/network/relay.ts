@@ -10,7 +10,7 @@ import { type AddressInfo, createConnection, createServer } from "node:net"
 import { Duplex } from "node:stream"
 import { callbackify } from "node:util"
 import type { Connection, Libp2p, Stream } from "@libp2p/interface"
-import { endpointOf } from "./tcp-address.ts"
+import { parseTcpHostAndPort } from "./tcp-address.ts"
 import { stepSignal } from "./timeouts.ts"
 import { HandshakeLimits, type ReceiveLimit } from "./gater.ts"
 import { after } from "./timer.ts"
@@ -21,9 +21,9 @@ import { peerIdText } from "./node.ts"
  * The protocol from a caller to the relay. The caller sends a raw Ed25519 key, and then the bytes
  * for the member with that key.
  */
-export const RELAY = "/quorate-relay/1"
+export const RELAY_PROTOCOL = "/quorate-relay/1"
 /** The protocol from the relay to the other end. It contains only the relayed bytes. */
-export const RELAYED = "/quorate-relayed/1"
+export const RELAYED_PROTOCOL = "/quorate-relayed/1"
 
 const KEY_BYTES = 32
 
@@ -40,7 +40,7 @@ async function openRelayedConnection(relay: Connection, key: Uint8Array): Promis
   server.listen({ port: 0, host: "127.0.0.1", signal })
   await once(server, "listening", { signal })
   const { port } = server.address() as AddressInfo
-  const far = duplexOf(await relay.newStream(RELAY, { signal }))
+  const far = duplexOf(await relay.newStream(RELAY_PROTOCOL, { signal }))
   far.write(key)
   // Neither the stream nor the server is of use without the other.
   far.once("close", () => server.close())
@@ -153,7 +153,7 @@ export class Relays {
    */
   async open(node: Libp2p, door: () => string, relays: () => boolean): Promise<void> {
     const bring = (stream: Stream, { remotePeer }: Connection): void => {
-      const endpoint = endpointOf(door())
+      const endpoint = parseTcpHostAndPort(door())
       const relay = this.#neighbours.get(remotePeer.toString())
       const isRelay = endpoint !== null && relay?.listed && relay.link?.relays
       // All relayed connections seem to come from this machine itself. Without a limit of their own
@@ -162,10 +162,10 @@ export class Relays {
         connectStreams(duplexOf(stream), createConnection(endpoint).unref())
       else stream.abort(new Error("not from there"))
     }
-    await node.handle(RELAYED, bring, STREAMS)
+    await node.handle(RELAYED_PROTOCOL, bring, STREAMS)
     const passOn = async (stream: Stream, connection: Connection): Promise<void> =>
       relays() ? this.#passOn(stream, connection) : stream.abort(new Error("not a relay"))
-    await node.handle(RELAY, passOn, STREAMS)
+    await node.handle(RELAY_PROTOCOL, passOn, STREAMS)
   }
 
   /**
@@ -197,7 +197,7 @@ export class Relays {
       const wanted = key && this.#neighbours.get(peerIdText(key))
       if (!wanted?.link || wanted.listed === null) throw new Error("no such member here")
       const onward = wanted.link.connection
-      const far = await onward.newStream(RELAYED, { signal: stepSignal(onward) })
+      const far = await onward.newStream(RELAYED_PROTOCOL, { signal: stepSignal(onward) })
       connectStreams(near, duplexOf(far, pace))
     } catch {
       near.destroy()

@@ -3,11 +3,11 @@
 const PLAIN = /^\/(?:ip4|ip6|dns|dns4|dns6)\/([^/\s]{1,253})\/tcp\/(\d{1,5})$/
 
 /** True for a plain TCP address, which every member can connect to. */
-export function isPlain(address: string): boolean {
+export function isPlainTcpAddress(address: string): boolean {
   return PLAIN.test(address)
 }
 
-export function endpointOf(
+export function parseTcpHostAndPort(
   address: string,
 ): { readonly host: string; readonly port: number } | null {
   const [, host, port] = PLAIN.exec(address) ?? []

@@ -15,8 +15,8 @@ import { multiaddr } from "@multiformats/multiaddr"
 import { QuorateError } from "../../core/base/errors.ts"
 import { dialableAddresses } from "../machine/interfaces.ts"
 import { ADDRESSES_MAX } from "../wire/schemas.ts"
-import { isPlain, withPort } from "./tcp-address.ts"
-import { STEP_MS } from "./timeouts.ts"
+import { isPlainTcpAddress, withPort } from "./tcp-address.ts"
+import { PEER_STEP_TIMEOUT_MS } from "./timeouts.ts"
 import { after } from "./timer.ts"
 
 export interface TcpComponents {
@@ -62,7 +62,7 @@ export class TcpService {
   addresses(): readonly string[] {
     if (this.#listeners.length === 0) return []
     return dialableAddresses(this.#listeners.map(({ bound }) => bound))
-      .filter(isPlain)
+      .filter(isPlainTcpAddress)
       .slice(0, ADDRESSES_MAX)
   }
 
@@ -108,7 +108,7 @@ export class TcpService {
       for (const take of takers) take(socket)
       // A caller's first bytes follow its TCP handshake immediately, however slow the path is. So a
       // silent caller doesn't get the long timeout of the Noise handshake.
-      const cancel = after(STEP_MS, () => socket.destroy(new Error("silent")))
+      const cancel = after(PEER_STEP_TIMEOUT_MS, () => socket.destroy(new Error("silent")))
       socket.once("data", cancel).once("close", cancel)
     })
   }

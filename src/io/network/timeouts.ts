@@ -15,7 +15,7 @@ export const CONNECT_MS = 10_000
 /** The limit for the protocol negotiation and the Noise handshake together. */
 export const HANDSHAKE_MS = 30_000
 /** The limit for one step of a peer on a fast connection, such as opening a stream. */
-export const STEP_MS = 5_000
+export const PEER_STEP_TIMEOUT_MS = 5_000
 
 const handshakes = new WeakMap<Connection, number>()
 
@@ -36,5 +36,5 @@ export function boundedSlackMs(measuredMs: number): number {
 
 /** Returns a signal that limits one step on this connection. */
 export function stepSignal(connection: Connection): AbortSignal {
-  return AbortSignal.timeout(STEP_MS + slackMs(connection))
+  return AbortSignal.timeout(PEER_STEP_TIMEOUT_MS + slackMs(connection))
 }

@@ -7,10 +7,10 @@
 
 import { isDeepStrictEqual } from "node:util"
 import type { Connection, Stream } from "@libp2p/interface"
-import { defined } from "../../core/base/defined.ts"
-import { attempt } from "../../core/base/errors.ts"
+import { omitUndefined } from "../../core/base/defined.ts"
+import { tryOrNull } from "../../core/base/errors.ts"
 import { LEVEL_MAX } from "../../core/refresh/state/levels.ts"
-import { keyOf } from "../../core/refresh/state/members.ts"
+import { publicKeyFromMemberId } from "../../core/refresh/state/members.ts"
 import type { MemberId } from "../../core/refresh/types.ts"
 import type {
   Introductions,
@@ -149,8 +149,10 @@ class P2pTransport implements Transport {
 
   approve(peers: readonly PeerAddress[], removed: readonly MemberId[] = []): void {
     this.#removed = new Set(removed)
-    const approved = new Map<string, Peer["listed"]>(removed.map((id) => [keyOf(id), null]))
-    for (const { id, addresses } of peers) approved.set(keyOf(id), addresses)
+    const approved = new Map<string, Peer["listed"]>(
+      removed.map((id) => [publicKeyFromMemberId(id), null]),
+    )
+    for (const { id, addresses } of peers) approved.set(publicKeyFromMemberId(id), addresses)
     approved.delete(this.#options.identity.memberKey)
     for (const link of this.#links.all)
       if (link.ready && this.#isRemoved(link)) this.#links.dismiss(link)
@@ -169,7 +171,7 @@ class P2pTransport implements Transport {
   callRemoved(removed: readonly PeerAddress[]): void {
     const tcp = this.#node?.services.tcp
     for (const { addresses, id } of removed) {
-      const peer = this.#peers.get(keyOf(id))
+      const peer = this.#peers.get(publicKeyFromMemberId(id))
       if (tcp !== undefined && peer?.listed === null)
         this.#outbound.callRemoved(peer, addresses, tcp)
     }
@@ -195,7 +197,7 @@ class P2pTransport implements Transport {
   }
 
   send(to: MemberId, message: WireMessage): void {
-    const current = this.#peers.get(keyOf(to))?.link
+    const current = this.#peers.get(publicKeyFromMemberId(to))?.link
     if (current?.member === to) current.send(message)
     if (performance.now() >= this.#checkAddressesAtMs) this.#announce()
   }
@@ -240,7 +242,7 @@ class P2pTransport implements Transport {
    * can't connect.
    */
   #addPeer(key: string): Peer | null {
-    const peerId = attempt(() => peerIdText(this.#options.publicKeyOf(key)))
+    const peerId = tryOrNull(() => peerIdText(this.#options.publicKeyOf(key)))
     if (peerId === null) return null
     const peer = newPeer(key, peerId)
     this.#peers.set(key, peer)
@@ -325,7 +327,7 @@ class P2pTransport implements Transport {
     const admissions = lines?.length === 0 ? undefined : lines
     const optional = { machine: this.machine, admissions, resends: this.#handlers?.resends }
     const current = { addresses: this.addresses(), relays: this.#isRelay() }
-    return { ...current, bootMinute: this.bootMinute, ...defined(optional) }
+    return { ...current, bootMinute: this.bootMinute, ...omitUndefined(optional) }
   }
 
   async #sendFinalResults(link: Link): Promise<void> {

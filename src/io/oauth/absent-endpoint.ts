@@ -8,8 +8,8 @@
  */
 
 import { causeOfStatus, meaningOfStatus } from "../../core/oauth/answers/http-status.ts"
-import { NOT_THERE_DELAY_MS } from "../../core/oauth/answers/outcome.ts"
-import { answerText } from "../../core/oauth/answers/response-fields.ts"
+import { UNREACHABLE_RETRY_MS } from "../../core/oauth/answers/outcome.ts"
+import { decodeResponseText } from "../../core/oauth/answers/response-fields.ts"
 import type { CauseCode, Exchange, Outcome } from "../../core/oauth/types.ts"
 import type { MetadataCache } from "./metadata-cache.ts"
 
@@ -32,7 +32,7 @@ const NO_SUCH_HOST: readonly string[] = [
 const NGINX_PAGE = /<center>\s*(?:nginx|openresty|tengine)/i
 
 /** @param issuer whose metadata named the endpoint that the request went to. */
-export async function unlessEndpointAbsent(
+export async function reclassifyIfEndpointAbsent(
   metadata: MetadataCache,
   issuer: string,
   exchange: Exchange,
@@ -59,7 +59,7 @@ export async function unlessEndpointAbsent(
 }
 
 function unused(cause: CauseCode): Outcome {
-  return { type: "retry-later", delayMs: NOT_THERE_DELAY_MS, maybeSpent: false, cause }
+  return { type: "retry-later", delayMs: UNREACHABLE_RETRY_MS, maybeSpent: false, cause }
 }
 
 /** False if the token endpoint has evidently responded, or if the network is at fault. */
@@ -76,5 +76,5 @@ function isRefusedUnused(outcome: Outcome): boolean {
 }
 
 function isNginxPage({ response }: Exchange): boolean {
-  return response !== null && NGINX_PAGE.test(answerText(response.body))
+  return response !== null && NGINX_PAGE.test(decodeResponseText(response.body))
 }

@@ -11,7 +11,7 @@ import { findError } from "../../core/oauth/answers/dialects.ts"
 import type { Exchange, Outcome, PreparedRequest, SigningKey } from "../../core/oauth/types.ts"
 import { errorCodeFor } from "./metadata.ts"
 import { ProofSigner } from "./proofs.ts"
-import { readDocument } from "../http/small-request.ts"
+import { sendSmallRequest } from "../http/small-request.ts"
 
 const ANSWER_MS = 10_000
 const NO_NONCE = "use_dpop_nonce"
@@ -26,7 +26,7 @@ interface CurrentSigner {
   readonly signer: ProofSigner
 }
 
-export class BoundRefresh {
+export class DpopRefresh {
   #current: CurrentSigner | null = null
   /**
    * True if the server checks the proof before the token. Then a refresh token is still unused
@@ -90,7 +90,7 @@ export class BoundRefresh {
 async function askForNonce({ body, headers, url }: PreparedRequest): Promise<Response> {
   const sent = { form: new URLSearchParams(body) }
   try {
-    return await readDocument(
+    return await sendSmallRequest(
       url,
       Object.fromEntries(headers),
       AbortSignal.timeout(ANSWER_MS),

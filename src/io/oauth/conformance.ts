@@ -4,11 +4,11 @@
  * The trials use up the tokens of a login that was made for them, and end it.
  */
 
-import { objectOf, parseJson } from "../../core/oauth/json.ts"
+import { asObjectOrEmpty, parseJson } from "../../core/oauth/json.ts"
 import type { PreparedRequest } from "../../core/oauth/types.ts"
 import type { TokenEndpoint } from "../../core/ports/token-endpoint.ts"
 import { errorCodeFor } from "./metadata.ts"
-import { readDocument } from "../http/small-request.ts"
+import { sendSmallRequest } from "../http/small-request.ts"
 
 interface Trial {
   readonly name: string
@@ -195,8 +195,8 @@ async function post(
 ): Promise<TrialAnswer> {
   try {
     const form = new URLSearchParams(body)
-    const answer = await readDocument(url, Object.fromEntries(headers), signal, { form })
-    const fields = objectOf(parseJson(await answer.text()))
+    const answer = await sendSmallRequest(url, Object.fromEntries(headers), signal, { form })
+    const fields = asObjectOrEmpty(parseJson(await answer.text()))
     const text = (name: string): string => {
       const value = fields[name]
       return typeof value === "string" ? value : ""

@@ -7,7 +7,7 @@
 import type { Socket } from "node:net"
 import type { TLSSocket } from "node:tls"
 
-import type { ConnectionAhead } from "../../core/ports/token-endpoint.ts"
+import type { PreopenedConnection } from "../../core/ports/token-endpoint.ts"
 import { proxyOf } from "../http/proxy.ts"
 import { dial, parseTarget, type Target } from "../http/target.ts"
 
@@ -23,19 +23,22 @@ interface Waiting {
   readonly late: NodeJS.Timeout
 }
 
-const sockets = new WeakMap<ConnectionAhead, Waiting>()
+const sockets = new WeakMap<PreopenedConnection, Waiting>()
 
 /**
  * Starts a connection to the URL's host, unless requests go there through a proxy. Never throws. If
  * the connection fails, `exchange.ts` opens a new one.
  */
-export function connectEarly(url: string, proxy: string | null = proxyOf(url)): ConnectionAhead {
+export function connectEarly(
+  url: string,
+  proxy: string | null = proxyOf(url),
+): PreopenedConnection {
   const target = parseTarget(url)
   if (typeof target === "string" || proxy !== null) return { close: () => undefined }
   // An unused connection must not keep the process alive.
   const socket = dial(target).unref()
   const close = (): void => void socket.destroy()
-  const connection: ConnectionAhead = { close }
+  const connection: PreopenedConnection = { close }
   // A failure does no harm, because `exchange.ts` opens a new connection.
   socket.on("error", close)
   const late = setTimeout(close, UNUSED_MS).unref()
@@ -53,7 +56,10 @@ export function isReady({ secure }: Target, socket: Socket): boolean {
  * has failed, or if the server has already sent something. The caller then opens a new connection
  * before it claims the attempt.
  */
-export function takeEarlyConnection(connection: ConnectionAhead, target: Target): Socket | null {
+export function takeEarlyConnection(
+  connection: PreopenedConnection,
+  target: Target,
+): Socket | null {
   const waiting = sockets.get(connection)
   if (waiting === undefined) return null
   const { late, socket } = waiting

@@ -6,7 +6,7 @@
 
 import type { ClientRequest, IncomingMessage } from "node:http"
 import type { Socket } from "node:net"
-import { codeOf } from "../../core/base/errors.ts"
+import { errorCodeOrNull } from "../../core/base/errors.ts"
 import { RESPONSE_TIMEOUT_MS } from "../../core/refresh/timings.ts"
 import { isCauseCode } from "../../core/oauth/cause.ts"
 import type { Exchange, ExchangePhase, PreparedRequest } from "../../core/oauth/types.ts"
@@ -140,7 +140,7 @@ class Attempt {
     try {
       if (!this.#options.claim()) return this.#end("CLAIM_REFUSED")
     } catch (error) {
-      return this.#end(codeOf(error) === "STORE_FULL" ? "STORE_FULL" : "CLAIM_FAILED")
+      return this.#end(errorCodeOrNull(error) === "STORE_FULL" ? "STORE_FULL" : "CLAIM_FAILED")
     }
     this.#phase = "send"
     try {
@@ -240,6 +240,6 @@ class Attempt {
  * sent.
  */
 function systemErrorCode(error: unknown): string {
-  const code = codeOf(error)
+  const code = errorCodeOrNull(error)
   return code !== null && isCauseCode(code) ? code : "UNKNOWN"
 }

@@ -4,7 +4,7 @@
  * a tenant by its ID even if the request contained its domain, or was for all tenants.
  */
 
-import { claimsOf } from "../../core/oauth/answers/lifetime.ts"
+import { unverifiedJwtClaims } from "../../core/oauth/answers/lifetime.ts"
 
 const TENANT = /\/([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12})(?:\/|$)/i
 /**
@@ -41,13 +41,13 @@ function withoutSlash({ href }: URL): string {
  * Returns the issuer that an ID token must contain. If the token's issuer is the same server as
  * `knownIssuer`, returns it in the token's spelling. Otherwise returns `knownIssuer`.
  */
-export function issuerFor(knownIssuer: string, idToken: unknown): string {
+export function expectedIdTokenIssuer(knownIssuer: string, idToken: unknown): string {
   const claimed = issuerInIdToken(idToken)
   return claimed !== null && isSameIssuer(knownIssuer, claimed) ? claimed : knownIssuer
 }
 
 /** Returns the issuer in an ID token, or null if there is none. */
 export function issuerInIdToken(idToken: unknown): string | null {
-  const { iss: issuer } = claimsOf(idToken)
+  const { iss: issuer } = unverifiedJwtClaims(idToken)
   return typeof issuer === "string" ? issuer : null
 }

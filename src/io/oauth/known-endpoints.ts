@@ -15,7 +15,7 @@ export function withKnownFacts(
 ): AuthorizationServer {
   if (known === null) return server
   const facts = {
-    ...fieldsOf(endpointsOf(known, server.issuer)),
+    ...endpointsToMetadata(endpointsOf(known, server.issuer)),
     ...present({ token_endpoint_auth_methods_supported: known.clientAuthentication }),
   }
   return known.isMetadataWrong === undefined
@@ -24,7 +24,7 @@ export function withKnownFacts(
 }
 
 /** Returns the endpoints with their names in RFC 8414 and RFC 8628. */
-export function fieldsOf(endpoints: Endpoints): Partial<AuthorizationServer> {
+export function endpointsToMetadata(endpoints: Endpoints): Partial<AuthorizationServer> {
   const { authorization, device, revocation, token } = endpoints
   return present({
     authorization_endpoint: authorization,

@@ -8,7 +8,7 @@ import type { AuthorizationServer } from "oauth4webapi"
 
 import { isQuorateError } from "../../core/base/errors.ts"
 import { findServer } from "../../core/oauth/servers/find.ts"
-import { isJsonObject, objectOf, parseJson } from "../../core/oauth/json.ts"
+import { isJsonObject, asObjectOrEmpty, parseJson } from "../../core/oauth/json.ts"
 import { checkMetadata, discover, type ServerMetadata } from "./metadata.ts"
 
 /**
@@ -123,7 +123,7 @@ export class MetadataCache {
    */
   #stored(asked: string): CachedMetadata | null {
     try {
-      const kept = objectOf(parseJson(this.#store?.read() ?? ""))
+      const kept = asObjectOrEmpty(parseJson(this.#store?.read() ?? ""))
       const { foundAtMs, issuer, movedAtMs, server: document } = kept
       if (kept["asked"] !== asked || !isJsonObject(document)) return null
       if (typeof issuer !== "string" || typeof foundAtMs !== "number") return null

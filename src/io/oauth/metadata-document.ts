@@ -6,10 +6,10 @@
 import { type AuthorizationServer, processDiscoveryResponse } from "oauth4webapi"
 
 import { causeOfStatus } from "../../core/oauth/answers/http-status.ts"
-import { objectOf, parseJson } from "../../core/oauth/json.ts"
+import { asObjectOrEmpty, parseJson } from "../../core/oauth/json.ts"
 import { errorWithCode } from "../http/answer.ts"
-import { readDocument } from "../http/small-request.ts"
-import { mayNameEndpoint } from "../http/target.ts"
+import { sendSmallRequest } from "../http/small-request.ts"
+import { isEndpointAllowedForIssuer } from "../http/target.ts"
 
 const REDIRECTS_MAX = 5
 
@@ -50,12 +50,12 @@ export async function readMetadata(
   let url = place
   for (let redirects = 0; redirects <= REDIRECTS_MAX; redirects += 1) {
     const startedAtMs = Date.now()
-    const response = await readDocument(url, { accept: "application/json" }, signal)
+    const response = await sendSmallRequest(url, { accept: "application/json" }, signal)
     seen?.(response, startedAtMs)
     const to = response.status >= 300 && response.status < 400 && response.headers.get("location")
     if (!to) return { server: await parse(response, issuer), url }
     const next = URL.parse(to, url)?.href ?? ""
-    if (!mayNameEndpoint(issuer, next)) throw errorWithCode("INSECURE_REDIRECT")
+    if (!isEndpointAllowedForIssuer(issuer, next)) throw errorWithCode("INSECURE_REDIRECT")
     url = next
   }
   throw errorWithCode("TOO_MANY_REDIRECTS")
@@ -66,7 +66,7 @@ async function parse(response: Response, issuer: string): Promise<AuthorizationS
   const { headers, status } = response
   if (status !== 200) throw errorWithCode(causeOfStatus(status))
   const text = await response.text()
-  const named = URL.parse(String(objectOf(parseJson(text))["issuer"]))
+  const named = URL.parse(String(asObjectOrEmpty(parseJson(text))["issuer"]))
   const complete = new Response(text === "" ? null : text, { headers, status })
   return processDiscoveryResponse(named ?? new URL(issuer), complete)
 }

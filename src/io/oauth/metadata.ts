@@ -5,12 +5,12 @@
  */
 
 import type { AuthorizationServer } from "oauth4webapi"
-import { causesOf, codeOf, QuorateError, quote } from "../../core/base/errors.ts"
+import { errorCauseChain, errorCodeOrNull, QuorateError, quote } from "../../core/base/errors.ts"
 import { isCauseCode } from "../../core/oauth/cause.ts"
 import { endpointsOf, findServer } from "../../core/oauth/servers/find.ts"
 import type { Endpoints, KnownServer } from "../../core/oauth/servers/known-server.ts"
 import { isSameIssuer } from "./issuer.ts"
-import { fieldsOf, withKnownFacts } from "./known-endpoints.ts"
+import { endpointsToMetadata, withKnownFacts } from "./known-endpoints.ts"
 import { describeStage } from "../../core/refresh/status/describe.ts"
 import { permanentFailureOf } from "../../core/refresh/status/fail-fast.ts"
 import {
@@ -19,7 +19,7 @@ import {
   documentAddresses,
   readMetadata,
 } from "./metadata-document.ts"
-import { mayNameEndpoint, parseTarget } from "../http/target.ts"
+import { isEndpointAllowedForIssuer, parseTarget } from "../http/target.ts"
 
 const TIMEOUT_MS = 10_000
 
@@ -76,7 +76,7 @@ export async function discover(
         const product = known ?? findServer(issuer, answer.server)
         return checkMetadata(issuer, answer.server, product, options.endpoints)
       }
-      if (options.mayBeRenamed !== true || !mayNameEndpoint(issuer, own))
+      if (options.mayBeRenamed !== true || !isEndpointAllowedForIssuer(issuer, own))
         throw otherIssuer(issuer, own)
       return await discover(own, { ...options, mayBeRenamed: false })
     } catch (error) {
@@ -137,14 +137,14 @@ export function checkMetadata(
   known: KnownServer | null,
   endpoints: Endpoints = {},
 ): ServerMetadata {
-  const server = { ...withKnownFacts(document, known), ...fieldsOf(endpoints) }
+  const server = { ...withKnownFacts(document, known), ...endpointsToMetadata(endpoints) }
   const tokenEndpoint =
     endpoints.token ?? endpointsOf(known, issuer).refresh ?? server.token_endpoint
   const { revocation_endpoint: revocation } = server
-  if (tokenEndpoint === undefined || !mayNameEndpoint(issuer, tokenEndpoint)) {
+  if (tokenEndpoint === undefined || !isEndpointAllowedForIssuer(issuer, tokenEndpoint)) {
     throw discoveryFailed(issuer, "NO_TOKEN_ENDPOINT", HINT)
   }
-  const revocable = revocation !== undefined && mayNameEndpoint(issuer, revocation)
+  const revocable = revocation !== undefined && isEndpointAllowedForIssuer(issuer, revocation)
   const revocationEndpoint = revocable ? revocation : null
   return { issuer, server, tokenEndpoint, revocationEndpoint, known }
 }
@@ -181,8 +181,8 @@ export function hintForErrorCode(code: string): string | null {
  * response, which must not be passed on.
  */
 export function errorCodeFor(error: unknown): string {
-  const codes = causesOf(error).map((one) =>
-    one.name === "TimeoutError" ? "TIMEOUT" : codeOf(one),
+  const codes = errorCauseChain(error).map((one) =>
+    one.name === "TimeoutError" ? "TIMEOUT" : errorCodeOrNull(one),
   )
   return codes.find((code) => code !== null && isCauseCode(code)) ?? "UNKNOWN"
 }

@@ -8,7 +8,7 @@ import { type ClockOffset, clockOffsetOf } from "../../core/oauth/answers/header
 import { QuorateError, quote } from "../../core/base/errors.ts"
 import type { Exchange, ProviderSettings } from "../../core/oauth/types.ts"
 import { errorCodeFor, discover, hintForErrorCode, type ServerMetadata } from "./metadata.ts"
-import { readDocument } from "../http/small-request.ts"
+import { sendSmallRequest } from "../http/small-request.ts"
 
 interface ServerReport {
   /** Null if the server has no metadata, and the token endpoint was configured instead. */
@@ -29,7 +29,7 @@ export async function probeServer(
   const { issuer, tokenEndpoint } = settings
   let clock: ClockOffset | null = null
   const seen = (response: Response, startedAtMs: number): void => {
-    clock = offsetBy(response, startedAtMs) ?? clock
+    clock = clockOffsetFromResponse(response, startedAtMs) ?? clock
   }
   if (tokenEndpoint === null) {
     const metadata = await discover(issuer ?? "", { timeoutMs, seen })
@@ -38,7 +38,7 @@ export async function probeServer(
   try {
     const startedAtMs = Date.now()
     const signal = AbortSignal.timeout(timeoutMs)
-    seen(await readDocument(tokenEndpoint, {}, signal, { method: "HEAD" }), startedAtMs)
+    seen(await sendSmallRequest(tokenEndpoint, {}, signal, { method: "HEAD" }), startedAtMs)
   } catch (error) {
     const code = errorCodeFor(error)
     const message = `the token endpoint ${quote(tokenEndpoint)} cannot be reached (${code})`
@@ -54,7 +54,10 @@ export async function probeServer(
  * Returns the difference between the server's clock and this machine's clock, based on the response
  * to a request that was sent at `startedAtMs`.
  */
-export function offsetBy(response: Response, startedAtMs: number): ClockOffset | null {
+export function clockOffsetFromResponse(
+  response: Response,
+  startedAtMs: number,
+): ClockOffset | null {
   return clockOffsetOf(exchangeOf(response, startedAtMs))
 }
 
@@ -74,7 +77,7 @@ function exchangeOf({ headers, status }: Response, startedAtMs: number): Exchang
  *
  * @returns an exchange that tells the time. Null if there was none within `timeoutMs`.
  */
-export async function askTime(
+export async function requestServerTime(
   { issuer, tokenEndpoint }: Pick<ProviderSettings, "issuer" | "tokenEndpoint">,
   timeoutMs: number,
 ): Promise<Exchange | null> {
@@ -90,7 +93,7 @@ export async function askTime(
   // The metadata may come from a cache, and then it says nothing about the time.
   if (found !== null || endpoint === undefined || signal.aborted) return found
   const startedAtMs = Date.now()
-  const answer = await readDocument(endpoint, {}, signal, { method: "HEAD" }).catch(() => null)
+  const answer = await sendSmallRequest(endpoint, {}, signal, { method: "HEAD" }).catch(() => null)
   if (answer !== null) seen(answer, startedAtMs)
   return found
 }

@@ -13,7 +13,7 @@ import {
   sign,
 } from "node:crypto"
 import { usageError } from "../../core/base/errors.ts"
-import { setNewest } from "../../core/base/newest.ts"
+import { setInBoundedMap } from "../../core/base/newest.ts"
 import { isSigningKey } from "../../core/oauth/signing-key.ts"
 import { serverNowMs } from "../../core/oauth/answers/headers.ts"
 import type { Pairs, SigningKey } from "../../core/oauth/types.ts"
@@ -98,7 +98,7 @@ export class ProofSigner {
     const offsetMs =
       isDated || !isClockUnchanged(before) ? serverNowMs(headers, nowMs) - nowMs : before.offsetMs
     const answer = { nonce, atMs: performance.now(), offsetMs, driftMs: driftMs() }
-    setNewest(this.#lastAnswers, origin, answer, ORIGINS_MAX)
+    setInBoundedMap(this.#lastAnswers, origin, answer, ORIGINS_MAX)
   }
 
   /** False if a proof for this server could contain an old nonce or a wrong time. */
@@ -116,11 +116,11 @@ const KNOWN_MAX = 256
 /**
  * Returns the signer of this key for requests to APIs. Only the newest 256 signers are remembered.
  */
-export function proverFor(key: SigningKey): ProofSigner {
+export function cachedProofSigner(key: SigningKey): ProofSigner {
   const present = signers.get(key.d)
   if (present !== undefined) return present
   const added = new ProofSigner(key)
-  setNewest(signers, key.d, added, KNOWN_MAX)
+  setInBoundedMap(signers, key.d, added, KNOWN_MAX)
   return added
 }
 

@@ -14,8 +14,8 @@ import {
 import { quote, refusedError, retryableError } from "../../core/base/errors.ts"
 import { isJsonObject, parseJson } from "../../core/oauth/json.ts"
 import { errorCodeFor } from "./metadata.ts"
-import { readDocument } from "../http/small-request.ts"
-import { mayNameEndpoint } from "../http/target.ts"
+import { sendSmallRequest } from "../http/small-request.ts"
+import { isEndpointAllowedForIssuer } from "../http/target.ts"
 
 export interface ProtectedResource {
   /** The API's own name. Requests for its tokens contain this name (RFC 8707). */
@@ -82,7 +82,7 @@ export async function protectedResource(
     `${url.origin}${WELL_KNOWN}`,
   ]
   for (const documentUrl of new Set(documentUrls)) {
-    if (documentUrl === null || !mayNameEndpoint(url.href, documentUrl)) continue
+    if (documentUrl === null || !isEndpointAllowedForIssuer(url.href, documentUrl)) continue
     const document = await documentAt(documentUrl, url, signal)
     if (document !== null) return checkDocument(document, url)
   }
@@ -97,7 +97,7 @@ async function documentAt(
   const late = AbortSignal.timeout(TIMEOUT_MS)
   const ended = signal === undefined ? late : AbortSignal.any([signal, late])
   try {
-    const answer = await readDocument(documentUrl, { accept: "application/json" }, ended)
+    const answer = await sendSmallRequest(documentUrl, { accept: "application/json" }, ended)
     const document = parseJson(await answer.text())
     return answer.status === 200 && isJsonObject(document) ? document : null
   } catch (error) {
@@ -122,7 +122,8 @@ function checkDocument(document: Readonly<Record<string, unknown>>, url: URL): P
     Array.isArray(value) ? value.filter((item) => typeof item === "string") : []
   const isBound = document["dpop_bound_access_tokens_required"] === true
   const [first = null] = texts(servers)
-  const issuer = texts(servers).find((server) => mayNameEndpoint(url.href, server)) ?? null
+  const issuer =
+    texts(servers).find((server) => isEndpointAllowedForIssuer(url.href, server)) ?? null
   if (issuer === null && first !== null) {
     const message = `${quote(url.href)} sends users to ${quote(first)} to log in, which isn't a secure address`
     throw refusedError("LOGIN_FAILED", message, "Ask the API's operator to use an https: address.")

@@ -17,8 +17,8 @@ import { isQuorateError, refusedError } from "../../core/base/errors.ts"
 import { isLoopback } from "../../core/oauth/loopback.ts"
 import type { ClientAuthentication } from "../../core/oauth/types.ts"
 import { loginStep } from "./login/login.ts"
-import { readDocument } from "../http/small-request.ts"
-import { mayNameEndpoint } from "../http/target.ts"
+import { sendSmallRequest } from "../http/small-request.ts"
+import { isEndpointAllowedForIssuer } from "../http/target.ts"
 
 interface Registration {
   /** The client's name on the server's login page. */
@@ -53,7 +53,7 @@ export async function registerClient(
   signal: AbortSignal,
 ): Promise<RegisteredClient> {
   const { registration_endpoint: endpoint } = server
-  if (endpoint === undefined || !mayNameEndpoint(server.issuer, endpoint)) {
+  if (endpoint === undefined || !isEndpointAllowedForIssuer(server.issuer, endpoint)) {
     const message = "the server doesn't allow clients to register themselves"
     throw refusedError(
       "LOGIN_FAILED",
@@ -120,7 +120,8 @@ export async function isRegistered(
   signal: AbortSignal,
 ): Promise<boolean> {
   const { authorization_endpoint: page, require_pushed_authorization_requests: isPushed } = server
-  if (page === undefined || isPushed === true || !mayNameEndpoint(server.issuer, page)) return true
+  if (page === undefined || isPushed === true || !isEndpointAllowedForIssuer(server.issuer, page))
+    return true
   const url = new URL(page)
   // A random challenge has no code verifier. So if the server returns a code, it is useless.
   const challenge = {
@@ -136,7 +137,7 @@ export async function isRegistered(
   }
   for (const [name, value] of Object.entries(query)) url.searchParams.set(name, value)
   try {
-    const { headers, status } = await readDocument(url.href, { accept: "text/html" }, signal)
+    const { headers, status } = await sendSmallRequest(url.href, { accept: "text/html" }, signal)
     const isRefused = /[?&#]error=(?:invalid_client|unauthorized_client)\b/.test(
       headers.get("location") ?? "",
     )
@@ -155,7 +156,7 @@ async function post(
   url: string,
   { body, headers, signal }: CustomFetchOptions<"POST", string>,
 ): Promise<Response> {
-  const answer = await readDocument(url, headers, signal, { json: body })
+  const answer = await sendSmallRequest(url, headers, signal, { json: body })
   if (answer.status !== 200 && answer.status !== 201) return answer
   const client = (await answer.json()) as object
   return Response.json({ client_secret_expires_at: 0, ...client }, { status: 201 })

@@ -5,14 +5,14 @@
  */
 
 import {
-  codeOf,
+  errorCodeOrNull,
   QuorateError,
   refusedError,
   retryableError,
   usageError,
 } from "../../core/base/errors.ts"
 import { isCauseCode } from "../../core/oauth/cause.ts"
-import { readDocument } from "../http/small-request.ts"
+import { sendSmallRequest } from "../http/small-request.ts"
 import { parseTarget } from "../http/target.ts"
 
 export interface Role {
@@ -67,11 +67,11 @@ export async function assumeRole(role: Role, token: string): Promise<RoleCredent
   const signal = AbortSignal.timeout(TIMEOUT_MS)
   try {
     const sent = { form, bytesMax: ANSWER_BYTES_MAX, proxied: true }
-    const response = await readDocument(endpoint, {}, signal, sent)
+    const response = await sendSmallRequest(endpoint, {}, signal, sent)
     return parseAnswer(response.status, await response.text())
   } catch (error) {
     if (error instanceof QuorateError) throw error
-    const code = codeOf(error)
+    const code = errorCodeOrNull(error)
     throw stsUnavailable(code !== null && isCauseCode(code) ? code : "no answer")
   }
 }

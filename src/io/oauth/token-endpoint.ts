@@ -19,16 +19,16 @@ import {
   revocationRequest,
 } from "oauth4webapi"
 import { QuorateError, usageError } from "../../core/base/errors.ts"
-import { unlessEndpointAbsent } from "./absent-endpoint.ts"
-import { BoundRefresh } from "./bound-refresh.ts"
+import { reclassifyIfEndpointAbsent } from "./absent-endpoint.ts"
+import { DpopRefresh } from "./bound-refresh.ts"
 import { privateKeyJwt } from "./client-assertion.ts"
 import { withServerTime } from "./id-token-time.ts"
-import { issuerFor, issuerInIdToken } from "./issuer.ts"
-import { valueOf } from "../../core/oauth/answers/headers.ts"
-import { answerText } from "../../core/oauth/answers/response-fields.ts"
-import { objectOf, parseJson } from "../../core/oauth/json.ts"
+import { expectedIdTokenIssuer, issuerInIdToken } from "./issuer.ts"
+import { firstHeaderValue } from "../../core/oauth/answers/headers.ts"
+import { decodeResponseText } from "../../core/oauth/answers/response-fields.ts"
+import { asObjectOrEmpty, parseJson } from "../../core/oauth/json.ts"
 import { isScopeMissing } from "../../core/oauth/answers/missing-scope.ts"
-import { ONE_TOKEN } from "../../core/oauth/answers/refused-target.ts"
+import { SINGLE_TOKEN_CAUSE } from "../../core/oauth/answers/refused-target.ts"
 import { classify } from "../../core/oauth/answers/outcome.ts"
 import { type Endpoints, usableMethod } from "../../core/oauth/servers/known-server.ts"
 import { findServer, serverOfSettings } from "../../core/oauth/servers/find.ts"
@@ -43,7 +43,7 @@ import type {
 import type { TokenEndpoint } from "../../core/ports/token-endpoint.ts"
 import { MetadataCache } from "./metadata-cache.ts"
 import { basicAuthorization } from "../http/headers.ts"
-import { unpacked } from "../http/unpack.ts"
+import { decompressBody } from "../http/unpack.ts"
 
 /**
  * The longest response after it is unpacked, in bytes. A compressed answer may become much longer,
@@ -70,7 +70,7 @@ interface TokenEndpointOptions {
 }
 
 interface Context extends TokenEndpointOptions {
-  readonly bound: BoundRefresh
+  readonly bound: DpopRefresh
   readonly client: Client
   readonly metadata: MetadataCache
 }
@@ -78,9 +78,9 @@ interface Context extends TokenEndpointOptions {
 export function tokenEndpoint(options: TokenEndpointOptions): Required<TokenEndpoint> {
   const { settings, clientSecret, metadata = new MetadataCache() } = options
   // Reports a missing secret now instead of at the first refresh.
-  authenticationOf(settings, clientSecret)
+  createClientAuth(settings, clientSecret)
   const client = { client_id: settings.clientId }
-  const context: Context = { ...options, bound: new BoundRefresh(), client, metadata }
+  const context: Context = { ...options, bound: new DpopRefresh(), client, metadata }
   const knownProduct = serverOfSettings(settings)
   const ownScope = settings.scope ?? knownProduct?.scope ?? null
   const address = settings.issuer ?? settings.tokenEndpoint ?? ""
@@ -103,7 +103,7 @@ export function tokenEndpoint(options: TokenEndpointOptions): Required<TokenEndp
       const outcome =
         settings.issuer === null || settings.tokenEndpoint !== null
           ? judged
-          : await unlessEndpointAbsent(metadata, settings.issuer, plain, judged)
+          : await reclassifyIfEndpointAbsent(metadata, settings.issuer, plain, judged)
       if (outcome.type !== "misconfigured" || isScopeNamed || !isScopeMissing(plain)) return outcome
       scope = ownScope
       return scope === null ? outcome : { type: "unspent", cause: "scope_missing" }
@@ -120,7 +120,7 @@ export function tokenEndpoint(options: TokenEndpointOptions): Required<TokenEndp
  * @param key the login's own key, with which the client then authenticates.
  * @throws QuorateError of the kind `usage` if a secret is needed and there is none.
  */
-export function authenticationOf(
+export function createClientAuth(
   settings: ProviderSettings,
   secret: string | null,
   server?: AuthorizationServer,
@@ -177,7 +177,7 @@ async function prepareRefresh(
       "refused",
       "the server allows only one token per login",
       {
-        statusCause: ONE_TOKEN,
+        statusCause: SINGLE_TOKEN_CAUSE,
       },
     )
   const url = metadata?.tokenEndpoint ?? settings.tokenEndpoint ?? ""
@@ -185,7 +185,7 @@ async function prepareRefresh(
   // letter by letter.
   const issuer = metadata?.server.issuer ?? settings.issuer ?? url
   const server: AuthorizationServer = { issuer, token_endpoint: url }
-  const authentication = authenticationOf(settings, clientSecret, metadata?.server, clientKey)
+  const authentication = createClientAuth(settings, clientSecret, metadata?.server, clientKey)
   const isIdempotent = settings.replayPolicy.type === "idempotent"
   const build = (token: string, proof?: string): Promise<PreparedRequest> => {
     const headers = new Headers()
@@ -195,7 +195,7 @@ async function prepareRefresh(
     return requestBuiltBy((transport) =>
       refreshTokenGrantRequest(server, context.client, authentication, token, {
         ...transport,
-        additionalParameters: formOf(parameters),
+        additionalParameters: toUrlSearchParams(parameters),
         headers,
       }),
     )
@@ -213,7 +213,7 @@ function withScope(
 }
 
 /** Returns the parameters in the form that oauth4webapi takes. */
-export function formOf(parameters: RefreshParameters["parameters"]): URLSearchParams {
+export function toUrlSearchParams(parameters: RefreshParameters["parameters"]): URLSearchParams {
   const form = new URLSearchParams()
   for (const [name, value] of parameters) form.append(name, value)
   return form
@@ -235,7 +235,7 @@ async function prepareRevocation(
       : { server: { issuer, revocation_endpoint: own }, revocationEndpoint: own }
   if (url === null) return null
   const { clientKey, dpopKey } = refreshParameters ?? {}
-  const authentication = authenticationOf(settings, clientSecret, server, clientKey)
+  const authentication = createClientAuth(settings, clientSecret, server, clientKey)
   const build = (token: string, proof?: string): Promise<PreparedRequest> =>
     requestBuiltBy((transport) =>
       revocationRequest(server, context.client, authentication, token, {
@@ -245,7 +245,7 @@ async function prepareRevocation(
       }),
     )
   // A server may want a proof here too, and then checks its nonce, as Bluesky's does.
-  return new BoundRefresh().prepare(url, dpopKey, refreshToken, build)
+  return new DpopRefresh().prepare(url, dpopKey, refreshToken, build)
 }
 
 /**
@@ -298,13 +298,14 @@ async function requestBuiltBy(
  */
 async function isCorrect({ client, settings }: Context, { response }: Exchange): Promise<boolean> {
   if (response?.status !== 200) return false
-  const text = answerText(response.body)
-  const { id_token: idToken } = objectOf(parseJson(text))
+  const text = decodeResponseText(response.body)
+  const { id_token: idToken } = asObjectOrEmpty(parseJson(text))
   // If the settings name no issuer, accept the one that the ID token names.
   const expected = settings.issuer
   const issuer =
-    (expected === null ? issuerInIdToken(idToken) : issuerFor(expected, idToken)) ?? "unknown"
-  const type = valueOf(response.headers, "content-type")
+    (expected === null ? issuerInIdToken(idToken) : expectedIdTokenIssuer(expected, idToken)) ??
+    "unknown"
+  const type = firstHeaderValue(response.headers, "content-type")
   const headers: Record<string, string> = type === undefined ? {} : { "content-type": type }
   try {
     // Reading the body through a stream would take longer than everything else.
@@ -324,9 +325,9 @@ async function isCorrect({ client, settings }: Context, { response }: Exchange):
  */
 function decompressed(exchange: Exchange): Exchange {
   const { response } = exchange
-  const coding = valueOf(response?.headers ?? [], "content-encoding")
+  const coding = firstHeaderValue(response?.headers ?? [], "content-encoding")
   if (response === null || coding === undefined) return exchange
-  const body = unpacked(response.body, coding, BODY_BYTES_MAX)
+  const body = decompressBody(response.body, coding, BODY_BYTES_MAX)
   if (body === "too-large")
     return { ...exchange, failure: { phase: "response", code: "BODY_TOO_LARGE" } }
   return body === null ? exchange : { ...exchange, response: { ...response, body } }

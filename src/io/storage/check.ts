@@ -10,7 +10,7 @@ import type {
   Entry,
   HardState,
   Index,
-  Persisted,
+  PersistedState,
   Snapshot,
   Term,
   Write,
@@ -30,7 +30,7 @@ export interface LogView {
 }
 
 /** Checks a whole state. @throws InvariantError that names the first contradiction. */
-export function checkPersisted(persisted: Persisted): void {
+export function checkPersisted(persisted: PersistedState): void {
   const { hard, snapshot, entries } = persisted
   checkNumber(hard.term, "the term")
   checkSnapshot(snapshot)

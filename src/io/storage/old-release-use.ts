@@ -6,7 +6,7 @@
 
 import { LEVEL_MAX } from "../../core/refresh/state/levels.ts"
 
-export interface Programs {
+export interface OldReleaseUse {
   /**
    * The number in the store's table `fence` when a program newer than 0.1.0 last opened the store.
    */
@@ -25,15 +25,17 @@ const AGAIN_AFTER_MS = 3_600_000
 const GONE_AFTER_MS = 30 * 86_400_000
 
 /** Returns the highest level of the log that all recently used programs can read. */
-export function oldestLevel(programs: Programs | null, nowMs: number): number {
+export function highestCommonLevel(programs: OldReleaseUse | null, nowMs: number): number {
   const oldSeenMs = programs?.oldSeenMs ?? null
   return oldSeenMs !== null && nowMs - oldSeenMs < GONE_AFTER_MS ? 1 : LEVEL_MAX
 }
 
 /** Returns null if the blob is missing or damaged. */
-export function readPrograms(bytes: Uint8Array | null): Programs | null {
+export function decodeOldReleaseUse(bytes: Uint8Array | null): OldReleaseUse | null {
   try {
-    const { fence, oldSeenMs } = JSON.parse(Buffer.from(bytes ?? []).toString("utf8")) as Programs
+    const { fence, oldSeenMs } = JSON.parse(
+      Buffer.from(bytes ?? []).toString("utf8"),
+    ) as OldReleaseUse
     const isSound =
       Number.isSafeInteger(fence) && (oldSeenMs === null || Number.isFinite(oldSeenMs))
     return isSound ? { fence, oldSeenMs } : null
@@ -42,7 +44,7 @@ export function readPrograms(bytes: Uint8Array | null): Programs | null {
   }
 }
 
-export function writePrograms(programs: Programs): Uint8Array {
+export function encodeOldReleaseUse(programs: OldReleaseUse): Uint8Array {
   return Buffer.from(JSON.stringify(programs), "utf8")
 }
 
@@ -51,7 +53,11 @@ export function writePrograms(programs: Programs): Uint8Array {
  * doesn't write this record. So if the fence has risen by more than one since the last record, a
  * program of 0.1.0 has opened the store in between.
  */
-export function afterOpening(known: Programs | null, fence: number, nowMs: number): Programs {
+export function withStoreOpened(
+  known: OldReleaseUse | null,
+  fence: number,
+  nowMs: number,
+): OldReleaseUse {
   const isNextOpening = fence === (known?.fence ?? 0) + 1
   return { fence, oldSeenMs: isNextOpening ? (known?.oldSeenMs ?? null) : nowMs }
 }
@@ -60,7 +66,10 @@ export function afterOpening(known: Programs | null, fence: number, nowMs: numbe
  * Returns the record after an IPC client of 0.1.0 has connected, or null if the present record is
  * recent enough.
  */
-export function afterOldIpcClient(known: Programs | null, nowMs: number): Programs | null {
+export function withOldIpcClientSeen(
+  known: OldReleaseUse | null,
+  nowMs: number,
+): OldReleaseUse | null {
   if (known === null || Math.abs(nowMs - (known.oldSeenMs ?? 0)) < AGAIN_AFTER_MS) return null
   return { ...known, oldSeenMs: nowMs }
 }

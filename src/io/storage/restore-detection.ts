@@ -8,7 +8,7 @@
  */
 
 import { lastIndexOf } from "../../core/raft/durability.ts"
-import type { HardState, Index, Persisted, Write } from "../../core/raft/types.ts"
+import type { HardState, Index, PersistedState, Write } from "../../core/raft/types.ts"
 import type { Storage } from "../../core/ports/storage.ts"
 
 /** How far a store has come: its term, its vote and its last entry. */
@@ -34,7 +34,7 @@ export interface ProgressNote {
   later(work: () => void): void
 }
 
-export function isOlderThanNote(persisted: Persisted, noted: StoreProgress): boolean {
+export function isOlderThanNote(persisted: PersistedState, noted: StoreProgress): boolean {
   const { term, votedFor } = persisted.hard
   if (term !== noted.term) return term < noted.term
   const hasOtherVote = noted.votedFor !== null && votedFor !== noted.votedFor
@@ -44,7 +44,7 @@ export function isOlderThanNote(persisted: Persisted, noted: StoreProgress): boo
 /** Returns the same store, but it also updates the note soon after each write. */
 export function withRestoreDetection(
   storage: Storage,
-  persisted: Persisted,
+  persisted: PersistedState,
   note: ProgressNote,
 ): Storage {
   let progress: StoreProgress = { ...persisted.hard, index: lastIndexOf(persisted) }

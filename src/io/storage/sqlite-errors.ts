@@ -9,10 +9,10 @@ import { dirname } from "node:path"
 
 import { InvariantError } from "../../core/base/assert.ts"
 import { isQuorateError, QuorateError, type QuorateErrorOptions } from "../../core/base/errors.ts"
-import { FULL, sqliteCode } from "../files/sqlite.ts"
+import { SQLITE_FULL_CODE, sqliteCode } from "../files/sqlite.ts"
 
 /**
- * Thrown for a row that no release of quorate can have written. {@link storeError} turns it into
+ * Thrown for a row that no release of quorate can have written. {@link toStoreError} turns it into
  * `STORE_UNUSABLE`.
  */
 export class DamageError extends Error {
@@ -51,13 +51,13 @@ export function isBusy(error: unknown): boolean {
 }
 
 /** True if SQLite has found that the file is damaged. */
-export function isDamage(error: unknown): boolean {
+export function isCorruptionError(error: unknown): boolean {
   return sqliteCode(error) === 11
 }
 
 /** True if the disk is full. Nothing was written then. */
-export function isFull(error: unknown): boolean {
-  return sqliteCode(error) === FULL
+export function isDiskFullError(error: unknown): boolean {
+  return sqliteCode(error) === SQLITE_FULL_CODE
 }
 
 /**
@@ -72,7 +72,7 @@ export function isReadOnly(path: string): boolean {
  * Turns anything that was thrown into an error for the store's callers. Quorate's own errors stay
  * as they are.
  */
-export function storeError(path: string, error: unknown): unknown {
+export function toStoreError(path: string, error: unknown): unknown {
   if (isQuorateError(error) || error instanceof InvariantError) return error
   if (error instanceof DamageError)
     return storeUnusable(path, `is damaged: ${error.message}`, damaged(error))
@@ -103,7 +103,7 @@ function sqliteError(path: string, code: number, cause: unknown): QuorateError {
       return storeUnusable(path, "could not be read or written because of a disk error", { cause })
     case 11:
       return storeUnusable(path, "is damaged", damaged(cause))
-    case FULL:
+    case SQLITE_FULL_CODE:
       return new QuorateError(
         "STORE_FULL",
         "store",

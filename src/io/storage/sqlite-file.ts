@@ -9,15 +9,20 @@ import { closeSync, fdatasyncSync, openSync, statSync } from "node:fs"
 import type { StatementSync } from "node:sqlite"
 import { pathToFileURL } from "node:url"
 
-import { inLine, isQuorateError, type QuorateError } from "../../core/base/errors.ts"
-import { makeNameDurable, renameUnlessExists, removeDraft, sync } from "../files/name-draft.ts"
+import { sanitizeLine, isQuorateError, type QuorateError } from "../../core/base/errors.ts"
+import {
+  fsyncParentDirectory,
+  renameUnlessExists,
+  removeDraft,
+  fsyncPath,
+} from "../files/name-draft.ts"
 import { DatabaseSync } from "../files/sqlite.ts"
 import {
   isBusy,
-  isDamage,
-  isFull,
+  isCorruptionError,
+  isDiskFullError,
   isReadOnly,
-  storeError,
+  toStoreError,
   storeForeign,
   storeUnusable,
 } from "./sqlite-errors.ts"
@@ -109,7 +114,7 @@ export function openStoreFile(path: string, format: StoreFormat): StoreFile {
       throw error
     }
   } catch (error) {
-    throw storeError(path, error)
+    throw toStoreError(path, error)
   }
 }
 
@@ -122,7 +127,7 @@ export function memoryStore({ schema, steps }: StoreFormat): StoreFile {
     try {
       return work(statements)
     } catch (error) {
-      throw storeError("memory", error)
+      throw toStoreError("memory", error)
     }
   }
   return {
@@ -156,9 +161,9 @@ export function readStoreFile<T>(
     // SQLite can't read without an index for the WAL. It can't make one if the disk is full, or if
     // the profile is read-only, as in a container. But if the WAL is empty, no process is writing
     // and the main file contains everything.
-    const hasNoIndex = isFull(error) || isReadOnly(path)
+    const hasNoIndex = isDiskFullError(error) || isReadOnly(path)
     const isWhole = hasNoIndex && (sizeOf(`${path}-wal`) ?? 0) === 0
-    if (!isWhole) throw storeError(path, error)
+    if (!isWhole) throw toStoreError(path, error)
     return readBeside(immutableUrl(path), format, work)
   }
 }
@@ -182,7 +187,7 @@ function storeFile(db: DatabaseSync, path: string, format: StoreFormat): StoreFi
    * is busy isn't remembered.
    */
   const rememberFailure = (error: unknown): unknown => {
-    const said = storeError(path, error)
+    const said = toStoreError(path, error)
     if (isQuorateError(said) && said.kind === "store" && !isBusy(error)) failure = said
     return said
   }
@@ -276,12 +281,12 @@ function create(path: string, format: StoreFormat): void {
     } finally {
       db.close()
     }
-    sync(draft, "r+")
+    fsyncPath(draft, "r+")
     renameUnlessExists(draft, path)
   } finally {
     removeDraft(draft)
   }
-  makeNameDurable(path)
+  fsyncParentDirectory(path)
 }
 
 /**
@@ -308,7 +313,7 @@ function applicationIdAt(path: string, timeoutMs: number): number {
     // A process is writing, or was killed while it was writing. So the first page mentions pages
     // that are only in the WAL. Read again with the WAL, and wait if a process is just closing the
     // store.
-    if (!isDamage(error)) throw error
+    if (!isCorruptionError(error)) throw error
     return readApplicationId(path, timeoutMs)
   }
 }
@@ -346,7 +351,7 @@ function refuseOtherVersions(db: DatabaseSync, path: string, format: StoreFormat
     hint:
       needed === null
         ? `This version supports format ${newest}: update it.`
-        : `Update this program to ${inLine(needed)} or newer.`,
+        : `Update this program to ${sanitizeLine(needed)} or newer.`,
   })
 }
 
@@ -373,7 +378,7 @@ const ADDITIONS = `CREATE TABLE IF NOT EXISTS additions (id INTEGER PRIMARY KEY 
  * Stores which release is needed to open the file. Programs that don't know its `user_version` show
  * it to the user.
  */
-export function requireRelease(db: Statements, release: string | null): void {
+export function recordRequiredRelease(db: Statements, release: string | null): void {
   db.prepare(ADDITIONS).run()
   db.prepare(
     "INSERT INTO additions VALUES (1, 0, ?) ON CONFLICT DO UPDATE SET needs = excluded.needs",

@@ -10,14 +10,14 @@ import { DamageError } from "./sqlite-errors.ts"
 export type Row = Record<string, SQLOutputValue>
 
 /** Returns the columns of the table `hard`, without the ID. */
-export function encodeHard(hard: HardState): SQLInputValue[] {
+export function encodeHardState(hard: HardState): SQLInputValue[] {
   return summed([hard.term, hard.votedFor])
 }
 
 /** @throws DamageError when the row contradicts its checksum. */
-export function decodeHard(row: Row): HardState {
+export function decodeHardState(row: Row): HardState {
   const hard = { term: integerIn(row, "term"), votedFor: textOrNullIn(row, "voted_for") }
-  checkChecksum(row, encodeHard(hard), "the vote")
+  checkChecksum(row, encodeHardState(hard), "the vote")
   return hard
 }
 

@@ -6,26 +6,26 @@
 
 import { invariant, InvariantError } from "../../core/base/assert.ts"
 import { QuorateError } from "../../core/base/errors.ts"
-import type { Entry, HardState, Index, Persisted, Snapshot } from "../../core/raft/types.ts"
-import { LEVEL_MAX, RELEASES } from "../../core/refresh/state/levels.ts"
+import type { Entry, HardState, Index, PersistedState, Snapshot } from "../../core/raft/types.ts"
+import { LEVEL_MAX, OLDEST_RELEASE_BY_LEVEL } from "../../core/refresh/state/levels.ts"
 import type { BlobName, Storage, StoreWrite } from "../../core/ports/storage.ts"
 import { checkPersisted, checkWrite, type LogView } from "./check.ts"
-import { afterOpening, readPrograms, writePrograms } from "./old-release-use.ts"
+import { withStoreOpened, decodeOldReleaseUse, encodeOldReleaseUse } from "./old-release-use.ts"
 import { DamageError, storeFenced } from "./sqlite-errors.ts"
 import {
   openStoreFile,
   readStoreFile,
-  requireRelease,
+  recordRequiredRelease,
   type Statements,
   type StoreFile,
   type StoreFormat,
 } from "./sqlite-file.ts"
 import {
   decodeEntry,
-  decodeHard,
+  decodeHardState,
   decodeSnapshot,
   encodeEntry,
-  encodeHard,
+  encodeHardState,
   encodeSnapshot,
   integerIn,
 } from "./sqlite-rows.ts"
@@ -149,8 +149,8 @@ function fenceOff(file: StoreFile): number {
     return file.transaction((db) => {
       db.prepare("UPDATE fence SET number = number + 1").run()
       const fence = fenceOf(db)
-      const known = readPrograms(blobOf(db, "programs"))
-      putBlob(db, "programs", writePrograms(afterOpening(known, fence, Date.now())))
+      const known = decodeOldReleaseUse(blobOf(db, "programs"))
+      putBlob(db, "programs", encodeOldReleaseUse(withStoreOpened(known, fence, Date.now())))
       return fence
     })
   } catch (error) {
@@ -176,7 +176,7 @@ export interface StorageView {
    *
    * @throws QuorateError `STORE_FOREIGN` or `STORE_UNUSABLE` that names the file.
    */
-  load(): Persisted | null
+  load(): PersistedState | null
 }
 
 /**
@@ -211,10 +211,10 @@ function putBlob(db: Statements, name: BlobName, bytes: Uint8Array): void {
 
 function hardOf(db: Statements): HardState | null {
   const row = db.prepare("SELECT * FROM hard").get()
-  return row === undefined ? null : decodeHard(row)
+  return row === undefined ? null : decodeHardState(row)
 }
 
-function load(db: Statements): Persisted | null {
+function load(db: Statements): PersistedState | null {
   const hard = hardOf(db)
   const row = db.prepare("SELECT * FROM snapshot").get()
   const rows = db.prepare("SELECT * FROM log ORDER BY position").all()
@@ -230,7 +230,7 @@ function load(db: Statements): Persisted | null {
   return persisted
 }
 
-function insertGenesis(db: Statements, path: string, persisted: Persisted): void {
+function insertGenesis(db: Statements, path: string, persisted: PersistedState): void {
   if (hardOf(db) !== null)
     throw new QuorateError("ALREADY_INITIALIZED", "usage", `${path} holds a member already`)
   putSnapshot(db, persisted.snapshot)
@@ -261,7 +261,7 @@ function requireLevel(db: Statements, level: number): void {
   const version = versionFor(level)
   if (integerIn(db.prepare("PRAGMA user_version").get() ?? {}, "user_version") >= version) return
   db.prepare(`PRAGMA user_version = ${version}`).run()
-  requireRelease(db, RELEASES[level - 1] ?? null)
+  recordRequiredRelease(db, OLDEST_RELEASE_BY_LEVEL[level - 1] ?? null)
 }
 
 function viewOf(db: Statements): LogView {
@@ -281,7 +281,7 @@ function viewOf(db: Statements): LogView {
 
 function putHard(db: Statements, hard: HardState): void {
   db.prepare("INSERT OR REPLACE INTO hard (id, term, voted_for, crc) VALUES (1, ?, ?, ?)").run(
-    ...encodeHard(hard),
+    ...encodeHardState(hard),
   )
 }
 

@@ -6,11 +6,11 @@
  */
 
 import * as z from "zod"
-import { objectOf } from "../../core/oauth/json.ts"
+import { asObjectOrEmpty } from "../../core/oauth/json.ts"
 import { replayPolicyProblem } from "../../core/oauth/policy.ts"
 import { LOGGED_PAUSE_MS_MAX } from "../../core/refresh/asked-pause.ts"
 import type { ProviderSettings, ReplayPolicy } from "../../core/oauth/types.ts"
-import { LINE_LENGTH_MAX, LINES_MAX, OLDER_MAX } from "../../core/refresh/state/audit-log.ts"
+import { LINE_LENGTH_MAX, LINES_MAX, OLDER_LINES_MAX } from "../../core/refresh/state/audit-log.ts"
 import { MEMBERS_MAX, REMOVED_MAX } from "../../core/refresh/state/members.ts"
 import { KEY_SETS_MAX } from "../../core/refresh/state/token-keys.ts"
 import type {
@@ -34,11 +34,11 @@ import {
   check,
   count,
   ENTRY_BYTES_MAX,
-  everyFieldOf,
+  exhaustiveSchema,
   hybridKey,
   id,
-  member1,
-  member2,
+  memberSchemaLevel1,
+  memberSchemaLevel2,
   millis,
   SNAPSHOT_BYTES_MAX,
 } from "./schemas.ts"
@@ -50,7 +50,7 @@ const encrypted: z.ZodType<EncryptedToken> = z.strictObject({
   bytes: bytes(ENTRY_BYTES_MAX),
 })
 
-const policy = everyFieldOf<ReplayPolicy>()(
+const policy = exhaustiveSchema<ReplayPolicy>()(
   z.discriminatedUnion("type", [
     z.strictObject({
       type: z.literal(["strict", "reject", "multi-use", "confirm", "idempotent"]),
@@ -112,7 +112,7 @@ const keys: z.ZodType<KeySet> = z.strictObject({
 
 const spent = z.boolean()
 const retryDelay = z.int().min(0).max(LOGGED_PAUSE_MS_MAX)
-const report = everyFieldOf<Report>()(
+const report = exhaustiveSchema<Report>()(
   z.discriminatedUnion("type", [
     z.strictObject({ type: z.literal("unspent"), cause }),
     z.strictObject({
@@ -137,12 +137,13 @@ const report = everyFieldOf<Report>()(
 export const signature: z.ZodType<Uint8Array> = bytes(128)
 
 /** Members also send this entry to each other directly, outside of the log. */
-export const result: z.ZodType<ResultEntry> & z.core.$ZodTypeDiscriminable = z.strictObject({
-  type: z.literal("result"),
-  pair,
-  turn: count.nullable(),
-  signature,
-})
+export const resultEntrySchema: z.ZodType<ResultEntry> & z.core.$ZodTypeDiscriminable =
+  z.strictObject({
+    type: z.literal("result"),
+    pair,
+    turn: count.nullable(),
+    signature,
+  })
 
 const admitOf = (member: z.ZodType<MemberInfo>) =>
   z.strictObject({
@@ -170,7 +171,7 @@ const commonEntries = [
     waitedMs: millis.nullable(),
     consent: z.boolean(),
   }),
-  result,
+  resultEntrySchema,
   z.strictObject({ type: z.literal("report"), turn: count, holder: id, report }),
   z.strictObject({
     type: z.literal("remove"),
@@ -182,7 +183,7 @@ const commonEntries = [
   z.strictObject({ type: z.literal("vouch"), member: id, epoch: count, generation: count }),
   z.strictObject({
     type: z.literal("inherit"),
-    result,
+    result: resultEntrySchema,
     holder: id.nullable(),
     atMs: millis,
   }),
@@ -193,13 +194,13 @@ const commonEntries = [
  * The schemas of the entries, one for each level of the log. An entry is checked with the schema of
  * the level at which it was signed. A released schema must never change.
  */
-const entry1 = everyFieldOf<Exclude<LogEntry, { readonly type: "hybrid-key" }>>()(
-  z.discriminatedUnion("type", [...commonEntries, admitOf(member1)]),
+const entry1 = exhaustiveSchema<Exclude<LogEntry, { readonly type: "hybrid-key" }>>()(
+  z.discriminatedUnion("type", [...commonEntries, admitOf(memberSchemaLevel1)]),
 )
-const entry2 = everyFieldOf<LogEntry>()(
+const entry2 = exhaustiveSchema<LogEntry>()(
   z.discriminatedUnion("type", [
     ...commonEntries,
-    admitOf(member2),
+    admitOf(memberSchemaLevel2),
     z.strictObject({ type: z.literal("hybrid-key"), member: id, hybridKey }),
   ]),
 )
@@ -234,12 +235,12 @@ const ledgerOf = (line: z.ZodType<AuditLogLine>): z.ZodType<AuditLog> =>
   z.strictObject({
     start: auditPosition,
     lines: z.array(line).max(LINES_MAX),
-    older: z.array(line).max(OLDER_MAX),
+    older: z.array(line).max(OLDER_LINES_MAX),
   })
 
 const stateFields = {
   clusterId: id,
-  members: z.array(member1).max(MEMBERS_MAX * 2),
+  members: z.array(memberSchemaLevel1).max(MEMBERS_MAX * 2),
   removed: z.array(id).max(REMOVED_MAX),
   provider: z
     .strictObject({ settings, secretBox: encrypted.nullable() })
@@ -279,18 +280,18 @@ const image1: z.ZodType<SnapshotContent> = z.strictObject({
   ledger: ledgerOf(z.strictObject(lineFields)),
   former: pair.nullable(),
 })
-const image2 = everyFieldOf<SnapshotContent>()(
+const image2 = exhaustiveSchema<SnapshotContent>()(
   z.strictObject({
     ...stateFields,
     level: z.literal(2),
-    members: z.array(member2).max(MEMBERS_MAX * 2),
+    members: z.array(memberSchemaLevel2).max(MEMBERS_MAX * 2),
     ledger: ledgerOf(z.strictObject({ ...lineFields, roster: id.optional() })),
     former: pair.nullable(),
   }),
 )
 
 function imageOf(value: unknown): z.ZodType<SnapshotContent> {
-  return objectOf(value)["level"] === undefined ? image1 : image2
+  return asObjectOrEmpty(value)["level"] === undefined ? image1 : image2
 }
 
 /**
@@ -326,14 +327,14 @@ export function encodeState(value: ClusterState, former: TokenPair | null = null
 
 /** Unpacks and checks a snapshot's state. @throws only FrameError. */
 export function decodeState(packed: Uint8Array): ClusterState {
-  return decodeImage(packed).state
+  return decodeSnapshotData(packed).state
 }
 
 /**
  * Does the same as {@link decodeState}, and also returns the previous token pair if the member has
  * stored it.
  */
-export function decodeImage(packed: Uint8Array): {
+export function decodeSnapshotData(packed: Uint8Array): {
   readonly state: ClusterState
   readonly former: TokenPair | null
 } {
@@ -343,9 +344,9 @@ export function decodeImage(packed: Uint8Array): {
 }
 
 /** Returns the level of a snapshot, even if this program can't read the rest of it. */
-export function levelOfImage(packed: Uint8Array): number {
+export function snapshotLogLevel(packed: Uint8Array): number {
   try {
-    const { level } = objectOf(unpack(packed, SNAPSHOT_BYTES_MAX))
+    const { level } = asObjectOrEmpty(unpack(packed, SNAPSHOT_BYTES_MAX))
     return typeof level === "number" ? level : 1
   } catch {
     return 1

@@ -14,7 +14,7 @@ import { bytes, check, count, id, millis, SNAPSHOT_BYTES_MAX } from "./schemas.t
  * The process that sends the refresh token in the newest refresh lock, or was the last to send it.
  * The claim stays when the refresh lock has ended.
  */
-export interface Claim {
+export interface SenderClaim {
   readonly turn: LockNumber
   /** 1 for the first attempt. Higher if the token was sent again. */
   readonly attempt: number
@@ -39,7 +39,7 @@ export interface FleetRecord {
    * taken. Null if the store doesn't have such an ID.
    */
   readonly life: string | null
-  readonly claim: Claim | null
+  readonly claim: SenderClaim | null
   readonly state: ClusterState
 }
 

@@ -16,7 +16,7 @@ const HEADER_BYTES = 4
 export const FRAME_BYTES_MAX: number = PACKED_BYTES_MAX
 
 /** Makes a frame from packed bytes. @throws FrameError `too-long` */
-export function frameOf(payload: Uint8Array): Uint8Array {
+export function framePackedBytes(payload: Uint8Array): Uint8Array {
   if (payload.length > FRAME_BYTES_MAX) throw new FrameError("too-long")
   const frame = new Uint8Array(HEADER_BYTES + payload.length)
   new DataView(frame.buffer).setUint32(0, payload.length)
@@ -26,7 +26,7 @@ export function frameOf(payload: Uint8Array): Uint8Array {
 
 /** Packs a value and makes a frame from it. @throws FrameError `too-long` */
 export function encodeFrame(value: unknown): Uint8Array {
-  return frameOf(pack(value, FRAME_BYTES_MAX))
+  return framePackedBytes(pack(value, FRAME_BYTES_MAX))
 }
 
 /**

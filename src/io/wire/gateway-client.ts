@@ -10,11 +10,11 @@ import { isOlder, type TokenVersion, type Demand } from "../../core/refresh/type
 import {
   etagOf,
   eventReader,
-  EVENTS,
+  EVENTS_REQUEST,
   type GatewayRequest,
   isRefusal,
   refreshRequest,
-  STATUS,
+  STATUS_REQUEST,
   tokenRequest,
 } from "./gateway.ts"
 
@@ -168,7 +168,7 @@ export class GatewayClient<S extends ClientState, A extends GatewayAnswer = Gate
       else this.#failures = 0
     })
     try {
-      const answer = await send(EVENTS, stream.signal)
+      const answer = await send(EVENTS_REQUEST, stream.signal)
       if (answer.status === 200)
         await read(
           answer,
@@ -184,7 +184,7 @@ export class GatewayClient<S extends ClientState, A extends GatewayAnswer = Gate
       stream.abort()
     }
     for (let polls = 0; polls < POLLS; polls += 1) {
-      const status = await this.#request(STATUS, "status", GREETING_MS)
+      const status = await this.#request(STATUS_REQUEST, "status", GREETING_MS)
       if (status !== 200) return status
       this.#hasEvent = true
       await this.#request(tokenRequest(this.#state.token, POLL_SECONDS), "token")

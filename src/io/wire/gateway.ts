@@ -5,8 +5,8 @@
  */
 
 import type { TokenVersion, Demand } from "../../core/refresh/types.ts"
-import { count, type Fields, fields, finite, longText, text } from "./shape.ts"
-import { TIMES } from "./status-fields.ts"
+import { count, type Fields, checkIsObject, finite, longText, text } from "./shape.ts"
+import { TIME_FIELD_NAMES } from "./status-fields.ts"
 
 export interface GatewayRequest {
   readonly method: "GET" | "POST"
@@ -15,8 +15,8 @@ export interface GatewayRequest {
   readonly body?: string
 }
 
-export const EVENTS: GatewayRequest = { method: "GET", path: "/v1/events" }
-export const STATUS: GatewayRequest = { method: "GET", path: "/v1/status" }
+export const EVENTS_REQUEST: GatewayRequest = { method: "GET", path: "/v1/events" }
+export const STATUS_REQUEST: GatewayRequest = { method: "GET", path: "/v1/status" }
 
 /**
  * Returns the name of a token, which is its epoch and generation in quotation marks, as HTTP
@@ -77,7 +77,10 @@ export function eventReader(tell: (type: string, value: unknown) => void): (text
 export function fromJson(json: Fields): Fields {
   const named = Object.entries(json).map(([key, value]) => {
     const name = key.replace(/_[a-z]/g, ([, letter = ""]) => letter.toUpperCase())
-    return [name, TIMES.has(name) && typeof value === "number" ? value * 1_000 : value] as const
+    return [
+      name,
+      TIME_FIELD_NAMES.has(name) && typeof value === "number" ? value * 1_000 : value,
+    ] as const
   })
   return Object.fromEntries(named)
 }
@@ -99,7 +102,7 @@ export interface GatewayToken extends TokenVersion {
  * @throws if a gateway could not have sent this JSON.
  */
 export function tokenFromJson(value: unknown): GatewayToken | null {
-  const from = fields(value, "token")
+  const from = checkIsObject(value, "token")
   const { access_token: accessToken, unmet } = from
   if (accessToken === null) return null
   const ms = (name: string): number => finite(from[name], name) * 1_000

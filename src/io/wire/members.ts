@@ -7,11 +7,11 @@
 import * as z from "zod"
 import { parseJson } from "../../core/oauth/json.ts"
 import { genesis } from "../../core/raft/durability.ts"
-import type { Persisted } from "../../core/raft/types.ts"
+import type { PersistedState } from "../../core/raft/types.ts"
 import { firstIdOf, MEMBERS_MAX } from "../../core/refresh/state/members.ts"
 import type { MemberId, MemberInfo } from "../../core/refresh/types.ts"
 import type { Newcomer } from "../../core/ports/commands.ts"
-import { checkGiven, invalidOptions } from "./problems.ts"
+import { validateUserInput, invalidOptions } from "./problems.ts"
 import { addresses, capability } from "./schemas.ts"
 
 export interface FoundingMember extends Omit<Newcomer, "hybridKey" | "level"> {
@@ -25,7 +25,7 @@ export interface MembersFile {
   readonly members: readonly FoundingMember[]
 }
 
-export const FILE_IS_WRONG = "the members file is invalid"
+export const INVALID_MEMBERS_FILE_TEXT = "the members file is invalid"
 const FILE_CHARACTERS_MAX = 262_144
 
 /** Checks only the form of a key. `src/io/crypto` checks the key itself. @internal */
@@ -71,15 +71,19 @@ const file = z
  */
 export function parseMembers(text: string): MembersFile {
   if (text.length > FILE_CHARACTERS_MAX)
-    throw invalidOptions(FILE_IS_WRONG, `longer than ${FILE_CHARACTERS_MAX}`)
+    throw invalidOptions(INVALID_MEMBERS_FILE_TEXT, `longer than ${FILE_CHARACTERS_MAX}`)
   const value = parseJson(text)
-  if (value === undefined) throw invalidOptions(FILE_IS_WRONG, "not JSON")
+  if (value === undefined) throw invalidOptions(INVALID_MEMBERS_FILE_TEXT, "not JSON")
   return checkMembers(value)
 }
 
 /** Does the same for JSON that is already parsed. */
 export function checkMembers(value: unknown): MembersFile {
-  const { cluster_id: clusterId, members } = checkGiven(file, value, FILE_IS_WRONG)
+  const { cluster_id: clusterId, members } = validateUserInput(
+    file,
+    value,
+    INVALID_MEMBERS_FILE_TEXT,
+  )
   return {
     clusterId,
     members: members.map(({ encryption_key, ...rest }) => ({
@@ -103,7 +107,7 @@ export function foundingMembers({ members }: MembersFile): readonly MemberInfo[]
 }
 
 /** Returns the first Raft state of a founder, before it has run. */
-export function emptyLog({ members }: MembersFile): Persisted {
+export function founderRaftState({ members }: MembersFile): PersistedState {
   const ids = (role: "voter" | "learner"): readonly MemberId[] =>
     members
       .filter((founder) => founder.role === role)

@@ -13,7 +13,7 @@ const SHOWN_MAX = 20
  * @throws QuorateError `INVALID_OPTIONS` that names every problem with its field, but doesn't show
  *   any value.
  */
-export function checkGiven<T>(schema: z.ZodType<T>, given: unknown, what: string): T {
+export function validateUserInput<T>(schema: z.ZodType<T>, given: unknown, what: string): T {
   const result = schema.safeParse(given)
   if (result.success) return result.data
   throw invalidOptions(what, problems(result.error))

@@ -12,7 +12,7 @@ export type Fields = Readonly<Record<string, unknown>>
 /** Returns `value`, the content of the field `where`, if it is a T. */
 export type Check<T> = (value: unknown, where: string) => T
 
-export function fields(value: unknown, where: string): Fields {
+export function checkIsObject(value: unknown, where: string): Fields {
   if (typeof value === "object" && value !== null && !Array.isArray(value)) return value as Fields
   throw new FrameError("invalid", where)
 }
@@ -26,7 +26,7 @@ export function shape<T extends object>(table: {
 }): Check<T> {
   const checks = Object.entries<Check<unknown>>(table)
   return (value, where) => {
-    const from = fields(value, where)
+    const from = checkIsObject(value, where)
     const to: Record<string, unknown> = {}
     for (const [name, check] of checks) {
       const field = check(from[name], name)
@@ -36,7 +36,7 @@ export function shape<T extends object>(table: {
   }
 }
 
-export function checked<T>(isValid: (value: unknown) => boolean): Check<T> {
+export function checkFromPredicate<T>(isValid: (value: unknown) => boolean): Check<T> {
   return (value, where) => {
     if (isValid(value)) return value as T
     throw new FrameError("invalid", where)
@@ -44,21 +44,21 @@ export function checked<T>(isValid: (value: unknown) => boolean): Check<T> {
 }
 
 export function textUpTo(max: number): Check<string> {
-  return checked((value) => typeof value === "string" && value.length <= max)
+  return checkFromPredicate((value) => typeof value === "string" && value.length <= max)
 }
 
 export const text: Check<string> = textUpTo(2_048)
 export const shortText: Check<string> = textUpTo(64)
 export const longText: Check<string> = textUpTo(65_536)
-export const count: Check<number> = checked(
+export const count: Check<number> = checkFromPredicate(
   (value) => Number.isSafeInteger(value) && Number(value) >= 0,
 )
-export const finite: Check<number> = checked(Number.isFinite)
-export const flag: Check<boolean> = checked((value) => typeof value === "boolean")
-export const bytes: Check<Uint8Array> = checked((value) => value instanceof Uint8Array)
+export const finite: Check<number> = checkFromPredicate(Number.isFinite)
+export const flag: Check<boolean> = checkFromPredicate((value) => typeof value === "boolean")
+export const bytes: Check<Uint8Array> = checkFromPredicate((value) => value instanceof Uint8Array)
 
 export function oneOf<T extends string>(...values: readonly T[]): Check<T> {
-  return checked((value) => values.some((allowed) => allowed === value))
+  return checkFromPredicate((value) => values.some((allowed) => allowed === value))
 }
 
 export function orNull<T>(check: Check<T>): Check<T | null> {

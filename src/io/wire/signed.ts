@@ -53,7 +53,7 @@ export function decodeSigned(packed: Uint8Array): SignedBytes {
 }
 
 /** Returns only the entry, for code that doesn't need the author. @throws only FrameError. */
-export function unsignedEntry(packed: Uint8Array): LogEntry {
+export function decodeEntryWithoutSignature(packed: Uint8Array): LogEntry {
   const { entry, mark } = decodeSigned(packed)
   return decodeEntry(entry, mark.level)
 }

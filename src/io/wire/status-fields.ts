@@ -101,7 +101,7 @@ export const STATUS_NAMES = Object.keys(STATUS) as readonly (keyof ClusterStatus
 export const MEMBER_NAMES = Object.keys(MEMBER) as readonly (keyof MemberStatus)[]
 
 /** The names of all fields that are times. */
-export const TIMES: ReadonlySet<string> = new Set(
+export const TIME_FIELD_NAMES: ReadonlySet<string> = new Set(
   [STATUS, MEMBER, IF_CLOSED].flatMap((table) =>
     Object.entries<unknown>(table)
       .filter(([, check]) => check === time || check === timeOrNull || check === maybeTime)
@@ -123,7 +123,7 @@ const ZERO: Partial<ClusterStatus> = {
 }
 
 /** What a status shows until the first one has arrived. All other fields are null or absent. */
-export const STATUS_ZERO: ClusterStatus = status(
+export const INITIAL_CLUSTER_STATUS: ClusterStatus = status(
   Object.fromEntries(STATUS_NAMES.map((name) => [name, ZERO[name] ?? null])),
   "status",
 )

@@ -10,7 +10,7 @@ import { StorageError, type WitnessStorage } from "../../core/ports/witness-stor
  * @param probe an object that no other device writes.
  * @throws StorageError `no_swap`, or whatever the storage throws.
  */
-export async function checkSwap(probe: WitnessStorage): Promise<void> {
+export async function verifyCompareAndSwap(probe: WitnessStorage): Promise<void> {
   const write = (from: string | null): Promise<string | null> => probe.swap(from, randomBytes(32))
   const expect = (holds: boolean, otherwise: string): void => {
     if (!holds) throw new StorageError("no_swap", otherwise)

@@ -2,7 +2,7 @@
 
 import { spawn } from "node:child_process"
 
-import { attempt, codeOf } from "../../core/base/errors.ts"
+import { tryOrNull, errorCodeOrNull } from "../../core/base/errors.ts"
 import { OBJECT_BYTES_MAX, StorageError } from "../../core/ports/witness-storage.ts"
 
 export interface GitResult {
@@ -45,7 +45,7 @@ export function runGit(
     const child = spawn("git", args, { cwd: repository, detached, env, windowsHide: true })
     const stop = (detail: string): void => {
       const { pid } = child
-      if (pid !== undefined) attempt(() => process.kill(detached ? -pid : pid, "SIGTERM"))
+      if (pid !== undefined) tryOrNull(() => process.kill(detached ? -pid : pid, "SIGTERM"))
       for (const stream of child.stdio) stream?.destroy()
       reject(new StorageError("unreachable", detail))
     }
@@ -53,7 +53,10 @@ export function runGit(
     signal.addEventListener("abort", aborted)
     child.on("error", (error) =>
       reject(
-        new StorageError(codeOf(error) === "ENOENT" ? "no_git" : "unreachable", error.message),
+        new StorageError(
+          errorCodeOrNull(error) === "ENOENT" ? "no_git" : "unreachable",
+          error.message,
+        ),
       ),
     )
     let bytes = 0

@@ -5,13 +5,13 @@
 
 import { AwsV4Signer } from "aws4fetch"
 
-import { codeOf } from "../../core/base/errors.ts"
+import { errorCodeOrNull } from "../../core/base/errors.ts"
 import {
   OBJECT_BYTES_MAX,
   StorageError,
   type WitnessStorage,
 } from "../../core/ports/witness-storage.ts"
-import { readDocument } from "../http/small-request.ts"
+import { sendSmallRequest } from "../http/small-request.ts"
 
 /**
  * MinIO ignores `If-Match` if the object is missing. A write from an old copy would then bring back
@@ -38,9 +38,14 @@ export function s3Storage(url: string, name: string, deadline: () => AbortSignal
     const signed = await new AwsV4Signer(request).sign()
     const content = { put, bytesMax: OBJECT_BYTES_MAX, proxied: true }
     try {
-      return await readDocument(address, Object.fromEntries(signed.headers), deadline(), content)
+      return await sendSmallRequest(
+        address,
+        Object.fromEntries(signed.headers),
+        deadline(),
+        content,
+      )
     } catch (error) {
-      throw new StorageError("unreachable", codeOf(error) ?? "no response in time")
+      throw new StorageError("unreachable", errorCodeOrNull(error) ?? "no response in time")
     }
   }
   // This uses the wall clock, because the monotonic one stops while the machine sleeps.

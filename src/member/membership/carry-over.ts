@@ -5,7 +5,11 @@
  * core/refresh/state/apply.ts.
  */
 
-import { deviceOf, isFull, memberOf } from "../../core/refresh/state/members.ts"
+import {
+  findMemberWithSameKey,
+  isFullMember,
+  findMemberById,
+} from "../../core/refresh/state/members.ts"
 import {
   type ClusterState,
   isOlder,
@@ -88,7 +92,10 @@ export class CarryOver {
     const { stateMachine, self } = this.#options
     const oldCluster = this.#oldCluster
     if (oldCluster === null || this.#isOffering || !isCaughtUp) return
-    if (memberOf(stateMachine.state, self) === undefined || stateMachine.state.keys.length === 0)
+    if (
+      findMemberById(stateMachine.state, self) === undefined ||
+      stateMachine.state.keys.length === 0
+    )
       return
     this.#isOffering = true
     void this.#offer(oldCluster, proposals)
@@ -110,7 +117,7 @@ export class CarryOver {
   /** Returns null if the new log lacks nothing, or if this member can't open the pair. */
   #entryOf(oldCluster: StateMachine): LogEntry | null {
     const { stateMachine, self, server } = this.#options
-    if (!isFull(stateMachine.state, self)) return null
+    if (!isFullMember(stateMachine.state, self)) return null
     const { epoch, pair: currentPair } = stateMachine.state
     const { pair, turn: lock, epoch: oldEpoch } = oldCluster.state
     if (pair === null)
@@ -129,7 +136,7 @@ export class CarryOver {
 
   /** The id that the member has in the new cluster. */
   #currentIdOf(id: MemberId): MemberId {
-    return deviceOf(this.#options.stateMachine.state, id)?.id ?? id
+    return findMemberWithSameKey(this.#options.stateMachine.state, id)?.id ?? id
   }
 
   #reencrypted(oldCluster: StateMachine, pair: TokenPair): ResultEntry {
@@ -142,7 +149,8 @@ export class CarryOver {
 
   /** Opens the old state with the keys that were wrapped for this member's old id. */
   #openedCluster(bytes: Uint8Array): StateMachine {
-    const self = deviceOf(decodeState(bytes), this.#options.self)?.id ?? this.#options.self
+    const self =
+      findMemberWithSameKey(decodeState(bytes), this.#options.self)?.id ?? this.#options.self
     const options = { ...this.#options, self }
     const former = new StateMachine(options, this.#options.stateMachine.state.clusterId, [])
     former.restore(bytes)

@@ -6,8 +6,8 @@
  */
 
 import { QuorateError, quote } from "../../core/base/errors.ts"
-import { levelOf, RELEASES } from "../../core/refresh/state/levels.ts"
-import { memberOf } from "../../core/refresh/state/members.ts"
+import { levelOf, OLDEST_RELEASE_BY_LEVEL } from "../../core/refresh/state/levels.ts"
+import { findMemberById } from "../../core/refresh/state/members.ts"
 import { throwIfForbiddenHere } from "../../core/refresh/status/permissions.ts"
 import type { MemberId } from "../../core/refresh/types.ts"
 import type { LogParts, ReplicatedLog } from "../raft/replicated-log.ts"
@@ -37,7 +37,7 @@ const COMMIT_TIMEOUT_MS = 5_000
  */
 export async function harden(options: HardenOptions, isPreview: boolean): Promise<void> {
   const { levels, proposals, runner, self, stateMachine } = options
-  await proposals.until(() => memberOf(stateMachine.state, self) !== undefined)
+  await proposals.until(() => findMemberById(stateMachine.state, self) !== undefined)
   if (levelOf(stateMachine.state) >= LEVEL) return
   throwIfForbiddenHere("harden", stateMachine.devices())
   const behind = levels.behind(LEVEL)
@@ -64,7 +64,7 @@ function updateNeeded(behind: readonly MemberId[], options: HardenOptions): Quor
     const { name = id, release } = members.find((device) => device.id === id) ?? {}
     return `${quote(name)} (${release ?? "not met yet"})`
   })
-  const message = `every device needs quorate ${RELEASES[LEVEL - 1]}; too old: ${names.join(", ")}`
+  const message = `every device needs quorate ${OLDEST_RELEASE_BY_LEVEL[LEVEL - 1]}; too old: ${names.join(", ")}`
   return new QuorateError("UPDATE_NEEDED", "retryable", message, {
     hint:
       "update quorate there and open each once while this one " +
@@ -74,7 +74,7 @@ function updateNeeded(behind: readonly MemberId[], options: HardenOptions): Quor
 
 function notHeard({ replicatedLog, stateMachine }: HardenOptions): QuorateError {
   const name =
-    memberOf(stateMachine.state, replicatedLog.leader ?? "")?.name ?? "the leading device"
+    findMemberById(stateMachine.state, replicatedLog.leader ?? "")?.name ?? "the leading device"
   const message = `${quote(name)} has not heard from every device yet`
   return new QuorateError("UPDATE_NEEDED", "retryable", message, {
     hint: "open each device once while that one runs, then try again",

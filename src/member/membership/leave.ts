@@ -169,10 +169,10 @@ export class GracefulLeave {
   async leave(): Promise<void> {
     const { isRemoved, peers, proposals, runner, self, stateMachine, trust } = this.#options
     const { members, turn: lock } = stateMachine.state
-    if (lock?.holder === self) throw refreshStillOpen(lock.doubt !== null)
+    if (lock?.holder === self) throw refreshUnfinishedError(lock.doubt !== null)
     const { voters } = runner.status.config
     const isLast = voters.length === 1 && voters[0] === self && peers.connected().length === 0
-    if (isLast) throw lastVoter(members.length === 1)
+    if (isLast) throw lastVoterError(members.length === 1)
     await this.stepDown("for-good")
     trust.isLeaving = true
     try {
@@ -182,8 +182,9 @@ export class GracefulLeave {
         holderIsGone: false,
       })
       if (verdict.type === "ignored" && verdict.refusal === "holds-turn")
-        throw refreshStillOpen(false)
-      if (verdict.type === "ignored" && verdict.refusal === "last-member") throw lastVoter(true)
+        throw refreshUnfinishedError(false)
+      if (verdict.type === "ignored" && verdict.refusal === "last-member")
+        throw lastVoterError(true)
       await proposals.until(isRemoved)
     } catch (error) {
       // Once this member is removed, its pending proposals fail. Here that isn't an error, because
@@ -200,7 +201,7 @@ export class GracefulLeave {
   }
 }
 
-export function refreshStillOpen(inDoubt: boolean): QuorateError {
+export function refreshUnfinishedError(inDoubt: boolean): QuorateError {
   const message = inDoubt
     ? "this device may hold the newest login, and the response to its refresh was lost"
     : "this device is refreshing the login right now"
@@ -209,7 +210,7 @@ export function refreshStillOpen(inDoubt: boolean): QuorateError {
   })
 }
 
-export function lastVoter(isOnly: boolean): QuorateError {
+export function lastVoterError(isOnly: boolean): QuorateError {
   const message = isOnly
     ? "this is the only device with the login, so it can't leave the cluster"
     : "no other device is available to take this one's place"

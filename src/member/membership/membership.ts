@@ -4,7 +4,7 @@
  * login.
  */
 
-import type { Argument, RecoverPreview } from "../../core/ports/commands.ts"
+import type { CommandArgument, RecoverPreview } from "../../core/ports/commands.ts"
 import type { MemberId } from "../../core/refresh/types.ts"
 import type { LogParts, ReplicatedLog } from "../raft/replicated-log.ts"
 import type { MemberContext, RunState } from "../types.ts"
@@ -13,7 +13,7 @@ import { CarryOver } from "./carry-over.ts"
 import { harden } from "./harden.ts"
 import { GracefulLeave } from "./leave.ts"
 import { readMark, writeMark } from "./mark.ts"
-import { OldDisk } from "./old-disk.ts"
+import { StaleDiskGuard } from "./old-disk.ts"
 import { recoverQuorum } from "./recover-quorum.ts"
 import { Rejoin } from "./rejoin.ts"
 import { remove, renounce } from "./remove.ts"
@@ -41,7 +41,7 @@ export class Membership {
   readonly admissions: Admissions
   readonly carryOver: CarryOver
   readonly gracefulLeave: GracefulLeave
-  readonly oldDisk: OldDisk
+  readonly oldDisk: StaleDiskGuard
   readonly rejoin: Rejoin
   readonly removedDevices: RemovedDevices
   readonly trust: Trust
@@ -55,7 +55,7 @@ export class Membership {
     this.#isRemoved = readMark(options.storage).type === "removed"
     const admissions = (this.admissions = new Admissions(parts))
     const carryOver = (this.carryOver = new CarryOver(parts))
-    const oldDisk = (this.oldDisk = new OldDisk({ ...parts, carryOver }))
+    const oldDisk = (this.oldDisk = new StaleDiskGuard({ ...parts, carryOver }))
     const trust = (this.trust = new Trust({ ...parts, oldDisk }))
     const logLost = (): void => options.listener.logLost()
     this.rejoin = new Rejoin({ ...parts, admissions, carryOver, logLost, oldDisk, trust })
@@ -104,7 +104,7 @@ export class Membership {
     return harden(this.#options, isPreview)
   }
 
-  recoverQuorum(argument: Argument<"recover">): Promise<RecoverPreview> {
+  recoverQuorum(argument: CommandArgument<"recover">): Promise<RecoverPreview> {
     const { admissions, carryOver, rejoin, trust } = this
     const parts = { ...this.#options, admissions, carryOver, rejoin, trust }
     return recoverQuorum({ ...parts, isRemoved: () => this.#isRemoved }, argument)

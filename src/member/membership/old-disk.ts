@@ -5,7 +5,7 @@
  * more. `rejoin.ts` asks the other members.
  */
 
-import { attempt } from "../../core/base/errors.ts"
+import { tryOrNull } from "../../core/base/errors.ts"
 import { meaningOfStatus } from "../../core/oauth/answers/http-status.ts"
 import { allowsTakeover } from "../../core/oauth/policy.ts"
 import { NO_LOCK, type TokenVersion } from "../../core/refresh/types.ts"
@@ -14,7 +14,7 @@ import type { MemberContext } from "../types.ts"
 import type { CarryOver } from "./carry-over.ts"
 import { readMark, writeMark } from "./mark.ts"
 
-export interface OldDiskOptions
+export interface StaleDiskGuardOptions
   extends
     Pick<MemberContext, "courier" | "isRestored" | "journal" | "self" | "server" | "storage">,
     Pick<LogParts, "peers" | "stateMachine"> {
@@ -24,8 +24,8 @@ export interface OldDiskOptions
 /** How long the user is told that another machine uses this disk (ms). */
 const COPY_SHOWN_MS = 86_400_000
 
-export class OldDisk {
-  readonly #options: OldDiskOptions
+export class StaleDiskGuard {
+  readonly #options: StaleDiskGuardOptions
   /**
    * The token that this member had when its disk was restored to a time when it was alone. Null if
    * that did not happen.
@@ -35,7 +35,7 @@ export class OldDisk {
   #copiedAtMs: number
   #isStranded = false
 
-  constructor(options: OldDiskOptions) {
+  constructor(options: StaleDiskGuardOptions) {
     this.#options = options
     this.#copiedAtMs = Number(Buffer.from(options.storage.readBlob("copied") ?? []).toString())
   }
@@ -55,7 +55,7 @@ export class OldDisk {
     const { server, storage } = this.#options
     this.#copiedAtMs = server.nowMs()
     // If the disk is full, this is remembered until the process exits.
-    attempt(() => storage.writeBlob("copied", Buffer.from(String(this.#copiedAtMs))))
+    tryOrNull(() => storage.writeBlob("copied", Buffer.from(String(this.#copiedAtMs))))
   }
 
   get isMarked(): boolean {
@@ -93,7 +93,7 @@ export class OldDisk {
   /** Called when this member begins to wait for the others. */
   noteWaiting(): void {
     const { carryOver, self } = this.#options
-    const members = attempt(() => carryOver.readDisk().state.members) ?? []
+    const members = tryOrNull(() => carryOver.readDisk().state.members) ?? []
     const full = members.filter(({ capability }) => capability === "full")
     this.#isStranded = full.length === 1 && full[0]?.id === self
   }

@@ -4,20 +4,24 @@
  * it sends anything. core/refresh/state/recover.ts decides what the new state keeps.
  */
 
-import { QuorateError, removed } from "../../core/base/errors.ts"
+import { QuorateError, deviceRemovedError } from "../../core/base/errors.ts"
 import { lastIndexOf } from "../../core/raft/durability.ts"
 import { majority } from "../../core/raft/quorum.ts"
-import type { Persisted } from "../../core/raft/types.ts"
+import type { PersistedState } from "../../core/raft/types.ts"
 import { newestPosition, recoveryLine } from "../../core/refresh/state/audit-log.ts"
 import { withSignedLine } from "../../core/refresh/state/roster.ts"
-import { deviceOf, memberOf } from "../../core/refresh/state/members.ts"
+import { findMemberWithSameKey, findMemberById } from "../../core/refresh/state/members.ts"
 import { nextRecovery, recovered, idAfterRecovery } from "../../core/refresh/state/recover.ts"
 import type { ClusterState, MemberId } from "../../core/refresh/types.ts"
-import type { Argument, RecoverPreview, Survivor } from "../../core/ports/commands.ts"
+import type {
+  CommandArgument,
+  RecoverPreview,
+  RespondingMember,
+} from "../../core/ports/commands.ts"
 import { encodeState } from "../../io/wire/entries.ts"
 import type { LogParts } from "../raft/replicated-log.ts"
-import { lineStatement } from "../state/signed-entries.ts"
-import { wrapsFor } from "../state/token-keys.ts"
+import { auditLineBytesToSign } from "../state/signed-entries.ts"
+import { wrapKeysForNewMember } from "../state/token-keys.ts"
 import type { MemberContext } from "../types.ts"
 import type { Admissions } from "./admit.ts"
 import type { CarryOver } from "./carry-over.ts"
@@ -38,7 +42,7 @@ export interface QuorumRecoveryOptions
 /** @throws QuorateError `NOT_A_MEMBER` once removed; kind `store`. */
 export async function recoverQuorum(
   options: QuorumRecoveryOptions,
-  { newLogin = false, preview }: Argument<"recover">,
+  { newLogin = false, preview }: CommandArgument<"recover">,
 ): Promise<RecoverPreview> {
   const findings = await previewOf(options)
   if (!preview && findings.type === "possible") rewriteLog(options, newLogin)
@@ -47,18 +51,19 @@ export async function recoverQuorum(
 
 async function previewOf(options: QuorumRecoveryOptions): Promise<RecoverPreview> {
   const { isRemoved, rejoin, runner, self, stateMachine, trust } = options
-  if (isRemoved()) throw removed()
+  if (isRemoved()) throw deviceRemovedError()
   const { survey, waitsToRejoin } = rejoin
   const answers = await survey.ask()
   const { members, turn: lock } = stateMachine.state
   const { voters } = runner.status.config
-  const own: Survivor = { id: self, ...survey.position }
+  const own: RespondingMember = { id: self, ...survey.position }
   const others = [...answers].map(([id, response]) => {
     const { epoch, generation, index, term } = response
     return { id, term, index, epoch, generation }
   })
   const survivors = [own, ...others]
-  const isFull = (id: MemberId): boolean => deviceOf({ members }, id)?.capability === "full"
+  const isFull = (id: MemberId): boolean =>
+    findMemberWithSameKey({ members }, id)?.capability === "full"
   const able = survivors.filter(({ id }) => isFull(id) && !(id === self && waitsToRejoin))
   const best = able.toSorted(furthestFirst)[0] ?? own
   const deciding = voters.filter((id) => answers.has(id) || (id === self && !waitsToRejoin))
@@ -88,15 +93,18 @@ function rewriteLog(options: QuorumRecoveryOptions, awaitsLogin: boolean): void 
   // This includes entries that may not be committed, because the lost members may have committed
   // them.
   const whole = carryOver.readDisk()
-  const me = memberOf(whole.state, self)
-  if (me === undefined) throw removed()
+  const me = findMemberById(whole.state, self)
+  if (me === undefined) throw deviceRemovedError()
   const { incarnation: oldIncarnation, oldDisk, waitsToRejoin } = rejoin
   const incarnation = nextRecovery(oldIncarnation, random)
   const id = idAfterRecovery(self, incarnation)
   const state = recovered(whole.state, {
     self,
     incarnation,
-    wraps: whole.state.keys.length === 0 ? [] : wrapsFor(whole.state, whole.keyring, { ...me, id }),
+    wraps:
+      whole.state.keys.length === 0
+        ? []
+        : wrapKeysForNewMember(whole.state, whole.keyring, { ...me, id }),
     isRestored: oldDisk.hasLostLog || waitsToRejoin,
     awaitsLogin,
     atMs: server.nowMs(),
@@ -122,7 +130,7 @@ function withAuditLine(
   const origin = { by, atMs: server.nowMs(), after: newestPosition(ledger) }
   const mark = level === undefined ? origin : { ...origin, level }
   const text = recoveryLine(state, mark, crypto.digest(`recovery ${incarnation}`))
-  const signature = identity.sign(lineStatement(clusterId, text))
+  const signature = identity.sign(auditLineBytesToSign(clusterId, text))
   return withSignedLine(before, state, { text, signature }, crypto.digest)
 }
 
@@ -130,7 +138,7 @@ function withAuditLine(
  * The new log starts after every index that an old member can have. Refresh locks are named by
  * their index, so an index must never be used twice.
  */
-function diskOf(before: Persisted, state: ClusterState, id: MemberId): Persisted {
+function diskOf(before: PersistedState, state: ClusterState, id: MemberId): PersistedState {
   const term = before.hard.term + 1
   const index = Math.max(state.incarnation ?? 0, lastIndexOf(before) + 1)
   const learners = state.members.map((one) => one.id).filter((one) => one !== id)
@@ -143,10 +151,10 @@ function diskOf(before: Persisted, state: ClusterState, id: MemberId): Persisted
  * Compares logs as Raft does. The log whose last entry is newer has everything that was committed
  * and is in the other log.
  */
-function isFurther(a: Survivor, b: Survivor): boolean {
+function isFurther(a: RespondingMember, b: RespondingMember): boolean {
   return a.term > b.term || (a.term === b.term && a.index > b.index)
 }
 
-function furthestFirst(a: Survivor, b: Survivor): number {
+function furthestFirst(a: RespondingMember, b: RespondingMember): number {
   return isFurther(a, b) ? -1 : isFurther(b, a) ? 1 : 0
 }

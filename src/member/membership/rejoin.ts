@@ -9,19 +9,19 @@
  */
 
 import { isQuorateError } from "../../core/base/errors.ts"
-import type { Persisted, RaftMessage, RaftStatus } from "../../core/raft/types.ts"
-import { keyOf } from "../../core/refresh/state/members.ts"
+import type { PersistedState, RaftMessage, RaftStatus } from "../../core/raft/types.ts"
+import { publicKeyFromMemberId } from "../../core/refresh/state/members.ts"
 import type { MemberId } from "../../core/refresh/types.ts"
 import type { Position, WireMessage } from "../../core/ports/transport.ts"
 import { decodeAdmission } from "../../io/wire/admission.ts"
-import { emptyLog, genesisText } from "../../io/wire/members.ts"
+import { founderRaftState, genesisText } from "../../io/wire/members.ts"
 import type { LogParts } from "../raft/replicated-log.ts"
 import type { MemberContext } from "../types.ts"
-import { saveClient } from "../state/snapshot-check.ts"
+import { saveFixedProviderSettings } from "../state/snapshot-check.ts"
 import { type Admissions, newestIncarnation } from "./admit.ts"
 import type { CarryOver } from "./carry-over.ts"
 import { writeMark } from "./mark.ts"
-import type { OldDisk } from "./old-disk.ts"
+import type { StaleDiskGuard } from "./old-disk.ts"
 import { Survey } from "./survey.ts"
 import type { Trust } from "./trust.ts"
 
@@ -43,7 +43,7 @@ export interface RejoinOptions
     Pick<LogParts, "addressBook" | "peers" | "runner" | "stateMachine" | "voting"> {
   readonly admissions: Pick<Admissions, "readmissionRequested">
   readonly carryOver: Pick<CarryOver, "keepForNewCluster">
-  readonly oldDisk: OldDisk
+  readonly oldDisk: StaleDiskGuard
   readonly trust: Pick<Trust, "believes">
   /** Called when this member stops voting until another member has admitted it again. */
   readonly logLost: () => void
@@ -84,7 +84,7 @@ export function isRejoinMessage(message: WireMessage): message is RejoinMessage 
 }
 
 export class Rejoin {
-  readonly oldDisk: OldDisk
+  readonly oldDisk: StaleDiskGuard
   readonly survey: Survey
   readonly #options: RejoinOptions
   /**
@@ -386,13 +386,13 @@ export class Rejoin {
     const { carryOver, founders: ownFounders, stateMachine, self, storage } = this.#options
     try {
       const { founders, incarnation, member } = decodeAdmission(bytes)
-      if (keyOf(member) !== keyOf(self) || member === self) return
+      if (publicKeyFromMemberId(member) !== publicKeyFromMemberId(self) || member === self) return
       // The founders are part of the profile. With other founders the profile would never open
       // again.
       if (genesisText(founders) !== genesisText(ownFounders)) return
-      saveClient(storage, stateMachine.state)
+      saveFixedProviderSettings(storage, stateMachine.state)
       if (incarnation > this.incarnation) carryOver.keepForNewCluster()
-      this.replaceLog(emptyLog(founders), bytes)
+      this.replaceLog(founderRaftState(founders), bytes)
     } catch (error) {
       // If the admission cannot be read or the disk is full, this member asks again. A store that
       // failed in another way accepts nothing until it is reopened, and may have stored this
@@ -408,7 +408,7 @@ export class Rejoin {
    *
    * @throws QuorateError kind `store`.
    */
-  replaceLog(persisted: Persisted, admission: Uint8Array): void {
+  replaceLog(persisted: PersistedState, admission: Uint8Array): void {
     const { clock, reopen, storage } = this.#options
     storage.replace(persisted, admission)
     writeMark(storage, { type: "none" })

@@ -1,18 +1,22 @@
 /**
  * Removes a member (`quorate remove`), or makes this one a witness. One entry removes the member
  * and replaces the token keys, so that nothing depends on what the removed device does. `mayDecide`
- * in core/refresh/state/apply-signed.ts decides who may remove a member, and `removalRisks` in
+ * in core/refresh/state/apply-signed.ts decides who may remove a member, and `isRemovalRisky` in
  * core/refresh/state/members.ts when the user has to agree.
  */
 
 import { QuorateError, quote } from "../../core/base/errors.ts"
-import { deviceOf, memberOf, removalRisks } from "../../core/refresh/state/members.ts"
+import {
+  findMemberWithSameKey,
+  findMemberById,
+  isRemovalRisky,
+} from "../../core/refresh/state/members.ts"
 import { throwIfForbiddenHere } from "../../core/refresh/status/permissions.ts"
 import type { ClusterState, LogEntry, MemberId } from "../../core/refresh/types.ts"
 import type { Crypto } from "../../core/ports/crypto.ts"
 import type { LogParts } from "../raft/replicated-log.ts"
 import { nextKeys } from "../state/token-keys.ts"
-import { refreshStillOpen, lastVoter } from "./leave.ts"
+import { refreshUnfinishedError, lastVoterError } from "./leave.ts"
 import type { MemberContext } from "../types.ts"
 
 export interface RemovalOptions
@@ -38,19 +42,19 @@ export async function remove(
   holderIsGone: boolean,
 ): Promise<void> {
   for (let tries = 0; tries < TRIES; tries += 1) {
-    const toRemove = deviceOf(stateMachine.state, id)
+    const toRemove = findMemberWithSameKey(stateMachine.state, id)
     if (toRemove === undefined) {
       throw new QuorateError("NOT_A_MEMBER", "usage", `${quote(id)} is not a member`)
     }
     throwIfForbiddenHere("remove it", stateMachine.devices())
-    if (removalRisks(stateMachine.state, toRemove.id) && !holderIsGone)
+    if (isRemovalRisky(stateMachine.state, toRemove.id) && !holderIsGone)
       throw mayRefresh(toRemove.name)
     const entry = removal(stateMachine.state, crypto, toRemove.id, holderIsGone)
     const verdict = await proposals.submit(entry)
     if (verdict.type === "applied") return
     // The member took the refresh lock while the removal was on its way.
     if (verdict.refusal === "holds-turn") throw mayRefresh(toRemove.name)
-    if (verdict.refusal === "last-member") throw lastVoter(true)
+    if (verdict.refusal === "last-member") throw lastVoterError(true)
   }
   throw changed("was removed")
 }
@@ -78,13 +82,13 @@ export async function renounce({
   self,
   stateMachine,
 }: RemovalOptions): Promise<boolean> {
-  await proposals.until(() => memberOf(stateMachine.state, self) !== undefined)
+  await proposals.until(() => findMemberById(stateMachine.state, self) !== undefined)
   for (let tries = 0; tries < TRIES; tries += 1) {
-    if (memberOf(stateMachine.state, self)?.capability === "witness") return false
+    if (findMemberById(stateMachine.state, self)?.capability === "witness") return false
     const verdict = await proposals.submit({ type: "renounce", member: self })
     if (verdict.type === "applied") return true
     if (verdict.refusal === "last-member") throw lastFullMember()
-    if (verdict.refusal === "holds-turn") throw refreshStillOpen(false)
+    if (verdict.refusal === "holds-turn") throw refreshUnfinishedError(false)
   }
   throw changed("became a witness")
 }

@@ -7,13 +7,13 @@
  * sleep, and otherwise only together with a refresh or a logout. An idle member sends nothing.
  */
 
-import { attempt } from "../../core/base/errors.ts"
+import { tryOrNull } from "../../core/base/errors.ts"
 import type { PeerAddress } from "../../core/ports/transport.ts"
 import {
-  deviceOf,
+  findMemberWithSameKey,
   isStorageWitness,
-  isFull,
-  keyOf,
+  isFullMember,
+  publicKeyFromMemberId,
   MEMBERS_MAX,
 } from "../../core/refresh/state/members.ts"
 import type { ClusterState, MemberId } from "../../core/refresh/types.ts"
@@ -51,7 +51,7 @@ export class RemovedDevices {
     this.#options = options
     this.#state = options.stateMachine.state
     const text = Buffer.from(options.storage.readBlob("removed-devices") ?? []).toString("utf8")
-    this.#devices = attempt(() => JSON.parse(text) as readonly RemovedDevice[]) ?? []
+    this.#devices = tryOrNull(() => JSON.parse(text) as readonly RemovedDevice[]) ?? []
   }
 
   start(): void {
@@ -80,9 +80,10 @@ export class RemovedDevices {
     this.#state = state
     // A new member reads old removals, of devices that don't know it.
     const gone =
-      before.members === state.members || deviceOf(before, this.#options.self) === undefined
+      before.members === state.members ||
+      findMemberWithSameKey(before, this.#options.self) === undefined
         ? []
-        : before.members.filter(({ id }) => deviceOf(state, id) === undefined)
+        : before.members.filter(({ id }) => findMemberWithSameKey(state, id) === undefined)
     if (gone.length === 0) return void (before.pair !== state.pair && this.#call())
     const { addressBook, clock } = this.#options
     const added = gone
@@ -100,7 +101,8 @@ export class RemovedDevices {
 
   /** The device has received the notice of its removal. */
   told(id: MemberId): void {
-    const isNews = (one: RemovedDevice): boolean => !one.isTold && keyOf(one.id) === keyOf(id)
+    const isNews = (one: RemovedDevice): boolean =>
+      !one.isTold && publicKeyFromMemberId(one.id) === publicKeyFromMemberId(id)
     if (!this.#devices.some(isNews)) return
     this.#write(this.#devices.map((one) => (isNews(one) ? { ...one, isTold: true } : one)))
   }
@@ -110,10 +112,11 @@ export class RemovedDevices {
     const { self, stateMachine, transport } = this.#options
     const { state } = stateMachine
     const untold = this.#devices.filter(
-      (one) => !one.isTold && !this.#isTooOld(one) && deviceOf(state, one.id) === undefined,
+      (one) =>
+        !one.isTold && !this.#isTooOld(one) && findMemberWithSameKey(state, one.id) === undefined,
     )
     // Only a full member is believed.
-    if (untold.length === 0 || !this.#isRunning || !isFull(state, self)) return false
+    if (untold.length === 0 || !this.#isRunning || !isFullMember(state, self)) return false
     transport.callRemoved?.(untold.map(({ addresses, id }) => ({ id, addresses })))
     return transport.callRemoved !== undefined
   }
@@ -126,7 +129,7 @@ export class RemovedDevices {
     this.#devices = devices.filter((one) => !this.#isTooOld(one)).slice(-MEMBERS_MAX)
     const bytes = Buffer.from(JSON.stringify(this.#devices), "utf8")
     // If the disk is full, this is remembered until the process exits.
-    attempt(() => this.#options.storage.writeBlob("removed-devices", bytes))
+    tryOrNull(() => this.#options.storage.writeBlob("removed-devices", bytes))
   }
 }
 

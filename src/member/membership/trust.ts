@@ -10,12 +10,16 @@
 
 import type { RaftMessage, Snapshot } from "../../core/raft/types.ts"
 import { LEVEL_MAX, levelOf } from "../../core/refresh/state/levels.ts"
-import { isStorageWitness, keyOf } from "../../core/refresh/state/members.ts"
+import { isStorageWitness, publicKeyFromMemberId } from "../../core/refresh/state/members.ts"
 import type { ClusterState, MemberId } from "../../core/refresh/types.ts"
 import { shortId } from "../../core/ports/log.ts"
-import { termLimit } from "../raft/runner.ts"
-import { levelOfImage } from "../../io/wire/entries.ts"
-import { savedClient, isPossible, stateIn } from "../state/snapshot-check.ts"
+import { createTermValidator } from "../raft/runner.ts"
+import { snapshotLogLevel } from "../../io/wire/entries.ts"
+import {
+  readFixedProviderSettings,
+  isPlausibleNextState,
+  decodeSnapshotState,
+} from "../state/snapshot-check.ts"
 import { isRosterConfirmed, keysOfMembers } from "../state/roster-check.ts"
 import { UnknownPeers, type UnknownPeersOptions } from "./unknown-peers.ts"
 import type { LogParts } from "../raft/replicated-log.ts"
@@ -42,7 +46,7 @@ const ASK_EVERY_MS = 1_000
 
 export class Trust {
   readonly #options: TrustOptions
-  readonly #acceptsTerm: ReturnType<typeof termLimit>
+  readonly #acceptsTerm: ReturnType<typeof createTermValidator>
   /** The keys of members that sent a snapshot which no log can have produced. */
   readonly #forgers = new Set<string>()
   readonly unknownPeers: UnknownPeers
@@ -54,7 +58,7 @@ export class Trust {
     this.#options = options
     this.unknownPeers = new UnknownPeers(options)
     options.transport.introduce?.(this.unknownPeers)
-    this.#acceptsTerm = termLimit(options.clock, () => options.runner.status.term)
+    this.#acceptsTerm = createTermValidator(options.clock, () => options.runner.status.term)
   }
 
   /**
@@ -82,7 +86,7 @@ export class Trust {
    */
   get distrusted(): readonly MemberId[] {
     const { members } = this.#options.stateMachine.state
-    return members.map(({ id }) => id).filter((id) => this.#forgers.has(keyOf(id)))
+    return members.map(({ id }) => id).filter((id) => this.#forgers.has(publicKeyFromMemberId(id)))
   }
 
   /**
@@ -90,7 +94,7 @@ export class Trust {
    * the leader or admitted it.
    */
   mayLead(id: MemberId): boolean {
-    if (this.#forgers.has(keyOf(id))) return false
+    if (this.#forgers.has(publicKeyFromMemberId(id))) return false
     // A believed member has signed the object from which the storage witness was loaded.
     if (isStorageWitness(id)) return true
     const { addressBook, runner } = this.#options
@@ -134,11 +138,12 @@ export class Trust {
     const mayLead = (): boolean => this.mayLead(from)
     // A vote for a member that this one wouldn't follow is lost, so the request is dropped too.
     const wantsToLead =
-      LEADER_MESSAGES.has(type) || (type === "vote" && this.#forgers.has(keyOf(from)))
+      LEADER_MESSAGES.has(type) ||
+      (type === "vote" && this.#forgers.has(publicKeyFromMemberId(from)))
     if (!wantsToLead) return this.#acceptsTerm(term, mayLead)
     if (mayLead()) {
       const isBelieved = this.believes(from) || isStorageWitness(from)
-      const isNewer = type === "snapshot" && levelOfImage(message.snapshot.data) > LEVEL_MAX
+      const isNewer = type === "snapshot" && snapshotLogLevel(message.snapshot.data) > LEVEL_MAX
       // If a full member says that there is a newer log, it is believed, and this member stops.
       // Another member may be wrong.
       if (isNewer && !isBelieved) return false
@@ -147,7 +152,7 @@ export class Trust {
           ? null
           : this.#problemOfSnapshot(message.snapshot, isBelieved)
       if (doubt === null) return this.#acceptsTerm(term, mayLead)
-      if (doubt === "impossible") this.#forgers.add(keyOf(from))
+      if (doubt === "impossible") this.#forgers.add(publicKeyFromMemberId(from))
       this.#options.log?.info("rejected a member's state", { member: shortId(from), doubt })
     }
     this.#askForLeader()
@@ -165,9 +170,10 @@ export class Trust {
     const { crypto, runner, stateMachine, storage } = this.#options
     const { state } = stateMachine
     if (index <= runner.status.commit) return null
-    const viewHere = { state, client: savedClient(storage, state) }
-    const sentState = stateIn(data)
-    if (sentState === null || !isPossible(sentState, viewHere, crypto)) return "impossible"
+    const viewHere = { state, client: readFixedProviderSettings(storage, state) }
+    const sentState = decodeSnapshotState(data)
+    if (sentState === null || !isPlausibleNextState(sentState, viewHere, crypto))
+      return "impossible"
     // A state that no known member vouches for isn't necessarily false. This member may have been
     // away for so long that it knows none of the members that vouch.
     return isBelieved || this.#isRosterConfirmed(sentState) ? null : "unproven"
@@ -178,7 +184,7 @@ export class Trust {
     const { state } = stateMachine
     if (Math.max(level, levelOf(state)) < 2) return true
     const knownKeys = this.#isAdmissionPending ? addressBook.contactKeys() : keysOfMembers(state)
-    const reader = { ...knownKeys, full: new Set([...knownKeys.full, keyOf(self)]) }
+    const reader = { ...knownKeys, full: new Set([...knownKeys.full, publicKeyFromMemberId(self)]) }
     return levelOf(sentState) >= 2 && isRosterConfirmed(reader, sentState, crypto)
   }
 

@@ -6,20 +6,20 @@
  */
 
 import { levelOf } from "../../core/refresh/state/levels.ts"
-import { keyOf, wasRemoved } from "../../core/refresh/state/members.ts"
+import { publicKeyFromMemberId, wasRemoved } from "../../core/refresh/state/members.ts"
 import type { MemberId } from "../../core/refresh/types.ts"
-import type { AdmissionLine, Caller, Introductions } from "../../core/ports/transport.ts"
+import type { AdmissionLine, UnknownCaller, Introductions } from "../../core/ports/transport.ts"
 import { ADMISSIONS_MAX, readAuditLine } from "../../io/wire/signed.ts"
 import { keysOfMembers, withAdmittedKeys } from "../state/roster-check.ts"
 import type { LogParts } from "../raft/replicated-log.ts"
 import type { MemberContext } from "../types.ts"
-import type { OldDisk } from "./old-disk.ts"
+import type { StaleDiskGuard } from "./old-disk.ts"
 
 export interface UnknownPeersOptions
   extends
     Pick<MemberContext, "clock" | "crypto" | "self">,
     Pick<LogParts, "addressBook" | "runner" | "stateMachine"> {
-  readonly oldDisk: Pick<OldDisk, "isStranded" | "mayHaveForgottenOthers">
+  readonly oldDisk: Pick<StaleDiskGuard, "isStranded" | "mayHaveForgottenOthers">
 }
 
 /** How long a caller is remembered (ms). A caller that was rejected calls again within a minute. */
@@ -63,7 +63,7 @@ export class UnknownPeers implements Introductions {
    */
   isForgottenMember(id: MemberId): boolean {
     const { isStranded, mayHaveForgottenOthers } = this.#options.oldDisk
-    return this.#proven.has(keyOf(id)) && (isStranded || mayHaveForgottenOthers)
+    return this.#proven.has(publicKeyFromMemberId(id)) && (isStranded || mayHaveForgottenOthers)
   }
 
   /** The audit lines that say who admitted this member, who admitted that member, and so on. */
@@ -74,17 +74,18 @@ export class UnknownPeers implements Introductions {
       const read = text.startsWith('["admit"') ? readAuditLine(text) : null
       return read?.member == null ? [] : [{ by: read.by, of: read.member, signature, text }]
     })
-    const keys = new Set([keyOf(self)])
+    const keys = new Set([publicKeyFromMemberId(self)])
     // This loop also visits keys that are added while it runs.
     for (const key of keys)
-      for (const { by, of } of admissions) if (keyOf(of) === key) keys.add(keyOf(by))
+      for (const { by, of } of admissions)
+        if (publicKeyFromMemberId(of) === key) keys.add(publicKeyFromMemberId(by))
     return admissions
-      .filter(({ of }) => keys.has(keyOf(of)))
+      .filter(({ of }) => keys.has(publicKeyFromMemberId(of)))
       .slice(-ADMISSIONS_MAX)
       .map(({ signature, text }) => ({ signature, text }))
   }
 
-  called({ addresses, admissions, id }: Caller): void {
+  called({ addresses, admissions, id }: UnknownCaller): void {
     const { addressBook, clock, crypto, runner, stateMachine } = this.#options
     const { state } = stateMachine
     if (wasRemoved(state, id)) return
@@ -94,8 +95,8 @@ export class UnknownPeers implements Introductions {
     if (this.#calledAtMs.size > CALLERS_MAX && oldest !== undefined) this.#calledAtMs.delete(oldest)
     const isHardened = levelOf(state) >= 2
     const keys = withAdmittedKeys(keysOfMembers(state), admissions, { crypto, isHardened, state })
-    if (!keys.has(keyOf(id))) return
-    this.#proven.add(keyOf(id))
+    if (!keys.has(publicKeyFromMemberId(id))) return
+    this.#proven.add(publicKeyFromMemberId(id))
     addressBook.memberNamed({ id, addresses })
     addressBook.updateTransport(state, runner.status.applied)
   }

@@ -6,7 +6,12 @@
 
 import type { Config, Entry, Index } from "../../core/raft/types.ts"
 import type { SignedEntry } from "../../core/refresh/state/apply-signed.ts"
-import { deviceOf, isStorageWitness, keyOf, wasRemoved } from "../../core/refresh/state/members.ts"
+import {
+  findMemberWithSameKey,
+  isStorageWitness,
+  publicKeyFromMemberId,
+  wasRemoved,
+} from "../../core/refresh/state/members.ts"
 import type { ClusterState, MemberId, MemberInfo } from "../../core/refresh/types.ts"
 import type { PeerAddress, Transport } from "../../core/ports/transport.ts"
 import type { Contact } from "../../io/wire/admission.ts"
@@ -52,7 +57,7 @@ export class AddressBook {
     this.#self = self
     this.#config = config
     this.#transport = transport
-    for (const contact of contacts) this.#contacts.set(keyOf(contact.id), contact)
+    for (const contact of contacts) this.#contacts.set(publicKeyFromMemberId(contact.id), contact)
   }
 
   /** Lets the member connect under its old id until it comes back under the new one. */
@@ -79,7 +84,7 @@ export class AddressBook {
    * it yet.
    */
   newerId(id: MemberId, state: ClusterState): MemberId | undefined {
-    return wasRemoved(state, id) ? deviceOf(state, id)?.id : undefined
+    return wasRemoved(state, id) ? findMemberWithSameKey(state, id)?.id : undefined
   }
 
   /**
@@ -105,14 +110,14 @@ export class AddressBook {
 
   /** What the member that admitted this one said about another member. */
   contactOf(id: MemberId): Contact | null {
-    return this.#contacts.get(keyOf(id)) ?? null
+    return this.#contacts.get(publicKeyFromMemberId(id)) ?? null
   }
 
   /** The keys of all members that were named to this one when it was admitted. */
   contactKeys(): KnownKeys {
     const contacts = [...this.#contacts.values()]
     const keys = (members: readonly Contact[]): ReadonlySet<string> =>
-      new Set(members.map(({ id }) => keyOf(id)))
+      new Set(members.map(({ id }) => publicKeyFromMemberId(id)))
     const others = contacts.filter((contact) => !contact.isFull)
     return { full: keys(contacts.filter((one) => one.isFull)), others: keys(others), removed: [] }
   }
@@ -130,7 +135,7 @@ export class AddressBook {
 
   connected(id: MemberId): void {
     for (const oldId of this.#rejoining) {
-      if (oldId === id || keyOf(oldId) !== keyOf(id)) continue
+      if (oldId === id || publicKeyFromMemberId(oldId) !== publicKeyFromMemberId(id)) continue
       this.#rejoining.delete(oldId)
       this.#reviewed = null
     }
@@ -164,10 +169,11 @@ export class AddressBook {
     this.#reviewed = state.members
     for (const at of this.#uncommitted.keys()) if (at <= applied) this.#uncommitted.delete(at)
     const peers = this.peersOf(state).filter(
-      ({ id }) => keyOf(id) !== keyOf(this.#self) && !isStorageWitness(id),
+      ({ id }) =>
+        publicKeyFromMemberId(id) !== publicKeyFromMemberId(this.#self) && !isStorageWitness(id),
     )
     // An admission that isn't committed counts, because the quorum may depend on the relay.
-    const self = deviceOf({ members: this.allMembers(state) }, this.#self)
+    const self = findMemberWithSameKey({ members: this.allMembers(state) }, this.#self)
     this.#transport.setWitness?.(self?.capability === "witness")
     const peerIds = new Set(peers.map(({ id }) => id))
     this.#transport.approve(
@@ -198,11 +204,12 @@ export class AddressBook {
    * ids.
    */
   isFull(id: MemberId, { members }: ClusterState): boolean {
-    const keys = new Set(members.filter(isFull).map((one) => keyOf(one.id)))
+    const keys = new Set(members.filter(isFull).map((one) => publicKeyFromMemberId(one.id)))
     for (const { by, member } of this.#uncommitted.values()) {
-      if (by !== null && keys.has(keyOf(by)) && isFull(member)) keys.add(keyOf(member.id))
+      if (by !== null && keys.has(publicKeyFromMemberId(by)) && isFull(member))
+        keys.add(publicKeyFromMemberId(member.id))
     }
-    return keys.has(keyOf(id))
+    return keys.has(publicKeyFromMemberId(id))
   }
 
   /**
@@ -229,9 +236,11 @@ export class AddressBook {
         return this.newerId(id, state) !== undefined && !this.#rejected.has(id)
       })
       .map((id) => {
-        const inLog = deviceOf({ members: knownMembers }, id)?.addresses ?? []
+        const inLog = findMemberWithSameKey({ members: knownMembers }, id)?.addresses ?? []
         const met = this.#named.filter((peer) => peer.id === id)
-        const named = [this.#contacts.get(keyOf(id)), ...met].flatMap((one) => one?.addresses ?? [])
+        const named = [this.#contacts.get(publicKeyFromMemberId(id)), ...met].flatMap(
+          (one) => one?.addresses ?? [],
+        )
         return { id, addresses: [...new Set([...named, ...inLog])] }
       })
   }

@@ -12,7 +12,7 @@
 import type { Entry, RaftMessage, Write } from "../../core/raft/types.ts"
 import { LEVEL_MAX, levelOfProposal, levelOf } from "../../core/refresh/state/levels.ts"
 import type { MemberId } from "../../core/refresh/types.ts"
-import { levelOfImage } from "../../io/wire/entries.ts"
+import { snapshotLogLevel } from "../../io/wire/entries.ts"
 import type { StateMachine } from "../state/state-machine.ts"
 import type { AddressBook } from "./address-book.ts"
 import type { Peers } from "./peers.ts"
@@ -79,7 +79,7 @@ export class LogLevels {
     // If this member took the snapshot itself, its disk has the level already, because the entry
     // that raised it came first.
     const isOwn = snapshot === undefined || this.#options.stateMachine.isOwnSnapshot(snapshot.value)
-    const level = Math.max(levelIn(append), isOwn ? 0 : levelOfImage(snapshot.value.data))
+    const level = Math.max(levelIn(append), isOwn ? 0 : snapshotLogLevel(snapshot.value.data))
     return level > 1 ? Math.min(level, LEVEL_MAX) : undefined
   }
 }

@@ -5,11 +5,15 @@
  */
 
 import { isDeepStrictEqual } from "node:util"
-import { defined } from "../../core/base/defined.ts"
+import { omitUndefined } from "../../core/base/defined.ts"
 import type { Config, Index, Term } from "../../core/raft/types.ts"
 import { type Invitation, invitersOf } from "../../core/refresh/state/inviters.ts"
 import { LEVEL_MAX, levelOf } from "../../core/refresh/state/levels.ts"
-import { incarnationOf, isStorageWitness, keyOf } from "../../core/refresh/state/members.ts"
+import {
+  incarnationOf,
+  isStorageWitness,
+  publicKeyFromMemberId,
+} from "../../core/refresh/state/members.ts"
 import { idAfterRecovery } from "../../core/refresh/state/recover.ts"
 import type {
   AuditLog,
@@ -130,8 +134,8 @@ export class Peers {
     peer.sinceMs = this.#clock.nowMs()
     if (!connected) return
     peer.seenMs = this.#clock.wallMs()
-    this.#turnedAway.delete(keyOf(id))
-    this.#noRoute.delete(keyOf(id))
+    this.#turnedAway.delete(publicKeyFromMemberId(id))
+    this.#noRoute.delete(publicKeyFromMemberId(id))
   }
 
   /** Remembers which quorate a member runs, as it said when it connected. */
@@ -172,7 +176,7 @@ export class Peers {
    * so long ago that the log doesn't say any more.
    */
   joinedAtMs(id: MemberId, { ledger }: ClusterState): number {
-    return this.#invitersOf(ledger).get(keyOf(id))?.atMs ?? 0
+    return this.#invitersOf(ledger).get(publicKeyFromMemberId(id))?.atMs ?? 0
   }
 
   /**
@@ -220,7 +224,7 @@ export class Peers {
     const ids = state.members.map(({ id }) => id)
     return ids.filter(
       (id) =>
-        this.#turnedAway.get(keyOf(id)) === "wrong_version" ||
+        this.#turnedAway.get(publicKeyFromMemberId(id)) === "wrong_version" ||
         (this.isConnected(id) && this.levelOf(id) < levelOf(state)),
     )
   }
@@ -319,10 +323,10 @@ export class Peers {
   list(state: ClusterState, config: Config): readonly MemberStatus[] {
     const inviters = this.#invitersOf(state.ledger)
     return state.members.map(({ capability, id, name }) => {
-      const invitedBy = inviters.get(keyOf(id))?.by
+      const invitedBy = inviters.get(publicKeyFromMemberId(id))?.by
       const knowsOnly = this.#onlyMemberKnownTo(id, state) ?? undefined
       const peer = this.#records.get(id)
-      const turnedAway = this.#turnedAway.get(keyOf(id))
+      const turnedAway = this.#turnedAway.get(publicKeyFromMemberId(id))
       const self = id === this.#self
       const release = this.#programs[id]?.release
       // For a member that this one never met, the disk has the time since which it is missing.
@@ -337,8 +341,10 @@ export class Peers {
         generation: self ? (state.pair?.generation ?? 0) : toldGeneration,
         lastSeen: self ? this.#clock.wallMs() : (peer?.seenMs ?? earlierMs),
         self,
-        ...defined({ invitedBy, turnedAway, release, knowsOnly }),
-        ...(this.#noRoute.has(keyOf(id)) && !this.isConnected(id) ? { noRoute: true } : {}),
+        ...omitUndefined({ invitedBy, turnedAway, release, knowsOnly }),
+        ...(this.#noRoute.has(publicKeyFromMemberId(id)) && !this.isConnected(id)
+          ? { noRoute: true }
+          : {}),
         ...(this.#hasOlderRelease(id) ? { olderProgram: true } : {}),
       }
     })

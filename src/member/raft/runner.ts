@@ -11,7 +11,7 @@ import type {
   Index,
   Input,
   NodeId,
-  Persisted,
+  PersistedState,
   ProposalEnd,
   RaftMessage,
   RaftOptions,
@@ -74,7 +74,7 @@ export class RaftRunner {
   #wakeAt: number | null = null
   #cancelTimer: () => void = () => {}
 
-  constructor(parts: RaftRunnerOptions, persisted: Persisted, handlers: RaftRunnerHandlers) {
+  constructor(parts: RaftRunnerOptions, persisted: PersistedState, handlers: RaftRunnerHandlers) {
     this.#self = parts.options.self
     this.#storage = parts.storage
     this.#clock = parts.clock
@@ -105,7 +105,7 @@ export class RaftRunner {
   }
 
   /** A member that was admitted again has a new ID and a new log, for which the blob is void. */
-  #savedCommit(): Persisted["committed"] {
+  #savedCommit(): PersistedState["committed"] {
     const text = Buffer.from(this.#storage.readBlob("committed") ?? []).toString()
     const [, id, index, term] = /^(\S+) (\d+) (\d+)$/.exec(text) ?? []
     return id === this.#self ? { index: Number(index), term: Number(term) } : undefined
@@ -244,7 +244,7 @@ const LEAP_EVERY_MS = 60_000
  *
  * @param ownTerm returns the term of this member.
  */
-export function termLimit(
+export function createTermValidator(
   clock: Pick<Clock, "nowMs">,
   ownTerm: () => Term,
 ): (term: Term, mayLead: () => boolean) => boolean {

@@ -6,7 +6,7 @@
  */
 
 import { levelOf } from "../../core/refresh/state/levels.ts"
-import { isFull, wasRemoved } from "../../core/refresh/state/members.ts"
+import { isFullMember, wasRemoved } from "../../core/refresh/state/members.ts"
 import { hasNewRoster } from "../../core/refresh/state/roster.ts"
 import type { ClusterState } from "../../core/refresh/types.ts"
 import type { MemberContext } from "../types.ts"
@@ -135,7 +135,7 @@ export class Snapshots {
     if (runner.isClosed || wasRemoved(state, self)) return false
     if (applied <= snapshotIndex && !isForced) return true
     this.#isPostponed =
-      !isFull(state, self) && !isConfirmedBy(keysOfMembers(state).full, state, crypto)
+      !isFullMember(state, self) && !isConfirmedBy(keysOfMembers(state).full, state, crypto)
     if (this.#isPostponed) return false
     runner.input({ type: "compact", index: applied, data: stateMachine.snapshot() })
     return !runner.isClosed

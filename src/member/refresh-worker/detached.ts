@@ -8,29 +8,29 @@
  * process dies.
  */
 
-import { within } from "../../core/base/wait.ts"
+import { withTimeoutOrNull } from "../../core/base/wait.ts"
 import type { Exchange } from "../../core/oauth/types.ts"
 import type { AttemptKey, TokenKey } from "../../core/refresh/types.ts"
 import type {
   RefreshWorker,
-  Judgement,
+  AttemptVerdict,
   RefreshRequest,
   SendResult,
 } from "../../core/ports/refresh-worker.ts"
 import type { Log } from "../../core/ports/log.ts"
 import { InlineRefreshWorker, type InlineRefreshWorkerOptions } from "./inline.ts"
 import {
-  frameOfPipe,
+  encodePipeMessage,
   type FromRefreshWorker,
   PipeReader,
   type ToRefreshWorker,
   type RefreshWorkerSetup,
 } from "./pipe-messages.ts"
-import { refreshWorkerArguments, startDetached, takeStarted } from "./start-process.ts"
+import { refreshWorkerArguments, startDetached, takePrestartedWorker } from "./start-process.ts"
 import type { ChildProcess } from "node:child_process"
 import type { Socket } from "node:net"
 import { proxyOf } from "../../io/http/proxy.ts"
-import type { SendOrder } from "./send-request.ts"
+import type { WorkerSendJob } from "./send-request.ts"
 
 export interface DetachedRefreshWorkerOptions extends InlineRefreshWorkerOptions {
   readonly files: Pick<RefreshWorkerSetup, "journal" | "lock" | "hostLock">
@@ -126,7 +126,7 @@ export class DetachedRefreshWorker extends InlineRefreshWorker {
     }
   }
 
-  override judge(key: AttemptKey, proposal: string): Judgement {
+  override judge(key: AttemptKey, proposal: string): AttemptVerdict {
     // The refresh worker takes the lock a moment after the order. Until then, the lock alone would
     // not show that a request is in progress.
     return this.#isSending ? { type: "busy" } : super.judge(key, proposal)
@@ -168,7 +168,7 @@ export class DetachedRefreshWorker extends InlineRefreshWorker {
     for (let tries = 0; tries < 2; tries += 1) {
       const worker = this.#start()
       if (worker === null) return null
-      const isReady = await within(this.#options.clock, READY_TIMEOUT_MS, worker.ready)
+      const isReady = await withTimeoutOrNull(this.#options.clock, READY_TIMEOUT_MS, worker.ready)
       if (isReady === true && !worker.isOver) return worker
       this.#newestProcess = null
       worker.abandon()
@@ -201,7 +201,7 @@ export class DetachedRefreshWorker extends InlineRefreshWorker {
   async #lost(key: AttemptKey, worker: RefreshWorkerProcess): Promise<SendResult> {
     const { clock, journal, lock, log } = this.#options
     log?.info("the refresh worker exited without a response")
-    const isGone = await within(clock, ENDING_MS, worker.exited)
+    const isGone = await withTimeoutOrNull(clock, ENDING_MS, worker.exited)
     if (isGone === null || !lock.tryAcquire()) return { type: "in-doubt", cause: "courier_died" }
     try {
       const { type } = journal.read(key)
@@ -234,7 +234,7 @@ export class RefreshWorkerProcess {
   /** Returns null if the system starts no process. */
   static start(program: readonly string[], setup: RefreshWorkerSetup): RefreshWorkerProcess | null {
     try {
-      const child = takeStarted() ?? startDetached(program, true)
+      const child = takePrestartedWorker() ?? startDetached(program, true)
       const pipe = child.stdio[3] as Socket | null
       return pipe === null ? null : new RefreshWorkerProcess(child, pipe, setup)
     } catch {
@@ -286,7 +286,7 @@ export class RefreshWorkerProcess {
 
   /** @param received is called with the response before its record is on the disk. */
   send(
-    order: SendOrder,
+    order: WorkerSendJob,
     received: (exchange: Exchange) => void = () => {},
   ): Promise<RefreshWorkerAnswer> {
     if (this.#isOver) return Promise.resolve(null)
@@ -312,6 +312,6 @@ export class RefreshWorkerProcess {
   }
 
   #send(message: ToRefreshWorker): void {
-    this.#pipe.write(frameOfPipe(message))
+    this.#pipe.write(encodePipeMessage(message))
   }
 }

@@ -12,7 +12,7 @@
  * one.
  */
 
-import type { SecondSend } from "../../core/refresh/planner/resend-rules.ts"
+import type { SecondSendTiming } from "../../core/refresh/planner/resend-rules.ts"
 
 /** `response` is any response without tokens, such as an error or the page of a captive portal. */
 export type RequestEnd = "unsent" | "no-response" | "response" | "tokens"
@@ -37,7 +37,7 @@ export type HedgeEffect =
   | { readonly type: "finish" }
 
 export class Hedge {
-  readonly #repeats: readonly SecondSend[]
+  readonly #repeats: readonly SecondSendTiming[]
   /** The state of each request that has begun. The caller begins the first one. */
   readonly #requests: RequestState[] = ["connecting"]
   /** When the first request was claimed, in ms of uptime. */
@@ -46,7 +46,7 @@ export class Hedge {
   #hasChosen = false
 
   /** @param repeats for each request but the last, the rule for the request that follows it. */
-  constructor(repeats: readonly SecondSend[]) {
+  constructor(repeats: readonly SecondSendTiming[]) {
     this.#repeats = repeats
   }
 

@@ -9,28 +9,32 @@
  * therefore sent no byte, and a row `answered` survives whatever happens to the process afterwards.
  */
 
-import { attempt } from "../../core/base/errors.ts"
+import { tryOrNull } from "../../core/base/errors.ts"
 import type { Exchange } from "../../core/oauth/types.ts"
 import type { AttemptKey, Lineage, TokenKey, LockKey } from "../../core/refresh/types.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import type {
   RefreshWorker,
   Journal,
-  Judgement,
+  AttemptVerdict,
   RecordedAnswer,
   RefreshRequest,
   SendResult,
 } from "../../core/ports/refresh-worker.ts"
 import type { Crypto, Identity } from "../../core/ports/crypto.ts"
 import type { MachineLock } from "../../core/ports/machine-lock.ts"
-import type { ConnectionAhead, DialAhead, SendExchange } from "../../core/ports/token-endpoint.ts"
+import type {
+  PreopenedConnection,
+  PreopenConnection,
+  SendExchange,
+} from "../../core/ports/token-endpoint.ts"
 import { decodeExchange } from "../../io/wire/exchange.ts"
 import {
   agoMs,
   type AnsweredRequest,
-  answersOf,
+  iterateResponses,
   currentMoment,
-  recordContext,
+  responseEncryptionContext,
   sendRequest,
 } from "./send-request.ts"
 
@@ -38,7 +42,7 @@ export interface InlineRefreshWorkerOptions {
   readonly journal: Journal
   readonly lock: MachineLock
   readonly send: SendExchange
-  readonly dial: DialAhead
+  readonly dial: PreopenConnection
   readonly crypto: Crypto
   readonly identity: Identity
   readonly clock: Clock
@@ -48,7 +52,7 @@ export interface InlineRefreshWorkerOptions {
 export class InlineRefreshWorker implements RefreshWorker {
   readonly #options: InlineRefreshWorkerOptions
   #isSending = false
-  #ahead: ConnectionAhead | undefined
+  #ahead: PreopenedConnection | undefined
 
   constructor(options: InlineRefreshWorkerOptions) {
     this.#options = options
@@ -87,7 +91,7 @@ export class InlineRefreshWorker implements RefreshWorker {
     this.#options.journal.intend(parent, proposal)
   }
 
-  judge(key: AttemptKey, proposal: string): Judgement {
+  judge(key: AttemptKey, proposal: string): AttemptVerdict {
     const { journal, lock } = this.#options
     if (!this.#acquire()) return { type: "busy" }
     try {
@@ -162,7 +166,7 @@ export class InlineRefreshWorker implements RefreshWorker {
     const options = { ...this.#options, encryptionKey: identity.encryptionKey }
     const sent = await sendRequest(options, { key, request, atMs: clock.uptimeMs() }, ahead)
     if (sent.type === "unsent") return sent
-    for await (const answer of answersOf(sent)) {
+    for await (const answer of iterateResponses(sent)) {
       this.#record(answer)
       if (sent.others !== undefined) received(sent.exchange)
     }
@@ -183,6 +187,8 @@ export class InlineRefreshWorker implements RefreshWorker {
    * anyway.
    */
   #open(key: AttemptKey, sealed: Uint8Array): Exchange | null {
-    return attempt(() => decodeExchange(this.#options.identity.open(sealed, recordContext(key))))
+    return tryOrNull(() =>
+      decodeExchange(this.#options.identity.open(sealed, responseEncryptionContext(key))),
+    )
   }
 }

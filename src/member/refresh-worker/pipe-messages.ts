@@ -62,7 +62,7 @@ export type FromRefreshWorker =
   /** The record is on the disk and the lock is free. No other response is expected. */
   | { readonly type: "answered" }
 
-export function frameOfPipe(message: ToRefreshWorker | FromRefreshWorker): Uint8Array {
+export function encodePipeMessage(message: ToRefreshWorker | FromRefreshWorker): Uint8Array {
   return encodeFrame(message)
 }
 

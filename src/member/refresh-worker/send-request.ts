@@ -7,7 +7,7 @@
  */
 
 import { invariant } from "../../core/base/assert.ts"
-import { ORDER_LIFE_MS } from "../../core/refresh/timings.ts"
+import { ORDER_SEND_TIMEOUT_MS } from "../../core/refresh/timings.ts"
 import type { Exchange } from "../../core/oauth/types.ts"
 import type { AttemptKey } from "../../core/refresh/types.ts"
 import type { Clock } from "../../core/ports/clock.ts"
@@ -19,7 +19,7 @@ import type {
 } from "../../core/ports/refresh-worker.ts"
 import type { Crypto } from "../../core/ports/crypto.ts"
 import type {
-  ConnectionAhead,
+  PreopenedConnection,
   ExchangeOptions,
   SendExchange,
 } from "../../core/ports/token-endpoint.ts"
@@ -38,7 +38,7 @@ export interface SendRequestOptions {
   readonly clock: Clock
 }
 
-export interface SendOrder {
+export interface WorkerSendJob {
   readonly key: AttemptKey
   readonly request: RefreshRequest
   /** When the order was given, by the machine's uptime. */
@@ -66,7 +66,7 @@ export interface AnsweredRequest {
 }
 
 /** Part of the encrypted record, so that it opens only as the response to this attempt. */
-export function recordContext(key: AttemptKey): string {
+export function responseEncryptionContext(key: AttemptKey): string {
   return `quorate exchange ${key.epoch}.${key.generation}.${key.parent}.${key.turn}.${key.attempt}`
 }
 
@@ -78,14 +78,14 @@ export function recordContext(key: AttemptKey): string {
  */
 export function sendRequest(
   parts: SendRequestOptions,
-  order: SendOrder,
-  ahead?: ConnectionAhead,
+  order: WorkerSendJob,
+  ahead?: PreopenedConnection,
 ): Promise<SentRequest> {
   return new HedgedRefresh(parts, order).start(ahead)
 }
 
 /** Yields the response that counts, then those to the other requests of its order as they come. */
-export async function* answersOf(sent: AnsweredRequest): AsyncGenerator<AnsweredRequest> {
+export async function* iterateResponses(sent: AnsweredRequest): AsyncGenerator<AnsweredRequest> {
   yield sent
   if (sent.others !== undefined) yield* sent.others
 }
@@ -93,7 +93,7 @@ export async function* answersOf(sent: AnsweredRequest): AsyncGenerator<Answered
 /** Runs a {@link Hedge} for one order. */
 class HedgedRefresh {
   readonly #parts: SendRequestOptions
-  readonly #order: SendOrder
+  readonly #order: WorkerSendJob
   /** The first request, then those that repeat it. */
   readonly #requests: readonly RefreshRequest[]
   readonly #hedge: Hedge
@@ -106,7 +106,7 @@ class HedgedRefresh {
   /** Wakes the reader of the other responses. */
   #progressed: () => void = () => {}
 
-  constructor(parts: SendRequestOptions, order: SendOrder) {
+  constructor(parts: SendRequestOptions, order: WorkerSendJob) {
     this.#parts = parts
     this.#order = order
     // If the primary process ordered this repetition itself, no other one follows, because the
@@ -116,12 +116,12 @@ class HedgedRefresh {
     this.#hedge = new Hedge(repeats)
   }
 
-  start(ahead?: ConnectionAhead): Promise<SentRequest> {
+  start(ahead?: PreopenedConnection): Promise<SentRequest> {
     void this.#send(0, this.#order.atMs, ahead)
     return this.#chosen.promise
   }
 
-  async #send(index: number, atMs: number, ahead?: ConnectionAhead): Promise<void> {
+  async #send(index: number, atMs: number, ahead?: PreopenedConnection): Promise<void> {
     const { key, proxy } = this.#order
     const request = this.#requests[index]
     invariant(request !== undefined, "a hedge sends only the requests that it was given")
@@ -194,14 +194,14 @@ function repeatsOf({ second }: RefreshRequest): readonly SecondRequest[] {
 function endOf(sent: SentRequest): RequestEnd {
   if (sent.type === "unsent") return "unsent"
   if (sent.exchange.response === null) return "no-response"
-  return bringsTokens(sent.exchange) ? "tokens" : "response"
+  return hasGrantedTokens(sent.exchange) ? "tokens" : "response"
 }
 
 /**
  * Returns true if the server has granted tokens. After any other response, such as that of a proxy
  * or a captive portal, another request of the same order may still bring tokens.
  */
-export function bringsTokens({ response }: Exchange): boolean {
+export function hasGrantedTokens({ response }: Exchange): boolean {
   return response?.status === 200 && Buffer.from(response.body).includes('"access_token"')
 }
 
@@ -212,12 +212,12 @@ interface Connecting extends Pick<ExchangeOptions, "ahead" | "signal"> {
 
 async function sendOnce(
   parts: SendRequestOptions,
-  { atMs, key, proxy, request }: SendOrder,
+  { atMs, key, proxy, request }: WorkerSendJob,
   { ahead, mayClaim, signal }: Connecting,
 ): Promise<SentRequest> {
   const { clock, crypto, encryptionKey, journal, send } = parts
   let claimed = false
-  const sealer = lazily(() => crypto.sealerTo(encryptionKey, recordContext(key)))
+  const sealer = lazily(() => crypto.sealerTo(encryptionKey, responseEncryptionContext(key)))
   const exchange = await send(request, {
     ahead,
     signal,
@@ -235,7 +235,7 @@ async function sendOnce(
     // an old order isn't claimed.
     claim: () =>
       (claimed =
-        clock.uptimeMs() - atMs <= ORDER_LIFE_MS &&
+        clock.uptimeMs() - atMs <= ORDER_SEND_TIMEOUT_MS &&
         mayClaim() &&
         journal.claim(key, currentMoment(clock))),
   })

@@ -11,11 +11,11 @@ import type { ChildProcess } from "node:child_process"
 import type { Socket } from "node:net"
 import { fileURLToPath } from "node:url"
 import {
-  asNode,
+  runAsNodeArguments,
   currentExecutable,
   isElectron,
   isMacStore,
-  programBeside,
+  siblingProgramArgument,
   canStartChildPrograms,
 } from "../../io/machine/child-program.ts"
 import { pickVariables, backgroundEnvironment } from "../../io/machine/child-environment.ts"
@@ -51,7 +51,7 @@ export function registerProgram(args: readonly string[]): void {
  */
 export function refreshWorkerArguments(): readonly string[] | null {
   if (isMacStore()) return null
-  const file = programBeside(import.meta.url, "program")
+  const file = siblingProgramArgument(import.meta.url, "program")
   const own = Reflect.get(globalThis, REGISTERED) as readonly string[] | undefined
   if (own !== undefined && (file === null || isElectron())) return [...own, AS_REFRESH_WORKER]
   if (file !== null) return [file]
@@ -59,7 +59,7 @@ export function refreshWorkerArguments(): readonly string[] | null {
 }
 
 /** Returns the environment for a process that we start. */
-export function environmentOf(
+export function childProcessEnvironment(
   env: NodeJS.ProcessEnv,
   flags: readonly string[],
   electronAsNode: boolean,
@@ -90,12 +90,12 @@ export function startDetached(args: readonly string[], pipe: boolean = false): C
   // Loaded late, because the refresh worker also loads this file but seldom starts a process, and
   // callers wait for the worker's own start.
   const { spawn } = process.getBuiltinModule("node:child_process")
-  const child = spawn(currentExecutable(), isNode ? asNode(args) : args, {
+  const child = spawn(currentExecutable(), isNode ? runAsNodeArguments(args) : args, {
     detached: true,
     windowsHide: true,
     cwd: "/",
     env: {
-      ...environmentOf(process.env, process.execArgv, isNode && isElectron()),
+      ...childProcessEnvironment(process.env, process.execArgv, isNode && isElectron()),
       ...(isNode ? {} : pickVariables(process.env, PASSED_TO_APPLICATION)),
     },
     // Overlapped, because on Windows a pending read would hold up every write of a normal "pipe".
@@ -134,7 +134,7 @@ export function startRefreshWorkerAhead(): void {
 }
 
 /** Returns the process that was started ahead. Null if there is none, or if it has exited. */
-export function takeStarted(): ChildProcess | null {
+export function takePrestartedWorker(): ChildProcess | null {
   const started = waiting
   waiting = null
   const isOver = started === null || started.exitCode !== null || started.signalCode !== null

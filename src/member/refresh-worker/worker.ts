@@ -12,7 +12,7 @@ import { existsSync } from "node:fs"
 import type { Socket } from "node:net"
 import { setImmediate as nextLoopPass, setTimeout as pause } from "node:timers/promises"
 import { InvariantError } from "../../core/base/assert.ts"
-import { ORDER_TAKEN_MS } from "../../core/refresh/timings.ts"
+import { ORDER_ACCEPT_TIMEOUT_MS } from "../../core/refresh/timings.ts"
 import type { Exchange } from "../../core/oauth/types.ts"
 import type { AttemptKey } from "../../core/refresh/types.ts"
 import { sealerTo } from "../../io/crypto/sealed-to.ts"
@@ -22,10 +22,10 @@ import { systemClock } from "../../io/machine/clock.ts"
 import { machineLock } from "../../io/machine/lock.ts"
 import type { Journal } from "../../core/ports/refresh-worker.ts"
 import type { MachineLock } from "../../core/ports/machine-lock.ts"
-import type { ConnectionAhead } from "../../core/ports/token-endpoint.ts"
+import type { PreopenedConnection } from "../../core/ports/token-endpoint.ts"
 import { sqliteJournal } from "../../io/storage/sqlite-journal.ts"
 import {
-  frameOfPipe,
+  encodePipeMessage,
   type FromRefreshWorker,
   PipeReader,
   type ToRefreshWorker,
@@ -33,9 +33,9 @@ import {
 } from "./pipe-messages.ts"
 import {
   type AnsweredRequest,
-  answersOf,
-  bringsTokens,
-  type SendOrder,
+  iterateResponses,
+  hasGrantedTokens,
+  type WorkerSendJob,
   sendRequest,
   type SentRequest,
 } from "./send-request.ts"
@@ -83,7 +83,7 @@ class RefreshWorkerLoop {
   readonly #reader = new PipeReader<ToRefreshWorker>()
   #files: RefreshWorkerFiles | null = null
   #idle: NodeJS.Timeout | undefined
-  #ahead: ConnectionAhead | undefined
+  #ahead: PreopenedConnection | undefined
   #isSending = false
   #isAlone = false
   /** Ends an order's wait for its refresh lock. */
@@ -198,7 +198,7 @@ class RefreshWorkerLoop {
 
   async #handle(
     files: RefreshWorkerFiles,
-    order: SendOrder,
+    order: WorkerSendJob,
     refreshLock?: Promise<boolean>,
   ): Promise<void> {
     const isRefused = (await refreshLock) === false
@@ -209,14 +209,14 @@ class RefreshWorkerLoop {
       files.lock.release()
       // The process exits, because the journal may have failed. Then only another process can use
       // it.
-      this.#pipe.end(frameOfPipe(sent), () => process.exit(0))
+      this.#pipe.end(encodePipeMessage(sent), () => process.exit(0))
       return
     }
     // The primary process proposes the log entry while the disk writes the record.
     this.#reportExchange(sent.exchange)
-    for await (const answer of answersOf(sent)) {
+    for await (const answer of iterateResponses(sent)) {
       await recordAnswer(files, answer)
-      if (answer === sent || bringsTokens(answer.exchange)) this.#last = answer.key
+      if (answer === sent || hasGrantedTokens(answer.exchange)) this.#last = answer.key
     }
     // Free the lock before the primary process is notified, because the next refresh must not find
     // it taken.
@@ -229,11 +229,11 @@ class RefreshWorkerLoop {
 
   async #send(
     { setup, journal, lock }: RefreshWorkerFiles,
-    order: SendOrder,
+    order: WorkerSendJob,
   ): Promise<SentRequest> {
     const ahead = this.#ahead
     this.#ahead = undefined
-    const late = systemClock.uptimeMs() - order.atMs > ORDER_TAKEN_MS
+    const late = systemClock.uptimeMs() - order.atMs > ORDER_ACCEPT_TIMEOUT_MS
     if (late || (await this.#isAbandoned())) return { type: "unsent", cause: "not_claimed" }
     try {
       const until = performance.now() + LOCK_MS
@@ -271,7 +271,7 @@ class RefreshWorkerLoop {
   }
 
   #write(message: FromRefreshWorker): void {
-    this.#pipe.write(frameOfPipe(message))
+    this.#pipe.write(encodePipeMessage(message))
   }
 }
 

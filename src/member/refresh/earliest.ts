@@ -24,7 +24,7 @@ export function newestTokenEndsMs(
 /**
  * Makes the refresh planner of a member. It knows the earliest time at which the server refreshes.
  */
-export function plannerOf(
+export function createRefreshPlanner(
   parts: PlannerOptions & Pick<MemberOptions, "clock" | "random">,
   stateMachine: StateMachine,
 ): RefreshPlanner {

@@ -8,10 +8,10 @@
  * the removed device knows it.
  */
 
-import { attempt } from "../../core/base/errors.ts"
+import { tryOrNull } from "../../core/base/errors.ts"
 import { pause } from "../../core/base/wait.ts"
 import { REQUEST_LIFE_MS } from "../../core/refresh/timings.ts"
-import { keyOf, wasRemoved } from "../../core/refresh/state/members.ts"
+import { publicKeyFromMemberId, wasRemoved } from "../../core/refresh/state/members.ts"
 import type { ClusterState, MemberId, ResultEntry, TokenPair } from "../../core/refresh/types.ts"
 import { encodeEntry } from "../../io/wire/entries.ts"
 import { ENTRY_BYTES_MAX } from "../../io/wire/schemas.ts"
@@ -21,7 +21,7 @@ import type { AppliedEntry } from "../state/state-machine.ts"
 import type { MemberContext } from "../types.ts"
 import type { LogParts } from "../raft/replicated-log.ts"
 
-export interface FinalResultsOptions
+export interface PostRemovalResultsOptions
   extends
     SenderOptions,
     Pick<MemberContext, "clock" | "storage" | "transport">,
@@ -37,13 +37,13 @@ const PAIRS_MAX = 16
 /** Room in an entry for what its proposer adds: author, time and signature. */
 const MARK_BYTES = 4_096
 
-export class FinalResults {
-  readonly #options: FinalResultsOptions
+export class PostRemovalResults {
+  readonly #options: PostRemovalResultsOptions
   readonly #journalReader: JournalReader
   readonly #accepted = new Map<MemberId, number>()
   #pairs: Promise<readonly ResultEntry[]> = Promise.resolve([])
 
-  constructor(options: FinalResultsOptions) {
+  constructor(options: PostRemovalResultsOptions) {
     this.#options = options
     this.#journalReader = new JournalReader(options, new ResultBuilder(options))
   }
@@ -119,10 +119,15 @@ export class FinalResults {
     const { state } = stateMachine
     const { by } = result.pair
     const heard = this.#accepted.get(by) ?? 0
-    if (keyOf(by) !== keyOf(from) || heard >= PAIRS_MAX) return false
+    if (publicKeyFromMemberId(by) !== publicKeyFromMemberId(from) || heard >= PAIRS_MAX)
+      return false
     // If two machines use one disk, the one with the new ID has taken over the other one's refresh
     // lock.
-    if (!state.spenders.includes(by) && keyOf(state.turn?.holder ?? "") !== keyOf(by)) return false
+    if (
+      !state.spenders.includes(by) &&
+      publicKeyFromMemberId(state.turn?.holder ?? "") !== publicKeyFromMemberId(by)
+    )
+      return false
     this.#accepted.set(by, heard + 1)
     const isOut = wasRemoved(state, by) && stateMachine.verifies(result, [by])
     return isOut && this.#opensAndMatches(result.pair) && fitsIntoLog(result)
@@ -132,18 +137,21 @@ export class FinalResults {
   #opensAndMatches(pair: TokenPair): boolean {
     const { crypto, stateMachine } = this.#options
     const { clusterId } = stateMachine.state
-    const lineage = attempt(() => crypto.lineage(clusterId, stateMachine.refreshToken(pair)))
-    return lineage === pair.lineage && attempt(() => stateMachine.open(pair)) !== null
+    const lineage = tryOrNull(() => crypto.lineage(clusterId, stateMachine.refreshToken(pair)))
+    return lineage === pair.lineage && tryOrNull(() => stateMachine.open(pair)) !== null
   }
 }
 
 /** An entry that cannot be encoded would stop the member that proposes it. */
 function fitsIntoLog(result: ResultEntry): boolean {
-  const bytes = attempt(() => encodeEntry(result))
+  const bytes = tryOrNull(() => encodeEntry(result))
   return bytes !== null && bytes.length <= ENTRY_BYTES_MAX - MARK_BYTES
 }
 
 /** Returns true if the new current pair came from a removed device, which knows its tokens. */
-export function cameFromRemoved({ entry, verdict }: AppliedEntry, state: ClusterState): boolean {
+export function isPairFromRemovedMember(
+  { entry, verdict }: AppliedEntry,
+  state: ClusterState,
+): boolean {
   return verdict.type === "applied" && entry.type === "result" && wasRemoved(state, entry.pair.by)
 }

@@ -4,7 +4,7 @@
  * newest refresh token is used in any case.
  */
 
-import { ASSUMED_LIFETIME_SECONDS, claimsOf } from "../../core/oauth/answers/lifetime.ts"
+import { ASSUMED_LIFETIME_SECONDS, unverifiedJwtClaims } from "../../core/oauth/answers/lifetime.ts"
 import { isSameTarget, type TokenTarget } from "../../core/oauth/targets.ts"
 import type { TokenResponse } from "../../core/oauth/types.ts"
 import type { TokenPair } from "../../core/refresh/types.ts"
@@ -32,7 +32,7 @@ interface AnsweredRefresh {
   readonly issuedAtMs: number
 }
 
-export function nextTokens({
+export function mergeRefreshedTokens({
   before,
   box,
   issuedAtMs,
@@ -119,6 +119,6 @@ function isOfFirst(
 }
 
 function audiencesOf(accessToken: string): readonly unknown[] {
-  const { aud = [] } = claimsOf(accessToken)
+  const { aud = [] } = unverifiedJwtClaims(accessToken)
   return Array.isArray(aud) ? aud : [aud]
 }

@@ -8,10 +8,10 @@
  * isn't outstanding.
  */
 
-import { attempt } from "../../core/base/errors.ts"
+import { tryOrNull } from "../../core/base/errors.ts"
 import type { WireMessage } from "../../core/ports/transport.ts"
 import type { SendState } from "../../core/refresh/planner/may-send.ts"
-import { isFull } from "../../core/refresh/state/members.ts"
+import { isFullMember } from "../../core/refresh/state/members.ts"
 import { REQUEST_LIFE_MS } from "../../core/refresh/timings.ts"
 import { isSameVersion, type MemberId, type TokenVersion } from "../../core/refresh/types.ts"
 import type { LogParts } from "../raft/replicated-log.ts"
@@ -26,7 +26,7 @@ export interface PeerCheckOptions
 }
 
 /** Proof that the peers were asked. A sleep voids it. */
-export interface Inquiry {
+export interface PeerCheckReceipt {
   readonly sleeps: number
 }
 
@@ -68,7 +68,11 @@ export class PeerCheck {
   }
 
   /** @param inquiry the result of {@link PeerCheck.ask} for this attempt, if there is one. */
-  knowledge(pair: TokenVersion, hasLock: boolean, inquiry: Inquiry | null): SendState["peers"] {
+  knowledge(
+    pair: TokenVersion,
+    hasLock: boolean,
+    inquiry: PeerCheckReceipt | null,
+  ): SendState["peers"] {
     const hasNewer = this.#hasNewerThan(pair)
     if (inquiry?.sleeps === this.#sleeps && !hasNewer && this.#isSentByPeer(pair))
       return "open-request"
@@ -81,7 +85,7 @@ export class PeerCheck {
    * Resolves when all peers have responded and any newer pair is in the log, or after the timeout.
    * Until its first refresh after a start or a sleep, a sole voter also waits for peers to connect.
    */
-  ask(pair: TokenVersion, limitMs: number): Promise<Inquiry> {
+  ask(pair: TokenVersion, limitMs: number): Promise<PeerCheckReceipt> {
     const { clock, peers, runner, transport } = this.#options
     const inquiry = { sleeps: this.#sleeps }
     const limitAtMs = clock.nowMs() + Math.min(limitMs, 2 * WAIT_MS_MAX)
@@ -115,7 +119,7 @@ export class PeerCheck {
   connected(id: MemberId): void {
     const { runner, stateMachine } = this.#options
     this.#askedAtMs.delete(id)
-    if (!isFull(stateMachine.state, id)) return
+    if (!isFullMember(stateMachine.state, id)) return
     for (const open of this.#open) {
       open.unanswered.add(id)
       open.extend()
@@ -130,7 +134,7 @@ export class PeerCheck {
     if (message.type === "position") this.#answered(from)
     if (message.type === "ask") this.#reportOpenRequest(from, message)
     if (message.type === "sending") this.#peerIsSending(from, message)
-    if (message.type !== "show" || !isFull(stateMachine.state, from)) return
+    if (message.type !== "show" || !isFullMember(stateMachine.state, from)) return
     if (!stateMachine.verifies(message.result)) return
     const { epoch, generation } = message.result.pair
     this.#shown.set(from, { epoch, generation, atMs: clock.nowMs() })
@@ -220,7 +224,7 @@ export class PeerCheck {
     if (Math.abs(this.#waitMs - this.#savedWaitMs) < CHANGE_MS_MIN) return
     this.#savedWaitMs = this.#waitMs
     // If the disk is full, the next run waits as long as this one did at first.
-    attempt(() => this.#options.storage.writeBlob("peer-wait", Buffer.from(String(this.#waitMs))))
+    tryOrNull(() => this.#options.storage.writeBlob("peer-wait", Buffer.from(String(this.#waitMs))))
   }
 
   #hasNewerThan({ epoch, generation }: TokenVersion): boolean {

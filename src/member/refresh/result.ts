@@ -4,23 +4,26 @@
  * core/oauth/answers/outcome.ts. Whether a request may be sent is checked by send-gate.ts.
  */
 
-import { defined } from "../../core/base/defined.ts"
+import { omitUndefined } from "../../core/base/defined.ts"
 import { isQuorateError } from "../../core/base/errors.ts"
-import { refusalIn, targetRefusal } from "../../core/oauth/answers/refused-target.ts"
-import { clockOffsetOf, valueOf } from "../../core/oauth/answers/headers.ts"
+import {
+  serverCodeFromTargetCause,
+  targetRejectionCause,
+} from "../../core/oauth/answers/refused-target.ts"
+import { clockOffsetOf, firstHeaderValue } from "../../core/oauth/answers/headers.ts"
 import { parseHttpDate } from "../../core/oauth/dates.ts"
 import { allowsTakeover } from "../../core/oauth/policy.ts"
 import type { CauseCode, Exchange, Outcome, TokenResponse } from "../../core/oauth/types.ts"
-import { loggedReport, withAskedPause } from "../../core/refresh/asked-pause.ts"
+import { toCompatibleReport, withRetryAfter } from "../../core/refresh/asked-pause.ts"
 import {
   causeOfEarlierRefusals,
-  type RefusedAnswer,
+  type RefreshRejection,
   refusalReport,
 } from "../../core/refresh/planner/refusals.ts"
-import { loggedSends, UNKNOWN_SENDS } from "../../core/refresh/planner/resend-rules.ts"
+import { encodeSendCount, UNKNOWN_SENDS } from "../../core/refresh/planner/resend-rules.ts"
 import { REQUEST_LIFE_MS } from "../../core/refresh/timings.ts"
 import type { PlannerOptions } from "../../core/refresh/planner/types.ts"
-import { refusalsOf } from "../../core/refresh/refusal-cause.ts"
+import { decodeRefusalCause } from "../../core/refresh/refusal-cause.ts"
 import {
   NO_LOCK,
   type AttemptKey,
@@ -32,14 +35,14 @@ import {
 } from "../../core/refresh/types.ts"
 import type { RecordedAnswer } from "../../core/ports/refresh-worker.ts"
 import { hasRefreshParameters } from "../../core/ports/crypto.ts"
-import type { KeptLoginNotes } from "../../core/ports/login-notes.ts"
+import type { LoginNotesStore } from "../../core/ports/login-notes.ts"
 import type { SharedPrograms } from "../../core/ports/shared-programs.ts"
-import { fitTokens, keptIdToken, nextFacts } from "../state/access-box.ts"
+import { trimTokensToFit, unexpiredPreviousIdToken, nextFacts } from "../state/access-box.ts"
 import { encryptTokenPair } from "../state/encrypted-tokens.ts"
-import { type RefreshSecret, refreshText } from "../state/refresh-secret.ts"
+import { type RefreshSecret, serializeRefreshSecret } from "../state/refresh-secret.ts"
 import { signResult } from "../state/signed-entries.ts"
 import { newestTokenEndsMs } from "./earliest.ts"
-import { nextTokens } from "./next-tokens.ts"
+import { mergeRefreshedTokens } from "./next-tokens.ts"
 import type { PeerCheck } from "./peer-check.ts"
 import type { Targets } from "./targets.ts"
 import type { Reading } from "../time/server-clock.ts"
@@ -66,7 +69,7 @@ export interface SenderOptions extends Pick<
   /** Once the member has stopped or logged out, not even a prepared request is sent. */
   readonly member?: { readonly isOver?: boolean; readonly isLoggedOut?: () => boolean }
   readonly programs?: SharedPrograms | undefined
-  readonly notes?: KeptLoginNotes | undefined
+  readonly notes?: LoginNotesStore | undefined
   /** @defaultValue "proof" */
   readonly fallback?: PlannerOptions["fallback"]
   readonly hasStandby?: PlannerOptions["hasStandby"]
@@ -167,7 +170,7 @@ export class ResultBuilder {
     const recorded = pair && worker.sends(attemptKey(pair, NO_LOCK, 1))
     const isKnown = spenders.length === 0 && lock?.doubt?.sends !== UNKNOWN_SENDS
     return isKnown && (recorded ?? attempt) >= attempt
-      ? loggedSends(attempt)
+      ? encodeSendCount(attempt)
       : Math.min(attempt, UNKNOWN_SENDS)
   }
 
@@ -197,7 +200,7 @@ export class ResultBuilder {
     sent: Sent,
   ): ReportEntry {
     const isForOther = (this.#options.targets.ofLock(lock.number) ?? null) !== null
-    const refusal = isForOther ? targetRefusal(outcome) : null
+    const refusal = isForOther ? targetRejectionCause(outcome) : null
     const reported = refusal === null ? outcome : ({ type: "unspent", cause: refusal } as const)
     return this.report(lock, this.#reportFrom(reported, sent))
   }
@@ -210,7 +213,7 @@ export class ResultBuilder {
     const isFinal = outcome.type === "rejected" || this.#isHarmlessRefusal(outcome)
     if (sent.sends > 1 && !isFinal) {
       const isPaused = outcome.type === "retry-later" && outcome.delayMs > REQUEST_LIFE_MS
-      return this.#doubt(isPaused ? withAskedPause(cause, outcome.delayMs) : cause, sent)
+      return this.#doubt(isPaused ? withRetryAfter(cause, outcome.delayMs) : cause, sent)
     }
     switch (outcome.type) {
       case "unspent":
@@ -218,7 +221,7 @@ export class ResultBuilder {
       case "retry-later":
         if (outcome.maybeSpent) return this.#doubt(cause, sent)
         return outcome.refusal === undefined
-          ? { type: "retry-later", cause, ...waitInLog(outcome, atMs) }
+          ? { type: "retry-later", cause, ...retryWaitLogFields(outcome, atMs) }
           : this.#refused({ ...outcome, reason: outcome.refusal }, atMs)
       case "rejected":
         return { type: "rejected", cause, atMs }
@@ -238,7 +241,7 @@ export class ResultBuilder {
       askedMs,
       cause: code,
       reason,
-    }: Pick<RefusedAnswer, "askedMs" | "reason"> & { readonly cause: CauseCode },
+    }: Pick<RefreshRejection, "askedMs" | "reason"> & { readonly cause: CauseCode },
     atMs: number,
   ): Report {
     const { network, stateMachine } = this.#options
@@ -246,7 +249,7 @@ export class ResultBuilder {
     const newestEndsMs = pair === null ? undefined : newestTokenEndsMs(stateMachine, pair)
     const answer = { reason, code, network: network?.() ?? null, atMs, askedMs, newestEndsMs }
     const { cause, delayMs } = refusalReport(stateMachine.state, answer)
-    return { type: "retry-later", cause, ...waitInLog({ delayMs }, atMs) }
+    return { type: "retry-later", cause, ...retryWaitLogFields({ delayMs }, atMs) }
   }
 
   /**
@@ -271,7 +274,7 @@ export class ResultBuilder {
   }
 
   report(lock: RefreshLock, reported: Report): ReportEntry {
-    const report = loggedReport(this.#withRefusals(reported))
+    const report = toCompatibleReport(this.#withRefusals(reported))
     return { type: "report", turn: lock.number, holder: this.#options.self, report }
   }
 
@@ -282,13 +285,13 @@ export class ResultBuilder {
   #withRefusals(report: Report): Report {
     const isOpen = report.type === "unspent" || report.type === "retry-later"
     const cause = causeOfEarlierRefusals(this.#options.stateMachine.state.lastFailure)
-    if (!isOpen || cause === null || refusalsOf(report.cause) !== null) return report
-    if (refusalIn(report.cause) !== null) return report
+    if (!isOpen || cause === null || decodeRefusalCause(report.cause) !== null) return report
+    if (serverCodeFromTargetCause(report.cause) !== null) return report
     if (report.type === "retry-later") return { ...report, cause }
     return {
       type: "retry-later",
       cause,
-      ...waitInLog({ delayMs: 0 }, this.#options.server.nowMs()),
+      ...retryWaitLogFields({ delayMs: 0 }, this.#options.server.nowMs()),
     }
   }
 
@@ -314,11 +317,12 @@ export class ResultBuilder {
     const box = stateMachine.accessBox(currentPair)
     const issuedAtMs = this.#issuedAtMs(timed)
     const { lastFailure } = stateMachine.state
-    const isLate = box?.refreshesLate === true || refusalsOf(lastFailure)?.reason === "early"
+    const isLate =
+      box?.refreshesLate === true || decodeRefusalCause(lastFailure)?.reason === "early"
     const known = nextFacts(box, tokens, this.#options.programs?.known())
-    const notes = defined(this.#options.notes?.known(currentPair.epoch) ?? {})
+    const notes = omitUndefined(this.#options.notes?.known(currentPair.epoch) ?? {})
     const facts = { ...known, ...notes, ...(isLate && { refreshesLate: true }) }
-    const next = nextTokens({
+    const next = mergeRefreshedTokens({
       before: currentPair,
       box,
       tokens,
@@ -331,13 +335,13 @@ export class ResultBuilder {
       parent: currentPair.lineage,
       ...secret,
       facts,
-      ...fitTokens(stateMachine.state, refreshText(secret), {
+      ...trimTokensToFit(stateMachine.state, serializeRefreshSecret(secret), {
         facts,
         extras: next.extras,
         tokens: {
           ...next.tokens,
           subject: tokens.subject ?? currentPair.subject,
-          idToken: tokens.idToken ?? keptIdToken(box, server.nowMs()),
+          idToken: tokens.idToken ?? unexpiredPreviousIdToken(box, server.nowMs()),
         },
       }),
       issuedAtMs,
@@ -387,7 +391,7 @@ export class ResultBuilder {
  * Why a request couldn't be prepared. Usually the server's metadata, which says where the request
  * goes, couldn't be read.
  */
-export function causeOfPreparing(error: unknown): CauseCode {
+export function preparationFailureCause(error: unknown): CauseCode {
   return (isQuorateError(error) ? error.statusCause : undefined) ?? "prepare_failed"
 }
 
@@ -412,11 +416,11 @@ export function newestFirst(a: RecordedAnswer, b: RecordedAnswer): number {
 /** The server's date, in whole seconds. A response that can't hold tokens counts as the oldest. */
 function grantedAtMs({ response }: Exchange): number {
   if (response?.status !== 200) return -1
-  return parseHttpDate(valueOf(response.headers, "date") ?? "") ?? 0
+  return parseHttpDate(firstHeaderValue(response.headers, "date") ?? "") ?? 0
 }
 
 /** Returns a wait in the form that the log uses. */
-export function waitInLog(
+export function retryWaitLogFields(
   { delayMs }: { readonly delayMs: number },
   atMs: number,
 ): { readonly notBeforeMs: number; readonly delayMs: number } {

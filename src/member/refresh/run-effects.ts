@@ -8,7 +8,7 @@ import { pause } from "../../core/base/wait.ts"
 import type { ProposalEnd } from "../../core/raft/types.ts"
 import type { PlannerEffect, PlannerInput } from "../../core/refresh/planner/types.ts"
 import { usesHybridWraps } from "../../core/refresh/state/token-keys.ts"
-import { shownCause } from "../../core/refresh/refusal-cause.ts"
+import { causeForDisplay } from "../../core/refresh/refusal-cause.ts"
 import {
   type EntryOf,
   isSameVersion,
@@ -28,11 +28,11 @@ import { logPlannerEffect } from "../log.ts"
 import { nextKeys } from "../state/token-keys.ts"
 import type { JournalReader } from "./records.ts"
 import type { AttemptResult } from "./result.ts"
-import { GOING_TO_SLEEP, type Permission, TOO_LATE } from "./send-gate.ts"
+import { GOING_TO_SLEEP, type SendConditions, TOO_LATE } from "./send-gate.ts"
 import type { OfflineSender } from "./send-offline.ts"
 import type { RefreshSender } from "./send.ts"
 import type { Targets } from "./targets.ts"
-import type { OfflineEnd } from "../../core/refresh/planner/offline.ts"
+import type { LocalFallbackOutcome } from "../../core/refresh/planner/offline.ts"
 
 export interface EffectRunnerOptions extends Pick<
   MemberContext,
@@ -138,7 +138,7 @@ export class EffectRunner {
     return clock.uptimeMs() < this.#pausedUntilMs || carryOver.isPending
   }
 
-  #permission(hasConsent: boolean): Permission {
+  #permission(hasConsent: boolean): SendConditions {
     return { hasConsent, isPaused: () => this.#isPaused }
   }
 
@@ -309,7 +309,7 @@ export class EffectRunner {
 }
 
 /** An attempt that became unnecessary or was put off is not reported as a failure. */
-function isWithdrawn(end: Exclude<AttemptResult, "busy"> | OfflineEnd): boolean {
+function isWithdrawn(end: Exclude<AttemptResult, "busy"> | LocalFallbackOutcome): boolean {
   return end.type === "unsent" && (end.cause === TOO_LATE || end.cause === GOING_TO_SLEEP)
 }
 
@@ -366,12 +366,12 @@ export function attemptEnd(attempted: Exclude<AttemptResult, "busy">): AttemptEn
     case "unsent":
       return { outcome: "unspent", cause: attempted.cause }
     case "report":
-      return { outcome: attempted.report.type, cause: shownCause(attempted.report.cause) }
+      return { outcome: attempted.report.type, cause: causeForDisplay(attempted.report.cause) }
   }
 }
 
 /** Returns the outcome of an attempt without the refresh lock. */
-function endOfOffline(end: OfflineEnd | null): AttemptEnd {
+function endOfOffline(end: LocalFallbackOutcome | null): AttemptEnd {
   if (end === null) return { outcome: "granted", cause: null }
   return { outcome: end.type === "unsent" ? "unspent" : end.type, cause: end.cause }
 }

@@ -14,18 +14,18 @@ import {
   type SendState,
   type SendVerdict,
 } from "../../core/refresh/planner/may-send.ts"
-import { loggedSends, UNKNOWN_SENDS } from "../../core/refresh/planner/resend-rules.ts"
+import { encodeSendCount, UNKNOWN_SENDS } from "../../core/refresh/planner/resend-rules.ts"
 import { NO_LOCK, type TokenPair, type RefreshLock } from "../../core/refresh/types.ts"
-import type { Inquiry } from "./peer-check.ts"
-import { attemptKey, causeOfPreparing, newestFirst, type SenderOptions } from "./result.ts"
+import type { PeerCheckReceipt } from "./peer-check.ts"
+import { attemptKey, preparationFailureCause, newestFirst, type SenderOptions } from "./result.ts"
 
 /** What the planner and the effect runner know about an attempt. */
-export interface Permission {
+export interface SendConditions {
   readonly hasConsent: boolean
   readonly isPaused: () => boolean
 }
 
-export interface Attempt<Result> extends Permission {
+export interface Attempt<Result> extends SendConditions {
   readonly pair: TokenPair
   /** The refresh lock. Null for a local fallback. */
   readonly turn: RefreshLock | null
@@ -33,8 +33,8 @@ export interface Attempt<Result> extends Permission {
   readonly isSameRequest: boolean
   prepare(): Promise<RefreshRequest>
   /** Called in the same tick as the last decision. */
-  send(request: RefreshRequest, history: History): Promise<Result>
-  refuse(refusal: Refusal, history: History): Result | Promise<Result>
+  send(request: RefreshRequest, history: SendHistory): Promise<Result>
+  refuse(refusal: Refusal, history: SendHistory): Result | Promise<Result>
 }
 
 export type Refusal =
@@ -48,7 +48,7 @@ export const GOING_TO_SLEEP: CauseCode = "going_to_sleep"
 export const TOO_LATE: CauseCode = "too_late"
 
 /** The earlier requests of this member with the same refresh token. */
-export interface History {
+export interface SendHistory {
   /** Their number. Null while a refresh worker is at work. */
   readonly sends: number | null
   readonly unknownOutcomes: number
@@ -59,9 +59,9 @@ export interface History {
 type Recorded<Type> = RecordedAnswer & { readonly outcome: Extract<Outcome, { type: Type }> }
 
 /** The event in the diagnostic log. */
-export const SEND_VERDICT = "checked whether the refresh token may be sent"
+export const SEND_VERDICT_LOG_EVENT = "checked whether the refresh token may be sent"
 
-const NOTHING_SENT: History = { sends: 0, unknownOutcomes: 0, granted: null, rejected: null }
+const NOTHING_SENT: SendHistory = { sends: 0, unknownOutcomes: 0, granted: null, rejected: null }
 /** A resend must stay within the grace window, whose margin leaves this much time for peers. */
 const RESEND_ASK_MS_MAX = 1_000
 
@@ -72,7 +72,7 @@ export async function sendIfAllowed<Result>(
   const { courier: worker, member, peerCheck } = options
   const { pair } = attempt
   let history = NOTHING_SENT
-  let inquiry: Inquiry | null = null
+  let inquiry: PeerCheckReceipt | null = null
   let request: RefreshRequest | null = null
   for (;;) {
     // A member that has stopped may have closed its journal.
@@ -84,7 +84,7 @@ export async function sendIfAllowed<Result>(
     }
     const state: SendState = stateOf(options, attempt, history, inquiry)
     const verdict = maySend(state)
-    options.log?.debug?.(SEND_VERDICT, { verdict, lock: state.lock })
+    options.log?.debug?.(SEND_VERDICT_LOG_EVENT, { verdict, lock: state.lock })
     if (verdict === "ask-peers") {
       const isUrgent: boolean = state.lock === "resend" && state.policy === "grace"
       inquiry = (await peerCheck?.ask(pair, isUrgent ? RESEND_ASK_MS_MAX : Infinity)) ?? null
@@ -96,7 +96,10 @@ export async function sendIfAllowed<Result>(
       try {
         request = await attempt.prepare()
       } catch (error) {
-        return attempt.refuse({ type: "unprepared", cause: causeOfPreparing(error) }, history)
+        return attempt.refuse(
+          { type: "unprepared", cause: preparationFailureCause(error) },
+          history,
+        )
       }
     }
   }
@@ -104,7 +107,7 @@ export async function sendIfAllowed<Result>(
 
 function refusalOf(
   type: Exclude<SendVerdict, "send" | "ask-peers">,
-  { granted, rejected }: History,
+  { granted, rejected }: SendHistory,
 ): Refusal {
   if (type !== "already-granted" && type !== "already-rejected") return { type }
   if (granted !== null) return { type: "already-granted", response: granted }
@@ -115,8 +118,8 @@ function refusalOf(
 function stateOf<Result>(
   options: SenderOptions,
   attempt: Attempt<Result>,
-  history: History,
-  inquiry: Inquiry | null,
+  history: SendHistory,
+  inquiry: PeerCheckReceipt | null,
 ): SendState {
   const { fallback = "proof", hasStandby, peerCheck, planner, stateMachine } = options
   const { dead, provider } = stateMachine.state
@@ -154,12 +157,12 @@ function isCurrent(
 function journalState(
   { courier: worker, oldDisk }: SenderOptions,
   { pair, turn: refreshLock }: Pick<Attempt<unknown>, "pair" | "turn">,
-  { granted, rejected, sends, unknownOutcomes }: History,
+  { granted, rejected, sends, unknownOutcomes }: SendHistory,
 ): JournalState {
   // A restored journal lacks requests that the log counts, or has the two placeholder attempts that
   // `OldDisk.mark` adds.
   const logged = refreshLock?.doubt?.sends ?? 0
-  const lacksRequests = logged > UNKNOWN_SENDS && loggedSends(sends ?? 0) < logged
+  const lacksRequests = logged > UNKNOWN_SENDS && encodeSendCount(sends ?? 0) < logged
   const hasPlaceholders =
     refreshLock?.doubt != null && worker.latest(attemptKey(pair, NO_LOCK, 1)) > 1
   return {
@@ -174,8 +177,8 @@ async function readHistory(
   { courier: worker }: SenderOptions,
   { endpoint, pair }: Pick<Attempt<unknown>, "endpoint" | "pair">,
   sends: number | null,
-): Promise<History> {
-  let history: History = { ...NOTHING_SENT, sends, unknownOutcomes: sends ?? 0 }
+): Promise<SendHistory> {
+  let history: SendHistory = { ...NOTHING_SENT, sends, unknownOutcomes: sends ?? 0 }
   if (sends === null) return history
   const answers = worker.kept(
     ({ generation, parent }) => parent === pair.lineage && generation === pair.generation,

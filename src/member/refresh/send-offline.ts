@@ -3,12 +3,12 @@
  * core/refresh/planner/offline.ts schedules it, and send-gate.ts checks whether it may be sent.
  */
 
-import { attempt } from "../../core/base/errors.ts"
+import { tryOrNull } from "../../core/base/errors.ts"
 import type { RefreshRequest } from "../../core/ports/refresh-worker.ts"
 import type { TokenEndpoint } from "../../core/ports/token-endpoint.ts"
 import type { Outcome } from "../../core/oauth/types.ts"
-import type { OfflineEnd } from "../../core/refresh/planner/offline.ts"
-import { SENT_BEFORE } from "../../core/refresh/planner/resend-rules.ts"
+import type { LocalFallbackOutcome } from "../../core/refresh/planner/offline.ts"
+import { SENT_BEFORE_CAUSE } from "../../core/refresh/planner/resend-rules.ts"
 import {
   type AttemptKey,
   isSameVersion,
@@ -23,12 +23,12 @@ import {
   type ResultBuilder,
   type SenderOptions,
   type TimedExchange,
-  waitInLog,
+  retryWaitLogFields,
 } from "./result.ts"
 import {
   GOING_TO_SLEEP,
-  type History,
-  type Permission,
+  type SendHistory,
+  type SendConditions,
   type Refusal,
   sendIfAllowed,
   TOO_LATE,
@@ -38,11 +38,11 @@ import {
  * The outcome of the attempt. Either `result` has the new pair, or `end` says why there is none.
  */
 export interface OfflineResult {
-  readonly end: OfflineEnd | null
+  readonly end: LocalFallbackOutcome | null
   readonly result: ResultEntry | null
 }
 
-const ended = (end: OfflineEnd): OfflineResult => ({ end, result: null })
+const ended = (end: LocalFallbackOutcome): OfflineResult => ({ end, result: null })
 
 export class OfflineSender {
   readonly #options: SenderOptions
@@ -55,7 +55,7 @@ export class OfflineSender {
   }
 
   /** Sends the pair's refresh token. Rejects only if the journal or the keys fail. */
-  async send(pair: TokenPair, permission: Permission): Promise<OfflineResult> {
+  async send(pair: TokenPair, permission: SendConditions): Promise<OfflineResult> {
     const endpoint = this.#options.endpoint()
     if (endpoint === null) return ended({ type: "unsent", cause: "no_provider" })
     return sendIfAllowed(this.#options, {
@@ -89,10 +89,10 @@ export class OfflineSender {
     const { pair, turn: lock } = stateMachine.state
     if (pair === null || !isSameVersion(pair, version) || lock?.holder === self) return false
     // A refresh worker of an earlier run may still wait for the response.
-    return attempt(() => worker.sends(attemptKey(pair, NO_LOCK, 1)) === null) === true
+    return tryOrNull(() => worker.sends(attemptKey(pair, NO_LOCK, 1)) === null) === true
   }
 
-  #refused(pair: TokenPair, refusal: Refusal, { sends }: History): OfflineResult {
+  #refused(pair: TokenPair, refusal: Refusal, { sends }: SendHistory): OfflineResult {
     switch (refusal.type) {
       case "already-granted": {
         const { exchange, key, outcome } = refusal.response
@@ -101,7 +101,7 @@ export class OfflineSender {
       case "already-rejected":
         return ended({ type: "rejected", cause: refusal.response.outcome.cause })
       case "maybe-spent":
-        return ended({ type: "in-doubt", cause: SENT_BEFORE })
+        return ended({ type: "in-doubt", cause: SENT_BEFORE_CAUSE })
       case "worker-busy":
         return ended({ type: "unsent", cause: "courier_busy" })
       case "unprepared":
@@ -153,6 +153,6 @@ export class OfflineSender {
     const { cause, type } = outcome
     if (type !== "retry-later") return ended({ type: type === "unspent" ? "unsent" : type, cause })
     if (outcome.maybeSpent) return ended({ type: "in-doubt", cause })
-    return ended({ type, cause, ...waitInLog(outcome, this.#options.server.nowMs()) })
+    return ended({ type, cause, ...retryWaitLogFields(outcome, this.#options.server.nowMs()) })
   }
 }

@@ -4,16 +4,24 @@
  * be sent, and result.ts turns the response into a log entry.
  */
 
-import { isSameTarget, parametersFor, type TokenTarget } from "../../core/oauth/targets.ts"
+import {
+  isSameTarget,
+  refreshParametersForTarget,
+  type TokenTarget,
+} from "../../core/oauth/targets.ts"
 import type {
   CauseCode,
   Exchange,
   PreparedRequest,
   ProviderSettings,
 } from "../../core/oauth/types.ts"
-import { FOUND_UNSENT } from "../../core/refresh/planner/retry-times.ts"
-import { secondSend, SENT_BEFORE, UNKNOWN_SENDS } from "../../core/refresh/planner/resend-rules.ts"
-import { isFull } from "../../core/refresh/state/members.ts"
+import { UNUSED_LOCK_CAUSE } from "../../core/refresh/planner/retry-times.ts"
+import {
+  secondSendTiming,
+  SENT_BEFORE_CAUSE,
+  UNKNOWN_SENDS,
+} from "../../core/refresh/planner/resend-rules.ts"
+import { isFullMember } from "../../core/refresh/state/members.ts"
 import {
   type AttemptKey,
   type ClusterState,
@@ -26,8 +34,8 @@ import type { TokenEndpoint } from "../../core/ports/token-endpoint.ts"
 import { type AttemptResult, attemptKey, type ResultBuilder, type SenderOptions } from "./result.ts"
 import {
   GOING_TO_SLEEP,
-  type History,
-  type Permission,
+  type SendHistory,
+  type SendConditions,
   type Refusal,
   sendIfAllowed,
   TOO_LATE,
@@ -73,7 +81,7 @@ export class RefreshSender {
     const { courier: worker, stateMachine, self } = this.#options
     const { pair, turn: lock } = stateMachine.state
     const isOpen = lock === null || lock.holder === self
-    if (pair !== null && isOpen && isFull(stateMachine.state, self)) worker.standBy()
+    if (pair !== null && isOpen && isFullMember(stateMachine.state, self)) worker.standBy()
   }
 
   /**
@@ -176,12 +184,12 @@ export class RefreshSender {
     const { refreshToken, terms: refreshParameters } =
       this.#options.stateMachine.refreshSecret(pair)
     const prepare = (): Promise<PreparedRequest> =>
-      endpoint.prepare(refreshToken, parametersFor(refreshParameters, target), target)
+      endpoint.prepare(refreshToken, refreshParametersForTarget(refreshParameters, target), target)
     const request = await prepare()
     const isDialled = this.#lastRequest?.of === endpoint
     this.#lastRequest = { of: endpoint, url: request.url }
     if (!isDialled) this.connect()
-    const second = secondSend(this.#options.stateMachine.state)
+    const second = secondSendTiming(this.#options.stateMachine.state)
     if (second === null) return request
     const last = { ...second, request: await prepare() }
     // If only the newest pair is valid, a third request follows, because an older pair doesn't save
@@ -195,7 +203,7 @@ export class RefreshSender {
    * Sends the current pair's refresh token under a refresh lock that this member holds and has
    * applied. Sends it again if the refresh is in doubt.
    */
-  async send(lock: RefreshLock, permission: Permission): Promise<AttemptResult> {
+  async send(lock: RefreshLock, permission: SendConditions): Promise<AttemptResult> {
     const { stateMachine, targets } = this.#options
     const { pair } = stateMachine.state
     const endpoint = this.#options.endpoint()
@@ -231,7 +239,7 @@ export class RefreshSender {
     lock: RefreshLock,
     pair: TokenPair,
     refusal: Refusal,
-    { unknownOutcomes }: History,
+    { unknownOutcomes }: SendHistory,
   ): AttemptResult | Promise<AttemptResult> {
     const { member, oldDisk, targets } = this.#options
     const builder = this.#resultBuilder
@@ -250,7 +258,7 @@ export class RefreshSender {
         // count leaves the decision to the user.
         const isSingle = lock.doubt === null && unknownOutcomes === 1 && !oldDisk?.holds(pair)
         const sends = isSingle ? 1 : Math.max(UNKNOWN_SENDS, (lock.doubt?.sends ?? 0) + 1)
-        return builder.doubt(lock, SENT_BEFORE, { sends })
+        return builder.doubt(lock, SENT_BEFORE_CAUSE, { sends })
       }
       case "worker-busy":
         return "busy"
@@ -334,7 +342,10 @@ export class RefreshSender {
    * Finds out from the journal what happened under this member's refresh lock. If there is no
    * record, the first attempt is blocked, so that no refresh worker can make it later.
    */
-  async checkJournal(lock: RefreshLock, cause: CauseCode = FOUND_UNSENT): Promise<AttemptResult> {
+  async checkJournal(
+    lock: RefreshLock,
+    cause: CauseCode = UNUSED_LOCK_CAUSE,
+  ): Promise<AttemptResult> {
     const { courier: worker, stateMachine } = this.#options
     const currentPair = stateMachine.state.pair
     if (currentPair === null || currentPair.generation !== lock.generation) {

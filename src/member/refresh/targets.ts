@@ -9,12 +9,12 @@
  * after each refresh until every waiting caller has its token.
  */
 
-import { refusalIn } from "../../core/oauth/answers/refused-target.ts"
+import { serverCodeFromTargetCause } from "../../core/oauth/answers/refused-target.ts"
 import { isSameTarget, keyOfTarget, type TokenTarget } from "../../core/oauth/targets.ts"
 import type { Entry } from "../../core/raft/types.ts"
 import type { RefreshPlanner } from "../../core/refresh/planner/planner.ts"
 import type { PlannerInput } from "../../core/refresh/planner/types.ts"
-import { isFull } from "../../core/refresh/state/members.ts"
+import { isFullMember } from "../../core/refresh/state/members.ts"
 import type { SignedEntry } from "../../core/refresh/state/apply-signed.ts"
 import {
   NO_LOCK,
@@ -30,7 +30,7 @@ import {
 import {
   type CurrentToken,
   isTargetOfLogin,
-  type OtherToken,
+  type OtherTargetToken,
   type RefusedTarget,
   tokenFor,
 } from "../../core/ports/coordinator.ts"
@@ -38,7 +38,7 @@ import type { Crypto } from "../../core/ports/crypto.ts"
 import type { Transport } from "../../core/ports/transport.ts"
 import type { Peers } from "../raft/peers.ts"
 import type { StateMachine } from "../state/state-machine.ts"
-import { type QueueRank, renewalShareOf } from "../../core/refresh/planner/schedule.ts"
+import { type QueueRank, refreshLifetimeFraction } from "../../core/refresh/planner/schedule.ts"
 import type { MemberContext } from "../types.ts"
 
 export interface TargetsOptions {
@@ -184,7 +184,7 @@ export class Targets {
   applied(entry: LogEntry): void {
     this.stateChanged()
     if (entry.type === "report") {
-      const cause = refusalIn(entry.report.cause)
+      const cause = serverCodeFromTargetCause(entry.report.cause)
       const target = cause === null ? null : this.ofLock(entry.turn)
       if (cause !== null && target != null) this.#refuse(target, cause)
     }
@@ -234,7 +234,8 @@ export class Targets {
     const target = this.ofLock(lock)
     const box = this.#options.stateMachine.accessBox(pair)
     if (target == null || box === null) return
-    const isNew = (token: Pick<OtherToken, "since">): boolean => token.since === pair.generation
+    const isNew = (token: Pick<OtherTargetToken, "since">): boolean =>
+      token.since === pair.generation
     if (box.others?.some((one) => isNew(one) && isSameTarget(one.target, target)) === true) return
     if (isSameTarget(this.#missed, target)) this.#refuse(target, "not_given")
     this.#missed = target
@@ -262,14 +263,14 @@ export class Targets {
 
   #mayRefresh(): boolean {
     const { peers, self, stateMachine } = this.#options
-    return peers === undefined || isFull(stateMachine.state, self)
+    return peers === undefined || isFullMember(stateMachine.state, self)
   }
 
   /** Asks one of the members that may refresh and know of targets. */
   #askOthers(): void {
     const { peers, stateMachine, transport } = this.#options
     const knows = (id: MemberId): boolean =>
-      isFull(stateMachine.state, id) && peers?.isUpdated(id) === true
+      isFullMember(stateMachine.state, id) && peers?.isUpdated(id) === true
     const to = peers?.connected().find(knows)
     if (to === undefined) return
     for (const { epoch, generation, target } of this.#wantedTokens)
@@ -357,14 +358,14 @@ export class TargetRenewals {
     this.#used.clear()
   }
 
-  #tokenOf(target: TokenTarget): OtherToken | undefined {
+  #tokenOf(target: TokenTarget): OtherTargetToken | undefined {
     const { others = [] } = this.#options.stateMachine.token ?? {}
     return others.find((token) => isSameTarget(token.target, target))
   }
 
-  #dueMs({ endsAtUptimeMs, lifetimeMs }: OtherToken): number {
+  #dueMs({ endsAtUptimeMs, lifetimeMs }: OtherTargetToken): number {
     const { random, rank: rankOf } = this.#options
-    const share = renewalShareOf(rankOf(), random)
+    const share = refreshLifetimeFraction(rankOf(), random)
     return endsAtUptimeMs - lifetimeMs * (1 - share)
   }
 

@@ -8,9 +8,9 @@ import { Agent, type IncomingMessage, request as plainRequest } from "node:http"
 import { Agent as TlsAgent, request as tlsRequest } from "node:https"
 
 import { isLoopback } from "../../core/oauth/loopback.ts"
-import { HOLD_MS } from "../../core/refresh/state/refresh-limit.ts"
-import { answerTo, bodyWithin } from "../../io/http/answer.ts"
-import { STATUS_ZERO, status } from "../../io/wire/status-fields.ts"
+import { REFRESH_LIMIT_WINDOW_MS } from "../../core/refresh/state/refresh-limit.ts"
+import { waitForResponse, readBodyWithLimit } from "../../io/http/answer.ts"
+import { INITIAL_CLUSTER_STATUS, status } from "../../io/wire/status-fields.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import type { ClusterStatus, CurrentToken } from "../../core/ports/coordinator.ts"
 import type {
@@ -19,7 +19,7 @@ import type {
   ClientState,
 } from "../../io/wire/gateway-client.ts"
 import { fromJson, tokenFromJson } from "../../io/wire/gateway.ts"
-import { fields } from "../../io/wire/shape.ts"
+import { checkIsObject } from "../../io/wire/shape.ts"
 
 /** A connection is kept for the next request for this long, in ms. */
 const IDLE_MS = 10_000
@@ -51,7 +51,7 @@ export function gatewayAddressProblem(url: string): string | null {
 }
 
 /** Sends requests to one gateway, over connections that are kept for a while. */
-export function sender({
+export function createGatewaySender({
   secret,
   url,
 }: GatewayAddress): Pick<GatewayClientOptions<ClientState, AnswerHead>, "read" | "send"> {
@@ -75,8 +75,8 @@ export function sender({
       )
       sent.once("socket", (socket) => socket.unref().setKeepAlive(true, SOCKET_KEEP_ALIVE_MS))
       sent.end(body)
-      const answer = await answerTo(sent)
-      const text = async (): Promise<string> => String(await bodyWithin(answer, BYTES_MAX))
+      const answer = await waitForResponse(sent)
+      const text = async (): Promise<string> => String(await readBodyWithLimit(answer, BYTES_MAX))
       return { answer, status: answer.statusCode ?? 0, text }
     },
     async read({ answer }, take) {
@@ -97,7 +97,7 @@ export function tokenFromGateway(value: unknown, clock: Clock): CurrentToken | n
   const sent = tokenFromJson(value)
   if (sent === null) return null
   const { heldMs, leftMs, unmet, ...token } = sent
-  const untilMs = clock.uptimeMs() + Math.min(Math.max(heldMs, 0), HOLD_MS)
+  const untilMs = clock.uptimeMs() + Math.min(Math.max(heldMs, 0), REFRESH_LIMIT_WINDOW_MS)
   return {
     ...token,
     expiresAtMs: clock.wallMs() + leftMs,
@@ -109,17 +109,17 @@ export function tokenFromGateway(value: unknown, clock: Clock): CurrentToken | n
 }
 
 export function statusFromGateway(value: unknown): ClusterStatus {
-  const from = fromJson(fields(value, "status"))
+  const from = fromJson(checkIsObject(value, "status"))
   const members = Array.isArray(from["members"]) ? from["members"] : []
   const known = {
-    ...STATUS_ZERO,
+    ...INITIAL_CLUSTER_STATUS,
     ...from,
     since: from["since"],
     // The gateway's value says what happens when its own device closes, not this one.
     ifClosed: undefined,
     members: members.map((member: unknown) => ({
       capability: "full",
-      ...fromJson(fields(member, "member")),
+      ...fromJson(checkIsObject(member, "member")),
     })),
   }
   return status(known, "status")

@@ -9,7 +9,7 @@ import { QuorateError } from "../../core/base/errors.ts"
 import type { ProviderSettings } from "../../core/oauth/types.ts"
 import { isOlder, type Demand } from "../../core/refresh/types.ts"
 import { memberEvent } from "../../io/machine/ipc/fields.ts"
-import { STATUS_ZERO } from "../../io/wire/status-fields.ts"
+import { INITIAL_CLUSTER_STATUS } from "../../io/wire/status-fields.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import type {
   ClusterStatus,
@@ -21,7 +21,7 @@ import { GatewayClient, type ClientState } from "../../io/wire/gateway-client.ts
 import {
   type AnswerHead,
   type GatewayAddress,
-  sender,
+  createGatewaySender,
   statusFromGateway,
   tokenFromGateway,
 } from "./gateway-connection.ts"
@@ -37,7 +37,7 @@ interface State extends ClientState {
   readonly status: ClusterStatus
 }
 
-export class ThroughGateway extends Announcer<CoordinatorEvent> implements Coordinator {
+export class GatewayCoordinator extends Announcer<CoordinatorEvent> implements Coordinator {
   readonly #clock: Clock
   readonly #client: GatewayClient<State, AnswerHead>
   #started: () => void = () => {}
@@ -48,10 +48,10 @@ export class ThroughGateway extends Announcer<CoordinatorEvent> implements Coord
     this.#client = new GatewayClient<State, AnswerHead>({
       state: {
         token: null,
-        status: { ...STATUS_ZERO, cause: "starting", since: clock.wallMs() },
+        status: { ...INITIAL_CLUSTER_STATUS, cause: "starting", since: clock.wallMs() },
         trouble: "starting",
       },
-      ...sender(address),
+      ...createGatewaySender(address),
       after: (state, event, value) => this.#nextState(state, event, value),
       changed: (state, before) => this.#changed(state, before),
     })

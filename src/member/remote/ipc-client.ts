@@ -10,14 +10,14 @@ import { Announcer } from "../../core/base/announcer.ts"
 import type { TokenTarget } from "../../core/oauth/targets.ts"
 import type { ProviderSettings } from "../../core/oauth/types.ts"
 import {
-  answerIn,
-  callOf,
+  fromCallResult,
+  commandToIpcCall,
   type IpcNotice,
   type PrimaryView,
 } from "../../io/machine/ipc/ipc-protocol.ts"
 import type { IpcLink } from "../../io/machine/ipc/client-socket.ts"
 import type { Clock } from "../../core/ports/clock.ts"
-import type { Answer, Argument, CommandName } from "../../core/ports/commands.ts"
+import type { CommandReturnValue, CommandArgument, CommandName } from "../../core/ports/commands.ts"
 import type {
   ClusterStatus,
   Coordinator,
@@ -111,9 +111,12 @@ export class IpcClient extends Announcer<CoordinatorEvent> implements Coordinato
     return this.#view.provider
   }
 
-  async run<C extends CommandName>(command: C, argument: Argument<C>): Promise<Answer<C>> {
+  async run<C extends CommandName>(
+    command: C,
+    argument: CommandArgument<C>,
+  ): Promise<CommandReturnValue<C>> {
     const { link } = this.#options
-    return answerIn(command, await link.call(callOf(command, argument), REQUEST_MS))
+    return fromCallResult(command, await link.call(commandToIpcCall(command, argument), REQUEST_MS))
   }
 
   async suspend(): Promise<void> {

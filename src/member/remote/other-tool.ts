@@ -9,7 +9,7 @@
 import { Announcer } from "../../core/base/announcer.ts"
 import { QuorateError } from "../../core/base/errors.ts"
 import type { ProviderSettings } from "../../core/oauth/types.ts"
-import { STATUS_ZERO } from "../../io/wire/status-fields.ts"
+import { INITIAL_CLUSTER_STATUS } from "../../io/wire/status-fields.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import type {
   ClusterStatus,
@@ -104,7 +104,12 @@ export class OtherToolCoordinator extends Announcer<CoordinatorEvent> implements
   }
 
   status(): ClusterStatus {
-    const commonFields = { ...STATUS_ZERO, ...this.#version, since: this.#sinceMs, quorum: true }
+    const commonFields = {
+      ...INITIAL_CLUSTER_STATUS,
+      ...this.#version,
+      since: this.#sinceMs,
+      quorum: true,
+    }
     const expiresAtMs = this.#token?.expiresAtMs ?? null
     if (this.#token === null) {
       return {

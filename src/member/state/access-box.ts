@@ -8,8 +8,8 @@
  * the login's other targets are stored beside it, and may come from earlier refreshes.
  */
 
-import { accountOf } from "../../core/oauth/answers/account.ts"
-import { endOfJwt } from "../../core/oauth/answers/lifetime.ts"
+import { accountNameFromIdToken } from "../../core/oauth/answers/account.ts"
+import { jwtExpiryMs } from "../../core/oauth/answers/lifetime.ts"
 import { type ServerFields, serverFieldsIn } from "../../core/oauth/answers/server-fields.ts"
 import { isJsonObject } from "../../core/oauth/json.ts"
 import { isLoginRequest } from "../../core/oauth/login-request.ts"
@@ -18,7 +18,7 @@ import type { TokenTarget } from "../../core/oauth/targets.ts"
 import type { SigningKey, TokenResponse } from "../../core/oauth/types.ts"
 import type { LoginTokens } from "../../core/ports/commands.ts"
 import type { LoginNotes } from "../../core/ports/login-notes.ts"
-import type { Programs } from "../../core/ports/shared-programs.ts"
+import type { PlaceholdersByDevice } from "../../core/ports/shared-programs.ts"
 import type { ClusterState, Generation, Lineage } from "../../core/refresh/types.ts"
 import { isGrantFinding } from "../../core/oauth/grant-finding.ts"
 import { PAIR_BYTES_MAX } from "../../core/oauth/answers/tokens.ts"
@@ -50,7 +50,7 @@ export interface LoginFacts extends LoginNotes {
   /** The additional fields in the newest response of the server that had any. */
   readonly serverFields?: ServerFields | undefined
   /** What the devices tell each other about their programs. Releases up to 0.4.0 leave it out. */
-  readonly programs?: Programs | undefined
+  readonly programs?: PlaceholdersByDevice | undefined
   /** The keys with which 0.4.0 makes and recognises placeholders. No other release needs them. */
   readonly programKeys?: readonly string[] | undefined
 }
@@ -94,7 +94,7 @@ export interface AccessBox extends LoginFacts, TokenExtras {
 }
 
 /** The text that is encrypted. JSON leaves out what is undefined. */
-export function accessText(
+export function serializeAccessBox(
   tokens: TokenResponse,
   facts: LoginFacts = {},
   { life, lostScope, others = [] }: TokenExtras = {},
@@ -162,7 +162,7 @@ function isText(value: unknown): value is string {
   return typeof value === "string"
 }
 
-function isPrograms(value: unknown): value is Programs {
+function isPrograms(value: unknown): value is PlaceholdersByDevice {
   return isJsonObject(value) && Object.values(value).every((one) => Array.isArray(one))
 }
 
@@ -184,9 +184,9 @@ function isOther(value: unknown): value is OtherToken {
 /** The facts of a new login. */
 export function newFacts(
   { isOwn, request, target, targets, terms: refreshParameters, tokens }: LoginTokens,
-  programs?: Programs,
+  programs?: PlaceholdersByDevice,
 ): LoginFacts {
-  const account = accountOf(tokens.idToken) ?? undefined
+  const account = accountNameFromIdToken(tokens.idToken) ?? undefined
   const { serverFields } = tokens
   const dpopKey = refreshParameters?.dpopKey
   return { isOwn, dpopKey, account, target, targets, serverFields, request, programs }
@@ -196,9 +196,9 @@ export function newFacts(
 export function nextFacts(
   box: LoginFacts | null,
   { idToken, serverFields = box?.serverFields }: TokenResponse,
-  programs: Programs | undefined = box?.programs,
+  programs: PlaceholdersByDevice | undefined = box?.programs,
 ): LoginFacts {
-  const account = accountOf(idToken) ?? box?.account
+  const account = accountNameFromIdToken(idToken) ?? box?.account
   return { ...box, account, serverFields, programs }
 }
 
@@ -206,9 +206,9 @@ export function nextFacts(
  * Returns the previous pair's ID token, for a refresh that brings none. Undefined if it has expired
  * at `nowMs`, or if there is none.
  */
-export function keptIdToken(box: AccessBox | null, nowMs: number): string | undefined {
+export function unexpiredPreviousIdToken(box: AccessBox | null, nowMs: number): string | undefined {
   const idToken = box?.idToken ?? undefined
-  return idToken !== undefined && (endOfJwt(idToken) ?? 0) > nowMs ? idToken : undefined
+  return idToken !== undefined && (jwtExpiryMs(idToken) ?? 0) > nowMs ? idToken : undefined
 }
 
 // Limits the size of a token pair in the log. If the tokens are too long, the ID token is left out
@@ -236,7 +236,7 @@ export interface BoxContent {
  * Leaves out what doesn't fit together with the refresh token. An access token that is left out
  * becomes "" and counts as expired.
  */
-export function fitTokens(
+export function trimTokensToFit(
   state: ClusterState,
   refreshToken: string,
   { extras = {}, facts, tokens }: BoxContent,
@@ -247,7 +247,7 @@ export function fitTokens(
   const bounded = { ...tokens, scope, subject: within(tokens.subject, SUBJECT_LENGTH_MAX) }
   const whole = { tokens: bounded, extras }
   const bytesOf = (content: typeof whole): number =>
-    [refreshToken, accessText(content.tokens, facts, content.extras)]
+    [refreshToken, serializeAccessBox(content.tokens, facts, content.extras)]
       .concat(content.tokens.scope ?? "", content.tokens.subject ?? "")
       .map((text) => Buffer.byteLength(text))
       .reduce((sum, bytes) => sum + bytes, 0)

@@ -7,8 +7,8 @@ import type { RefreshParameters } from "../../core/oauth/types.ts"
 import type { MemberId, TokenPair } from "../../core/refresh/types.ts"
 import { ASSUMED_LIFETIME_SECONDS } from "../../core/oauth/answers/lifetime.ts"
 import type { Crypto, Keyring } from "../../core/ports/crypto.ts"
-import { accessText, type BoxContent } from "./access-box.ts"
-import { openRefresh, sealRefresh } from "./refresh-secret.ts"
+import { serializeAccessBox, type BoxContent } from "./access-box.ts"
+import { decryptRefreshSecret, encryptRefreshSecret } from "./refresh-secret.ts"
 import { encryptionContext } from "./state-machine.ts"
 
 export interface TokenPairContent extends BoxContent {
@@ -36,10 +36,14 @@ export function encryptTokenPair(
     parent: parts.parent,
     lineage: crypto.lineage(clusterId, parts.refreshToken),
     accessBox: keyring.seal(
-      Buffer.from(accessText(tokens, parts.facts, parts.extras), "utf8"),
+      Buffer.from(serializeAccessBox(tokens, parts.facts, parts.extras), "utf8"),
       encryptionContext(clusterId, parts, "access"),
     ),
-    refreshBox: sealRefresh(keyring, parts, encryptionContext(clusterId, parts, "refresh")),
+    refreshBox: encryptRefreshSecret(
+      keyring,
+      parts,
+      encryptionContext(clusterId, parts, "refresh"),
+    ),
     issuedAtMs: parts.issuedAtMs,
     lifetimeMs: (tokens.expiresInSeconds ?? ASSUMED_LIFETIME_SECONDS) * 1_000,
     refreshLifetimeMs:
@@ -56,7 +60,7 @@ export function encryptTokenPair(
  *
  * @throws QuorateError `KEY_UNUSABLE`.
  */
-export function moveTokenPair(
+export function reencryptPairAtPosition(
   clusterId: string,
   keyring: Keyring,
   pair: TokenPair,
@@ -82,9 +86,13 @@ export function reencrypted(
 ): Pick<TokenPair, "accessBox" | "refreshBox"> {
   const old = (purpose: "access" | "refresh") => encryptionContext(clusterId, pair, purpose)
   const access = from.open(pair.accessBox, old("access"))
-  const refresh = openRefresh(from, pair.refreshBox, old("refresh"))
+  const refresh = decryptRefreshSecret(from, pair.refreshBox, old("refresh"))
   return {
     accessBox: to.seal(access, encryptionContext(clusterId, position, "access")),
-    refreshBox: sealRefresh(to, refresh, encryptionContext(clusterId, position, "refresh")),
+    refreshBox: encryptRefreshSecret(
+      to,
+      refresh,
+      encryptionContext(clusterId, position, "refresh"),
+    ),
   }
 }

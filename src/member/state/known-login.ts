@@ -44,7 +44,7 @@ export function isKnownLogin(
  * Returns the refresh tokens that a new login has to remember: those that were given to `login` and
  * may be spent, and its own.
  */
-export function givenTokens(
+export function lineagesToRemember(
   { pair, turn: lock }: ClusterState,
   box: AccessBox | null,
   lineage: Lineage,

@@ -12,17 +12,17 @@
  * policies, restoring it may get the login revoked, so the user decides, with a takeover.
  *
  * The previous pair is kept in the snapshot of each member that can decrypt it and did not receive
- * the new one itself. It is dropped once callers here have used the new token for {@link PROOF_MS},
+ * the new one itself. It is dropped once callers here have used the new token for {@link NEW_TOKEN_PROBATION_MS},
  * or when another member's pair follows. So a disk holds at most one old refresh token.
  *
  * Also replaces a pair that was encrypted under keys which a removed member has.
  */
 
-import { attempt } from "../../core/base/errors.ts"
+import { tryOrNull } from "../../core/base/errors.ts"
 import { wasRemoved } from "../../core/refresh/state/members.ts"
 import { allowsTakeover } from "../../core/oauth/policy.ts"
 import type { ClusterState, ResultEntry, TokenPair } from "../../core/refresh/types.ts"
-import { moveTokenPair } from "./encrypted-tokens.ts"
+import { reencryptPairAtPosition } from "./encrypted-tokens.ts"
 import { signResult } from "./signed-entries.ts"
 import type { StateMachine } from "./state-machine.ts"
 import type { MemberContext } from "../types.ts"
@@ -35,7 +35,7 @@ export interface PreviousTokensOptions extends Pick<MemberContext, "self" | "cry
  * A new token counts as good after it was in use for this long, in ms. A caller whose token is
  * rejected reports that sooner.
  */
-export const PROOF_MS = 60_000
+export const NEW_TOKEN_PROBATION_MS = 60_000
 
 export class PreviousTokens {
   readonly #options: PreviousTokensOptions
@@ -126,7 +126,9 @@ export class PreviousTokens {
     if (currentPair === null) return null
     const { epoch, generation, lineage: parent } = currentPair
     const place = { epoch, generation: generation + 1, parent }
-    const moved = attempt(() => moveTokenPair(clusterId, stateMachine.keyring, tokens, place))
+    const moved = tryOrNull(() =>
+      reencryptPairAtPosition(clusterId, stateMachine.keyring, tokens, place),
+    )
     // These tokens are unusable as well, or their keys are gone.
     if (moved === null) return null
     const pair = { ...moved, by: self }
@@ -142,7 +144,7 @@ export class PreviousTokens {
     const { stateMachine } = this.#options
     if (stateMachine.previousPair === null) return false
     this.#usedAtMs ??= nowMs
-    if (nowMs - this.#usedAtMs < PROOF_MS) return false
+    if (nowMs - this.#usedAtMs < NEW_TOKEN_PROBATION_MS) return false
     stateMachine.previousPair = null
     return true
   }
@@ -161,7 +163,9 @@ export class PreviousTokens {
     // Without the key, this member can't judge the pair.
     if (keyring.has(pair.accessBox.key, "access") && stateMachine.open(pair) === null) return true
     if (!keyring.has(pair.refreshBox.key, "refresh")) return false
-    const lineage = attempt(() => crypto.lineage(state.clusterId, stateMachine.refreshToken(pair)))
+    const lineage = tryOrNull(() =>
+      crypto.lineage(state.clusterId, stateMachine.refreshToken(pair)),
+    )
     return lineage !== pair.lineage
   }
 }

@@ -5,7 +5,7 @@
  * decrypt the previous one, a used refresh token would return.
  */
 
-import { objectOf, parseJson } from "../../core/oauth/json.ts"
+import { asObjectOrEmpty, parseJson } from "../../core/oauth/json.ts"
 import { isClientKey, isSigningKey } from "../../core/oauth/signing-key.ts"
 import type { RefreshParameters } from "../../core/oauth/types.ts"
 import type { EncryptedToken } from "../../core/refresh/types.ts"
@@ -30,40 +30,51 @@ const SECRETS_SINCE = "0.3.0"
  * Returns false if a program on that device couldn't refresh a login with an `idempotencySecret`,
  * or if the device hasn't told its release yet.
  */
-export function readsSecrets({ olderProgram, release = "", self }: MemberStatus): boolean {
+export function supportsIdempotencySecret({
+  olderProgram,
+  release = "",
+  self,
+}: MemberStatus): boolean {
   const isLater = release.localeCompare(SECRETS_SINCE, "en", { numeric: true }) >= 0
   return olderProgram !== true && (self || (/^\d/.test(release) && isLater))
 }
 
 /** The text that is encrypted. */
-export function refreshText({ refreshToken, terms: refreshParameters }: RefreshSecret): string {
+export function serializeRefreshSecret({
+  refreshToken,
+  terms: refreshParameters,
+}: RefreshSecret): string {
   return refreshParameters === null
     ? refreshToken
     : JSON.stringify({ refreshToken, terms: refreshParameters })
 }
 
-export function sealRefresh(
+export function encryptRefreshSecret(
   keyring: Keyring,
   secret: RefreshSecret,
   context: EncryptionContext,
 ): EncryptedToken {
-  return keyring.seal(Buffer.from(refreshText(secret), "utf8"), context, secret.terms !== null)
+  return keyring.seal(
+    Buffer.from(serializeRefreshSecret(secret), "utf8"),
+    context,
+    secret.terms !== null,
+  )
 }
 
 /**
  * @throws QuorateError `KEY_UNUSABLE` if this member may not open it, or if a later release wrote
  *   terms that this one can't keep.
  */
-export function openRefresh(
+export function decryptRefreshSecret(
   keyring: Keyring,
   encrypted: EncryptedToken,
   context: EncryptionContext,
 ): RefreshSecret {
   const text = Buffer.from(keyring.open(encrypted, context)).toString("utf8")
   if (!hasRefreshParameters(encrypted)) return { refreshToken: text, terms: null }
-  const { refreshToken, terms: refreshParameters, ...rest } = objectOf(parseJson(text))
+  const { refreshToken, terms: refreshParameters, ...rest } = asObjectOrEmpty(parseJson(text))
   const { clientKey, dpopKey, idempotencySecret, parameters, ...others } =
-    objectOf(refreshParameters)
+    asObjectOrEmpty(refreshParameters)
   const isWhole =
     typeof refreshToken === "string" &&
     isParameters(parameters) &&

@@ -8,19 +8,19 @@
  */
 
 import { lineHash } from "../../core/refresh/state/audit-log.ts"
-import { rosterOf } from "../../core/refresh/state/roster.ts"
+import { rosterDigest } from "../../core/refresh/state/roster.ts"
 import { levelOf } from "../../core/refresh/state/levels.ts"
-import { keyOf, wasRemoved } from "../../core/refresh/state/members.ts"
+import { publicKeyFromMemberId, wasRemoved } from "../../core/refresh/state/members.ts"
 import type { ClusterState, MemberId, MemberInfo } from "../../core/refresh/types.ts"
 import type { Crypto } from "../../core/ports/crypto.ts"
 import type { AdmissionLine } from "../../core/ports/transport.ts"
 import { readAuditLine } from "../../io/wire/signed.ts"
-import { lineStatement } from "./signed-entries.ts"
+import { auditLineBytesToSign } from "./signed-entries.ts"
 
 /** The keys of the members as a state has them. */
 export function keysOfMembers({ members, removed }: ClusterState): KnownKeys {
   const keys = (infos: readonly MemberInfo[]): ReadonlySet<string> =>
-    new Set(infos.map(({ id }) => keyOf(id)))
+    new Set(infos.map(({ id }) => publicKeyFromMemberId(id)))
   const others = members.filter((member) => !isFull(member))
   return { full: keys(members.filter(isFull)), others: keys(others), removed }
 }
@@ -41,10 +41,10 @@ export function isConfirmedBy(
   if (levelOf(state) < 2) return true
   const { clusterId, ledger } = state
   const { lines, start } = ledger
-  const roster = rosterOf(state, crypto.digest)
+  const roster = rosterDigest(state, crypto.digest)
   return lines.some((line) => {
     const read = readAuditLine(line.text)
-    if (read === null || !keys.has(keyOf(read.by))) return false
+    if (read === null || !keys.has(publicKeyFromMemberId(read.by))) return false
     const at = read.after.number - start.number - 1
     const named = lines[at]
     if (named?.roster !== roster || named.hash !== read.after.hash) return false
@@ -94,9 +94,9 @@ export function withAdmittedKeys(
     const read = readAuditLine(line.text)
     const counts = read !== null && (isFull(read) || (!of.isHardened && read.level === undefined))
     if (!counts || read.what !== "admit" || read.member === null) return []
-    const key = keyOf(read.member)
+    const key = publicKeyFromMemberId(read.member)
     const isKnown = reader.others.has(key) || wasRemoved(reader, read.member)
-    return isKnown ? [] : [{ line, by: keyOf(read.by), key }]
+    return isKnown ? [] : [{ line, by: publicKeyFromMemberId(read.by), key }]
   })
   const keys = new Set(reader.full)
   for (let before = 0; before < keys.size;) {
@@ -110,5 +110,5 @@ export function withAdmittedKeys(
 
 function isSigned({ signature, text }: AdmissionLine, clusterId: string, crypto: Crypto): boolean {
   const by: MemberId = readAuditLine(text)?.by ?? ""
-  return crypto.verify(keyOf(by), lineStatement(clusterId, text), signature)
+  return crypto.verify(publicKeyFromMemberId(by), auditLineBytesToSign(clusterId, text), signature)
 }

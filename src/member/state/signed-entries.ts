@@ -6,7 +6,7 @@
 import { mayBeSignedBy, type SignedEntry } from "../../core/refresh/state/apply-signed.ts"
 import { type EntryOrigin, auditLine } from "../../core/refresh/state/audit-log.ts"
 import { resultStatement } from "../../core/refresh/state/signed-text.ts"
-import { keyOf } from "../../core/refresh/state/members.ts"
+import { publicKeyFromMemberId } from "../../core/refresh/state/members.ts"
 import type { LogEntry, ResultEntry } from "../../core/refresh/types.ts"
 import type { Crypto, Identity } from "../../core/ports/crypto.ts"
 import { decodeEntry, encodeEntry } from "../../io/wire/entries.ts"
@@ -16,7 +16,7 @@ import { decodeSigned, encodeSigned } from "../../io/wire/signed.ts"
  * The signed text names its purpose and the cluster, so the signature can't be used for anything
  * else.
  */
-export function lineStatement(clusterId: string, text: string): Uint8Array {
+export function auditLineBytesToSign(clusterId: string, text: string): Uint8Array {
   return Buffer.from(`quorate line 1\n${clusterId}\n${text}`, "utf8")
 }
 
@@ -33,7 +33,7 @@ export function signEntry(
 ): Uint8Array {
   const packed = encodeEntry(entry, mark.level)
   const text = auditLine(entry, mark, parts.crypto.digest(packed))
-  const signature = parts.identity.sign(lineStatement(clusterId, text))
+  const signature = parts.identity.sign(auditLineBytesToSign(clusterId, text))
   return encodeSigned({ mark, signature, entry: packed })
 }
 
@@ -57,10 +57,17 @@ export function readEntry(
     const text = auditLine(entry, mark, crypto.digest(packed))
     const isSigned =
       mayBeSignedBy(entry, mark.by) &&
-      (isOwn || crypto.verify(keyOf(mark.by), lineStatement(clusterId, text), signature)) &&
+      (isOwn ||
+        crypto.verify(
+          publicKeyFromMemberId(mark.by),
+          auditLineBytesToSign(clusterId, text),
+          signature,
+        )) &&
       // A member that proposes its own pair has signed it with the entry. Another member's pair
       // also needs that member's signature.
-      (entry.type !== "result" || entry.pair.by === mark.by || isResult(entry, clusterId, crypto))
+      (entry.type !== "result" ||
+        entry.pair.by === mark.by ||
+        hasValidResultSignature(entry, clusterId, crypto))
     return { entry, mark, text, signature, isSigned }
   } catch {
     return null
@@ -79,11 +86,11 @@ export function signResult(
 }
 
 /** Returns true if the member that the pair names has signed it. */
-export function isResult(
+export function hasValidResultSignature(
   { pair, signature, turn: lock }: ResultEntry,
   clusterId: string,
   crypto: Crypto,
 ): boolean {
   const statement = Buffer.from(resultStatement(clusterId, pair, lock), "utf8")
-  return crypto.verify(keyOf(pair.by), statement, signature)
+  return crypto.verify(publicKeyFromMemberId(pair.by), statement, signature)
 }

@@ -7,19 +7,23 @@
  * `roster-check.ts` verifies the members and keys that are new to the reader.
  */
 
-import { attempt } from "../../core/base/errors.ts"
+import { tryOrNull } from "../../core/base/errors.ts"
 import type { ProviderSettings } from "../../core/oauth/types.ts"
 import { levelOf } from "../../core/refresh/state/levels.ts"
-import { deviceOf, keyOf, wasRemoved } from "../../core/refresh/state/members.ts"
+import {
+  findMemberWithSameKey,
+  publicKeyFromMemberId,
+  wasRemoved,
+} from "../../core/refresh/state/members.ts"
 import type { ClusterState, MemberId, MemberInfo } from "../../core/refresh/types.ts"
 import type { Crypto } from "../../core/ports/crypto.ts"
 import type { Storage } from "../../core/ports/storage.ts"
 import { decodeState } from "../../io/wire/entries.ts"
 import { readAuditLine } from "../../io/wire/signed.ts"
-import { lineStatement } from "./signed-entries.ts"
+import { auditLineBytesToSign } from "./signed-entries.ts"
 
 /** The provider settings that never change while a cluster exists. */
-export type Client = Pick<ProviderSettings, "issuer" | "tokenEndpoint" | "clientId">
+export type FixedProviderSettings = Pick<ProviderSettings, "issuer" | "tokenEndpoint" | "clientId">
 
 /**
  * The blob that keeps these settings for a member that is admitted again, because its new log
@@ -27,36 +31,41 @@ export type Client = Pick<ProviderSettings, "issuer" | "tokenEndpoint" | "client
  */
 const CLIENT_BLOB = "client"
 
-export function saveClient(storage: Storage, { provider }: ClusterState): void {
+export function saveFixedProviderSettings(storage: Storage, { provider }: ClusterState): void {
   if (provider === null) return
   const { clientId, issuer, tokenEndpoint } = provider.settings
-  const client: Client = { clientId, issuer, tokenEndpoint }
+  const client: FixedProviderSettings = { clientId, issuer, tokenEndpoint }
   storage.writeBlob(CLIENT_BLOB, Buffer.from(JSON.stringify(client), "utf8"))
 }
 
 /** Returns the settings that this member knows, or null if it knows none. */
-export function savedClient(storage: Storage, { provider }: ClusterState): Client | null {
+export function readFixedProviderSettings(
+  storage: Storage,
+  { provider }: ClusterState,
+): FixedProviderSettings | null {
   if (provider !== null) return provider.settings
   const blob = storage.readBlob(CLIENT_BLOB)
-  return blob === null ? null : (JSON.parse(Buffer.from(blob).toString("utf8")) as Client)
+  return blob === null
+    ? null
+    : (JSON.parse(Buffer.from(blob).toString("utf8")) as FixedProviderSettings)
 }
 
 /** What this member knows before it reads the snapshot. */
 export interface KnownCluster {
   readonly state: ClusterState
-  readonly client: Client | null
+  readonly client: FixedProviderSettings | null
 }
 
 /**
  * Returns the state in a snapshot. Null if it can't be decoded. Such a snapshot would keep this
  * member from starting again.
  */
-export function stateIn(data: Uint8Array): ClusterState | null {
-  return attempt(() => decodeState(data))
+export function decodeSnapshotState(data: Uint8Array): ClusterState | null {
+  return tryOrNull(() => decodeState(data))
 }
 
 /** Returns true if log entries can have turned the state that this member knows into `next`. */
-export function isPossible(
+export function isPlausibleNextState(
   next: ClusterState,
   { client, state: known }: KnownCluster,
   crypto: Crypto,
@@ -73,7 +82,7 @@ export function isPossible(
  * No log can change the client: core/refresh/state/apply.ts ignores entries that name another
  * server or client, or remove the provider.
  */
-function isSameClient({ provider }: ClusterState, known: Client | null): boolean {
+function isSameClient({ provider }: ClusterState, known: FixedProviderSettings | null): boolean {
   if (known === null) return true
   return (
     provider?.settings.issuer === known.issuer &&
@@ -95,7 +104,7 @@ interface StatesToCompare {
 function mayBecome(member: MemberInfo, states: StatesToCompare): boolean {
   const { known } = states
   if (wasRemoved(known, member.id)) return false
-  const before = deviceOf(known, member.id)
+  const before = findMemberWithSameKey(known, member.id)
   if (before === undefined) return true
   // A profile makes both of its keys at once and keeps them under every id.
   if (!Buffer.from(before.encryptionKey).equals(member.encryptionKey)) return false
@@ -111,11 +120,20 @@ function isInAuditLog(
 ): boolean {
   const { clusterId, ledger } = next
   const keys = known.members
-    .filter((member) => member.capability === "full" && keyOf(member.id) !== keyOf(id))
-    .map((member) => keyOf(member.id))
+    .filter(
+      (member) =>
+        member.capability === "full" &&
+        publicKeyFromMemberId(member.id) !== publicKeyFromMemberId(id),
+    )
+    .map((member) => publicKeyFromMemberId(member.id))
   return [...ledger.older, ...ledger.lines].some(({ signature, text }) => {
     const line = readAuditLine(text)
-    if (line?.what !== what || line.member !== id || !keys.includes(keyOf(line.by))) return false
-    return crypto.verify(keyOf(line.by), lineStatement(clusterId, text), signature)
+    if (line?.what !== what || line.member !== id || !keys.includes(publicKeyFromMemberId(line.by)))
+      return false
+    return crypto.verify(
+      publicKeyFromMemberId(line.by),
+      auditLineBytesToSign(clusterId, text),
+      signature,
+    )
   })
 }

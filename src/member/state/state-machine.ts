@@ -4,25 +4,25 @@
  * be read has no effect on any member.
  */
 
-import { defined } from "../../core/base/defined.ts"
-import { attempt } from "../../core/base/errors.ts"
+import { omitUndefined } from "../../core/base/defined.ts"
+import { tryOrNull } from "../../core/base/errors.ts"
 import { invariant } from "../../core/base/assert.ts"
 import type { QuorateError } from "../../core/base/errors.ts"
-import { endOfJwt } from "../../core/oauth/answers/lifetime.ts"
+import { jwtExpiryMs } from "../../core/oauth/answers/lifetime.ts"
 import { serverOfSettings } from "../../core/oauth/servers/find.ts"
 import type { AppEntry, Entry, Snapshot } from "../../core/raft/types.ts"
 import { applySigned, type SignedEntry } from "../../core/refresh/state/apply-signed.ts"
-import { type Applied, genesis } from "../../core/refresh/state/apply.ts"
+import { type AppliedStateAndVerdict, initialClusterState } from "../../core/refresh/state/apply.ts"
 import { newestPosition } from "../../core/refresh/state/audit-log.ts"
-import { HYBRID } from "../../core/refresh/state/token-keys.ts"
+import { HYBRID_WRAP_TAG } from "../../core/refresh/state/token-keys.ts"
 import {
   LEVEL_MAX,
   levelOfProposal,
   levelOf,
   outdatedError,
 } from "../../core/refresh/state/levels.ts"
-import { refusalsOf } from "../../core/refresh/refusal-cause.ts"
-import { REFRESHES_MAX, renewalTimes } from "../../core/refresh/state/refresh-limit.ts"
+import { decodeRefusalCause } from "../../core/refresh/refusal-cause.ts"
+import { REFRESHES_MAX, earliestRefreshTimes } from "../../core/refresh/state/refresh-limit.ts"
 import { expiresAtMs } from "../../core/refresh/status/status.ts"
 import type {
   ApplyResult,
@@ -35,14 +35,18 @@ import type {
   ResultEntry,
   TokenPair,
 } from "../../core/refresh/types.ts"
-import type { CurrentToken, HeldToken, IdTokenAtHand } from "../../core/ports/coordinator.ts"
+import type {
+  CurrentToken,
+  RefreshHoldTimes,
+  CurrentIdToken,
+} from "../../core/ports/coordinator.ts"
 import type { EncryptionContext, Keyring } from "../../core/ports/crypto.ts"
-import { decodeImage, encodeState, levelOfImage } from "../../io/wire/entries.ts"
+import { decodeSnapshotData, encodeState, snapshotLogLevel } from "../../io/wire/entries.ts"
 import { type AccessBox, readAccessBox, type TokenLife } from "./access-box.ts"
-import { openRefresh, type RefreshSecret } from "./refresh-secret.ts"
+import { decryptRefreshSecret, type RefreshSecret } from "./refresh-secret.ts"
 import { refreshableFromMs } from "./refresh-window.ts"
-import { isResult, readEntry, signEntry } from "./signed-entries.ts"
-import { KEYS_IN_WRAP, sealedKeys, wrapContext } from "./token-keys.ts"
+import { hasValidResultSignature, readEntry, signEntry } from "./signed-entries.ts"
+import { KEYS_IN_WRAP, listWrapsByPurpose, wrapContext } from "./token-keys.ts"
 import type { MemberContext } from "../types.ts"
 
 /** At most this many tokens of a login raise the limit of refreshes. */
@@ -67,7 +71,7 @@ export interface AppliedEntry {
  * Ends the name of a logout's proposal if the user also revoked the login at the server. The entry
  * itself has no room for that, since released schemas never change.
  */
-export const REVOKES = ".revokes"
+export const REVOKED_LOGOUT_SUFFIX = ".revokes"
 
 /** Returns what an encrypted token is bound to. It can't be decrypted as part of another pair. */
 export function encryptionContext(
@@ -114,7 +118,7 @@ export class StateMachine {
   constructor(options: StateMachineOptions, clusterId: string, members: readonly MemberInfo[]) {
     this.#options = options
     this.#keyring = options.crypto.keyring()
-    this.#state = genesis(clusterId, members)
+    this.#state = initialClusterState(clusterId, members)
   }
 
   get keyring(): Keyring {
@@ -170,14 +174,18 @@ export class StateMachine {
 
   /** Notes whether a logout that took effect also revoked the login at the server. */
   noteLogout(id: string, { type }: LogEntry): void {
-    if (type === "logout") this.hasRevokedLogin = id.endsWith(REVOKES)
+    if (type === "logout") this.hasRevokedLogin = id.endsWith(REVOKED_LOGOUT_SUFFIX)
   }
 
   /**
    * Returns what an entry of this member would make of the state, and its line in the audit log.
    * Changes nothing.
    */
-  preview(id: string, index: number, entry: LogEntry): Applied & Pick<SignedEntry, "text"> {
+  preview(
+    id: string,
+    index: number,
+    entry: LogEntry,
+  ): AppliedStateAndVerdict & Pick<SignedEntry, "text"> {
     const read = this.read({ data: this.sign(entry) })
     invariant(read !== null, "a member can read what it signed")
     return { ...this.#applied({ id, index }, read), text: read.text }
@@ -188,7 +196,10 @@ export class StateMachine {
     this.#setState(state)
   }
 
-  #applied({ id, index }: Pick<AppEntry, "id" | "index">, read: SignedEntry): Applied {
+  #applied(
+    { id, index }: Pick<AppEntry, "id" | "index">,
+    read: SignedEntry,
+  ): AppliedStateAndVerdict {
     const context = { index, proposal: id }
     return applySigned(this.#state, read, context, this.#options.crypto.digest)
   }
@@ -238,7 +249,7 @@ export class StateMachine {
 
   snapshot(): Uint8Array {
     // If there isn't room for both pairs, the snapshot leaves out the previous one.
-    const whole = this.previousPair && attempt(() => encodeState(this.#state, this.previousPair))
+    const whole = this.previousPair && tryOrNull(() => encodeState(this.#state, this.previousPair))
     return (this.#lastSnapshot = whole ?? encodeState(this.#state))
   }
 
@@ -253,8 +264,8 @@ export class StateMachine {
    * @throws QuorateError `OUTDATED` when a newer quorate wrote them.
    */
   restore(data: Uint8Array): void {
-    if (levelOfImage(data) > LEVEL_MAX) throw this.#outdated()
-    const image = data.length === 0 ? null : decodeImage(data)
+    if (snapshotLogLevel(data) > LEVEL_MAX) throw this.#outdated()
+    const image = data.length === 0 ? null : decodeSnapshotData(data)
     this.previousPair = image?.former ?? null
     if (image !== null) this.#setState(image.state)
   }
@@ -262,11 +273,11 @@ export class StateMachine {
   /**
    * Returns the refresh token of a pair and the terms of its login.
    *
-   * @throws QuorateError `KEY_UNUSABLE` as `openRefresh` does.
+   * @throws QuorateError `KEY_UNUSABLE` as `decryptRefreshSecret` does.
    */
   refreshSecret(pair: TokenPair): RefreshSecret {
     const context = encryptionContext(this.#state.clusterId, pair, "refresh")
-    return openRefresh(this.#keyring, pair.refreshBox, context)
+    return decryptRefreshSecret(this.#keyring, pair.refreshBox, context)
   }
 
   /** Returns only the refresh token of a pair. @throws as {@link refreshSecret} does. */
@@ -284,7 +295,7 @@ export class StateMachine {
     const encrypted = this.#state.provider?.secretBox ?? null
     if (encrypted === null) return null
     return Buffer.from(
-      this.#keyring.open(encrypted, secretContext(this.#state.clusterId)),
+      this.#keyring.open(encrypted, clientSecretEncryptionContext(this.#state.clusterId)),
     ).toString("utf8")
   }
 
@@ -305,7 +316,8 @@ export class StateMachine {
     const isOther =
       state.pair !== before.pair ||
       state.misconfigured !== before.misconfigured ||
-      refusalsOf(state.lastFailure)?.attempts !== refusalsOf(before.lastFailure)?.attempts
+      decodeRefusalCause(state.lastFailure)?.attempts !==
+        decodeRefusalCause(before.lastFailure)?.attempts
     if (keysMoved || isOther) this.#token = this.open(state.pair)
   }
 
@@ -319,7 +331,7 @@ export class StateMachine {
     holders: readonly MemberId[] = this.#state.members.map(({ id }) => id),
   ): boolean {
     const isKnown = holders.includes(entry.pair.by)
-    return isKnown && isResult(entry, this.#state.clusterId, this.#options.crypto)
+    return isKnown && hasValidResultSignature(entry, this.#state.clusterId, this.#options.crypto)
   }
 
   /** Decrypts the access token of a pair. Returns null if this member may not open it. */
@@ -335,7 +347,7 @@ export class StateMachine {
     // A server without DPoP binds nothing, whatever it was asked for.
     const isBound = tokenType.toLowerCase() === "dpop"
     const fromMs = this.#refreshableFromMs(pair) - aheadMs
-    const held = (of: Pick<TokenLife, "since" | "issuedAtMs">): HeldToken =>
+    const held = (of: Pick<TokenLife, "since" | "issuedAtMs">): RefreshHoldTimes =>
       this.#heldUntil(
         { ...pair, issuedAtMs: of.issuedAtMs - aheadMs },
         of.since,
@@ -350,7 +362,7 @@ export class StateMachine {
       epoch: pair.epoch,
       scope: pair.scope,
       refreshedHere: pair.by === this.#options.self,
-      ...defined({
+      ...omitUndefined({
         isOwn,
         dpopKey: isBound ? dpopKey : undefined,
         account,
@@ -384,7 +396,8 @@ export class StateMachine {
    * current one if the server issues none earlier, or has refused to.
    */
   #refreshableFromMs(pair: TokenPair): number {
-    const isRefused = pair === this.#state.pair && refusalsOf(this.#state.lastFailure) !== null
+    const isRefused =
+      pair === this.#state.pair && decodeRefusalCause(this.#state.lastFailure) !== null
     return isRefused ? expiresAtMs(pair) : (refreshableFromMs(this, pair) ?? 0)
   }
 
@@ -394,10 +407,10 @@ export class StateMachine {
    *
    * @param fromMs see {@link StateMachine.#refreshableFromMs}.
    */
-  #heldUntil(pair: TokenPair, since: Generation, others: number, fromMs: number): HeldToken {
+  #heldUntil(pair: TokenPair, since: Generation, others: number, fromMs: number): RefreshHoldTimes {
     const { refreshesMax = REFRESHES_MAX, server } = this.#options
     const most = refreshesMax * Math.min(1 + others, TOKENS_COUNTED)
-    const { forLifeMs, onDemandMs } = renewalTimes(pair, this.#state, most)
+    const { forLifeMs, onDemandMs } = earliestRefreshTimes(pair, this.#state, most)
     return {
       forLifeMs: server.uptimeAt(Math.max(since > 1 ? forLifeMs : 0, fromMs)),
       onDemandMs: server.uptimeAt(Math.max(onDemandMs, fromMs)),
@@ -411,15 +424,15 @@ export class StateMachine {
   accessBox(pair: TokenPair): AccessBox | null {
     if (this.#openedBox?.of === pair) return this.#openedBox.box
     const context = encryptionContext(this.#state.clusterId, pair, "access")
-    const box = attempt(() =>
+    const box = tryOrNull(() =>
       readAccessBox(Buffer.from(this.#keyring.open(pair.accessBox, context)).toString("utf8")),
     )
     this.#openedBox = box && { of: pair, box }
     return box
   }
 
-  #idToken(text: string): IdTokenAtHand {
-    return { text, ...this.#endAt(endOfJwt(text) ?? 0) }
+  #idToken(text: string): CurrentIdToken {
+    return { text, ...this.#endAt(jwtExpiryMs(text) ?? 0) }
   }
 
   /** Converts a time of the server to this machine's clocks. */
@@ -447,17 +460,17 @@ export class StateMachine {
     const { identity, self } = this.#options
     const own = wraps.find(({ member }) => member === self)
     let isOpen = true
-    for (const { purpose, sealed } of own ? sealedKeys(own, this.#state) : []) {
+    for (const { purpose, sealed } of own ? listWrapsByPurpose(own, this.#state) : []) {
       if (sealed === null || KEYS_IN_WRAP[purpose].every((kind) => this.#keyring.has(number, kind)))
         continue
       const context = wrapContext(this.#state.clusterId, number, purpose, self)
       // Ignore a key that is broken or wasn't wrapped for this member. The member then does without
       // it.
-      const added = attempt(() => {
+      const added = tryOrNull(() => {
         this.#keyring.add(number, purpose, identity.open(sealed, context))
         return true
       })
-      if (added === null && sealed[0] === HYBRID) isOpen = false
+      if (added === null && sealed[0] === HYBRID_WRAP_TAG) isOpen = false
     }
     return isOpen
   }
@@ -468,6 +481,6 @@ function isWitness({ members }: ClusterState, self: MemberId): boolean {
 }
 
 /** What the encrypted client secret is bound to. */
-export function secretContext(clusterId: string): EncryptionContext {
+export function clientSecretEncryptionContext(clusterId: string): EncryptionContext {
   return { clusterId, epoch: 0, generation: 0, parent: null, purpose: "client-secret" }
 }

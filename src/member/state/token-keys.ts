@@ -7,7 +7,7 @@
 
 import { QuorateError } from "../../core/base/errors.ts"
 import { usesHybridWraps } from "../../core/refresh/state/token-keys.ts"
-import { keyOf } from "../../core/refresh/state/members.ts"
+import { publicKeyFromMemberId } from "../../core/refresh/state/members.ts"
 import type {
   ClusterState,
   KeySet,
@@ -48,13 +48,15 @@ export function nextKeys(state: ClusterState, crypto: Crypto): KeySet {
  *
  * @throws QuorateError `DECLINED` (rejected) when this member has not got the keys itself.
  */
-export function wrapsFor(
+export function wrapKeysForNewMember(
   state: ClusterState,
   keyring: Keyring,
   member: MemberInfo,
 ): EntryOf<"admit">["wraps"] {
   const { clusterId, keys, level, pair, provider } = state
-  const others = state.members.filter(({ id }) => keyOf(id) !== keyOf(member.id))
+  const others = state.members.filter(
+    ({ id }) => publicKeyFromMemberId(id) !== publicKeyFromMemberId(member.id),
+  )
   const publicKey = publicKeyOf({ level, members: [...others, member] }, member)
   const used = [keys.at(-1)?.number, pair?.accessBox.key, pair?.refreshBox.key]
   const numbers = new Set([...used, provider?.secretBox?.key].filter((one) => one !== undefined))
@@ -113,7 +115,7 @@ function wrapsWith(
 }
 
 /** The wraps that {@link wrapsWith} made, with the keys in each. */
-export function sealedKeys(
+export function listWrapsByPurpose(
   { access, refresh }: Wraps,
   state: ClusterState,
 ): readonly { readonly purpose: WrapPurpose; readonly sealed: Uint8Array | null }[] {

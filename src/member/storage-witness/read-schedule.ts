@@ -2,7 +2,7 @@
 
 import type { MemberId } from "../../core/refresh/types.ts"
 import type { MemberOptions } from "../types.ts"
-import type { DeviceView } from "./device-view.ts"
+import type { WitnessRunnerView } from "./device-view.ts"
 
 /** A caller counts as waiting for this long after its demand, in ms. */
 const WANTED_MS = 30_000
@@ -44,7 +44,7 @@ export class ReadSchedule {
    *
    * @param isLoaded true if the device has a copy of the object.
    */
-  dueAtMs(device: DeviceView, isLoaded: boolean): number {
+  dueAtMs(device: WitnessRunnerView, isLoaded: boolean): number {
     const atMs = this.#needsRead(device, isLoaded) ? this.#fromMs : Infinity
     // A resend needs no write, so nothing else would show that another device has taken over.
     const isInDoubt = isLoaded && device.mayResendAlone
@@ -92,7 +92,7 @@ export class ReadSchedule {
   }
 
   /** An idle device never reads, unless the cluster has got a witness that it hasn't loaded. */
-  #needsRead(device: DeviceView, isLoaded: boolean): boolean {
+  #needsRead(device: WitnessRunnerView, isLoaded: boolean): boolean {
     const isWanted = this.#clock.nowMs() < this.#wantedUntilMs
     if (this.#mustRead) return true
     if (isLoaded) return isWanted && device.waitsForAbsentDevice

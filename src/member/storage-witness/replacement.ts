@@ -6,7 +6,7 @@
 import type { StorageProblem } from "../../core/ports/witness-storage.ts"
 import { incarnationOf } from "../../core/refresh/state/members.ts"
 import type { WitnessNote } from "../../io/wire/witness-object.ts"
-import type { DeviceView } from "./device-view.ts"
+import type { WitnessRunnerView } from "./device-view.ts"
 
 /**
  * The backoff between two replacements, in ms. It starts higher on a follower, so that two devices
@@ -24,7 +24,7 @@ export const REPLACEABLE: readonly StorageProblem[] = [
 
 export function mayReplace(
   problem: StorageProblem | null,
-  device: DeviceView,
+  device: WitnessRunnerView,
   { isNewUrl, mayAdd, seen }: WitnessNote,
 ): boolean {
   if (problem === null || !REPLACEABLE.includes(problem)) return false
@@ -42,7 +42,7 @@ export class ReplacementSchedule {
   #backoffMs = 0
 
   /** Plans a replacement unless one is planned already, and returns its time. */
-  plan(device: DeviceView, nowMs: number): number {
+  plan(device: WitnessRunnerView, nowMs: number): number {
     const goesFirst = device.witness === null || device.raft.role === "leader"
     this.#atMs ??= nowMs + this.#backoffMs + (goesFirst ? 0 : BACKOFF_MS.min / 2)
     return this.#atMs

@@ -34,7 +34,10 @@ export function isFork(found: WriteCounts, seen: WriteCounts | null): boolean {
   return seen?.witness === found.witness && isAhead(seen, found) && isAhead(found, seen)
 }
 
-export function withWrite(writes: WriteCounts["writes"], by: MemberId): WriteCounts["writes"] {
+export function incrementWriteCount(
+  writes: WriteCounts["writes"],
+  by: MemberId,
+): WriteCounts["writes"] {
   return [...writes.filter((one) => one.by !== by), { by, count: countOf(writes, by) + 1 }]
 }
 

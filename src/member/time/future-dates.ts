@@ -22,7 +22,10 @@ export function withDate(dates: readonly FutureDate[], date: FutureDate): readon
 }
 
 /** Applies a correction of the time. */
-export function corrected(dates: readonly FutureDate[], byMs: number): readonly FutureDate[] {
+export function applyClockCorrection(
+  dates: readonly FutureDate[],
+  byMs: number,
+): readonly FutureDate[] {
   if (!dates.some(({ isOfThisBoot }) => isOfThisBoot)) return dates
   return dates.map((one) => (one.isOfThisBoot ? { ...one, seenAtMs: one.seenAtMs + byMs } : one))
 }
@@ -30,7 +33,10 @@ export function corrected(dates: readonly FutureDate[], byMs: number): readonly 
 /**
  * @param byMs how much the restart has changed the distance between the time and the wall clock.
  */
-export function afterBoot(dates: readonly FutureDate[], byMs: number): readonly FutureDate[] {
+export function adjustDatesAfterReboot(
+  dates: readonly FutureDate[],
+  byMs: number,
+): readonly FutureDate[] {
   return dates.map((one) => ({ ...one, seenAtMs: one.seenAtMs + byMs, isOfThisBoot: false }))
 }
 

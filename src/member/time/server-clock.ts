@@ -15,15 +15,21 @@
  * guess changes, so that none of them ends early.
  */
 
-import { attempt } from "../../core/base/errors.ts"
+import { tryOrNull } from "../../core/base/errors.ts"
 import { CLOCK_UNCERTAINTY_MS, PEER_CLOCK_ERROR_MS } from "../../core/refresh/timings.ts"
 import { type ClockOffset, clockOffsetOf, TIME_MS_MAX } from "../../core/oauth/answers/headers.ts"
 import type { Exchange } from "../../core/oauth/types.ts"
-import type { Instant } from "../../core/refresh/types.ts"
+import type { ClockReadings } from "../../core/refresh/types.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import type { LoginTokens } from "../../core/ports/commands.ts"
 import type { Storage } from "../../core/ports/storage.ts"
-import { afterBoot, corrected, type FutureDate, readDates, withDate } from "./future-dates.ts"
+import {
+  adjustDatesAfterReboot,
+  applyClockCorrection,
+  type FutureDate,
+  readDates,
+  withDate,
+} from "./future-dates.ts"
 
 /** Both clocks at one moment. */
 export interface Reading {
@@ -64,7 +70,7 @@ interface Saved {
 }
 
 /** If the wall clock moved against the uptime by less than this, in ms, it wasn't set. */
-export const STEADY_MS = 1_500
+export const CLOCK_JUMP_THRESHOLD_MS = 1_500
 /**
  * A clock drifts by seconds a day. After this time without a response from the server, a peer's
  * time is accepted, in ms.
@@ -127,7 +133,7 @@ export class ServerClock {
       this.#baseMs = wallBaseMs + aheadMs
       if (aheadMs > 0 && aheadMs < AHEAD_MS_MAX) this.#aheadMs = aheadMs
       const lostMs = saved.baseMs - saved.wallBaseMs - aheadMs
-      this.#futureDates = afterBoot(saved.futureDates ?? [], -lostMs)
+      this.#futureDates = adjustDatesAfterReboot(saved.futureDates ?? [], -lostMs)
     }
     if (!this.#sure) this.#guessedAtMs ??= this.nowMs()
   }
@@ -183,7 +189,7 @@ export class ServerClock {
   }
 
   /** @param isAlone true if no other member dates entries. */
-  instant(isAlone: boolean): Instant {
+  instant(isAlone: boolean): ClockReadings {
     return {
       now: this.#clock.nowMs(),
       wall: this.nowMs(),
@@ -233,7 +239,7 @@ export class ServerClock {
    */
   notBefore(serverMs: number): void {
     const { uptimeMs, wallMs } = this.read()
-    if (this.#sure || serverMs - this.at(uptimeMs) < STEADY_MS) return
+    if (this.#sure || serverMs - this.at(uptimeMs) < CLOCK_JUMP_THRESHOLD_MS) return
     this.#move(Math.max(serverMs, wallMs) - uptimeMs)
     this.#guessedAtMs = this.nowMs()
   }
@@ -254,7 +260,7 @@ export class ServerClock {
       this.#futureDates = withDate(this.#futureDates, date)
       this.notBefore(issuedAtMs)
       // If the disk is full, this is remembered until the process exits.
-      attempt(() => this.save())
+      tryOrNull(() => this.save())
       return Math.min(issuedAtMs, this.nowMs())
     }
     const latestMs = Math.min(issuedAtMs, Math.round(seen?.seenAtMs ?? Infinity))
@@ -294,7 +300,9 @@ export class ServerClock {
     const moved =
       startedAt === null ? 0 : end.wallMs - startedAt.wallMs - (end.uptimeMs - startedAt.uptimeMs)
     if (
-      startedAt === null ? !this.#isSteadySince(exchange.startedAtMs) : Math.abs(moved) > STEADY_MS
+      startedAt === null
+        ? !this.#isSteadySince(exchange.startedAtMs)
+        : Math.abs(moved) > CLOCK_JUMP_THRESHOLD_MS
     )
       return
     // Another process with another wall clock sent the request: its times are not those of this
@@ -314,7 +322,7 @@ export class ServerClock {
     issuedAtMs,
   }: Pick<LoginTokens, "clockOffsetMs" | "issuedAtMs">): number {
     if (offsetMs !== undefined && this.#isSteadySince(issuedAtMs))
-      this.#learnt({ offsetMs, uncertaintyMs: STEADY_MS })
+      this.#learnt({ offsetMs, uncertaintyMs: CLOCK_JUMP_THRESHOLD_MS })
     return this.atWallTime(issuedAtMs)
   }
 
@@ -350,8 +358,8 @@ export class ServerClock {
   }
 
   #move(baseMs: number): void {
-    const isAnother = Math.abs(baseMs - this.#baseMs) >= STEADY_MS
-    this.#futureDates = corrected(this.#futureDates, baseMs - this.#baseMs)
+    const isAnother = Math.abs(baseMs - this.#baseMs) >= CLOCK_JUMP_THRESHOLD_MS
+    this.#futureDates = applyClockCorrection(this.#futureDates, baseMs - this.#baseMs)
     this.#baseMs = baseMs
     if (isAnother) this.#movedAtMs = this.nowMs()
   }
@@ -398,7 +406,7 @@ export class ServerClock {
     if (this.#saved === null || !isNear(this.#saved.wallBaseMs, wallBaseMs)) return false
     const uptimeMs = wallMs - wallBaseMs
     const ahead = uptimeMs - this.#clock.uptimeMs()
-    return uptimeMs > this.#wallSinceMs - STEADY_MS && ahead < STEADY_MS
+    return uptimeMs > this.#wallSinceMs - CLOCK_JUMP_THRESHOLD_MS && ahead < CLOCK_JUMP_THRESHOLD_MS
   }
 }
 
@@ -407,12 +415,15 @@ function isWithin(
   startedAt: Reading,
   answeredAt: Reading,
 ): boolean {
-  return startedAtMs > startedAt.wallMs - STEADY_MS && finishedAtMs < answeredAt.wallMs + STEADY_MS
+  return (
+    startedAtMs > startedAt.wallMs - CLOCK_JUMP_THRESHOLD_MS &&
+    finishedAtMs < answeredAt.wallMs + CLOCK_JUMP_THRESHOLD_MS
+  )
 }
 
 /** The two clocks are read one after the other, and are coarse. */
 function isNear(a: number, b: number): boolean {
-  return Math.abs(a - b) < STEADY_MS
+  return Math.abs(a - b) < CLOCK_JUMP_THRESHOLD_MS
 }
 
 function isAlike(a: Saved, b: Saved): boolean {

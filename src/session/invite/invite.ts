@@ -7,13 +7,13 @@
 import { fingerprint } from "../../io/crypto/member-key.ts"
 import { isLoopbackAddress } from "../../io/crypto/ticket.ts"
 import { systemClock } from "../../io/machine/clock.ts"
-import { guesses } from "../../io/machine/pairing-guesses.ts"
+import { createPairingGuessLimiter } from "../../io/machine/pairing-guesses.ts"
 import type { ProfileDirectory } from "../../io/machine/profile.ts"
 import type { MemberPort } from "../../io/network/member-port.ts"
-import { isPlain } from "../../io/network/tcp-address.ts"
+import { isPlainTcpAddress } from "../../io/network/tcp-address.ts"
 import { addressProblem, asMultiaddr } from "../../io/wire/options/typed-address.ts"
 import type { Admit } from "../../core/ports/commands.ts"
-import type { AtRest } from "../../core/ports/crypto.ts"
+import type { AtRestCipher } from "../../core/ports/crypto.ts"
 import { wrongOptions } from "../check-options.ts"
 import { callListener } from "../call-listener.ts"
 import { savedProfile } from "../profile/profile.ts"
@@ -29,7 +29,7 @@ const PORT_MAX = 65_535
 
 export interface InviteDependencies {
   readonly directory: ProfileDirectory
-  readonly key: AtRest
+  readonly key: AtRestCipher
   /** Asks the member to admit a device. @throws QuorateError */
   readonly admit: Admit
   /** Present if the member runs in this process. */
@@ -74,7 +74,7 @@ export async function openInvitation(
       spoken = await offerShortCode({
         ticket: invitation.ticket,
         addresses: invitation.addresses,
-        guesses: guesses(directory.guessesFile, () => systemClock.wallMs()),
+        guesses: createPairingGuessLimiter(directory.guessesFile, () => systemClock.wallMs()),
         codeUsedUp: () => attempted({ type: "wrong-code" }),
       })
     }
@@ -100,7 +100,7 @@ function dialAddress({ code, dial }: InviteOptions): string | undefined {
   if (dial === undefined) return undefined
   if (code === true) throw wrongOptions("dial: works only with a ticket, not with a code")
   const address = typeof dial === "string" ? asMultiaddr(dial) : ""
-  const isValid = isPlain(address) && Number(address.split("/").at(-1)) <= PORT_MAX
+  const isValid = isPlainTcpAddress(address) && Number(address.split("/").at(-1)) <= PORT_MAX
   const problem = isValid
     ? addressProblem(address)
     : "must be a host and a port, such as server.example:4001"

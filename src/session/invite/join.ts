@@ -16,7 +16,7 @@ import { keepAliveDuring } from "../keep-alive.ts"
 import { hasRecord } from "../profile/settings.ts"
 import type { JoinClusterOptions, Joined } from "../types.ts"
 import { prepareJoin } from "./prepare-join.ts"
-import { ticketOfCode } from "./short-code.ts"
+import { fetchTicketForCode } from "./short-code.ts"
 import { joinWithTicket } from "./ticket-client.ts"
 
 /** See `session/open.ts`. */
@@ -34,7 +34,7 @@ export async function joinCluster(options: JoinClusterOptions): Promise<Joined> 
     const { capability: _, ...newcomer } = joining.newcomer
     const applicant: Applicant = { ...newcomer, platform: process.platform }
     const presented = joinWithTicket({
-      ticket: direct ?? (await ticketOfCode(given, signal)),
+      ticket: direct ?? (await fetchTicketForCode(given, signal)),
       listen: direct?.listen === undefined ? [] : (listen ?? []).map(asMultiaddr),
       identity,
       applicant,

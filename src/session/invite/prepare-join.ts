@@ -7,19 +7,19 @@
 
 import { type QuorateError, refusedError, usageError } from "../../core/base/errors.ts"
 import { LEVEL_MAX } from "../../core/refresh/state/levels.ts"
-import { keyOf } from "../../core/refresh/state/members.ts"
+import { publicKeyFromMemberId } from "../../core/refresh/state/members.ts"
 import type { Capability } from "../../core/refresh/types.ts"
 import { openProfileDirectory } from "../../io/machine/profile.ts"
 import type { Newcomer } from "../../core/ports/commands.ts"
-import type { AtRest, Identity } from "../../core/ports/crypto.ts"
+import type { AtRestCipher, Identity } from "../../core/ports/crypto.ts"
 import type { Storage } from "../../core/ports/storage.ts"
 import { sqliteStorage } from "../../io/storage/sqlite.ts"
 import { decodeAdmission } from "../../io/wire/admission.ts"
 import { parseSessionOptions, type SessionOptions } from "../../io/wire/options/session.ts"
 import {
   hostLock,
-  identityOf,
-  LISTEN_OPEN,
+  loadOrCreateIdentity,
+  LISTEN_ON_ALL_ADDRESSES,
   listenFields,
   wantedSettings,
 } from "../profile/profile.ts"
@@ -99,9 +99,9 @@ export async function prepareJoin(options: JoinOptions): Promise<Joining> {
     const storage = sqliteStorage(directory.stateDb)
     try {
       if (readRecord(storage, sealed) !== null) throw profileTaken(directory.path)
-      const identity = identityOf(storage, sealed)
+      const identity = loadOrCreateIdentity(storage, sealed)
       const { name, listen: requested } = wantedSettings(settings)
-      const places = listenFields({ listen: requested }, LISTEN_OPEN)
+      const places = listenFields({ listen: requested }, LISTEN_ON_ALL_ADDRESSES)
       const newcomer = {
         key: identity.memberKey,
         name,
@@ -143,7 +143,7 @@ const UNCALLABLE = /\/tcp\/0$|^\/ip4\/0\.0\.0\.0\/|^\/ip6\/::\//
 
 interface OpenedProfile {
   readonly storage: Storage
-  readonly sealed: AtRest
+  readonly sealed: AtRestCipher
   readonly identity: Identity
 }
 
@@ -153,7 +153,7 @@ function writeProfile(
   admission: Uint8Array,
 ): void {
   const { founders, member } = decodeAdmission(admission)
-  if (keyOf(member) !== identity.memberKey) {
+  if (publicKeyFromMemberId(member) !== identity.memberKey) {
     const message = "this admission was issued to another profile"
     throw refusedError("NOT_A_MEMBER", message)
   }

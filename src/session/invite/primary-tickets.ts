@@ -4,19 +4,19 @@
  */
 
 import { retryableError } from "../../core/base/errors.ts"
-import { loadPart } from "../../core/base/late.ts"
+import { awaitLazyImport } from "../../core/base/late.ts"
 import { systemClock } from "../../io/machine/clock.ts"
 import type { ProfileDirectory } from "../../io/machine/profile.ts"
 import type { MemberPort } from "../../io/network/member-port.ts"
 import type { Admit } from "../../core/ports/commands.ts"
-import type { AtRest } from "../../core/ports/crypto.ts"
+import type { AtRestCipher } from "../../core/ports/crypto.ts"
 import type { ServedInvitation } from "../device-types.ts"
 
 const TICKETS_MAX = 8
 
 export class PrimaryTickets {
   readonly #directory: ProfileDirectory
-  readonly #key: AtRest
+  readonly #key: AtRestCipher
   readonly #memberPort: MemberPort | undefined
   /** Invitations whose device hasn't come yet. */
   readonly #open = new Set<ServedInvitation>()
@@ -26,7 +26,7 @@ export class PrimaryTickets {
    */
   readonly #listening = new Set<ServedInvitation>()
 
-  constructor(directory: ProfileDirectory, key: AtRest, memberPort?: MemberPort) {
+  constructor(directory: ProfileDirectory, key: AtRestCipher, memberPort?: MemberPort) {
     this.#directory = directory
     this.#key = key
     this.#memberPort = memberPort
@@ -38,7 +38,7 @@ export class PrimaryTickets {
       const message = `${TICKETS_MAX} tickets of this profile are still unused`
       throw retryableError("HOST_BUSY", message, "use one of them")
     }
-    const { openInvitation } = await loadPart(import("./invite.ts"))
+    const { openInvitation } = await awaitLazyImport(import("./invite.ts"))
     const parts = {
       directory: this.#directory,
       key: this.#key,

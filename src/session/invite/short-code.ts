@@ -8,7 +8,7 @@
  */
 
 import {
-  attempt,
+  tryOrNull,
   type QuorateError,
   usageError,
   retryableError,
@@ -23,7 +23,7 @@ import {
   parseCode,
 } from "../../io/crypto/short-code.ts"
 import { badTicket, isLoopbackAddress, parseTicket, type Ticket } from "../../io/crypto/ticket.ts"
-import type { Guesses } from "../../io/machine/pairing-guesses.ts"
+import type { PairingGuessLimiter } from "../../io/machine/pairing-guesses.ts"
 import type { Conversation } from "../../io/network/take-turns.ts"
 import {
   type InvitationNode,
@@ -31,7 +31,7 @@ import {
   startInvitationNode,
 } from "../../io/network/invitation-node.ts"
 import { type CodeMessage, parseCodeMessage } from "../../io/wire/pairing.ts"
-import { UNREACHABLE } from "./ticket-client.ts"
+import { INVITER_UNREACHABLE_HINT } from "./ticket-client.ts"
 
 const SEED_BYTES = 32
 /**
@@ -44,7 +44,7 @@ export interface ShortCodeOptions {
   readonly ticket: string
   /** IPv4 multiaddrs of this device, best first. The code has room for one. */
   readonly addresses: readonly string[]
-  readonly guesses: Guesses
+  readonly guesses: PairingGuessLimiter
   /** Called when a guess was wrong or unfinished, so that the code no longer works. */
   readonly codeUsedUp: () => void
 }
@@ -128,7 +128,7 @@ async function knowsCode(conversation: Conversation, secret: number): Promise<bo
  *
  * @throws QuorateError `BAD_TICKET` (rejected), `TIMEOUT` (retryable) if no device responded.
  */
-export async function ticketOfCode(text: string, signal?: AbortSignal): Promise<Ticket> {
+export async function fetchTicketForCode(text: string, signal?: AbortSignal): Promise<Ticket> {
   const { address, secret } = parseCode(text)
   const signingSeed = nodeCrypto.randomBytes(SEED_BYTES)
   const knocked = await callInviter({
@@ -142,7 +142,7 @@ export async function ticketOfCode(text: string, signal?: AbortSignal): Promise<
     throw retryableError(
       "TIMEOUT",
       `no device responds at ${address}`,
-      `${UNREACHABLE} The code can still be used`,
+      `${INVITER_UNREACHABLE_HINT} The code can still be used`,
     )
   }
   if (knocked.type !== "open") {
@@ -178,7 +178,7 @@ async function nextText(
 ): Promise<string | null> {
   const value = await conversation.next(WORD_MS)
   if (value === undefined) return null
-  const message = attempt(() => parseCodeMessage(value))
+  const message = tryOrNull(() => parseCodeMessage(value))
   return message?.type === type ? message.text : null
 }
 

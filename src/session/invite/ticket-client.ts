@@ -22,7 +22,7 @@ import {
 import type { Inviter } from "../types.ts"
 import { withNewerFields } from "./prepare-join.ts"
 
-export interface PresentOptions {
+export interface JoinWithTicketOptions {
   readonly ticket: Ticket
   /** Where to wait for an inviter that dials this device. @defaultValue nowhere */
   readonly listen?: readonly string[]
@@ -33,7 +33,7 @@ export interface PresentOptions {
   readonly signal: AbortSignal | null
 }
 
-export interface Presented {
+export interface JoinWithTicketResult {
   readonly inviter: Inviter
   readonly admission: Uint8Array
 }
@@ -43,7 +43,7 @@ export interface Presented {
  * may accept connections, and remembers a "Cancel" permanently. macOS doesn't let every program
  * connect to the local network.
  */
-export const UNREACHABLE: string =
+export const INVITER_UNREACHABLE_HINT: string =
   "Check that both devices are on the same network, and that their " +
   "firewalls allow quorate (on macOS, see Privacy & Security)."
 
@@ -56,7 +56,9 @@ const CONFIRM_MS_MAX = 3_600_000
  * @throws QuorateError `BAD_TICKET`, `DECLINED` (rejected); `TIMEOUT`, `NO_QUORUM` (retryable); the
  *   signal's reason.
  */
-export async function joinWithTicket(options: PresentOptions): Promise<Presented> {
+export async function joinWithTicket(
+  options: JoinWithTicketOptions,
+): Promise<JoinWithTicketResult> {
   const { listen, signal, ticket } = options
   signal?.throwIfAborted()
   const { signingSeed } = ticketKey(ticket.secret)
@@ -87,8 +89,8 @@ export async function joinWithTicket(options: PresentOptions): Promise<Presented
 
 async function requestAdmission(
   conversation: Conversation,
-  options: PresentOptions,
-): Promise<Presented> {
+  options: JoinWithTicketOptions,
+): Promise<JoinWithTicketResult> {
   const { applicant, identity, ticket, waiting } = options
   // An inviter that runs 0.1.0 doesn't respond to a request with more fields.
   const isOld = conversation.protocol !== JOIN_PROTOCOLS[0]
@@ -172,7 +174,7 @@ function notOpen(
       return retryableError(
         "TIMEOUT",
         message,
-        `${UNREACHABLE} The ticket is valid until ${until} by the inviter's clock. If only the inviter can reach this device, call \`invite({ dial })\` there`,
+        `${INVITER_UNREACHABLE_HINT} The ticket is valid until ${until} by the inviter's clock. If only the inviter can reach this device, call \`invite({ dial })\` there`,
       )
     }
     default:

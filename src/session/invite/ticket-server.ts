@@ -191,7 +191,7 @@ export class Invitation {
 
   async #decide(applicant: Applicant): Promise<JoinReply> {
     const { attempted } = this.#options
-    const joiner = joinerOf(applicant)
+    const joiner = describeApplicant(applicant)
     attempted({ type: "asked", joiner })
     const reply = await this.#verdict(applicant, joiner)
     if (reply.type === "refused") {
@@ -244,7 +244,7 @@ function wildcardFor(address: string): string {
   return /^\/(?:ip4|dns4)\//.test(address) ? `/ip4/0.0.0.0/tcp/${port}` : `/ip6/::/tcp/${port}`
 }
 
-export function joinerOf({ key, name, platform }: Applicant): Joiner {
+export function describeApplicant({ key, name, platform }: Applicant): Joiner {
   return { name, platform, did: `did:key:${key}`, fingerprint: fingerprint(key) }
 }
 

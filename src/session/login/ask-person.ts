@@ -13,11 +13,11 @@ import { canShowBrowser, openBrowser } from "../../io/machine/browser.ts"
 import type { LoginEnd, Redirect } from "../../core/ports/redirect.ts"
 import { callListener } from "../call-listener.ts"
 import type { RequestedAccess } from "./given-tokens.ts"
-import { withSentence } from "./printed-step.ts"
+import { withPrintableText } from "./printed-step.ts"
 import type { LoginOptions } from "../types.ts"
 
 /** @throws QuorateError if the user would see neither a page nor a code. */
-export function wayOf(server: LoginServer, options: LoginOptions): "browser" | "device" {
+export function chooseLoginFlow(server: LoginServer, options: LoginOptions): "browser" | "device" {
   const way = options.way ?? usualWay(server, options)
   if (way !== null) return way
   if (options.progress === undefined) throw noBrowser(NO_DISPLAY)
@@ -48,7 +48,7 @@ function noBrowser(message: string, cause?: unknown): QuorateError {
 }
 
 /** @param turn resolves when this login may use the code in the server's response. */
-export function askPerson(
+export function runInteractiveLogin(
   server: LoginServer,
   redirect: Redirect | null,
   options: LoginOptions & RequestedAccess,
@@ -62,7 +62,11 @@ export function askPerson(
       process.emitWarning("without `progress` the user can't see the login's code")
     const show = ({ expiresInSeconds, ...code }: DeviceCode): void =>
       progress?.(
-        withSentence({ type: "code", ...code, expiresAt: Date.now() + expiresInSeconds * 1_000 }),
+        withPrintableText({
+          type: "code",
+          ...code,
+          expiresAt: Date.now() + expiresInSeconds * 1_000,
+        }),
       )
     return deviceLogin(server, show, { parameters, resources, terms: refreshParameters })
   }
@@ -73,14 +77,14 @@ export function askPerson(
     terms: refreshParameters,
     async show(url) {
       progress?.(
-        withSentence({ type: "page", url, redirectUri: redirect.uri, scope: server.scope }),
+        withPrintableText({ type: "page", url, redirectUri: redirect.uri, scope: server.scope }),
       )
       const opened = openPage(url, open)
       // If the browser does not open, the user can still open the address by hand.
       await (progress === undefined ? opened : opened.catch(() => {}))
     },
     answered() {
-      if (progress !== undefined) callListener(progress, withSentence({ type: "answered" }))
+      if (progress !== undefined) callListener(progress, withPrintableText({ type: "answered" }))
       return turn()
     },
   })
@@ -99,7 +103,9 @@ async function openPage(
 }
 
 /** The application's own last page. If making it throws, the login still succeeds. */
-export function pageOf({ page }: LoginOptions): ((end: LoginEnd) => string) | undefined {
+export function customResultPageRenderer({
+  page,
+}: LoginOptions): ((end: LoginEnd) => string) | undefined {
   if (page === undefined) return undefined
   return (end) => {
     let html = loginPage(end)

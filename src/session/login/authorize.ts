@@ -14,7 +14,11 @@ import { readTokens } from "../../core/oauth/answers/tokens.ts"
 import type { ReplayPolicy } from "../../core/oauth/types.ts"
 import { TIMER_MS_MAX } from "../../core/base/wait.ts"
 import { checkParameters } from "../../io/oauth/login/browser.ts"
-import { type LoginResponse, type LoginServer, withKeys } from "../../io/oauth/login/login.ts"
+import {
+  type LoginResponse,
+  type LoginServer,
+  withClientAndDpopKeys,
+} from "../../io/oauth/login/login.ts"
 import { loopbackRedirect } from "../../io/oauth/login/loopback-redirect.ts"
 import { revoke } from "../../io/oauth/revoke.ts"
 import type { LoginTokens } from "../../core/ports/commands.ts"
@@ -22,12 +26,17 @@ import type { Coordinator, CurrentToken } from "../../core/ports/coordinator.ts"
 import type { LoginEnd, Redirect } from "../../core/ports/redirect.ts"
 import type { KnownProvider } from "../profile/inspect.ts"
 import type { LoginOptions } from "../types.ts"
-import { orAborted } from "../keep-alive.ts"
-import { type AnswerQueue, loopbackUri, pageHelp, type RedirectInbox } from "./redirect-inbox.ts"
-import { askPerson, pageOf, wayOf } from "./ask-person.ts"
+import { raceWithAbort } from "../keep-alive.ts"
+import {
+  type AnswerQueue,
+  usesLoopbackRedirect,
+  loginPageErrorHint,
+  type RedirectInbox,
+} from "./redirect-inbox.ts"
+import { runInteractiveLogin, customResultPageRenderer, chooseLoginFlow } from "./ask-person.ts"
 import type { KeepAccessToken } from "../handover-types.ts"
 import type { RequestedAccess } from "./given-tokens.ts"
-import { policyOf } from "./provider.ts"
+import { certainReplayPolicy } from "./provider.ts"
 
 /** What a login asks the server for, and what becomes of its tokens. */
 export interface LoginPlan {
@@ -64,19 +73,19 @@ export async function authorize(
 ): Promise<CurrentToken> {
   const { parameters = {}, redirectUri = REDIRECT, signal, timeoutMs = TIMEOUT_MS } = options
   checkParameters(parameters)
-  const isLoopback = loopbackUri(redirectUri)
+  const isLoopback = usesLoopbackRedirect(redirectUri)
   const late = AbortSignal.timeout(Math.min(timeoutMs, TIMER_MS_MAX))
   const ended = signal === undefined ? late : AbortSignal.any([signal, late])
   let redirect: Redirect | null = null
   let help = "log in again"
   try {
     const plan = await makePlan(ended)
-    const server = withKeys(plan.server, plan.asks.terms)
-    if (wayOf(server, options) === "browser") {
+    const server = withClientAndDpopKeys(plan.server, plan.asks.terms)
+    if (chooseLoginFlow(server, options) === "browser") {
       redirect = isLoopback
-        ? await loopbackRedirect({ uri: redirectUri, page: pageOf(options) })
+        ? await loopbackRedirect({ uri: redirectUri, page: customResultPageRenderer(options) })
         : dependencies.inbox.redirect(redirectUri)
-      help = `log in again; ${pageHelp(redirect.uri, server.scope)}`
+      help = `log in again; ${loginPageErrorHint(redirect.uri, server.scope)}`
       if (redirect.uri !== redirectUri) help += ". The port changes each time"
     }
     return await new LoginAttempt(dependencies, ended, redirect, plan).run(server, options)
@@ -119,7 +128,7 @@ class LoginAttempt {
     let leaveQueue = (): void => {}
     const hasLeft = new Promise<void>((resolve) => (leaveQueue = resolve))
     const { asks, parameters } = this.#plan
-    const answered = askPerson(
+    const answered = runInteractiveLogin(
       at,
       this.#redirect,
       { ...options, ...asks, parameters },
@@ -129,7 +138,7 @@ class LoginAttempt {
       },
     )
     try {
-      const response = await orAborted(answered, signal).catch((error: unknown) => {
+      const response = await raceWithAbort(answered, signal).catch((error: unknown) => {
         // The response may still come. No device would have its tokens, so they are revoked.
         if (signal.aborted) answered.then(({ text }) => this.#revoke(text)).catch(() => {})
         throw error
@@ -165,7 +174,7 @@ class LoginAttempt {
     const parsed = readTokenImport(JSON.parse(text), true)
     if (!parsed.ok) throw tokensUnusable(parsed.problem, server)
     const repeats = server["refresh_concurrency_supported"] === true
-    const policy = repeats ? ({ type: "idempotent" } as const) : policyOf(known)
+    const policy = repeats ? ({ type: "idempotent" } as const) : certainReplayPolicy(known)
     const { expiry, tokens } = parsed.value
     const login = {
       ...withLifetime(tokens, expiry, issuedAtMs),

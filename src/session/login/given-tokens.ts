@@ -5,7 +5,7 @@
 
 import { type QuorateError, quote, usageError } from "../../core/base/errors.ts"
 import { withLifetime, readTokenImport } from "../../core/oauth/import.ts"
-import { fieldsOf } from "../../core/oauth/json.ts"
+import { fieldFinder } from "../../core/oauth/json.ts"
 import type { KnownServer } from "../../core/oauth/servers/known-server.ts"
 import { parametersAndTargets, nameOfTarget, type TargetOptions } from "../../core/oauth/targets.ts"
 import { serverOfSettings } from "../../core/oauth/servers/find.ts"
@@ -26,7 +26,7 @@ const NAMES = ["accessToken", "refreshToken", "tokenType", "access_token", "refr
  * @param settings of the login's server and client. Null if they are not known here.
  * @throws QuorateError `USAGE` if the tokens are incomplete, or belong to another client.
  */
-export function tokensIn(
+export function parseGivenTokens(
   given: LoginArgument,
   issuedAtMs: number,
   settings: ProviderSettings | null,
@@ -40,7 +40,7 @@ export function tokensIn(
         "pass the key itself as `dpop`",
       )
     const asks = requestedAccess(given)
-    refuseTargets(settings && serverOfSettings(settings), asks)
+    assertTargetsSupported(settings && serverOfSettings(settings), asks)
     return { ...login, ...asks }
   }
   if (!NAMES.some((name) => name in given)) return null
@@ -59,7 +59,7 @@ function readGiven(
   const parsed = readTokenImport({ ...given })
   if (!parsed.ok) throw unusableTokens(parsed.problem, parsed.hint)
   const { expiry, response, tokens } = parsed.value
-  refuseTokensOfOtherClient(fieldsOf(response)("client_id")[0], clientId)
+  refuseTokensOfOtherClient(fieldFinder(response)("client_id")[0], clientId)
   return withLifetime(tokens, expiry, issuedAtMs)
 }
 
@@ -95,7 +95,10 @@ export function requestedAccess(options: TargetOptions): RequestedAccess {
  * @throws QuorateError `INVALID_OPTIONS` if the server has only one token for a login: a token for
  *   another target would revoke it.
  */
-export function refuseTargets(known: KnownServer | null, { targets = [] }: RequestedAccess): void {
+export function assertTargetsSupported(
+  known: KnownServer | null,
+  { targets = [] }: RequestedAccess,
+): void {
   if (known?.hasOneToken === undefined || targets.length === 0) return
   const message =
     `targets: ${known.name} allows only one token per login, and a second one for ` +

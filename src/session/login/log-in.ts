@@ -4,27 +4,27 @@
  */
 
 import { isQuorateError, type QuorateError, retryableError } from "../../core/base/errors.ts"
-import { defined } from "../../core/base/defined.ts"
-import { loginRequest, repeatedParameters } from "../../core/oauth/login-request.ts"
-import type { TermOptions } from "../../core/oauth/refresh-parameters.ts"
-import { scopeWith } from "../../core/oauth/targets.ts"
+import { omitUndefined } from "../../core/base/defined.ts"
+import { loginRequest, secondLoginParameters } from "../../core/oauth/login-request.ts"
+import type { RefreshParameterOptions } from "../../core/oauth/refresh-parameters.ts"
+import { scopeIncludingTargets } from "../../core/oauth/targets.ts"
 import type { ReplayPolicy } from "../../core/oauth/types.ts"
 import { serverOfSettings } from "../../core/oauth/servers/find.ts"
 import { throwIfForbiddenHere } from "../../core/refresh/status/permissions.ts"
-import { type LoginServer, loginServer } from "../../io/oauth/login/login.ts"
+import { type LoginServer, resolveLoginServer } from "../../io/oauth/login/login.ts"
 import { newSigningKey } from "../../io/oauth/proofs.ts"
 import type { LoginTokens } from "../../core/ports/commands.ts"
 import type { ClusterStatus, CurrentToken } from "../../core/ports/coordinator.ts"
 import type { KnownProvider } from "../profile/inspect.ts"
 import type { FallbackCoordinator } from "../standby/coordinator.ts"
 import {
-  refuseSecondLogin,
-  revokesOneGrant,
+  assertSecondLoginAllowed,
+  revokesGrantsSeparately,
   sharedLoginChanged,
   standbyScope,
 } from "../standby/matching.ts"
 import type { LoginOptions } from "../types.ts"
-import { requestedAccess, refuseTargets } from "./given-tokens.ts"
+import { requestedAccess, assertTargetsSupported } from "./given-tokens.ts"
 import { type AttemptDependencies, authorize } from "./authorize.ts"
 import { isReady, waitUntil } from "../wait-for-status.ts"
 
@@ -70,8 +70,8 @@ export async function logIn(
     const found = await serverOf(provider, ended)
     await endEarlierLogin(coordinator, ended)
     const asks = requestedAccess({ ...withOwnScope(options, provider), targets: options.targets })
-    refuseTargets(found.known, asks)
-    const scope = scopeWith(options.scope ?? found.scope, options.targets ?? [])
+    assertTargetsSupported(found.known, asks)
+    const scope = scopeIncludingTargets(options.scope ?? found.scope, options.targets ?? [])
     const request = loginRequest(scope, options.parameters)
     const { epoch } = coordinator.status()
     return {
@@ -103,24 +103,24 @@ export async function logInStandby(
   const token = await authorize(options, dependencies, async (ended) => {
     const shared = await fallback.standbyTemplate()
     const { provider, request, target, targets, terms: loginParameters } = shared
-    refuseSecondLogin(serverOfSettings(provider.settings))
+    assertSecondLoginAllowed(serverOfSettings(provider.settings))
     const found = await serverOf(provider, ended)
     if (shared.isLoggedOut === true) await endEarlierLogin(dependencies.coordinator, ended)
     const scope = standbyScope(shared, found.scope)
     const ownParameters = loginParameters && {
       parameters: loginParameters.parameters,
-      ...defined({
+      ...omitUndefined({
         clientKey: loginParameters.clientKey,
         dpopKey: loginParameters.dpopKey && newSigningKey(),
       }),
     }
     return {
       provider,
-      server: { ...found, scope: scopeWith(scope, [target ?? {}, ...(targets ?? [])]) },
-      asks: defined({ target, targets, terms: ownParameters ?? undefined }),
-      parameters: request ? repeatedParameters(request, options.parameters) : options.parameters,
+      server: { ...found, scope: scopeIncludingTargets(scope, [target ?? {}, ...(targets ?? [])]) },
+      asks: omitUndefined({ target, targets, terms: ownParameters ?? undefined }),
+      parameters: request ? secondLoginParameters(request, options.parameters) : options.parameters,
       store: async (login) => (created = await fallback.createStandby(login, shared)),
-      revokesUnused: revokesOneGrant(provider.settings),
+      revokesUnused: revokesGrantsSeparately(provider.settings),
     }
   })
   // `authorize` also resolves if a newer shared login arrives, such as one that this device missed.
@@ -130,7 +130,7 @@ export async function logInStandby(
 }
 
 function serverOf(provider: KnownProvider, ended: AbortSignal): Promise<LoginServer> {
-  return loginServer(provider.settings, provider.clientSecret, ended, provider.endpoints)
+  return resolveLoginServer(provider.settings, provider.clientSecret, ended, provider.endpoints)
 }
 
 interface NewLogin {
@@ -179,7 +179,7 @@ async function endEarlierLogin(
 }
 
 /** Some servers want the scope in each refresh. They get this login's scope, not the usual one. */
-function withOwnScope(options: LoginOptions, { settings }: KnownProvider): TermOptions {
+function withOwnScope(options: LoginOptions, { settings }: KnownProvider): RefreshParameterOptions {
   const { refreshParameters, scope } = options
   const isRepeated = scope !== undefined && serverOfSettings(settings)?.repeatsScope !== undefined
   return isRepeated ? { ...options, refreshParameters: { scope, ...refreshParameters } } : options

@@ -6,7 +6,7 @@ import type { LoginStep } from "../types.ts"
 const INSPECT = Symbol.for("nodejs.util.inspect.custom")
 
 /** Adds the sentence to a step. Its fields stay as they are, in JSON too. */
-export function withSentence<Step extends LoginStep>(step: Step): Step {
+export function withPrintableText<Step extends LoginStep>(step: Step): Step {
   const value = (): string => sentence(step)
   return Object.defineProperties(step, { [INSPECT]: { value }, toString: { value } })
 }

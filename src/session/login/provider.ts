@@ -5,7 +5,7 @@
 
 import { usageError } from "../../core/base/errors.ts"
 import { parseReplayPolicy } from "../../core/oauth/policy.ts"
-import { noClient } from "../../core/refresh/status/permissions.ts"
+import { clientNotConfiguredError } from "../../core/refresh/status/permissions.ts"
 import { serverOfSettings } from "../../core/oauth/servers/find.ts"
 import type { KnownServer } from "../../core/oauth/servers/known-server.ts"
 import type { ProviderSettings, ReplayPolicy } from "../../core/oauth/types.ts"
@@ -41,7 +41,7 @@ export function currentProvider(
   }
   if (sharedSecret !== undefined) {
     if (agreed !== null) return { settings: agreed, clientSecret: sharedSecret() }
-    throw noClient()
+    throw clientNotConfiguredError()
   }
   if (agreed?.clientAuthentication === "none") return { settings: agreed, clientSecret: null }
   throw usageError(
@@ -52,7 +52,7 @@ export function currentProvider(
 }
 
 /** Returns the server's replay policy if it is certain. */
-export function policyOf(known: KnownServer | null): ReplayPolicy | undefined {
+export function certainReplayPolicy(known: KnownServer | null): ReplayPolicy | undefined {
   const policy = parseReplayPolicy(known?.replayPolicy ?? "")
   return policy.ok ? policy.value : undefined
 }
@@ -63,10 +63,10 @@ export function policyOf(known: KnownServer | null): ReplayPolicy | undefined {
  *
  * @param policy from the server's metadata. It is used if no policy was named.
  */
-export function firstSettings(
+export function firstLoginProviderSettings(
   own: KnownProvider,
   members: readonly MemberStatus[],
-  policy: ReplayPolicy | undefined = policyOf(serverOfSettings(own.settings)),
+  policy: ReplayPolicy | undefined = certainReplayPolicy(serverOfSettings(own.settings)),
 ): ProviderSettings {
   if (hasOldRelease(members) || own.isPolicyOpen !== true || policy === undefined)
     return own.settings
@@ -78,7 +78,7 @@ export function hasOldRelease(members: readonly MemberStatus[]): boolean {
 }
 
 /** Fills the options of `setProvider` with the current settings. */
-export function wholeOptions(
+export function completeProviderOptions(
   change: ProviderChange,
   current: ProviderSettings | null,
 ): ProviderOptions {

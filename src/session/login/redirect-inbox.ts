@@ -3,7 +3,7 @@
  * system opens the application with such a URL, and the application passes it on.
  */
 
-import { isSamePlace, type Redirect } from "../../core/ports/redirect.ts"
+import { isSameRedirectUri, type Redirect } from "../../core/ports/redirect.ts"
 import { type QuorateError, usageError } from "../../core/base/errors.ts"
 import { isLoopback } from "../../core/oauth/loopback.ts"
 
@@ -32,7 +32,8 @@ export class RedirectInbox {
       answer: (state) =>
         new Promise((resolve) => {
           takes = (url) => {
-            const isOurs = isSamePlace(url, expected) && url.searchParams.get("state") === state
+            const isOurs =
+              isSameRedirectUri(url, expected) && url.searchParams.get("state") === state
             if (!isOurs) return false
             close()
             resolve(url)
@@ -55,7 +56,7 @@ export class RedirectInbox {
  *
  * @throws QuorateError `INVALID_OPTIONS`.
  */
-export function loopbackUri(uri: string): boolean {
+export function usesLoopbackRedirect(uri: string): boolean {
   const url = URL.parse(uri)
   if (url === null) throw wrongRedirect("must be a URL, such as http://127.0.0.1/callback")
   if (url.hash !== "") throw wrongRedirect("must have no #fragment (RFC 6749 section 3.1.2)")
@@ -71,7 +72,7 @@ export function loopbackUri(uri: string): boolean {
  *
  * @param scope null for the server's default.
  */
-export function pageHelp(uri: string, scope: string | null): string {
+export function loginPageErrorHint(uri: string, scope: string | null): string {
   const asked = scope === null ? "and may need a scope" : `and the scope ${scope}`
   return `if the server's page shows an error: the provider must allow this client the redirect URI ${uri}, ${asked}`
 }

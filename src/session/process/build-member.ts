@@ -6,9 +6,9 @@
 import { createHash } from "node:crypto"
 import { join, resolve } from "node:path"
 
-import { attempt } from "../../core/base/errors.ts"
-import { loadPart } from "../../core/base/late.ts"
-import { PACING } from "../../core/raft/pacing.ts"
+import { tryOrNull } from "../../core/base/errors.ts"
+import { awaitLazyImport } from "../../core/base/late.ts"
+import { DEFAULT_RAFT_TIMING } from "../../core/raft/pacing.ts"
 import { DetachedRefreshWorker } from "../../member/refresh-worker/detached.ts"
 import { publicKeyOf } from "../../io/crypto/member-key.ts"
 import { nodeCrypto } from "../../io/crypto/node-crypto.ts"
@@ -19,21 +19,21 @@ import { tokenEndpoint } from "../../io/oauth/token-endpoint.ts"
 import { writeDurably } from "../../io/files/change-file.ts"
 import { systemClock } from "../../io/machine/clock.ts"
 import { machineLock } from "../../io/machine/lock.ts"
-import { programBeside } from "../../io/machine/child-program.ts"
-import { MOVING_LOGIN, RELEASED_LOGIN } from "../../io/machine/profile.ts"
+import { siblingProgramArgument } from "../../io/machine/child-program.ts"
+import { MOVING_LOGIN_FILE, RELEASED_LOGIN_FILE } from "../../io/machine/profile.ts"
 import { sharedPrograms } from "../../io/machine/keys/shared-programs.ts"
 import { receivesSleepNotifications } from "../../io/machine/sleep-signal.ts"
-import { keyOf } from "../../core/refresh/state/members.ts"
+import { publicKeyFromMemberId } from "../../core/refresh/state/members.ts"
 import { currentNetwork } from "../../io/machine/network-name.ts"
 import { packageVersion } from "../../io/machine/version.ts"
 import { clusterCoordinator, type ClusterCoordinatorOptions } from "../../member/coordinator.ts"
 import { readMark } from "../../member/membership/mark.ts"
-import { answerQuestions, askNetwork } from "../../io/network/mdns.ts"
+import { createMdnsResponder, queryMdns } from "../../io/network/mdns.ts"
 import type { MemberPort } from "../../io/network/member-port.ts"
 import type { MakeTicket, MovingLogin } from "../../core/ports/commands.ts"
 import type { Coordinator } from "../../core/ports/coordinator.ts"
 import type { Log } from "../../core/ports/log.ts"
-import type { KeptLoginNotes } from "../../core/ports/login-notes.ts"
+import type { LoginNotesStore } from "../../core/ports/login-notes.ts"
 import type { Storage } from "../../core/ports/storage.ts"
 import type { Transport } from "../../core/ports/transport.ts"
 import { sqliteJournal } from "../../io/storage/sqlite-journal.ts"
@@ -42,14 +42,14 @@ import { callListener } from "../call-listener.ts"
 import { discovery } from "../discovery.ts"
 import { blobText } from "../profile/blob-text.ts"
 import { keepTokenCache } from "../profile/cached-token.ts"
-import { type FirstLog, firstLogOf } from "../profile/first-log.ts"
+import { type FirstLog, establishFirstLog } from "../profile/first-log.ts"
 import type { Profile } from "../profile/profile.ts"
-import { rememberChange } from "../profile/settings.ts"
+import { saveProviderChange } from "../profile/settings.ts"
 import { StandbyFiles } from "../standby/files.ts"
 import { ownLoginEpochOf } from "../standby/matching.ts"
-import { keptLoginNotes } from "../standby/login-notes.ts"
+import { createLoginNotesStore } from "../standby/login-notes.ts"
 import { LazyTransport } from "./lazy-network.ts"
-import { checkedStore } from "./restored-store.ts"
+import { checkStoreForRestore } from "./restored-store.ts"
 import type * as WitnessStoragePart from "./witness-storage.ts"
 
 export interface BuildMemberOptions {
@@ -71,7 +71,7 @@ export interface BuildMemberOptions {
 }
 
 export function loadWitnessStorage(): Promise<typeof WitnessStoragePart> {
-  return loadPart(import("./witness-storage.ts"))
+  return awaitLazyImport(import("./witness-storage.ts"))
 }
 
 /** Loads libp2p only for a member that has peers, because that takes a few hundred milliseconds. */
@@ -92,12 +92,12 @@ function network(
     key: identity.memberKey,
     clusterId,
     storage,
-    lan: mdns ? { answer: answerQuestions, ask: askNetwork } : null,
+    lan: mdns ? { answer: createMdnsResponder, ask: queryMdns } : null,
   })
   const transport = new LazyTransport({
     mayHaveForgottenPeers: () => readMark(storage).type === "restored",
     open: async (peers, addressesChanged) => {
-      const { p2pTransport } = await loadPart(import("../../io/network/transport.ts"))
+      const { p2pTransport } = await awaitLazyImport(import("../../io/network/transport.ts"))
       return p2pTransport({
         identity,
         publicKeyOf,
@@ -125,7 +125,7 @@ function network(
     },
     announce(addresses) {
       // This may run in a timer. A store that has failed stops the member at its next write.
-      attempt(() => rememberPort(storage, listen, addresses()))
+      tryOrNull(() => rememberPort(storage, listen, addresses()))
       return near.announce(addresses)
     },
   })
@@ -175,7 +175,8 @@ function aboutProvider(
   return {
     endpoint: (settings, clientSecret) =>
       tokenEndpoint({ settings, clientSecret, metadata, endpoints }),
-    configured: (settings, clientSecret) => rememberChange(storage, atRest, settings, clientSecret),
+    configured: (settings, clientSecret) =>
+      saveProviderChange(storage, atRest, settings, clientSecret),
   }
 }
 
@@ -190,9 +191,9 @@ export function buildMember(
 ): Coordinator {
   const [{ directory, identity }, { settings }] = [profile, options]
   const { members } = settings.cluster
-  const genesis = firstLogOf(profile, storage, members)
+  const genesis = establishFirstLog(profile, storage, members)
   const { self, founders, contacts, incarnation, level } = genesis
-  const committer = programBeside(import.meta.url, "committer") ?? ""
+  const committer = siblingProgramArgument(import.meta.url, "committer") ?? ""
   const journal = sqliteJournal(directory.courierDb)
   const worker = new DetachedRefreshWorker({
     files: {
@@ -211,7 +212,7 @@ export function buildMember(
     clock: systemClock,
     log: options.log,
   })
-  const { notedPort, ...checked } = checkedStore(storage, directory.stateDb, self)
+  const { notedPort, ...checked } = checkStoreForRestore(storage, directory.stateDb, self)
   if (checked.isRestored) options.log?.info("the profile was restored from a backup, or copied")
   const memberOptions: ClusterCoordinatorOptions = {
     self,
@@ -233,7 +234,7 @@ export function buildMember(
     crypto: nodeCrypto,
     identity,
     send: sendExchange,
-    raft: PACING,
+    raft: DEFAULT_RAFT_TIMING,
     // A restored store may still show an unclear refresh that was resolved later. So the user is
     // asked before the token is sent again.
     lastResort: checked.isRestored ? "ask" : settings.lastResort,
@@ -246,7 +247,7 @@ export function buildMember(
     handsOver: options.isShortLived || receivesSleepNotifications(),
     makeTicket: options.makeTicket,
     handOut: (login) => handOut(profile, login),
-    programs: sharedPrograms(directory.gatewayClients, keyOf(self)),
+    programs: sharedPrograms(directory.gatewayClients, publicKeyFromMemberId(self)),
     log: options.log,
   }
   const coordinator = clusterCoordinator(withStorage(memberOptions, profile, options))
@@ -271,7 +272,7 @@ function withStorage(
 /** Saves a login that the cluster gives up, for the file of the program that takes it over. */
 function handOut({ atRest, directory }: Profile, login: MovingLogin): void {
   const isSealed = login.sealed === true
-  const name = isSealed ? RELEASED_LOGIN : MOVING_LOGIN
+  const name = isSealed ? RELEASED_LOGIN_FILE : MOVING_LOGIN_FILE
   const record = JSON.stringify(isSealed ? { ...login, step: "held", edits: [] } : login)
   const content = isSealed ? atRest.seal(Buffer.from(record), name) : record
   writeDurably(join(directory.gatewayClients, name), content)
@@ -282,12 +283,12 @@ function aboutStandby(
   storage: Storage,
   clusterId: string,
 ): Pick<ClusterCoordinatorOptions, "hasStandby" | "ownLoginEpoch"> & {
-  readonly notes: KeptLoginNotes
+  readonly notes: LoginNotesStore
 } {
   const files = new StandbyFiles(directory.path, key)
   return {
     hasStandby: () => files.readBinding()?.id != null,
     ownLoginEpoch: () => ownLoginEpochOf(files.readBinding()),
-    notes: keptLoginNotes({ storage, files, key, clusterId }),
+    notes: createLoginNotesStore({ storage, files, key, clusterId }),
   }
 }

@@ -10,10 +10,10 @@ import { QuorateError, sessionClosed } from "../../core/base/errors.ts"
 import { isSameTarget, type TokenTarget } from "../../core/oauth/targets.ts"
 import type { ProviderSettings } from "../../core/oauth/types.ts"
 import { isOlder, type Demand } from "../../core/refresh/types.ts"
-import { STATUS_ZERO } from "../../io/wire/status-fields.ts"
+import { INITIAL_CLUSTER_STATUS } from "../../io/wire/status-fields.ts"
 import { sameToken, statusNow } from "../../member/remote/ipc-client.ts"
 import type { Clock } from "../../core/ports/clock.ts"
-import type { Answer, Argument, CommandName } from "../../core/ports/commands.ts"
+import type { CommandReturnValue, CommandArgument, CommandName } from "../../core/ports/commands.ts"
 import {
   type ClusterStatus,
   type Coordinator,
@@ -71,7 +71,7 @@ export class FailoverCoordinator extends Announcer<CoordinatorEvent> implements 
     super()
     this.#clock = clock
     this.#leave = leave
-    this.#status = { ...STATUS_ZERO, cause: "starting", since: clock.wallMs() }
+    this.#status = { ...INITIAL_CLUSTER_STATUS, cause: "starting", since: clock.wallMs() }
   }
 
   /**
@@ -158,7 +158,10 @@ export class FailoverCoordinator extends Announcer<CoordinatorEvent> implements 
     return this.#current === null ? this.#provider : this.#current.provider()
   }
 
-  async run<C extends CommandName>(command: C, argument: Argument<C>): Promise<Answer<C>> {
+  async run<C extends CommandName>(
+    command: C,
+    argument: CommandArgument<C>,
+  ): Promise<CommandReturnValue<C>> {
     const coordinator = await this.#currentOrNext()
     try {
       return await coordinator.run(command, argument)
@@ -288,9 +291,9 @@ export class FailoverCoordinator extends Announcer<CoordinatorEvent> implements 
 const ASK_NEXT_PRIMARY: {
   readonly [C in CommandName]?: (
     next: Coordinator,
-    argument: Argument<C>,
+    argument: CommandArgument<C>,
     error: unknown,
-  ) => Promise<Answer<C>>
+  ) => Promise<CommandReturnValue<C>>
 } = {
   // Repeating this changes nothing.
   configure: (next, argument) => next.run("configure", argument),

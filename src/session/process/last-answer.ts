@@ -9,13 +9,13 @@
 
 import { readFileSync } from "node:fs"
 
-import { attempt } from "../../core/base/errors.ts"
+import { tryOrNull } from "../../core/base/errors.ts"
 import { RESPONSE_TIMEOUT_MS } from "../../core/refresh/timings.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import type { ClusterStatus, Coordinator } from "../../core/ports/coordinator.ts"
 import type { MachineLock } from "../../core/ports/machine-lock.ts"
 
-export interface LastAnswerOptions {
+export interface SafeExitOptions {
   readonly coordinator: Pick<Coordinator, "status" | "suspend">
   readonly clock: Clock
   /**
@@ -42,7 +42,7 @@ const LOOK_MS = 250
  * Stops new requests, and resolves when this process can exit without losing a response. That is at
  * once if the refresh worker keeps running.
  */
-export async function lastAnswer(options: LastAnswerOptions): Promise<void> {
+export async function waitUntilSafeToExit(options: SafeExitOptions): Promise<void> {
   const { clock, coordinator, endsAll = endsContainer() } = options
   if (!endsAll && coordinator.status().courier === "process") return
   const endsMs = clock.nowMs() + (endsAll ? RESPONSE_TIMEOUT_MS : INLINE_MS)
@@ -73,7 +73,7 @@ const SMALL_INIT = /^(?:tini|docker-init|dumb-init|catatonit|podman-init)/
 function endsContainer(): boolean {
   if (process.pid === 1) return true
   if (process.ppid !== 1) return false
-  return SMALL_INIT.test(attempt(() => readFileSync("/proc/1/comm", "utf8")) ?? "")
+  return SMALL_INIT.test(tryOrNull(() => readFileSync("/proc/1/comm", "utf8")) ?? "")
 }
 
 function isRefreshing({ cause, holder, members }: ClusterStatus): boolean {

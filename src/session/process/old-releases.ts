@@ -7,12 +7,12 @@ import { isDeepStrictEqual } from "node:util"
 import type { Coordinator } from "../../core/ports/coordinator.ts"
 import type { Storage } from "../../core/ports/storage.ts"
 import {
-  afterOldIpcClient,
-  oldestLevel,
-  readPrograms,
-  writePrograms,
+  withOldIpcClientSeen,
+  highestCommonLevel,
+  decodeOldReleaseUse,
+  encodeOldReleaseUse,
 } from "../../io/storage/old-release-use.ts"
-import { firstSettings, hasOldRelease } from "../login/provider.ts"
+import { firstLoginProviderSettings, hasOldRelease } from "../login/provider.ts"
 import type { ProfileRecord } from "../profile/settings.ts"
 
 /**
@@ -21,25 +21,25 @@ import type { ProfileRecord } from "../profile/settings.ts"
  */
 export class OldReleases {
   readonly #storage: Storage
-  #programs: ReturnType<typeof readPrograms>
+  #programs: ReturnType<typeof decodeOldReleaseUse>
 
   constructor(storage: Storage) {
     this.#storage = storage
-    this.#programs = readPrograms(storage.readBlob("programs"))
+    this.#programs = decodeOldReleaseUse(storage.readBlob("programs"))
   }
 
   /** Returns the highest level of the log that all recent programs can read. */
   level(): number {
-    return oldestLevel(this.#programs, Date.now())
+    return highestCommonLevel(this.#programs, Date.now())
   }
 
   /** Call this when an IPC client that runs 0.1.0 connects. */
   seen(): void {
-    const programs = afterOldIpcClient(this.#programs, Date.now())
+    const programs = withOldIpcClientSeen(this.#programs, Date.now())
     if (programs === null) return
     this.#programs = programs
     try {
-      this.#storage.writeBlob("programs", writePrograms(programs))
+      this.#storage.writeBlob("programs", encodeOldReleaseUse(programs))
     } catch {
       // The member has already reported that its store failed. The IPC client can connect anyway.
     }
@@ -51,12 +51,12 @@ export class OldReleases {
  * chose a policy. Such a program rejects every policy except the one it names, or except `strict`
  * if it names none.
  */
-export function yieldToOldReleases(
+export function restorePolicyForOldReleases(
   coordinator: Pick<Coordinator, "provider" | "run" | "subscribe">,
   own: ProfileRecord["provider"],
 ): void {
   if (own?.isPolicyOpen !== true) return
-  const { replayPolicy: knownPolicy } = firstSettings(own, [])
+  const { replayPolicy: knownPolicy } = firstLoginProviderSettings(own, [])
   const { replayPolicy } = own.settings
   if (isDeepStrictEqual(knownPolicy, replayPolicy)) return
   let isChanging = false

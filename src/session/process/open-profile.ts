@@ -8,8 +8,8 @@
  * death, that would take ten times as long as everything else in a takeover.
  */
 
-import { loadPart } from "../../core/base/late.ts"
-import { takenFacts } from "../../core/oauth/servers/taken-facts.ts"
+import { awaitLazyImport } from "../../core/base/late.ts"
+import { inferredServerSettings } from "../../core/oauth/servers/taken-facts.ts"
 import type { ProviderSettings } from "../../core/oauth/types.ts"
 import { refreshesWithoutQuorum } from "../../core/refresh/status/fail-fast.ts"
 import { hasNetworkFor } from "../../io/machine/interfaces.ts"
@@ -20,7 +20,7 @@ import { openProfileDirectory, type ProfileDirectory } from "../../io/machine/pr
 import { packageVersion } from "../../io/machine/version.ts"
 import type { Admit } from "../../core/ports/commands.ts"
 import type { Coordinator } from "../../core/ports/coordinator.ts"
-import type { AtRest } from "../../core/ports/crypto.ts"
+import type { AtRestCipher } from "../../core/ports/crypto.ts"
 import type { KeyOptions } from "../../core/ports/key-holder.ts"
 import { sqliteView } from "../../io/storage/sqlite.ts"
 import { startRefreshWorkerAhead } from "../../member/refresh-worker/start-process.ts"
@@ -28,12 +28,17 @@ import type { SessionOptions } from "../../io/wire/options/session.ts"
 import {
   checkProfileOption,
   keyOptions,
-  wantedLog,
-  wantedOrigins,
-  wantedProvider,
+  parseLogOption,
+  parseOriginsOption,
+  parseProviderOptions,
 } from "../check-options.ts"
-import { orAborted, keepAliveDuring } from "../keep-alive.ts"
-import { asOfNow, isOfThisBoot, type KeptToken, openView } from "../profile/cached-token.ts"
+import { raceWithAbort, keepAliveDuring } from "../keep-alive.ts"
+import {
+  rebaseTokenExpiry,
+  isOfThisBoot,
+  type PersistedToken,
+  decryptCachedToken,
+} from "../profile/cached-token.ts"
 import { logEvents } from "../log-events.ts"
 import {
   hasRecord,
@@ -42,7 +47,7 @@ import {
   openOrCreateKey,
   type ProfileRecord,
   readRecord,
-  refuseOtherProvider,
+  assertSameProvider,
 } from "../profile/settings.ts"
 import { ClusterSession } from "../session.ts"
 import { FallbackCoordinator } from "../standby/coordinator.ts"
@@ -52,7 +57,7 @@ import type { Session } from "../types.ts"
 import { offerSecret } from "./client-secret.ts"
 import type { PrimaryOptions, hostProfile } from "./primary.ts"
 import { PrimaryElection } from "./primary-election.ts"
-import { yieldToOldReleases } from "./old-releases.ts"
+import { restorePolicyForOldReleases } from "./old-releases.ts"
 
 export { hostLock, setUp } from "../profile/profile.ts"
 
@@ -73,7 +78,7 @@ export async function openSession(
   patienceMs: number = Infinity,
   isLogged = true,
   refreshes: boolean | null = null,
-  known: AtRest | null = null,
+  known: AtRestCipher | null = null,
 ): Promise<Session> {
   const profile = checkProfileOption(options)
   const about = keyOptions(options)
@@ -82,7 +87,7 @@ export async function openSession(
   const opening = open(profile, about, wanted)
   if (about.signal === undefined) return opening
   try {
-    return await orAborted(opening, about.signal)
+    return await raceWithAbort(opening, about.signal)
   } catch (error) {
     // The session may still open after the wait was cancelled. No caller has it, so it is closed.
     opening.then((session) => session.close()).catch(() => {})
@@ -96,7 +101,7 @@ interface Opening {
   readonly patienceMs: number
   readonly isLogged: boolean
   readonly refreshes: boolean | null
-  readonly known: AtRest | null
+  readonly known: AtRestCipher | null
 }
 
 async function open(
@@ -104,13 +109,13 @@ async function open(
   about: KeyOptions,
   { isLogged, isShortLived, known, options, patienceMs, refreshes }: Opening,
 ): Promise<Session> {
-  const origins = wantedOrigins(options)
+  const origins = parseOriginsOption(options)
   const directory = openProfileDirectory(profile)
-  const log = isLogged ? openLog(wantedLog(options)) : null
+  const log = isLogged ? openLog(parseLogOption(options)) : null
   // Keep the key, because the keychain may be locked the next time that this process becomes the
   // primary.
   let key = known
-  const keyOf = async (create: boolean): Promise<AtRest> =>
+  const keyOf = async (create: boolean): Promise<AtRestCipher> =>
     (key ??= create ? await openOrCreateKey(directory, about) : await openKey(directory, about))
   const joining = { directory, options, keyOf, isShortLived, patienceMs, refreshes, log }
   const election = newElection(joining)
@@ -126,13 +131,13 @@ async function open(
     const sealed = await keepAliveDuring(keyOf(false))
     const record = recordOf(directory, sealed)
     if (election.role === null) shared.useSavedToken(tokenWithoutPrimary(directory, sealed))
-    yieldToOldReleases(shared, record.provider)
+    restorePolicyForOldReleases(shared, record.provider)
     logTaken(log, record.provider)
-    const wanted = wantedProvider(options)
+    const wanted = parseProviderOptions(options)
     if (wanted !== null) {
       const known = record.provider ?? (await agreedProvider(shared, directory, sealed))
       const withSecret = known && { clientSecret: wanted.clientSecret, ...known }
-      refuseOtherProvider(withSecret, wanted, directory.path)
+      assertSameProvider(withSecret, wanted, directory.path)
     }
     const fallback = withFallback(shared, joining, sealed)
     coordinator = fallback
@@ -148,7 +153,7 @@ async function open(
         refreshesWithoutQuorum(options.fallback, shared.provider()?.replayPolicy),
       ...(wanted !== null && { canRecoverFrom: offerSecret(shared, wanted) }),
       invite: async (given) => {
-        const { openInvitation } = await loadPart(import("../invite/invite.ts"))
+        const { openInvitation } = await awaitLazyImport(import("../invite/invite.ts"))
         const admit: Admit = (newcomer) => shared.run("admit", { newcomer })
         const parts = { directory, key: await keyOf(false), admit, memberPort: election.memberPort }
         const opened = await openInvitation(parts, given)
@@ -194,7 +199,11 @@ function newElection({ patienceMs, refreshes, ...becomingPrimary }: Joining): Pr
  * The standby login has its own primary election, so that it also works beside an older primary
  * process.
  */
-function withFallback(shared: Coordinator, parent: Joining, key: AtRest): FallbackCoordinator {
+function withFallback(
+  shared: Coordinator,
+  parent: Joining,
+  key: AtRestCipher,
+): FallbackCoordinator {
   const { cluster, fallback, idleLimitMs } = parent.options
   const openStandby = async (directory: ProfileDirectory): Promise<Coordinator> => {
     // Many servers put both logins on one grant, so a replay here could revoke the shared login.
@@ -230,7 +239,8 @@ function warmUp(): void {
  * name them.
  */
 function logTaken(log: ReturnType<typeof openLog>, provider: ProfileRecord["provider"]): void {
-  const taken = provider && takenFacts(provider.settings, provider.isPolicyOpen === true)
+  const taken =
+    provider && inferredServerSettings(provider.settings, provider.isPolicyOpen === true)
   if (taken === null || log === null) return
   const facts = taken.facts.map(({ setting, value }) => [setting, value] as const)
   log.info("recognised the authorization server", {
@@ -246,18 +256,18 @@ function logTaken(log: ReturnType<typeof openLog>, provider: ProfileRecord["prov
 async function agreedProvider(
   coordinator: Coordinator,
   directory: ProfileDirectory,
-  sealed: AtRest,
+  sealed: AtRestCipher,
 ): Promise<{ readonly settings: ProviderSettings } | null> {
   const confirmed = coordinator.provider()
   if (confirmed !== null) return { settings: confirmed }
   // The member hasn't heard from the other members since it started, so read what its disk says.
-  const { inspectProfile } = await loadPart(import("../profile/inspect.ts"))
+  const { inspectProfile } = await awaitLazyImport(import("../profile/inspect.ts"))
   const { provider } = inspectProfile(directory, sealed)
   return provider && { settings: provider }
 }
 
 /** Reads the profile's settings. The primary process may be running meanwhile. */
-function recordOf(directory: ProfileDirectory, key: AtRest): ProfileRecord {
+function recordOf(directory: ProfileDirectory, key: AtRestCipher): ProfileRecord {
   const record = readRecord(sqliteView(directory.stateDb), key)
   if (record === null) throw notInitialized(directory.path)
   return record
@@ -272,9 +282,9 @@ function recordOf(directory: ProfileDirectory, key: AtRest): ProfileRecord {
 async function loadPrimary(
   refreshes: boolean | null,
   directory: ProfileDirectory,
-  keyOf: (create: boolean) => Promise<AtRest>,
+  keyOf: (create: boolean) => Promise<AtRestCipher>,
 ): Promise<typeof hostProfile> {
-  const loading = loadPart(import("./primary.ts"))
+  const loading = awaitLazyImport(import("./primary.ts"))
   if (refreshes === true) startRefreshWorkerAhead()
   else if (refreshes === null && hasRecord(directory)) {
     const token = keptToken(directory, await keyOf(false))
@@ -287,12 +297,18 @@ async function loadPrimary(
  * Returns the saved token. Null if there is none, or if only a primary process can tell whether it
  * is still valid.
  */
-function tokenWithoutPrimary(directory: ProfileDirectory, key: AtRest): KeptToken | null {
+function tokenWithoutPrimary(
+  directory: ProfileDirectory,
+  key: AtRestCipher,
+): PersistedToken | null {
   const kept = keptToken(directory, key)
   return isOfThisBoot(kept, systemClock) ? kept : null
 }
 
 /** The token that the last primary process persisted. */
-function keptToken({ stateDb }: ProfileDirectory, key: AtRest): KeptToken | null {
-  return asOfNow(openView(sqliteView(stateDb).readBlob("view"), key), systemClock)
+function keptToken({ stateDb }: ProfileDirectory, key: AtRestCipher): PersistedToken | null {
+  return rebaseTokenExpiry(
+    decryptCachedToken(sqliteView(stateDb).readBlob("view"), key),
+    systemClock,
+  )
 }

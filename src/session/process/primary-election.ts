@@ -6,14 +6,14 @@
  */
 
 import { isQuorateError, QuorateError } from "../../core/base/errors.ts"
-import { between, type Random } from "../../core/base/random.ts"
+import { randomBetween, type Random } from "../../core/base/random.ts"
 import { networkSettings } from "../../io/machine/caller-settings.ts"
 import { connectToPrimary, type IpcLink } from "../../io/machine/ipc/client-socket.ts"
-import { processesWith } from "../../io/machine/lock-holder.ts"
+import { findProcessesWithFileOpen } from "../../io/machine/lock-holder.ts"
 import { machineLock } from "../../io/machine/lock.ts"
 import type { ProfileDirectory } from "../../io/machine/profile.ts"
-import { isSocketNew, socketMark } from "../../io/machine/ipc/socket-file.ts"
-import { beforeStop } from "../../io/machine/stop-signal.ts"
+import { isSocketNew, socketFileIdentity } from "../../io/machine/ipc/socket-file.ts"
+import { watchStopSignal } from "../../io/machine/stop-signal.ts"
 import { IpcClient } from "../../member/remote/ipc-client.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import type { Coordinator } from "../../core/ports/coordinator.ts"
@@ -187,7 +187,7 @@ export class PrimaryElection {
   async #attempt(): Promise<CurrentRole | null> {
     const { hostSecret, socket } = this.#options.directory
     if (this.#mustLetSuccessorsTry && !isSocketNew(socket, this.#socketMark)) return null
-    const mark = socketMark(socket)
+    const mark = socketFileIdentity(socket)
     const greetingMs = Math.min(GREETING_MS, this.#options.patienceMs)
     const contact = await connectToPrimary(socket, greetingMs, this.#leaving.signal, hostSecret)
     this.#metStranger = contact.type === "stranger"
@@ -261,7 +261,7 @@ export class PrimaryElection {
     this.coordinator.connect(role.coordinator)
     if (role.role === "host") {
       const stop = (): Promise<void> => this.#stopServing(role)
-      this.#unwatch = beforeStop({ stop, resume: () => this.#seekAgain() })
+      this.#unwatch = watchStopSignal({ stop, resume: () => this.#seekAgain() })
     } else {
       const { clock } = this.#options
       this.#othersFirst = false
@@ -305,7 +305,7 @@ export class PrimaryElection {
     const sinceMs = clock.nowMs()
     while (!this.#closed) {
       let pauseMs = this.#mustLetSuccessorsTry
-        ? between(random, ...PAUSE_FOR_OTHERS_MS)
+        ? randomBetween(random, ...PAUSE_FOR_OTHERS_MS)
         : Math.max(nextPause(), pauseAfterSearching(clock.nowMs() - sinceMs))
       try {
         const role = await this.#attempt()
@@ -357,14 +357,14 @@ interface PauseLimits {
 function growingPauses(random: Random, { ceiling, growth, max, min }: PauseLimits): () => number {
   let mostMs = max
   return () => {
-    const pause = between(random, min ?? mostMs / 3, mostMs)
+    const pause = randomBetween(random, min ?? mostMs / 3, mostMs)
     mostMs = Math.min(mostMs * growth, ceiling)
     return pause
   }
 }
 
 function primarySilent({ hostLock, path }: ProfileDirectory, isStranger: boolean): QuorateError {
-  const pids = processesWith(hostLock)
+  const pids = findProcessesWithFileOpen(hostLock)
   const who = pids.length === 1 ? `process ${pids.join()}` : "another process"
   if (isStranger) {
     const message = `${who} uses ${path}, and doesn't prove that it is yours`

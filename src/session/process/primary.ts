@@ -13,7 +13,7 @@ import { onNetworkChange } from "../../io/machine/network-change.ts"
 import { beforeSleep } from "../../io/machine/sleep-signal.ts"
 import { MemberPort } from "../../io/network/member-port.ts"
 import type { Coordinator } from "../../core/ports/coordinator.ts"
-import type { AtRest } from "../../core/ports/crypto.ts"
+import type { AtRestCipher } from "../../core/ports/crypto.ts"
 import type { Log } from "../../core/ports/log.ts"
 import type { MachineLock } from "../../core/ports/machine-lock.ts"
 import type { Storage } from "../../core/ports/storage.ts"
@@ -24,7 +24,7 @@ import { updateTokenCache, updateTokenCacheSoon } from "../profile/cached-token.
 import { openProfile, type Profile, wantedSettings } from "../profile/profile.ts"
 import { buildMember, loadWitnessStorage } from "./build-member.ts"
 import type { PrimaryMember } from "./primary-election.ts"
-import { lastAnswer } from "./last-answer.ts"
+import { waitUntilSafeToExit } from "./last-answer.ts"
 import { OldReleases } from "./old-releases.ts"
 import { learnTimeAfterBoot } from "./time-after-boot.ts"
 
@@ -38,7 +38,7 @@ export interface PrimaryOptions {
   readonly directory: ProfileDirectory
   readonly options: SessionOptions
   /** Returns the profile's key. `create` makes one if there is none. */
-  readonly keyOf: (create: boolean) => Promise<AtRest>
+  readonly keyOf: (create: boolean) => Promise<AtRestCipher>
   /** Called when the member has to be built again. */
   readonly reopen: () => void
   /**
@@ -119,7 +119,7 @@ async function serve(
         // would serve IPC clients beside the next primary process. If the lock stayed taken, no
         // process could become the primary while this application runs.
         await inOrder([
-          () => lastAnswer({ coordinator, clock: systemClock, lock: courierLock }),
+          () => waitUntilSafeToExit({ coordinator, clock: systemClock, lock: courierLock }),
           () => updateTokenCache(coordinator, storage, profile.atRest),
           () => ipcClients.close(),
           () => coordinator.close(),

@@ -11,14 +11,18 @@
 import { createHash } from "node:crypto"
 import { basename, dirname, join } from "node:path"
 
-import type { Persisted } from "../../core/raft/types.ts"
+import type { PersistedState } from "../../core/raft/types.ts"
 import type { MemberId } from "../../core/refresh/types.ts"
-import { attempt } from "../../core/base/errors.ts"
+import { tryOrNull } from "../../core/base/errors.ts"
 import { systemClock } from "../../io/machine/clock.ts"
 import { homeDirectory } from "../../io/machine/home.ts"
 import { type Rendezvous, rendezvous } from "../../io/machine/local-addresses.ts"
 import { defaultProfileDirectory } from "../../io/machine/profile.ts"
-import { birthOf, markOfBirth, marksOfPlace } from "../../io/machine/store-location.ts"
+import {
+  fileCreationTimeMs,
+  fileCreationFingerprint,
+  fileLocationFingerprints,
+} from "../../io/machine/store-location.ts"
 import type { Storage } from "../../core/ports/storage.ts"
 import {
   isOlderThanNote,
@@ -67,16 +71,16 @@ export interface CheckedStore {
  * machine. Only users without a home directory and stores in memory get a temporary directory,
  * which is lost at a restart.
  */
-export function notesOfStores(file: string): Rendezvous {
+export function storeNotesDirectory(file: string): Rendezvous {
   if (homeDirectory() === null || file.startsWith("/dev/shm/")) return rendezvous()
   return rendezvous(join(dirname(defaultProfileDirectory()), "quorate-notes"))
 }
 
-export function checkedStore(
+export function checkStoreForRestore(
   storage: Storage,
   file: string,
   self: MemberId,
-  notes: Rendezvous = notesOfStores(file),
+  notes: Rendezvous = storeNotesDirectory(file),
 ): CheckedStore {
   const persisted = storage.load()
   if (persisted === null) return { storage, ...FIRST_START }
@@ -94,7 +98,7 @@ export function checkedStore(
   // doesn't use its port.
   const port = isOfOriginal ? null : (noted?.port ?? null)
   const place = placeOf(storage, file, self)
-  const isAlone = decidesAlone(persisted, self)
+  const isAlone = isOnlyVoterInSavedState(persisted, self)
   const isOld = noted !== null && !isOfOriginal && isOlderThanNote(persisted, noted)
   // No other member could readmit the only voter, so it may continue after a move.
   const isRestored = isOld || (place.isElsewhere && !isAlone)
@@ -105,7 +109,7 @@ export function checkedStore(
     write(progress, isDurable) {
       // A store whose disk has failed can't be read any more. This also runs after such an error,
       // and must not throw then, because no caller could catch it.
-      const current = attempt(() => blobText(storage, "port"))
+      const current = tryOrNull(() => blobText(storage, "port"))
       const next: StoreNote = { ...progress, file, boot, port: current ?? port }
       return isOfOriginal || isTemporary || notes.write(name, JSON.stringify(next), isDurable)
     },
@@ -136,7 +140,7 @@ export function checkedStore(
  * revoked. Without the note a backup of the store isn't recognised, and could send an old refresh
  * token.
  */
-export function forgetStore(file: string, notes: Rendezvous = notesOfStores(file)): void {
+export function deleteStoreNote(file: string, notes: Rendezvous = storeNotesDirectory(file)): void {
   notes.removeOld(Infinity, (text) => parseNote(text)?.file === file)
 }
 
@@ -171,8 +175,8 @@ function parseNote(text: string | null): StoreNote | null {
 function isCopyOf(noted: string, file: string): boolean {
   if (noted === file) return false
   try {
-    const places = marksOfPlace(file)
-    return !marksOfPlace(noted).some((place) => places.includes(place))
+    const places = fileLocationFingerprints(file)
+    return !fileLocationFingerprints(noted).some((place) => places.includes(place))
   } catch {
     return false
   }
@@ -180,8 +184,8 @@ function isCopyOf(noted: string, file: string): boolean {
 
 /** Compares where the store is now with where it was when this member last wrote to it. */
 function placeOf(storage: Storage, file: string, self: MemberId) {
-  const places = marksOfPlace(file)
-  const birth = markOfBirth(file)
+  const places = fileLocationFingerprints(file)
+  const birth = fileCreationFingerprint(file)
   const here = [...places, ...(birth === null ? [] : [birth]), self].join(" ")
   let before = blobText(storage, "place") ?? ""
   const isElsewhere = before.endsWith(` ${self}`) && !places.some((place) => before.includes(place))
@@ -204,8 +208,8 @@ function placeOf(storage: Storage, file: string, self: MemberId) {
  * token in it, whereas a copy is younger.
  */
 function wasWrittenInPlace(file: string): boolean {
-  const birthMs = birthOf(file)
-  const pair = attempt(() => newestPair(savedLog({ stateDb: file })))
+  const birthMs = fileCreationTimeMs(file)
+  const pair = tryOrNull(() => newestPair(savedLog({ stateDb: file })))
   return birthMs !== null && pair !== null && birthMs < pair.issuedAtMs
 }
 
@@ -213,7 +217,7 @@ function wasWrittenInPlace(file: string): boolean {
  * True if this member is the only voter. Then no other member knows what it decided, and none could
  * readmit it.
  */
-export function decidesAlone(persisted: Persisted, self: MemberId): boolean {
+export function isOnlyVoterInSavedState(persisted: PersistedState, self: MemberId): boolean {
   const newest = persisted.entries.findLast((entry) => entry.type === "config")
   const { voters } = newest?.config ?? persisted.snapshot.config
   return voters.length === 1 && voters[0] === self

@@ -13,9 +13,13 @@ import { Socket } from "node:net"
 import { isAbsolute, resolve } from "node:path"
 import { getCallSites } from "node:util"
 
-import { attempt } from "../../core/base/errors.ts"
+import { tryOrNull } from "../../core/base/errors.ts"
 import { AS_REFRESH_WORKER, registerProgram } from "../../member/refresh-worker/start-process.ts"
-import { isElectron, isSingleExecutable, pathOf } from "../../io/machine/child-program.ts"
+import {
+  isElectron,
+  isSingleExecutable,
+  modulePathFromLocation,
+} from "../../io/machine/child-program.ts"
 
 /** The fields that Electron adds to `process`. */
 interface ElectronProcess {
@@ -63,7 +67,8 @@ function ownArguments(caller: string = ""): readonly string[] | null {
   if (!isAbsolute(main)) return null
   // In an editor's extension the main file belongs to the editor, and only the editor can start it.
   // The path may be a link, or lack its extension.
-  const isOwn = attempt(() => createRequire(main).resolve(main) === pathOf(caller)) === true
+  const isOwn =
+    tryOrNull(() => createRequire(main).resolve(main) === modulePathFromLocation(caller)) === true
   return isOwn ? [main] : null
 }
 

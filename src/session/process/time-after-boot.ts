@@ -7,12 +7,17 @@
 
 import { systemClock } from "../../io/machine/clock.ts"
 import type { ProfileDirectory } from "../../io/machine/profile.ts"
-import type { AtRest } from "../../core/ports/crypto.ts"
+import type { AtRestCipher } from "../../core/ports/crypto.ts"
 import type { Log } from "../../core/ports/log.ts"
 import type { Storage } from "../../core/ports/storage.ts"
-import { askTime } from "../../io/oauth/probe.ts"
+import { requestServerTime } from "../../io/oauth/probe.ts"
 import { ServerClock } from "../../member/time/server-clock.ts"
-import { isOfThisBoot, type KeptToken, leftMs, openView } from "../profile/cached-token.ts"
+import {
+  isOfThisBoot,
+  type PersistedToken,
+  remainingLifetimeMs,
+  decryptCachedToken,
+} from "../profile/cached-token.ts"
 import { inspectProfile } from "../profile/inspect.ts"
 
 /** The longest wait for the server's time, in ms. */
@@ -20,7 +25,7 @@ const TIMEOUT_MS = 2_000
 
 export interface TimeAfterBootOptions {
   readonly directory: ProfileDirectory
-  readonly atRest: AtRest
+  readonly atRest: AtRestCipher
   readonly storage: Storage
   readonly log: Log | null
 }
@@ -31,13 +36,14 @@ export interface TimeAfterBootOptions {
  */
 export async function learnTimeAfterBoot(options: TimeAfterBootOptions): Promise<void> {
   const { atRest, directory, log, storage } = options
-  const kept = openView(storage.readBlob("view"), atRest)
+  const kept = decryptCachedToken(storage.readBlob("view"), atRest)
   if (kept === null || isOfThisBoot(kept, systemClock) || !seemsValid(kept)) return
   const server = new ServerClock(systemClock, storage)
   if (server.sure) return
   const { provider } = inspectProfile(directory, atRest)
   const startedAt = server.read()
-  const exchange = provider && (await Promise.race([askTime(provider, TIMEOUT_MS), timeOut()]))
+  const exchange =
+    provider && (await Promise.race([requestServerTime(provider, TIMEOUT_MS), timeOut()]))
   if (exchange === null) return
   server.learn(exchange, startedAt)
   log?.info("asked for the server's time after the machine's start", { known: server.sure })
@@ -47,9 +53,9 @@ export async function learnTimeAfterBoot(options: TimeAfterBootOptions): Promise
  * True if one of the saved tokens seems to be valid. If all have expired, no extra request is
  * needed, because the next refresh tells the time as well.
  */
-function seemsValid(kept: KeptToken): boolean {
+function seemsValid(kept: PersistedToken): boolean {
   const { others = [] } = kept
-  return [kept, ...others].some((token) => leftMs(token, systemClock) > 0)
+  return [kept, ...others].some((token) => remainingLifetimeMs(token, systemClock) > 0)
 }
 
 function timeOut(): Promise<null> {

@@ -3,17 +3,17 @@
  * a profile that uses one loads this file.
  */
 
-import { inLine, QuorateError, usageError } from "../../core/base/errors.ts"
-import type { AtRest } from "../../core/ports/crypto.ts"
+import { sanitizeLine, QuorateError, usageError } from "../../core/base/errors.ts"
+import type { AtRestCipher } from "../../core/ports/crypto.ts"
 import { StorageError, type WitnessStorage } from "../../core/ports/witness-storage.ts"
-import { keyOf } from "../../core/refresh/state/members.ts"
+import { publicKeyFromMemberId } from "../../core/refresh/state/members.ts"
 import { describeStorageProblem } from "../../core/refresh/status/storage-texts.ts"
 import { isWitnessUrl, WITNESS_URL_RULE } from "../../io/wire/options/witness-url.ts"
-import { checkSwap } from "../../io/witness-storage/check-swap.ts"
+import { verifyCompareAndSwap } from "../../io/witness-storage/check-swap.ts"
 import { gitStorage } from "../../io/witness-storage/git.ts"
 import { s3Storage } from "../../io/witness-storage/s3.ts"
 import type { Member } from "../../member/member.ts"
-import { DeviceView } from "../../member/storage-witness/device-view.ts"
+import { WitnessRunnerView } from "../../member/storage-witness/device-view.ts"
 import { writeNote } from "../../member/storage-witness/note.ts"
 import { withStorageWitness } from "../../member/storage-witness/storage-witness.ts"
 import type { MemberOptions } from "../../member/types.ts"
@@ -31,7 +31,7 @@ const CALL_MS = 20_000
  */
 export function useWitnessStorage<T extends MemberOptions>(
   options: T,
-  atRest: AtRest,
+  atRest: AtRestCipher,
   given: string | null,
 ): T {
   const saved = savedUrl(options, atRest)
@@ -44,7 +44,7 @@ export function useWitnessStorage<T extends MemberOptions>(
   // Every write follows a read, so the storage is never used before it has passed the check.
   const read: WitnessStorage["read"] = async () => {
     if (!isChecked) {
-      await checkSwap(probe)
+      await verifyCompareAndSwap(probe)
       saveUrl(url, options, atRest)
       isChecked = true
     }
@@ -60,16 +60,16 @@ export function useWitnessStorage<T extends MemberOptions>(
  */
 export async function setUpWitnessStorage(
   member: Member,
-  atRest: AtRest,
+  atRest: AtRestCipher,
   given: string,
 ): Promise<void> {
   const { context } = member
   const url = withEnvironment(given)
-  const device = new DeviceView(member)
+  const device = new WitnessRunnerView(member)
   device.throwUnlessReady()
   const { object, probe } = objectsAt(url, context)
   try {
-    await checkSwap(probe)
+    await verifyCompareAndSwap(probe)
     const isElsewhere = device.hasVotingWitness && url !== savedUrl(context, atRest)
     if (isElsewhere && (await object.read()) === null) throw elsewhere()
   } catch (error) {
@@ -115,16 +115,16 @@ function objectsAt(
   }
   return {
     object: open(url, nameOf(clusterId), deadline),
-    probe: open(url, `check-${nameOf(`${clusterId} ${keyOf(self)}`)}`, deadline),
+    probe: open(url, `check-${nameOf(`${clusterId} ${publicKeyFromMemberId(self)}`)}`, deadline),
   }
 }
 
-function savedUrl({ storage }: Device, atRest: AtRest): string | null {
+function savedUrl({ storage }: Device, atRest: AtRestCipher): string | null {
   const sealed = storage.readBlob(BLOB)
   return sealed === null ? null : Buffer.from(atRest.open(sealed, BLOB)).toString()
 }
 
-function saveUrl(url: string, { storage }: Device, atRest: AtRest): void {
+function saveUrl(url: string, { storage }: Device, atRest: AtRestCipher): void {
   storage.writeBlob(BLOB, atRest.seal(Buffer.from(url), BLOB))
 }
 
@@ -139,7 +139,7 @@ function elsewhere(): QuorateError {
 
 function publicError({ message, problem }: StorageError): QuorateError {
   const [cause, hint] = describeStorageProblem(problem)
-  const detail = message === problem ? "" : ` (${inLine(message)})`
+  const detail = message === problem ? "" : ` (${sanitizeLine(message)})`
   const text = `the storage can't be a witness: ${cause}${detail}`
   return problem === "unreachable"
     ? new QuorateError("STORE_UNREACHABLE", "retryable", text, { hint })

@@ -9,16 +9,16 @@
  */
 
 import { applySigned } from "../../core/refresh/state/apply-signed.ts"
-import { genesis } from "../../core/refresh/state/apply.ts"
+import { initialClusterState } from "../../core/refresh/state/apply.ts"
 import {
   type EntryOrigin,
   type EntrySummary,
-  isPositionOf,
+  containsAuditPosition,
   lineHash,
   LINES_MAX,
   newestPosition,
 } from "../../core/refresh/state/audit-log.ts"
-import { keyOf } from "../../core/refresh/state/members.ts"
+import { publicKeyFromMemberId } from "../../core/refresh/state/members.ts"
 import type {
   AuditLogLine,
   AuditPosition,
@@ -27,13 +27,13 @@ import type {
 } from "../../core/refresh/types.ts"
 import { nodeCrypto } from "../../io/crypto/node-crypto.ts"
 import type { ProfileDirectory } from "../../io/machine/profile.ts"
-import { lineStatement, readEntry } from "../../member/state/signed-entries.ts"
-import type { AtRest, Crypto } from "../../core/ports/crypto.ts"
+import { auditLineBytesToSign, readEntry } from "../../member/state/signed-entries.ts"
+import type { AtRestCipher, Crypto } from "../../core/ports/crypto.ts"
 import { sqliteView } from "../../io/storage/sqlite.ts"
 import { encodeEntry } from "../../io/wire/entries.ts"
 import { foundingMembers } from "../../io/wire/members.ts"
 import { readAuditLine } from "../../io/wire/signed.ts"
-import { originOf } from "./first-log.ts"
+import { readFirstLog } from "./first-log.ts"
 import { stateOf } from "./inspect.ts"
 import { savedProfile } from "./profile.ts"
 import { notInitialized } from "./settings.ts"
@@ -65,14 +65,15 @@ export interface Audit {
 /**
  * @throws QuorateError `NOT_INITIALIZED`, `KEY_UNUSABLE`; kind `store` if the store can't be read.
  */
-export function auditProfile(directory: ProfileDirectory, atRest: AtRest): Audit {
+export function auditProfile(directory: ProfileDirectory, atRest: AtRestCipher): Audit {
   const view = sqliteView(directory.stateDb)
   const profile = savedProfile(directory, atRest)
   if (profile === null) throw notInitialized(directory.path)
-  const { founders } = originOf(profile, view, null)
+  const { founders } = readFirstLog(profile, view, null)
   const founding = foundingMembers(founders)
   const persisted = view.load()
-  let state = stateOf(persisted, directory.stateDb) ?? genesis(founders.clusterId, founding)
+  let state =
+    stateOf(persisted, directory.stateDb) ?? initialClusterState(founders.clusterId, founding)
   let broken: string | null = null
   for (const entry of persisted?.entries ?? []) {
     if (entry.type !== "app" || broken !== null) continue
@@ -87,13 +88,13 @@ export function auditProfile(directory: ProfileDirectory, atRest: AtRest): Audit
       if (isForged) broken = NOT_SIGNED
     }
   }
-  const audit = auditOf(state, founders.clusterId, nodeCrypto)
+  const audit = verifyAuditLog(state, founders.clusterId, nodeCrypto)
   const names = new Map([...founding.map(({ id, name }) => [id, name] as const), ...audit.names])
   return { ...audit, names, broken: audit.broken ?? broken }
 }
 
 /** Checks every line's signature, and that it follows from the lines before it. */
-export function auditOf(state: ClusterState, clusterId: string, crypto: Crypto): Audit {
+export function verifyAuditLog(state: ClusterState, clusterId: string, crypto: Crypto): Audit {
   const { ledger, members } = state
   const { start } = ledger
   const lines: AuditLine[] = []
@@ -104,7 +105,7 @@ export function auditOf(state: ClusterState, clusterId: string, crypto: Crypto):
     return { lines, last, broken, names: new Map(names) }
   }
   const isSigned = ({ signature, text }: AuditLogLine, by: MemberId): boolean =>
-    crypto.verify(keyOf(by), lineStatement(clusterId, text), signature)
+    crypto.verify(publicKeyFromMemberId(by), auditLineBytesToSign(clusterId, text), signature)
   for (const one of ledger.older) {
     const line = readAuditLine(one.text)
     if (line === null || !isSigned(one, line.by)) return audit(start, NOT_SIGNED)
@@ -117,7 +118,10 @@ export function auditOf(state: ClusterState, clusterId: string, crypto: Crypto):
     const last = newestPosition(before)
     const line = readAuditLine(one.text)
     if (line === null || !isSigned(one, line.by)) return audit(last, NOT_SIGNED)
-    if (!isPositionOf(before, line.after) || one.hash !== lineHash(last.hash, one, crypto.digest)) {
+    if (
+      !containsAuditPosition(before, line.after) ||
+      one.hash !== lineHash(last.hash, one, crypto.digest)
+    ) {
       return audit(last, "the next line was written after other lines")
     }
     if (before.lines.some(({ text }) => text === one.text))

@@ -4,7 +4,7 @@
  */
 
 import { statSync } from "node:fs"
-import { attempt } from "../../core/base/errors.ts"
+import { tryOrNull } from "../../core/base/errors.ts"
 import type { TokenTarget } from "../../core/oauth/targets.ts"
 import type { TokenRequirement } from "../../core/refresh/token-request.ts"
 import { isOlder } from "../../core/refresh/types.ts"
@@ -16,14 +16,14 @@ import {
 } from "../../io/machine/profile.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import { type Coordinator, type CurrentToken, tokenFor } from "../../core/ports/coordinator.ts"
-import type { AtRest } from "../../core/ports/crypto.ts"
+import type { AtRestCipher } from "../../core/ports/crypto.ts"
 import type { Storage } from "../../core/ports/storage.ts"
 import { sqliteView } from "../../io/storage/sqlite.ts"
 import { validIdToken } from "../id-token.ts"
 import { StandbyFiles, standbyProfile } from "../standby/files.ts"
 import type { Selection } from "../standby/types.ts"
 import { withPublicVersion } from "../standby/versions.ts"
-import { bestToken } from "../token-match.ts"
+import { bestTokenWhileRateLimited } from "../token-match.ts"
 import { publicToken } from "../token-types.ts"
 import type { IdToken, Token } from "../types.ts"
 import { notInitialized, openKey } from "./settings.ts"
@@ -39,7 +39,7 @@ export interface CachedToken extends Token {
    * {@link isOfThisBoot}.
    */
   readonly isSure: boolean
-  /** See `bestToken`. */
+  /** See `bestTokenWhileRateLimited`. */
   readonly best: (requirement: TokenRequirement) => Token | null
   /**
    * Returns the login's ID token if it is valid for at least `minTtlMs` more. This is a function so
@@ -50,9 +50,9 @@ export interface CachedToken extends Token {
 
 /** What a process reads of a profile if it isn't the primary process. */
 export interface StoredLogin {
-  readonly key: AtRest
+  readonly key: AtRestCipher
   /** The newest token that a primary process saved, valid or not. Null if there is no login. */
-  readonly token: KeptToken | null
+  readonly token: PersistedToken | null
 }
 
 /**
@@ -64,14 +64,14 @@ export interface StoredLogin {
 export async function readStoredLogin(profile: string): Promise<StoredLogin> {
   refuseWindowsShare(profile)
   // If this user may not look there, the next line says so.
-  if (attempt(() => statSync(profile, { throwIfNoEntry: false })) === undefined)
+  if (tryOrNull(() => statSync(profile, { throwIfNoEntry: false })) === undefined)
     throw notInitialized(profile)
   const directory = openProfileDirectory(profile)
   const key = await openKey(directory)
   const view = sqliteView(directory.stateDb)
   const bytes = view.readBlob("view")
   if (bytes === null && view.readBlob("profile") === null) throw notInitialized(directory.path)
-  return { key, token: selectedToken(directory.path, key, openView(bytes, key)) }
+  return { key, token: selectedToken(directory.path, key, decryptCachedToken(bytes, key)) }
 }
 
 /**
@@ -79,7 +79,11 @@ export async function readStoredLogin(profile: string): Promise<StoredLogin> {
  * shared token decides, because an older program may have logged out and left the standby login.
  * Only a login that the device made after a logout needs no shared token.
  */
-function selectedToken(profile: string, key: AtRest, shared: KeptToken | null): KeptToken | null {
+function selectedToken(
+  profile: string,
+  key: AtRestCipher,
+  shared: PersistedToken | null,
+): PersistedToken | null {
   const files = new StandbyFiles(profile, key)
   const binding = files.readBinding()
   const selection = binding && files.readSelection()
@@ -88,7 +92,7 @@ function selectedToken(profile: string, key: AtRest, shared: KeptToken | null): 
   if (selection.standby === null) return shared && renumbered(shared, selection)
   if (selection.standby !== binding?.id) return shared
   const { stateDb } = profileDirectory(standbyProfile(profile, selection.standby))
-  const standby = attempt(() => openView(sqliteView(stateDb).readBlob("view"), key))
+  const standby = tryOrNull(() => decryptCachedToken(sqliteView(stateDb).readBlob("view"), key))
   return standby === null ? shared : renumbered(standby, selection)
 }
 
@@ -97,7 +101,7 @@ function selectedToken(profile: string, key: AtRest, shared: KeptToken | null): 
  * token may be one that the server has replaced, so it counts as expired and the caller asks the
  * primary.
  */
-function renumbered(token: KeptToken, selection: Selection): KeptToken {
+function renumbered(token: PersistedToken, selection: Selection): PersistedToken {
   const isBehind = token.generation + selection.offset < selection.first
   const expired = { ...token, expiresAtMs: 0, others: undefined, idToken: undefined }
   return withPublicVersion(isBehind ? expired : token, selection)
@@ -115,11 +119,11 @@ export function cachedToken(
   const token = tokenFor(kept, target)
   if (token === null) return null
   const isSure = isOfThisBoot(kept, systemClock)
-  const left = isSure ? leftMs(token, systemClock) : -1
+  const left = isSure ? remainingLifetimeMs(token, systemClock) : -1
   // The saved uptime may be from before a restart, so the date follows from the time that is left.
   const dated = isSure ? { ...token, endsAtUptimeMs: systemClock.uptimeMs() + left } : token
   const best = (requirement: TokenRequirement): Token | null =>
-    bestToken(dated, left, requirement, systemClock)
+    bestTokenWhileRateLimited(dated, left, requirement, systemClock)
   const idToken = (minTtlMs: number): IdToken | null =>
     isSure ? validIdToken(token, systemClock, minTtlMs) : null
   const cached = publicToken(dated, "cache", systemClock)
@@ -153,7 +157,7 @@ export type CacheStorage = Pick<Storage, "readBlob" | "writeBlob">
 export function keepTokenCache(
   coordinator: Coordinator,
   storage: CacheStorage,
-  atRest: AtRest,
+  atRest: AtRestCipher,
 ): void {
   coordinator.subscribe((event) => {
     if (event.type !== "token") return
@@ -188,17 +192,17 @@ function tryUpdateTokenCache(...about: Parameters<typeof updateTokenCache>): voi
 export function updateTokenCache(
   coordinator: Pick<Coordinator, "status" | "token">,
   storage: CacheStorage,
-  atRest: AtRest,
+  atRest: AtRestCipher,
 ): void {
   const { cause, epoch, generation } = coordinator.status()
   if (cause === "store_failed" || cause === "store_full") return
   const token = coordinator.token()
   const bytes = storage.readBlob("view")
   if (token === null && bytes === null) return
-  const written = openView(bytes, atRest)
+  const written = decryptCachedToken(bytes, atRest)
   if (isSameStoredToken(written, token) && isOfThisBoot(written, systemClock)) return
   if (written !== null && isOlder({ epoch, generation }, written)) return
-  storage.writeBlob("view", sealView(token, atRest))
+  storage.writeBlob("view", encryptCachedToken(token, atRest))
 }
 
 /**
@@ -218,7 +222,7 @@ function isSameStoredToken(known: CurrentToken | null, token: CurrentToken | nul
 const CONTEXT = "view"
 
 /** The token as it is persisted. */
-export interface KeptToken extends CurrentToken {
+export interface PersistedToken extends CurrentToken {
   /**
    * Identifies the machine's run in which a primary process wrote this. Absent if the system
    * doesn't identify its runs. 0.3.0 doesn't write this.
@@ -227,9 +231,9 @@ export interface KeptToken extends CurrentToken {
 }
 
 /** Returns the content of the blob `view`. */
-export function sealView(token: CurrentToken | null, sealed: AtRest): Uint8Array {
+export function encryptCachedToken(token: CurrentToken | null, sealed: AtRestCipher): Uint8Array {
   const boot = systemClock.bootId() ?? undefined
-  const kept: KeptToken | null = token && { ...token, boot }
+  const kept: PersistedToken | null = token && { ...token, boot }
   return sealed.seal(Buffer.from(JSON.stringify(kept), "utf8"), CONTEXT)
 }
 
@@ -241,7 +245,7 @@ export function sealView(token: CurrentToken | null, sealed: AtRest): Uint8Array
  * that has expired meanwhile would seem to be valid. Windows and macOS don't identify the machine's
  * runs, but their machines have such a clock.
  */
-export function isOfThisBoot(kept: KeptToken | null, clock: Pick<Clock, "bootId">): boolean {
+export function isOfThisBoot(kept: PersistedToken | null, clock: Pick<Clock, "bootId">): boolean {
   const boot = clock.bootId()
   return kept === null || boot === null || kept.boot === boot
 }
@@ -255,7 +259,7 @@ export function isOfThisBoot(kept: KeptToken | null, clock: Pick<Clock, "bootId"
  * back by four hours, a token that expired three hours ago would seem valid again. If the result is
  * too low, the process asks the primary process, which knows the exact time.
  */
-export function leftMs(
+export function remainingLifetimeMs(
   token: Pick<CurrentToken, "endsAtUptimeMs" | "expiresAtMs">,
   clock: Clock,
 ): number {
@@ -268,15 +272,23 @@ export function leftMs(
  * device only.
  * @throws QuorateError `KEY_UNUSABLE`.
  */
-export function openView(bytes: Uint8Array | null, sealed: AtRest): KeptToken | null {
+export function decryptCachedToken(
+  bytes: Uint8Array | null,
+  sealed: AtRestCipher,
+): PersistedToken | null {
   if (bytes === null || bytes.length === 0) return null
-  return JSON.parse(Buffer.from(sealed.open(bytes, CONTEXT)).toString("utf8")) as KeptToken | null
+  return JSON.parse(
+    Buffer.from(sealed.open(bytes, CONTEXT)).toString("utf8"),
+  ) as PersistedToken | null
 }
 
 /**
  * Returns the same token, with its expiry converted to the uptime clock of the machine's current
  * run.
  */
-export function asOfNow(token: KeptToken | null, clock: Clock): KeptToken | null {
-  return token && { ...token, endsAtUptimeMs: clock.uptimeMs() + leftMs(token, clock) }
+export function rebaseTokenExpiry(
+  token: PersistedToken | null,
+  clock: Clock,
+): PersistedToken | null {
+  return token && { ...token, endsAtUptimeMs: clock.uptimeMs() + remainingLifetimeMs(token, clock) }
 }

@@ -15,7 +15,7 @@ import { publicKeyOf } from "../../io/crypto/member-key.ts"
 import { readWithin } from "../../io/files/read-within.ts"
 import type { Storage } from "../../core/ports/storage.ts"
 import { type Admission, decodeAdmission } from "../../io/wire/admission.ts"
-import { emptyLog, genesisText, type MembersFile } from "../../io/wire/members.ts"
+import { founderRaftState, genesisText, type MembersFile } from "../../io/wire/members.ts"
 import { readMembersFile } from "../../io/wire/options/members-file.ts"
 import { blobText } from "./blob-text.ts"
 import type { Profile } from "./profile.ts"
@@ -31,15 +31,19 @@ export interface FirstLog extends Omit<Admission, "member"> {
  *   one.
  * @throws QuorateError `INVALID_OPTIONS` naming the file and the field; `NOT_A_MEMBER`.
  */
-export function firstLogOf(profile: Profile, storage: Storage, members: string | null): FirstLog {
-  const genesis = originOf(profile, storage, members)
+export function establishFirstLog(
+  profile: Profile,
+  storage: Storage,
+  members: string | null,
+): FirstLog {
+  const genesis = readFirstLog(profile, storage, members)
   const digest = createHash("sha256").update(genesisText(genesis.founders)).digest("hex")
   bootstrap(storage, { ...genesis, digest }, profile.directory.path)
   return { ...genesis, digest }
 }
 
-/** Does the same as {@link firstLogOf}, but writes nothing and returns no digest. */
-export function originOf(
+/** Does the same as {@link establishFirstLog}, but writes nothing and returns no digest. */
+export function readFirstLog(
   profile: Profile,
   storage: Pick<Storage, "readBlob">,
   members: string | null,
@@ -151,5 +155,5 @@ function bootstrap(storage: Storage, { founders, digest }: FirstLog, path: strin
   }
   if (written === null) storage.writeBlob("genesis", Buffer.from(digest, "utf8"))
   if (storage.load() !== null) return
-  storage.bootstrap(emptyLog(founders))
+  storage.bootstrap(founderRaftState(founders))
 }

@@ -5,16 +5,16 @@
 
 import { storeError } from "../../core/base/errors.ts"
 import type { ProviderSettings } from "../../core/oauth/types.ts"
-import type { Persisted } from "../../core/raft/types.ts"
-import { keyOf } from "../../core/refresh/state/members.ts"
+import type { PersistedState } from "../../core/raft/types.ts"
+import { publicKeyFromMemberId } from "../../core/refresh/state/members.ts"
 import type { ClusterState, LogEntry, MemberId, TokenPair } from "../../core/refresh/types.ts"
 import type { ProfileDirectory } from "../../io/machine/profile.ts"
-import type { AtRest } from "../../core/ports/crypto.ts"
+import type { AtRestCipher } from "../../core/ports/crypto.ts"
 import { sqliteView } from "../../io/storage/sqlite.ts"
 import { decodeAdmission } from "../../io/wire/admission.ts"
 import { decodeState } from "../../io/wire/entries.ts"
 import { FrameError } from "../../io/wire/errors.ts"
-import { unsignedEntry } from "../../io/wire/signed.ts"
+import { decodeEntryWithoutSignature } from "../../io/wire/signed.ts"
 import { notInitialized, type ProfileRecord, readRecord } from "./settings.ts"
 
 /** The settings of the authorization server and the client, with the client's secret. */
@@ -39,7 +39,7 @@ export interface ProfileFacts {
  *
  * @throws QuorateError `NOT_INITIALIZED`, `KEY_UNUSABLE`; kind `store` if it is damaged.
  */
-export function inspectProfile(directory: ProfileDirectory, sealed: AtRest): ProfileFacts {
+export function inspectProfile(directory: ProfileDirectory, sealed: AtRestCipher): ProfileFacts {
   const record = readRecord(sqliteView(directory.stateDb), sealed)
   if (record === null) throw notInitialized(directory.path)
   const log = savedLog(directory)
@@ -68,7 +68,7 @@ export function savedLog({ stateDb }: Pick<ProfileDirectory, "stateDb">): SavedL
 }
 
 /** @throws QuorateError `STORE_UNUSABLE` if another version wrote the state. */
-export function stateOf(persisted: Persisted | null, path: string): ClusterState | null {
+export function stateOf(persisted: PersistedState | null, path: string): ClusterState | null {
   const data = persisted?.snapshot.data
   try {
     return data === undefined || data.length === 0 ? null : decodeState(data)
@@ -123,7 +123,7 @@ export function wasAdmitted(directory: ProfileDirectory): boolean {
  */
 export function isInClusterOf(key: string, directory: ProfileDirectory): boolean {
   const members = [...onDisk(directory).members, ...(contactsOf(directory) ?? [])]
-  return members.some((id) => keyOf(id) === key)
+  return members.some((id) => publicKeyFromMemberId(id) === key)
 }
 
 /** Returns the devices that the profile was told about when it joined. Null if it hasn't joined. */
@@ -141,7 +141,7 @@ function newerOf(known: TokenPair | null, next: TokenPair): TokenPair {
 
 function entryIfReadable(data: Uint8Array): LogEntry | null {
   try {
-    return unsignedEntry(data)
+    return decodeEntryWithoutSignature(data)
   } catch (error) {
     if (error instanceof FrameError) return null
     throw error

@@ -11,7 +11,7 @@ import { nodeCrypto } from "../../io/crypto/node-crypto.ts"
 import { machineLock } from "../../io/machine/lock.ts"
 import type { ProfileDirectory } from "../../io/machine/profile.ts"
 import { hostName } from "../../io/machine/system-names.ts"
-import type { AtRest, Identity } from "../../core/ports/crypto.ts"
+import type { AtRestCipher, Identity } from "../../core/ports/crypto.ts"
 import type { MachineLock } from "../../core/ports/machine-lock.ts"
 import type { Storage } from "../../core/ports/storage.ts"
 import { sqliteStorage, sqliteView } from "../../io/storage/sqlite.ts"
@@ -21,13 +21,13 @@ import {
   openOrCreateKey,
   type ProfileRecord,
   readRecord,
-  refuseOtherProvider,
+  assertSameProvider,
   sealRecord,
 } from "./settings.ts"
 
 export interface Profile {
   readonly directory: ProfileDirectory
-  readonly atRest: AtRest
+  readonly atRest: AtRestCipher
   readonly identity: Identity
   readonly record: ProfileRecord
 }
@@ -36,7 +36,7 @@ export interface Profile {
  * Any free port on all addresses. The port stays the same while it is free. Nothing listens there
  * until the cluster gets a second device.
  */
-export const LISTEN_OPEN: readonly string[] = ["/ip4/0.0.0.0/tcp/0"]
+export const LISTEN_ON_ALL_ADDRESSES: readonly string[] = ["/ip4/0.0.0.0/tcp/0"]
 /** What 0.1.0 used if the user named no address. No other machine can reach it. */
 export const LISTEN_OF_0_1_0: readonly string[] = ["/ip4/127.0.0.1/tcp/0"]
 
@@ -56,7 +56,7 @@ export interface WantedSettings {
 export function openProfile(
   directory: ProfileDirectory,
   storage: Storage,
-  sealed: AtRest,
+  sealed: AtRestCipher,
   wanted: WantedSettings,
 ): Profile {
   const kept = readRecord(storage, sealed)
@@ -66,7 +66,7 @@ export function openProfile(
     kept === null
       ? newRecord(wanted)
       : recordWithNewSettings(kept, wanted, directory.path, hasListened)
-  const identity = identityOf(storage, sealed)
+  const identity = loadOrCreateIdentity(storage, sealed)
   if (!isDeepStrictEqual(record, kept)) {
     storage.writeBlob("profile", sealRecord(record, sealed))
   }
@@ -74,7 +74,7 @@ export function openProfile(
 }
 
 /** Reads a profile without opening it. Returns null if it isn't set up. */
-export function savedProfile(directory: ProfileDirectory, atRest: AtRest): Profile | null {
+export function savedProfile(directory: ProfileDirectory, atRest: AtRestCipher): Profile | null {
   const view = sqliteView(directory.stateDb)
   const record = readRecord(view, atRest)
   const identity = view.readBlob("identity")
@@ -87,7 +87,7 @@ export function savedProfile(directory: ProfileDirectory, atRest: AtRest): Profi
  *
  * @throws QuorateError `KEY_UNUSABLE`.
  */
-export function identityOf(storage: Storage, sealed: AtRest): Identity {
+export function loadOrCreateIdentity(storage: Storage, sealed: AtRestCipher): Identity {
   const blob = storage.readBlob("identity")
   if (blob !== null) return openIdentity(blob, sealed)
   const made = createIdentity(sealed)
@@ -100,7 +100,7 @@ function newRecord(wanted: WantedSettings): ProfileRecord {
     version: 1,
     clusterId: Buffer.from(nodeCrypto.randomBytes(16)).toString("hex"),
     name: wanted.name,
-    ...listenFields(wanted, LISTEN_OPEN),
+    ...listenFields(wanted, LISTEN_ON_ALL_ADDRESSES),
     provider: wanted.provider,
   }
 }
@@ -119,7 +119,7 @@ function recordWithNewSettings(
   path: string,
   hasListened: boolean,
 ): ProfileRecord {
-  refuseOtherProvider(known.provider, wanted.provider, path)
+  assertSameProvider(known.provider, wanted.provider, path)
   const { endpoints } = wanted.provider ?? {}
   const hasEndpoints = known.provider !== null && endpoints !== undefined
   const provider = hasEndpoints ? { ...known.provider, endpoints } : known.provider
@@ -127,7 +127,7 @@ function recordWithNewSettings(
     known.isListenChosen !== true && isDeepStrictEqual(known.listen, LISTEN_OF_0_1_0)
   // A profile that has listened before keeps its addresses, because another device on this machine
   // may know them.
-  const before = hasOldDefault && !hasListened ? LISTEN_OPEN : known.listen
+  const before = hasOldDefault && !hasListened ? LISTEN_ON_ALL_ADDRESSES : known.listen
   return { ...known, provider, ...listenFields(wanted, before) }
 }
 

@@ -13,7 +13,7 @@ import type { ProviderSettings } from "../../core/oauth/types.ts"
 import { atRest } from "../../io/crypto/at-rest.ts"
 import { createKey, keyLocation, readKey } from "../../io/machine/keys/profile-key.ts"
 import type { ProfileDirectory } from "../../io/machine/profile.ts"
-import type { AtRest } from "../../core/ports/crypto.ts"
+import type { AtRestCipher } from "../../core/ports/crypto.ts"
 import type { KeyOptions } from "../../core/ports/key-holder.ts"
 import type { Storage } from "../../core/ports/storage.ts"
 import { sqliteView } from "../../io/storage/sqlite.ts"
@@ -59,7 +59,7 @@ const CONTEXT = "profile"
 export async function openKey(
   directory: ProfileDirectory,
   options: KeyOptions = {},
-): Promise<AtRest> {
+): Promise<AtRestCipher> {
   refuseOtherLocation(directory, options)
   const key = await readKey(directory, options)
   if (key === null) throw keyMissing(directory)
@@ -70,7 +70,7 @@ export async function openKey(
 export async function openOrCreateKey(
   directory: ProfileDirectory,
   options: KeyOptions,
-): Promise<AtRest> {
+): Promise<AtRestCipher> {
   refuseOtherLocation(directory, options)
   const key = await readKey(directory, options)
   if (key !== null) return atRest(key)
@@ -124,7 +124,7 @@ export function notInitialized(path: string): QuorateError {
 /** Returns null if the profile was never set up. @throws QuorateError `KEY_UNUSABLE`. */
 export function readRecord(
   storage: Pick<Storage, "readBlob">,
-  sealed: AtRest,
+  sealed: AtRestCipher,
 ): ProfileRecord | null {
   const bytes = storage.readBlob("profile")
   if (bytes === null) return null
@@ -132,7 +132,7 @@ export function readRecord(
 }
 
 /** Returns the content of the blob `profile`. */
-export function sealRecord(record: ProfileRecord, sealed: AtRest): Uint8Array {
+export function sealRecord(record: ProfileRecord, sealed: AtRestCipher): Uint8Array {
   return sealed.seal(Buffer.from(JSON.stringify(record), "utf8"), CONTEXT)
 }
 
@@ -142,9 +142,9 @@ export function sealRecord(record: ProfileRecord, sealed: AtRest): Uint8Array {
  *
  * @param clientSecret null if the secret stays.
  */
-export function rememberChange(
+export function saveProviderChange(
   storage: Storage,
-  sealed: AtRest,
+  sealed: AtRestCipher,
   changed: ProviderSettings,
   clientSecret: string | null,
 ): void {
@@ -165,16 +165,16 @@ export function rememberChange(
  *
  * @throws QuorateError `PROVIDER_MISMATCH` naming the field that differs.
  */
-export function refuseOtherProvider(
+export function assertSameProvider(
   knownProvider: ProfileRecord["provider"],
   provider: ProfileRecord["provider"],
   path: string,
 ): void {
   const changed = knownProvider?.changed && { ...knownProvider, settings: knownProvider.changed }
   const fits = (one: ProfileRecord["provider"]): boolean =>
-    isSecretAlone(one, provider) || mismatch(one, provider) === null
+    differsOnlyInSecret(one, provider) || firstDifferingProviderField(one, provider) === null
   if (fits(knownProvider) || (changed !== undefined && fits(changed))) return
-  const field = mismatch(knownProvider, provider) ?? ""
+  const field = firstDifferingProviderField(knownProvider, provider) ?? ""
   throw usageError(
     "PROVIDER_MISMATCH",
     `${path} was set up with another ${field}`,
@@ -183,7 +183,7 @@ export function refuseOtherProvider(
 }
 
 /** True if the two differ in the client secret and in nothing else. */
-export function isSecretAlone(
+export function differsOnlyInSecret(
   known: ProfileRecord["provider"],
   wanted: ProfileRecord["provider"],
 ): boolean {
@@ -191,7 +191,8 @@ export function isSecretAlone(
   const { clientSecret } = wanted
   if (clientSecret === null || known.clientSecret === null) return false
   return (
-    known.clientSecret !== clientSecret && mismatch({ ...known, clientSecret }, wanted) === null
+    known.clientSecret !== clientSecret &&
+    firstDifferingProviderField({ ...known, clientSecret }, wanted) === null
   )
 }
 
@@ -199,7 +200,7 @@ export function isSecretAlone(
  * Returns the first field in which two providers differ. Null if they agree, or if one of them is
  * missing.
  */
-export function mismatch(
+export function firstDifferingProviderField(
   known: ProfileRecord["provider"],
   wanted: ProfileRecord["provider"],
 ): string | null {

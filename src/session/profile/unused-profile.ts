@@ -9,7 +9,7 @@ import { existsSync, renameSync, rmSync } from "node:fs"
 import { usageError } from "../../core/base/errors.ts"
 import type { LogEntry } from "../../core/refresh/types.ts"
 import type { ProfileDirectory } from "../../io/machine/profile.ts"
-import type { AtRest } from "../../core/ports/crypto.ts"
+import type { AtRestCipher } from "../../core/ports/crypto.ts"
 import { sqliteStorage, sqliteView } from "../../io/storage/sqlite.ts"
 import type { SessionSettings } from "../../io/wire/options/session.ts"
 import { savedLog } from "./inspect.ts"
@@ -35,7 +35,7 @@ export function isUntouched({ membersFile, stateDb }: ProfileDirectory): boolean
  *
  * @throws QuorateError `ALREADY_INITIALIZED` if something would be lost.
  */
-export async function foundAnew(
+export async function recreateCluster(
   directory: ProfileDirectory,
   settings: SessionSettings,
 ): Promise<Profile> {
@@ -55,7 +55,7 @@ export async function foundAnew(
 
 function readAll(
   { stateDb }: ProfileDirectory,
-  sealed: AtRest,
+  sealed: AtRestCipher,
 ): { identity: Uint8Array | null; record: ReturnType<typeof readRecord> } {
   const view = sqliteView(stateDb)
   return { identity: view.readBlob("identity"), record: readRecord(view, sealed) }
@@ -77,7 +77,9 @@ function makeStore({ stateDb }: ProfileDirectory, identity: Uint8Array | null): 
  * @returns a function to call at the end, with true if the profile has a new store. Null if there
  *   is no store, or if it contains more than settings.
  */
-export function setAside(directory: ProfileDirectory): ((isReplaced: boolean) => void) | null {
+export function moveUnusedStoreAside(
+  directory: ProfileDirectory,
+): ((isReplaced: boolean) => void) | null {
   if (!hasRecord(directory) || !isUntouched(directory)) return null
   const { stateDb } = directory
   const move = (from: string, to: string): void => {

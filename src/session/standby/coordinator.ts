@@ -8,12 +8,17 @@
  */
 
 import { Announcer } from "../../core/base/announcer.ts"
-import { defined } from "../../core/base/defined.ts"
+import { omitUndefined } from "../../core/base/defined.ts"
 import { sessionClosed } from "../../core/base/errors.ts"
 import type { TokenTarget } from "../../core/oauth/targets.ts"
 import type { ProviderSettings } from "../../core/oauth/types.ts"
 import type { Demand } from "../../core/refresh/types.ts"
-import type { Answer, Argument, CommandName, LoginTokens } from "../../core/ports/commands.ts"
+import type {
+  CommandReturnValue,
+  CommandArgument,
+  CommandName,
+  LoginTokens,
+} from "../../core/ports/commands.ts"
 import {
   type AttemptEvent,
   type ClusterStatus,
@@ -24,8 +29,8 @@ import {
 } from "../../core/ports/coordinator.ts"
 import { clusterFacts } from "../../core/standby/cluster-state.ts"
 import { sameToken } from "../../member/remote/ipc-client.ts"
-import { isOpen, OpenDemands } from "./demands.ts"
-import { IdleUse } from "./idle-use.ts"
+import { isDemandUnmet, OpenDemands } from "./demands.ts"
+import { StandbyKeepAlive } from "./idle-use.ts"
 import { type RunningStandby, StandbyLogin, type StandbyOptions } from "./login.ts"
 import { Observer } from "./observer.ts"
 import { revokeBoth } from "./revoke-both.ts"
@@ -47,7 +52,7 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
   readonly #selector: Selector
   readonly #demands: OpenDemands
   readonly #observer: Observer
-  readonly #idleUse: IdleUse
+  readonly #idleUse: StandbyKeepAlive
   readonly #unsubscribe: () => void
   /** The open demands that the standby login has got. */
   #forwarded = new WeakSet<Demand>()
@@ -70,7 +75,7 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
       selector: this.#selector,
       demands: this.#demands,
     })
-    this.#idleUse = new IdleUse(options.clock, options.idleLimitMs)
+    this.#idleUse = new StandbyKeepAlive(options.clock, options.idleLimitMs)
     this.#unsubscribe = options.shared.subscribe((event) => this.#sharedChanged(event))
   }
 
@@ -89,7 +94,7 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
   demand(demand: Demand): void {
     const { shared } = this.#options
     const selector = this.#selector
-    const isCurrent = isOpen(demand, this.token())
+    const isCurrent = isDemandUnmet(demand, this.token())
     if (isCurrent) this.#demands.add(demand)
     if (selector.selection === null) shared.demand(demand)
     else if (isCurrent && !(selector.active && selector.hasFreshSharedToken()))
@@ -119,15 +124,18 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
   }
 
   /** Commands are for the cluster. The standby login follows what they change. */
-  async run<C extends CommandName>(command: C, argument: Argument<C>): Promise<Answer<C>> {
+  async run<C extends CommandName>(
+    command: C,
+    argument: CommandArgument<C>,
+  ): Promise<CommandReturnValue<C>> {
     if (command === "logout") await this.#standby.endIfAfterLogout()
     try {
       if (command === "revoke")
-        return (await revokeBoth(this.#options.shared, this.#standby)) as Answer<C>
+        return (await revokeBoth(this.#options.shared, this.#standby)) as CommandReturnValue<C>
       const answer = await this.#options.shared.run(command, argument)
       // The tokens may be those of the current login, whose version callers know by another number.
       const isRenumbered = command === "login" && this.#selector.selection !== null
-      return isRenumbered ? ((this.token() ?? answer) as Answer<C>) : answer
+      return isRenumbered ? ((this.token() ?? answer) as CommandReturnValue<C>) : answer
     } finally {
       await this.#standby.check()
     }
@@ -326,7 +334,7 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
 
   #merged(shared: ClusterStatus): ClusterStatus {
     const fallbackRefreshes = this.#fallbackRefreshes || undefined
-    return { ...this.#observer.status(shared), ...defined({ fallbackRefreshes }) }
+    return { ...this.#observer.status(shared), ...omitUndefined({ fallbackRefreshes }) }
   }
 }
 

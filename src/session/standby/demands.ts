@@ -6,7 +6,7 @@ import type { Clock } from "../../core/ports/clock.ts"
 import {
   type CurrentToken,
   isTargetOfLogin,
-  refusalOf,
+  targetRejectionReason,
   tokenFor,
 } from "../../core/ports/coordinator.ts"
 import {
@@ -79,7 +79,8 @@ export class OpenDemands {
 
   /** Drops the demands that this token meets, or that can never be met. */
   settle(token: CurrentToken | null): void {
-    for (const [key, demand] of this.#demands) if (!isOpen(demand, token)) this.#demands.delete(key)
+    for (const [key, demand] of this.#demands)
+      if (!isDemandUnmet(demand, token)) this.#demands.delete(key)
     if (this.isEmpty) this.restart()
   }
 
@@ -105,10 +106,11 @@ export class OpenDemands {
 }
 
 /** True if the caller has seen the newest token for its target, and a refresh may bring another. */
-export function isOpen(demand: Demand, newest: CurrentToken | null): boolean {
+export function isDemandUnmet(demand: Demand, newest: CurrentToken | null): boolean {
   const target = demand.target ?? null
   if (newest?.epoch !== demand.epoch) return false
-  if (!isTargetOfLogin(newest, target) || refusalOf(newest, target) !== null) return false
+  if (!isTargetOfLogin(newest, target) || targetRejectionReason(newest, target) !== null)
+    return false
   const token = tokenFor(newest, target)
   return token === null || !isOlder(demand, token)
 }

@@ -12,8 +12,8 @@
 import { existsSync, mkdirSync, readFileSync } from "node:fs"
 import { basename, dirname, join } from "node:path"
 
-import { attempt } from "../../core/base/errors.ts"
-import type { AtRest } from "../../core/ports/crypto.ts"
+import { tryOrNull } from "../../core/base/errors.ts"
+import type { AtRestCipher } from "../../core/ports/crypto.ts"
 import type { GrantFinding } from "../../core/oauth/grant-finding.ts"
 import { writeDurably } from "../../io/files/change-file.ts"
 import type { Binding, Selection } from "./types.ts"
@@ -40,9 +40,9 @@ export function parentProfile(path: string): string | null {
 
 export class StandbyFiles {
   readonly #profile: string
-  readonly #key: AtRest
+  readonly #key: AtRestCipher
 
-  constructor(profile: string, key: AtRest) {
+  constructor(profile: string, key: AtRestCipher) {
     this.#profile = profile
     this.#key = key
   }
@@ -75,13 +75,13 @@ export class StandbyFiles {
   #read(name: string): unknown {
     const path = join(this.#profile, name)
     if (!existsSync(path)) return null
-    const plain = attempt(() => this.#key.open(readFileSync(path), name))
+    const plain = tryOrNull(() => this.#key.open(readFileSync(path), name))
     return plain && JSON.parse(Buffer.from(plain).toString("utf8"))
   }
 
   #write(name: string, value: object): void {
     const folder = join(this.#profile, STANDBY_FOLDER)
-    if (!existsSync(folder)) attempt(() => mkdirSync(folder, { mode: 0o700 }))
+    if (!existsSync(folder)) tryOrNull(() => mkdirSync(folder, { mode: 0o700 }))
     const sealed = this.#key.seal(Buffer.from(JSON.stringify(value), "utf8"), name)
     writeDurably(join(this.#profile, name), sealed)
   }

@@ -8,7 +8,7 @@ import type { Clock } from "../../core/ports/clock.ts"
 
 const DAY_MS = 86_400_000
 
-export class IdleUse {
+export class StandbyKeepAlive {
   readonly #clock: Clock
   readonly #everyMs: number
   /** On the uptime clock. A login that has just been opened counts as used. */

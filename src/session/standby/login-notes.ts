@@ -1,9 +1,9 @@
 /** A member's copy of the {@link LoginNotes}, in its profile. */
 
-import { attempt } from "../../core/base/errors.ts"
+import { tryOrNull } from "../../core/base/errors.ts"
 import type { LoginRequest } from "../../core/oauth/login-request.ts"
-import type { AtRest } from "../../core/ports/crypto.ts"
-import type { KeptLoginNotes } from "../../core/ports/login-notes.ts"
+import type { AtRestCipher } from "../../core/ports/crypto.ts"
+import type { LoginNotesStore } from "../../core/ports/login-notes.ts"
 import type { Storage } from "../../core/ports/storage.ts"
 import type { Epoch } from "../../core/refresh/types.ts"
 import { keepFinding } from "./findings.ts"
@@ -19,7 +19,7 @@ interface KeptRequest {
 
 interface RequestCopy {
   readonly storage: Pick<Storage, "readBlob">
-  readonly key: AtRest
+  readonly key: AtRestCipher
   readonly clusterId: string
 }
 
@@ -28,29 +28,29 @@ export interface LoginNotesOptions extends RequestCopy {
   readonly files: FindingStore
 }
 
-export function keptRequest(
+export function readSavedLoginRequest(
   { clusterId, key, storage }: RequestCopy,
   epoch: Epoch,
 ): LoginRequest | undefined {
-  const sealed = attempt(() => storage.readBlob(BLOB))
-  const plain = sealed && attempt(() => key.open(sealed, BLOB))
+  const sealed = tryOrNull(() => storage.readBlob(BLOB))
+  const plain = sealed && tryOrNull(() => key.open(sealed, BLOB))
   const kept = plain && (JSON.parse(Buffer.from(plain).toString("utf8")) as KeptRequest)
   return kept?.clusterId === clusterId && kept.epoch === epoch ? kept.request : undefined
 }
 
 /** A copy that can't be read or written is left out, because no refresh may fail for it. */
-export function keptLoginNotes(options: LoginNotesOptions): KeptLoginNotes {
+export function createLoginNotesStore(options: LoginNotesOptions): LoginNotesStore {
   const { clusterId, files, key, storage } = options
   return {
     known: (epoch) => ({
-      request: keptRequest(options, epoch),
-      finding: attempt(() => files.readFinding()) ?? undefined,
+      request: readSavedLoginRequest(options, epoch),
+      finding: tryOrNull(() => files.readFinding()) ?? undefined,
     }),
     learn(epoch, { finding, request }) {
       if (finding !== undefined) keepFinding(files, finding)
-      if (request === undefined || keptRequest(options, epoch) !== undefined) return
+      if (request === undefined || readSavedLoginRequest(options, epoch) !== undefined) return
       const plain = Buffer.from(JSON.stringify({ clusterId, epoch, request }), "utf8")
-      attempt(() => storage.writeBlob(BLOB, key.seal(plain, BLOB)))
+      tryOrNull(() => storage.writeBlob(BLOB, key.seal(plain, BLOB)))
     },
   }
 }

@@ -17,13 +17,13 @@ import type { LoginTokens } from "../../core/ports/commands.ts"
 import type { ClusterStatus, Coordinator, CoordinatorEvent } from "../../core/ports/coordinator.ts"
 import type { Log } from "../../core/ports/log.ts"
 import type { GrantFinding } from "../../core/oauth/grant-finding.ts"
-import { compareLogins, keepFinding } from "./findings.ts"
+import { compareLoginsAndSaveFinding, keepFinding } from "./findings.ts"
 import {
-  accessOf,
+  loginEquivalenceKey,
   checkStandbyTokens,
   isOtherAccount,
   isStillBound,
-  revokesOneGrant,
+  revokesGrantsSeparately,
   sharedLoginChanged,
 } from "./matching.ts"
 import type { Binding, SavedLogin, StandbyStore } from "./types.ts"
@@ -165,9 +165,9 @@ export class StandbyLogin {
     const own = await store.readStandbyLogin(id)
     const binding = store.readBinding()
     if (binding?.id !== id) return
-    compareLogins(store, { shared: login, standby: own })
+    compareLoginsAndSaveFinding(store, { shared: login, standby: own })
     if (login === null || !isStillBound(binding, login) || (own && isOtherAccount(own, login)))
-      return void (await this.#delete(revokesOneGrant(shared.provider())))
+      return void (await this.#delete(revokesGrantsSeparately(shared.provider())))
     this.#follow(binding, login)
     if (!isEnabled || this.#isClosed) return
     const coordinator = this.#running?.coordinator ?? (await this.#run(id))
@@ -274,7 +274,7 @@ export class StandbyLogin {
         id,
         member,
         epoch,
-        access: accessOf(
+        access: loginEquivalenceKey(
           isLoggedOut ? { ...shared, scope: scope ?? shared.scope, subject } : shared,
         ),
         isAfterLogout: isLoggedOut,
@@ -282,7 +282,7 @@ export class StandbyLogin {
       })
       await this.#stop()
       if (earlier !== null)
-        await store.delete(earlier, { revoke: revokesOneGrant(shared.provider.settings) })
+        await store.delete(earlier, { revoke: revokesGrantsSeparately(shared.provider.settings) })
       await this.#run(id)
     })
   }

@@ -1,7 +1,7 @@
 /** Keeps a standby login interchangeable with the shared login: same account, same access. */
 
 import { type QuorateError, refusedError, retryableError } from "../../core/base/errors.ts"
-import { claimsOf } from "../../core/oauth/answers/lifetime.ts"
+import { unverifiedJwtClaims } from "../../core/oauth/answers/lifetime.ts"
 import { accessParameters } from "../../core/oauth/login-request.ts"
 import { serverOfSettings } from "../../core/oauth/servers/find.ts"
 import type { KnownServer } from "../../core/oauth/servers/known-server.ts"
@@ -47,7 +47,7 @@ function isDefaultScope(name: string): boolean {
 }
 
 export function audiencesOf(accessToken: string): readonly string[] {
-  return [claimsOf(accessToken)["aud"]].flat().filter((one) => typeof one === "string")
+  return [unverifiedJwtClaims(accessToken)["aud"]].flat().filter((one) => typeof one === "string")
 }
 
 /** False if either subject is unknown. */
@@ -59,7 +59,7 @@ export function isOtherAccount(
 }
 
 /** Returns a text that is equal for interchangeable logins, or null if the subject is unknown. */
-export function accessOf({
+export function loginEquivalenceKey({
   request,
   scope,
   subject,
@@ -90,7 +90,7 @@ export function isStillBound(binding: Binding, shared: SavedLogin): boolean {
   // A login that the device made after a logout outlasts only that logout.
   if (shared.isLoggedOut === true) return isAfterLogout && shared.epoch === epoch
   if (shared.epoch === epoch && !isAfterLogout) return true
-  const isSameAccess = access !== null && accessOf(shared) === access
+  const isSameAccess = access !== null && loginEquivalenceKey(shared) === access
   return (shared.epoch === epoch || shared.epoch === epoch + 1) && isSameAccess
 }
 
@@ -100,14 +100,14 @@ export function ownLoginEpochOf(binding: Binding | null): Binding["epoch"] | und
 }
 
 /** False if revoking one grant may revoke all grants of the same user and client. */
-export function revokesOneGrant(settings: ProviderSettings | null): boolean {
+export function revokesGrantsSeparately(settings: ProviderSettings | null): boolean {
   return settings !== null && serverOfSettings(settings)?.endsOneLogin === true
 }
 
 const USE_WITNESS = "open another device, or add an always-on witness to keep the quorum"
 
 /** @throws QuorateError `LOGIN_FAILED` if a standby login is known to revoke the shared one. */
-export function refuseSecondLogin(known: KnownServer | null): void {
+export function assertSecondLoginAllowed(known: KnownServer | null): void {
   if (known?.secondLogin !== "evicts") return
   const name = known.offer?.name ?? known.name
   const message = `${name} allows one login per account, so a standby login would revoke the shared login`

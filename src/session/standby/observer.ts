@@ -1,12 +1,12 @@
 /** Gathers the facts for the switch from both logins, and builds the status that callers see. */
 
-import { defined } from "../../core/base/defined.ts"
+import { omitUndefined } from "../../core/base/defined.ts"
 import { serverOfSettings } from "../../core/oauth/servers/find.ts"
 import type { ClusterStatus } from "../../core/ports/coordinator.ts"
 import { adviseFallback } from "../../core/standby/advice.ts"
 import { canRefresh, clusterFacts, isCutOff } from "../../core/standby/cluster-state.ts"
-import { grantVerdict, type GrantVerdict } from "../../core/standby/second-login.ts"
-import { decide, type Decision, type StandbyFacts } from "../../core/standby/switch.ts"
+import { assessStandbyRisk, type StandbyAssessment } from "../../core/standby/second-login.ts"
+import { decideLoginSwitch, type Decision, type StandbyFacts } from "../../core/standby/switch.ts"
 import { isValid } from "../../member/remote/ipc-client.ts"
 import type { OpenDemands } from "./demands.ts"
 import type { StandbyLogin, StandbyOptions } from "./login.ts"
@@ -52,7 +52,7 @@ export class Observer {
     const cluster = clusterFacts(status)
     const waitedMs = demands.waitedMs()
     const isPossible = isEnabled && status.epoch > 0 && this.#verdict(status).singleGrant !== true
-    return decide(selection?.standby == null ? "shared" : "standby", {
+    return decideLoginSwitch(selection?.standby == null ? "shared" : "standby", {
       cluster,
       noQuorumMs: this.#noQuorumSince && clock.nowMs() - this.#noQuorumSince.nowMs,
       hasSharedToken: shared.token() !== null,
@@ -88,7 +88,7 @@ export class Observer {
       decision: this.decide(shared),
     })
     const noQuorumSince = this.#noQuorumSince?.wallMs
-    return { ...status, ...this.#advice(status), ...defined({ noQuorumSince }) }
+    return { ...status, ...this.#advice(status), ...omitUndefined({ noQuorumSince }) }
   }
 
   #standbyFacts(status: ClusterStatus): StandbyFacts | null {
@@ -103,10 +103,10 @@ export class Observer {
     }
   }
 
-  #verdict({ members }: ClusterStatus): GrantVerdict {
+  #verdict({ members }: ClusterStatus): StandbyAssessment {
     const settings = this.#options.shared.provider()
     const devices = members.filter(({ capability }) => capability === "full").length
-    return grantVerdict(
+    return assessStandbyRisk(
       settings && serverOfSettings(settings),
       this.#parts.standby.finding,
       devices,

@@ -4,7 +4,7 @@
  */
 
 import { isQuorateError } from "../../core/base/errors.ts"
-import { loadPart } from "../../core/base/late.ts"
+import { awaitLazyImport } from "../../core/base/late.ts"
 import type { Coordinator } from "../../core/ports/coordinator.ts"
 import type { StandbyLogin } from "./login.ts"
 
@@ -23,7 +23,7 @@ export async function revokeBoth(
     return await shared.run("revoke", { standby: { refreshToken, terms: refreshParameters } })
   } catch (error) {
     // The member may not have kept the token, so this process tries once.
-    const { revoke } = await loadPart(import("../../io/oauth/revoke.ts"))
+    const { revoke } = await awaitLazyImport(import("../../io/oauth/revoke.ts"))
     const isRevoked = revoke(provider, refreshToken, refreshParameters)
     const isOlderHost = isQuorateError(error) && error.code === "HOST_BUSY"
     if (isOlderHost) return (await shared.run("revoke", {})) && isRevoked

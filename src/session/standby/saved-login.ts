@@ -3,7 +3,7 @@
  * process or of an older release, and without a quorum it doesn't apply the newest log entries.
  */
 
-import { isFull } from "../../core/refresh/state/members.ts"
+import { isFullMember } from "../../core/refresh/state/members.ts"
 import type { MemberId } from "../../core/refresh/types.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import type { Crypto, Identity } from "../../core/ports/crypto.ts"
@@ -55,7 +55,7 @@ export async function readSavedLogin(disk: MemberDisk): Promise<SavedLogin | nul
     machine = replay()
   }
   const { dead, epoch, pair, provider } = machine.state
-  if (epoch === 0 || provider === null || !isFull(machine.state, self)) return null
+  if (epoch === 0 || provider === null || !isFullMember(machine.state, self)) return null
   if (hasLeft(storage, epoch)) return null
   const common = {
     member: self,

@@ -3,17 +3,17 @@
  * on that one.
  */
 
-import { attempt } from "../../core/base/errors.ts"
+import { tryOrNull } from "../../core/base/errors.ts"
 import type { Coordinator, CurrentToken } from "../../core/ports/coordinator.ts"
 import type { Epoch } from "../../core/refresh/types.ts"
-import type { Login } from "../../core/standby/switch.ts"
+import type { LoginKind } from "../../core/standby/switch.ts"
 import { isValid } from "../../member/remote/ipc-client.ts"
 import type { RunningStandby, StandbyOptions } from "./login.ts"
 import type { Selection } from "./types.ts"
-import { continueAfter, publicGeneration, withPublicVersion } from "./versions.ts"
+import { continueGenerationNumbers, publicGeneration, withPublicVersion } from "./versions.ts"
 
 export interface Choice {
-  readonly login: Login
+  readonly login: LoginKind
   readonly standby: RunningStandby | null
   readonly epoch: Epoch
   /** What {@link Selector.latest} returned for this epoch. */
@@ -88,10 +88,15 @@ export class Selector {
     const own = (active?.coordinator ?? shared).token()?.generation ?? 0
     const highest = Math.max(lastGeneration, this.#highestOf(current, standby))
     const sharedGeneration = shared.token()?.generation ?? 0
-    const selection = { epoch, standby: id, sharedGeneration, ...continueAfter(own, highest) }
+    const selection = {
+      epoch,
+      standby: id,
+      sharedGeneration,
+      ...continueGenerationNumbers(own, highest),
+    }
     this.#options.log?.info(`switches to the ${id === null ? "shared" : "standby"} login`)
     // If the disk is full, this process still switches, and the others decide for themselves.
-    attempt(() => store.writeSelection(selection))
+    tryOrNull(() => store.writeSelection(selection))
     this.#select(selection, active)
   }
 

@@ -5,8 +5,8 @@ import { readdirSync, statSync } from "node:fs"
 import { rm } from "node:fs/promises"
 import { join } from "node:path"
 
-import { attempt } from "../../core/base/errors.ts"
-import type { AtRest } from "../../core/ports/crypto.ts"
+import { tryOrNull } from "../../core/base/errors.ts"
+import type { AtRestCipher } from "../../core/ports/crypto.ts"
 import { nodeCrypto } from "../../io/crypto/node-crypto.ts"
 import { systemClock } from "../../io/machine/clock.ts"
 import {
@@ -16,11 +16,11 @@ import {
 } from "../../io/machine/profile.ts"
 import { revoke } from "../../io/oauth/revoke.ts"
 import { sqliteStorage, sqliteView } from "../../io/storage/sqlite.ts"
-import { originOf } from "../profile/first-log.ts"
+import { readFirstLog } from "../profile/first-log.ts"
 import type { KnownProvider } from "../profile/inspect.ts"
 import { openProfile, savedProfile } from "../profile/profile.ts"
 import { isStandbyId, STANDBY_FOLDER, StandbyFiles, standbyProfile } from "./files.ts"
-import { keptRequest } from "./login-notes.ts"
+import { readSavedLoginRequest } from "./login-notes.ts"
 import { readSavedLogin } from "./saved-login.ts"
 import type { SavedLogin } from "./types.ts"
 
@@ -30,13 +30,13 @@ const CREATING_MS = 600_000
 /** Returns the login of any profile, with the endpoints that were set on this device. */
 export async function readLoginOf(
   directory: ProfileDirectory,
-  key: AtRest,
+  key: AtRestCipher,
   members: string | null,
 ): Promise<SavedLogin | null> {
   const profile = savedProfile(directory, key)
   if (profile === null) return null
   const storage = sqliteView(directory.stateDb)
-  const { founders, self } = originOf(profile, storage, members)
+  const { founders, self } = readFirstLog(profile, storage, members)
   const { identity, record } = profile
   const login = await readSavedLogin({
     storage,
@@ -49,14 +49,14 @@ export async function readLoginOf(
   const endpoints = record.provider?.endpoints
   if (login === null) return null
   const { clusterId } = founders
-  const request = login.request ?? keptRequest({ storage, key, clusterId }, login.epoch)
+  const request = login.request ?? readSavedLoginRequest({ storage, key, clusterId }, login.epoch)
   return { ...login, request, provider: { ...login.provider, endpoints } }
 }
 
 /** @returns the ID of the new profile. It has no key of its own, and never listens on a port. */
 export async function createStandbyProfile(
   parent: ProfileDirectory,
-  key: AtRest,
+  key: AtRestCipher,
   provider: KnownProvider,
 ): Promise<string> {
   await deleteLeftovers(parent, key)
@@ -74,7 +74,7 @@ export async function createStandbyProfile(
 /** See `StandbyStore.delete`. */
 export async function deleteStandbyProfile(
   parent: ProfileDirectory,
-  key: AtRest,
+  key: AtRestCipher,
   id: string,
   revokes: boolean,
 ): Promise<boolean> {
@@ -87,12 +87,12 @@ export async function deleteStandbyProfile(
 }
 
 /** Deletes the profiles that remained because a process was killed, or kept their files open. */
-async function deleteLeftovers(parent: ProfileDirectory, key: AtRest): Promise<void> {
+async function deleteLeftovers(parent: ProfileDirectory, key: AtRestCipher): Promise<void> {
   const current = new StandbyFiles(parent.path, key).readBinding()?.id
-  const names = attempt(() => readdirSync(join(parent.path, STANDBY_FOLDER))) ?? []
+  const names = tryOrNull(() => readdirSync(join(parent.path, STANDBY_FOLDER))) ?? []
   for (const id of names.filter((name) => isStandbyId(name) && name !== current)) {
     const path = standbyProfile(parent.path, id)
-    const changedMs = attempt(() => statSync(path).mtimeMs) ?? Infinity
+    const changedMs = tryOrNull(() => statSync(path).mtimeMs) ?? Infinity
     if (Date.now() - changedMs > CREATING_MS) await deleteFolder(path)
   }
 }

@@ -1,6 +1,6 @@
 /** Merges the status of the cluster and of the standby login into the one that callers see. */
 
-import { defined } from "../../core/base/defined.ts"
+import { omitUndefined } from "../../core/base/defined.ts"
 import type { OwnCause } from "../../core/refresh/causes.ts"
 import { reasonOf } from "../../core/refresh/status/describe.ts"
 import type { Reason } from "../../core/refresh/status/texts.ts"
@@ -35,7 +35,12 @@ function blamesMember({ cause, stage }: ClusterStatus): boolean {
 
 export function mergedStatus(view: StatusView): ClusterStatus {
   const standby = view.decision.report ?? undefined
-  return { ...view.shared, ...versionFields(view), ...stageFields(view), ...defined({ standby }) }
+  return {
+    ...view.shared,
+    ...versionFields(view),
+    ...stageFields(view),
+    ...omitUndefined({ standby }),
+  }
 }
 
 /** Shifts the members' generations too, so that each is as far behind as in the cluster. */
@@ -70,7 +75,7 @@ function stageFields(view: StatusView): Partial<ClusterStatus> {
     if (hasValidToken)
       return {
         stage: "ready",
-        ...defined({ stopsAt: shared.quorum ? undefined : renumbered?.expiresAtMs }),
+        ...omitUndefined({ stopsAt: shared.quorum ? undefined : renumbered?.expiresAtMs }),
       }
     // The shared token may still be valid, but callers have given it up.
     if (shared.stage !== "ready") return {}

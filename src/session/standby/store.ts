@@ -2,10 +2,10 @@
 
 import { existsSync, watch } from "node:fs"
 
-import { attempt } from "../../core/base/errors.ts"
-import { loadPart } from "../../core/base/late.ts"
+import { tryOrNull } from "../../core/base/errors.ts"
+import { awaitLazyImport } from "../../core/base/late.ts"
 import type { Coordinator } from "../../core/ports/coordinator.ts"
-import type { AtRest } from "../../core/ports/crypto.ts"
+import type { AtRestCipher } from "../../core/ports/crypto.ts"
 import { type ProfileDirectory, profileDirectory } from "../../io/machine/profile.ts"
 import type { KnownProvider } from "../profile/inspect.ts"
 import { BINDING_FILE, StandbyFiles, standbyProfile } from "./files.ts"
@@ -14,7 +14,7 @@ import type { SavedLogin, StandbyStore } from "./types.ts"
 
 export interface ProfileStoreOptions {
   readonly directory: ProfileDirectory
-  readonly key: AtRest
+  readonly key: AtRestCipher
   /** The members file, if the application named one. */
   readonly members: string | null
   /** Opens a profile as its primary process or as an IPC client. */
@@ -31,7 +31,7 @@ export class ProfileStandbyStore extends StandbyFiles implements StandbyStore {
 
   /** If the system allows no more watches, the next demand finds the new binding. */
   watch(changed: () => void): () => void {
-    const watcher = attempt(() =>
+    const watcher = tryOrNull(() =>
       watch(this.#options.directory.path, { persistent: false }, (_, name) => {
         if (name === BINDING_FILE) changed()
       }).on("error", () => {}),
@@ -70,5 +70,5 @@ export class ProfileStandbyStore extends StandbyFiles implements StandbyStore {
  * Loaded late, because it brings the schemas and the state machine, which IPC clients don't need.
  */
 function profiles(): Promise<typeof Profiles> {
-  return loadPart(import("./standby-profiles.ts"))
+  return awaitLazyImport(import("./standby-profiles.ts"))
 }

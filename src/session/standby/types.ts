@@ -29,12 +29,12 @@ export interface Binding {
    */
   readonly isAfterLogout?: boolean | undefined
   /** Set once a shared login has ended. The standby login may have been revoked with it. */
-  readonly suspicion?: Suspicion | undefined
+  readonly suspicion?: StandbyValidityDoubt | undefined
   /** Written by 0.6.0 if it guessed that this standby login had revoked the shared one. */
   readonly isSingleGrant?: boolean | undefined
 }
 
-export interface Suspicion {
+export interface StandbyValidityDoubt {
   /** The epoch of the shared login that was rejected, or that replaced the earlier one. */
   readonly epoch: Epoch
   readonly isRejected: boolean

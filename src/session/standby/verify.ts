@@ -5,7 +5,7 @@
 
 import { serverOfSettings } from "../../core/oauth/servers/find.ts"
 import { waitUntil } from "../wait-for-status.ts"
-import { compareLogins } from "./findings.ts"
+import { compareLoginsAndSaveFinding } from "./findings.ts"
 import type { StandbyOptions } from "./login.ts"
 
 /** How long the user waits for that refresh at most, in ms. */
@@ -37,5 +37,5 @@ export async function verifySharedLogin(
     shared: await store.readSharedLogin(),
     standby: await store.readStandbyLogin(id),
   }
-  compareLogins(store, logins, hasWorked)
+  compareLoginsAndSaveFinding(store, logins, hasWorked)
 }

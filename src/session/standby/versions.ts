@@ -12,7 +12,7 @@ import type { Selection } from "./types.ts"
  * @param own the generation that the selected login has now.
  * @param last the highest generation that callers have got.
  */
-export function continueAfter(
+export function continueGenerationNumbers(
   own: Generation,
   last: Generation,
 ): Pick<Selection, "first" | "offset"> {

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest"
 
 import {
-  helperOf,
-  holderOf,
+  keyHelperPath,
+  keyHolderName,
   isStoredKeyLocation,
   isKeyLocation,
   keyLocationText,
@@ -24,7 +24,7 @@ test.each([
 ] as const)("the key's place %s is told as: %s", (place, text) => {
   expect(isStoredKeyLocation(place)).toBe(true)
   expect(keyLocationText(place)).toBe(text)
-  expect([helperOf(place), holderOf(place)].filter((one) => one !== null)).toHaveLength(
+  expect([keyHelperPath(place), keyHolderName(place)].filter((one) => one !== null)).toHaveLength(
     place.includes(":") ? 1 : 0,
   )
 })

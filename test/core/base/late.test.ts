@@ -1,6 +1,6 @@
 import { expect, test } from "vitest"
 
-import { loadPart } from "../../../src/core/base/late.ts"
+import { awaitLazyImport } from "../../../src/core/base/late.ts"
 
 const missing = (message: string): Error =>
   Object.assign(new Error(message), { code: "ERR_MODULE_NOT_FOUND" })
@@ -12,7 +12,7 @@ test.each([
     new SyntaxError("The requested module './a.js' does not provide an export named 'b'"),
   ],
 ])("a lazily loaded part of the package that %s asks for a restart", async (_, error) => {
-  await expect(loadPart(Promise.reject(error))).rejects.toMatchObject({
+  await expect(awaitLazyImport(Promise.reject(error))).rejects.toMatchObject({
     code: "RESTART_NEEDED",
     kind: "retryable",
     cause: error,
@@ -24,5 +24,5 @@ test.each([
   ["a defect", new SyntaxError("Unexpected token")],
   ["what is no error", "thrown"],
 ])("a failed import passes on an error that no update explains: %s", async (_, error) => {
-  await expect(loadPart(Promise.reject(error))).rejects.toBe(error)
+  await expect(awaitLazyImport(Promise.reject(error))).rejects.toBe(error)
 })

@@ -4,7 +4,7 @@ import {
   exchangeParameters,
   checkedRefreshParameters,
   resourcesOf,
-  type TermOptions,
+  type RefreshParameterOptions,
 } from "../../../src/core/oauth/refresh-parameters.ts"
 
 test("a login without refresh parameters has none, so that 0.1.0 can refresh it", () => {
@@ -26,7 +26,7 @@ test("a login's refresh parameters keep their order, and the code's exchange has
   expect(exchangeParameters(value)).not.toContainEqual(["scope", "s"])
 })
 
-test.each<[string, TermOptions]>([
+test.each<[string, RefreshParameterOptions]>([
   ["must be an absolute URI", { resource: "api.example" }],
   ["must have no #fragment", { resource: "https://a.example#x" }],
   ["printable ASCII without spaces", { refreshParameters: { "a b": "1" } }],

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest"
 
-import { takenFacts } from "../../../src/core/oauth/servers/taken-facts.ts"
+import { inferredServerSettings } from "../../../src/core/oauth/servers/taken-facts.ts"
 import type { ProviderSettings } from "../../../src/core/oauth/types.ts"
 
 const SETTINGS: ProviderSettings = {
@@ -13,12 +13,12 @@ const SETTINGS: ProviderSettings = {
 }
 
 test("a profile for an unknown server takes nothing from the table", () => {
-  expect(takenFacts({ ...SETTINGS, issuer: "https://login.example" }, true)).toBe(null)
-  expect(takenFacts({ ...SETTINGS, issuer: null }, true)).toBe(null)
+  expect(inferredServerSettings({ ...SETTINGS, issuer: "https://login.example" }, true)).toBe(null)
+  expect(inferredServerSettings({ ...SETTINGS, issuer: null }, true)).toBe(null)
 })
 
 test("a profile for GitHub takes the endpoint that its metadata lacks, each fact with a source", () => {
-  const taken = takenFacts(SETTINGS, true)
+  const taken = inferredServerSettings(SETTINGS, true)
 
   expect(taken?.server).toContain("GitHub")
   expect(taken?.facts.map(({ setting }) => setting)).toEqual(
@@ -30,7 +30,9 @@ test("a profile for GitHub takes the endpoint that its metadata lacks, each fact
 test("a value that the user set is not taken from the table", () => {
   const tokenEndpoint = "https://github.com/login/oauth/access_token"
   const names = (some: Partial<ProviderSettings>, isPolicyOpen: boolean): readonly string[] =>
-    takenFacts({ ...SETTINGS, ...some }, isPolicyOpen)?.facts.map(({ setting }) => setting) ?? []
+    inferredServerSettings({ ...SETTINGS, ...some }, isPolicyOpen)?.facts.map(
+      ({ setting }) => setting,
+    ) ?? []
 
   expect(names({ tokenEndpoint, scope: "repo" }, false)).not.toEqual(
     expect.arrayContaining(["tokenEndpoint"]),

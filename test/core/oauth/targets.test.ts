@@ -3,10 +3,13 @@ import {
   keyOfTarget,
   parametersAndTargets,
   readTargets,
-  parametersFor,
+  refreshParametersForTarget,
   type TokenTarget,
 } from "../../../src/core/oauth/targets.ts"
-import { refusalIn, targetRefusal } from "../../../src/core/oauth/answers/refused-target.ts"
+import {
+  serverCodeFromTargetCause,
+  targetRejectionCause,
+} from "../../../src/core/oauth/answers/refused-target.ts"
 
 const A = { resource: "https://a.example" }
 const B = { resource: "https://b.example" }
@@ -39,12 +42,12 @@ test("a refresh for another API keeps the login's other refresh parameters, and 
     ],
   } as const
 
-  expect(parametersFor(refreshParameters, null)).toBe(refreshParameters)
-  expect(parametersFor(refreshParameters, B)?.parameters).toEqual([
+  expect(refreshParametersForTarget(refreshParameters, null)).toBe(refreshParameters)
+  expect(refreshParametersForTarget(refreshParameters, B)?.parameters).toEqual([
     ["resource", B.resource],
     ["tenant", "t"],
   ])
-  expect(parametersFor(refreshParameters, { scope: "read" })?.parameters).toEqual([
+  expect(refreshParametersForTarget(refreshParameters, { scope: "read" })?.parameters).toEqual([
     ["scope", "read"],
     ["resource", A.resource],
     ["tenant", "t"],
@@ -73,11 +76,11 @@ test("the order of a target's scopes does not matter", () => {
 })
 
 test("an error about one API does not end the login, and an error about the client or the login does", () => {
-  const refusal = targetRefusal({ type: "misconfigured", cause: "invalid_scope" }) ?? ""
+  const refusal = targetRejectionCause({ type: "misconfigured", cause: "invalid_scope" }) ?? ""
 
-  expect(refusalIn(refusal)).toBe("invalid_scope")
-  expect(targetRefusal({ type: "rejected", cause: "consent_required" })).not.toBeNull()
-  expect(targetRefusal({ type: "rejected", cause: "invalid_grant" })).toBeNull()
-  expect(targetRefusal({ type: "misconfigured", cause: "invalid_client" })).toBeNull()
-  expect(refusalIn("invalid_scope")).toBeNull()
+  expect(serverCodeFromTargetCause(refusal)).toBe("invalid_scope")
+  expect(targetRejectionCause({ type: "rejected", cause: "consent_required" })).not.toBeNull()
+  expect(targetRejectionCause({ type: "rejected", cause: "invalid_grant" })).toBeNull()
+  expect(targetRejectionCause({ type: "misconfigured", cause: "invalid_client" })).toBeNull()
+  expect(serverCodeFromTargetCause("invalid_scope")).toBeNull()
 })

@@ -5,7 +5,7 @@ import {
   loginFactsForStatus,
   lacksAccessToken,
   isTargetOfLogin,
-  refusalOf,
+  targetRejectionReason,
   tokenFor,
 } from "../../../src/core/ports/coordinator.ts"
 
@@ -68,11 +68,11 @@ describe("a login with tokens for several APIs", () => {
   })
 
   test("an API that the server rejected is known with the reason, and the others are not", () => {
-    expect([CALENDAR, MAIL].map((target) => refusalOf(token, target))).toEqual([
+    expect([CALENDAR, MAIL].map((target) => targetRejectionReason(token, target))).toEqual([
       "invalid_target",
       null,
     ])
-    expect(refusalOf(null, MAIL)).toBeNull()
+    expect(targetRejectionReason(null, MAIL)).toBeNull()
   })
 })
 

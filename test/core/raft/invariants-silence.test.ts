@@ -1,7 +1,7 @@
 // The checker of Raft's invariants must not report what Raft allows, because nobody would trust it
 // any more.
 import { describe, expect, test } from "vitest"
-import type { Persisted } from "../../../src/core/raft/types.ts"
+import type { PersistedState } from "../../../src/core/raft/types.ts"
 import { disk, checkedLeader, nodeView, checkedWorld } from "../../helpers/raft/checked.ts"
 import {
   ackOf,
@@ -19,7 +19,7 @@ function elected(
   { checker, disks }: ReturnType<typeof checkedWorld>,
   who: string,
   by: string,
-  memory: Persisted,
+  memory: PersistedState,
 ): void {
   const { term } = memory.hard
   disks.set(who, memory).set(by, disk(term, [], who))

@@ -2,7 +2,7 @@
 import { describe, expect, test } from "vitest"
 import { printEntry } from "../../../cluster/simulate/story/raft-invariants.ts"
 import { genesis } from "../../../src/core/raft/durability.ts"
-import type { Entry, Persisted, RaftStatus } from "../../../src/core/raft/types.ts"
+import type { Entry, PersistedState, RaftStatus } from "../../../src/core/raft/types.ts"
 import { disk, checkedLeader, nodeView, checkedWorld } from "../../helpers/raft/checked.ts"
 import {
   ackOf,
@@ -262,7 +262,7 @@ describe("the Raft checker: what makes a leader", () => {
     )
   })
 
-  test.for<readonly [string, Persisted]>([
+  test.for<readonly [string, PersistedState]>([
     ["for somebody else", disk(1, [], "b")],
     ["in an older term", disk(0, [], "a")],
     ["nowhere", disk(1, [])],
@@ -303,7 +303,7 @@ describe("the Raft checker: what makes a leader", () => {
 
 test("log matching: the preceding entry may be covered by a snapshot", () => {
   const { checker } = checkedWorld()
-  const behind = (term: number): Persisted => ({
+  const behind = (term: number): PersistedState => ({
     ...disk(3, [entry(2, 3)]),
     snapshot: snapshotAt(1, term),
   })

@@ -1,7 +1,7 @@
 // Dissertation §4 and checklist E: a configuration changes by one member at a time, takes effect
 // once it is in the log, and is undone if the log is truncated.
 import { describe, expect, test } from "vitest"
-import { isOneStep, isWellFormed } from "../../../src/core/raft/quorum.ts"
+import { isSingleVoterChange, isWellFormed } from "../../../src/core/raft/quorum.ts"
 import {
   ackOf,
   appendOf,
@@ -62,7 +62,7 @@ describe("a configuration", () => {
   ] as const)(
     "the change of configuration from %s to %s is one step: %s",
     ([before, after, expected]) => {
-      expect(isOneStep(members(before), members(after))).toBe(expected)
+      expect(isSingleVoterChange(members(before), members(after))).toBe(expected)
     },
   )
 })

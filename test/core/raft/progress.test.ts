@@ -1,5 +1,10 @@
 import { expect, test } from "vitest"
-import { acknowledge, canSendMore, newProgress, refuse } from "../../../src/core/raft/progress.ts"
+import {
+  acknowledge,
+  canSendMore,
+  newProgress,
+  recordAppendRejection,
+} from "../../../src/core/raft/progress.ts"
 
 test("a leader does not resend entries that a peer acknowledged unasked", () => {
   const progress = newProgress(3, 0)
@@ -57,7 +62,7 @@ test("a rejection from before a snapshot does not interrupt that snapshot", () =
   const progress = newProgress(3, 0)
   progress.inflight = { type: "snapshot", index: 5, sentAt: 0 }
 
-  refuse(progress, 2, 0)
+  recordAppendRejection(progress, 2, 0)
 
   expect(progress).toMatchObject({ next: 3, inflight: { type: "snapshot", index: 5 } })
 })
@@ -65,10 +70,10 @@ test("a rejection from before a snapshot does not interrupt that snapshot", () =
 test("a rejection moves a leader back by one entry at least, and never below what is known to match", () => {
   const progress = newProgress(9, 0)
 
-  refuse(progress, 8, 8)
+  recordAppendRejection(progress, 8, 8)
   const one = progress.next
   progress.match = 4
-  refuse(progress, 7, 1)
+  recordAppendRejection(progress, 7, 1)
 
   expect([one, progress.next]).toEqual([8, 5])
 })

@@ -4,7 +4,7 @@
 import { expect, test } from "vitest"
 
 import { seededRandom } from "../../../src/core/base/random.ts"
-import { PACING } from "../../../src/core/raft/pacing.ts"
+import { DEFAULT_RAFT_TIMING } from "../../../src/core/raft/pacing.ts"
 import { Cluster } from "../../helpers/raft/cluster.ts"
 
 /** Proposes again and again until an entry is committed. @returns how long that took, in ms. */
@@ -36,7 +36,13 @@ test.each([
     for (let seed = 1; seed <= 5; seed += 1) {
       const ids = voters.split("")
       const random = seededRandom(seed)
-      const cluster = new Cluster(ids, { voters: ids, learners: [] }, PACING, random, false)
+      const cluster = new Cluster(
+        ids,
+        { voters: ids, learners: [] },
+        DEFAULT_RAFT_TIMING,
+        random,
+        false,
+      )
       Object.assign(cluster.faults, { latencyMsMin, latencyMsMax, writeMsMax: writeMs })
 
       expect(commit(cluster, "first"), `seed ${seed}`).toBeLessThan(firstMs)

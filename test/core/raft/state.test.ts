@@ -7,9 +7,9 @@ import { genesis } from "../../../src/core/raft/durability.ts"
 import {
   appendEntries,
   compactLog,
-  openState,
+  restoreRaftState,
   restoreSnapshot,
-  saveHard,
+  saveHardState,
   type State,
   truncateLog,
 } from "../../../src/core/raft/state.ts"
@@ -36,7 +36,7 @@ function open(): State {
     appendBytesMax: 1000,
     pendingMax: 10,
   }
-  const state = openState(
+  const state = restoreRaftState(
     { ...disk, hard: { term: 2, votedFor: "b" } },
     options,
     seededRandom(1),
@@ -47,9 +47,17 @@ function open(): State {
 
 describe("a Raft node stops before it breaks a rule", () => {
   test.for<readonly [string, (state: State) => void, RegExp]>([
-    ["its term falls (§5.1)", (s) => saveHard(s, { term: 1, votedFor: null }), /term decreases/],
-    ["it votes twice (§5.2)", (s) => saveHard(s, { term: 2, votedFor: "c" }), /second vote/],
-    ["it takes its vote back (§5.2)", (s) => saveHard(s, { term: 2, votedFor: null }), /second/],
+    [
+      "its term falls (§5.1)",
+      (s) => saveHardState(s, { term: 1, votedFor: null }),
+      /term decreases/,
+    ],
+    ["it votes twice (§5.2)", (s) => saveHardState(s, { term: 2, votedFor: "c" }), /second vote/],
+    [
+      "it takes its vote back (§5.2)",
+      (s) => saveHardState(s, { term: 2, votedFor: null }),
+      /second/,
+    ],
     [
       "it cuts what is committed (§5.4)",
       (s) => truncateLog(s, 2),
@@ -82,8 +90,8 @@ describe("a Raft node stops before it breaks a rule", () => {
 test("a new term brings a vote, and the first vote of a term is saved", () => {
   const state = open()
 
-  saveHard(state, { term: 3, votedFor: null })
-  saveHard(state, { term: 3, votedFor: "c" })
+  saveHardState(state, { term: 3, votedFor: null })
+  saveHardState(state, { term: 3, votedFor: "c" })
 
   expect(state.output.hard).toEqual({ term: 3, votedFor: "c" })
 })

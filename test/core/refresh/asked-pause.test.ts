@@ -5,12 +5,12 @@ import { expect, test } from "vitest"
 import { classify } from "../../../src/core/oauth/answers/outcome.ts"
 import {
   LOGGED_PAUSE_MS_MAX,
-  loggedReport,
-  wholePauseMs,
+  toCompatibleReport,
+  fullRetryDelayMs,
 } from "../../../src/core/refresh/asked-pause.ts"
 import { refusalReport } from "../../../src/core/refresh/planner/refusals.ts"
 import { RetryTimes } from "../../../src/core/refresh/planner/retry-times.ts"
-import { refusalsOf, shownCause } from "../../../src/core/refresh/refusal-cause.ts"
+import { decodeRefusalCause, causeForDisplay } from "../../../src/core/refresh/refusal-cause.ts"
 import type { ClusterState } from "../../../src/core/refresh/types.ts"
 import { decodeEntry, encodeEntry } from "../../../src/io/wire/entries.ts"
 import { LOGIN, state } from "./fixtures.ts"
@@ -42,7 +42,7 @@ function answerOf(status: number, retryAfter: string, body = "{}") {
 
 /** Returns the cluster's state after the server has asked for this pause. */
 function pausedState(delayMs: number, cause = "http_429"): ClusterState {
-  const report = loggedReport({
+  const report = toCompatibleReport({
     type: "retry-later",
     cause,
     delayMs,
@@ -70,8 +70,8 @@ test("the log says an hour, as released programs require, and the cause has the 
   const report = { type: "retry-later", ...retry } as const
   const entry = { type: "report", turn: 1, holder: "a.1", report } as const
   expect(decodeEntry(encodeEntry(entry))).toEqual(entry)
-  expect(wholePauseMs(retry)).toBe(24 * HOUR_MS)
-  expect(shownCause(lastFailure)).toBe("http_429")
+  expect(fullRetryDelayMs(retry)).toBe(24 * HOUR_MS)
+  expect(causeForDisplay(lastFailure)).toBe("http_429")
 })
 
 test("a device waits for the whole pause, however long it is", () => {
@@ -95,7 +95,10 @@ test("no network and no user brings an attempt forward if the server named the t
   times.applied(state(LOGIN), { ...refused, failures: 1 }, { now: 0, wall: ANSWERED_MS })
   times.endPause()
 
-  expect(refusalsOf(refused.lastFailure)).toMatchObject({ attempts: 2, networks: ["cafe1"] })
+  expect(decodeRefusalCause(refused.lastFailure)).toMatchObject({
+    attempts: 2,
+    networks: ["cafe1"],
+  })
   const at = { now: HOUR_MS, wall: ANSWERED_MS + HOUR_MS }
   expect(times.heldUntil(refused, at, true)).toBe(5 * HOUR_MS)
 })

@@ -4,17 +4,21 @@
  */
 
 import type { ReplayPolicy } from "../../../src/core/oauth/types.ts"
-import { apply, type ApplyContext, genesis } from "../../../src/core/refresh/state/apply.ts"
+import {
+  apply,
+  type ApplyContext,
+  initialClusterState,
+} from "../../../src/core/refresh/state/apply.ts"
 import type { StageStatus } from "../../../src/core/refresh/status/describe.ts"
 import type { Stage } from "../../../src/core/refresh/status/status.ts"
 import type {
   Capability,
   ClusterState,
-  Doubt,
+  InDoubtRefresh,
   KeySet,
   LogEntry,
   MemberInfo,
-  Refusal,
+  IgnoredEntryReason,
   TokenPair,
   RefreshLock,
 } from "../../../src/core/refresh/types.ts"
@@ -109,8 +113,8 @@ export const DOUBT: Extract<ReportOf, { type: "in-doubt" }> = {
 }
 
 /** A refresh lock of member `a` in doubt: its first request got no response. */
-export function lockInDoubt(changes: Partial<Doubt> = {}): RefreshLock {
-  const doubt: Doubt = {
+export function lockInDoubt(changes: Partial<InDoubtRefresh> = {}): RefreshLock {
+  const doubt: InDoubtRefresh = {
     cause: "TIMEOUT",
     spent: false,
     sinceMs: 1_000,
@@ -138,7 +142,7 @@ export function state(...entries: readonly LogEntry[]): ClusterState {
         throw new Error(`entry ${at + 1} was ignored: ${verdict.refusal}`)
       return after
     },
-    genesis("cluster", MEMBERS),
+    initialClusterState("cluster", MEMBERS),
   )
 }
 
@@ -147,7 +151,7 @@ export function refusal(
   before: ClusterState,
   entry: LogEntry,
   context: Partial<ApplyContext> = {},
-): Refusal | null {
+): IgnoredEntryReason | null {
   const folded = apply(before, entry, { index: 99, signed: true, ...context })
   if (folded.verdict.type === "applied") return null
   if (folded.state !== before) throw new Error("an ignored entry changed the state")

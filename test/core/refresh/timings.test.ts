@@ -6,31 +6,33 @@ import { LAST_RESORT_MS } from "../../../cluster/simulate/story/invariants.ts"
 import { LATE_MS } from "../../../cluster/simulate/world/request.ts"
 import {
   CLOCK_UNCERTAINTY_MS,
-  ORDER_LIFE_MS,
-  ORDER_TAKEN_MS,
+  ORDER_SEND_TIMEOUT_MS,
+  ORDER_ACCEPT_TIMEOUT_MS,
   PEER_CLOCK_ERROR_MS,
   REQUEST_LIFE_MS,
   RESPONSE_TIMEOUT_MS,
-  SETTLE_MS,
+  LATE_ARRIVAL_MS,
 } from "../../../src/core/refresh/timings.ts"
 
 test("a worker that takes an order still has time to connect", () => {
-  expect(ORDER_TAKEN_MS).toBeLessThan(ORDER_LIFE_MS)
+  expect(ORDER_ACCEPT_TIMEOUT_MS).toBeLessThan(ORDER_SEND_TIMEOUT_MS)
 })
 
 test("a worker has given up before the wait for its request ends, by any member's clock", () => {
   const clockErrorMs = CLOCK_UNCERTAINTY_MS + PEER_CLOCK_ERROR_MS
 
-  expect(ORDER_LIFE_MS + RESPONSE_TIMEOUT_MS + clockErrorMs).toBeLessThanOrEqual(REQUEST_LIFE_MS)
+  expect(ORDER_SEND_TIMEOUT_MS + RESPONSE_TIMEOUT_MS + clockErrorMs).toBeLessThanOrEqual(
+    REQUEST_LIFE_MS,
+  )
 })
 
 test("the short wait after a timeout does not outlast the long wait", () => {
-  expect(RESPONSE_TIMEOUT_MS + SETTLE_MS).toBeLessThanOrEqual(REQUEST_LIFE_MS)
+  expect(RESPONSE_TIMEOUT_MS + LATE_ARRIVAL_MS).toBeLessThanOrEqual(REQUEST_LIFE_MS)
 })
 
 test("the timings fit those that released versions rely on", () => {
   expect(REQUEST_LIFE_MS).toBeGreaterThanOrEqual(150_000)
-  expect(ORDER_LIFE_MS).toBeLessThanOrEqual(15_000)
+  expect(ORDER_SEND_TIMEOUT_MS).toBeLessThanOrEqual(15_000)
   expect(RESPONSE_TIMEOUT_MS).toBeLessThanOrEqual(120_000)
 })
 

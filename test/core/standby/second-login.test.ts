@@ -3,7 +3,11 @@ import { expect, test } from "vitest"
 import { findServer } from "../../../src/core/oauth/servers/find.ts"
 import { adviseFallback, type AdviceFacts } from "../../../src/core/standby/advice.ts"
 import type { LoginSpan } from "../../../src/core/standby/login-history.ts"
-import { findingOf, grantVerdict, supersedes } from "../../../src/core/standby/second-login.ts"
+import {
+  inferSecondLoginFinding,
+  assessStandbyRisk,
+  supersedes,
+} from "../../../src/core/standby/second-login.ts"
 
 const HOUR_MS = 3_600_000
 
@@ -27,12 +31,12 @@ test.each<[string, readonly Hours[], Hours, string | undefined]>([
   ["each login was followed by the end of the other", [[0, 1, 9], [10, 10]], [2, 3, 12], "single"],
 ])("finding: %s", (_, shared, standby, type) => {
   const observation = { shared: shared.map(span), standby: span(standby), isImmediate: false }
-  expect(findingOf(observation)?.type).toBe(type)
+  expect(inferSecondLoginFinding(observation)?.type).toBe(type)
 })
 
 test("a rejection right after the standby login is proof, even if the clocks disagree", () => {
   const observation = { shared: [span([0, 1, 1.999])], standby: span([2, 2]), isImmediate: true }
-  expect(findingOf(observation)?.type).toBe("single")
+  expect(inferSecondLoginFinding(observation)?.type).toBe("single")
 })
 
 test("proof is replaced only by a later sign that both logins work", () => {
@@ -52,7 +56,7 @@ test.each([
   ["login.example", "suspected", 2, { standbyRisk: "suspected" }],
   ["login.example", "single", 2, { singleGrant: true }],
 ] as const)("verdict at %s, finding %s, %i devices", (host, finding, devices, verdict) => {
-  expect(grantVerdict(findServer(`https://${host}`), finding, devices)).toEqual(verdict)
+  expect(assessStandbyRisk(findServer(`https://${host}`), finding, devices)).toEqual(verdict)
 })
 
 const SELF = { self: true, capability: "full", role: "voter" } as const

@@ -7,7 +7,11 @@ import {
   type MemberReport,
   type SharedState,
 } from "../../../src/core/standby/cluster-state.ts"
-import { decide, type Login, type SwitchFacts } from "../../../src/core/standby/switch.ts"
+import {
+  decideLoginSwitch,
+  type LoginKind,
+  type SwitchFacts,
+} from "../../../src/core/standby/switch.ts"
 
 type Changes = Partial<SwitchFacts>
 
@@ -53,9 +57,9 @@ const USUAL = {
 } as SwitchFacts
 
 /** The state, the reported value, and the logins that are asked to refresh. */
-function outcome(served: Login, changes: readonly Changes[]): string {
+function outcome(served: LoginKind, changes: readonly Changes[]): string {
   const facts = Object.assign({ ...USUAL }, ...changes) as SwitchFacts
-  const { refreshesShared, refreshesStandby, report, state } = decide(served, facts)
+  const { refreshesShared, refreshesStandby, report, state } = decideLoginSwitch(served, facts)
   const refreshes = [refreshesShared && "+shared", refreshesStandby && "+standby"]
   return [state, report ?? "-", ...refreshes].filter(Boolean).join(" ")
 }

@@ -1,10 +1,10 @@
 import { expect, test } from "vitest"
 
 import { seededRandom } from "../../../src/core/base/random.ts"
-import { LockOrder } from "../../../src/fleet/member/lock-order.ts"
+import { LockContentionTracker } from "../../../src/fleet/member/lock-order.ts"
 
 test("a process asks the store about one login after the other", async () => {
-  const order = new LockOrder(seededRandom(1))
+  const order = new LockContentionTracker(seededRandom(1))
   const steps: string[] = []
   const ask = (name: string) => async (): Promise<void> => {
     steps.push(`asks about ${name}`)
@@ -20,7 +20,7 @@ test("a process asks the store about one login after the other", async () => {
 })
 
 test("a process announces its refresh locks at once while others are faster", () => {
-  const order = new LockOrder(seededRandom(1))
+  const order = new LockContentionTracker(seededRandom(1))
   expect(order.isContested).toBe(false)
 
   order.lockRequested(true)

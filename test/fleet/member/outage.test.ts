@@ -8,7 +8,12 @@
 
 import { expect, test } from "vitest"
 
-import { below, between, type Random, seededRandom } from "../../../src/core/base/random.ts"
+import {
+  randomIntBelow,
+  randomBetween,
+  type Random,
+  seededRandom,
+} from "../../../src/core/base/random.ts"
 import type { FleetLogin } from "../../../src/fleet/member/login.ts"
 import { parseFleetOptions } from "../../../src/io/wire/options/fleet.ts"
 import type { Directory } from "../../../cluster/simulate/fleet/directory.ts"
@@ -330,12 +335,12 @@ async function liveBadDay(seed: number, isHard: boolean): Promise<readonly strin
   const random = seededRandom(seed)
   const hasSpool = !isHard || random() < 0.5
   const isSpoolShared = random() < 0.5
-  const processes = 2 + below(random, 3)
+  const processes = 2 + randomIntBelow(random, 3)
   const fleet = new WatchedFleet({ random, processes, hasSpool, isSpoolShared })
   await fleet.logIn()
   for (let event = 0; event < 40; event += 1) {
     pick(random, isHard ? HARD : MILD)(fleet, random)
-    await fleet.live(between(random, 0, 6 * MINUTE_MS))
+    await fleet.live(randomBetween(random, 0, 6 * MINUTE_MS))
   }
   fleet.world.setRoute({ replyLost: 0, requestLost: 0, slowMs: 0 })
   fail(fleet, null)

@@ -8,7 +8,7 @@ import type { PostgresClient } from "../../../src/fleet/stores/postgres-pool.ts"
 import { postgresFindings } from "../../../src/fleet/stores/postgres-findings.ts"
 import { postgresFleetStore } from "../../../src/fleet/stores/postgres.ts"
 import { redisFindings } from "../../../src/fleet/stores/redis-findings.ts"
-import { nodeIn, replyCode } from "../../../src/fleet/stores/redis-link.ts"
+import { redirectNodeFromError, replyCode } from "../../../src/fleet/stores/redis-link.ts"
 import { redisFleetStore } from "../../../src/fleet/stores/redis.ts"
 import { readStoreUrl } from "../../../src/fleet/stores/store-url.ts"
 
@@ -72,7 +72,7 @@ test.each([
   ["MOVED 15712 ?:34149", { port: 34_149 }],
   ["CLUSTERDOWN The cluster is down", null],
 ])("the message %j of a Redis Cluster names the node %j", (words, node) => {
-  expect(nodeIn(new Error(words))).toEqual(node)
+  expect(redirectNodeFromError(new Error(words))).toEqual(node)
 })
 
 test.each([

@@ -2,15 +2,18 @@
 
 import { type NodeView, SafetyChecker } from "../../../cluster/simulate/story/raft-invariants.ts"
 import { genesis } from "../../../src/core/raft/durability.ts"
-import type { Entry, Persisted, RaftStatus, Role } from "../../../src/core/raft/types.ts"
+import type { Entry, PersistedState, RaftStatus, Role } from "../../../src/core/raft/types.ts"
 import { grantOf, log, members, NO_DATA, voteOf } from "./lab.ts"
 
 export interface CheckedWorld {
   readonly checker: SafetyChecker
-  readonly disks: Map<string, Persisted>
+  readonly disks: Map<string, PersistedState>
 }
 
-export function checkedWorld(config = "abc", disks: Record<string, Persisted> = {}): CheckedWorld {
+export function checkedWorld(
+  config = "abc",
+  disks: Record<string, PersistedState> = {},
+): CheckedWorld {
   const map = new Map(Object.entries(disks))
   const fallback = genesis(members(config), NO_DATA)
   return { disks: map, checker: new SafetyChecker((id) => map.get(id) ?? fallback) }
@@ -20,14 +23,14 @@ export function disk(
   term: number,
   entries: readonly Entry[],
   votedFor: string | null = null,
-): Persisted {
+): PersistedState {
   return { ...genesis(members("abc"), NO_DATA), hard: { term, votedFor }, entries }
 }
 
 export function nodeView(
   id: string,
   role: Role,
-  memory: Persisted,
+  memory: PersistedState,
   more: Partial<RaftStatus> = {},
 ): NodeView {
   const newest = memory.entries.findLast(({ type }) => type === "config")
@@ -54,7 +57,7 @@ export function nodeView(
 /** `a` was elected leader of term 1 with the votes of `a` and `b`, and has these entries. */
 export function checkedLeader(
   entries: readonly Entry[] = log([1]),
-): CheckedWorld & { readonly memory: Persisted } {
+): CheckedWorld & { readonly memory: PersistedState } {
   const memory = disk(1, entries, "a")
   const { checker, disks } = checkedWorld("abc", { a: memory, b: disk(1, [], "a") })
   checker.released("a", "b", voteOf(1))

@@ -4,7 +4,7 @@
  * checks the safety rules after every step. The caller decides what happens when.
  */
 
-import { below, between, type Random } from "../../../src/core/base/random.ts"
+import { randomIntBelow, randomBetween, type Random } from "../../../src/core/base/random.ts"
 import { printEntry, SafetyChecker } from "../../../cluster/simulate/story/raft-invariants.ts"
 import { applyWrite, genesis } from "../../../src/core/raft/durability.ts"
 import { RaftCore } from "../../../src/core/raft/raft.ts"
@@ -14,7 +14,7 @@ import type {
   Entry,
   Input,
   NodeId,
-  Persisted,
+  PersistedState,
   ProposalEnd,
   RaftMessage,
   RaftOptions,
@@ -70,9 +70,9 @@ export interface Node {
   core: RaftCore | null
   run: number
   /** What survives a crash. */
-  disk: Persisted
+  disk: PersistedState
   /** What the disk will contain when all writes are done. */
-  memory: Persisted
+  memory: PersistedState
   /** Writes that aren't durable yet, oldest first. */
   writes: Write[]
   written: WriteSeq
@@ -162,7 +162,7 @@ export class Cluster {
    * Ends the process. A random number of its unfinished writes have reached the disk, oldest first.
    */
   crash(node: Node): void {
-    const reached = below(this.#random, node.writes.length + 1)
+    const reached = randomIntBelow(this.#random, node.writes.length + 1)
     for (const write of node.writes.slice(0, reached)) node.disk = applyWrite(node.disk, write)
     node.core = null
     node.writes = []
@@ -214,7 +214,7 @@ export class Cluster {
     node.memory = applyWrite(node.memory, write)
     node.writes.push(write)
     const slow = this.faults.slowDisk === node.id ? 10 : 1
-    const at = this.now + between(this.#random, 0, this.faults.writeMsMax * slow)
+    const at = this.now + randomBetween(this.#random, 0, this.faults.writeMsMax * slow)
     this.#events.push(at, { type: "written", node, run: node.run })
   }
 
@@ -231,7 +231,7 @@ export class Cluster {
     for (let copy = 0; copy < copies; copy += 1) {
       if (this.#random() < this.faults.loss) continue
       const at =
-        this.now + between(this.#random, this.faults.latencyMsMin, this.faults.latencyMsMax)
+        this.now + randomBetween(this.#random, this.faults.latencyMsMin, this.faults.latencyMsMax)
       this.#events.push(at, {
         type: "deliver",
         from,
@@ -342,7 +342,7 @@ export class Cluster {
   }
 }
 
-function newNode(id: NodeId, disk: Persisted): Node {
+function newNode(id: NodeId, disk: PersistedState): Node {
   return {
     id,
     core: null,

@@ -5,7 +5,12 @@
  * work again. The same seed always gives the same history.
  */
 
-import { below, between, type Random, seededRandom } from "../../../src/core/base/random.ts"
+import {
+  randomIntBelow,
+  randomBetween,
+  type Random,
+  seededRandom,
+} from "../../../src/core/base/random.ts"
 import { sortedConfig } from "../../../src/core/raft/quorum.ts"
 import type { Config, NodeId } from "../../../src/core/raft/types.ts"
 import { Cluster, NO_FAULTS, type Node } from "./cluster.ts"
@@ -49,7 +54,7 @@ function newCluster(random: Random, trace: boolean): Cluster {
   const ids = NAMES.slice(0, size)
   // Some nodes start as learners or outside the cluster, so that members can be added.
   const voters = Math.max(1, size - pick(random, [0, 0, 1, 2]))
-  const learners = below(random, size - voters + 1)
+  const learners = randomIntBelow(random, size - voters + 1)
   const config = sortedConfig({
     voters: ids.slice(0, voters),
     learners: ids.slice(voters, voters + learners),
@@ -69,8 +74,8 @@ interface Plan {
 
 function chaos(cluster: Cluster, random: Random): void {
   const { faults } = cluster
-  faults.loss = random() < 0.5 ? 0 : between(random, 0, 0.3)
-  faults.duplicate = random() < 0.5 ? 0 : between(random, 0, 0.3)
+  faults.loss = random() < 0.5 ? 0 : randomBetween(random, 0, 0.3)
+  faults.duplicate = random() < 0.5 ? 0 : randomBetween(random, 0, 0.3)
   faults.latencyMsMax = pick(random, [2, 10, 40, 150])
   faults.writeMsMax = pick(random, [1, 5, 30, 120])
   faults.slowDisk = random() < 0.6 ? null : pick(random, cluster.nodes).id
@@ -84,9 +89,9 @@ function chaos(cluster: Cluster, random: Random): void {
     isolations: pick(random, [0, 1, 3]),
   }
   const total = Object.values(plan).reduce((sum, weight) => sum + weight, 0)
-  const until = between(random, 1000, 5000)
+  const until = randomBetween(random, 1000, 5000)
   for (let n = 0; cluster.now < until; n += 1) {
-    cluster.runUntil(cluster.now + between(random, 0, pick(random, [5, 30, 60])))
+    cluster.runUntil(cluster.now + randomBetween(random, 0, pick(random, [5, 30, 60])))
     disturb(cluster, random, plan, random() * total, n)
   }
 }
@@ -100,7 +105,7 @@ function disturb(cluster: Cluster, random: Random, plan: Plan, draw: number, n: 
     if (!alive || random() < 0.5) cluster.start(node)
   } else if ((left -= plan.partitions) < 0) {
     cluster.sides = new Map(
-      random() < 0.4 ? [] : cluster.nodes.map(({ id }) => [id, below(random, 2)]),
+      random() < 0.4 ? [] : cluster.nodes.map(({ id }) => [id, randomIntBelow(random, 2)]),
     )
   } else if ((left -= plan.proposals) < 0) {
     if (node.core !== null) cluster.propose(node, `p${n}`)
@@ -127,11 +132,11 @@ function isolateLeader(cluster: Cluster, random: Random, n: number): void {
   cluster.sides = new Map([[old.id, 2]])
   if (random() < 0.2) change(cluster, random, `x${n}`)
   proposeSome(cluster, random, old, `o${n}`)
-  cluster.runUntil(cluster.now + between(random, ELECTION_MS, 5 * ELECTION_MS))
+  cluster.runUntil(cluster.now + randomBetween(random, ELECTION_MS, 5 * ELECTION_MS))
   const newest = leader(cluster)
   if (newest !== undefined && newest !== old) {
     proposeSome(cluster, random, newest, `n${n}`)
-    if (random() < 0.5) cluster.runUntil(cluster.now + between(random, 0, ELECTION_MS))
+    if (random() < 0.5) cluster.runUntil(cluster.now + randomBetween(random, 0, ELECTION_MS))
     if (random() < 0.4) cluster.compact(newest)
     if (random() < 0.4) cluster.crash(newest)
   }
@@ -139,13 +144,13 @@ function isolateLeader(cluster: Cluster, random: Random, n: number): void {
 }
 
 function proposeSome(cluster: Cluster, random: Random, node: Node, id: string): void {
-  const count = below(random, 5)
+  const count = randomIntBelow(random, 5)
   for (let i = 0; i < count; i += 1) cluster.propose(node, `${id}.${i}`)
 }
 
 function addOddEvent(cluster: Cluster, random: Random, node: Node): void {
   const other = pick(random, cluster.nodes)
-  switch (below(random, 6)) {
+  switch (randomIntBelow(random, 6)) {
     case 0:
       cluster.step(node, { type: "transfer", to: random() < 0.5 ? other.id : undefined })
       break
@@ -156,7 +161,7 @@ function addOddEvent(cluster: Cluster, random: Random, node: Node): void {
       cluster.step(node, { type: "wake" })
       break
     case 3:
-      cluster.leap(node, between(random, 0, 100 * ELECTION_MS))
+      cluster.leap(node, randomBetween(random, 0, 100 * ELECTION_MS))
       break
     default:
       cluster.step(node, { type: "peer", id: other.id, up: random() < 0.5 })
@@ -169,10 +174,11 @@ function change(cluster: Cluster, random: Random, id: string): void {
   for (const node of cluster.nodes) {
     const status = cluster.status(node)
     if (status?.role !== "leader") continue
-    const config = withMemberMoved(status.config, subject, below(random, 3))
+    const config = withMemberMoved(status.config, subject, randomIntBelow(random, 3))
     // Sometimes changes a second voter too, which the leader must reject.
     const second = pick(random, cluster.nodes).id
-    const wanted = random() < 0.2 ? withMemberMoved(config, second, below(random, 3)) : config
+    const wanted =
+      random() < 0.2 ? withMemberMoved(config, second, randomIntBelow(random, 3)) : config
     cluster.changeConfig(node, `${id}${node.id}`, wanted)
   }
 }
@@ -270,7 +276,7 @@ function checkQuiet(cluster: Cluster, config: Config | undefined): void {
 }
 
 function pick<T>(random: Random, items: readonly T[]): T {
-  const item = items[below(random, items.length)]
+  const item = items[randomIntBelow(random, items.length)]
   if (item === undefined) throw new Error("nothing to pick from")
   return item
 }

@@ -15,7 +15,7 @@ import type {
   Index,
   Input,
   NodeId,
-  Persisted,
+  PersistedState,
   ProposalEnd,
   RaftMessage,
   RaftOptions,
@@ -71,7 +71,7 @@ export interface Setup {
   readonly options?: Partial<RaftOptions>
 }
 
-function persistedOf(setup: Setup): Persisted {
+function persistedOf(setup: Setup): PersistedState {
   const { config = "abc", votedFor = null } = setup
   const snapshot = setup.snapshot ?? { index: 0, term: 0, config: members(config), data: NO_DATA }
   const entries = setup.entries ?? log(setup.terms ?? [], snapshot.index)
@@ -85,7 +85,7 @@ export class Bench {
   readonly setup: Setup
   core: RaftCore
   now = 0
-  disk: Persisted
+  disk: PersistedState
   /** If false, writes wait for {@link flush}. */
   sync = true
   /** All messages that the core has sent. */

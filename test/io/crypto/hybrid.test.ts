@@ -9,9 +9,9 @@ import fc from "fast-check"
 import { expect, test } from "vitest"
 
 import { isQuorateError } from "../../../src/core/base/errors.ts"
-import { hybridOpener, sealToEither } from "../../../src/io/crypto/hybrid.ts"
-import { schedule, X_WING_SUITE } from "../../../src/io/crypto/hpke.ts"
-import { info } from "../../../src/io/crypto/sealed-to.ts"
+import { hybridOpener, sealToX25519OrHybrid } from "../../../src/io/crypto/hybrid.ts"
+import { hpkeKeySchedule, X_WING_SUITE } from "../../../src/io/crypto/hpke.ts"
+import { hpkeInfo } from "../../../src/io/crypto/sealed-to.ts"
 import { decapsulator, encapsulate } from "../../../src/io/crypto/x-wing.ts"
 
 const hex = (text: string): Uint8Array => new Uint8Array(Buffer.from(text, "hex"))
@@ -74,7 +74,7 @@ test.each(VECTORS)("X-Wing gives the draft's results for the seed $seed", (vecto
 test("the key schedule for X-Wing gives the results of the HPKE draft", () => {
   const suite = X_WING_SUITE.with(-1, 3)
   const shared = hex(VECTORS.at(-1)?.secret ?? "")
-  const { key, nonce } = schedule(
+  const { key, nonce } = hpkeKeySchedule(
     suite,
     shared,
     hex("34663634363532303666366532303631323034373732363536333639363136653230353537323665"),
@@ -94,10 +94,10 @@ test("another implementation opens what quorate seals to its hybrid key", async 
   const recipient = new Uint8Array(await SUITE.kem.serializePublicKey(publicKey))
   await fc.assert(
     fc.asyncProperty(fc.uint8Array({ maxLength: 300 }), async (plain) => {
-      const sealed = sealToEither(recipient, plain, CONTEXT)
+      const sealed = sealToX25519OrHybrid(recipient, plain, CONTEXT)
 
       const enc = exact(sealed.subarray(1, 1 + ENC_BYTES))
-      const about = { recipientKey, enc, info: exact(info(CONTEXT)) }
+      const about = { recipientKey, enc, info: exact(hpkeInfo(CONTEXT)) }
       const opened = await SUITE.open(about, exact(sealed.subarray(1 + ENC_BYTES)))
       expect(new Uint8Array(opened)).toEqual(plain)
     }),
@@ -108,7 +108,7 @@ test("another implementation opens what quorate seals to its hybrid key", async 
 test("quorate opens what another implementation seals to its hybrid key", async () => {
   const own = hybridOpener(randomBytes(32))
   const recipientPublicKey = await SUITE.kem.deserializePublicKey(exact(await own.key()))
-  const sender = { recipientPublicKey, info: exact(info(CONTEXT)) }
+  const sender = { recipientPublicKey, info: exact(hpkeInfo(CONTEXT)) }
   const { ct, enc } = await SUITE.seal(sender, exact(new Uint8Array([1, 2, 3])))
 
   const sealed = Uint8Array.of(2, ...new Uint8Array(enc), ...new Uint8Array(ct))
@@ -127,7 +127,7 @@ function codeOf(work: () => unknown): string | null {
 test("a hybrid wrap that was changed, cut or made for another key or place does not open", async () => {
   const own = hybridOpener(randomBytes(32))
   const other = hybridOpener(randomBytes(32))
-  const sealed = sealToEither(await own.key(), new Uint8Array(32), CONTEXT)
+  const sealed = sealToX25519OrHybrid(await own.key(), new Uint8Array(32), CONTEXT)
   await other.key()
 
   expect(own.open(sealed, CONTEXT)).toEqual(new Uint8Array(32))
@@ -148,7 +148,9 @@ test("bytes that are not a hybrid public key are rejected", async () => {
   const predictable = new Uint8Array(key).fill(0, 1_184)
 
   for (const wrong of [new Uint8Array(0), key.slice(1), outOfRange, predictable])
-    expect(codeOf(() => sealToEither(wrong, new Uint8Array(32), CONTEXT))).toBe("KEY_UNUSABLE")
+    expect(codeOf(() => sealToX25519OrHybrid(wrong, new Uint8Array(32), CONTEXT))).toBe(
+      "KEY_UNUSABLE",
+    )
 })
 
 test("a profile's hybrid key follows from its signing seed, and is the same in every run", async () => {

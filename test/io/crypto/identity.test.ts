@@ -6,7 +6,7 @@ import { expect, test } from "vitest"
 
 import { atRest } from "../../../src/io/crypto/at-rest.ts"
 import { createIdentity, identityFrom, openIdentity } from "../../../src/io/crypto/identity.ts"
-import { agree, privateKey } from "../../../src/io/crypto/keys.ts"
+import { x25519SharedSecret, privateKey } from "../../../src/io/crypto/keys.ts"
 import { fingerprint, memberKeyOf, publicKeyOf, verify } from "../../../src/io/crypto/member-key.ts"
 import { thrownBy } from "../../../cluster/simulate/suites/runner.ts"
 
@@ -86,7 +86,7 @@ test("X25519 keys agree with RFC 7748", () => {
   const ours = "8520f0098930a754748b7ddcb43ef75a0dbf3a0d26381af4eba4a98eaa9b4e6a"
   const shared = "4a5d9d5ba4ce2de1728e3bf480350f25e07e21c947d19e3376f09b3c1e161742"
   expect(identity.encryptionKey).toEqual(hex(ours))
-  expect(agree(privateKey("X25519", alice), bob)).toEqual(hex(shared))
+  expect(x25519SharedSecret(privateKey("X25519", alice), bob)).toEqual(hex(shared))
 })
 
 // The example in the specification of the did:key method (Ed25519).

@@ -3,7 +3,7 @@ import { join } from "node:path"
 
 import { expect, onTestFinished, test, vi } from "vitest"
 
-import { readFollowed, watchFollowed } from "../../../src/io/files/followed-file.ts"
+import { readFollowedFile, watchFollowedFile } from "../../../src/io/files/followed-file.ts"
 import { isPosix } from "../../helpers/portable.ts"
 import { replaceIn } from "../machine/imitated.ts"
 import { testDirectory } from "../storage/directory.ts"
@@ -20,13 +20,13 @@ test.runIf(isPosix)("a file that Kubernetes renews by turning a link is noticed"
   const file = join(mount, "token")
   symlinkSync("..data/token", file)
   const changed = vi.fn<() => void>()
-  const end = watchFollowed(file, changed)
+  const end = watchFollowedFile(file, changed)
   onTestFinished(() => end?.())
 
   release("..2")
 
   await vi.waitFor(() => expect(changed).toHaveBeenCalled())
-  expect(readFollowed(file)).toMatchObject({ text: "..2" })
+  expect(readFollowedFile(file)).toMatchObject({ text: "..2" })
 })
 
 test("a file that can't be examined when its folder changes doesn't end the application", async () => {
@@ -35,7 +35,7 @@ test("a file that can't be examined when its folder changes doesn't end the appl
     throw Object.assign(new Error("permission denied"), { code: "EACCES" })
   })
   const changed = vi.fn<() => void>()
-  const end = watchFollowed(join(folder, "token"), changed)
+  const end = watchFollowedFile(join(folder, "token"), changed)
   onTestFinished(() => end?.())
   replaceIn(fs, { lstatSync })
 

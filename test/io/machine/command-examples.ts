@@ -4,10 +4,17 @@
  */
 
 import type { ProviderSettings } from "../../../src/core/oauth/types.ts"
-import type { Answer, Argument, CommandName } from "../../../src/core/ports/commands.ts"
+import type {
+  CommandReturnValue,
+  CommandArgument,
+  CommandName,
+} from "../../../src/core/ports/commands.ts"
 
 type Examples = {
-  readonly [C in CommandName]: { readonly argument: Argument<C>; readonly answer: Answer<C> }
+  readonly [C in CommandName]: {
+    readonly argument: CommandArgument<C>
+    readonly answer: CommandReturnValue<C>
+  }
 }
 
 const settings: ProviderSettings = {

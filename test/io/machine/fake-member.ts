@@ -1,7 +1,7 @@
 /** A coordinator that records its calls, and answers as the test says. */
 
 import type { ProviderSettings } from "../../../src/core/oauth/types.ts"
-import type { Answer, CommandName } from "../../../src/core/ports/commands.ts"
+import type { CommandReturnValue, CommandName } from "../../../src/core/ports/commands.ts"
 import type {
   ClusterStatus,
   Coordinator,
@@ -41,7 +41,7 @@ export class FakeMember implements Coordinator {
     return null
   }
 
-  async run<C extends CommandName>(command: C): Promise<Answer<C>> {
+  async run<C extends CommandName>(command: C): Promise<CommandReturnValue<C>> {
     await this.#answer(command)
     return EXAMPLES[command].answer
   }

@@ -5,7 +5,7 @@ import { join } from "node:path"
 
 import { expect, onTestFinished, test } from "vitest"
 
-import { processesWith } from "../../../src/io/machine/lock-holder.ts"
+import { findProcessesWithFileOpen } from "../../../src/io/machine/lock-holder.ts"
 import { testDirectory } from "../storage/directory.ts"
 
 const HOLD = `require("fs").openSync(process.argv[1]); console.log("open"); setInterval(() => {}, 1000)`
@@ -15,12 +15,12 @@ test.runIf(process.platform !== "win32")(
   async () => {
     const path = join(testDirectory(), "host.lock")
     writeFileSync(path, "")
-    expect(processesWith(path)).toEqual([])
+    expect(findProcessesWithFileOpen(path)).toEqual([])
 
     const holder = spawn(process.execPath, ["--eval", HOLD, path])
     onTestFinished(() => void holder.kill("SIGKILL"))
     await once(holder.stdout, "data")
 
-    expect(processesWith(path)).toEqual([holder.pid])
+    expect(findProcessesWithFileOpen(path)).toEqual([holder.pid])
   },
 )

@@ -11,11 +11,11 @@ import { networkFileSystem } from "../../../src/io/machine/file-system.ts"
 import {
   defaultProfileDirectory,
   missingDirectories,
-  namedDirectory,
+  resolveUserPath,
   openProfileDirectory,
   profileDirectory,
   refuseLongPath,
-  refuseOthers,
+  assertPrivateDirectory,
   refuseWindowsShare,
 } from "../../../src/io/machine/profile.ts"
 import { thrownBy } from "../../../cluster/simulate/suites/runner.ts"
@@ -58,11 +58,11 @@ test.runIf(isPosix)(
     const there = join(testDirectory(), '"q"')
     mkdirSync(there)
 
-    expect(namedDirectory("~/q")).toBe("/people/u/q")
-    expect(namedDirectory('"~/q"')).toBe("/people/u/q")
-    expect(namedDirectory("'/var/q' ")).toBe("/var/q")
-    expect(namedDirectory("/var/~/q")).toBe("/var/~/q")
-    expect(namedDirectory(there)).toBe(there)
+    expect(resolveUserPath("~/q")).toBe("/people/u/q")
+    expect(resolveUserPath('"~/q"')).toBe("/people/u/q")
+    expect(resolveUserPath("'/var/q' ")).toBe("/var/q")
+    expect(resolveUserPath("/var/~/q")).toBe("/var/~/q")
+    expect(resolveUserPath(there)).toBe(there)
   },
 )
 
@@ -111,12 +111,16 @@ test.runIf(isPosix)("nobody is told to close a folder that isn't quorate's, such
 })
 
 test("a profile directory of another user is rejected, also for root", () => {
-  expect(thrownBy(() => refuseOthers("/p", { uid: 1000, mode: 0o40700 }, 0))).toBe("STORE_UNUSABLE")
-  expect(thrownBy(() => refuseOthers("/p", { uid: 0, mode: 0o40700 }, 0))).toBe(null)
+  expect(thrownBy(() => assertPrivateDirectory("/p", { uid: 1000, mode: 0o40700 }, 0))).toBe(
+    "STORE_UNUSABLE",
+  )
+  expect(thrownBy(() => assertPrivateDirectory("/p", { uid: 0, mode: 0o40700 }, 0))).toBe(null)
 })
 
 test("a profile directory on Windows is not checked for owner and mode", () => {
-  expect(thrownBy(() => refuseOthers("/p", { uid: 0, mode: 0o40777 }, undefined))).toBe(null)
+  expect(thrownBy(() => assertPrivateDirectory("/p", { uid: 0, mode: 0o40777 }, undefined))).toBe(
+    null,
+  )
 })
 
 test("a profile path that is a file, or below one, is rejected", () => {

@@ -3,8 +3,8 @@ import { once } from "node:events"
 
 import { expect, onTestFinished, test } from "vitest"
 
-import { attempt } from "../../../src/core/base/errors.ts"
-import { untilInputEnds } from "../../../src/io/machine/system-tool.ts"
+import { tryOrNull } from "../../../src/core/base/errors.ts"
+import { scriptUntilParentExits } from "../../../src/io/machine/system-tool.ts"
 import { isPosix } from "../../helpers/portable.ts"
 
 test.runIf(isPosix).each([
@@ -12,10 +12,10 @@ test.runIf(isPosix).each([
   ["SIGQUIT", "its process group"],
   ["SIGTERM", "the shell"],
 ] as const)("a watcher leaves no process behind after %s to %s", async (signal, receiver) => {
-  const script = untilInputEnds("sh -c 'echo started; exec sleep 600'")
+  const script = scriptUntilParentExits("sh -c 'echo started; exec sleep 600'")
   const shell = spawn("sh", ["-c", script], { detached: true, stdio: ["pipe", "pipe", "ignore"] })
   const pid = Number(shell.pid)
-  onTestFinished(() => void attempt(() => process.kill(-pid, "SIGKILL")))
+  onTestFinished(() => void tryOrNull(() => process.kill(-pid, "SIGKILL")))
   await once(shell.stdout, "data")
   // The output ends when the last process that has it is gone.
   const ended = once(shell.stdout, "end")

@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto"
 import { connect } from "node:net"
 import { afterAll, beforeAll, expect, test } from "vitest"
-import { frameOf } from "../../../src/io/wire/frame.ts"
+import { framePackedBytes } from "../../../src/io/wire/frame.ts"
 import {
   optionsOf,
   type Running,
@@ -99,9 +99,9 @@ test.each([
 test.each([
   ["an oversized frame", BIG_HEADER, "too-long"],
   ["an empty frame", new Uint8Array(4), "empty"],
-  ["nonsense", frameOf(Uint8Array.of(0xc1, 1, 2)), "not-plain"],
-  ["a frame with a tail", frameOf(Uint8Array.of(1, 2)), "malformed"],
-  ["a nest of arrays", frameOf(new Uint8Array(1_000).fill(0x91)), "too-deep"],
+  ["nonsense", framePackedBytes(Uint8Array.of(0xc1, 1, 2)), "not-plain"],
+  ["a frame with a tail", framePackedBytes(Uint8Array.of(1, 2)), "malformed"],
+  ["a nest of arrays", framePackedBytes(new Uint8Array(1_000).fill(0x91)), "too-deep"],
   ["a message of no known type", frame({ type: "rm" }), "invalid"],
   [
     "a message with a negative term",

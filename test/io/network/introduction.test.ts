@@ -4,7 +4,7 @@
 import { beforeEach, expect, test } from "vitest"
 
 import { LEVEL_MAX } from "../../../src/core/refresh/state/levels.ts"
-import type { AdmissionLine, Caller } from "../../../src/core/ports/transport.ts"
+import type { AdmissionLine, UnknownCaller } from "../../../src/core/ports/transport.ts"
 import { p2pTransport } from "../../../src/io/network/transport.ts"
 import { optionsOf, type TestMember, testMember, until } from "./members.ts"
 import { frame, HELLO, stranger } from "./stranger.ts"
@@ -15,7 +15,7 @@ const GREETING = { ...HELLO, release: "0.3.0", level: LEVEL_MAX, admissions: [AD
 let laptop: TestMember
 let desktop: TestMember
 let isLost: boolean
-let callers: Caller[]
+let callers: UnknownCaller[]
 
 beforeEach(async () => {
   ;[laptop, desktop] = [await testMember("laptop"), await testMember("b")]

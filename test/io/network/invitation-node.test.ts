@@ -8,7 +8,7 @@ import {
   type InvitationNode,
   type InvitationNodeOptions,
   callInviter,
-  type CallResult,
+  type InviterCallResult,
   startInvitationNode,
 } from "../../../src/io/network/invitation-node.ts"
 import { freePort } from "../../../cluster/free-port.ts"
@@ -41,7 +41,7 @@ async function knocked(
   addresses: readonly string[],
   signingSeed: Uint8Array = guest,
   expected: Uint8Array | null = publicKeyOfSeed(host),
-): Promise<CallResult> {
+): Promise<InviterCallResult> {
   const answer = await callInviter({
     signingSeed,
     addresses,

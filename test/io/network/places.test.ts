@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from "vitest"
 
 import { p2pTransport } from "../../../src/io/network/transport.ts"
 import { peerIdText } from "../../../src/io/network/node.ts"
-import { RELAYED } from "../../../src/io/network/relay.ts"
+import { RELAYED_PROTOCOL } from "../../../src/io/network/relay.ts"
 import { optionsOf, startMember, testMember, until } from "./members.ts"
 import { frame, HELLO, stranger } from "./stranger.ts"
 
@@ -86,7 +86,7 @@ test("only a relaying member may bring connections, and it leaves room for those
   })
   await using liar = await stranger(b, a)
   const bring = async (): Promise<boolean> => {
-    const stream = await liar.connection.newStream(RELAYED, { maxOutboundStreams: 128 })
+    const stream = await liar.connection.newStream(RELAYED_PROTOCOL, { maxOutboundStreams: 128 })
     let isSpokenTo = false
     stream.addEventListener("message", () => (isSpokenTo = true))
     if (stream.status === "open") stream.send(Buffer.from("\u0013/multistream/1.0.0\n"))

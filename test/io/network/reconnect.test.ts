@@ -1,6 +1,10 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest"
 import { seededRandom } from "../../../src/core/base/random.ts"
-import { type Reconnect, reconnect, retryDelayMs } from "../../../src/io/network/reconnect.ts"
+import {
+  type Reconnect,
+  startReconnectLoop,
+  retryDelayMs,
+} from "../../../src/io/network/reconnect.ts"
 
 beforeEach(() => void vi.useFakeTimers())
 afterEach(() => void vi.useRealTimers())
@@ -16,7 +20,7 @@ function tried(outcome: (loop: Reconnect) => void): {
 } {
   const startMs = performance.now()
   const attempts: number[] = []
-  const loop = reconnect({
+  const loop = startReconnectLoop({
     attempt: () => {
       attempts.push(performance.now() - startMs)
       outcome(loop)

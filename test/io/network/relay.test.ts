@@ -2,7 +2,7 @@ import os from "node:os"
 
 import { expect, test } from "vitest"
 
-import { RELAY } from "../../../src/io/network/relay.ts"
+import { RELAY_PROTOCOL } from "../../../src/io/network/relay.ts"
 import type { P2pOptions } from "../../../src/io/network/options.ts"
 import { freePort } from "../../../cluster/free-port.ts"
 import { replaceIn } from "../machine/imitated.ts"
@@ -96,7 +96,7 @@ test("a relay that closes its connections does not end a member's application", 
   await using victim = await startMember(optionsOf(a, [a, b, away]))
   await using relay = await stranger(b, a)
   let asked = 0
-  await relay.node.handle(RELAY, (stream) => {
+  await relay.node.handle(RELAY_PROTOCOL, (stream) => {
     asked += 1
     stream.abort(new Error("no"))
   })

@@ -5,7 +5,7 @@ import { generateKeyPairSync, X509Certificate } from "node:crypto"
 
 import { expect, test } from "vitest"
 
-import { claimsOf } from "../../../src/core/oauth/answers/lifetime.ts"
+import { unverifiedJwtClaims } from "../../../src/core/oauth/answers/lifetime.ts"
 import { readClientKey } from "../../../src/io/oauth/client-key.ts"
 import { tokenEndpoint } from "../../../src/io/oauth/token-endpoint.ts"
 import { selfSigned } from "../../../packages/gateway/test/certificate.ts"
@@ -38,14 +38,16 @@ test("an assertion uses the server's own name for itself, however the user typed
     (issuer) => ({ issuer: `${issuer}/` }),
   )
 
-  expect(claimsOf(await assertionTo({}, as.issuer))).toMatchObject({ aud: `${as.issuer}/` })
+  expect(unverifiedJwtClaims(await assertionTo({}, as.issuer))).toMatchObject({
+    aud: `${as.issuer}/`,
+  })
 })
 
 test("Entra ID is named by its token endpoint", async () => {
   const tokens = "https://login.microsoftonline.com/common/oauth2/v2.0/token"
   const issuer = "https://login.microsoftonline.com/common/v2.0"
 
-  expect(claimsOf(await assertionTo({ tokenEndpoint: tokens }, issuer))).toMatchObject({
+  expect(unverifiedJwtClaims(await assertionTo({ tokenEndpoint: tokens }, issuer))).toMatchObject({
     aud: tokens,
   })
 })

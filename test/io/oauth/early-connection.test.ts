@@ -9,7 +9,7 @@ import { afterEach, expect, onTestFinished, test, vi } from "vitest"
 import type { Exchange } from "../../../src/core/oauth/types.ts"
 import { connectEarly } from "../../../src/io/oauth/early-connection.ts"
 import { sendExchange } from "../../../src/io/oauth/exchange.ts"
-import type { ConnectionAhead } from "../../../src/core/ports/token-endpoint.ts"
+import type { PreopenedConnection } from "../../../src/core/ports/token-endpoint.ts"
 import { selfSigned } from "../../../packages/gateway/test/certificate.ts"
 import { listen, rawServer, reply, type RawServer, secureServer } from "./misbehaving.ts"
 import { closeAll, PAIR, post, closeLater } from "./sending.ts"
@@ -40,7 +40,10 @@ async function answering(): Promise<{ server: RawServer; accepted: Socket[] }> {
 }
 
 /** Opens a connection in advance, and waits until both ends are connected. */
-async function connectAhead(url: string, accepted: readonly Socket[]): Promise<ConnectionAhead> {
+async function connectAhead(
+  url: string,
+  accepted: readonly Socket[],
+): Promise<PreopenedConnection> {
   const ahead = connectEarly(url)
   await vi.waitFor(() => expect(accepted).toHaveLength(1))
   await new Promise((resolve) => void setTimeout(resolve, 20))
@@ -49,7 +52,7 @@ async function connectAhead(url: string, accepted: readonly Socket[]): Promise<C
 
 function send(
   url: string,
-  ahead: ConnectionAhead,
+  ahead: PreopenedConnection,
   claim: () => boolean = () => true,
 ): Promise<Exchange> {
   return sendExchange(post(url), { claim, ahead, timeoutMs: 2_000 })

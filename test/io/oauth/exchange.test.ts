@@ -6,7 +6,7 @@
 import { globalAgent } from "node:http"
 import { getCACertificates, setDefaultCACertificates } from "node:tls"
 import { afterEach, describe, expect, test, vi } from "vitest"
-import { readDocument } from "../../../src/io/http/small-request.ts"
+import { sendSmallRequest } from "../../../src/io/http/small-request.ts"
 import { classify } from "../../../src/core/oauth/answers/outcome.ts"
 import { sendExchange } from "../../../src/io/oauth/exchange.ts"
 import { send as sendLogin } from "../../../src/io/oauth/login/request.ts"
@@ -267,7 +267,7 @@ describe.runIf(certificate !== null)("a request over TLS", () => {
   })
 
   test.each<[string, (url: string) => Promise<unknown>]>([
-    ["the server's metadata", (url) => readDocument(url, {}, AbortSignal.timeout(5_000))],
+    ["the server's metadata", (url) => sendSmallRequest(url, {}, AbortSignal.timeout(5_000))],
     [
       "a login's code",
       (url) => {

@@ -15,9 +15,9 @@ import type {
 } from "../../../src/core/oauth/types.ts"
 import { sendExchange } from "../../../src/io/oauth/exchange.ts"
 import { browserLogin } from "../../../src/io/oauth/login/browser.ts"
-import { loginServer } from "../../../src/io/oauth/login/login.ts"
+import { resolveLoginServer } from "../../../src/io/oauth/login/login.ts"
 import { tokenEndpoint } from "../../../src/io/oauth/token-endpoint.ts"
-import { policyOf } from "../../../src/session/login/provider.ts"
+import { certainReplayPolicy } from "../../../src/session/login/provider.ts"
 import { TOKENS } from "../../helpers/mocked-server.ts"
 import { serve } from "../../../packages/adapters/test/api.ts"
 import { refreshOnce, settingsOf } from "./attempts.ts"
@@ -64,7 +64,7 @@ async function playing(
 
 /** Logs in with a browser whose user agrees at once. @returns the address of the login page. */
 async function logIn(settings: ProviderSettings, secret: string | null): Promise<URL> {
-  const at = await loginServer(settings, secret, new AbortController().signal)
+  const at = await resolveLoginServer(settings, secret, new AbortController().signal)
   const uri = "http://localhost:8400/callback"
   const redirect = {
     uri,
@@ -174,5 +174,7 @@ test.each([
   ["Box", { type: "confirm" }],
   ["Linear", { type: "grace", windowSeconds: 1_800, answers: "new" }],
 ])("%s accepts a refresh token again after a lost response", (name, policy) => {
-  expect(policyOf(KNOWN_SERVERS.find((one) => one.name === name) ?? null)).toEqual(policy)
+  expect(certainReplayPolicy(KNOWN_SERVERS.find((one) => one.name === name) ?? null)).toEqual(
+    policy,
+  )
 })

@@ -8,14 +8,17 @@ import { expect, test } from "vitest"
 
 import { PROTOCOL } from "../../../src/io/machine/ipc/ipc-protocol.ts"
 import { openProfileDirectory } from "../../../src/io/machine/profile.ts"
-import { afterOldIpcClient, readPrograms } from "../../../src/io/storage/old-release-use.ts"
+import {
+  withOldIpcClientSeen,
+  decodeOldReleaseUse,
+} from "../../../src/io/storage/old-release-use.ts"
 import { sqliteStorage, sqliteView } from "../../../src/io/storage/sqlite.ts"
 import { encodeFrame } from "../../../src/io/wire/frame.ts"
 import { rawConnection } from "../machine/ipc-helpers.ts"
 import { directory, open } from "../../session/profiles.ts"
 import { testDirectory } from "./directory.ts"
 
-const programsIn = (path: string) => readPrograms(sqliteView(path).readBlob("programs"))
+const programsIn = (path: string) => decodeOldReleaseUse(sqliteView(path).readBlob("programs"))
 
 test("a store tells whether a program of release 0.1.0 has opened it", () => {
   const path = join(testDirectory(), "state.db")
@@ -52,7 +55,7 @@ test("a store records an IPC client of release 0.1.0, and not an IPC client of t
 test("a store records frequent IPC clients of release 0.1.0 once an hour", () => {
   const known = { fence: 1, oldSeenMs: 10_000_000 }
 
-  expect(afterOldIpcClient(known, 10_001_000)).toBeNull()
-  expect(afterOldIpcClient(known, 14_000_000)).toEqual({ fence: 1, oldSeenMs: 14_000_000 })
-  expect(readPrograms(Buffer.from("{}"))).toBeNull()
+  expect(withOldIpcClientSeen(known, 10_001_000)).toBeNull()
+  expect(withOldIpcClientSeen(known, 14_000_000)).toEqual({ fence: 1, oldSeenMs: 14_000_000 })
+  expect(decodeOldReleaseUse(Buffer.from("{}"))).toBeNull()
 })

@@ -4,7 +4,7 @@ import { REMOVED_MAX } from "../../../src/core/refresh/state/members.ts"
 import { KEY_SETS_MAX } from "../../../src/core/refresh/state/token-keys.ts"
 import {
   decodeEntry,
-  decodeImage,
+  decodeSnapshotData,
   decodeState,
   encodeEntry,
   encodeState,
@@ -12,7 +12,11 @@ import {
 import { encodeExchange } from "../../../src/io/wire/exchange-bytes.ts"
 import { decodeExchange } from "../../../src/io/wire/exchange.ts"
 import { pack } from "../../../src/io/wire/pack.ts"
-import { decodeSigned, encodeSigned, unsignedEntry } from "../../../src/io/wire/signed.ts"
+import {
+  decodeSigned,
+  encodeSigned,
+  decodeEntryWithoutSignature,
+} from "../../../src/io/wire/signed.ts"
 import { hasNoUntypedError, damagedCopies, frameErrorOf } from "./fuzz.ts"
 import { ENTRIES, ENTRIES_2, EXCHANGE, PAIR, SIGNED, STATE } from "./samples.ts"
 
@@ -26,11 +30,13 @@ test("a log entry that came with level 2 is rejected where it was signed at leve
     const signed = { ...SIGNED, entry: packed }
 
     expect(decodeEntry(packed, 2)).toEqual(entry)
-    expect(unsignedEntry(encodeSigned({ ...signed, mark: { ...SIGNED.mark, level: 2 } }))).toEqual(
-      entry,
-    )
+    expect(
+      decodeEntryWithoutSignature(encodeSigned({ ...signed, mark: { ...SIGNED.mark, level: 2 } })),
+    ).toEqual(entry)
     expect(frameErrorOf(() => decodeEntry(packed)).reason).toBe("invalid")
-    expect(frameErrorOf(() => unsignedEntry(encodeSigned(signed))).reason).toBe("invalid")
+    expect(frameErrorOf(() => decodeEntryWithoutSignature(encodeSigned(signed))).reason).toBe(
+      "invalid",
+    )
     expect(frameErrorOf(() => encodeEntry(entry)).reason).toBe("invalid")
   }
 })
@@ -41,7 +47,7 @@ test("the signature of a log entry is decoded as it was encoded, with the signed
 
 test("the state in a snapshot is decoded as it was encoded", () => {
   expect(decodeState(encodeState(STATE, PAIR))).toEqual(STATE)
-  expect(decodeImage(encodeState(STATE, PAIR))).toEqual({ state: STATE, former: PAIR })
+  expect(decodeSnapshotData(encodeState(STATE, PAIR))).toEqual({ state: STATE, former: PAIR })
 })
 
 test("a state of the largest size that the log allows can be decoded", () => {

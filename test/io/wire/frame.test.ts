@@ -1,6 +1,11 @@
 import fc from "fast-check"
 import { expect, test } from "vitest"
-import { encodeFrame, FRAME_BYTES_MAX, FrameDecoder, frameOf } from "../../../src/io/wire/frame.ts"
+import {
+  encodeFrame,
+  FRAME_BYTES_MAX,
+  FrameDecoder,
+  framePackedBytes,
+} from "../../../src/io/wire/frame.ts"
 import { pack, unpack } from "../../../src/io/wire/pack.ts"
 import { CHARACTER } from "../../helpers/character.ts"
 import { hasNoUntypedError, damagedCopies, frameErrorOf } from "./fuzz.ts"
@@ -56,7 +61,9 @@ test("a frame that announces more than the limit is rejected before its content 
   new DataView(header.buffer).setUint32(0, FRAME_BYTES_MAX + 1)
 
   expect(frameErrorOf(() => new FrameDecoder().push(header)).reason).toBe("too-long")
-  expect(frameErrorOf(() => frameOf(new Uint8Array(FRAME_BYTES_MAX + 1))).reason).toBe("too-long")
+  expect(frameErrorOf(() => framePackedBytes(new Uint8Array(FRAME_BYTES_MAX + 1))).reason).toBe(
+    "too-long",
+  )
 })
 
 test("a frame of the greatest length is accepted", () => {
@@ -71,7 +78,7 @@ test("an empty frame is rejected", () => {
 
 test("a frame decoder that failed rejects all later frames", () => {
   const decoder = new FrameDecoder()
-  frameErrorOf(() => decoder.push(frameOf(Uint8Array.of(0xc1))))
+  frameErrorOf(() => decoder.push(framePackedBytes(Uint8Array.of(0xc1))))
 
   expect(frameErrorOf(() => decoder.push(encodeFrame(1))).reason).toBe("not-plain")
 })

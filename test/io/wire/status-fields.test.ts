@@ -4,8 +4,8 @@ import description from "../../../packages/gateway/src/openapi.json" with { type
 import {
   MEMBER_NAMES,
   STATUS_NAMES,
-  STATUS_ZERO,
-  TIMES,
+  INITIAL_CLUSTER_STATUS,
+  TIME_FIELD_NAMES,
 } from "../../../src/io/wire/status-fields.ts"
 
 const { Member, Status } = description.components.schemas
@@ -34,11 +34,16 @@ test("the times in a status are whole seconds in the gateway's description", () 
     ...Status.properties,
   }
 
-  for (const name of [...TIMES].filter((time) => !UNSENT.includes(time)))
+  for (const name of [...TIME_FIELD_NAMES].filter((time) => !UNSENT.includes(time)))
     expect(JSON.stringify(properties[jsonName(name)]), name).toContain('"integer"')
 })
 
 test("a status that has not arrived yet has every field that may not be absent", () => {
-  expect(STATUS_ZERO).toMatchObject({ stage: "connecting", leader: null, members: [], epoch: 0 })
-  expect(STATUS_ZERO).not.toHaveProperty("ifClosed")
+  expect(INITIAL_CLUSTER_STATUS).toMatchObject({
+    stage: "connecting",
+    leader: null,
+    members: [],
+    epoch: 0,
+  })
+  expect(INITIAL_CLUSTER_STATUS).not.toHaveProperty("ifClosed")
 })

@@ -11,7 +11,7 @@ import { buffer } from "node:stream/consumers"
 import { describe, expect, onTestFinished, test, vi } from "vitest"
 
 import { isWitnessUrl } from "../../../src/io/wire/options/witness-url.ts"
-import { checkSwap } from "../../../src/io/witness-storage/check-swap.ts"
+import { verifyCompareAndSwap } from "../../../src/io/witness-storage/check-swap.ts"
 import { gitStorage } from "../../../src/io/witness-storage/git.ts"
 import { s3Storage } from "../../../src/io/witness-storage/s3.ts"
 import { isPosix } from "../../helpers/portable.ts"
@@ -62,7 +62,7 @@ describe("git", () => {
     const path = repository()
     vi.stubEnv("GIT_DIR", directory())
     vi.stubEnv("GIT_OBJECT_DIRECTORY", join(path, "absent"))
-    await expect(checkSwap(gitStorage(path, "probe", never))).resolves.toBeUndefined()
+    await expect(verifyCompareAndSwap(gitStorage(path, "probe", never))).resolves.toBeUndefined()
   })
 
   test("a deleted object isn't created by a write with its old revision", async () => {
@@ -138,11 +138,13 @@ describe("S3", () => {
   }
 
   test("a bucket with conditional writes passes the check", async () => {
-    await expect(checkSwap(s3Storage(await bucket(), "probe", never))).resolves.toBeUndefined()
+    await expect(
+      verifyCompareAndSwap(s3Storage(await bucket(), "probe", never)),
+    ).resolves.toBeUndefined()
   })
 
   test.for(["if-match", "if-none-match"])("a bucket that ignores %s is rejected", async (name) => {
-    const check = checkSwap(s3Storage(await bucket([name]), "probe", never))
+    const check = verifyCompareAndSwap(s3Storage(await bucket([name]), "probe", never))
     await expect(check).rejects.toMatchObject({ problem: "no_swap" })
   })
 

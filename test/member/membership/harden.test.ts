@@ -7,7 +7,7 @@ import { expect, test } from "vitest"
 import { levelOf } from "../../../src/core/refresh/state/levels.ts"
 import type { PeerRelease, WireMessage } from "../../../src/core/ports/transport.ts"
 import { loadHybridKeys } from "../../../cluster/simulate/world/crypto.ts"
-import { unsignedEntry } from "../../../src/io/wire/signed.ts"
+import { decodeEntryWithoutSignature } from "../../../src/io/wire/signed.ts"
 import { Cluster } from "../../helpers/simulated-cluster.ts"
 
 const OLD: PeerRelease = { release: "0.1.0", level: 0 }
@@ -111,7 +111,7 @@ test("whoever changes the members of a hardened cluster vouches for them at once
 
   const entries = cluster.member(0).disk.content.persisted?.entries ?? []
   const said = entries.flatMap((entry) =>
-    entry.type === "app" ? [unsignedEntry(entry.data).type] : [],
+    entry.type === "app" ? [decodeEntryWithoutSignature(entry.data).type] : [],
   )
   expect(said.slice(-2)).toEqual(["admit", "level"])
 })

@@ -3,7 +3,7 @@
 // wrap of the newest keys.
 
 import { expect, test } from "vitest"
-import { HYBRID } from "../../../src/core/refresh/state/token-keys.ts"
+import { HYBRID_WRAP_TAG } from "../../../src/core/refresh/state/token-keys.ts"
 import { loadHybridKeys } from "../../../cluster/simulate/world/crypto.ts"
 import { Cluster } from "../../helpers/simulated-cluster.ts"
 
@@ -37,7 +37,7 @@ test("a hardened cluster encrypts its next tokens under keys with hybrid wraps a
   await cluster.runFor(600_000)
 
   expect(before).toEqual([1, 1, 1, 1, 1, 1])
-  expect(algorithms(cluster)).toEqual([HYBRID, HYBRID, HYBRID])
+  expect(algorithms(cluster)).toEqual([HYBRID_WRAP_TAG, HYBRID_WRAP_TAG, HYBRID_WRAP_TAG])
   expect(cluster.status(2).withoutHybridKey).toBeUndefined()
   // Keys that are already right aren't replaced.
   expect(cluster.state(0).keys.length).toBe(made)
@@ -53,7 +53,12 @@ test("a device that joins a hardened cluster gets hybrid wraps, and the token ke
   await cluster.runFor(5_000)
 
   expect(cluster.state(newcomer).keys.at(-1)?.number).toBe(number)
-  expect(algorithms(cluster)).toEqual([HYBRID, HYBRID, HYBRID, HYBRID])
+  expect(algorithms(cluster)).toEqual([
+    HYBRID_WRAP_TAG,
+    HYBRID_WRAP_TAG,
+    HYBRID_WRAP_TAG,
+    HYBRID_WRAP_TAG,
+  ])
   await refreshed(cluster, "1.2")
 })
 
@@ -65,7 +70,12 @@ test("an owner-only device and a witness leave a hardened cluster's wraps hybrid
   await cluster.admit(0, "witness")
   await cluster.runFor(5_000)
 
-  expect(algorithms(cluster)).toEqual([HYBRID, HYBRID, HYBRID, HYBRID])
+  expect(algorithms(cluster)).toEqual([
+    HYBRID_WRAP_TAG,
+    HYBRID_WRAP_TAG,
+    HYBRID_WRAP_TAG,
+    HYBRID_WRAP_TAG,
+  ])
   expect(cluster.status(0).withoutHybridKey).toEqual([])
 })
 
@@ -92,7 +102,7 @@ test("a member opens its hybrid wraps after a restart", async () => {
   for (const member of cluster.members) member.start()
 
   await cluster.until("all have the token", () => cluster.all("1.2"))
-  expect(algorithms(cluster)).toEqual([HYBRID, HYBRID, HYBRID])
+  expect(algorithms(cluster)).toEqual([HYBRID_WRAP_TAG, HYBRID_WRAP_TAG, HYBRID_WRAP_TAG])
 })
 
 test("a removed device gets none of the next token keys, whose wraps are hybrid", async () => {
@@ -103,7 +113,7 @@ test("a removed device gets none of the next token keys, whose wraps are hybrid"
   await cluster.finish(cluster.at(0).run("remove", { member: id, holderIsGone: false }))
   await cluster.runFor(5_000)
 
-  expect(algorithms(cluster)).toEqual([HYBRID, HYBRID])
+  expect(algorithms(cluster)).toEqual([HYBRID_WRAP_TAG, HYBRID_WRAP_TAG])
 })
 
 test("a hardened cluster that continues without its quorum has hybrid wraps, for those too that come back", async () => {
@@ -121,6 +131,6 @@ test("a hardened cluster that continues without its quorum has hybrid wraps, for
   await cluster.until("all have the token", isWhole, 120_000)
   await cluster.runFor(60_000)
 
-  expect(alone).toEqual([HYBRID])
-  expect(algorithms(cluster)).toEqual([HYBRID, HYBRID, HYBRID])
+  expect(alone).toEqual([HYBRID_WRAP_TAG])
+  expect(algorithms(cluster)).toEqual([HYBRID_WRAP_TAG, HYBRID_WRAP_TAG, HYBRID_WRAP_TAG])
 })

@@ -5,7 +5,7 @@
 import { createHash } from "node:crypto"
 import { beforeEach, describe, expect, test } from "vitest"
 import { newestPosition } from "../../../src/core/refresh/state/audit-log.ts"
-import { keyOf } from "../../../src/core/refresh/state/members.ts"
+import { publicKeyFromMemberId } from "../../../src/core/refresh/state/members.ts"
 import type { Capability, ClusterState, LogEntry } from "../../../src/core/refresh/types.ts"
 import { identityFrom } from "../../../src/io/crypto/identity.ts"
 import { nodeCrypto } from "../../../src/io/crypto/node-crypto.ts"
@@ -80,7 +80,7 @@ describe.each<Capability>(["witness", "owner-only"])("a member that is %s", (cap
       ({ keys, members }, id) => {
         const [me] = members.filter((one) => one.id === id)
         const wraps = [{ key: keys.at(-1)?.number ?? 0, access: null, refresh: null }]
-        const member = { ...me!, id: `${keyOf(id)}.2`, capability: "full" as const }
+        const member = { ...me!, id: `${publicKeyFromMemberId(id)}.2`, capability: "full" as const }
         return { type: "admit", member, wraps, replaces: id, atMs: 1 }
       },
     ],

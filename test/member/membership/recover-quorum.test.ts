@@ -3,10 +3,10 @@
 
 import { describe, expect, test } from "vitest"
 
-import { below, seededRandom } from "../../../src/core/base/random.ts"
+import { randomIntBelow, seededRandom } from "../../../src/core/base/random.ts"
 import { nodeCrypto } from "../../../src/io/crypto/node-crypto.ts"
 import type { RecoverPreview } from "../../../src/core/ports/commands.ts"
-import { auditOf } from "../../../src/session/profile/audit.ts"
+import { verifyAuditLog } from "../../../src/session/profile/audit.ts"
 import { CLUSTER } from "../../../cluster/simulate/world/world.ts"
 import { Cluster, type ClusterOptions } from "../../helpers/simulated-cluster.ts"
 
@@ -71,7 +71,7 @@ test("after two of three members are lost the third one can continue, and a retu
   await converged(cluster, "1.2")
   expect(cluster.status(0).members.map(({ role }) => role)).toEqual(["voter", "voter", "voter"])
   expect(cluster.world.server.counts).toMatchObject({ refreshes: 1, ...NOTHING_LOST })
-  const { broken, lines } = auditOf(cluster.state(2), CLUSTER, nodeCrypto)
+  const { broken, lines } = verifyAuditLog(cluster.state(2), CLUSTER, nodeCrypto)
   expect(broken).toBeNull()
   expect(lines.filter(({ what }) => what === "recover")).toMatchObject([
     { by: cluster.member(0).id, epoch: 1, generation: 1 },
@@ -224,7 +224,7 @@ test("a recovery at any moment sends no refresh token twice and loses no pair", 
   for (let seed = 1; seed <= 15; seed += 1) {
     const random = seededRandom(seed)
     const cluster = await Cluster.loggedIn({ real: false })
-    const some = (): number => below(random, 3)
+    const some = (): number => randomIntBelow(random, 3)
     const survivor = some()
     for (let act = 0; act < 6; act += 1) {
       if (random() < 0.3)

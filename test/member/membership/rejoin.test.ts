@@ -3,7 +3,10 @@
 import { expect, test } from "vitest"
 
 import { memberClock, virtualScheduler } from "../../../cluster/simulate/world/clock.ts"
-import { OldDisk, type OldDiskOptions } from "../../../src/member/membership/old-disk.ts"
+import {
+  StaleDiskGuard,
+  type StaleDiskGuardOptions,
+} from "../../../src/member/membership/old-disk.ts"
 import { Rejoin, type RejoinOptions } from "../../../src/member/membership/rejoin.ts"
 import { Cluster } from "../../helpers/simulated-cluster.ts"
 
@@ -123,8 +126,8 @@ test("a member that lost its log believes that it was removed 70 s after it last
     transport: { send: () => {} },
     trust: { believes: () => true },
     logLost: () => {},
-  } as unknown as RejoinOptions & OldDiskOptions
-  const rejoin = new Rejoin({ ...options, oldDisk: new OldDisk(options) })
+  } as unknown as RejoinOptions & StaleDiskGuardOptions
+  const rejoin = new Rejoin({ ...options, oldDisk: new StaleDiskGuard(options) })
   rejoin.startRejoin()
 
   // The member asks every 35 s. The member that admitted it rejects its old ID, and the response

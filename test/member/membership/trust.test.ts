@@ -4,7 +4,7 @@
 
 import { beforeEach, describe, expect, test } from "vitest"
 
-import { keyOf } from "../../../src/core/refresh/state/members.ts"
+import { publicKeyFromMemberId } from "../../../src/core/refresh/state/members.ts"
 import type { Capability } from "../../../src/core/refresh/types.ts"
 import type { Transport, WireMessage } from "../../../src/core/ports/transport.ts"
 import { CLUSTER } from "../../../cluster/simulate/world/world.ts"
@@ -122,7 +122,7 @@ test("a member that waits to be readmitted accepts no other cluster's log", asyn
   const { id, newcomer } = cluster.member(0)
   const founder = { ...newcomer, addresses: [], role: "voter" } as const
   const admission = encodeAdmission({
-    member: `${keyOf(id)}.9`,
+    member: `${publicKeyFromMemberId(id)}.9`,
     incarnation: FAR,
     founders: { clusterId: CLUSTER, members: [founder] },
     contacts: [],

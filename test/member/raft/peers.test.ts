@@ -1,6 +1,6 @@
 import { expect, test } from "vitest"
 
-import { genesis } from "../../../src/core/refresh/state/apply.ts"
+import { initialClusterState } from "../../../src/core/refresh/state/apply.ts"
 import { LEVEL_MAX } from "../../../src/core/refresh/state/levels.ts"
 import { Peers } from "../../../src/member/raft/peers.ts"
 import { memberClock, virtualScheduler } from "../../../cluster/simulate/world/clock.ts"
@@ -8,7 +8,7 @@ import { memoryDisk } from "../../../cluster/simulate/world/storage.ts"
 import { member } from "../../core/refresh/fixtures.ts"
 
 const CONFIG = { voters: ["a.1", "b.1", "c.1"], learners: [] }
-const state = genesis(
+const state = initialClusterState(
   "c",
   CONFIG.voters.map((id) => member(id)),
 )
@@ -70,7 +70,7 @@ test.each([
 
   open("a.2").save(members)
 
-  const state = genesis(
+  const state = initialClusterState(
     "c",
     members.map((id) => member(id)),
   )

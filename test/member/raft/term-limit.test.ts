@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest"
 import { TERM_MAX } from "../../../src/core/raft/sanity.ts"
-import { termLimit } from "../../../src/member/raft/runner.ts"
+import { createTermValidator } from "../../../src/member/raft/runner.ts"
 import { Cluster } from "../../helpers/simulated-cluster.ts"
 
 test("a member that claims the highest possible term does not stop elections", async () => {
@@ -29,7 +29,7 @@ test("a member that claims the highest possible term does not stop elections", a
 
 test("a far higher term is accepted at once, and a second one only after a minute", () => {
   let nowMs = 5
-  const accepts = termLimit({ nowMs: () => nowMs }, () => 3)
+  const accepts = createTermValidator({ nowMs: () => nowMs }, () => 3)
 
   expect(accepts(500_000_000, () => true)).toBe(true)
   expect(accepts(500_000_900, () => true)).toBe(true)

@@ -8,7 +8,7 @@ import { identityFrom } from "../../../src/io/crypto/identity.ts"
 import { nodeCrypto } from "../../../src/io/crypto/node-crypto.ts"
 import type { RefreshWorker } from "../../../src/core/ports/refresh-worker.ts"
 import type { MachineLock } from "../../../src/core/ports/machine-lock.ts"
-import type { DialAhead, SendExchange } from "../../../src/core/ports/token-endpoint.ts"
+import type { PreopenConnection, SendExchange } from "../../../src/core/ports/token-endpoint.ts"
 import { memberClock, virtualScheduler } from "../../../cluster/simulate/world/clock.ts"
 import { type MemoryDisk, memoryDisk } from "../../../cluster/simulate/world/storage.ts"
 
@@ -39,7 +39,7 @@ function freeLock(): MachineLock {
 function courier(
   send: SendExchange,
   disk: MemoryDisk = memoryDisk(),
-  dial: DialAhead = () => ({ close: () => {} }),
+  dial: PreopenConnection = () => ({ close: () => {} }),
 ): RefreshWorker {
   const journal = disk.openJournal()
   return new InlineRefreshWorker({
@@ -198,7 +198,7 @@ test("the refresh worker ignores a record that another identity encrypted, and s
 test("a connection made ahead serves only the newest request, and closes with the refresh worker", async () => {
   const closed: string[] = []
   const used: unknown[] = []
-  const dial: DialAhead = (url) => ({ close: () => void closed.push(url) })
+  const dial: PreopenConnection = (url) => ({ close: () => void closed.push(url) })
   const send: SendExchange = (request, options) => {
     used.push(options.ahead)
     return answers(request, options)

@@ -2,9 +2,9 @@ import { expect, onTestFinished, test } from "vitest"
 
 import {
   refreshWorkerArguments,
-  environmentOf,
+  childProcessEnvironment,
 } from "../../../src/member/refresh-worker/start-process.ts"
-import { programBeside } from "../../../src/io/machine/child-program.ts"
+import { siblingProgramArgument } from "../../../src/io/machine/child-program.ts"
 
 test("a refresh worker's environment has what certificates and the keychain need, and nothing that could be a secret or start a program", () => {
   const env = {
@@ -16,7 +16,11 @@ test("a refresh worker's environment has what certificates and the keychain need
     DBUS_SESSION_BUS_ADDRESS: "unix:path=/run/user/1/bus",
   }
 
-  const { NODE_COMPILE_CACHE: cache, ...passed } = environmentOf(env, ["--use-openssl-ca"], false)
+  const { NODE_COMPILE_CACHE: cache, ...passed } = childProcessEnvironment(
+    env,
+    ["--use-openssl-ca"],
+    false,
+  )
 
   expect(cache).toMatch(/node_modules.\.cache/)
   expect(passed).toEqual({
@@ -27,8 +31,8 @@ test("a refresh worker's environment has what certificates and the keychain need
 })
 
 test("a refresh worker that Electron's executable runs is started as Node", () => {
-  expect(environmentOf({}, [], true)).toMatchObject({ ELECTRON_RUN_AS_NODE: "1" })
-  expect(environmentOf({}, [], false)).not.toHaveProperty("ELECTRON_RUN_AS_NODE")
+  expect(childProcessEnvironment({}, [], true)).toMatchObject({ ELECTRON_RUN_AS_NODE: "1" })
+  expect(childProcessEnvironment({}, [], false)).not.toHaveProperty("ELECTRON_RUN_AS_NODE")
 })
 
 test("an application of the Mac App Store starts no process, which its sandbox would not let live", () => {
@@ -37,5 +41,5 @@ test("an application of the Mac App Store starts no process, which its sandbox w
   onTestFinished(() => void Reflect.deleteProperty(process, "mas"))
 
   expect(refreshWorkerArguments()).toBeNull()
-  expect(programBeside(import.meta.url, "start.test")).toBeNull()
+  expect(siblingProgramArgument(import.meta.url, "start.test")).toBeNull()
 })

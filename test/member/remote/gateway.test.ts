@@ -5,7 +5,7 @@ import { type AddressInfo, createServer as createNetServer } from "node:net"
 import { expect, onTestFinished, test, vi } from "vitest"
 
 import { systemClock } from "../../../src/io/machine/clock.ts"
-import { ThroughGateway } from "../../../src/member/remote/gateway.ts"
+import { GatewayCoordinator } from "../../../src/member/remote/gateway.ts"
 
 test("a lost gateway is looked for with growing pauses, and at once when a caller waits for a token", async () => {
   const pauses: number[] = []
@@ -25,7 +25,7 @@ test("a lost gateway is looked for with growing pauses, and at once when a calle
   onTestFinished(() => void vi.restoreAllMocks())
   // No program listens at port 9.
   const address = { url: "http://127.0.0.1:9", secret: "x" }
-  const coordinator = new ThroughGateway({ address, clock: systemClock })
+  const coordinator = new GatewayCoordinator({ address, clock: systemClock })
 
   await coordinator.start()
   await vi.waitFor(() => expect(pauses.length).toBeGreaterThan(10))
@@ -61,7 +61,7 @@ test("a gateway's client has the newest token in its status, even if the gateway
   await once(gateway, "listening")
   const { port } = gateway.address() as AddressInfo
   const address = { url: `http://127.0.0.1:${port}`, secret: "x" }
-  const coordinator = new ThroughGateway({ address, clock: systemClock })
+  const coordinator = new GatewayCoordinator({ address, clock: systemClock })
 
   await coordinator.start()
   await vi.waitFor(() => expect(coordinator.token()?.generation).toBe(3))
@@ -92,7 +92,7 @@ test("a response that is not from a gateway is rejected", async () => {
   await once(stranger, "listening")
   const { port } = stranger.address() as AddressInfo
   const address = { url: `http://127.0.0.1:${port}`, secret: "x" }
-  const coordinator = new ThroughGateway({ address, clock: systemClock })
+  const coordinator = new GatewayCoordinator({ address, clock: systemClock })
 
   await coordinator.start()
   await vi.waitFor(() => expect(asked).toBeGreaterThan(answers.length))
@@ -114,7 +114,7 @@ test("a server that changes the protocol unasked isn't a gateway, and the client
   await once(stranger, "listening")
   const { port } = stranger.address() as AddressInfo
   const address = { url: `http://127.0.0.1:${port}`, secret: "x" }
-  const coordinator = new ThroughGateway({ address, clock: systemClock })
+  const coordinator = new GatewayCoordinator({ address, clock: systemClock })
 
   await coordinator.start()
 

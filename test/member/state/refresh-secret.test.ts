@@ -1,7 +1,10 @@
 import { expect, test } from "vitest"
 import { nodeCrypto } from "../../../src/io/crypto/node-crypto.ts"
 import { newSigningKey } from "../../../src/io/oauth/proofs.ts"
-import { openRefresh, sealRefresh } from "../../../src/member/state/refresh-secret.ts"
+import {
+  decryptRefreshSecret,
+  encryptRefreshSecret,
+} from "../../../src/member/state/refresh-secret.ts"
 import { encryptionContext } from "../../../src/member/state/state-machine.ts"
 
 const keyring = nodeCrypto.keyring()
@@ -10,7 +13,7 @@ const CONTEXT = encryptionContext("cluster", { epoch: 1, generation: 2, parent: 
 const TERMS = { parameters: [["resource", "https://api.example/"]] } as const
 
 test("a login without refresh parameters is encrypted as 0.1.0 reads it", () => {
-  const sealed = sealRefresh(keyring, { refreshToken: "RT1", terms: null }, CONTEXT)
+  const sealed = encryptRefreshSecret(keyring, { refreshToken: "RT1", terms: null }, CONTEXT)
 
   expect(sealed.algorithm).toBe("A256GCM")
   expect(Buffer.from(keyring.open(sealed, CONTEXT)).toString()).toBe("RT1")
@@ -22,10 +25,10 @@ test.each([TERMS, { ...TERMS, dpopKey, idempotencySecret: "s" }])(
   "a login with refresh parameters has another algorithm's name: %#",
   (refreshParameters) => {
     const secret = { refreshToken: "RT1", terms: refreshParameters }
-    const sealed = sealRefresh(keyring, secret, CONTEXT)
+    const sealed = encryptRefreshSecret(keyring, secret, CONTEXT)
 
     expect(sealed.algorithm).toBe("A256GCM+terms")
-    expect(openRefresh(keyring, sealed, CONTEXT)).toEqual(secret)
+    expect(decryptRefreshSecret(keyring, sealed, CONTEXT)).toEqual(secret)
     expect(() => keyring.open({ ...sealed, algorithm: "A256GCM" }, CONTEXT)).toThrow("belong")
   },
 )
@@ -40,5 +43,7 @@ test.each([
 ])("parameters that this version cannot keep open no refresh token: %j", (later) => {
   const sealed = keyring.seal(Buffer.from(JSON.stringify(later)), CONTEXT, true)
 
-  expect(() => openRefresh(keyring, sealed, CONTEXT)).toThrow("parameters that this version")
+  expect(() => decryptRefreshSecret(keyring, sealed, CONTEXT)).toThrow(
+    "parameters that this version",
+  )
 })

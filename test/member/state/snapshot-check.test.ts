@@ -4,8 +4,8 @@
 
 import { describe, expect, test } from "vitest"
 
-import { genesis } from "../../../src/core/refresh/state/apply.ts"
-import { keyOf } from "../../../src/core/refresh/state/members.ts"
+import { initialClusterState } from "../../../src/core/refresh/state/apply.ts"
+import { publicKeyFromMemberId } from "../../../src/core/refresh/state/members.ts"
 import type { Capability, ClusterState, MemberInfo } from "../../../src/core/refresh/types.ts"
 import type { WireMessage } from "../../../src/core/ports/transport.ts"
 import { encodeState } from "../../../src/io/wire/entries.ts"
@@ -115,7 +115,7 @@ describe("a member rejects a snapshot in which", () => {
     ["the issuer is another", withProvider({ issuer: "https://witness.example" })],
     ["the client is another", withProvider({ clientId: "theirs" })],
     ["there is no provider", (state) => ({ ...state, provider: null })],
-    ["the cluster is another", (state) => ({ ...genesis("other", state.members) })],
+    ["the cluster is another", (state) => ({ ...initialClusterState("other", state.members) })],
     [
       "a member opens with another key",
       withMember(1, (member) => ({ ...member, encryptionKey: new Uint8Array(32).fill(7) })),
@@ -125,7 +125,7 @@ describe("a member rejects a snapshot in which", () => {
       "a witness came back with more rights",
       withMember(2, ({ id, ...member }) => ({
         ...member,
-        id: `${keyOf(id)}.2`,
+        id: `${publicKeyFromMemberId(id)}.2`,
         capability: "full",
       })),
     ],

@@ -11,7 +11,7 @@ import { resultStatement } from "../../../src/core/refresh/state/signed-text.ts"
 import type { LogEntry, MemberInfo, TokenPair } from "../../../src/core/refresh/types.ts"
 import { identityFrom } from "../../../src/io/crypto/identity.ts"
 import { nodeCrypto } from "../../../src/io/crypto/node-crypto.ts"
-import { lineStatement } from "../../../src/member/state/signed-entries.ts"
+import { auditLineBytesToSign } from "../../../src/member/state/signed-entries.ts"
 import { encryptionContext, StateMachine } from "../../../src/member/state/state-machine.ts"
 import { ServerClock } from "../../../src/member/time/server-clock.ts"
 import { memberClock, virtualScheduler } from "../../../cluster/simulate/world/clock.ts"
@@ -121,7 +121,7 @@ function signed(entry: Uint8Array, { state }: StateMachine): Uint8Array {
   let signature = new Uint8Array(64)
   try {
     const text = auditLine(decodeEntry(entry), mark, nodeCrypto.digest(entry))
-    signature = new Uint8Array(identity.sign(lineStatement(CLUSTER, text)))
+    signature = new Uint8Array(identity.sign(auditLineBytesToSign(CLUSTER, text)))
   } catch {
     // An entry that can't be read can't be signed.
   }

@@ -6,10 +6,10 @@ import fc from "fast-check"
 import { expect, test } from "vitest"
 import { PAIR_BYTES_MAX } from "../../../src/core/oauth/answers/tokens.ts"
 import type { ProviderSettings, TokenResponse } from "../../../src/core/oauth/types.ts"
-import { LINES_MAX, OLDER_MAX } from "../../../src/core/refresh/state/audit-log.ts"
+import { LINES_MAX, OLDER_LINES_MAX } from "../../../src/core/refresh/state/audit-log.ts"
 import {
   applyKeys,
-  HYBRID,
+  HYBRID_WRAP_TAG,
   HYBRID_MEMBERS_MAX,
 } from "../../../src/core/refresh/state/token-keys.ts"
 import { applyAdmit } from "../../../src/core/refresh/state/members.ts"
@@ -21,7 +21,7 @@ import type {
 } from "../../../src/core/refresh/types.ts"
 import { identityFrom } from "../../../src/io/crypto/identity.ts"
 import { nodeCrypto } from "../../../src/io/crypto/node-crypto.ts"
-import { accessText, fitTokens } from "../../../src/member/state/access-box.ts"
+import { serializeAccessBox, trimTokensToFit } from "../../../src/member/state/access-box.ts"
 import { encryptTokenPair } from "../../../src/member/state/encrypted-tokens.ts"
 import { signResult } from "../../../src/member/state/signed-entries.ts"
 import { StateMachine } from "../../../src/member/state/state-machine.ts"
@@ -68,7 +68,7 @@ function response(changes: Partial<TokenResponse>): TokenResponse {
 }
 
 const fitted = (changes: Partial<TokenResponse>): TokenResponse =>
-  fitTokens(stateMachine.state, "RT", { tokens: response(changes) }).tokens
+  trimTokensToFit(stateMachine.state, "RT", { tokens: response(changes) }).tokens
 
 /** Writes the pair as a member does. @throws FrameError if the log would reject it. */
 function write(state: ClusterState, refreshToken: string, tokens: TokenResponse): void {
@@ -96,7 +96,7 @@ test("a server's response of any size fits into a log entry, and keeps its refre
   fc.assert(
     fc.property(long, text(PAIR_BYTES_MAX - 100), long, long, (access, refresh, scope, subject) => {
       const said = response({ accessToken: access, scope, subject })
-      const { tokens } = fitTokens(stateMachine.state, refresh, { tokens: said })
+      const { tokens } = trimTokensToFit(stateMachine.state, refresh, { tokens: said })
       expect(() => write(stateMachine.state, refresh, tokens)).not.toThrow()
     }),
     { numRuns: 60 },
@@ -104,7 +104,8 @@ test("a server's response of any size fits into a log entry, and keeps its refre
 })
 
 test("a response that is too long loses its ID token first, then its scope, then its access token", () => {
-  const longest = PAIR_BYTES_MAX - accessText(response({ accessToken: "" })).length - "RT".length
+  const longest =
+    PAIR_BYTES_MAX - serializeAccessBox(response({ accessToken: "" })).length - "RT".length
   const scope = "read"
   const fit = (length: number): TokenResponse => fitted({ accessToken: "a".repeat(length), scope })
 
@@ -125,18 +126,18 @@ test("a pair leaves room for the rest of the snapshot in a cluster of 128 member
   const state = { ...stateMachine.state, members, keys }
 
   const long = response({ accessToken: "a".repeat(50_000) })
-  const { tokens } = fitTokens(state, "RT", { tokens: long })
+  const { tokens } = trimTokensToFit(state, "RT", { tokens: long })
   write(state, "RT", tokens)
 
   expect(tokens.accessToken.length).toBe(0)
   const usual = response({ accessToken: "a".repeat(19_000) })
-  expect(fitTokens(state, "RT", { tokens: usual }).tokens).toEqual(usual)
+  expect(trimTokensToFit(state, "RT", { tokens: usual }).tokens).toEqual(usual)
 })
 
 test("a pair fits into the snapshot of a hardened cluster, also when that grows from its last hybrid keys to 128 members", () => {
   const id = (at: number): string => `${String(at).padStart(48, "z")}.1`
   const hybridKey = new Uint8Array(1_216)
-  const hybrid = new Uint8Array(1_201).fill(HYBRID)
+  const hybrid = new Uint8Array(1_201).fill(HYBRID_WRAP_TAG)
   const members = Array.from({ length: HYBRID_MEMBERS_MAX }, (_, at) => ({
     ...ME,
     id: id(at),
@@ -149,7 +150,7 @@ test("a pair fits into the snapshot of a hardened cluster, also when that grows 
   const ledger = {
     start: { number: 1, hash },
     lines: Array.from({ length: LINES_MAX }, () => line),
-    older: Array.from({ length: OLDER_MAX }, () => line),
+    older: Array.from({ length: OLDER_LINES_MAX }, () => line),
   }
   let state: ClusterState = { ...stateMachine.state, level: 2, members, ledger }
   // The client's secret and the login are encrypted with keys that are older than the newest two.
@@ -175,7 +176,7 @@ test("a pair fits into the snapshot of a hardened cluster, also when that grows 
   }
 
   const usual = response({ accessToken: "a".repeat(19_000) })
-  const { tokens } = fitTokens(state, "RT", { tokens: usual })
+  const { tokens } = trimTokensToFit(state, "RT", { tokens: usual })
   write(state, "RT", tokens)
 
   expect(numbers).toEqual([1, 2, 8, 9])

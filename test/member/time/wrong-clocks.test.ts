@@ -1,5 +1,10 @@
 import { describe, expect, test, vi } from "vitest"
-import { between, below, type Random, seededRandom } from "../../../src/core/base/random.ts"
+import {
+  randomBetween,
+  randomIntBelow,
+  type Random,
+  seededRandom,
+} from "../../../src/core/base/random.ts"
 import { loginAnswer, providerSettings } from "../../../cluster/simulate/story/login.ts"
 import { IGNORE_ALL, type SimulatedMember } from "../../../cluster/simulate/world/watch.ts"
 import { simulatedWorld, type World } from "../../../cluster/simulate/world/world.ts"
@@ -221,17 +226,17 @@ describe("a machine that boots with a wrong clock", () => {
       const draw = seededRandom(1_000 + seed)
 
       for (let boots = 0; boots < 6; boots += 1) {
-        const member = account.member(below(draw, account.world.members.length))
+        const member = account.member(randomIntBelow(draw, account.world.members.length))
         member.crashMachine()
-        await account.run(between(draw, 0, 3 * LIFE))
+        await account.run(randomBetween(draw, 0, 3 * LIFE))
         idle.add(member)
-        account.reboot(member, between(draw, -10 * LIFE, 10 * LIFE))
-        await account.run(between(draw, 1_000, LIFE))
+        account.reboot(member, randomBetween(draw, -10 * LIFE, 10 * LIFE))
+        await account.run(randomBetween(draw, 1_000, LIFE))
         if (draw() < 0.5) member.crash()
         member.rightClock()
         member.start()
         idle.delete(member)
-        await account.run(between(draw, 1_000, 2 * LIFE))
+        await account.run(randomBetween(draw, 1_000, 2 * LIFE))
       }
 
       expect(account.stale).toEqual([])
@@ -286,8 +291,8 @@ describe("a wall clock that jumps by four hours", () => {
 
       for (let jumps = 0; jumps < 50; jumps += 1) {
         const sign = account.random() < 0.5 ? 1 : -1
-        account.member(below(account.random, 3)).jumpClock(sign * 4 * HOUR)
-        await account.run(between(account.random, 100, LIFE / 5))
+        account.member(randomIntBelow(account.random, 3)).jumpClock(sign * 4 * HOUR)
+        await account.run(randomBetween(account.random, 100, LIFE / 5))
       }
 
       expect(account.posts.length).toBeGreaterThanOrEqual(4)

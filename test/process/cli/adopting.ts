@@ -6,7 +6,7 @@ import { join } from "node:path"
 import type { AuthorizationServerOptions } from "../../../cluster/authorization-server/start.ts"
 import { formatReplayPolicy } from "../../../src/core/oauth/policy.ts"
 import { remotesIn } from "../../../packages/gateway/src/program-file.ts"
-import { userKey } from "../../../packages/gateway/src/user-gateway.ts"
+import { gatewayIdentityKey } from "../../../packages/gateway/src/user-gateway.ts"
 import type { Session } from "../../../src/index.ts"
 import { gatewayOf } from "../../../packages/gateway/test/gateways.ts"
 import { open } from "../../session/profiles.ts"
@@ -31,7 +31,10 @@ export async function adoptingLab(options: AuthorizationServerOptions = {}): Pro
   const one = await lab({ accessTokenTtlSeconds: 3_600, ...options })
   const replayPolicy = formatReplayPolicy(options.replayPolicy ?? { type: "strict" })
   const provider = { issuer: one.server.issuer, clientId: "quorate-public", replayPolicy }
-  const gatewayOptions = { clients: join(one.profile, "gateway"), proofKeys: () => [userKey()] }
+  const gatewayOptions = {
+    clients: join(one.profile, "gateway"),
+    proofKeys: () => [gatewayIdentityKey()],
+  }
   let session = await open({ profile: one.profile, provider })
   let gateway = await gatewayOf(session, gatewayOptions)
   const whileClosed: Adopting["whileClosed"] = async (work) => {

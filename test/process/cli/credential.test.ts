@@ -10,7 +10,7 @@ import { expect, onTestFinished, test } from "vitest"
 
 import { readTokens } from "../../../src/core/oauth/answers/tokens.ts"
 import { openSession } from "../../../src/index.ts"
-import { claimsOf } from "../../../src/core/oauth/answers/lifetime.ts"
+import { unverifiedJwtClaims } from "../../../src/core/oauth/answers/lifetime.ts"
 import { selfSigned } from "../../../packages/gateway/test/certificate.ts"
 import { type Lab, lab } from "./quorate.ts"
 
@@ -226,7 +226,7 @@ test("the kubectl credential helper gives the login's ID token where it is asked
   const first = await ask()
   const second = await ask()
 
-  const { exp, sub } = claimsOf(first.token)
+  const { exp, sub } = unverifiedJwtClaims(first.token)
   expect(sub).toBe("ada")
   expect(Date.parse(first.expirationTimestamp) / 1_000 - Number(exp)).toBeLessThanOrEqual(1)
   expect(second.token).toBe(first.token)
@@ -267,6 +267,6 @@ test.runIf(hasKubectl)(
     await asInManual(one, "kubectl", "kubectl get --raw /version")
 
     const [, idToken = ""] = /^Bearer (.*)$/.exec(String(seen.at(-1))) ?? []
-    expect(claimsOf(idToken)).toMatchObject({ sub: "ada", aud: "quorate-public" })
+    expect(unverifiedJwtClaims(idToken)).toMatchObject({ sub: "ada", aud: "quorate-public" })
   },
 )

@@ -3,7 +3,7 @@ import { join } from "node:path"
 import { expect, test } from "vitest"
 
 import { LoginFolder } from "../../../packages/mcp/src/login-folder.ts"
-import { keepShortLogin } from "../../../packages/mcp/src/short-login.ts"
+import { saveAccessOnlyLogin } from "../../../packages/mcp/src/short-login.ts"
 import { stateIn } from "../../helpers/portable.ts"
 import { lab } from "./quorate.ts"
 
@@ -82,9 +82,9 @@ test("`logins` shows a login for an MCP server without refresh tokens as ready w
     refreshExpiresInSeconds: null,
   }
 
-  await keepShortLogin(remote, "1", { ...token, expiresInSeconds: 300 })
+  await saveAccessOnlyLogin(remote, "1", { ...token, expiresInSeconds: 300 })
   const living = await one.run("logins")
-  await keepShortLogin(remote, "1", { ...token, expiresInSeconds: 0 })
+  await saveAccessOnlyLogin(remote, "1", { ...token, expiresInSeconds: 0 })
   const ended = await one.run("logins")
 
   expect(living.stdout).toMatch(/^https:\/\/mcp\.example\/mcp .+ Ready$/m)

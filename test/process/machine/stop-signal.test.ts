@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from "vitest"
 
-import { beforeStop } from "../../../src/io/machine/stop-signal.ts"
+import { watchStopSignal } from "../../../src/io/machine/stop-signal.ts"
 
 test("an application that handles SIGTSTP itself is not stopped by the library, which still reports the stop", async () => {
   const said: string[] = []
@@ -9,7 +9,7 @@ test("an application that handles SIGTSTP itself is not stopped by the library, 
   onTestFinished(() => void process.off("SIGTSTP", own))
   const resumed = new Promise<void>((resolve) => {
     for (const name of ["one", "two"]) {
-      beforeStop({
+      watchStopSignal({
         stop: async () => {
           await new Promise(setImmediate)
           said.push(`${name} stops`)
@@ -39,7 +39,7 @@ test("an application that handles SIGTSTP itself is not stopped by the library, 
 
 test("the library removes its SIGTSTP listener once no session needs it", () => {
   const before = process.listenerCount("SIGTSTP")
-  const watchers = [1, 2].map(() => beforeStop({ stop: async () => {}, resume: () => {} }))
+  const watchers = [1, 2].map(() => watchStopSignal({ stop: async () => {}, resume: () => {} }))
 
   expect(process.listenerCount("SIGTSTP")).toBe(before + 1)
   for (const end of watchers) end()

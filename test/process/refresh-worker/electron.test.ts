@@ -9,7 +9,7 @@ import { setTimeout as sleep } from "node:timers/promises"
 import { expect, test, vi } from "vitest"
 
 import { programOf } from "../../../cluster/programs.ts"
-import { between, seededRandom } from "../../../src/core/base/random.ts"
+import { randomBetween, seededRandom } from "../../../src/core/base/random.ts"
 import { readCachedToken } from "../../../src/session/profile/cached-token.ts"
 import {
   application,
@@ -51,7 +51,7 @@ async function killed(times: number): Promise<object> {
     const delay = kill % 2 === 0 ? "delayBeforeCommitMs" : "delayAfterCommitMs"
     knobs[delay] = Infinity
     await refreshes(started[0]!, at)
-    await sleep(between(random, 0, 50))
+    await sleep(randomBetween(random, 0, 50))
     await started[0]!.kill()
 
     // The response comes before the next start, during it, or after it.

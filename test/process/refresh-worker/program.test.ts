@@ -19,7 +19,7 @@ import {
   DetachedRefreshWorker,
 } from "../../../src/member/refresh-worker/detached.ts"
 import {
-  frameOfPipe,
+  encodePipeMessage,
   type FromRefreshWorker,
   PipeReader,
   type RefreshWorkerSetup,
@@ -28,7 +28,7 @@ import {
   startRefreshWorkerAhead,
   startDetached,
 } from "../../../src/member/refresh-worker/start-process.ts"
-import type { SendOrder } from "../../../src/member/refresh-worker/send-request.ts"
+import type { WorkerSendJob } from "../../../src/member/refresh-worker/send-request.ts"
 import { identityFrom } from "../../../src/io/crypto/identity.ts"
 import { nodeCrypto } from "../../../src/io/crypto/node-crypto.ts"
 import { connectEarly } from "../../../src/io/oauth/early-connection.ts"
@@ -95,7 +95,7 @@ async function startWarmRefreshWorker(
   return started
 }
 
-const orderTo = ({ url }: Endpoint, agoMs = 0): SendOrder => ({
+const orderTo = ({ url }: Endpoint, agoMs = 0): WorkerSendJob => ({
   key: KEY,
   request: { url, headers: [], body: "secret" },
   atMs: systemClock.uptimeMs() - agoMs,
@@ -281,9 +281,9 @@ async function oldPrimary(
     idleMs: 60_000,
     committer: [],
   } as const
-  pipe.write(frameOfPipe(warm))
+  pipe.write(encodePipeMessage(warm))
   await vi.waitFor(() => expect(heard).toEqual(["ready"]))
-  pipe.write(frameOfPipe({ type: "go", ...orderTo(server), waits: true }))
+  pipe.write(encodePipeMessage({ type: "go", ...orderTo(server), waits: true }))
   await sleep(50)
   expect(server.posts).toBe(0)
   return { heard, pipe, exit }
@@ -293,7 +293,7 @@ test("a refresh worker that got its order before the refresh lock sends when its
   const [at, server] = [newProfile(), await tokenEndpoint()]
   const { heard, pipe } = await oldPrimary(at, server)
 
-  pipe.write(frameOfPipe({ type: "granted" }))
+  pipe.write(encodePipeMessage({ type: "granted" }))
 
   await vi.waitFor(() => expect(heard).toEqual(["ready", "received", "answered"]))
   expect(server.posts).toBe(1)
@@ -306,7 +306,7 @@ test.for(["is refused its turn", "gets no answer", "loses its host"])(
     const { exit, pipe } = await oldPrimary(at, server)
 
     if (fate === "loses its host") pipe.end()
-    else if (fate === "is refused its turn") pipe.write(frameOfPipe({ type: "withdrawn" }))
+    else if (fate === "is refused its turn") pipe.write(encodePipeMessage({ type: "withdrawn" }))
     await exit
 
     expect(courier(at, null).sends(KEY)).toBe(0)

@@ -9,7 +9,7 @@ import { codeText, parseCode } from "../../../src/io/crypto/short-code.ts"
 import { parseTicket, ticketText } from "../../../src/io/crypto/ticket.ts"
 import { startInvitationNode } from "../../../src/io/network/invitation-node.ts"
 import { joinCluster } from "../../../src/session/invite/join.ts"
-import { ticketOfCode } from "../../../src/session/invite/short-code.ts"
+import { fetchTicketForCode } from "../../../src/session/invite/short-code.ts"
 import { directory, loggedIn, open, server } from "../profiles.ts"
 
 test("an invitation continues if the application's callback throws, and a warning is emitted", async () => {
@@ -26,7 +26,9 @@ test("an invitation continues if the application's callback throws, and a warnin
   })
   const { address, secret } = parseCode(code ?? "")
 
-  await expect(ticketOfCode(codeText({ address, secret: secret ^ 1 }) ?? "")).rejects.toThrow(/./)
+  await expect(fetchTicketForCode(codeText({ address, secret: secret ^ 1 }) ?? "")).rejects.toThrow(
+    /./,
+  )
   await joinCluster({ profile: directory(), ticket, key: "file" })
 
   expect(await ended).toMatchObject({ type: "joined" })

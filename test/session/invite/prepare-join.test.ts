@@ -6,7 +6,7 @@ import { expect, test, vi } from "vitest"
 
 import { openSession, prepareJoin, type Session } from "../../../src/index.ts"
 import { openProfileDirectory } from "../../../src/io/machine/profile.ts"
-import { setAside } from "../../../src/session/profile/unused-profile.ts"
+import { moveUnusedStoreAside } from "../../../src/session/profile/unused-profile.ts"
 import { directory, loggedIn, open, server } from "../profiles.ts"
 
 /** Lets a new profile join and opens it. */
@@ -72,7 +72,7 @@ test("a profile that was set up before keeps its keys while it joins, because a 
   await unused.close()
   const keys: string[] = []
   for (let time = 0; time < 2; time += 1) {
-    const settle = setAside(openProfileDirectory(profile))
+    const settle = moveUnusedStoreAside(openProfileDirectory(profile))
     {
       using joining = await prepareJoin({ profile, key: "file" })
       keys.push(joining.newcomer.key)

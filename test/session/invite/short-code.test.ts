@@ -7,11 +7,14 @@ import { expect, onTestFinished, test } from "vitest"
 import { memberKeyOf } from "../../../src/io/crypto/member-key.ts"
 import { codeText, parseCode } from "../../../src/io/crypto/short-code.ts"
 import { parseTicket, type Ticket, ticketText } from "../../../src/io/crypto/ticket.ts"
-import { guesses, type Guesses } from "../../../src/io/machine/pairing-guesses.ts"
+import {
+  createPairingGuessLimiter,
+  type PairingGuessLimiter,
+} from "../../../src/io/machine/pairing-guesses.ts"
 import {
   offerShortCode,
   type ShortCodeInvitation,
-  ticketOfCode,
+  fetchTicketForCode,
 } from "../../../src/session/invite/short-code.ts"
 
 const TICKET: Ticket = {
@@ -21,13 +24,15 @@ const TICKET: Ticket = {
   addresses: ["/ip4/192.0.2.7/tcp/4001"],
 }
 
-function guessLog(wallMs: () => number = Date.now): Guesses {
+function guessLog(wallMs: () => number = Date.now): PairingGuessLimiter {
   const directory = mkdtempSync(join(tmpdir(), "quorate-guesses-"))
   onTestFinished(() => rmSync(directory, { recursive: true }))
-  return guesses(join(directory, "guesses"), wallMs)
+  return createPairingGuessLimiter(join(directory, "guesses"), wallMs)
 }
 
-async function spoken(log: Guesses = guessLog()): Promise<ShortCodeInvitation & { burnt: number }> {
+async function spoken(
+  log: PairingGuessLimiter = guessLog(),
+): Promise<ShortCodeInvitation & { burnt: number }> {
   const addresses = ["/ip6/::1/tcp/4001", "/ip4/127.0.0.1/tcp/4001"]
   const state = { burnt: 0 }
   const burnt = (): void => void (state.burnt += 1)
@@ -50,9 +55,9 @@ function wrong(code: string): string {
 test("a pairing code returns its ticket only once", async () => {
   const { burnt, code } = await spoken()
 
-  expect(await ticketOfCode(code.toLowerCase())).toEqual(parseTicket(ticketText(TICKET)))
+  expect(await fetchTicketForCode(code.toLowerCase())).toEqual(parseTicket(ticketText(TICKET)))
 
-  await expect(ticketOfCode(code)).rejects.toMatchObject({
+  await expect(fetchTicketForCode(code)).rejects.toMatchObject({
     code: "BAD_TICKET",
     message: "the code was already tried, and each code allows only one guess",
   })
@@ -63,20 +68,22 @@ test("a wrong guess invalidates the pairing code, and the inviter is told", asyn
   const log = guessLog()
   const invitation = await spoken(log)
 
-  await expect(ticketOfCode(wrong(invitation.code))).rejects.toMatchObject({
+  await expect(fetchTicketForCode(wrong(invitation.code))).rejects.toMatchObject({
     message: "the code is wrong. Each code allows only one guess, so create a new one",
   })
 
   await expect.poll(() => invitation.burnt).toBe(1)
-  await expect(ticketOfCode(invitation.code)).rejects.toMatchObject({ code: "BAD_TICKET" })
+  await expect(fetchTicketForCode(invitation.code)).rejects.toMatchObject({ code: "BAD_TICKET" })
   expect(log.lockedUntilMs()).toBeNull()
 })
 
 test("a wrong guess invalidates the pairing code even if the guess cannot be recorded on the disk", async () => {
-  const fullDisk = guesses(tmpdir(), Date.now)
+  const fullDisk = createPairingGuessLimiter(tmpdir(), Date.now)
   const invitation = await spoken(fullDisk)
 
-  await expect(ticketOfCode(wrong(invitation.code))).rejects.toMatchObject({ code: "BAD_TICKET" })
+  await expect(fetchTicketForCode(wrong(invitation.code))).rejects.toMatchObject({
+    code: "BAD_TICKET",
+  })
 
   await expect.poll(() => invitation.burnt).toBe(1)
 })
@@ -98,5 +105,5 @@ test("a withdrawn pairing code is reported as rejected, not as unreachable", asy
   const invitation = await spoken()
   await invitation.close()
 
-  await expect(ticketOfCode(invitation.code)).rejects.toMatchObject({ kind: "refused" })
+  await expect(fetchTicketForCode(invitation.code)).rejects.toMatchObject({ kind: "refused" })
 })

@@ -10,7 +10,10 @@ import { parseTicket, ticketKey } from "../../../src/io/crypto/ticket.ts"
 import { systemClock } from "../../../src/io/machine/clock.ts"
 import { callInviter } from "../../../src/io/network/invitation-node.ts"
 import type { Identity } from "../../../src/core/ports/crypto.ts"
-import { joinWithTicket, type Presented } from "../../../src/session/invite/ticket-client.ts"
+import {
+  joinWithTicket,
+  type JoinWithTicketResult,
+} from "../../../src/session/invite/ticket-client.ts"
 import { Invitation, type InvitationOptions } from "../../../src/session/invite/ticket-server.ts"
 import type { PairingAttempt } from "../../../src/session/types.ts"
 import { type Applicant, joinStatement } from "../../../src/io/wire/pairing.ts"
@@ -57,7 +60,7 @@ async function present(
   ticket: string,
   identity: Identity,
   { name = "phone", signal, signedBy = identity, waited = [] }: Presenting = {},
-): Promise<Presented> {
+): Promise<JoinWithTicketResult> {
   const applicant: Applicant = {
     key: identity.memberKey,
     name,
@@ -74,7 +77,8 @@ async function present(
   })
 }
 
-const admissionOf = ({ admission }: Presented): string => Buffer.from(admission).toString("utf8")
+const admissionOf = ({ admission }: JoinWithTicketResult): string =>
+  Buffer.from(admission).toString("utf8")
 
 test("a device with the ticket is admitted, and both sides learn each other's name and key", async () => {
   const open = await invitation()

@@ -4,8 +4,8 @@
 import { expect, test, vi } from "vitest"
 
 import type { ClusterStatus, CoordinatorEvent } from "../../../src/core/ports/coordinator.ts"
-import { firstSettings } from "../../../src/session/login/provider.ts"
-import { yieldToOldReleases } from "../../../src/session/process/old-releases.ts"
+import { firstLoginProviderSettings } from "../../../src/session/login/provider.ts"
+import { restorePolicyForOldReleases } from "../../../src/session/process/old-releases.ts"
 import { mockedServer, TOKENS } from "../../helpers/mocked-server.ts"
 import { codeOf } from "../calls.ts"
 import { directory, open } from "../profiles.ts"
@@ -26,8 +26,10 @@ const GOOGLE = {
 const old = { release: "0.1.0" } as ClusterStatus["members"][number]
 
 test("a cluster uses the known replay policy of its server, unless somebody chose another one or a device runs 0.1.0", () => {
-  const policy = (own: Parameters<typeof firstSettings>[0], members = [] as (typeof old)[]) =>
-    firstSettings(own, members).replayPolicy.type
+  const policy = (
+    own: Parameters<typeof firstLoginProviderSettings>[0],
+    members = [] as (typeof old)[],
+  ) => firstLoginProviderSettings(own, members).replayPolicy.type
 
   expect(policy(GOOGLE)).toBe("multi-use")
   expect(policy({ ...GOOGLE, isPolicyOpen: false })).toBe("strict")
@@ -46,7 +48,7 @@ test("when a device with 0.1.0 joins, a known replay policy is withdrawn, but a 
         return () => {}
       },
     }
-    yieldToOldReleases(coordinator as never, GOOGLE)
+    restorePolicyForOldReleases(coordinator as never, GOOGLE)
   }
 
   meets("reject")
@@ -62,7 +64,7 @@ test("a known replay policy that cannot be withdrawn without a quorum is withdra
   const stop = vi.fn<() => void>()
   const subscribe = vi.fn<(listener: (event: CoordinatorEvent) => void) => () => void>(() => stop)
   const agreed = { ...GOOGLE.settings, replayPolicy: { type: "multi-use" } }
-  yieldToOldReleases({ provider: () => agreed, run, subscribe } as never, GOOGLE)
+  restorePolicyForOldReleases({ provider: () => agreed, run, subscribe } as never, GOOGLE)
   const changeStatus = async (): Promise<void> => {
     subscribe.mock.lastCall?.[0]({ type: "status", status: { members: [old] } as never })
     await new Promise(setImmediate)

@@ -2,7 +2,7 @@ import { inspect } from "node:util"
 
 import { expect, test } from "vitest"
 
-import { withSentence } from "../../../src/session/login/printed-step.ts"
+import { withPrintableText } from "../../../src/session/login/printed-step.ts"
 
 test("a step of a login prints as a sentence, but stays an object for programs", () => {
   const step = {
@@ -13,7 +13,7 @@ test("a step of a login prints as a sentence, but stays an object for programs",
     expiresAt: 1,
   } as const
 
-  const shown = withSentence({ ...step })
+  const shown = withPrintableText({ ...step })
 
   expect(inspect(shown)).toBe(
     "Open https://login.example/device on any device and enter the code ABCD-1234",

@@ -3,7 +3,7 @@
 import { expect, test } from "vitest"
 
 import type { ClusterStatus } from "../../../src/core/ports/coordinator.ts"
-import { lastAnswer } from "../../../src/session/process/last-answer.ts"
+import { waitUntilSafeToExit } from "../../../src/session/process/last-answer.ts"
 import { memberClock, virtualScheduler } from "../../../cluster/simulate/world/clock.ts"
 import { FakeMember } from "../../io/machine/fake-member.ts"
 
@@ -34,7 +34,7 @@ async function wait(
     release: () => {},
     close: () => {},
   }
-  const waiting = lastAnswer({ coordinator: member, clock, lock: () => lock, endsAll })
+  const waiting = waitUntilSafeToExit({ coordinator: member, clock, lock: () => lock, endsAll })
   void waiting.then(() => (isOver = true))
   for (;;) {
     // Lets all promises settle, and then goes on to the next moment at which something happens.

@@ -15,7 +15,10 @@ import { expect, test } from "vitest"
 import { genesis } from "../../../src/core/raft/durability.ts"
 import type { Write } from "../../../src/core/raft/types.ts"
 import { rendezvous } from "../../../src/io/machine/local-addresses.ts"
-import { type CheckedStore, checkedStore } from "../../../src/session/process/restored-store.ts"
+import {
+  type CheckedStore,
+  checkStoreForRestore,
+} from "../../../src/session/process/restored-store.ts"
 import { sqliteStorage } from "../../../src/io/storage/sqlite.ts"
 import { testDirectory } from "../../io/storage/directory.ts"
 
@@ -36,7 +39,7 @@ function profile(voters: readonly string[]) {
   }
   found("a cluster")
   const runAt = (name: string, ...writes: readonly Omit<Write, "seq">[]): CheckedStore => {
-    const checked = checkedStore(sqliteStorage(at(name)), at(name), "a", notes)
+    const checked = checkStoreForRestore(sqliteStorage(at(name)), at(name), "a", notes)
     for (const [seq, write] of writes.entries()) checked.storage.commit({ seq: seq + 1, ...write })
     checked.storage.close()
     return checked
@@ -105,7 +108,7 @@ test("a backup from before a recovery, which gave the member a new ID, is recogn
   const { copy, file, folder, run } = profile(["a"])
   run(ENTRIES)
   copy("state.db", "backup.db")
-  const { storage } = checkedStore(sqliteStorage(file), file, "a", rendezvous(folder))
+  const { storage } = checkStoreForRestore(sqliteStorage(file), file, "a", rendezvous(folder))
   const recovered = genesis({ voters: ["a.2"], learners: [] }, new Uint8Array())
   storage.replace(recovered, Buffer.from("a.2"))
   storage.close()
@@ -154,7 +157,7 @@ test("a store is not taken for a restored one if its note could not be written b
   const { file, folder, run } = profile(["a", "b", "c"])
   run(ENTRIES)
   const onFullDisk = { ...rendezvous(folder), write: () => false }
-  const { storage } = checkedStore(sqliteStorage(file), file, "a", onFullDisk)
+  const { storage } = checkStoreForRestore(sqliteStorage(file), file, "a", onFullDisk)
   storage.commit({ seq: 1, truncateFrom: 2 })
   storage.close()
 
@@ -205,7 +208,7 @@ test("a disk that fails after a write ends the member, and not the process aroun
       return storage.readBlob(name)
     },
   }
-  const { storage: checked } = checkedStore(failing, file, "a", rendezvous(folder))
+  const { storage: checked } = checkStoreForRestore(failing, file, "a", rendezvous(folder))
 
   checked.commit({ seq: 1, ...ENTRIES })
   hasFailed = true

@@ -9,7 +9,7 @@ import { expect, test } from "vitest"
 
 import { rendezvous } from "../../../src/io/machine/local-addresses.ts"
 import { sqliteStorage } from "../../../src/io/storage/sqlite.ts"
-import { checkedStore } from "../../../src/session/process/restored-store.ts"
+import { checkStoreForRestore } from "../../../src/session/process/restored-store.ts"
 import { directory, loggedIn, server } from "../profiles.ts"
 
 test.runIf(process.platform === "linux").each([
@@ -30,7 +30,7 @@ test.runIf(process.platform === "linux").each([
   const storage = sqliteStorage(file)
   storage.writeBlob("place", Buffer.from(`${"1".repeat(32)} ${"2".repeat(32)} ${self}`))
 
-  const { isMoved } = checkedStore(storage, file, self, rendezvous(directory()))
+  const { isMoved } = checkStoreForRestore(storage, file, self, rendezvous(directory()))
   storage.close()
 
   expect(isMoved).toBe(isCopy)

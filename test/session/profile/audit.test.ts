@@ -8,7 +8,7 @@ import { auditJson, auditText } from "../../../packages/cli/src/commands/repair/
 import { Output } from "../../../packages/cli/src/terminal/output.ts"
 import { runProgram } from "../../../packages/cli/src/command-line.ts"
 import { applySigned } from "../../../src/core/refresh/state/apply-signed.ts"
-import { genesis } from "../../../src/core/refresh/state/apply.ts"
+import { initialClusterState } from "../../../src/core/refresh/state/apply.ts"
 import { newestPosition } from "../../../src/core/refresh/state/audit-log.ts"
 import type {
   AuditLogLine,
@@ -20,7 +20,7 @@ import type {
 import { identityFrom } from "../../../src/io/crypto/identity.ts"
 import { nodeCrypto } from "../../../src/io/crypto/node-crypto.ts"
 import { readEntry, signEntry } from "../../../src/member/state/signed-entries.ts"
-import { auditOf } from "../../../src/session/profile/audit.ts"
+import { verifyAuditLog } from "../../../src/session/profile/audit.ts"
 import { sqliteStorage } from "../../../src/io/storage/sqlite.ts"
 import { decodeState, encodeState } from "../../../src/io/wire/entries.ts"
 import { PAIR } from "../../io/wire/samples.ts"
@@ -35,7 +35,7 @@ const memberOf = (name: string): MemberInfo => ({
   capability: "full",
   encryptionKey: identityOf(name).encryptionKey,
 })
-const START = genesis(CLUSTER, [memberOf("laptop"), memberOf("desktop")])
+const START = initialClusterState(CLUSTER, [memberOf("laptop"), memberOf("desktop")])
 
 /**
  * The state after the member `name` has added an entry. `after` is the newest line that this member
@@ -93,12 +93,12 @@ beforeAll(() => {
 })
 
 const verdictOf = (state: ClusterState): string => {
-  const { broken, last } = auditOf(state, CLUSTER, nodeCrypto)
+  const { broken, last } = verifyAuditLog(state, CLUSTER, nodeCrypto)
   return `${last.number}: ${broken ?? "whole"}`
 }
 
 test("the audit of an unchanged record finds no fault, and says who did what", () => {
-  const { broken, last, lines, names } = auditOf(told, CLUSTER, nodeCrypto)
+  const { broken, last, lines, names } = verifyAuditLog(told, CLUSTER, nodeCrypto)
 
   expect({ broken, last: last.number }).toEqual({ broken: null, last: 7 })
   expect(lines.map(({ by, generation, what }) => [names.get(by), what, generation])).toEqual([
@@ -214,14 +214,14 @@ test("the audit does not claim that the record is complete before its hash chain
   }
   const { older } = state.ledger
   const gap = { ...state, ledger: { ...state.ledger, older: older.toSpliced(1, 2) } }
-  const audit = auditOf(gap, CLUSTER, nodeCrypto)
+  const audit = verifyAuditLog(gap, CLUSTER, nodeCrypto)
   const { number: last } = audit.last
 
   expect(auditText(audit, (_, text) => text)).toContain(
     `none is missing from line ${last - 63} to line ${last}.\nBefore line ${last - 63} lines may be missing`,
   )
   expect(auditJson(audit)).toMatchObject({ verified: true, whole_from: last - 63 })
-  expect(auditText(auditOf(told, CLUSTER, nodeCrypto), (_, text) => text)).toContain(
+  expect(auditText(verifyAuditLog(told, CLUSTER, nodeCrypto), (_, text) => text)).toContain(
     "none is missing up to line 7.\nLine 7 is",
   )
 })

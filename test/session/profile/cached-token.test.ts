@@ -4,7 +4,7 @@ import { requireProfile } from "../../../packages/cli/src/with-session.ts"
 import { atRest } from "../../../src/io/crypto/at-rest.ts"
 import type { ClusterStatus, CurrentToken } from "../../../src/core/ports/coordinator.ts"
 import {
-  openView,
+  decryptCachedToken,
   readCachedToken,
   updateTokenCache,
   type CacheStorage,
@@ -43,7 +43,7 @@ function cachedAfter(
     const current = out === "out" ? null : token(epoch, generation)
     updateTokenCache({ status: () => status, token: () => current }, storage, sealed)
   }
-  return written === null ? undefined : (openView(written, sealed)?.accessToken ?? null)
+  return written === null ? undefined : (decryptCachedToken(written, sealed)?.accessToken ?? null)
 }
 
 test("the cached token is the newest one that a primary process has written", () => {

@@ -7,7 +7,7 @@ import { openProfileDirectory } from "../../../src/io/machine/profile.ts"
 import {
   openKey,
   readRecord,
-  rememberChange,
+  saveProviderChange,
   sealRecord,
 } from "../../../src/session/profile/settings.ts"
 import { sqliteStorage } from "../../../src/io/storage/sqlite.ts"
@@ -60,7 +60,7 @@ test("a setting from a later release is kept by a program that does not know it"
 
   const { key, record, storage } = await recordIn(profile)
   const { settings } = record.provider!
-  rememberChange(storage, key, { ...settings, scope: "files" }, null)
+  saveProviderChange(storage, key, { ...settings, scope: "files" }, null)
   expect(readRecord(storage, key)?.provider).toMatchObject({
     settings: { later: "setting", scope: null },
     changed: { later: "setting", scope: "files" },

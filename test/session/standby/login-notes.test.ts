@@ -4,7 +4,7 @@ import { openProfileDirectory } from "../../../src/io/machine/profile.ts"
 import { sqliteStorage } from "../../../src/io/storage/sqlite.ts"
 import { openOrCreateKey } from "../../../src/session/profile/settings.ts"
 import { StandbyFiles } from "../../../src/session/standby/files.ts"
-import { keptLoginNotes } from "../../../src/session/standby/login-notes.ts"
+import { createLoginNotesStore } from "../../../src/session/standby/login-notes.ts"
 import { directory } from "../profiles.ts"
 
 test("a member restores the notes that an older release has dropped", async () => {
@@ -15,12 +15,12 @@ test("a member restores the notes that an older release has dropped", async () =
   const request = { scope: "read", parameters: { audience: "notes" } }
   const finding = { type: "suspected", atMs: 1 } as const
 
-  keptLoginNotes(parts).learn(1, { request, finding })
-  keptLoginNotes(parts).learn(1, {})
+  createLoginNotesStore(parts).learn(1, { request, finding })
+  createLoginNotesStore(parts).learn(1, {})
 
-  expect(keptLoginNotes(parts).known(1)).toEqual({ request, finding })
+  expect(createLoginNotesStore(parts).known(1)).toEqual({ request, finding })
   // The finding is about the server, and the request about one login.
-  expect(keptLoginNotes(parts).known(2)).toEqual({ finding })
-  expect(keptLoginNotes({ ...parts, clusterId: "b" }).known(1)).toEqual({ finding })
+  expect(createLoginNotesStore(parts).known(2)).toEqual({ finding })
+  expect(createLoginNotesStore({ ...parts, clusterId: "b" }).known(1)).toEqual({ finding })
   storage.close()
 })

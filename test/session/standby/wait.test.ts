@@ -2,12 +2,17 @@ import { expect, test } from "vitest"
 
 import type { ClusterStatus, CoordinatorEvent } from "../../../src/core/ports/coordinator.ts"
 import { systemClock } from "../../../src/io/machine/clock.ts"
-import { STATUS_ZERO } from "../../../src/io/wire/status-fields.ts"
+import { INITIAL_CLUSTER_STATUS } from "../../../src/io/wire/status-fields.ts"
 import { TokenWait } from "../../../src/session/token-wait.ts"
 
 const VERSION = { epoch: 1, generation: 2 }
 const CAUSE = "invalid_request"
-const ENDED: ClusterStatus = { ...STATUS_ZERO, stage: "relogin", cause: CAUSE, leader: "desk" }
+const ENDED: ClusterStatus = {
+  ...INITIAL_CLUSTER_STATUS,
+  stage: "relogin",
+  cause: CAUSE,
+  leader: "desk",
+}
 const ATTEMPT = { type: "attempt", outcome: "misconfigured", durationMs: 5, waitedMs: 0 } as const
 const STILL_WAITING = { code: "still waiting" }
 

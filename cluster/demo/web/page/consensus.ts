@@ -1,7 +1,12 @@
 /** Shows the term, the leader and the quorum, and the fallback ladder while there is no quorum. */
 
-import { byId, make, put, write } from "../../../../packages/gateway/src/dashboard/page/dom.ts"
-import { say } from "../../../../packages/gateway/src/dashboard/page/words.ts"
+import {
+  byId,
+  make,
+  setAttributeIfChanged,
+  write,
+} from "../../../../packages/gateway/src/dashboard/page/dom.ts"
+import { localizedText } from "../../../../packages/gateway/src/dashboard/page/words.ts"
 import type { DemoFrame, FallbackStep } from "../picture.ts"
 
 const STEPS: readonly FallbackStep[] = ["cached", "backoff", "prompt", "local"]
@@ -26,11 +31,14 @@ export class Consensus {
     const hasQuorum = reachable >= needed
     write(this.#term, String(term))
     write(this.#leader, (hasQuorum ? leader : null) ?? "–")
-    write(this.#needed, say("raft.quorum", { needed }))
-    write(this.#quorum, say(hasQuorum ? "raft.voters" : "raft.lost", { reachable, voters }))
-    put(this.#quorum, "class", hasQuorum ? "" : "lost")
+    write(this.#needed, localizedText("raft.quorum", { needed }))
+    write(
+      this.#quorum,
+      localizedText(hasQuorum ? "raft.voters" : "raft.lost", { reachable, voters }),
+    )
+    setAttributeIfChanged(this.#quorum, "class", hasQuorum ? "" : "lost")
     this.#ladder.hidden = fallback === null
     for (const [at, item] of this.#steps.entries())
-      put(item, "aria-current", STEPS[at] === fallback?.step ? "step" : "false")
+      setAttributeIfChanged(item, "aria-current", STEPS[at] === fallback?.step ? "step" : "false")
   }
 }

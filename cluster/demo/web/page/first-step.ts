@@ -4,7 +4,7 @@
  */
 
 import { byId, write } from "../../../../packages/gateway/src/dashboard/page/dom.ts"
-import { say } from "../../../../packages/gateway/src/dashboard/page/words.ts"
+import { localizedText } from "../../../../packages/gateway/src/dashboard/page/words.ts"
 import type { DemoFrame, Order } from "../picture.ts"
 
 interface Choice {
@@ -33,7 +33,10 @@ export class FirstStep {
       : [createStandby(frame), restoreQuorum(frame)]
     const about = hasQuorum ? "about" : fallback?.step === "local" ? "aboutLocal" : "aboutLost"
     this.#about.hidden = needsLogin
-    write(this.#about, say(about, { count: members.length, who: fallback?.member ?? null }))
+    write(
+      this.#about,
+      localizedText(about, { count: members.length, who: fallback?.member ?? null }),
+    )
     this.#draw()
   }
 
@@ -41,7 +44,7 @@ export class FirstStep {
     for (const [at, button] of this.#buttons.entries()) {
       const { orders = [], word = "" } = this.#choices[at] ?? {}
       button.disabled = this.#isBusy || orders.length === 0
-      write(button, say(word))
+      write(button, localizedText(word))
     }
   }
 

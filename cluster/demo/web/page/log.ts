@@ -7,11 +7,14 @@ import {
   byId,
   ElementList,
   make,
-  put,
+  setAttributeIfChanged,
   write,
 } from "../../../../packages/gateway/src/dashboard/page/dom.ts"
-import { nameOf, namesOf } from "../../../../packages/gateway/src/dashboard/page/lists.ts"
-import { say } from "../../../../packages/gateway/src/dashboard/page/words.ts"
+import {
+  memberDisplayName,
+  memberNamesById,
+} from "../../../../packages/gateway/src/dashboard/page/lists.ts"
+import { localizedText } from "../../../../packages/gateway/src/dashboard/page/words.ts"
 import type { DemoFrame, Line } from "../picture.ts"
 
 const DOTS_MAX = 9
@@ -22,7 +25,7 @@ export class Log {
   readonly #log = new ElementList<Line, EntryItem>(byId("log"), lineItem)
 
   show({ log, members }: DemoFrame): void {
-    const names = namesOf(members)
+    const names = memberNamesById(members)
     this.#log.show(
       log.toReversed(),
       ({ index, term }) => `${index}.${term}`,
@@ -49,16 +52,20 @@ function lineItem({ index }: Line): EntryItem {
 function writeEntry({ dots, held, root, term, text }: EntryItem, line: Line, names: Names): void {
   const { cause, epoch, generation, held: on, kind, late } = line
   const number = kind === "login" ? epoch : generation
-  const who = nameOf(line.who, names)
-  write(term, say("term", { number: line.term }))
+  const who = memberDisplayName(line.who, names)
+  write(term, localizedText("term", { number: line.term }))
   // For example `found_unsent`.
   const why = cause?.replaceAll("_", " ") ?? null
-  write(text, say(`log.${late ? "late" : kind}`, { who, number, cause: why }))
-  put(root, "class", late ? "late" : kind)
+  write(text, localizedText(`log.${late ? "late" : kind}`, { who, number, cause: why }))
+  setAttributeIfChanged(root, "class", late ? "late" : kind)
   const isLost = on?.length === 0
-  put(root, "data-lost", isLost ? "yes" : "no")
+  setAttributeIfChanged(root, "data-lost", isLost ? "yes" : "no")
   const members = (on ?? []).map((one) => names.get(one) ?? one).join(", ")
-  put(held, "title", isLost ? say("overwritten") : say("held", { members }))
+  setAttributeIfChanged(
+    held,
+    "title",
+    isLost ? localizedText("overwritten") : localizedText("held", { members }),
+  )
   write(dots, on === null ? "" : share(on.length, names.size))
 }
 

@@ -4,8 +4,12 @@
  */
 
 import { byId, make } from "../../../../packages/gateway/src/dashboard/page/dom.ts"
-import { draw, order, start } from "../../../../packages/gateway/src/dashboard/page/page.ts"
-import { learn } from "../../../../packages/gateway/src/dashboard/page/words.ts"
+import {
+  draw,
+  requestServerAction,
+  start,
+} from "../../../../packages/gateway/src/dashboard/page/page.ts"
+import { addTranslations } from "../../../../packages/gateway/src/dashboard/page/words.ts"
 import type { DemoFrame, Order } from "../picture.ts"
 import { Consensus } from "./consensus.ts"
 import { FirstStep } from "./first-step.ts"
@@ -19,7 +23,7 @@ function section(id: string, word: string, ...parts: readonly Node[]): HTMLEleme
   return make("section", { id, "aria-labelledby": `${id}-title` }, heading, ...parts)
 }
 
-learn(WORDS)
+addTranslations(WORDS)
 byId("outlook").after(make("p", { id: "about" }))
 byId("log-in").before(
   make("button", { id: "strike", class: "main", type: "button" }),
@@ -35,8 +39,8 @@ byId("below").append(make("div", { id: "outside" }, server, byId("refreshes")))
 const log = make("ol", { id: "log", "aria-labelledby": "agreed-title", tabindex: "0" })
 byId("side").append(section("agreed", "log", log))
 
-const act = (what: Order): void => void order(what)
-const parts = [new FirstStep(order), new Consensus(), new ServerPanel(act), new Log()]
+const act = (what: Order): void => void requestServerAction(what)
+const parts = [new FirstStep(requestServerAction), new Consensus(), new ServerPanel(act), new Log()]
 const members = new HarmedMembers(act, draw)
 const picture = byId("nodes")
 let shown: DemoFrame["members"] = []

@@ -3,10 +3,18 @@
  * selected, and which actions fit its state.
  */
 
-import { byId, make, put, write } from "../../../../packages/gateway/src/dashboard/page/dom.ts"
+import {
+  byId,
+  make,
+  setAttributeIfChanged,
+  write,
+} from "../../../../packages/gateway/src/dashboard/page/dom.ts"
 import { Members, type Row } from "../../../../packages/gateway/src/dashboard/page/members.ts"
-import type { Frame, Member } from "../../../../packages/gateway/src/dashboard/page/picture.ts"
-import { say } from "../../../../packages/gateway/src/dashboard/page/words.ts"
+import type {
+  TimedDashboardState,
+  Member,
+} from "../../../../packages/gateway/src/dashboard/page/picture.ts"
+import { localizedText } from "../../../../packages/gateway/src/dashboard/page/words.ts"
 import type { Order } from "../picture.ts"
 
 const ORDERS = ["kill", "freeze", "cut", "sleep", "ask"] as const
@@ -39,14 +47,15 @@ export class HarmedMembers extends Members {
   }
 
   /** Marks the selected member in the picture, too. */
-  showIn(picture: Element, { members }: Frame): void {
+  showIn(picture: Element, { members }: TimedDashboardState): void {
     for (const [at, { id }] of members.entries()) {
       const node = picture.children[at]
-      if (node !== undefined) put(node, "data-chosen", id === this.#shown ? "yes" : "no")
+      if (node !== undefined)
+        setAttributeIfChanged(node, "data-chosen", id === this.#shown ? "yes" : "no")
     }
   }
 
-  override show(frame: Frame): void {
+  override show(frame: TimedDashboardState): void {
     const { leader, members } = frame
     const isKnown = members.some(({ id }) => id === this.#choice)
     this.#shown = isKnown ? this.#choice : (leader ?? members[0]?.id ?? null)
@@ -66,11 +75,11 @@ export class HarmedMembers extends Members {
     return { ...row, radio, note, number }
   }
 
-  protected override write(row: HarmedRow, member: Member, frame: Frame): void {
+  protected override write(row: HarmedRow, member: Member, frame: TimedDashboardState): void {
     super.write(row, member, frame)
     const isLeader = member.role === "leader" && member.state !== "killed"
     row.radio.checked = member.id === this.#shown
-    write(row.note, isLeader ? ` ${say("leader")}` : "")
+    write(row.note, isLeader ? ` ${localizedText("leader")}` : "")
     write(row.number, member.generation === null ? "–" : String(member.generation))
   }
 
@@ -80,12 +89,12 @@ export class HarmedMembers extends Members {
    */
   #act({ id, name, state }: Member): void {
     const able = state === "up" ? ORDERS : UNDONE.has(state) ? (["undo"] as const) : []
-    const drawn = `${id} ${state} ${say("do.kill")}`
+    const drawn = `${id} ${state} ${localizedText("do.kill")}`
     if (drawn === this.#drawn) return
     this.#drawn = drawn
     const hadFocus = this.#bar.contains(document.activeElement)
     const buttons = able.map((one) => {
-      const text = say(one === "undo" ? `undo.${state}` : `do.${one}`)
+      const text = localizedText(one === "undo" ? `undo.${state}` : `do.${one}`)
       const button = make("button", { type: "button", "data-do": one }, text)
       button.addEventListener("click", () => {
         // Select this member. Otherwise the buttons would switch to the next leader.
@@ -95,7 +104,7 @@ export class HarmedMembers extends Members {
       return button
     })
     this.#bar.replaceChildren(make("strong", {}, name), ...buttons)
-    put(this.#bar, "aria-label", name)
+    setAttributeIfChanged(this.#bar, "aria-label", name)
     if (hadFocus) buttons[0]?.focus()
   }
 }

@@ -1,7 +1,12 @@
 /** Shows the authorization server's own counters, and the actions for it. */
 
-import { byId, make, put, write } from "../../../../packages/gateway/src/dashboard/page/dom.ts"
-import { say } from "../../../../packages/gateway/src/dashboard/page/words.ts"
+import {
+  byId,
+  make,
+  setAttributeIfChanged,
+  write,
+} from "../../../../packages/gateway/src/dashboard/page/dom.ts"
+import { localizedText } from "../../../../packages/gateway/src/dashboard/page/words.ts"
 import type { DemoFrame, Order, Server } from "../picture.ts"
 
 const COUNTERS = ["posts", "refreshes", "sentTwice", "familiesRevoked", "logins"] as const
@@ -22,27 +27,27 @@ export class ServerPanel {
   }
 
   show({ server }: DemoFrame): void {
-    if (!server.online) put(this.#login, "class", "offline")
+    if (!server.online) setAttributeIfChanged(this.#login, "class", "offline")
     this.#count(server)
     this.#act(server)
   }
 
   #count(server: Server): void {
     for (const { count, name, word } of this.#counters) {
-      write(word, say(`server.${name}`))
+      write(word, localizedText(`server.${name}`))
       write(count, String(server[name]))
     }
   }
 
   #act({ dropping, online }: Server): void {
-    const drawn = `${dropping} ${online} ${say("do.drop")}`
+    const drawn = `${dropping} ${online} ${localizedText("do.drop")}`
     const bar = this.#panel.querySelector("[role=toolbar]")
     if (drawn === this.#drawn || bar === null) return
     this.#drawn = drawn
     const focused = document.activeElement?.getAttribute("data-do") ?? null
     const able = ["stampede", "drop", online ? "offline" : "online", "login"] as const
     const buttons = able.map((one) => {
-      const button = make("button", { type: "button", "data-do": one }, say(`do.${one}`))
+      const button = make("button", { type: "button", "data-do": one }, localizedText(`do.${one}`))
       button.disabled = (one === "drop" && dropping) || (one === "login" && !online)
       button.addEventListener("click", () => this.#order({ do: one }))
       return button

@@ -1,7 +1,7 @@
 /** The findings of `quorate doctor`, and how each is printed. */
 
-import { inLine } from "#base/errors"
-import { printedFailure } from "../failure.ts"
+import { sanitizeLine } from "#base/errors"
+import { describeFailure } from "../failure.ts"
 import type { JsonObject } from "#internal/session/json"
 import type { Output } from "../terminal/output.ts"
 import type { Painter } from "../terminal/text.ts"
@@ -26,8 +26,8 @@ export function check(
 }
 
 /** Turns an error into a finding. Its text contains no secrets. */
-export function faultFrom(name: string, error: unknown): Check {
-  const { hint, message } = printedFailure(error)
+export function failedCheckFromError(name: string, error: unknown): Check {
+  const { hint, message } = describeFailure(error)
   return check("fault", name, message, hint)
 }
 
@@ -36,7 +36,7 @@ const PAINT = { ok: "good", warn: "warning", fault: "bad" } as const
 /** Returns the finding as one line of text. */
 export function checkText({ detail, hint, name, result }: Check, paint: Painter): string {
   const text = hint === null ? detail : `${detail} (${hint})`
-  return `${paint(PAINT[result], result.padEnd(5))}  ${name.padEnd(22)}  ${inLine(text)}`
+  return `${paint(PAINT[result], result.padEnd(5))}  ${name.padEnd(22)}  ${sanitizeLine(text)}`
 }
 
 export function checksJson(checks: readonly Check[]): JsonObject {

@@ -7,7 +7,7 @@ import { randomBytes } from "node:crypto"
 import { closeSync, fsyncSync, openSync, realpathSync, unlinkSync, writeSync } from "node:fs"
 import { join } from "node:path"
 
-import { codeOf, storeError } from "#base/errors"
+import { errorCodeOrNull, storeError } from "#base/errors"
 import { keychainAsks } from "#internal/io/machine/keys/keychain"
 import { keyLocation } from "#internal/io/machine/keys/profile-key"
 import {
@@ -19,11 +19,11 @@ import { fileSystemType, sharedFolder } from "#internal/io/machine/shared-folder
 import { otherReaders } from "#internal/io/machine/windows/access"
 import { type ProfileFacts, inspectProfile } from "#internal/session/profile/inspect"
 import { notInitialized, openKey } from "#internal/session/profile/settings"
-import { keyText } from "../terminal/key-text.ts"
+import { describeKeyLocation } from "../terminal/key-text.ts"
 import { isProfile } from "../with-session.ts"
-import { type Check, check, faultFrom } from "./check.ts"
+import { type Check, check, failedCheckFromError } from "./check.ts"
 
-export interface Disk {
+export interface DiskCheckResult {
   readonly checks: readonly Check[]
   /** Null if the profile's directory can't be used. */
   readonly directory: ProfileDirectory | null
@@ -31,7 +31,7 @@ export interface Disk {
   readonly inspected: ProfileFacts | null
 }
 
-export async function checkDisk(profile: string): Promise<Disk> {
+export async function checkDisk(profile: string): Promise<DiskCheckResult> {
   const checks: Check[] = []
   let directory: ProfileDirectory | null = null
   let inspected: ProfileFacts | null = null
@@ -44,7 +44,7 @@ export async function checkDisk(profile: string): Promise<Disk> {
     checks.push(
       shared === null
         ? check("ok", "file_system", `local (${system})`)
-        : faultFrom("file_system", sharedFolderError(path, shared)),
+        : failedCheckFromError("file_system", sharedFolderError(path, shared)),
     )
     directory = openProfileDirectory(profile)
     // `openProfileDirectory` fails if other users may enter the directory. It can't tell on
@@ -53,22 +53,22 @@ export async function checkDisk(profile: string): Promise<Disk> {
       whoCanRead(directory.path, process.getuid === undefined ? otherReaders(directory.path) : []),
     )
   } catch (error) {
-    checks.push(faultFrom("directory", directoryError(profile, error)))
+    checks.push(failedCheckFromError("directory", directoryError(profile, error)))
   }
   if (directory === null) return { checks, directory, inspected }
   let name = "key"
   try {
     const key = await openKey(directory)
-    const where = keyText(directory)
+    const where = describeKeyLocation(directory)
     const isAsked = keyLocation(directory) === "keychain"
     checks.push(check("ok", name, isAsked ? `${where}: ${keychainAsks()}` : where))
     name = "store_readable"
     inspected = inspectProfile(directory, key)
     checks.push(check("ok", name, `all of ${directory.stateDb} could be read`))
   } catch (error) {
-    checks.push(faultFrom(name, error))
+    checks.push(failedCheckFromError(name, error))
   }
-  checks.push(writable(directory.path))
+  checks.push(checkDiskWritable(directory.path))
   return { checks, directory, inspected }
 }
 
@@ -96,7 +96,7 @@ function directoryError(profile: string, error: unknown): unknown {
 }
 
 /** Writes a small file, which fails on a full or read-only disk. */
-export function writable(directory: string): Check {
+export function checkDiskWritable(directory: string): Check {
   const name = "store_writable"
   const path = join(directory, `doctor.${randomBytes(6).toString("hex")}`)
   try {
@@ -110,7 +110,7 @@ export function writable(directory: string): Check {
     }
     return check("ok", name, "a file was written, synced and removed")
   } catch (error) {
-    const code = codeOf(error) ?? "unknown"
+    const code = errorCodeOrNull(error) ?? "unknown"
     const hint = "check the disk's space, and whether it is mounted read-only"
     return check("fault", name, `nothing can be written in ${directory} (${code})`, hint)
   }

@@ -8,22 +8,22 @@ import { HYBRID_MEMBERS_MAX } from "#internal/core/refresh/state/token-keys"
 import { describeStage } from "#api/describe"
 import type { ProfileFacts } from "#internal/session/profile/inspect"
 import type { ClusterStatus, MemberStatus } from "#api/types"
-import { givenBackText } from "../adopted-programs.ts"
+import { releasedLoginText } from "../adopted-programs.ts"
 import type { Context } from "../context.ts"
 import { fallbackAdviceOf } from "../terminal/fallback-advice.ts"
 import {
   isOnStandby,
   localNetworkText,
   loginEndText,
-  lostText,
-  storageText,
-  turnedAwayText,
-  updateText,
+  lostScopeText,
+  storageWitnessProblemText,
+  deviceRejectedText,
+  updateAdviceText,
 } from "../terminal/status-text.ts"
 import { durationText } from "../terminal/text.ts"
 import { stepsWithoutQuorum } from "../terminal/next-steps.ts"
 import { waitForClusterState, withSession } from "../with-session.ts"
-import { type Check, check, faultFrom } from "./check.ts"
+import { type Check, check, failedCheckFromError } from "./check.ts"
 
 const HOUR_MS = 3_600_000
 const DAY_MS = 24 * HOUR_MS
@@ -62,7 +62,7 @@ export async function checkMembers(context: Context): Promise<readonly Check[]> 
       await waitForClusterState(session, context.signal)
       return session.status()
     })
-    const given = givenBackText(context.profile, status)
+    const given = releasedLoginText(context.profile, status)
     return [
       given === null ? loginCheck(status) : check("ok", "login", given),
       ...fallbackCheck(status),
@@ -70,11 +70,11 @@ export async function checkMembers(context: Context): Promise<readonly Check[]> 
       ...storageCheck(status),
       ...localNetworkCheck(status),
       releasesCheck(status),
-      recordingsCheck(status),
+      postQuantumCheck(status),
     ]
   } catch (error) {
     context.signal.throwIfAborted()
-    return [faultFrom("members", error)]
+    return [failedCheckFromError("members", error)]
   }
 }
 
@@ -92,7 +92,7 @@ export function loginCheck(status: ClusterStatus): Check {
   if (silent)
     return lostScope === undefined
       ? check("ok", "login", text)
-      : check("warn", "login", `${text}; ${lostText(lostScope)}`, NO_TARGETS)
+      : check("warn", "login", `${text}; ${lostScopeText(lostScope)}`, NO_TARGETS)
   const isFault = stage === "relogin" && !CAUSES_WITHOUT_LOGIN.includes(cause)
   return check(isFault ? "fault" : "warn", "login", text, action)
 }
@@ -119,7 +119,7 @@ export function membersCheck(status: ClusterStatus): Check {
 
 export function storageCheck(status: ClusterStatus): readonly Check[] {
   if (status.storageWitness === undefined) return []
-  const problem = storageText(status)
+  const problem = storageWitnessProblemText(status)
   return problem === null
     ? [check("ok", "storage_witness", "this device can use it")]
     : [check("warn", "storage_witness", "this device can't use it", problem)]
@@ -136,14 +136,14 @@ export function releasesCheck(status: ClusterStatus): Check {
   const devices = members.filter(({ id }) => !isStorageWitness(id))
   const detail = devices.map(({ name, release = "unknown" }) => `${name} ${release}`).join(", ")
   if (outdated === undefined) return check("ok", "releases", detail)
-  return check("warn", "releases", detail, updateText(status))
+  return check("warn", "releases", detail, updateAdviceText(status))
 }
 
 /**
  * Says whether a future quantum computer could read recorded traffic. Never a warning, because no
  * such computer exists yet.
  */
-export function recordingsCheck({ hardened, members, withoutHybridKey }: ClusterStatus): Check {
+export function postQuantumCheck({ hardened, members, withoutHybridKey }: ClusterStatus): Check {
   const name = "recordings"
   const readable =
     "no computer can read recorded traffic today, but a future quantum computer could read the tokens in it"
@@ -172,7 +172,7 @@ function memberText(
   newest: number,
 ): string {
   if (self) return `${name} (this one)`
-  if (turnedAway !== undefined) return `${name} rejected: ${turnedAwayText(turnedAway)}`
+  if (turnedAway !== undefined) return `${name} rejected: ${deviceRejectedText(turnedAway)}`
   if (!connected) return `${name} away`
   return (generation ?? newest) < newest ? `${name} catching up` : `${name} connected`
 }

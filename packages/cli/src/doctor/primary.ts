@@ -7,23 +7,23 @@ import { existsSync } from "node:fs"
 
 import { connectToPrimary } from "#internal/io/machine/ipc/client-socket"
 import { machineLock } from "#internal/io/machine/lock"
-import { processesWith } from "#internal/io/machine/lock-holder"
+import { findProcessesWithFileOpen } from "#internal/io/machine/lock-holder"
 import type { ProfileDirectory } from "#internal/io/machine/profile"
 import { brokenServiceText, REPAIR_SERVICE } from "../service/system.ts"
-import { type Check, check, faultFrom } from "./check.ts"
+import { type Check, check, failedCheckFromError } from "./check.ts"
 
 const NAME = "host"
 const GREETING_MS = 3_000
 const SUSPENDED = "it may be suspended or still starting. Resume it or stop it"
 const STRANGER = "it is another user's program, or runs quorate 0.1.0. Update it or stop it"
 
-export interface Primary {
+export interface PrimaryCheckResult {
   readonly check: Check
   /** True if a session can be opened without a long wait. */
   readonly answers: boolean
 }
 
-export async function checkPrimary(directory: ProfileDirectory): Promise<Primary> {
+export async function checkPrimary(directory: ProfileDirectory): Promise<PrimaryCheckResult> {
   const found = await primaryCheck(directory)
   return { check: found, answers: found.result === "ok" }
 }
@@ -37,7 +37,7 @@ export function checkService(profile: string): readonly Check[] {
 async function primaryCheck(directory: ProfileDirectory): Promise<Check> {
   const { hostSecret, socket } = directory
   const contact = await connectToPrimary(socket, GREETING_MS, undefined, hostSecret)
-  const who = processText(directory.hostLock)
+  const who = lockHolderProcessText(directory.hostLock)
   switch (contact.type) {
     case "link":
       contact.link.close()
@@ -49,7 +49,7 @@ async function primaryCheck(directory: ProfileDirectory): Promise<Check> {
       return check("fault", NAME, detail, STRANGER)
     }
     case "refused":
-      return faultFrom(NAME, contact.error)
+      return failedCheckFromError(NAME, contact.error)
     case "absent":
       return lockCheck(directory, who)
     default:
@@ -74,12 +74,12 @@ function lockCheck({ hostLock }: ProfileDirectory, who: string): Check {
     }
     return check("warn", NAME, `${who} has locked the profile but doesn't respond`, SUSPENDED)
   } catch (error) {
-    return faultFrom(NAME, error)
+    return failedCheckFromError(NAME, error)
   }
 }
 
-export function processText(hostLock: string): string {
-  const pids = processesWith(hostLock)
+export function lockHolderProcessText(hostLock: string): string {
+  const pids = findProcessesWithFileOpen(hostLock)
   if (pids.length === 0) return "a process"
   return pids.length === 1 ? `process ${pids.join()}` : `one of the processes ${pids.join(", ")}`
 }

@@ -8,7 +8,7 @@ import type { ProviderSettings } from "#oauth/types"
 import type { ServerMetadata } from "#internal/io/oauth/metadata"
 import { probeServer } from "#internal/io/oauth/probe"
 import { durationText } from "../terminal/text.ts"
-import { type Check, check, faultFrom } from "./check.ts"
+import { type Check, check, failedCheckFromError } from "./check.ts"
 
 /** The longest wait for each document. */
 const TIMEOUT_MS = 5_000
@@ -26,7 +26,7 @@ export async function checkServer(settings: ProviderSettings): Promise<readonly 
     const own = repeats && settings.replayPolicy.type !== "idempotent" ? [REPEATS] : [policy]
     return [server, clockCheck(clock), ...offers, ...own]
   } catch (error) {
-    return [faultFrom("server", error), replayPolicy(settings)]
+    return [failedCheckFromError("server", error), replayPolicy(settings)]
   }
 }
 

@@ -6,7 +6,7 @@
 import { existsSync } from "node:fs"
 
 import { removeDraft } from "#files/name-draft"
-import { isFreeWithin } from "#internal/io/machine/lock"
+import { waitUntilLockIsFree } from "#internal/io/machine/lock"
 import { spawnDetached } from "../own-process.ts"
 import { isRunning, lockPath, requestStop } from "./stop-file.ts"
 
@@ -20,7 +20,7 @@ export function startBackground(profile: string): void {
   spawnDetached(["run", "--background", "--profile", profile], "")
 }
 
-export function runsInBackground(profile: string): boolean {
+export function hasBackgroundProcess(profile: string): boolean {
   return isRunning(profile, "background")
 }
 
@@ -28,15 +28,15 @@ export function runsInBackground(profile: string): boolean {
  * Also true after a restart of the machine, so that users who declined the service are not asked
  * again.
  */
-export function ranInBackground(profile: string): boolean {
+export function hadBackgroundProcess(profile: string): boolean {
   return existsSync(lockPath(profile, "background"))
 }
 
 /** Asks the process to finish. @returns false if there was none. */
 export async function endBackground(profile: string): Promise<boolean> {
-  const wasThere = runsInBackground(profile)
+  const wasThere = hasBackgroundProcess(profile)
   requestStop(profile, "background")
   const lock = lockPath(profile, "background")
-  if (existsSync(lock) && (await isFreeWithin(lock, ENDING_MS))) removeDraft(lock)
+  if (existsSync(lock) && (await waitUntilLockIsFree(lock, ENDING_MS))) removeDraft(lock)
   return wasThere
 }

@@ -8,8 +8,8 @@ import { createHash } from "node:crypto"
 import { homedir } from "node:os"
 import { join } from "node:path"
 
-import { AGENT } from "../exit.ts"
-import { attempt } from "#base/errors"
+import { LAUNCH_AGENT_PREFIX } from "../exit.ts"
+import { tryOrNull } from "#base/errors"
 import { userName } from "#internal/io/machine/system-names"
 import { ownSid, systemTool } from "#internal/io/machine/windows/access"
 
@@ -23,22 +23,22 @@ export interface Service {
   /** @defaultValue UTF-8 */
   readonly encoding?: BufferEncoding
   /** The commands to run, in this order. */
-  readonly install: readonly Call[]
+  readonly install: readonly ServiceManagerCommand[]
   /**
    * Keeps the service running while its user is logged out. The system may reject. Missing if the
    * system can't do that, or does it anyway.
    */
-  readonly always?: Call
-  readonly uninstall: readonly Call[]
+  readonly always?: ServiceManagerCommand
+  readonly uninstall: readonly ServiceManagerCommand[]
   /** Ends the service until it is installed again. */
-  readonly stop: readonly Call[]
+  readonly stop: readonly ServiceManagerCommand[]
   /** The command that shows what the service printed. Missing if the system doesn't keep it. */
   readonly log?: string
   /** Exits with 0 while the service runs. */
-  readonly status: Call
+  readonly status: ServiceManagerCommand
 }
 
-export type Call = readonly [program: string, ...args: string[]]
+export type ServiceManagerCommand = readonly [program: string, ...args: string[]]
 
 interface ServiceOptions {
   readonly profile: string
@@ -79,7 +79,12 @@ export function setServiceVariables(assignments: readonly string[]): void {
   }
 }
 
-export function serviceOf({ command, isDefault, profile, unitFolder }: ServiceOptions): Service {
+export function buildServiceDefinition({
+  command,
+  isDefault,
+  profile,
+  unitFolder,
+}: ServiceOptions): Service {
   const hash = createHash("sha256").update(profile).digest("hex").slice(0, 8)
   const name = isDefault ? "quorate" : `quorate-${hash}`
   const words = [...command, "run", "--profile", profile]
@@ -91,7 +96,7 @@ export function serviceOf({ command, isDefault, profile, unitFolder }: ServiceOp
 }
 
 /** Reads the command line back from the text of an installed service. */
-export function commandIn(text: string): readonly string[] {
+export function parseServiceCommand(text: string): readonly string[] {
   if (process.platform === "darwin") {
     const [list = ""] = /<array>.*?<\/array>/s.exec(text) ?? []
     return [...list.matchAll(/<string>([^<]*)/g)].map(([, word = ""]) => fromXmlText(word))
@@ -107,7 +112,11 @@ function systemdUnit(
   unitFolder = join(homedir(), ".config", "systemd", "user"),
 ): Service {
   const unit = `${name}.service`
-  const systemctl = (...args: readonly string[]): Call => ["systemctl", "--user", ...args]
+  const systemctl = (...args: readonly string[]): ServiceManagerCommand => [
+    "systemctl",
+    "--user",
+    ...args,
+  ]
   return {
     name,
     path: join(unitFolder, unit),
@@ -168,7 +177,7 @@ function fromSystemdWord(word: string): string {
 }
 
 function launchAgent(name: string, words: readonly string[]): Service {
-  const label = `${AGENT}${name}`
+  const label = `${LAUNCH_AGENT_PREFIX}${name}`
   const domain = `gui/${process.getuid?.()}`
   const path = join(homedir(), "Library", "LaunchAgents", `${label}.plist`)
   const strings = words.map((word) => `    <string>${xmlText(word)}</string>`).join("\n")
@@ -223,7 +232,7 @@ function windowsTask(name: string, words: readonly string[]): Service {
   const schtasks = systemTool("schtasks")
   const { USERDOMAIN: domain = ".", USERNAME: account = "" } = process.env
   // Over SSH the domain is `WORKGROUP`, in which the Task Scheduler finds no user.
-  const user = attempt(ownSid) ?? `${domain}\\${account}`
+  const user = tryOrNull(ownSid) ?? `${domain}\\${account}`
   const args = words.map((word) => `"${word.replaceAll('"', String.raw`\"`)}"`).join(" ")
   return {
     name,

@@ -7,11 +7,11 @@
 import { setTimeout as sleep } from "node:timers/promises"
 
 import { shellWord } from "#base/typed"
-import { commandFor } from "../../../gateway/src/user-logins.ts"
+import { cliPrefixForProfile } from "../../../gateway/src/user-logins.ts"
 import { connectToPrimary } from "#internal/io/machine/ipc/client-socket"
-import { isFreeWithin } from "#internal/io/machine/lock"
+import { waitUntilLockIsFree } from "#internal/io/machine/lock"
 import { openProfileDirectory } from "#internal/io/machine/profile"
-import { endBackground, runsInBackground, startBackground } from "./background.ts"
+import { endBackground, hasBackgroundProcess, startBackground } from "./background.ts"
 import { lastingCommand } from "./lasting-command.ts"
 import type { Context } from "../context.ts"
 import { canAsk, confirmed } from "../terminal/confirm.ts"
@@ -27,14 +27,14 @@ import {
  * When the member starts again: `always` with the machine, `session` when its user logs in,
  * `background` never, because that process only runs until the machine restarts.
  */
-export type RestartsWhen = "always" | "session" | "background"
+export type MemberRestartMode = "always" | "session" | "background"
 
 /** How long the member may take to start or to end, in ms. A busy machine needs several seconds. */
 const STARTING_MS = 30_000
 const GREETING_MS = 3_000
 
-export function isKeptRunning(profile: string): boolean {
-  return runsInBackground(profile) || serviceState(profile).running
+export function hasLastingMember(profile: string): boolean {
+  return hasBackgroundProcess(profile) || serviceState(profile).running
 }
 
 /**
@@ -42,15 +42,15 @@ export function isKeptRunning(profile: string): boolean {
  *
  * @param isInstalled - false lets the member run only until the machine restarts.
  */
-export async function keepRunning(
+export async function startLastingMember(
   { output, profile, signal }: Context,
   isInstalled = true,
-): Promise<RestartsWhen> {
+): Promise<MemberRestartMode> {
   const installed = isInstalled ? installService(profile) : null
   if (installed?.type === "refused") output.note(`the system cannot start it: ${installed.why}`)
   // The service and the background process need the same lock: only one may run.
   if (installed?.type === "installed") await endBackground(profile)
-  else if (!runsInBackground(profile)) startBackground(profile)
+  else if (!hasBackgroundProcess(profile)) startBackground(profile)
   await started(profile, signal)
   if (installed?.type !== "installed") return "background"
   return installed.always ? "always" : "session"
@@ -105,7 +105,7 @@ export async function disableAutostart(profile: string): Promise<void> {
 
 /** Waits until the host has released everything. Its lock comes last. */
 async function waitForPrimaryEnd(profile: string): Promise<void> {
-  await isFreeWithin(openProfileDirectory(profile).hostLock, STARTING_MS)
+  await waitUntilLockIsFree(openProfileDirectory(profile).hostLock, STARTING_MS)
 }
 
 /**
@@ -114,13 +114,13 @@ async function waitForPrimaryEnd(profile: string): Promise<void> {
  */
 function cronLine(profile: string): string {
   const program = lastingCommand([]).map(shellWord).join(" ")
-  const command = commandFor(profile).replace("quorate", () => program)
+  const command = cliPrefixForProfile(profile).replace("quorate", () => program)
   // In a crontab `%` ends the command.
   return `@reboot ${command} up`.replaceAll("%", String.raw`\%`)
 }
 
 /** What the user reads at the end of a command. */
-export function keepRunningText(kept: RestartsWhen, profile: string): string {
+export function lastingMemberText(kept: MemberRestartMode, profile: string): string {
   switch (kept) {
     case "always":
       return "quorate runs here from now on, and starts with the machine."
@@ -141,7 +141,7 @@ export function keepRunningText(kept: RestartsWhen, profile: string): string {
  *
  * @returns false if the user declined, or can't be asked.
  */
-export async function offerToKeep(context: Context): Promise<boolean> {
+export async function offerLastingMember(context: Context): Promise<boolean> {
   const { output, profile, signal } = context
   if (!canAsk(output)) return false
   const isService = hasServiceManager()
@@ -150,6 +150,6 @@ export async function offerToKeep(context: Context): Promise<boolean> {
     : "Keep it running until the machine restarts"
   const question = `quorate doesn't run here between commands. ${how}, so that your other devices can reach this one?`
   if (!(await confirmed(question, signal, process, true))) return false
-  output.note(keepRunningText(await keepRunning(context, isService), profile))
+  output.note(lastingMemberText(await startLastingMember(context, isService), profile))
   return true
 }

@@ -7,7 +7,7 @@
 import { realpathSync } from "node:fs"
 import { basename, delimiter, isAbsolute, join } from "node:path"
 
-import { attempt } from "#base/errors"
+import { tryOrNull } from "#base/errors"
 import { ownCommand } from "#internal/io/machine/child-program"
 
 /** The beginning of a path up to its last folder that is named after a version or revision. */
@@ -58,5 +58,5 @@ export function lastingPath(executable: string, script: string | null): string {
 }
 
 function resolved(path: string): string | null {
-  return attempt(() => realpathSync(path))
+  return tryOrNull(() => realpathSync(path))
 }

@@ -20,7 +20,7 @@ import {
 } from "node:fs"
 import { basename, join, relative, sep } from "node:path"
 
-import { attempt } from "#base/errors"
+import { tryOrNull } from "#base/errors"
 
 /** The folder of one version, as nvm, nvm-windows, nodenv, asdf, mise, Volta and fnm name it. */
 const MANAGED_VERSION =
@@ -35,11 +35,14 @@ const TRIAL_MS = 20_000
  * @returns the command that runs the copy. Null if no version manager owns this Node, or if the
  *   copy doesn't work, for example on a full disk.
  */
-export function privateCopy(command: readonly string[], folder: string): readonly string[] | null {
+export function makePrivateNodeCopy(
+  command: readonly string[],
+  folder: string,
+): readonly string[] | null {
   const [executable = "", ...flags] = command
   const script = flags.pop()
   if (script === undefined) return null
-  return attempt(() => {
+  return tryOrNull(() => {
     const [node, entry] = [realpathSync(executable), realpathSync(script)]
     const [version] = MANAGED_VERSION.exec(node) ?? []
     if (version === undefined) return null
@@ -58,9 +61,9 @@ export function privateCopy(command: readonly string[], folder: string): readonl
  */
 export function removeUnusedCopies(command: readonly string[], folder: string): void {
   const isUsed = (path: string): boolean => command.some((word) => word.startsWith(path + sep))
-  const copies = attempt(() => readdirSync(folder))?.map((name) => join(folder, name)) ?? []
+  const copies = tryOrNull(() => readdirSync(folder))?.map((name) => join(folder, name)) ?? []
   for (const path of [...copies, folder]) {
-    if (!isUsed(path)) attempt(() => rmSync(path, { recursive: true, force: true }))
+    if (!isUsed(path)) tryOrNull(() => rmSync(path, { recursive: true, force: true }))
   }
 }
 
@@ -74,7 +77,7 @@ function copyNode(node: string, folder: string): string {
   // on Windows (where there is no user ID) it would lock the original while the service runs.
   const { mode, uid } = statSync(node)
   const mayLink = uid === process.getuid?.() && (mode & 0o022) === 0
-  if (!mayLink || attempt(() => linkSync(node, copy)) === null)
+  if (!mayLink || tryOrNull(() => linkSync(node, copy)) === null)
     copyFileSync(node, copy, constants.COPYFILE_FICLONE)
   return copy
 }

@@ -7,13 +7,18 @@ import { spawnSync } from "node:child_process"
 import { existsSync, mkdirSync, readFileSync, rmdirSync, rmSync, writeFileSync } from "node:fs"
 import { dirname, isAbsolute } from "node:path"
 
-import { attempt, codeOf } from "#base/errors"
+import { tryOrNull, errorCodeOrNull } from "#base/errors"
 import { ownCommand } from "#internal/io/machine/child-program"
-import { defaultProfileDirectory, systemSpelling } from "#internal/io/machine/profile"
-import { FOR_WAITING } from "../own-process.ts"
-import { type Call, commandIn, type Service, serviceOf } from "./files.ts"
+import { defaultProfileDirectory, canonicalWindowsPath } from "#internal/io/machine/profile"
+import { LOW_MEMORY_V8_FLAGS } from "../own-process.ts"
+import {
+  type ServiceManagerCommand,
+  parseServiceCommand,
+  type Service,
+  buildServiceDefinition,
+} from "./files.ts"
 import { lastingCommand } from "./lasting-command.ts"
-import { privateCopy, removeUnusedCopies } from "./private-copy.ts"
+import { makePrivateNodeCopy, removeUnusedCopies } from "./private-copy.ts"
 import { isRunning, requestStop } from "./stop-file.ts"
 
 /** The longest wait for a service manager, in ms. It answers quickly or not at all. */
@@ -24,7 +29,7 @@ const ANSWER_MS = 20_000
  */
 const LAUNCHD_BUSY = { ms: 20_000, pauseMs: 250, exitCodes: [5, 37] }
 
-export type Installed =
+export type ServiceInstallResult =
   | {
       readonly type: "installed"
       readonly service: Service
@@ -40,14 +45,14 @@ export function hasServiceManager(): boolean {
   return process.platform !== "linux" || run(["systemctl", "--user", "show-environment"]) === null
 }
 
-export function ownService(
+export function profileServiceDefinition(
   named: string,
-  command: readonly string[] = lastingCommand(FOR_WAITING),
+  command: readonly string[] = lastingCommand(LOW_MEMORY_V8_FLAGS),
 ): Service {
-  const profile = systemSpelling(named)
-  return serviceOf({
+  const profile = canonicalWindowsPath(named)
+  return buildServiceDefinition({
     profile,
-    isDefault: profile === systemSpelling(defaultProfileDirectory()),
+    isDefault: profile === canonicalWindowsPath(defaultProfileDirectory()),
     command,
     unitFolder: unitFolder(),
   })
@@ -69,10 +74,12 @@ function unitFolder(): string | undefined {
  * Installs the service and starts it. Replaces an earlier one. If the system rejects, nothing is
  * left behind.
  */
-export function installService(profile: string): Installed {
-  const { copies } = ownService(profile)
-  const command = privateCopy(ownCommand(FOR_WAITING), copies) ?? lastingCommand(FOR_WAITING)
-  const service = ownService(profile, command)
+export function installService(profile: string): ServiceInstallResult {
+  const { copies } = profileServiceDefinition(profile)
+  const command =
+    makePrivateNodeCopy(ownCommand(LOW_MEMORY_V8_FLAGS), copies) ??
+    lastingCommand(LOW_MEMORY_V8_FLAGS)
+  const service = profileServiceDefinition(profile, command)
   const { always, encoding = "utf8", install, path, text, uninstall } = service
   // A loaded launch agent can't be loaded again. systemd needs no such step, because it can restart
   // a unit.
@@ -92,7 +99,7 @@ export function installService(profile: string): Installed {
 
 /** @returns false if there was no service. */
 export function uninstallService(profile: string): boolean {
-  const { copies, path, uninstall } = ownService(profile)
+  const { copies, path, uninstall } = profileServiceDefinition(profile)
   if (!existsSync(path)) return false
   endService(profile, uninstall)
   removeFile(path)
@@ -118,11 +125,11 @@ function removeFile(path: string): void {
 
 /** Ends the service until `installService` starts it again. */
 export function stopService(profile: string): void {
-  endService(profile, ownService(profile).stop)
+  endService(profile, profileServiceDefinition(profile).stop)
 }
 
 /** The process of a Windows task outlives these calls, and has to be asked to end. */
-function endService(profile: string, calls: readonly Call[]): void {
+function endService(profile: string, calls: readonly ServiceManagerCommand[]): void {
   calls.forEach(run)
   requestStop(profile, "task")
 }
@@ -132,7 +139,7 @@ export function serviceState(profile: string): {
   readonly installed: boolean
   readonly running: boolean
 } {
-  const service = ownService(profile)
+  const service = profileServiceDefinition(profile)
   const installed = existsSync(service.path)
   const running = installed && (isRunning(profile, "task") || run(service.status) === null)
   return { service, installed, running }
@@ -143,9 +150,9 @@ export function serviceState(profile: string): {
  * Returns null if both are there, or if there is no service.
  */
 export function brokenServiceText(profile: string): string | null {
-  const command = attempt(() => {
-    const { encoding = "utf8", path } = ownService(profile)
-    return commandIn(readFileSync(path, encoding))
+  const command = tryOrNull(() => {
+    const { encoding = "utf8", path } = profileServiceDefinition(profile)
+    return parseServiceCommand(readFileSync(path, encoding))
   })
   const missing = command
     ?.slice(0, command.indexOf("run"))
@@ -155,7 +162,7 @@ export function brokenServiceText(profile: string): string | null {
 
 export const REPAIR_SERVICE = "to repair it: quorate service install"
 
-function runPatiently(words: Call): string | null {
+function runPatiently(words: ServiceManagerCommand): string | null {
   const endsAtMs = performance.now() + LAUNCHD_BUSY.ms
   for (;;) {
     const { code, why } = call(words)
@@ -166,7 +173,7 @@ function runPatiently(words: Call): string | null {
 }
 
 /** @returns null, or the reason for the failure. */
-function run(words: Call): string | null {
+function run(words: ServiceManagerCommand): string | null {
   return call(words).why
 }
 
@@ -178,7 +185,7 @@ interface CallResult {
   readonly why: string | null
 }
 
-function call([program, ...args]: Call): CallResult {
+function call([program, ...args]: ServiceManagerCommand): CallResult {
   const {
     error,
     status: code,
@@ -191,7 +198,7 @@ function call([program, ...args]: Call): CallResult {
     env: { ...process.env, ...runtimeDirectory() },
   })
   if (error !== undefined)
-    return { code, output: "", why: `${program} ${codeOf(error) ?? "failed"}` }
+    return { code, output: "", why: `${program} ${errorCodeOrNull(error) ?? "failed"}` }
   const [line = ""] = stderr.trim().split(/\r?\n/)
   const why = `${program} exited with ${code}${line === "" ? "" : ` (${line})`}`
   return { code, output: stdout, why: code === 0 ? null : why }

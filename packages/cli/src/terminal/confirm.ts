@@ -8,9 +8,9 @@ import { Writable } from "node:stream"
 
 import { refusedError } from "#base/errors"
 import type { Context } from "../context.ts"
-import { usage } from "../failure.ts"
-import { COLUMNS, withoutTerminalCommands } from "./output.ts"
-import { folded } from "./text.ts"
+import { cliUsageError } from "../failure.ts"
+import { COLUMNS, replaceControlCharacters } from "./output.ts"
+import { wrapTerminalText } from "./text.ts"
 
 export interface Terminal {
   readonly stdin: NodeJS.ReadableStream & { readonly isTTY?: boolean }
@@ -33,13 +33,13 @@ export async function confirmed(
   isUsual = false,
 ): Promise<boolean> {
   if (terminal.stdin.isTTY !== true) {
-    throw usage(
+    throw cliUsageError(
       `--yes is needed, because there is no interactive terminal. ${question.split("\n")[0] ?? ""}`,
       HINT,
     )
   }
   const choice = isUsual ? "[Y/n]" : "[y/N]"
-  const text = `${withoutTerminalCommands(question)} ${choice} `
+  const text = `${replaceControlCharacters(question)} ${choice} `
   const answer = (await asked(text, signal, terminal))?.trim()
   return (isUsual && answer === "") || /^y(?:es)?$/i.test(answer ?? "no")
 }
@@ -51,7 +51,7 @@ export async function confirmed(
 class Unanswered extends Error {}
 
 /** Goes on if the user has agreed to exactly this text, which says what happens next. */
-export type Agree = (text: string) => void
+export type RequireConfirmation = (text: string) => void
 
 /**
  * Does something that the user has to agree to. `act` looks at the state, calls `agree` with what
@@ -63,10 +63,10 @@ export type Agree = (text: string) => void
  * @param declined what the user is told after "no" or Ctrl-C.
  * @throws QuorateError `DECLINED`, and what `confirmed` throws.
  */
-export async function whenAgreed<T>(
+export async function runWithConfirmation<T>(
   { output, signal }: Context,
   yes: boolean,
-  act: (agree: Agree) => Promise<T>,
+  act: (agree: RequireConfirmation) => Promise<T>,
   declined = "nothing was changed",
   terminal: Terminal = process,
 ): Promise<T> {
@@ -119,7 +119,7 @@ export async function askSecret(
   signal: AbortSignal,
   terminal: Terminal = process,
 ): Promise<string> {
-  const text = folded(
+  const text = wrapTerminalText(
     `${question} (what you paste stays hidden):`,
     terminal.stderr.columns || COLUMNS,
   )

@@ -3,18 +3,23 @@
  * the user.
  */
 
-import { isKeyLocation, KEY_LOCATIONS, type KeyLocation, keyLocationText } from "#base/key-location"
+import {
+  isKeyLocation,
+  KEY_LOCATION_RULE,
+  type KeyLocation,
+  keyLocationText,
+} from "#base/key-location"
 import type { ProfileDirectory } from "#internal/io/machine/profile"
 import { keyLocation } from "#internal/io/machine/keys/profile-key"
-import { usage } from "../failure.ts"
+import { cliUsageError } from "../failure.ts"
 
 /** Parses `--key`. @throws QuorateError `USAGE`. */
 export function keyLocationOf(typed: string | undefined): KeyLocation | undefined {
   if (typed === undefined || isKeyLocation(typed)) return typed
-  throw usage(`--key ${KEY_LOCATIONS}`)
+  throw cliUsageError(`--key ${KEY_LOCATION_RULE}`)
 }
 
-export function keyText(directory: ProfileDirectory): string {
+export function describeKeyLocation(directory: ProfileDirectory): string {
   const location = keyLocation(directory)
   if (location === "keychain") return "in the keychain"
   if (location !== null && location !== "file") return `kept ${keyLocationText(location)}`

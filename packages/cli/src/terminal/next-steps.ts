@@ -6,11 +6,11 @@
 import { quote } from "#base/errors"
 import { shellWord } from "#base/typed"
 import { isStorageWitness } from "#internal/core/refresh/state/members"
-import { othersToLogIn } from "#internal/core/refresh/status/permissions"
+import { devicesThatCanLogIn } from "#internal/core/refresh/status/permissions"
 import { describeStage, reasonOf } from "#api/describe"
 import type { Reason } from "#api/texts"
 import type { ClusterStatus, MemberStatus } from "#api/types"
-import { momentText } from "./text.ts"
+import { dateTimeText } from "./text.ts"
 
 /**
  * Shown if a device that joined while this one was offline is connecting to it now. `recover` would
@@ -140,7 +140,7 @@ function afterBackup({ members, restoredFrom }: ClusterStatus): readonly string[
       : startAdvice(namesOf(others))
   const isAlone = "if there is no other device: quorate login"
   if (restoredFrom !== undefined) {
-    const wasMoved = `if no device has used the login after ${momentText(restoredFrom)}: quorate takeover`
+    const wasMoved = `if no device has used the login after ${dateTimeText(restoredFrom)}: quorate takeover`
     return [start, wasMoved, isAlone]
   }
   if (others.length === 0) return [start, isAlone]
@@ -159,7 +159,7 @@ function isOtherDevice({ id, self }: MemberStatus): boolean {
 }
 
 function loginAdvice({ members }: ClusterStatus): string {
-  const able = othersToLogIn(members).map((name) => quote(name))
+  const able = devicesThatCanLogIn(members).map((name) => quote(name))
   return able.length === 0
     ? "log in: quorate login"
     : `log in on ${able.join(" or ")}: quorate login`

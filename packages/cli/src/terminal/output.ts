@@ -9,10 +9,10 @@ import { styleText } from "node:util"
 
 import { shellWord } from "#base/typed"
 import type { JsonValue } from "#internal/session/json"
-import { printedFailure, framesOf } from "../failure.ts"
-import { folded } from "./text.ts"
+import { describeFailure, stackFramesText } from "../failure.ts"
+import { wrapTerminalText } from "./text.ts"
 
-export type Paint = "good" | "warning" | "bad" | "faint" | "strong"
+export type TextStyle = "good" | "warning" | "bad" | "faint" | "strong"
 
 const STYLE = {
   good: "green",
@@ -56,7 +56,7 @@ export class Output {
   readonly gone: AbortSignal = this.#gone.signal
   #failed = false
   /** Prepares a text for the terminal. See `nameLogin`. */
-  #forPeople = withoutTerminalCommands
+  #forPeople = replaceControlCharacters
 
   constructor(json: boolean, streams: Streams = process) {
     this.json = json
@@ -86,7 +86,7 @@ export class Output {
       command === "login" && loginCommand !== undefined
         ? loginCommand
         : `quorate ${option} ${command}`
-    this.#forPeople = (text) => withoutTerminalCommands(text.replaceAll(commands, named))
+    this.#forPeople = (text) => replaceControlCharacters(text.replaceAll(commands, named))
   }
 
   /** Call this if the result reports a fault. The command then exits as a failed one. */
@@ -147,23 +147,25 @@ export class Output {
 
   /** Prints the error that ended the command. */
   fail(error: unknown): void {
-    const { code, hint, message } = printedFailure(error)
+    const { code, hint, message } = describeFailure(error)
     if (code === "INTERNAL" && process.env["QUORATE_DEBUG"] === "1") {
-      this.#streams.stderr.write(`${framesOf(error)}\n`)
+      this.#streams.stderr.write(`${stackFramesText(error)}\n`)
     }
     if (this.json) this.#write(jsonLine({ error: { code, message, hint } }))
     else this.note(hint === null ? message : `${message}\nhint: ${hint}`)
   }
 
   /** Colours `text` if stdout is a terminal and NO_COLOR isn't set. */
-  readonly paint = (paint: Paint, text: string): string => {
+  readonly paint = (paint: TextStyle, text: string): string => {
     if (this.json || !this.#streams.stdout.isTTY) return text
     // If stdout is a terminal, it is one of Node's streams.
     return styleText(STYLE[paint], text, { stream: this.#streams.stdout as NodeJS.WriteStream })
   }
 
   #laidOut(text: string, { columns, isTTY }: OutputStream): string {
-    return isTTY ? folded(this.#forPeople(text), columns || COLUMNS) : this.#forPeople(text)
+    return isTTY
+      ? wrapTerminalText(this.#forPeople(text), columns || COLUMNS)
+      : this.#forPeople(text)
   }
 
   #write(line: string): void {
@@ -174,7 +176,7 @@ export class Output {
 /** All characters that control a terminal, except line feeds and colours. */
 const CONTROL_CHARACTERS = new RegExp(String.raw`(?!\n|\x1B\[\d{1,2}m)\p{C}`, "gu")
 
-export function withoutTerminalCommands(text: string): string {
+export function replaceControlCharacters(text: string): string {
   return text.replace(CONTROL_CHARACTERS, "?")
 }
 

@@ -8,7 +8,7 @@ import { openKey, type ProfileRecord, readRecord } from "#internal/session/profi
 import { sqliteView } from "#internal/io/storage/sqlite"
 import { blobText } from "#internal/session/profile/blob-text"
 
-export interface Reach {
+export interface MemberAddresses {
   /** The addresses at which the member listens, as multiaddrs. */
   readonly listen: readonly string[]
   /** `192.0.2.1:4001`, for each address that other machines can call. */
@@ -18,8 +18,8 @@ export interface Reach {
 const ANYWHERE = /^\/ip4\/0\.0\.0\.0\/|^\/ip6\/::\//
 
 /** Returns where the profile's member listens, including the port that it chose. */
-export async function reachOf(profile: string): Promise<Reach> {
-  const configured = await listenOf(profile)
+export async function readMemberAddresses(profile: string): Promise<MemberAddresses> {
+  const configured = await readListenAddresses(profile)
   // The member chooses a free port once, as soon as there is another device.
   const chosen = blobText(sqliteView(openProfileDirectory(profile).stateDb), "port")
   const listen = configured.map((address) =>
@@ -29,12 +29,12 @@ export async function reachOf(profile: string): Promise<Reach> {
 }
 
 /** Returns the addresses in the profile's settings. Empty if it has none yet. */
-export async function listenOf(profile: string): Promise<readonly string[]> {
-  return (await recordOf(profile))?.listen ?? []
+export async function readListenAddresses(profile: string): Promise<readonly string[]> {
+  return (await readProfileSettings(profile))?.listen ?? []
 }
 
 /** Returns the profile's settings, or null if it has none yet. */
-export async function recordOf(profile: string): Promise<ProfileRecord | null> {
+export async function readProfileSettings(profile: string): Promise<ProfileRecord | null> {
   const directory = openProfileDirectory(profile)
   return readRecord(sqliteView(directory.stateDb), await openKey(directory))
 }
@@ -50,13 +50,13 @@ export function reachableAddresses(
   })
 }
 
-export function reachText({ listen, reachedAt }: Reach): string {
+export function memberAddressesText({ listen, reachedAt }: MemberAddresses): string {
   if (reachedAt.length > 0) return `Other devices reach this one at ${reachedAt.join(" and ")}.`
   return listen.some((multiaddr) => ANYWHERE.test(multiaddr))
     ? "Other devices can reach this one as soon as there are any."
     : "Other machines cannot reach this device; to change that: quorate set listen 4001"
 }
 
-export function reachJson({ listen, reachedAt }: Reach): JsonObject {
+export function memberAddressesJson({ listen, reachedAt }: MemberAddresses): JsonObject {
   return { listen, reached_at: reachedAt }
 }

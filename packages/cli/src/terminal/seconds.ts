@@ -7,7 +7,7 @@ type Unit = keyof typeof UNIT_MS
 export const DAY_MS: number = UNIT_MS.d
 
 /** A parser for commander that gives milliseconds. A bare number means seconds. */
-export function durationBetween(minMs: number, maxMs: number): (text: string) => number {
+export function durationOptionParser(minMs: number, maxMs: number): (text: string) => number {
   return (text) => {
     const [, count = "", unit] =
       /^(\d{1,9}(?:\.\d{1,3})?) ?(ms|s|m|h|d)?$/.exec(text.trim().toLowerCase()) ?? []

@@ -4,31 +4,31 @@
  * closes come from `core/refresh/status`. The caller passes in the time and the colours.
  */
 
-import { inLine } from "#base/errors"
+import { sanitizeLine } from "#base/errors"
 import { describeStorageProblem } from "#plugin/status"
 import { describeStage } from "#api/describe"
-import { endsSoon } from "#internal/core/refresh/status/status"
+import { loginExpiresSoon } from "#internal/core/refresh/status/status"
 import {
   describeLogin,
   describeOutlook,
   type OutlookDescription,
 } from "#internal/core/refresh/status/if-closed-texts"
 import type { ClusterStatus, MemberStatus, Stage } from "#api/types"
-import type { Paint } from "./output.ts"
+import type { TextStyle } from "./output.ts"
 import { fallbackLines } from "./fallback-advice.ts"
 import { nextSteps } from "./next-steps.ts"
 import {
-  ago,
-  ahead,
+  timeAgoText,
+  timeFromNowText,
   durationText,
-  momentText,
+  dateTimeText,
   type Painter,
   tableText,
   untilText,
-  wrapped,
+  wrapIntoLines,
 } from "./text.ts"
 
-const PAINT: Readonly<Record<Stage, Paint>> = {
+const PAINT: Readonly<Record<Stage, TextStyle>> = {
   ready: "good",
   refreshing: "good",
   retrying: "good",
@@ -36,7 +36,7 @@ const PAINT: Readonly<Record<Stage, Paint>> = {
   relogin: "bad",
 }
 
-export interface StatusLook {
+export interface StatusTextOptions {
   readonly nowMs: number
   readonly paint: Painter
   /** What texts call this device, such as "this laptop". */
@@ -59,28 +59,31 @@ const LOOKING_MS = 30_000
 const LABEL_COLUMNS = 15
 
 /** Returns the text of `quorate status`, without a final line feed. */
-export function statusText(status: ClusterStatus, look: StatusLook): string {
+export function statusText(status: ClusterStatus, look: StatusTextOptions): string {
   const { columns, nowMs, paint } = look
   const indent = " ".repeat(LABEL_COLUMNS)
   const rows = rowsOf(status, look).flatMap(([label, text]) =>
     text === null
       ? []
-      : wrapped(inLine(text), columns - LABEL_COLUMNS).map(
+      : wrapIntoLines(sanitizeLine(text), columns - LABEL_COLUMNS).map(
           (line, at) => (at === 0 ? `  ${paint("faint", label.padEnd(13))}` : indent) + line,
         ),
   )
   const table = devicesText(status, { columns, nowMs, paint })
-  return [...headOf(status, look), "", ...rows, "", table].join("\n")
+  return [...statusHeaderLines(status, look), "", ...rows, "", table].join("\n")
 }
 
 /** Returns whose login it is, its state, and what happens if this device closes. */
-export function headOf(status: ClusterStatus, look: StatusLook): readonly string[] {
+export function statusHeaderLines(
+  status: ClusterStatus,
+  look: StatusTextOptions,
+): readonly string[] {
   const { columns, nowMs, paint, self } = look
   const { silent, title } = describeStage(status)
   const time = (ms: number): string => untilText(ms, nowMs)
   const outlook = describeOutlook(status, { language: "en", self, time })
   const { closes } = outlook
-  const lines = (text: string): readonly string[] => wrapped(inLine(text), columns)
+  const lines = (text: string): readonly string[] => wrapIntoLines(sanitizeLine(text), columns)
   const login = describeLogin(status, "en")
   const { stopsAt } = status
   const colour = stopsAt === undefined ? PAINT[status.stage] : "warning"
@@ -132,7 +135,7 @@ function standbyText({
 
 function rowsOf(
   status: ClusterStatus,
-  { key, nowMs }: StatusLook,
+  { key, nowMs }: StatusTextOptions,
 ): readonly (readonly [label: string, text: string | null])[] {
   const { cause, courier: worker, distrusted, holder, lostScope, members } = status
   const { inDoubtSince, nextAttemptAt, outdated, since } = status
@@ -149,16 +152,16 @@ function rowsOf(
   const by = isWaiting ? `, by ${names([holder])}` : ""
   return [
     [cause === null ? "but" : "because", isCovered ? null : reason],
-    ["next attempt", nextAttemptAt === null ? null : ahead(nextAttemptAt, nowMs) + by],
+    ["next attempt", nextAttemptAt === null ? null : timeFromNowText(nextAttemptAt, nowMs) + by],
     [isWaiting ? "or now" : "what to do", first],
     ...others.map((step) => ["or", step] as const),
-    ["since", silent ? null : ago(since, nowMs)],
+    ["since", silent ? null : timeAgoText(since, nowMs)],
     ["token", tokenRowText(status, nowMs)],
     ["login", loginEndText(status, nowMs)],
     ["standby", standbyText(status)],
-    ["storage", storageText(status)],
-    ["lost", lostScope === undefined ? null : lostText(lostScope)],
-    ["not ended", unendedText(status)],
+    ["storage", storageWitnessProblemText(status)],
+    ["lost", lostScope === undefined ? null : lostScopeText(lostScope)],
+    ["not ended", pendingRevocationText(status)],
     [
       "refreshes",
       holder === null || isWaiting || cause === "login_awaited" ? null : names([holder]),
@@ -167,17 +170,17 @@ function rowsOf(
     ...members.flatMap(({ name, turnedAway }) =>
       turnedAway === undefined
         ? []
-        : [["turned away", `${name}: ${turnedAwayText(turnedAway)}`] as const],
+        : [["turned away", `${name}: ${deviceRejectedText(turnedAway)}`] as const],
     ),
     ["no route", localNetworkText(status)],
-    ["too old", outdated === undefined ? null : updateText(status)],
+    ["too old", outdated === undefined ? null : updateAdviceText(status)],
     ["worker", worker === "inline" ? INLINE : null],
     ["key", key],
   ]
 }
 
 /** Says why this device can't use the storage witness, and what to do. Null if it can. */
-export function storageText({ storageWitness = "ok" }: ClusterStatus): string | null {
+export function storageWitnessProblemText({ storageWitness = "ok" }: ClusterStatus): string | null {
   if (storageWitness === "ok") return null
   const [cause, fix] = describeStorageProblem(storageWitness)
   return `${cause}: ${storageWitness === "not_configured" ? "quorate witness URL" : fix}`
@@ -188,11 +191,11 @@ export function statusLine(status: ClusterStatus): string {
   const { detail, title } = describeStage(status)
   if (isOnStandby(status))
     return `${title} (${status.quorum ? "" : "no quorum, "}using the standby login)`
-  return inLine(detail === null ? title : `${title} (${detail})`)
+  return sanitizeLine(detail === null ? title : `${title} (${detail})`)
 }
 
 /** Why a device was rejected, and what to do about it. */
-export function turnedAwayText(reason: string): string {
+export function deviceRejectedText(reason: string): string {
   switch (reason) {
     case "wrong_cluster":
     case "wrong_genesis":
@@ -217,7 +220,7 @@ export function localNetworkText({ members }: Pick<ClusterStatus, "members">): s
 }
 
 /** `update quorate on desk and phone`. */
-export function updateText({ members, outdated = [] }: ClusterStatus): string {
+export function updateAdviceText({ members, outdated = [] }: ClusterStatus): string {
   const names = members.filter(({ id }) => outdated.includes(id)).map(({ name }) => name)
   return `update quorate on ${names.join(" and ")}`
 }
@@ -228,21 +231,25 @@ export function updateText({ members, outdated = [] }: ClusterStatus): string {
  */
 export function loginEndText(status: ClusterStatus, nowMs: number = Date.now()): string | null {
   const { loginEndsAt = 0 } = status
-  if (!endsSoon(status, nowMs)) return null
-  return `expires ${ahead(loginEndsAt, nowMs)}, unless a refresh extends it`
+  if (!loginExpiresSoon(status, nowMs)) return null
+  return `expires ${timeFromNowText(loginEndsAt, nowMs)}, unless a refresh extends it`
 }
 
 /** Says what becomes of a login that the user has ended and the server still accepts. */
-export function unendedText({ epoch, generation, unendedSince }: ClusterStatus): string | null {
+export function pendingRevocationText({
+  epoch,
+  generation,
+  unendedSince,
+}: ClusterStatus): string | null {
   if (unendedSince === undefined) return null
-  const what = `the server may still accept the login that you logged out of on ${momentText(unendedSince)}`
+  const what = `the server may still accept the login that you logged out of on ${dateTimeText(unendedSince)}`
   return epoch > 0 && generation > 0
     ? `${what}. Revoke it on the provider's page for connected apps`
     : `${what}. quorate revokes it as soon as the server responds`
 }
 
 /** Says which permissions the login has lost, on servers that reduce them with a refresh. */
-export function lostText(scope: string): string {
+export function lostScopeText(scope: string): string {
   return `the server no longer grants this login ${scope}: log in again to restore it`
 }
 
@@ -255,7 +262,7 @@ export function tokenRowText(
   if (expiresAt === null) return "none"
   if (expiresAt > nowMs) return `valid for ${durationText(expiresAt - nowMs)}`
   const next = stage === "ready" ? "; it is refreshed when you next use it" : ""
-  return `expired ${ago(expiresAt, nowMs)}${next}`
+  return `expired ${timeAgoText(expiresAt, nowMs)}${next}`
 }
 
 interface DevicesLook {

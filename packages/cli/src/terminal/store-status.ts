@@ -5,10 +5,10 @@ import { describeLogin } from "#internal/core/refresh/status/if-closed-texts"
 import { inspectStore } from "#internal/fleet/inspect"
 import type { FleetSessionOptions } from "#internal/fleet/types"
 import type { ClusterStatus } from "#api/types"
-import { type Check, check, faultFrom } from "../doctor/check.ts"
+import { type Check, check, failedCheckFromError } from "../doctor/check.ts"
 import { checkServer } from "../doctor/server.ts"
 import { tokenRowText } from "./status-text.ts"
-import { ahead, linesText } from "./text.ts"
+import { timeFromNowText, linesText } from "./text.ts"
 
 /** Returns a few lines, without a final line feed. */
 export function storeStatusText(status: ClusterStatus): string {
@@ -17,7 +17,7 @@ export function storeStatusText(status: ClusterStatus): string {
   const rows = [
     ["because", detail],
     ["what to do", action],
-    ["next attempt", nextAttemptAt !== null && ahead(nextAttemptAt, Date.now())],
+    ["next attempt", nextAttemptAt !== null && timeFromNowText(nextAttemptAt, Date.now())],
     ["token", tokenRowText(status)],
     ["store", quorum ? "reachable" : "unreachable"],
   ] as const
@@ -56,6 +56,6 @@ export async function checkStore(options: FleetSessionOptions): Promise<readonly
     const text = detail === null ? title : `${title} (${detail})`
     return [store, ...settings, check(silent ? "ok" : "warn", "login", text, action), ...server]
   } catch (error) {
-    return [faultFrom("store", error)]
+    return [failedCheckFromError("store", error)]
   }
 }

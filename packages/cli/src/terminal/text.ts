@@ -3,11 +3,11 @@
  * the colours.
  */
 
-import { inLine } from "#base/errors"
-import type { Paint } from "./output.ts"
+import { sanitizeLine } from "#base/errors"
+import type { TextStyle } from "./output.ts"
 
 /** Colours a piece of text, or returns it as it is. */
-export type Painter = (paint: Paint, text: string) => string
+export type Painter = (paint: TextStyle, text: string) => string
 
 const WIDE = String.raw`\p{Script=Han}\p{Script=Hangul}\p{Script=Hiragana}\p{Script=Katakana}\p{Emoji_Presentation}\u3000-\u303F\uFF00-\uFF60`
 const WIDE_ONES = new RegExp(`[${WIDE}]`, "gu")
@@ -32,14 +32,14 @@ function columnsOf(text: string): number {
  * looks like the row of a table, its continuation begins under the last cell. Long addresses are
  * left to the terminal, so that they can be copied.
  */
-export function folded(text: string, columns: number): string {
+export function wrapTerminalText(text: string, columns: number): string {
   return text.replaceAll(/.+/g, (line) => {
     if (columnsOf(line) <= columns) return line
     const [start = ""] = /^.*\S\s{2,}(?=\S)/.exec(line) ?? []
     const isColumn = columnsOf(start) <= columns / 2
     const indent = isColumn ? columnsOf(start) : 0
     const rest = isColumn ? line.slice(start.length) : line
-    const lines = wrapped(rest, columns - indent, Infinity)
+    const lines = wrapIntoLines(rest, columns - indent, Infinity)
     return (isColumn ? start : "") + lines.join(`\n${" ".repeat(indent)}`)
   })
 }
@@ -48,7 +48,7 @@ export function folded(text: string, columns: number): string {
  * Breaks text into lines of at most `columns`, between words. A word longer than `wordMax` columns
  * is broken anywhere.
  */
-export function wrapped(
+export function wrapIntoLines(
   text: string,
   columns: number,
   wordMax: number = columns,
@@ -82,7 +82,7 @@ export function tableText(
   paint: Painter,
   columns: number = Infinity,
 ): string {
-  const table = rows.map((row) => row.map(inLine))
+  const table = rows.map((row) => row.map(sanitizeLine))
   const widths = table[0]?.map((_, at) => Math.max(...table.map((row) => columnsOf(row[at] ?? ""))))
   const [first = 0, ...others] = widths ?? []
   const room = columns - others.reduce((sum, width) => sum + width + GAP.length, 0)
@@ -112,30 +112,30 @@ export function capitalized(text: string): string {
 }
 
 /** `14:03:22`, in local time. */
-export function clockText(ms: number): string {
+export function timeOfDayText(ms: number): string {
   return new Date(ms).toTimeString().slice(0, 8)
 }
 
 /** `2026-12-17 14:03:22`, in local time. */
-export function momentText(ms: number): string {
+export function dateTimeText(ms: number): string {
   const at = new Date(ms)
   const day = [at.getMonth() + 1, at.getDate()].map((part) => String(part).padStart(2, "0"))
-  return `${at.getFullYear()}-${day.join("-")} ${clockText(ms)}`
+  return `${at.getFullYear()}-${day.join("-")} ${timeOfDayText(ms)}`
 }
 
 /**
  * When something ends, in local time. Includes the date if that is 12 hours or more away.
  */
 export function untilText(ms: number, nowMs: number = Date.now()): string {
-  return ms - nowMs < HALF_DAY_MS ? clockText(ms) : momentText(ms)
+  return ms - nowMs < HALF_DAY_MS ? timeOfDayText(ms) : dateTimeText(ms)
 }
 
-export function ago(ms: number, nowMs: number): string {
+export function timeAgoText(ms: number, nowMs: number): string {
   const past = nowMs - ms
   return past < 1_000 ? "just now" : `${durationText(past)} ago`
 }
 
-export function ahead(ms: number, nowMs: number): string {
+export function timeFromNowText(ms: number, nowMs: number): string {
   return ms - nowMs < 1_000 ? "now" : `in ${durationText(ms - nowMs)}`
 }
 

@@ -2,7 +2,7 @@
 
 import { readFileSync } from "node:fs"
 
-import { attempt } from "#base/errors"
+import { tryOrNull } from "#base/errors"
 import { hostName } from "#internal/io/machine/system-names"
 
 /** Portable, laptop, notebook, sub-notebook, convertible, detachable (SMBIOS §7.4.1). */
@@ -11,7 +11,7 @@ const LAPTOPS: ReadonlySet<string> = new Set(["8", "9", "10", "14", "31", "32"])
 const LAPTOP_NAME = /macbook|^laptop/i
 
 export function thisDevice(): string {
-  const chassis = attempt(() => readFileSync("/sys/class/dmi/id/chassis_type", "utf8"))
+  const chassis = tryOrNull(() => readFileSync("/sys/class/dmi/id/chassis_type", "utf8"))
   const isLaptop = chassis === null ? LAPTOP_NAME.test(hostName()) : LAPTOPS.has(chassis.trim())
   return isLaptop ? "this laptop" : "this device"
 }

@@ -3,7 +3,7 @@
 import { quote, quotedNames } from "#base/errors"
 import type { ClusterStatus, Session } from "#api/types"
 import type { Output } from "./output.ts"
-import { clockText } from "./text.ts"
+import { timeOfDayText } from "./text.ts"
 
 /** Only mention what has lasted this long (ms). */
 const SILENT_MS = 1_000
@@ -38,7 +38,7 @@ export function nextRefreshText(
 ): string | null {
   if (cause !== "earlier_request" || nextAttemptAt === null || nextAttemptAt <= nowMs) return null
   const seconds = Math.ceil((nextAttemptAt - nowMs) / 1_000)
-  return `The next refresh begins at ${clockText(nextAttemptAt)}, in ${seconds} s: an earlier request may still be on its way to the server, and a second one could make it revoke the login.`
+  return `The next refresh begins at ${timeOfDayText(nextAttemptAt)}, in ${seconds} s: an earlier request may still be on its way to the server, and a second one could make it revoke the login.`
 }
 
 /** Returns what a command is waiting for. Null if that doesn't concern the user. */
@@ -70,7 +70,7 @@ function waitsFor(status: ClusterStatus): Reason | null {
  * Closes the session, for 10 s at most. If this process is refreshing, it says so and waits up to
  * 130 s for the server's response. Ending now could lose the response, and with it the login.
  */
-export async function closeAfterAnswer(
+export async function closeAfterPendingRefresh(
   session: Pick<Session, "close" | "status">,
   output: Pick<Output, "json" | "note">,
 ): Promise<void> {
@@ -97,7 +97,7 @@ export async function closeAfterAnswer(
 const printedReasons = new WeakMap<object, Set<string>>()
 
 /** Prints each reason once. @returns a function that stops this. */
-export function printWaits(
+export function printWaitReasons(
   output: Pick<Output, "json" | "note">,
   status: () => ClusterStatus,
 ): () => void {

@@ -4,7 +4,12 @@ import { dirname, join } from "node:path"
 
 import { expect, test, vi } from "vitest"
 
-import { commandIn, type Service, serviceOf, setServiceVariables } from "../../src/service/files.ts"
+import {
+  parseServiceCommand,
+  type Service,
+  buildServiceDefinition,
+  setServiceVariables,
+} from "../../src/service/files.ts"
 import { isPosix, pretend } from "../../../../test/helpers/portable.ts"
 import { replaceIn } from "../../../../test/io/machine/imitated.ts"
 import { directory } from "../../../../test/session/profiles.ts"
@@ -16,7 +21,7 @@ const COMMAND = ["/usr/bin/node", "/opt/quorate/entry.cjs"]
 function service(platform: NodeJS.Platform): Service {
   vi.stubEnv("HOME", "/home/ada/")
   pretend(platform)
-  return serviceOf({ profile: PROFILE, isDefault: false, command: COMMAND })
+  return buildServiceDefinition({ profile: PROFILE, isDefault: false, command: COMMAND })
 }
 
 test.runIf(isPosix)(
@@ -41,7 +46,7 @@ test.skipIf(spawnSync("systemd-analyze", ["--version"]).status !== 0)(
   () => {
     const home = directory()
     vi.stubEnv("HOME", home)
-    const { path, text } = serviceOf({
+    const { path, text } = buildServiceDefinition({
       profile: join(home, `100% "$HOME"`),
       isDefault: true,
       command: [process.execPath, "entry.cjs"],
@@ -104,7 +109,7 @@ test("a Windows task is started again after a crash, but not while it is stopped
   expect(text).toMatch(/<TimeTrigger>\s*<Repetition>\s*<Interval>PT1M</)
   expect(text).toContain("<MultipleInstancesPolicy>IgnoreNew<")
   expect(stop[0]?.slice(1)).toEqual(["/Change", "/TN", name, "/DISABLE"])
-  expect(commandIn(text).at(-1)).toBe("--task")
+  expect(parseServiceCommand(text).at(-1)).toBe("--task")
 })
 
 test.each(["linux", "darwin", "win32"] as const)(
@@ -112,9 +117,9 @@ test.each(["linux", "darwin", "win32"] as const)(
   (platform) => {
     const command = [String.raw`C:\new & 100% $HOME\<node>`, "--no-opt", "/opt/entry.cjs"]
     pretend(platform)
-    const { text } = serviceOf({ profile: "/p", isDefault: true, command })
+    const { text } = buildServiceDefinition({ profile: "/p", isDefault: true, command })
 
-    expect(commandIn(text).slice(0, 4)).toEqual([...command, "run"])
+    expect(parseServiceCommand(text).slice(0, 4)).toEqual([...command, "run"])
   },
 )
 
@@ -138,7 +143,7 @@ test("a Windows task names its user by SID, because SSH reports a domain that do
 
 test("a Windows task gets the shell's proxy, and no other variable, through its arguments", () => {
   vi.stubEnv("HTTPS_PROXY", "http://proxy.example:8080")
-  const words = commandIn(service("win32").text)
+  const words = parseServiceCommand(service("win32").text)
   vi.stubEnv("HTTPS_PROXY", undefined)
   vi.stubEnv("NODE_OPTIONS", "")
 
@@ -153,8 +158,12 @@ test("a Windows task gets the shell's proxy, and no other variable, through its 
 test("a carriage return can't begin a new line in a systemd unit", () => {
   vi.stubEnv("NO_PROXY", "a\rExecStartPre=/bin/false")
   pretend("linux")
-  const { text } = serviceOf({ profile: "/p\rq", isDefault: true, command: ["/n\rode"] })
+  const { text } = buildServiceDefinition({
+    profile: "/p\rq",
+    isDefault: true,
+    command: ["/n\rode"],
+  })
 
   expect(text).not.toContain("\r")
-  expect(commandIn(text)).toEqual(["/n\rode", "run", "--profile", "/p\rq"])
+  expect(parseServiceCommand(text)).toEqual(["/n\rode", "run", "--profile", "/p\rq"])
 })

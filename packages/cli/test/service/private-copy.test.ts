@@ -15,9 +15,13 @@ import { dirname, join } from "node:path"
 
 import { describe, expect, test, vi } from "vitest"
 
-import { commandIn } from "../../src/service/files.ts"
-import { privateCopy } from "../../src/service/private-copy.ts"
-import { installService, ownService, uninstallService } from "../../src/service/system.ts"
+import { parseServiceCommand } from "../../src/service/files.ts"
+import { makePrivateNodeCopy } from "../../src/service/private-copy.ts"
+import {
+  installService,
+  profileServiceDefinition,
+  uninstallService,
+} from "../../src/service/system.ts"
 import { pretend } from "../../../../test/helpers/portable.ts"
 import { replaceIn } from "../../../../test/io/machine/imitated.ts"
 import { directory } from "../../../../test/session/profiles.ts"
@@ -56,7 +60,7 @@ describe.runIf(process.platform === "linux")("the service's own copy of Node", (
     ["Volta", ".volta/tools/image/node/24.1.0"],
   ])("runs after %s has removed the version", (_, version) => {
     const { home, node, script } = install(version)
-    const command = privateCopy([node, "--no-opt", script], join(home, "copies"))
+    const command = makePrivateNodeCopy([node, "--no-opt", script], join(home, "copies"))
 
     rmSync(join(home, version), { recursive: true })
 
@@ -74,12 +78,12 @@ describe.runIf(process.platform === "linux")("the service's own copy of Node", (
       replaceIn(process, { argv: [node, script], execPath: node })
       pretend(platform)
       const profile = join(home, "profile")
-      const { copies, path } = ownService(profile)
+      const { copies, path } = profileServiceDefinition(profile)
 
       for (const _ of [1, 2]) expect(installService(profile)).toMatchObject({ type: "installed" })
       rmSync(join(home, ".nvm"), { recursive: true })
 
-      expect(outputOf(commandIn(readFileSync(path, "utf8")))).toBe("quorate")
+      expect(outputOf(parseServiceCommand(readFileSync(path, "utf8")))).toBe("quorate")
       expect(readdirSync(copies)).toHaveLength(2)
       uninstallService(profile)
       expect(existsSync(copies)).toBe(false)
@@ -91,7 +95,7 @@ describe.runIf(process.platform === "linux")("the service's own copy of Node", (
     const copies = join(home, "copies")
     mkdirSync(copies)
     for (const path of [node, copies]) chmodSync(path, 0o777)
-    const command = privateCopy([node, script], copies)
+    const command = makePrivateNodeCopy([node, script], copies)
 
     writeFileSync(node, "#!/bin/sh\necho changed")
 
@@ -103,19 +107,19 @@ describe.runIf(process.platform === "linux")("the service's own copy of Node", (
     const { home, node } = install(NVM)
     const script = write(join(home, "lib/node_modules/quorate/entry.cjs"), "")
 
-    expect(privateCopy([node, script], join(home, "copies"))?.at(-1)).toBe(script)
+    expect(makePrivateNodeCopy([node, script], join(home, "copies"))?.at(-1)).toBe(script)
   })
 
   test("is not used if it only runs in its own folder", () => {
     const { home, node, script } = install(NVM)
     write(node, `#!/bin/sh\ntest -d "\${0%/*}/../lib"`)
 
-    expect(privateCopy([node, script], join(home, "copies"))).toBeNull()
+    expect(makePrivateNodeCopy([node, script], join(home, "copies"))).toBeNull()
   })
 
   test("is not made under Homebrew, whose Node needs other packages", () => {
     const { home, node, script } = install("Cellar/node/24.1.0")
 
-    expect(privateCopy([node, script], join(home, "copies"))).toBeNull()
+    expect(makePrivateNodeCopy([node, script], join(home, "copies"))).toBeNull()
   })
 })

@@ -4,17 +4,17 @@ import { dirname, join, sep } from "node:path"
 
 import { expect, test, vi } from "vitest"
 
-import { FOR_WAITING } from "../../src/own-process.ts"
+import { LOW_MEMORY_V8_FLAGS } from "../../src/own-process.ts"
 import { stopSignal } from "../../src/service/stop-file.ts"
 import {
   brokenServiceText,
   installService,
-  ownService,
+  profileServiceDefinition,
   serviceState,
   stopService,
   uninstallService,
 } from "../../src/service/system.ts"
-import { serviceOf } from "../../src/service/files.ts"
+import { buildServiceDefinition } from "../../src/service/files.ts"
 import { pretend } from "../../../../test/helpers/portable.ts"
 import { replaceIn } from "../../../../test/io/machine/imitated.ts"
 import { run } from "../../src/commands/basic/run.ts"
@@ -24,9 +24,9 @@ import { directory } from "../../../../test/session/profiles.ts"
 test.runIf(process.platform === "linux")(
   "the service starts Node with little memory for new objects, because an idle member creates few",
   () => {
-    const words = [...FOR_WAITING, process.argv[1], "run"]
+    const words = [...LOW_MEMORY_V8_FLAGS, process.argv[1], "run"]
 
-    expect(ownService(directory()).text).toContain(
+    expect(profileServiceDefinition(directory()).text).toContain(
       `" ${words.map((word) => `"${word}"`).join(" ")}`,
     )
   },
@@ -46,7 +46,7 @@ test.runIf(process.platform === "linux")(
       type: "refused",
       why: "systemctl exited with 1 (ERROR: Access is denied.)",
     })
-    expect(existsSync(ownService(join(at, "p")).path)).toBe(false)
+    expect(existsSync(profileServiceDefinition(join(at, "p")).path)).toBe(false)
     expect(existsSync(join(at, ".config/systemd"))).toBe(false)
   },
 )
@@ -92,16 +92,18 @@ test("on Windows a profile has only one service, however its path is spelled", (
   pretend("win32")
 
   for (const spelled of [`${other}${sep}`, `${at}/OTHER`])
-    expect(ownService(spelled)).toEqual(ownService(other))
-  expect(ownService(`${at}/QUORATE`).name).toBe("quorate")
-  expect(ownService(other).name).toMatch(/^quorate-/)
+    expect(profileServiceDefinition(spelled)).toEqual(profileServiceDefinition(other))
+  expect(profileServiceDefinition(`${at}/QUORATE`).name).toBe("quorate")
+  expect(profileServiceDefinition(other).name).toMatch(/^quorate-/)
 })
 
 /** Writes the file of the profile's service without calling a service manager. */
 function writeService(profile: string, command: readonly string[]): void {
-  const { encoding, path } = ownService(profile)
+  const { encoding, path } = profileServiceDefinition(profile)
   mkdirSync(dirname(path), { recursive: true })
-  writeFileSync(path, serviceOf({ command, isDefault: false, profile }).text, { encoding })
+  writeFileSync(path, buildServiceDefinition({ command, isDefault: false, profile }).text, {
+    encoding,
+  })
 }
 
 test.runIf(process.platform === "linux").each([stopService, uninstallService])(
@@ -148,6 +150,8 @@ test.runIf(process.platform === "linux")(
 
     await expect(run(context, { task: true })).rejects.toMatchObject({ code: "NOT_INITIALIZED" })
 
-    expect(calls).toContain(`/Change /TN ${ownService(context.profile).name} /DISABLE`)
+    expect(calls).toContain(
+      `/Change /TN ${profileServiceDefinition(context.profile).name} /DISABLE`,
+    )
   },
 )

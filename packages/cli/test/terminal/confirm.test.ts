@@ -3,7 +3,7 @@ import { PassThrough } from "node:stream"
 import { expect, test } from "vitest"
 
 import type { Output } from "../../src/terminal/output.ts"
-import { confirmed, whenAgreed } from "../../src/terminal/confirm.ts"
+import { confirmed, runWithConfirmation } from "../../src/terminal/confirm.ts"
 
 test("after Ctrl-C at a question the user is told what has not been done", async () => {
   const notes: string[] = []
@@ -14,7 +14,7 @@ test("after Ctrl-C at a question the user is told what has not been done", async
     stdin: Object.assign(stdin, { isTTY: true }),
   }
 
-  const asked = whenAgreed(
+  const asked = runWithConfirmation(
     { output, profile: "", signal: controller.signal },
     false,
     async (agree) => agree("This removes the device."),

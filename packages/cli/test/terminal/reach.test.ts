@@ -2,7 +2,7 @@ import type { NetworkInterfaceInfo } from "node:os"
 
 import { expect, test } from "vitest"
 
-import { reachableAddresses, reachText } from "../../src/terminal/reach.ts"
+import { reachableAddresses, memberAddressesText } from "../../src/terminal/reach.ts"
 
 const at = (address: string, family: "IPv4" | "IPv6", internal = false): NetworkInterfaceInfo =>
   ({ address, family, internal }) as NetworkInterfaceInfo
@@ -26,7 +26,7 @@ test.each([
 )
 
 test("if no device can reach this one, the command says why and what changes that", () => {
-  const text = (listen: string): string => reachText({ listen: [listen], reachedAt: [] })
+  const text = (listen: string): string => memberAddressesText({ listen: [listen], reachedAt: [] })
 
   expect(text("/ip4/0.0.0.0/tcp/0")).toMatch(/as soon as there are any/)
   expect(text("/ip4/127.0.0.1/tcp/4001")).toMatch(/quorate set listen 4001/)

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest"
 
-import { durationBetween } from "../../src/terminal/seconds.ts"
+import { durationOptionParser } from "../../src/terminal/seconds.ts"
 
-const read = durationBetween(1_000, 86_400_000)
+const read = durationOptionParser(1_000, 86_400_000)
 
 test.each([
   ["600", 600_000],

@@ -1,7 +1,13 @@
 import { expect, test } from "vitest"
 
 import { printedEvent } from "../../src/commands/basic/run.ts"
-import { durationText, folded, tableText, untilText, wrapped } from "../../src/terminal/text.ts"
+import {
+  durationText,
+  wrapTerminalText,
+  tableText,
+  untilText,
+  wrapIntoLines,
+} from "../../src/terminal/text.ts"
 import { SETTLED, TOKEN } from "../samples.ts"
 
 test("a duration is shown in at most two units, without seconds from 5 minutes on", () => {
@@ -53,15 +59,15 @@ test("a time that is 12 hours or more ahead is shown with its date", () => {
 })
 
 test("a long text is broken between words, and inside a word only if the word is too long for a line", () => {
-  expect(wrapped("one two three", 8)).toEqual(["one two", "three"])
-  expect(wrapped("see https://login.example/a/b", 12)).toEqual([
+  expect(wrapIntoLines("one two three", 8)).toEqual(["one two", "three"])
+  expect(wrapIntoLines("see https://login.example/a/b", 12)).toEqual([
     "see",
     "https://logi",
     "n.example/a/",
     "b",
   ])
-  expect(wrapped("如果此设备现在关闭", 8)).toEqual(["如果此设", "备现在关", "闭"])
-  expect(wrapped("", 8)).toEqual([""])
+  expect(wrapIntoLines("如果此设备现在关闭", 8)).toEqual(["如果此设", "备现在关", "闭"])
+  expect(wrapIntoLines("", 8)).toEqual([""])
 })
 
 test("a table that is too wide is made to fit by cutting its names", () => {
@@ -81,11 +87,11 @@ test("a table that is too wide is made to fit by cutting its names", () => {
 test("a long line continues under its last column, and never breaks a command or URL", () => {
   const url = "https://login.example/authorize?state=Zm9v"
 
-  expect(folded("quorate runs here. For good: quorate up --yes\nsee `quorate up`", 30)).toBe(
-    "quorate runs here. For good:\nquorate up --yes\nsee `quorate up`",
-  )
-  expect(folded("ok  disk  a file was written and removed", 22)).toBe(
+  expect(
+    wrapTerminalText("quorate runs here. For good: quorate up --yes\nsee `quorate up`", 30),
+  ).toBe("quorate runs here. For good:\nquorate up --yes\nsee `quorate up`")
+  expect(wrapTerminalText("ok  disk  a file was written and removed", 22)).toBe(
     "ok  disk  a file was\n          written and\n          removed",
   )
-  expect(folded(`log in at ${url}`, 30)).toContain(url)
+  expect(wrapTerminalText(`log in at ${url}`, 30)).toContain(url)
 })

@@ -2,7 +2,7 @@
 
 import { afterEach, beforeEach, expect, test, vi } from "vitest"
 
-import { closeAfterAnswer, printWaits } from "../../src/terminal/waiting.ts"
+import { closeAfterPendingRefresh, printWaitReasons } from "../../src/terminal/waiting.ts"
 import type { ClusterStatus } from "../../../../src/session/types.ts"
 
 const member = (name: string, more: object = {}) => ({ id: name, name, connected: true, ...more })
@@ -19,7 +19,7 @@ const WELL = {
 function toldAfter(ms: number, status: object, json = false): readonly string[] {
   const notes: string[] = []
   const output = { json, note: (text: string) => void notes.push(text) }
-  const stop = printWaits(output, () => ({ ...WELL, ...status }) as unknown as ClusterStatus)
+  const stop = printWaitReasons(output, () => ({ ...WELL, ...status }) as unknown as ClusterStatus)
   vi.advanceTimersByTime(ms)
   stop()
   return notes
@@ -64,7 +64,7 @@ test("a command that opens several sessions mentions each reason once", () => {
   const output = { json: false, note: (text: string) => void notes.push(text) }
   const status = { ...WELL, holder: "laptop" } as unknown as ClusterStatus
   for (let opened = 0; opened < 3; opened += 1) {
-    const stop = printWaits(output, () => status)
+    const stop = printWaitReasons(output, () => status)
     vi.advanceTimersByTime(5_000)
     stop()
   }
@@ -92,7 +92,10 @@ test("a command that ends during its refresh says that it waits, and gives up if
     close: () => new Promise<void>(() => {}),
   }
 
-  const ended = closeAfterAnswer(session, { json: false, note: (text) => void notes.push(text) })
+  const ended = closeAfterPendingRefresh(session, {
+    json: false,
+    note: (text) => void notes.push(text),
+  })
   vi.advanceTimersByTime(1_000)
   expect(notes).toEqual(["waiting for the server's response to a refresh"])
   vi.advanceTimersByTime(130_000)
@@ -106,7 +109,7 @@ test("a command whose session can't be closed ends after ten seconds, if it wait
     close: () => new Promise<void>(() => {}),
   }
 
-  const ended = closeAfterAnswer(session, { json: false, note: () => {} })
+  const ended = closeAfterPendingRefresh(session, { json: false, note: () => {} })
   vi.advanceTimersByTime(10_000)
 
   await expect(ended).resolves.toBeUndefined()

@@ -9,7 +9,7 @@
 import { randomBytes } from "node:crypto"
 
 import { systemClock } from "#internal/io/machine/clock"
-import { type Guarded, isProblem, clientOrProblem } from "../access.ts"
+import { type AccessControlContext, isProblem, authorizeClient } from "../access.ts"
 import { type Client, DEFAULT_CLIENT, type Right } from "../clients.ts"
 import { isSameText } from "#plugin/placeholders"
 import type { Access } from "./server.ts"
@@ -23,7 +23,7 @@ export interface DashboardAccess extends Access {
   invite(): string
 }
 
-export function dashboardAccess(guarded: Guarded): DashboardAccess {
+export function dashboardAccess(guarded: AccessControlContext): DashboardAccess {
   const { clients, own } = guarded
   let invitation: { readonly code: string; readonly untilMs: number } | null = null
   const isInvitation = (code: string): boolean =>
@@ -32,7 +32,7 @@ export function dashboardAccess(guarded: Guarded): DashboardAccess {
     isSameText(invitation.code, code)
   const whoMay = (right: Right, secret: string): Client | null => {
     // The dashboard shows the gateway's own login, so the secret of another login doesn't open it.
-    const client = clientOrProblem(secret, guarded, right, own)
+    const client = authorizeClient(secret, guarded, right, own)
     return isProblem(client) ? null : client
   }
   return {

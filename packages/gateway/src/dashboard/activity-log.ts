@@ -4,7 +4,7 @@
  * is the time for which the dashboard saw its turn. The texts are in the page.
  */
 
-import type { Member, News, Refresh, Stage } from "./page/picture.ts"
+import type { Member, ActivityEntry, Refresh, Stage } from "./page/picture.ts"
 
 /** The part of the cluster's state that is compared. */
 export interface ClusterView {
@@ -19,7 +19,7 @@ export interface ClusterView {
 }
 
 /** The page shows this many events. */
-export const NEWS_MAX = 30
+export const ACTIVITY_ENTRIES_MAX = 30
 const REFRESHES_MAX = 24
 /** If the quorum is missing for less than this (ms), that is only an election, and not an event. */
 const LONG_ELECTION_MS = 5_000
@@ -38,10 +38,10 @@ export class ActivityLog {
   /** The state that the user was told last. */
   #state: "ready" | "revoked" | "stage" = "ready"
   #count = 0
-  #story: readonly News[] = []
+  #story: readonly ActivityEntry[] = []
   #refreshes: readonly Refresh[] = []
 
-  get story(): readonly News[] {
+  get story(): readonly ActivityEntry[] {
     return this.#story
   }
 
@@ -122,8 +122,8 @@ export class ActivityLog {
     return life !== null && life.untilMs > atMs ? "ready" : this.#state
   }
 
-  addNews(what: string, atMs: number, more: Partial<News> = {}): void {
-    const news: News = {
+  addNews(what: string, atMs: number, more: Partial<ActivityEntry> = {}): void {
+    const news: ActivityEntry = {
       who: null,
       number: null,
       ms: null,
@@ -133,6 +133,6 @@ export class ActivityLog {
       atMs,
       id: ++this.#count,
     }
-    this.#story = [...this.#story, news].slice(-NEWS_MAX)
+    this.#story = [...this.#story, news].slice(-ACTIVITY_ENTRIES_MAX)
   }
 }

@@ -9,15 +9,15 @@ import {
   describeLogin,
   describeOutlook,
   describeStorageFailure,
-  othersToLogIn,
+  devicesThatCanLogIn,
 } from "#plugin/status"
 import { stageTexts } from "#api/texts"
-import { ActivityLog, type ClusterView, NEWS_MAX } from "./activity-log.ts"
-import type { Language, Member, News, Picture } from "./page/picture.ts"
+import { ActivityLog, type ClusterView, ACTIVITY_ENTRIES_MAX } from "./activity-log.ts"
+import type { Language, Member, ActivityEntry, DashboardState } from "./page/picture.ts"
 import type { ClusterStatus, MemberStatus, Session, SessionEvent } from "#api/types"
 import { historyOf } from "./history.ts"
-import { dashboardLogin, withLastStage } from "./login.ts"
-import type { Show } from "./server.ts"
+import { dashboardLogin, withStandbyNeededIfOverdue } from "./login.ts"
+import type { DashboardDataSource } from "./server.ts"
 
 const LOOK_EVERY_MS = 500
 /**
@@ -33,7 +33,7 @@ function inEachLanguage<T>(say: (language: "en" | "zh-Hans") => T): Readonly<Rec
 }
 
 /** The stage's description in every language of the page. */
-export function stageTextsOf(status: Parameters<typeof describeStage>[0]): Picture["said"] {
+export function stageTextsOf(status: Parameters<typeof describeStage>[0]): DashboardState["said"] {
   return inEachLanguage((language) => describeStage(status, stageTexts(language)))
 }
 
@@ -41,7 +41,9 @@ export function stageTextsOf(status: Parameters<typeof describeStage>[0]): Pictu
  * Says whose login it is, and which devices carry on when this one closes. This device is named,
  * because the page may be read on another one.
  */
-function ownerAndOutlook(status: ClusterStatus): Pick<Picture, "isEnding" | "outlook" | "whose"> {
+function ownerAndOutlook(
+  status: ClusterStatus,
+): Pick<DashboardState, "isEnding" | "outlook" | "whose"> {
   const self = status.members.find((member) => member.self)?.name ?? "quorate"
   const time = (ms: number): string => new Date(ms).toTimeString().slice(0, 8)
   const outlook = inEachLanguage((language) => {
@@ -59,19 +61,19 @@ function ownerAndOutlook(status: ClusterStatus): Pick<Picture, "isEnding" | "out
   }
 }
 
-function storageFailure(status: ClusterStatus): Pick<Picture, "storageFailure"> {
+function storageFailure(status: ClusterStatus): Pick<DashboardState, "storageFailure"> {
   const { en, zh } = inEachLanguage((language) => describeStorageFailure(status, language))
   return en === null || zh === null ? {} : { storageFailure: { en, zh } }
 }
 
-export class DashboardContent implements Show {
-  readonly act: NonNullable<Show["act"]>
+export class DashboardContent implements DashboardDataSource {
+  readonly act: NonNullable<DashboardDataSource["act"]>
   readonly #session: Session
   readonly #stateDb: string | null
   readonly #activity = new ActivityLog()
   readonly #closed = new AbortController()
   readonly #unsubscribe: () => void
-  #eventsBefore: readonly News[] | null = null
+  #eventsBefore: readonly ActivityEntry[] | null = null
   #pastOf = ""
   #life: { readonly untilMs: number; readonly fromMs: number } | null = null
   #changed: (() => void) | null = null
@@ -85,8 +87,8 @@ export class DashboardContent implements Show {
     this.#unsubscribe = session.subscribe((event) => this.#happened(event))
   }
 
-  look(): Omit<Picture, "format"> {
-    const status = withLastStage(this.#session.status())
+  look(): Omit<DashboardState, "format"> {
+    const status = withStandbyNeededIfOverdue(this.#session.status())
     const view = this.#view(status)
     const self = status.members.find((member) => member.self)?.id ?? ""
     return {
@@ -96,7 +98,7 @@ export class DashboardContent implements Show {
       mayLogIn:
         (status.stage === "relogin" || status.standby === "needed") &&
         status.cause !== "removed" &&
-        othersToLogIn(status.members).length === 0,
+        devicesThatCanLogIn(status.members).length === 0,
       said: stageTextsOf(status),
       ...(status.standby === "active" && { isOnStandby: true }),
       nextMs: status.nextAttemptAt,
@@ -111,7 +113,7 @@ export class DashboardContent implements Show {
   }
 
   /** The part of the picture in which the activity log looks for events. */
-  #view(status: ClusterStatus): Pick<Picture, keyof ClusterView> {
+  #view(status: ClusterStatus): Pick<DashboardState, keyof ClusterView> {
     const { epoch, expiresAt, generation, holder, members, quorum, stage } = status
     const life = expiresAt === null ? null : this.#tokenLife(expiresAt)
     const shown = members.map((member) => shownMember(member, status))
@@ -121,17 +123,17 @@ export class DashboardContent implements Show {
   /**
    * The events in the store, with the members' names, and those that only a dashboard can notice.
    */
-  #story(): readonly News[] {
+  #story(): readonly ActivityEntry[] {
     const { refreshes, story } = this.#activity
     if (this.#eventsBefore === null) return story
-    const past = this.#eventsBefore.map((one): News => {
+    const past = this.#eventsBefore.map((one): ActivityEntry => {
       const isThis = (refresh: { readonly generation: number; readonly atMs: number }): boolean =>
         refresh.generation === one.number && Math.abs(refresh.atMs - one.atMs) < SAME_MS
       const ms = one.what === "refreshed" ? refreshes.find(isThis)?.ms : undefined
       return ms === undefined ? one : { ...one, ms }
     })
     const watched = story.filter(({ what }) => !IN_STORE.has(what))
-    return [...past, ...watched].toSorted((a, b) => a.atMs - b.atMs).slice(-NEWS_MAX)
+    return [...past, ...watched].toSorted((a, b) => a.atMs - b.atMs).slice(-ACTIVITY_ENTRIES_MAX)
   }
 
   watch(changed: () => void): () => void {

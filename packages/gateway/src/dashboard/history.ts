@@ -6,8 +6,8 @@
  */
 
 import { type AuditEvent, readAuditEvents } from "#plugin/inspect"
-import { NEWS_MAX } from "./activity-log.ts"
-import type { Event, News } from "./page/picture.ts"
+import { ACTIVITY_ENTRIES_MAX } from "./activity-log.ts"
+import type { Event, ActivityEntry } from "./page/picture.ts"
 
 const EVENTS: Readonly<Record<string, Event>> = {
   login: "login",
@@ -20,7 +20,7 @@ const EVENTS: Readonly<Record<string, Event>> = {
 }
 
 /** Returns the oldest event first, or null if the store can't be read now. */
-export function historyOf(stateDb: string): readonly News[] | null {
+export function historyOf(stateDb: string): readonly ActivityEntry[] | null {
   try {
     const events = readAuditEvents(stateDb)
     return events && newsOf(events)
@@ -29,18 +29,26 @@ export function historyOf(stateDb: string): readonly News[] | null {
   }
 }
 
-function newsOf(lines: readonly AuditEvent[]): readonly News[] {
+function newsOf(lines: readonly AuditEvent[]): readonly ActivityEntry[] {
   const names = new Map(lines.map(({ member, name }) => [member, name]))
   const seen = new Set<string>()
-  const news = lines.flatMap(({ atMs, by, epoch, generation, member, what }): readonly News[] => {
-    const event = EVENTS[what]
-    // Show each token only once, although two members may report it.
-    const key = [event, epoch, generation, generation === null ? `${member} ${atMs}` : ""].join(" ")
-    if (event === undefined || seen.has(key)) return []
-    seen.add(key)
-    const who = member ?? by
-    const number = event === "refreshed" ? generation : epoch
-    return [{ id: 0, atMs, what: event, who: names.get(who) ?? who, number, ms: null, ours: false }]
-  })
-  return news.slice(-NEWS_MAX).map((item, at) => ({ ...item, id: -NEWS_MAX + at }))
+  const news = lines.flatMap(
+    ({ atMs, by, epoch, generation, member, what }): readonly ActivityEntry[] => {
+      const event = EVENTS[what]
+      // Show each token only once, although two members may report it.
+      const key = [event, epoch, generation, generation === null ? `${member} ${atMs}` : ""].join(
+        " ",
+      )
+      if (event === undefined || seen.has(key)) return []
+      seen.add(key)
+      const who = member ?? by
+      const number = event === "refreshed" ? generation : epoch
+      return [
+        { id: 0, atMs, what: event, who: names.get(who) ?? who, number, ms: null, ours: false },
+      ]
+    },
+  )
+  return news
+    .slice(-ACTIVITY_ENTRIES_MAX)
+    .map((item, at) => ({ ...item, id: -ACTIVITY_ENTRIES_MAX + at }))
 }

@@ -9,14 +9,17 @@
 
 import { usageError, refusedError } from "#base/errors"
 import { ASK_USER_AFTER_MS } from "#plugin/status"
-import type { LoginPlace } from "./page/picture.ts"
+import type { LoginPrompt } from "./page/picture.ts"
 import type { ClusterStatus, LoginStep, Session } from "#api/types"
 
 /**
  * A session asks for a standby login only after its own callers have waited. The dashboard also
  * speaks for the other programs of this device, so it counts how long there has been no token.
  */
-export function withLastStage(status: ClusterStatus, nowMs: number = Date.now()): ClusterStatus {
+export function withStandbyNeededIfOverdue(
+  status: ClusterStatus,
+  nowMs: number = Date.now(),
+): ClusterStatus {
   const { noQuorumSince = 0, since, stage, standby } = status
   const hasNoToken = stage === "connecting" || stage === "relogin"
   const isOverdue = nowMs - Math.max(noQuorumSince, since) >= ASK_USER_AFTER_MS
@@ -34,12 +37,12 @@ export function withLastStage(status: ClusterStatus, nowMs: number = Date.now())
 export function dashboardLogin(
   session: Session,
   closed: AbortSignal,
-): (order: unknown) => Promise<LoginPlace> {
+): (order: unknown) => Promise<LoginPrompt> {
   let open = new AbortController()
   return async (order) => {
     const { do: what, here } = (order ?? {}) as Readonly<Record<string, unknown>>
     if (what !== "log-in") throw usageError("USAGE", "there is no such action here")
-    const status = withLastStage(session.status())
+    const status = withStandbyNeededIfOverdue(session.status())
     const standby = status.standby === "needed"
     if (status.stage !== "relogin" && !standby)
       throw refusedError("DECLINED", "the login still works")

@@ -13,8 +13,13 @@ import type { Duplex } from "node:stream"
 import { type WebSocket, WebSocketServer } from "ws"
 
 import { pageFile } from "./files.ts"
-import { FORMAT, type Picture } from "./page/picture.ts"
-import { offeredProtocols, problemOfHost, problemOfOrigin, type KnownHosts } from "../access.ts"
+import { FORMAT, type DashboardState } from "./page/picture.ts"
+import {
+  offeredProtocols,
+  checkHostHeader,
+  checkRequestOrigin,
+  type KnownHosts,
+} from "../access.ts"
 import {
   type HttpAnswer,
   JSON_HEADERS,
@@ -24,11 +29,11 @@ import {
   problemAnswer,
   problemOf,
 } from "../problem.ts"
-import { bodyOf } from "../request.ts"
+import { readLimitedBody } from "../request.ts"
 
 /** Provides what the page shows. */
-export interface Show {
-  look(): Omit<Picture, "format">
+export interface DashboardDataSource {
+  look(): Omit<DashboardState, "format">
   /** Calls `changed` when there may be something new to show. Returns a function that ends this. */
   watch(changed: () => void): () => void
   /**
@@ -61,16 +66,16 @@ const TOGETHER_MS = 50
 const UNREAD_BYTES_MAX = 65_536
 
 export class Dashboard {
-  readonly #show: Show
+  readonly #show: DashboardDataSource
   readonly #access: Access
   readonly #knownHosts: KnownHosts
-  readonly #sockets = socketsFor(SUBPROTOCOL)
+  readonly #sockets = createWebSocketServer(SUBPROTOCOL)
   readonly #passes = new WeakMap<WebSocket, string>()
   #lastSent = ""
   #timer: NodeJS.Timeout | null = null
   #unwatch: (() => void) | null = null
 
-  constructor(show: Show, access: Access, knownHosts: KnownHosts) {
+  constructor(show: DashboardDataSource, access: Access, knownHosts: KnownHosts) {
     this.#show = show
     this.#access = access
     this.#knownHosts = knownHosts
@@ -88,7 +93,7 @@ export class Dashboard {
 
   /** Opens the WebSocket over which a page gets each change. */
   upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): Problem | null {
-    const strange = problemOfOrigin(request.headers, this.#knownHosts)
+    const strange = checkRequestOrigin(request.headers, this.#knownHosts)
     if (strange !== null) return strange
     if (pathOf(request) !== `${DASHBOARD_PATH}live`) return NOT_FOUND
     const offered = offeredProtocols(request.headers)
@@ -160,10 +165,10 @@ export class Dashboard {
     const path = pathOf(request)
     const name = path.startsWith(DASHBOARD_PATH) ? path.slice(DASHBOARD_PATH.length) : null
     if (method === "POST" && name !== null) {
-      const strange = problemOfOrigin(headers, this.#knownHosts)
+      const strange = checkRequestOrigin(headers, this.#knownHosts)
       return strange === null ? this.#post(name, request) : problemAnswer(strange)
     }
-    const misnamed = problemOfHost(headers, this.#knownHosts)
+    const misnamed = checkHostHeader(headers, this.#knownHosts)
     if (misnamed !== null) return problemAnswer(misnamed)
     if (method !== "GET" && method !== "HEAD") return problemAnswer(NOT_FOUND)
     if (name === null) return { status: 307, headers: { location: DASHBOARD_PATH }, body: "" }
@@ -183,7 +188,7 @@ export class Dashboard {
     const may = this.#access.mayAct?.(secret) ?? this.#access.admits(secret)
     if (!may) return problemAnswer(UNKNOWN)
     try {
-      const answer = await act(JSON.parse(await bodyOf(request)))
+      const answer = await act(JSON.parse(await readLimitedBody(request)))
       return { ...OK, body: JSON.stringify(answer ?? {}) }
     } catch (error) {
       return problemAnswer(problemOf(error))
@@ -192,7 +197,7 @@ export class Dashboard {
 }
 
 /** WebSockets with this subprotocol. Clients' messages are dropped, and can't be long. */
-export function socketsFor(protocol: string): WebSocketServer {
+export function createWebSocketServer(protocol: string): WebSocketServer {
   return new WebSocketServer({
     noServer: true,
     maxPayload: 1_024,

@@ -12,10 +12,10 @@ import { isDeepStrictEqual } from "node:util"
 import { parse as parseToml, TomlError } from "smol-toml"
 import { isScalar as isYamlScalar, parseDocument, visit } from "yaml"
 
-import { attempt } from "#base/errors"
+import { tryOrNull } from "#base/errors"
 import { parseLooseJson } from "#base/loose-json"
 import { readNameValueLines } from "#base/name-value-lines"
-import { isJsonObject, type JsonObject, parseJson, pointedAt } from "#oauth/json"
+import { isJsonObject, type JsonObject, parseJson, resolveJsonPointer } from "#oauth/json"
 
 export type Scalar = string | number
 
@@ -56,7 +56,7 @@ function parsed(text: string): ProgramDocument {
   if (typeof json === "object" && json !== null) return { format: "json", root: json as JsonObject }
   const loose = JSON_START.test(plain) ? parseLooseJson(plain) : null
   if (loose?.ok === true) return { format: "json", root: loose.value as JsonObject }
-  const toml = attempt(() => parseToml(plain))
+  const toml = tryOrNull(() => parseToml(plain))
   if (toml !== null) return { format: "toml", root: plainOf(toml) }
   const yaml = yamlIn(plain)
   if (yaml !== null) return { format: "yaml", root: yaml }
@@ -78,7 +78,7 @@ function yamlIn(text: string): JsonObject | null {
       isValid &&= keys.size === items.length
     },
   })
-  const root = isValid ? attempt(() => plainOf(document.toJS())) : null
+  const root = isValid ? tryOrNull(() => plainOf(document.toJS())) : null
   return isJsonObject(root) ? root : null
 }
 
@@ -126,29 +126,30 @@ export function syntaxErrorOf(path: string, text: string): string | null {
 
 /** Returns the text at a place, which is a JSON Pointer. Undefined if there is none. */
 export function textAt(text: string, at: string): string | undefined {
-  const value = pointedAt(documentOf(text).root, at)
+  const value = resolveJsonPointer(documentOf(text).root, at)
   return typeof value === "string" ? value : undefined
 }
 
 /** Returns all texts and numbers in a file, with their places. */
-export function scalarsIn(text: string): readonly (readonly [at: string, value: Scalar])[] {
+export function listScalarValues(text: string): readonly (readonly [at: string, value: Scalar])[] {
   return scalarsWithin(documentOf(text).root, "")
 }
 
 /** Returns all texts in a file, with their places. */
-export function textsIn(text: string): readonly (readonly [at: string, value: string])[] {
-  return scalarsIn(text).filter((one): one is [string, string] => typeof one[1] === "string")
+export function listStringValues(text: string): readonly (readonly [at: string, value: string])[] {
+  return listScalarValues(text).filter((one): one is [string, string] => typeof one[1] === "string")
 }
 
 function scalarsWithin(value: unknown, at: string): readonly (readonly [string, Scalar])[] {
   if (typeof value === "string" || typeof value === "number") return [[at, value]]
   if (typeof value !== "object" || value === null || at.split("/").length > DEPTH_MAX) return []
   return Object.entries(value).flatMap(([name, one]) =>
-    scalarsWithin(one, `${at}/${escaped(name)}`),
+    scalarsWithin(one, `${at}/${escapeJsonPointerToken(name)}`),
   )
 }
 
-export const escaped = (name: string): string => name.replaceAll("~", "~0").replaceAll("/", "~1")
+export const escapeJsonPointerToken = (name: string): string =>
+  name.replaceAll("~", "~0").replaceAll("/", "~1")
 
 /**
  * Puts `to` at a place.
@@ -156,9 +157,9 @@ export const escaped = (name: string): string => name.replaceAll("~", "~0").repl
  * @param to null removes the line.
  * @returns null if the file has no such place, or if the value can't be changed by itself.
  */
-export function withValue(text: string, at: string, to: Scalar | null): string | null {
+export function replaceValueAtPointer(text: string, at: string, to: Scalar | null): string | null {
   const { format, root } = documentOf(text)
-  const before = pointedAt(root, at)
+  const before = resolveJsonPointer(root, at)
   if (before === (to ?? undefined)) return text
   const isScalar = typeof before === "string" || typeof before === "number"
   if (!isScalar && before !== undefined) return null

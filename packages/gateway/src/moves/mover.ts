@@ -32,13 +32,19 @@ import { existsSync, mkdirSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
 
-import { codeOf, type ErrorCode, isQuorateError, QuorateError, retryableError } from "#base/errors"
+import {
+  errorCodeOrNull,
+  type ErrorCode,
+  isQuorateError,
+  QuorateError,
+  retryableError,
+} from "#base/errors"
 import type { JsonObject } from "#oauth/json"
 import { changeFile, draftOf, isTorn } from "#files/change-file"
 import { encodeFile, type TextEncoding } from "#files/text-encoding"
 import { removeDraft } from "#files/name-draft"
 import { machineLock } from "#internal/io/machine/lock"
-import { MOVING_LOGIN } from "#internal/io/machine/profile"
+import { MOVING_LOGIN_FILE } from "#internal/io/machine/profile"
 import { dropRefusedLogin, exportLogin, type ExportTarget, importLogin } from "#plugin/handover"
 import type { ServerTokens, Session } from "#api/types"
 import { type Edit, restored } from "../program-file.ts"
@@ -47,7 +53,7 @@ import { readProgramFile } from "./files.ts"
 import { type Move, MoveRecords, recordName } from "./records.ts"
 
 /** 0.3.0 uses the same lock file. */
-const LOCK = `${MOVING_LOGIN}.lock`
+const LOCK = `${MOVING_LOGIN_FILE}.lock`
 /**
  * How long to wait for the server's response to the first refresh of a login that came from a file,
  * in ms. After that, the next refresh shows whether the server accepts the login.
@@ -193,7 +199,7 @@ export class Mover {
         if (changeFile(target.file, before, after, encoding)) return change
       } catch (error) {
         await this.settle()
-        const message = `${target.file} cannot be changed (${codeOf(error) ?? "unknown"})`
+        const message = `${target.file} cannot be changed (${errorCodeOrNull(error) ?? "unknown"})`
         throw new QuorateError("USAGE", "usage", message, { cause: error })
       }
     }
@@ -326,7 +332,7 @@ export async function whileNoneMoves<T>(
 
 /** The record of 0.3.0 gets another name when it is written again. */
 const nameAfter = (name: string, move: Move): string =>
-  name === MOVING_LOGIN ? recordName(move.file) : name
+  name === MOVING_LOGIN_FILE ? recordName(move.file) : name
 
 const latin1 = (text: string, encoding: TextEncoding): string =>
   encodeFile({ text, encoding }).toString("latin1")

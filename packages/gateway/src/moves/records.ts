@@ -2,7 +2,7 @@
  * Keeps on the disk which logins are on their way between a program's file and the cluster, one
  * record for each file. A record holds a refresh token, so it is encrypted with the profile's key.
  *
- * 0.3.0 wrote a single record in clear text (`MOVING_LOGIN`). It may still do so if it hosts this
+ * 0.3.0 wrote a single record in clear text (`MOVING_LOGIN_FILE`). It may still do so if it hosts this
  * profile, or runs a command for it.
  */
 
@@ -10,12 +10,12 @@ import { hash } from "node:crypto"
 import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs"
 import { dirname, join } from "node:path"
 
-import { attempt } from "#base/errors"
+import { tryOrNull } from "#base/errors"
 import { isJsonObject, type JsonObject, parseJson } from "#oauth/json"
 import { writeDurably } from "#files/change-file"
-import { MOVING_LOGIN, profileDirectory } from "#internal/io/machine/profile"
+import { MOVING_LOGIN_FILE, profileDirectory } from "#internal/io/machine/profile"
 import type { MovingLogin } from "#plugin/handover"
-import { type AtRest, openKey } from "#plugin/profile-key"
+import { type AtRestCipher, openKey } from "#plugin/profile-key"
 import type { Edit } from "../program-file.ts"
 
 /** Who owns the login, and what comes next. `mover.ts` tells the whole story. */
@@ -45,17 +45,17 @@ export function hasMoves(clients: string): boolean {
 }
 
 function recordsIn(clients: string): readonly string[] {
-  const names = attempt(() => readdirSync(clients)) ?? []
+  const names = tryOrNull(() => readdirSync(clients)) ?? []
   return names.filter(
-    (name) => name === MOVING_LOGIN || (name.startsWith(PREFIX) && !name.endsWith(".new")),
+    (name) => name === MOVING_LOGIN_FILE || (name.startsWith(PREFIX) && !name.endsWith(".new")),
   )
 }
 
 export class MoveRecords {
   readonly #clients: string
-  readonly #key: AtRest
+  readonly #key: AtRestCipher
 
-  private constructor(clients: string, key: AtRest) {
+  private constructor(clients: string, key: AtRestCipher) {
     this.#clients = clients
     this.#key = key
   }
@@ -91,7 +91,7 @@ export class MoveRecords {
       return
     }
     // A record of 0.3.0 gets a new name, so that 0.3.0 doesn't read it any more.
-    const next = name === MOVING_LOGIN ? recordName(move.file) : name
+    const next = name === MOVING_LOGIN_FILE ? recordName(move.file) : name
     writeDurably(join(this.#clients, next), this.#key.seal(Buffer.from(JSON.stringify(move)), next))
     if (next !== name) rmSync(path, { force: true })
   }
@@ -100,7 +100,7 @@ export class MoveRecords {
     const path = join(this.#clients, name)
     if (!existsSync(path)) return null
     const bytes = readFileSync(path)
-    const isClear = name === MOVING_LOGIN
+    const isClear = name === MOVING_LOGIN_FILE
     const plain = isClear ? bytes : this.#key.open(bytes, name)
     const read = parseJson(Buffer.from(plain).toString("utf8"))
     if (!isJsonObject(read)) return null

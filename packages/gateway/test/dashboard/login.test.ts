@@ -1,6 +1,6 @@
 import { expect, test, vi } from "vitest"
 
-import { STATUS_ZERO } from "../../../../src/io/wire/status-fields.ts"
+import { INITIAL_CLUSTER_STATUS } from "../../../../src/io/wire/status-fields.ts"
 import type { ClusterStatus, LoginOptions, Session } from "../../../../src/session/types.ts"
 import { DashboardContent } from "../../src/dashboard/content.ts"
 
@@ -10,7 +10,7 @@ const MEMBER = { role: "voter", capability: "full", generation: 1, lastSeen: nul
 function dashboardAfter(ms: number, storageWitness?: string) {
   const since = Date.now() - ms
   const status: ClusterStatus = {
-    ...STATUS_ZERO,
+    ...INITIAL_CLUSTER_STATUS,
     cause: "no_quorum",
     standby: "possible",
     since,

@@ -6,8 +6,8 @@ import { join } from "node:path"
 
 import { onTestFinished, expect, test, vi } from "vitest"
 
-import { passWith, revokeClient, secretOf } from "../../src/clients.ts"
-import type { Frame, Picture } from "../../src/dashboard/page/picture.ts"
+import { deriveReadOnlyKey, revokeClient, readOrCreateClientSecret } from "../../src/clients.ts"
+import type { TimedDashboardState, DashboardState } from "../../src/dashboard/page/picture.ts"
 import { Dashboard } from "../../src/dashboard/server.ts"
 import { loggedIn, open, server } from "../../../../test/session/profiles.ts"
 import { inFrontOf, raw, type Served, served } from "../gateways.ts"
@@ -22,15 +22,19 @@ async function enter(one: Pick<Served, "ask">, code: string): Promise<string | n
 async function watch(
   { gateway }: { readonly gateway: Pick<Served["gateway"], "url"> },
   pass: string,
-): Promise<{ readonly frames: Frame[]; readonly text: () => string; readonly socket: WebSocket }> {
+): Promise<{
+  readonly frames: TimedDashboardState[]
+  readonly text: () => string
+  readonly socket: WebSocket
+}> {
   const url = `${gateway.url.replace("http", "ws")}/dashboard/live`
   const socket = new WebSocket(url, ["quorate.dashboard", `pass.${pass}`])
   onTestFinished(() => socket.close())
-  const frames: Frame[] = []
+  const frames: TimedDashboardState[] = []
   let text = ""
   socket.addEventListener("message", ({ data }) => {
     text += String(data)
-    frames.push(JSON.parse(String(data)) as Frame)
+    frames.push(JSON.parse(String(data)) as TimedDashboardState)
   })
   await new Promise((resolve, reject) => {
     socket.addEventListener("message", resolve, { once: true })
@@ -95,7 +99,7 @@ test("both of two dashboard pages show a change that happened before the second 
   let changed = (): void => {}
   let generation = 1
   const show = {
-    look: () => ({ generation }) as unknown as Picture,
+    look: () => ({ generation }) as unknown as DashboardState,
     watch: (look: () => void) => ((changed = look), () => {}),
     act: null,
   }
@@ -151,7 +155,7 @@ test("another site's page may link to the dashboard, but not embed or call it", 
 
 test("a dashboard's visitor can log in only with the gateway's own secret, and only when a login is needed", async () => {
   const one = await served()
-  const monitoring = passWith(one.secret)
+  const monitoring = deriveReadOnlyKey(one.secret)
   const post = async (path: string, secret: string): Promise<Readonly<Record<string, unknown>>> => {
     const init = {
       method: "POST",
@@ -163,7 +167,7 @@ test("a dashboard's visitor can log in only with the gateway's own secret, and o
   }
 
   const { key } = await post("enter", one.secret)
-  const editor = await post("enter", secretOf(one.clients, "my-editor"))
+  const editor = await post("enter", readOrCreateClientSecret(one.clients, "my-editor"))
   await vi.waitFor(async () => expect((await post("enter", monitoring))["status"]).toBe(200))
 
   expect(editor).not.toHaveProperty("key")

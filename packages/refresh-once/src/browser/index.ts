@@ -5,7 +5,7 @@ import type { Outcome, Refresh } from "../shared/types.ts"
 import { wrapFetch } from "../shared/wrap-fetch.ts"
 import { type Arguments, parseArguments, warnOnce } from "../web-entry.ts"
 import { keepWorkersAlive } from "./keep-alive.ts"
-import { isOutdated, logOutInBrowser, refreshInBrowser, unprotected } from "./storage.ts"
+import { isOutdated, logOutInBrowser, refreshInBrowser, unlockedOutcomeFields } from "./storage.ts"
 import { runInWorker } from "./workers.ts"
 
 export { allSettled as refreshesSettled } from "../store/in-flight.ts"
@@ -34,7 +34,7 @@ export function refreshOnce(...args: Arguments): typeof globalThis.fetch {
       return {
         response,
         shared: false,
-        ...unprotected(globalThis.isSecureContext === false ? "no HTTPS" : error),
+        ...unlockedOutcomeFields(globalThis.isSecureContext === false ? "no HTTPS" : error),
       }
     }
   }

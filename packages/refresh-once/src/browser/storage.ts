@@ -2,7 +2,7 @@
 
 import { webCipher } from "../encrypted/cipher.ts"
 import { encryptedStorage, type Records } from "../encrypted/records.ts"
-import { logOut, settle } from "../shared/algorithm.ts"
+import { logOut, refreshOrReuseResponse } from "../shared/algorithm.ts"
 import { exchange, type SendOptions } from "../shared/exchange.ts"
 import { trustedNow } from "../shared/trusted-now.ts"
 import type { Fetch, KeptResponse, Logout, Outcome, Refresh } from "../shared/types.ts"
@@ -53,8 +53,8 @@ export async function refreshInBrowser(
 ): Promise<Outcome> {
   const logout = await readRecord(LOGOUT)
   let unstored: Partial<Outcome> = {}
-  const records = browserRecords((error) => (unstored = unprotected(error)))
-  const outcome = await settle(
+  const records = browserRecords((error) => (unstored = unlockedOutcomeFields(error)))
+  const outcome = await refreshOrReuseResponse(
     refresh,
     { ...encryptedStorage(records, webCipher), accepts: (kept) => isCurrent(kept, logout) },
     async (attempt) => ({ ...(await exchange(attempt, fetch, options)), logout }),
@@ -64,7 +64,7 @@ export async function refreshInBrowser(
   return { ...outcome, ...unstored }
 }
 
-export function unprotected(error: unknown): Pick<Outcome, "locked" | "reason"> {
+export function unlockedOutcomeFields(error: unknown): Pick<Outcome, "locked" | "reason"> {
   return { locked: false, reason: `IndexedDB or Web Locks failed: ${String(error)}` }
 }
 

@@ -3,8 +3,8 @@
 import channels from "node:diagnostics_channel"
 import type { ClientRequest, IncomingMessage } from "node:http"
 
-import { attempt } from "../../../../src/core/base/errors.ts"
-import { tokenFields, tokenOf } from "../shared/fields.ts"
+import { tryOrNull } from "../../../../src/core/base/errors.ts"
+import { tokenFields, asTokenString } from "../shared/fields.ts"
 import { bearerToken } from "../shared/recognize.ts"
 import type { KeptResponse } from "../shared/types.ts"
 import { recordName } from "./record.ts"
@@ -34,11 +34,11 @@ function remember(tokens: Map<string, number>, name: string | undefined): void {
 }
 
 function accessName({ body, next }: KeptResponse): string | undefined {
-  const token = tokenOf(tokenFields(body)["accesstoken"]) ?? next
+  const token = asTokenString(tokenFields(body)["accesstoken"]) ?? next
   return token && recordName(token)
 }
 
-export function noteReturned(response: KeptResponse): void {
+export function noteTokenReturned(response: KeptResponse): void {
   remember(returned, accessName(response))
   lastReturnedAt = Date.now()
 }
@@ -46,7 +46,7 @@ export function noteReturned(response: KeptResponse): void {
 /** @param authorization returns the request's header. Most responses don't need it. */
 export function noteApiResponse(status: number | undefined, authorization: () => unknown): void {
   if (status !== 401 && Date.now() - lastReturnedAt >= STALE_CALLERS_MS) return
-  const token = bearerToken(String(attempt(authorization)))
+  const token = bearerToken(String(tryOrNull(authorization)))
   if (token === undefined) return
   lastUsed = recordName(token)
   if (status === 401) remember(rejected, lastUsed)
@@ -57,7 +57,7 @@ export function isRejected(name: string): boolean {
 }
 
 /** False if this process needs another access token than that of the response. */
-export function accepts(response: KeptResponse): boolean {
+export function canReuseResponse(response: KeptResponse): boolean {
   const name = accessName(response) ?? ""
   if (rejected.has(name) || (returned.has(name) && lastUsed === name)) return false
   return Date.now() - (returned.get(name) ?? Infinity) < STALE_CALLERS_MS

@@ -3,10 +3,10 @@
 import { ftruncateSync, lstatSync, readdirSync, rmSync, truncateSync } from "node:fs"
 import { dirname, join } from "node:path"
 
-import { attempt } from "../../../../src/core/base/errors.ts"
+import { tryOrNull } from "../../../../src/core/base/errors.ts"
 import { lockFile } from "./file-lock.ts"
 import { type Folder, isTrusted } from "./folders.ts"
-import { readFileText, recordName, stateOf } from "./record.ts"
+import { readFileText, recordName, parseTokenState } from "./record.ts"
 import { SOCKET_NAME } from "./socket-lock.ts"
 
 const DAY_MS = 86_400_000
@@ -29,17 +29,17 @@ const STATE_MAX = 240
  * @param now epoch ms
  */
 export async function cleanUp(folder: string, now: number): Promise<void> {
-  const names = attempt(() => readdirSync(folder)) ?? []
+  const names = tryOrNull(() => readdirSync(folder)) ?? []
   const first = Math.floor(Math.random() * names.length)
   const inUse: string[] = []
   for (let count = 0; count < Math.min(FILES_MAX, names.length); count += 1) {
     const name = names[(first + count) % names.length]!
     const path = join(folder, name)
-    attempt(() => {
+    tryOrNull(() => {
       if (SOCKET_NAME.test(name) && now - lstatSync(path).mtimeMs > RECORD_MS) rmSync(path)
       const step = RECORD_NAME.test(name) ? stepFor(path, now) : null
       const text = step === null ? "" : readFileText({ path })
-      const state = stateOf(text)
+      const state = parseTokenState(text)
       if (state === null) return
       // Nobody sends a spent token, so its record needs no lock.
       if (state.spent !== true) inUse.push(path)
@@ -66,12 +66,12 @@ async function changeUnspent(path: string, decide: (text: string) => Step): Prom
   if (lock === null) return
   const { descriptor } = lock
   const text = readFileText({ path, descriptor })
-  const step = attempt(() => decide(text))
-  if (step === "erase") attempt(() => ftruncateSync(descriptor, text.indexOf("\n") + 1))
+  const step = tryOrNull(() => decide(text))
+  if (step === "erase") tryOrNull(() => ftruncateSync(descriptor, text.indexOf("\n") + 1))
   // Windows removes no file that is locked, by this process or by another.
   const isWindows = process.platform === "win32"
   if (isWindows) lock.release()
-  if (step === "remove") attempt(() => rmSync(path))
+  if (step === "remove") tryOrNull(() => rmSync(path))
   if (!isWindows) lock.release()
 }
 
@@ -80,10 +80,10 @@ export async function eraseChain(folders: readonly Folder[], token: string): Pro
   const records = folders.filter(isTrusted).flatMap((folder) =>
     readdirSync(folder.path).flatMap((name) => {
       const path = join(folder.path, name)
-      const size = RECORD_NAME.test(name) ? (attempt(() => lstatSync(path).size) ?? 0) : 0
+      const size = RECORD_NAME.test(name) ? (tryOrNull(() => lstatSync(path).size) ?? 0) : 0
       const text = size > STATE_MAX ? readFileText({ path }) : ""
       return size > STATE_MAX
-        ? [{ ...stateOf(text), name, path, length: text.indexOf("\n") + 1 }]
+        ? [{ ...parseTokenState(text), name, path, length: text.indexOf("\n") + 1 }]
         : []
     }),
   )
@@ -93,7 +93,7 @@ export async function eraseChain(folders: readonly Folder[], token: string): Pro
     for (const { at, issued, length, name, path, spent } of records) {
       if (!issued?.includes(later)) continue
       chain.add(name)
-      if (spent) attempt(() => truncateSync(path, length))
-      else await changeUnspent(path, (text) => (stateOf(text)?.at === at ? "erase" : null))
+      if (spent) tryOrNull(() => truncateSync(path, length))
+      else await changeUnspent(path, (text) => (parseTokenState(text)?.at === at ? "erase" : null))
     }
 }

@@ -21,7 +21,7 @@ import {
 } from "node:fs"
 import { setTimeout as pause } from "node:timers/promises"
 
-import { attempt, codeOf, quote, storeError } from "../../../../src/core/base/errors.ts"
+import { tryOrNull, errorCodeOrNull, quote, storeError } from "../../../../src/core/base/errors.ts"
 import { lockBySocket } from "./socket-lock.ts"
 
 /**
@@ -50,7 +50,7 @@ export interface FileLock {
 
 /** True if another attempt may succeed, so the error is no reason to go on without a lock. */
 export function isTransient(error: unknown): boolean {
-  return TRANSIENT.has(codeOf(error))
+  return TRANSIENT.has(errorCodeOrNull(error))
 }
 
 /**
@@ -131,7 +131,7 @@ async function lockOnLinux(path: string, flags: number, signal: AbortSignal): Pr
     (what: string) =>
     (error: unknown): undefined => {
       if (signal.aborted || isTransient(error)) throw error
-      problems.push(`${what} (${codeOf(error) ?? (error as Error).message})`)
+      problems.push(`${what} (${errorCodeOrNull(error) ?? (error as Error).message})`)
     }
   try {
     await flock(descriptor, signal).catch(without("the command `flock` is missing or failed"))
@@ -176,12 +176,12 @@ async function openExclusively(
     try {
       const descriptor = open()
       // Bun on Windows drops the flag. Then a second open succeeds.
-      const second = attempt(open)
+      const second = tryOrNull(open)
       if (second !== null) closeSync(second)
       const problem = second === null ? undefined : "this runtime cannot open a file exclusively"
       return { descriptor, problem, release: () => closeSync(descriptor) }
     } catch (error) {
-      if (!TAKEN.has(codeOf(error))) throw error
+      if (!TAKEN.has(errorCodeOrNull(error))) throw error
     }
     await pause(waitMs)
   }

@@ -5,7 +5,7 @@ import { lstatSync, mkdirSync, writeFileSync } from "node:fs"
 import { tmpdir, userInfo } from "node:os"
 import { dirname, join, resolve } from "node:path"
 
-import { attempt } from "../../../../src/core/base/errors.ts"
+import { tryOrNull } from "../../../../src/core/base/errors.ts"
 import { homeDirectory } from "../../../../src/io/machine/home.ts"
 import { defaultProfileDirectory } from "../../../../src/io/machine/profile.ts"
 import { sharedFolder } from "../../../../src/io/machine/shared-folder.ts"
@@ -26,7 +26,7 @@ const prepared = new Set<string>()
 
 /** Returns the folders in the order in which every process locks them. */
 export function recordFolders(named?: string): readonly Folder[] {
-  const user = process.getuid?.() ?? attempt(() => userInfo().username) ?? "user"
+  const user = process.getuid?.() ?? tryOrNull(() => userInfo().username) ?? "user"
   // `/tmp` is emptied at each boot, and `/var/tmp` is not.
   const temporary = tmpdir() === "/tmp" ? "/var/tmp" : tmpdir()
   const fallback: Folder = { path: join(temporary, `refresh-once-${user}`), role: "fallback" }
@@ -45,14 +45,14 @@ function defaultPaths(): readonly string[] {
   const home = ["darwin", "win32"].includes(process.platform) ? null : homeDirectory()
   const states = [
     home && join(home, ".local/state"),
-    attempt(() => dirname(defaultProfileDirectory())),
+    tryOrNull(() => dirname(defaultProfileDirectory())),
   ]
   return [...new Set(states)].flatMap((state) => (state ? [join(state, "refresh-once")] : []))
 }
 
 /** False if the folder is missing, or if another user could have written what is in it. */
 export function isTrusted({ path }: Folder): boolean {
-  return attempt(() => ownerProblem(path) === null) ?? false
+  return tryOrNull(() => ownerProblem(path) === null) ?? false
 }
 
 function ownerProblem(path: string): string | null {
@@ -81,7 +81,7 @@ export function prepareFolder({ path, role }: Folder): void {
   if (shared !== null) throw new Error(`it is shared with other machines (${shared.name})`)
   prepared.add(path)
   // The application's folder may hold files that need a backup.
-  if (role !== "named") attempt(() => excludeFromBackups(path))
+  if (role !== "named") tryOrNull(() => excludeFromBackups(path))
 }
 
 /** @throws `EEXIST` if that is done already. */

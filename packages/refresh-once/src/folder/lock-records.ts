@@ -3,7 +3,7 @@
 import { existsSync, statSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 
-import { codeOf } from "../../../../src/core/base/errors.ts"
+import { errorCodeOrNull } from "../../../../src/core/base/errors.ts"
 import { limitWait } from "../wait-limit.ts"
 import { type FileLock, isTransient, lockFile, lockReadOnly } from "./file-lock.ts"
 import { type Folder, isTrusted, prepareFolder } from "./folders.ts"
@@ -24,7 +24,7 @@ export interface LockedRecords {
   readonly release: () => void
 }
 
-export interface LockOrder {
+export interface RecordLockOptions {
   readonly folders: readonly Folder[]
   /** The longest wait for another process, which may be suspended. */
   readonly waitMs: number
@@ -44,7 +44,7 @@ export interface LockOrder {
 export async function lockRecords(
   token: string,
   wanted: readonly Folder[],
-  { folders, signal, waitMs }: LockOrder,
+  { folders, signal, waitMs }: RecordLockOptions,
 ): Promise<LockedRecords> {
   const name = recordName(token)
   let written = wanted
@@ -111,7 +111,7 @@ function createRecords(name: string, folders: readonly Folder[]): Map<Folder, un
       writeFileSync(join(folder.path, name), "", { flag: "wx", mode: 0o600 })
     } catch (error) {
       if (isTransient(error)) throw error
-      const isThere = codeOf(error) === "EEXIST" && existsSync(join(folder.path, name))
+      const isThere = errorCodeOrNull(error) === "EEXIST" && existsSync(join(folder.path, name))
       if (!isThere) failures.set(folder, error)
     }
   return failures

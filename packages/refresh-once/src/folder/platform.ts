@@ -6,14 +6,14 @@ import type { Platform } from "../shared/wrap-fetch.ts"
 import type { RefreshOnceOptions } from "../types.ts"
 import { warnOnce } from "../warn.ts"
 import {
-  accepts,
+  canReuseResponse,
   isRejected,
   noteApiResponse,
-  noteReturned,
+  noteTokenReturned,
   watchRejections,
 } from "./access-tokens.ts"
 import { refreshInFolder } from "./refresh.ts"
-import { forgetInFolder } from "./storage.ts"
+import { logOutInFolder } from "./storage.ts"
 
 /** @param current returns the function that `fetch` calls. */
 export function folderPlatform(
@@ -41,12 +41,19 @@ export function folderPlatform(
         }
       }
       const transport = { fetch: own, init, choose: () => chooseSender(current(), sender, init) }
-      const order = { folder, transport, signal, gracePeriodMs, isRejected, accepts }
+      const order = {
+        folder,
+        transport,
+        signal,
+        gracePeriodMs,
+        isRejected,
+        accepts: canReuseResponse,
+      }
       const outcome = await refreshInFolder({ ...refresh, beganMs: Date.now() }, order)
-      if (!signal?.aborted) noteReturned(outcome.response)
+      if (!signal?.aborted) noteTokenReturned(outcome.response)
       return { ...outcome, thrown }
     },
-    logOut: (logout) => forgetInFolder(logout, folder),
+    logOut: (logout) => logOutInFolder(logout, folder),
     warn: warnOnce,
     onRefresh,
   }

@@ -81,7 +81,7 @@ function decrypt(line: string, token: string): KeptResponse | undefined {
 }
 
 /** Returns null if the text is not a record. A folder may also hold the application's files. */
-export function stateOf(text: string): TokenState | null {
+export function parseTokenState(text: string): TokenState | null {
   const state = parseJson(text.slice(0, text.indexOf("\n") + 1))
   const names = Object.keys(state ?? {})
   return names.length > 0 && names.every((name) => STATE_FIELD.test(name))
@@ -106,7 +106,7 @@ export function readFileText({ descriptor, path }: RecordFile): string {
 function readOne(file: RecordFile, token: string): FolderRecord {
   const text = readFileText(file)
   const [, sealed = "", dots = ""] = text.split("\n")
-  const state = stateOf(text)
+  const state = parseTokenState(text)
   const response = sealed === "" ? undefined : decrypt(sealed, token)
   return {
     ...state,

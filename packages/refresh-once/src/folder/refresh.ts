@@ -2,27 +2,27 @@
 
 import { dirname, join } from "node:path"
 
-import { codeOf } from "../../../../src/core/base/errors.ts"
-import { sendHere, sendLocked, type Transport } from "../sender/send.ts"
-import { isLost, settle } from "../shared/algorithm.ts"
-import { REQUEST_MS } from "../shared/exchange.ts"
+import { errorCodeOrNull } from "../../../../src/core/base/errors.ts"
+import { sendFromThisProcess, sendLocked, type Transport } from "../sender/send.ts"
+import { mayHaveLostRotatedToken, refreshOrReuseResponse } from "../shared/algorithm.ts"
+import { RESPONSE_WAIT_MAX_MS } from "../shared/exchange.ts"
 import { trustedNow } from "../shared/trusted-now.ts"
 import type { Claim, KeptResponse, Outcome, Refresh, Storage } from "../shared/types.ts"
 import { warnOnce } from "../warn.ts"
 import { cleanUp } from "./clean-up.ts"
 import type { FileLock } from "./file-lock.ts"
 import { type Folder, recordFolders } from "./folders.ts"
-import { type FolderRecord, readFileText, stateOf } from "./record.ts"
+import { type FolderRecord, readFileText, parseTokenState } from "./record.ts"
 import {
   folderStorage,
-  type Held,
+  type HeldRecords,
   isFull,
   noteUse,
   precedesLogout,
-  reserveRoom,
+  reserveDiskSpace,
 } from "./storage.ts"
 
-export interface FolderOrder {
+export interface FolderRefreshOptions {
   readonly folder?: string | undefined
   readonly transport: Transport
   /** Ends the caller's wait. A request that has left goes on. */
@@ -45,7 +45,10 @@ type Protection = Pick<Outcome, "crashSafe" | "reason"> & { readonly locked?: bo
  *
  * @throws the signal's reason if it is aborted before the request has left.
  */
-export async function refreshInFolder(refresh: Refresh, order: FolderOrder): Promise<Outcome> {
+export async function refreshInFolder(
+  refresh: Refresh,
+  order: FolderRefreshOptions,
+): Promise<Outcome> {
   const { signal, transport } = order
   let folders: readonly Folder[]
   try {
@@ -54,7 +57,7 @@ export async function refreshInFolder(refresh: Refresh, order: FolderOrder): Pro
     // Deno needs permissions even to tell the user's ID or home directory.
     const reason = `no folder can be used (${(error as Error).message})`
     warnUnprotected(reason)
-    const response = await sendHere(refresh, transport, signal)
+    const response = await sendFromThisProcess(refresh, transport, signal)
     return { response, shared: false, locked: false, reason }
   }
   const outcome = await refreshIn(folders, refresh, order)
@@ -72,11 +75,11 @@ function warnUnprotected(reason: string | undefined): void {
 async function refreshIn(
   folders: readonly Folder[],
   refresh: Refresh,
-  order: FolderOrder,
+  order: FolderRefreshOptions,
 ): Promise<Outcome> {
   const { accepts, signal, transport } = order
   let protection: Protection = {}
-  const claim = (held: Held): Claim => ({
+  const claim = (held: HeldRecords): Claim => ({
     async send(attempt) {
       const { response, ...how } = await sendHeld(attempt, held, order)
       protection = how
@@ -85,8 +88,8 @@ async function refreshIn(
     // The response is stored as it arrives, by the process that receives it.
     finish: async () => held.release(),
   })
-  const waitMs = REQUEST_MS + 10_000
-  const files = folderStorage({ folders, waitMs, signal, prepare: reserveRoom, claim })
+  const waitMs = RESPONSE_WAIT_MAX_MS + 10_000
+  const files = folderStorage({ folders, waitMs, signal, prepare: reserveDiskSpace, claim })
   const records = new Map<KeptResponse | undefined, FolderRecord>()
   const storage: Storage<FolderRecord> = {
     ...files,
@@ -99,14 +102,14 @@ async function refreshIn(
     },
   }
   try {
-    const settled = await settle(refresh, storage, (attempt) =>
-      sendHere(attempt, transport, signal),
+    const settled = await refreshOrReuseResponse(refresh, storage, (attempt) =>
+      sendFromThisProcess(attempt, transport, signal),
     )
     return { crashSafe: settled.locked, ...settled, ...protection }
   } catch (thrown) {
     signal?.throwIfAborted()
     const error = {
-      code: codeOf(thrown) ?? "UNKNOWN",
+      code: errorCodeOrNull(thrown) ?? "UNKNOWN",
       message: (thrown as Error).message,
       isUnsent: true,
     }
@@ -126,8 +129,8 @@ async function refreshIn(
 /** @throws an error with a code if the token must not be sent. */
 async function sendHeld(
   attempt: Refresh,
-  { all, failures, record, writable }: Held,
-  order: FolderOrder,
+  { all, failures, record, writable }: HeldRecords,
+  order: FolderRefreshOptions,
 ): Promise<Protection & { readonly response: KeptResponse }> {
   const { locks = [], signal, transport } = order
   signal?.throwIfAborted()
@@ -139,13 +142,13 @@ async function sendHeld(
   const failed = [...failures].filter(([{ role }]) => writable.length === 0 || role === "named")
   const unusable = failed.map(
     ([{ path }, error]) =>
-      `the folder ${path} cannot be used (${codeOf(error) ?? (error as Error).message})`,
+      `the folder ${path} cannot be used (${errorCodeOrNull(error) ?? (error as Error).message})`,
   )
   if (writable.length === 0) {
     // The application could not save the new token either.
     if ([...failures.values()].some(isFull))
       throw refusal("ENOSPC", "the disk is full, so nothing was sent")
-    const response = await sendHere(attempt, transport, signal)
+    const response = await sendFromThisProcess(attempt, transport, signal)
     return { response, locked: false, crashSafe: false, reason: unusable.join(", and ") }
   }
   const { access, ends } = record
@@ -168,13 +171,14 @@ async function sendHeld(
  */
 function wouldRevokeValidToken(
   { access, at, ends, path, response, sent }: FolderRecord,
-  { ends: known, gracePeriodMs = 0, isRejected }: FolderOrder,
+  { ends: known, gracePeriodMs = 0, isRejected }: FolderRefreshOptions,
 ): boolean {
   const now = Date.now()
-  if (sent === undefined || !(response ? isLost(response) : at === undefined)) return false
+  if (sent === undefined || !(response ? mayHaveLostRotatedToken(response) : at === undefined))
+    return false
   if (now < sent + gracePeriodMs || (known ?? ends ?? 0) <= now) return false
   if (access === undefined) return true
-  const state = stateOf(readFileText({ path: join(dirname(path!), access) }))
+  const state = parseTokenState(readFileText({ path: join(dirname(path!), access) }))
   return !state?.revoked && !state?.spent && !isRejected?.(access)
 }
 

@@ -13,7 +13,7 @@ import { connect, createServer } from "node:net"
 import { basename, dirname, join } from "node:path"
 import { setTimeout as pause } from "node:timers/promises"
 
-import { attempt, codeOf } from "../../../../src/core/base/errors.ts"
+import { tryOrNull, errorCodeOrNull } from "../../../../src/core/base/errors.ts"
 import { sha256 } from "./record.ts"
 
 export const SOCKET_NAME: RegExp = /^\.lock-[0-9a-f]{16}-[0-9a-f]{12}$/
@@ -59,7 +59,7 @@ export async function lockBySocket(path: string, signal: AbortSignal): Promise<S
 async function announce(folder: string, name: string): Promise<SocketLock> {
   const server = createServer((socket) => socket.destroy()).unref()
   const release = (): void => {
-    attempt(() => rmSync(join(folder, name)))
+    tryOrNull(() => rmSync(join(folder, name)))
     server.close()
   }
   // A socket that is not listening yet would be taken for a dead one, so it gets its name later.
@@ -95,8 +95,8 @@ function isListening(folder: string, name: string): Promise<boolean> {
           resolve(true)
         })
         socket.on("error", (error) => {
-          const code = codeOf(error)
-          if (code === "ECONNREFUSED") attempt(() => rmSync(join(folder, name)))
+          const code = errorCodeOrNull(error)
+          if (code === "ECONNREFUSED") tryOrNull(() => rmSync(join(folder, name)))
           if (code === "ECONNREFUSED" || code === "ENOENT") resolve(false)
           // The sender accepts no connections, so its queue may be full.
           else if (code === "EAGAIN" || code === "ECONNRESET") resolve(true)

@@ -3,8 +3,8 @@
 import { closeSync, constants, ftruncateSync, openSync, writeFileSync, writeSync } from "node:fs"
 import { join } from "node:path"
 
-import { attempt, codeOf } from "../../../../src/core/base/errors.ts"
-import { makeNameDurable } from "../../../../src/io/files/name-draft.ts"
+import { tryOrNull, errorCodeOrNull } from "../../../../src/core/base/errors.ts"
+import { fsyncParentDirectory } from "../../../../src/io/files/name-draft.ts"
 import { logOut } from "../shared/algorithm.ts"
 import type { Claim, Logout, Storage } from "../shared/types.ts"
 import { warnOnce } from "../warn.ts"
@@ -13,7 +13,7 @@ import { type Folder, recordFiles, recordFolders } from "./folders.ts"
 import {
   type LockedRecord,
   type LockedRecords,
-  type LockOrder,
+  type RecordLockOptions,
   lockRecords,
 } from "./lock-records.ts"
 import {
@@ -41,17 +41,17 @@ const LATE_USES_MAX = 10
 const LAST_LOGOUT = "last logout"
 
 /** The locked records of a token that are still as the algorithm saw them. */
-export interface Held extends Omit<LockedRecords, "files"> {
+export interface HeldRecords extends Omit<LockedRecords, "files"> {
   readonly record: FolderRecord
 }
 
-export interface StorageOrder extends LockOrder {
+export interface FolderStorageOptions extends RecordLockOptions {
   /** Prepares a record for writing. @throws if it cannot be written. */
   readonly prepare?: (record: LockedRecord) => void
-  readonly claim: (held: Held) => Claim
+  readonly claim: (held: HeldRecords) => Claim
 }
 
-export function folderStorage(order: StorageOrder): Storage<FolderRecord> {
+export function folderStorage(order: FolderStorageOptions): Storage<FolderRecord> {
   const { folders } = order
   /**
    * The last record that was read under its lock. Windows can't read one that another has locked.
@@ -102,7 +102,7 @@ const versionOf = ({ at, response, revoked, sent, spent }: FolderRecord): string
 
 function isPrepared(
   record: LockedRecord,
-  { prepare }: StorageOrder,
+  { prepare }: FolderStorageOptions,
   failures: Map<Folder, unknown>,
 ): boolean {
   try {
@@ -115,20 +115,20 @@ function isPrepared(
 }
 
 /** Makes sure that the response will fit on the disk, and that the record survives a power loss. */
-export function reserveRoom({ descriptor, path }: LockedRecord): void {
+export function reserveDiskSpace({ descriptor, path }: LockedRecord): void {
   const text = readLocked(descriptor).replaceAll(" ", "")
   try {
     // The clean-up recognizes a record by its first line, also if nothing is sent in the end.
     writeLocked(descriptor, (text || recordText({ issued: [] })) + " ".repeat(ROOM))
-    syncIfPossible(() => makeNameDurable(path))
+    syncIfPossible(() => fsyncParentDirectory(path))
   } catch (error) {
-    attempt(() => ftruncateSync(descriptor, text.length))
+    tryOrNull(() => ftruncateSync(descriptor, text.length))
     throw error
   }
 }
 
 export function isFull(error: unknown): boolean {
-  return codeOf(error) === "ENOSPC" || codeOf(error) === "EDQUOT"
+  return errorCodeOrNull(error) === "ENOSPC" || errorCodeOrNull(error) === "EDQUOT"
 }
 
 /**
@@ -138,7 +138,7 @@ export function isFull(error: unknown): boolean {
  */
 export function noteUse({ lateUses = 0, path, response }: FolderRecord, isCallers: boolean): void {
   if (response?.next === undefined || Date.now() - response.at <= LATE_MS) return
-  attempt(() => {
+  tryOrNull(() => {
     // This never creates the file: without its first line the token would count as unused.
     const record = openSync(path!, constants.O_WRONLY | constants.O_APPEND)
     writeSync(record, ".")
@@ -152,16 +152,16 @@ export function noteUse({ lateUses = 0, path, response }: FolderRecord, isCaller
 }
 
 /** Marks a token as revoked, and erases the responses of its chain. */
-export function forgetInFolder(logout: Logout, folder: string | undefined): Promise<void> {
-  const claim = ({ release, writable }: Held): Claim => ({
+export function logOutInFolder(logout: Logout, folder: string | undefined): Promise<void> {
+  const claim = ({ release, writable }: HeldRecords): Claim => ({
     async finish(state = {}) {
       for (const {
         descriptor,
         folder: { path },
       } of writable) {
-        attempt(() => writeLocked(descriptor, recordText(state)))
+        tryOrNull(() => writeLocked(descriptor, recordText(state)))
         const last = join(path, recordName(LAST_LOGOUT))
-        attempt(() => writeFileSync(last, recordText({ at: Date.now() }), { mode: 0o600 }))
+        tryOrNull(() => writeFileSync(last, recordText({ at: Date.now() }), { mode: 0o600 }))
       }
       release()
     },

@@ -21,7 +21,7 @@ export function chooseSender(
   init?: RequestInit,
 ): SenderChoice {
   if (sender === false) return { reason: "`sender` is false", isWanted: true }
-  const difference = sender === undefined ? differenceOf(fetch, init) : null
+  const difference = sender === undefined ? describeCustomFetch(fetch, init) : null
   const hint = "Deno" in globalThis ? COMMAND_HINT : HINT
   if (difference !== null) return { reason: `${difference}; ${hint}` }
   const command = typeof sender === "object" ? sender : ownCommand()
@@ -31,7 +31,7 @@ export function chooseSender(
 }
 
 /** Returns how this `fetch` may differ from that of a new process, or null if it doesn't. */
-export function differenceOf(fetch: unknown, init: object = {}): string | null {
+export function describeCustomFetch(fetch: unknown, init: object = {}): string | null {
   if ("Deno" in globalThis) return "the application runs on Deno"
   if (!NATIVE_FETCH.test(Function.prototype.toString.call(fetch)))
     return "the application uses a custom `fetch`"

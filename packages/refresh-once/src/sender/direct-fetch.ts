@@ -17,7 +17,7 @@ const ATTEMPT_MS = 1_000
 /**
  * Follows one redirect that keeps the method and the origin, such as from `/token/` to `/token`.
  */
-export function withinOrigin(fetch: Fetch): Fetch {
+export function withSameOriginRedirect(fetch: Fetch): Fetch {
   return async (url, init) => {
     const manual = { ...init, redirect: "manual" } as const
     const response = await fetch(url, manual)

@@ -4,7 +4,7 @@ import { chownSync, fstatSync, writeFileSync, writeSync } from "node:fs"
 import { dirname, join } from "node:path"
 
 import { recordName, recordText, type TokenState, writeLocked } from "../folder/record.ts"
-import { tokenFields, tokenOf } from "../shared/fields.ts"
+import { tokenFields, asTokenString } from "../shared/fields.ts"
 import type { KeptResponse, Refresh, Send } from "../shared/types.ts"
 
 export interface OpenFile {
@@ -50,7 +50,7 @@ export async function runJob(job: Job, send: Send, isLastTry: boolean): Promise<
     return response
   }
   const fields = tokenFields(response.body)
-  const [newest, access] = [next, tokenOf(fields["accesstoken"])].map(
+  const [newest, access] = [next, asTokenString(fields["accesstoken"])].map(
     (token) => token && recordName(token),
   )
   const ends = at + Number(fields["expiresin"]) * 1_000

@@ -9,7 +9,7 @@ import net from "node:net"
 
 import { exchange } from "../shared/exchange.ts"
 import type { Send } from "../shared/types.ts"
-import { directFetch, withinOrigin } from "./direct-fetch.ts"
+import { directFetch, withSameOriginRedirect } from "./direct-fetch.ts"
 import { ignoringErrors, type Job, runJob } from "./job.ts"
 
 /** The application's network settings that a new process does not inherit. */
@@ -37,7 +37,7 @@ export async function main(job: ReceivedJob): Promise<void> {
   if (connectAttemptMs) net.setDefaultAutoSelectFamilyAttemptTimeout?.(connectAttemptMs)
   if (authorities) (await import("node:tls")).setDefaultCACertificates([...authorities])
   const send: Send = direct
-    ? (attempt) => exchange(attempt, withinOrigin(directFetch(direct.proxy)))
+    ? (attempt) => exchange(attempt, withSameOriginRedirect(directFetch(direct.proxy)))
     : sendByFetch
   const response = await runJob(job, send, direct !== undefined)
   // The application continues when it has read the line, and doesn't wait for this process to exit.

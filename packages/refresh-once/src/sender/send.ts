@@ -1,6 +1,6 @@
 /** Sends a refresh under its lock: from the sender if possible, and otherwise from this process. */
 
-import { codeOf } from "../../../../src/core/base/errors.ts"
+import { errorCodeOrNull } from "../../../../src/core/base/errors.ts"
 import type { FileLock } from "../folder/file-lock.ts"
 import { readRecord } from "../folder/record.ts"
 import { exchange } from "../shared/exchange.ts"
@@ -43,7 +43,11 @@ export async function sendLocked(
       : choice.reason
   if (typeof result !== "string") return { response: result, crashSafe: true }
   signal?.throwIfAborted()
-  const response = await runJob(job, (attempt) => sendHere(attempt, transport, signal), true)
+  const response = await runJob(
+    job,
+    (attempt) => sendFromThisProcess(attempt, transport, signal),
+    true,
+  )
   // Without a network the sender fails too, and nothing is at risk.
   if (!("isWanted" in choice) && !response.error?.isUnsent)
     warnOnce(
@@ -65,7 +69,7 @@ async function sendApart(
   try {
     printed = await runSender(command, job, locks, signal)
   } catch (error) {
-    return `the sender process cannot be started (${codeOf(error) ?? (error as Error).message})`
+    return `the sender process cannot be started (${errorCodeOrNull(error) ?? (error as Error).message})`
   }
   if (printed?.error?.isUnsent && !direct)
     return `the sender process cannot reach the server (${printed.error.code})`
@@ -82,7 +86,7 @@ async function sendApart(
  * @param signal the caller's. The request outlasts it, but not for long: it keeps the process
  * alive.
  */
-export async function sendHere(
+export async function sendFromThisProcess(
   attempt: Refresh,
   { fetch, init }: Transport,
   signal: AbortSignal | undefined,

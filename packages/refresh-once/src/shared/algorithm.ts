@@ -12,7 +12,7 @@
  * 6. Only a caller whose own token is spent gets an `invalid_grant` that no server has sent.
  */
 
-import { jwtPart, replaceToken, tokenFields, tokenOf } from "./fields.ts"
+import { jwtPart, replaceToken, tokenFields, asTokenString } from "./fields.ts"
 import type {
   Claim,
   HttpResponse,
@@ -39,7 +39,7 @@ const INVALID_GRANT: HttpResponse = {
 }
 
 /** @throws the storage's error. The token that it concerns has not been sent. */
-export async function settle<R extends TokenRecord>(
+export async function refreshOrReuseResponse<R extends TokenRecord>(
   refresh: Refresh,
   storage: Storage<R>,
   send: Send,
@@ -87,7 +87,7 @@ export async function settle<R extends TokenRecord>(
     }
     if (record.spent) return rejected()
     if (kept && !record.revoked && (await isUsable(kept, storage))) return shared(kept)
-    if (response && isSameOrigin(response) && isForWaiter(response, kind)) {
+    if (response && isSameOrigin(response) && isShareableWithWaiter(response, kind)) {
       const { at } = response
       const hasWaited = before ? before.response?.at !== at : false
       // A result from the future was stored while the clock was wrong.
@@ -132,13 +132,13 @@ async function sendClaimed(
 }
 
 /** True if the server may have rotated the token, although no new token arrived. */
-export function isLost({ error, status }: KeptResponse): boolean {
+export function mayHaveLostRotatedToken({ error, status }: KeptResponse): boolean {
   return error ? !error.isUnsent : status === 502 || status === 504
 }
 
 /** True if the result of an attempt is also the result for a caller that waited for it. */
-export function isForWaiter(response: KeptResponse, kind: string): boolean {
-  if (response.error || isLost(response)) return true
+export function isShareableWithWaiter(response: KeptResponse, kind: string): boolean {
+  if (response.error || mayHaveLostRotatedToken(response)) return true
   // The waiter's DPoP proof may already have the nonce (RFC 9449 §8).
   return response.kind === kind && !response.body.includes("use_dpop_nonce")
 }
@@ -158,7 +158,7 @@ async function isUsable<R extends TokenRecord>(
   // The clocks of two servers may differ a little. More means that a clock was set back.
   if (response.error || ageMs < -5_000 || ageMs >= usableMs) return false
   if (storage.accepts?.(response) === false) return false
-  const accessToken = tokenOf(fields["accesstoken"])
+  const accessToken = asTokenString(fields["accesstoken"])
   const { revoked, spent } = accessToken === undefined ? {} : await storage.read(accessToken)
   return !revoked && !spent
 }

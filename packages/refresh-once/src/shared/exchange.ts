@@ -1,19 +1,19 @@
 /** Sends one request, and turns the response or the failure into plain data. */
 
-import { tokenFields, tokenOf } from "./fields.ts"
+import { tokenFields, asTokenString } from "./fields.ts"
 import { readText } from "./read-text.ts"
 import { salvagedToken } from "./salvage.ts"
 import type { Fetch, HttpRequest, HttpResponse, KeptResponse, Refresh, SendError } from "./types.ts"
 
 /** The longest wait for a response, in ms. Node's `fetch` waits as long. */
-export const REQUEST_MS = 300_000
+export const RESPONSE_WAIT_MAX_MS = 300_000
 const RESPONSE_MAX = 3_000_000
 /** These errors occur before anything is sent: no address, no connection, a bad certificate. */
 const UNSENT =
   /^(?:ENOTFOUND|EAI_AGAIN|ECONNREFUSED|ConnectionRefused|UND_ERR_CONNECT_TIMEOUT)$|CERT|^UNABLE_TO_/
 
 /** Marks a request that a `refreshOnce` is sending, so that a nested one passes it on. */
-export const IS_SENT: unique symbol = /* @__PURE__ */ Symbol.for("refresh-once.sent")
+export const OWN_REQUEST_MARKER: unique symbol = /* @__PURE__ */ Symbol.for("refresh-once.sent")
 
 export interface SendOptions {
   /** The caller's own `init`, for options such as a dispatcher. */
@@ -34,7 +34,7 @@ export async function exchange(
   // Without an access token, the text may be an error that quotes the request.
   const isUnparsed = !accesstoken && !refreshtoken && /access[_-]?token"/i.test(body)
   const issued = error || isUnparsed ? salvagedToken(body, error !== undefined) : refreshtoken
-  const next = status < 300 && issued !== token && tokenOf(issued)
+  const next = status < 300 && issued !== token && asTokenString(issued)
   return { ...response, kind, place, at: Date.now(), ...(next && { next }) }
 }
 
@@ -47,7 +47,7 @@ export async function sendRequest(
   const abort = new AbortController()
   const stop = (): void =>
     abort.abort(Object.assign(new Error("no response in time"), { code: "TIMEOUT" }))
-  const timer = setTimeout(stop, REQUEST_MS)
+  const timer = setTimeout(stop, RESPONSE_WAIT_MAX_MS)
   signal?.addEventListener("abort", stop)
   try {
     const response = await fetch(url, {
@@ -57,7 +57,7 @@ export async function sendRequest(
       headers: Object.fromEntries(headers),
       body: isBinary && body !== null ? new TextEncoder().encode(body) : body,
       signal: abort.signal,
-      [IS_SENT]: true,
+      [OWN_REQUEST_MARKER]: true,
     } as RequestInit)
     const { error, text } = await readText(response, RESPONSE_MAX)
     return {

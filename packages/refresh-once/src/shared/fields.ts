@@ -18,10 +18,10 @@ export function parseJson(text: string): unknown {
 
 const isJson = (text: string): boolean => /^\s*[{[]/.test(text)
 const isMultipart = (text: string): boolean => text.startsWith("--")
-export const plainName = (name: string): string => name.replace(/[_-]/g, "").toLowerCase()
+export const canonicalFieldName = (name: string): string => name.replace(/[_-]/g, "").toLowerCase()
 
 function withPlainNames(fields: Iterable<Field>): Field[] {
-  return [...fields].map(([name, value]) => [plainName(name), value])
+  return [...fields].map(([name, value]) => [canonicalFieldName(name), value])
 }
 
 /** Splits a multipart form (RFC 7578 §4.2). Only the parts that are text fields have a name. */
@@ -34,28 +34,28 @@ function partsOf(text: string): { name: string | undefined; head: string; value:
 }
 
 /** Returns the top-level fields of a body or a query string. */
-export function fieldsIn(text: string): Field[] {
+export function parseTopLevelFields(text: string): Field[] {
   if (isJson(text)) return withPlainNames(Object.entries(parseJson(text) ?? {}))
   if (!isMultipart(text)) return withPlainNames(new URLSearchParams(text))
   return partsOf(text).flatMap(({ name, value }): Field[] =>
-    name ? [[plainName(name), value]] : [],
+    name ? [[canonicalFieldName(name), value]] : [],
   )
 }
 
 /** Returns the value if it can be a token. */
-export function tokenOf(value: unknown): string | undefined {
+export function asTokenString(value: unknown): string | undefined {
   return typeof value === "string" && value !== "" ? value : undefined
 }
 
 /** Returns the fields of a token response (RFC 6749 §5.1), also from an envelope such as `data`. */
 export function tokenFields(body: string): Fields {
-  const top = fieldsIn(body)
+  const top = parseTopLevelFields(body)
   const nested = top.flatMap(([, value]) =>
     value && typeof value === "object" ? [withPlainNames(Object.entries(value))] : [],
   )
   const [own = {}, ...inner] = [top, ...nested].map((fields): Fields => Object.fromEntries(fields))
-  const hasAccess = (fields: Fields): unknown => tokenOf(fields["accesstoken"])
-  const hasRefresh = (fields: Fields): unknown => tokenOf(fields["refreshtoken"])
+  const hasAccess = (fields: Fields): unknown => asTokenString(fields["accesstoken"])
+  const hasRefresh = (fields: Fields): unknown => asTokenString(fields["refreshtoken"])
   if (hasAccess(own) || hasRefresh(own)) return own
   const withAccess = inner.filter(hasAccess)
   return withAccess.find(hasRefresh) ?? withAccess[0] ?? inner.find(hasRefresh) ?? {}

@@ -1,10 +1,11 @@
 /** Recognizes refreshes and logouts, in the forms that real services use. */
 
-import { type Field, type Fields, fieldsIn, jwtPart, tokenOf } from "./fields.ts"
+import { type Field, type Fields, parseTopLevelFields, jwtPart, asTokenString } from "./fields.ts"
 import type { HttpRequest, Logout, Refresh } from "./types.ts"
 
 /** A quick test of the URL and the body. A request that fails it is not parsed. */
-export const MAY_MATTER: RegExp = /token|refresh|revo[ck]|(?:log|sign)[_-]?out|deauthorize/i
+export const TOKEN_REQUEST_PREFILTER: RegExp =
+  /token|refresh|revo[ck]|(?:log|sign)[_-]?out|deauthorize/i
 
 /** The path of a revocation (RFC 7009) or a logout. An introspection has the same body. */
 const LOGOUT = /(?:revoke|revocation|(?:log|sign)[_-]?out|deauthorize)(?:[_-]?token)?\/?$/i
@@ -41,10 +42,10 @@ export function recognize(request: HttpRequest): Recognized {
   const { body, headers, method } = request
   const { origin, pathname, search } = new URL(request.url)
   const place = origin + pathname
-  const all = [...fieldsIn(search), ...fieldsIn(body ?? "")]
+  const all = [...parseTopLevelFields(search), ...parseTopLevelFields(body ?? "")]
   const fields: Fields = Object.fromEntries(all)
   const grant = fields["granttype"]
-  const token = tokenOf(fields["refreshtoken"])
+  const token = asTokenString(fields["refreshtoken"])
   // Nhost posts nothing but the refresh token to `/token`.
   const isBare = method === "POST" && all.length === 1 && pathname.endsWith("/token")
   const isRefresh =
@@ -63,7 +64,7 @@ export function recognize(request: HttpRequest): Recognized {
   const bearer = bearerToken(Object.fromEntries(headers)["authorization"])
   if (LOGOUT.test(pathname) || (method === "DELETE" && DELETED.test(pathname))) {
     const named = [token, fields["token"], fields["accesstoken"]].flatMap(
-      (one) => tokenOf(one) ?? [],
+      (one) => asTokenString(one) ?? [],
     )
     const isOwn = named.length === 0 && bearer !== undefined && OWN_LOGOUT.test(pathname)
     if (isOwn) return { revoked: [{ token: bearer, isSuspected: true }] }

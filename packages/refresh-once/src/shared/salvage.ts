@@ -1,6 +1,6 @@
 /** Finds the new refresh token in a response that is not one plain JSON object or form. */
 
-import { parseJson, plainName, tokenFields } from "./fields.ts"
+import { parseJson, canonicalFieldName, tokenFields } from "./fields.ts"
 
 /** The names of members that hold a whole token response, and not another service's tokens. */
 const ENVELOPE = /^(?:|data|results?|tokens?|session|body|payload|response|auth)$/
@@ -55,7 +55,7 @@ function scopesWithTokens(text: string): ReadonlySet<Scope> {
         scope[name] = parseJson(quoted)
         found.add(scope)
       }
-      name = quoted && colon ? plainName(quoted.slice(1, -1)) : ""
+      name = quoted && colon ? canonicalFieldName(quoted.slice(1, -1)) : ""
     } while (open.length > 0)
     start.lastIndex = part.lastIndex
   }

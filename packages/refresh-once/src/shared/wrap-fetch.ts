@@ -1,10 +1,10 @@
 /** Builds the `fetch` that an application gets. It passes refreshes and logouts to a back end. */
 
 import type { RefreshReport } from "../types.ts"
-import { isForWaiter } from "./algorithm.ts"
-import { IS_SENT } from "./exchange.ts"
+import { isShareableWithWaiter } from "./algorithm.ts"
+import { OWN_REQUEST_MARKER } from "./exchange.ts"
 import { type Call, readCall } from "./read-request.ts"
-import { MAY_MATTER, recognize, type Recognized } from "./recognize.ts"
+import { TOKEN_REQUEST_PREFILTER, recognize, type Recognized } from "./recognize.ts"
 import { toResponse } from "./to-response.ts"
 import type { Logout, Outcome, Refresh } from "./types.ts"
 import { untilAborted } from "./until-aborted.ts"
@@ -35,7 +35,7 @@ export function wrapFetch(platform: Platform): typeof globalThis.fetch {
         first.catch(() => {}),
         signal,
       )
-      if (outcome && isForWaiter(outcome.response, outcome.response.kind))
+      if (outcome && isShareableWithWaiter(outcome.response, outcome.response.kind))
         return { ...outcome, shared: true }
     }
     signal?.throwIfAborted()
@@ -48,7 +48,7 @@ export function wrapFetch(platform: Platform): typeof globalThis.fetch {
   }
 
   return async (input, init) => {
-    if (init && IS_SENT in init) return fetch(input, init)
+    if (init && OWN_REQUEST_MARKER in init) return fetch(input, init)
     const call = readCall(input, init)
     const body = call.body instanceof Promise ? await call.body : call.body
     const { missed, refresh, revoked = [] } = recognizeCall(call, body)
@@ -78,7 +78,9 @@ export function wrapFetch(platform: Platform): typeof globalThis.fetch {
 
 function recognizeCall({ request, url }: Call, body: string | null): Recognized {
   try {
-    return MAY_MATTER.test(url) || MAY_MATTER.test(body ?? "") ? recognize(request(body)) : {}
+    return TOKEN_REQUEST_PREFILTER.test(url) || TOKEN_REQUEST_PREFILTER.test(body ?? "")
+      ? recognize(request(body))
+      : {}
   } catch {
     // The underlying `fetch` reports an invalid URL or header, or knows how to resolve it.
     return {}

@@ -10,7 +10,7 @@
 import { CLAIM_PREFIX, type Records, type Unlock } from "../encrypted/records.ts"
 import type { RefreshStore } from "../types.ts"
 import {
-  duringOutage,
+  retryDuringOutage,
   OUTAGE_MS,
   RETRY_MS,
   type SeenKeys,
@@ -57,7 +57,7 @@ interface Held {
 }
 
 /** Returns the records for one refresh or logout. */
-export function storeRecords(store: Store, settings: Settings): Records {
+export function createStoreBackedRecords(store: Store, settings: Settings): Records {
   const { fallback } = settings
   /** The keys in which this run has seen a claim. */
   const claimed = new Set<string>()
@@ -79,7 +79,7 @@ export function storeRecords(store: Store, settings: Settings): Records {
     const mayGoOn = (): boolean => !hasSeenValue && fallback?.seen.has(key) === false
     if (hasGivenUp && mayGoOn()) return undefined
     try {
-      return await duringOutage(call, () => (mayGoOn() ? SHORT_OUTAGE_MS : OUTAGE_MS))
+      return await retryDuringOutage(call, () => (mayGoOn() ? SHORT_OUTAGE_MS : OUTAGE_MS))
     } catch (error) {
       if (!mayGoOn()) throw error
       hasGivenUp = true

@@ -21,7 +21,10 @@ export function withTimeout<T>(call: Promise<T>): Promise<T> {
 }
 
 /** Repeats the call until it succeeds. `limitMs` is asked after each failure. */
-export async function duringOutage<T>(call: () => Promise<T>, limitMs: () => number): Promise<T> {
+export async function retryDuringOutage<T>(
+  call: () => Promise<T>,
+  limitMs: () => number,
+): Promise<T> {
   const beganAt = performance.now()
   for (;;) {
     try {

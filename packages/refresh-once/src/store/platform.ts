@@ -2,12 +2,12 @@
 
 import type { Cipher } from "../encrypted/cipher.ts"
 import { encryptedStorage } from "../encrypted/records.ts"
-import { logOut, settle } from "../shared/algorithm.ts"
+import { logOut, refreshOrReuseResponse } from "../shared/algorithm.ts"
 import { exchange } from "../shared/exchange.ts"
 import type { Fetch, Outcome, Send } from "../shared/types.ts"
 import type { Platform } from "../shared/wrap-fetch.ts"
 import type { RefreshOnceOptions } from "../types.ts"
-import { CLAIM_TTL_MS, type Fallback, storeRecords } from "./claims.ts"
+import { CLAIM_TTL_MS, type Fallback, createStoreBackedRecords } from "./claims.ts"
 import { track } from "./in-flight.ts"
 import { SeenKeys } from "./outage.ts"
 import { resolveStore } from "./resolve-store.ts"
@@ -39,7 +39,7 @@ export function storePlatform(
     fallback?: Fallback,
   ): Promise<T> {
     const writes: Promise<void>[] = []
-    const records = storeRecords(resolved, {
+    const records = createStoreBackedRecords(resolved, {
       windowMs,
       fallback,
       randomId: cipher.randomId,
@@ -75,7 +75,10 @@ export function storePlatform(
         return exchange(attempt, send, { init })
       }
       const fallback = seen ? { seen, onUsed } : undefined
-      const outcome = await run((storage) => settle(refresh, storage, sendAttempt), fallback)
+      const outcome = await run(
+        (storage) => refreshOrReuseResponse(refresh, storage, sendAttempt),
+        fallback,
+      )
       return { reason: SENDS_ITSELF, ...outcome, ...unprotected, thrown }
     },
     async logOut(logout) {

@@ -7,8 +7,8 @@
 import { realpathSync, statSync } from "node:fs"
 
 import {
-  attempt,
-  codeOf,
+  tryOrNull,
+  errorCodeOrNull,
   isQuorateError,
   type QuorateError,
   quote,
@@ -22,7 +22,7 @@ import { limitWait } from "../wait-limit.ts"
 import { warnOnce } from "../warn.ts"
 import { checkOptions } from "./check-options.ts"
 import { journalPath } from "./journal.ts"
-import { noLogin, readTokensOf } from "./read-tokens.ts"
+import { noLoginInFileError, readSettledTokenFile } from "./read-tokens.ts"
 import { refreshLocked } from "./refresh.ts"
 import { type FileTokens, withoutRefreshToken } from "./token-fields.ts"
 import { isGoodEnough, isRefreshFutile, isValid, type TokenNeed } from "./token-need.ts"
@@ -54,15 +54,16 @@ export async function refreshFile<T extends object = TokenObject>(
   const { fields = {}, force = false, minTtlMs = MIN_TTL_MS, rejected = null, signal } = options
   const beganMs = Date.now()
   const file = realPath(path)
-  const before = await readTokensOf(file, fields)
+  const before = await readSettledTokenFile(file, fields)
   const need: TokenNeed = { minTtlMs, force, rejected, known: before?.accessToken ?? null }
   if (before !== null) {
     if (before.problem !== null)
       warnOnce(`${quote(file, 256)}: ${before.problem}`, "REFRESH_FILE_UNCLEAR_FIELD")
     const margin = isRefreshFutile(file, before, options.minTtlMs) ? 0 : minTtlMs
     if (isGoodEnough(before, { ...need, minTtlMs: margin, known: null })) return before.object as T
-    if (before.refreshToken === null) return validTokensOrThrow<T>(before, need, noLogin(file))
-  } else if (!attempt(() => statSync(journalPath(file)).size)) throw noLogin(file)
+    if (before.refreshToken === null)
+      return validTokensOrThrow<T>(before, need, noLoginInFileError(file))
+  } else if (!tryOrNull(() => statSync(journalPath(file)).size)) throw noLoginInFileError(file)
   try {
     const { object } = await withinTimeout(options, (limit) => {
       const work = withLocks(file, limit, (locks) =>
@@ -74,7 +75,7 @@ export async function refreshFile<T extends object = TokenObject>(
     return object as T
   } catch (error) {
     signal?.throwIfAborted()
-    const tokens = (await readTokensOf(file, fields)) ?? before
+    const tokens = (await readSettledTokenFile(file, fields)) ?? before
     if (tokens === null) throw error
     return validTokensOrThrow<T>(tokens, need, error as QuorateError)
   }
@@ -157,8 +158,9 @@ export async function takeFromFile<T>(
     withLocks(file, limit, async ([journal]) => {
       await finishLastRefresh(file, fields, journal.descriptor)
       for (let tries = 0; tries < HANDOVERS_MAX; tries += 1) {
-        const tokens = await readTokensOf(file, fields)
-        if (tokens === null && noLogin(file).kind === "store") throw noLogin(file)
+        const tokens = await readSettledTokenFile(file, fields)
+        if (tokens === null && noLoginInFileError(file).kind === "store")
+          throw noLoginInFileError(file)
         if (tokens?.refreshToken == null) return null
         checkWritable(file)
         const { accessToken, endsAtMs, object, refreshToken } = tokens
@@ -204,7 +206,7 @@ async function removeToken(
   refreshToken: string,
 ): Promise<boolean> {
   for (;;) {
-    const tokens = await readTokensOf(file, fields)
+    const tokens = await readSettledTokenFile(file, fields)
     if (tokens?.refreshToken == null) return true
     if (tokens.refreshToken !== refreshToken) return false
     const after = withoutRefreshToken(tokens.text, fields)
@@ -220,7 +222,7 @@ function realPath(path: string): string {
   try {
     return realpathSync(path)
   } catch (error) {
-    if (codeOf(error) === "ENOENT") return path
+    if (errorCodeOrNull(error) === "ENOENT") return path
     throw toolFileUnusable(path, "cannot be read", error)
   }
 }

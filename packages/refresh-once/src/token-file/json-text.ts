@@ -4,7 +4,7 @@
  */
 
 import { type MemberSpan, parseJsonFile } from "../../../../src/core/base/loose-json.ts"
-import { isJsonObject, pointedAt } from "../../../../src/core/oauth/json.ts"
+import { isJsonObject, resolveJsonPointer } from "../../../../src/core/oauth/json.ts"
 
 /**
  * @param at a JSON Pointer to the object.
@@ -12,7 +12,7 @@ import { isJsonObject, pointedAt } from "../../../../src/core/oauth/json.ts"
  *   end.
  * @returns null if there is no object at `at`.
  */
-export function withMembers(
+export function editJsonProperties(
   text: string,
   at: string | undefined,
   changes: Readonly<Record<string, unknown>>,
@@ -20,7 +20,7 @@ export function withMembers(
   let changed = text
   for (const [name, value] of Object.entries(changes)) {
     const parsed = parseJsonFile(changed)
-    const object = parsed.ok ? pointedAt(parsed.value.root, at) : undefined
+    const object = parsed.ok ? resolveJsonPointer(parsed.value.root, at) : undefined
     const span = parsed.ok && isJsonObject(object) ? parsed.value.spans.get(object) : undefined
     if (span === undefined) return null
     changed = withMember(changed, span.start, span.members, name, value)

@@ -17,7 +17,12 @@ import { refreshInFolder } from "../folder/refresh.ts"
 import { recognize } from "../shared/recognize.ts"
 import type { KeptResponse } from "../shared/types.ts"
 import { refreshTokenHash, writeJournal } from "./journal.ts"
-import { LOOK_MS, noLogin, type ReadTokens, readTokensOf } from "./read-tokens.ts"
+import {
+  FILE_POLL_INTERVAL_MS,
+  noLoginInFileError,
+  type TokenFileSnapshot,
+  readSettledTokenFile,
+} from "./read-tokens.ts"
 import { isGoodEnough, type TokenNeed } from "./token-need.ts"
 import { refreshRequest, serverUnreachable } from "./token-server.ts"
 import { checkWritable, FREE_SPACE } from "./tool-file.ts"
@@ -31,7 +36,7 @@ import { finishLastRefresh, saveTokens } from "./update-file.ts"
  */
 const OTHER_PROGRAM_MS = 2_000
 
-export interface RefreshOrder {
+export interface FileRefreshJob {
   /** The tool's file, without links. */
   readonly path: string
   readonly options: RefreshFileOptions
@@ -46,23 +51,23 @@ export interface RefreshOrder {
 }
 
 /** @throws QuorateError if there is no token for the caller; the signal's reason. */
-export async function refreshLocked(order: RefreshOrder): Promise<ReadTokens> {
+export async function refreshLocked(order: FileRefreshJob): Promise<TokenFileSnapshot> {
   const { locks, need, options, path } = order
   const { fields = {} } = options
   const lost = await finishLastRefresh(path, fields, locks[0].descriptor)
   // If another program has saved new tokens in the meantime, try once more with them.
   for (let isLast = false; ;) {
-    const tokens = await readTokensOf(path, fields)
+    const tokens = await readSettledTokenFile(path, fields)
     if (tokens !== null && isGoodEnough(tokens, need)) return tokens
-    if (tokens?.refreshToken == null) throw noLogin(path)
+    if (tokens?.refreshToken == null) throw noLoginInFileError(path)
     const { accessToken, refreshToken } = tokens
     const ends = accessToken === need.rejected ? 0 : (tokens.endsAtMs ?? 0)
     if (lost === refreshTokenHash(refreshToken) && ends > Date.now()) throw answerLost("in_doubt")
     const outcome = await send(order, { ...tokens, refreshToken }, ends)
     if (outcome === null) continue
     if (outcome.type === "granted") {
-      const saved = await readTokensOf(path, fields)
-      if (saved === null || saved.accessToken === "") throw noLogin(path)
+      const saved = await readSettledTokenFile(path, fields)
+      if (saved === null || saved.accessToken === "") throw noLoginInFileError(path)
       if (outcome.tokens.accessToken !== "" || isLast) return saved
     } else {
       if (outcome.type !== "rejected") throw errorAfter(outcome)
@@ -74,8 +79,8 @@ export async function refreshLocked(order: RefreshOrder): Promise<ReadTokens> {
 
 /** @returns null if another program has changed the file. Nothing was sent then. */
 async function send(
-  { beganMs, locks, need, options, path, signal }: RefreshOrder,
-  { encoding, refreshToken, text }: ReadTokens & { readonly refreshToken: string },
+  { beganMs, locks, need, options, path, signal }: FileRefreshJob,
+  { encoding, refreshToken, text }: TokenFileSnapshot & { readonly refreshToken: string },
   ends: number,
 ): Promise<Outcome | null> {
   const { fields = {} } = options
@@ -87,7 +92,7 @@ async function send(
   warnIfUnencrypted(request.url)
   signal.throwIfAborted()
   // An older version of the tool, which knows no lock, may have refreshed in the meantime.
-  if ((await readTokensOf(path, fields))?.refreshToken !== refreshToken) return null
+  if ((await readSettledTokenFile(path, fields))?.refreshToken !== refreshToken) return null
   const sent = refreshTokenHash(refreshToken)
   writeJournal(locks[0].descriptor, { encoding, sent, text })
   const { newest, response } = await refreshInFolder(
@@ -136,11 +141,14 @@ function outcomeOf({ at, body, error, headers, status }: KeptResponse): Outcome 
 }
 
 /** Waits for new tokens in place of the rejected ones. An older version may be saving them. */
-async function hasOtherTokens({ options, path }: RefreshOrder, refused: string): Promise<boolean> {
-  for (let waitedMs = 0; waitedMs <= OTHER_PROGRAM_MS; waitedMs += LOOK_MS) {
-    const tokens = await readTokensOf(path, options.fields ?? {})
+async function hasOtherTokens(
+  { options, path }: FileRefreshJob,
+  refused: string,
+): Promise<boolean> {
+  for (let waitedMs = 0; waitedMs <= OTHER_PROGRAM_MS; waitedMs += FILE_POLL_INTERVAL_MS) {
+    const tokens = await readSettledTokenFile(path, options.fields ?? {})
     if (tokens?.refreshToken !== refused) return tokens?.refreshToken != null
-    await pause(LOOK_MS)
+    await pause(FILE_POLL_INTERVAL_MS)
   }
   return false
 }

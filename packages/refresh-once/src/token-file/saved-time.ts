@@ -27,7 +27,12 @@ export function resolveLocalTime(value: unknown, form: TimeForm, nearMs: number)
 }
 
 /** Returns `atMs` in the same form as `old`. `nearMs` is as for {@link resolveLocalTime}. */
-export function timeLike(old: unknown, atMs: number, form: TimeForm, nearMs: number): unknown {
+export function formatTimeLikeOriginal(
+  old: unknown,
+  atMs: number,
+  form: TimeForm,
+  nearMs: number,
+): unknown {
   const number = typeof old === "string" && /^\d+(?:\.\d+)?$/.test(old.trim()) ? Number(old) : old
   if (form === "iso" || form === "local" || (form === undefined && typeof number === "string"))
     return dateLike(typeof number === "string" ? number.trim() : "", atMs, form, nearMs)

@@ -15,9 +15,9 @@ import { readTokens } from "../../../../src/core/oauth/answers/tokens.ts"
 import {
   isJsonObject,
   type JsonObject,
-  objectOf,
-  plainName,
-  pointedAt,
+  asObjectOrEmpty,
+  normalizeFieldName,
+  resolveJsonPointer,
 } from "../../../../src/core/oauth/json.ts"
 import {
   prefixedRefreshNames,
@@ -26,8 +26,8 @@ import {
   withStandardNames,
 } from "../../../../src/core/oauth/saved-tokens.ts"
 import type { TokenResponse } from "../../../../src/core/oauth/types.ts"
-import { withMembers } from "./json-text.ts"
-import { resolveLocalTime, timeLike } from "./saved-time.ts"
+import { editJsonProperties } from "./json-text.ts"
+import { resolveLocalTime, formatTimeLikeOriginal } from "./saved-time.ts"
 import type { TokenFields } from "./types.ts"
 
 /** The tokens in a file. */
@@ -82,14 +82,14 @@ export function readFileTokens(
 ): FileTokens | null {
   const whole = rootOf(text)
   if (whole === undefined) return null
-  const found = pointedAt(whole, fields.at)
+  const found = resolveJsonPointer(whole, fields.at)
   const object = found === undefined && isJsonObject(whole) ? {} : found
   if (!isJsonObject(object)) {
     const message =
       fields.at === undefined
         ? "the token file holds a list"
         : `there is no JSON object at ${quote(fields.at, 128)} in the token file`
-    throw usageError("INVALID_OPTIONS", message, hintAtLogin(text) ?? "check `fields.at`")
+    throw usageError("INVALID_OPTIONS", message, misplacedLoginHint(text) ?? "check `fields.at`")
   }
   const names = savedNames(object, fields)
   const times = [...names.expiry, ...names.issued].map((name) => [
@@ -147,11 +147,11 @@ function problemOf(object: JsonObject, names: SavedNames, badExpiry?: string): s
 }
 
 /** Returns a hint for a file that seems to have a login under another name or at another place. */
-export function hintAtLogin(text: string): string | null {
+export function misplacedLoginHint(text: string): string | null {
   const root = rootOf(text)
   const at = find(root, "", (object) => savedNames(object).refresh !== undefined)
   if (at) return `the file has a login at another location: set \`fields.at\` ${quote(at, 128)}`
-  const names = prefixedRefreshNames(objectOf(root)).slice(0, 3)
+  const names = prefixedRefreshNames(asObjectOrEmpty(root)).slice(0, 3)
   if (names.length === 0) return null
   const found = names.map((name) => quote(name, 64)).join(" or ")
   return `if ${found} belongs to this login, name its fields with \`fields.refreshToken\`, \`fields.accessToken\` and \`fields.expiresAt\``
@@ -168,7 +168,7 @@ export function withNewTokens(
   tokens: NewTokens,
   modifiedAtMs: number = tokens.issuedAtMs,
 ): string | null {
-  const object = pointedAt(rootOf(text), fields.at)
+  const object = resolveJsonPointer(rootOf(text), fields.at)
   if (!isJsonObject(object)) return null
   const { accessToken, idToken, issuedAtMs, refreshToken, scope } = tokens
   const { refreshExpiresInSeconds: refreshSeconds } = tokens
@@ -178,8 +178,9 @@ export function withNewTokens(
   const changes: Record<string, unknown> = { [names.access ?? "access_token"]: accessToken }
   if (refreshToken !== null) changes[names.refresh ?? "refresh_token"] = refreshToken
   for (const [name, value] of Object.entries(object)) {
-    const plain = plainName(name)
-    const time = (atMs: number): unknown => timeLike(value, atMs, fields.time, modifiedAtMs)
+    const plain = normalizeFieldName(name)
+    const time = (atMs: number): unknown =>
+      formatTimeLikeOriginal(value, atMs, fields.time, modifiedAtMs)
     const duration = (length: number): unknown => (typeof value === "string" ? `${length}` : length)
     if (names.expiry.includes(name)) changes[name] = time(endsAtMs)
     else if (names.lifetime.includes(name)) changes[name] = duration(seconds)
@@ -197,23 +198,28 @@ export function withNewTokens(
   // A lifetime alone isn't enough. It counts from the time of the file, which changes when the file
   // is written for another reason.
   if (names.expiry.length === 0)
-    changes[fields.expiresAt ?? "expires_at"] = timeLike(undefined, endsAtMs, fields.time, endsAtMs)
-  return withMembers(text, fields.at, changes)
+    changes[fields.expiresAt ?? "expires_at"] = formatTimeLikeOriginal(
+      undefined,
+      endsAtMs,
+      fields.time,
+      endsAtMs,
+    )
+  return editJsonProperties(text, fields.at, changes)
 }
 
 /** Returns the file's text without its refresh token, or null if the object is gone. */
 export function withoutRefreshToken(text: string, fields: TokenFields): string | null {
-  const object = pointedAt(rootOf(text), fields.at)
+  const object = resolveJsonPointer(rootOf(text), fields.at)
   if (!isJsonObject(object)) return null
   const { refresh = "refresh_token" } = savedNames(object, fields)
-  return withMembers(text, fields.at, { [refresh]: undefined })
+  return editJsonProperties(text, fields.at, { [refresh]: undefined })
 }
 
 /**
  * Returns the place of the object that has a certain refresh token, as a JSON Pointer. Returns null
  * if there is none. The caller's own place comes first, because a file can have a token twice.
  */
-export function placeOf(
+export function findRefreshTokenPointer(
   text: string,
   fields: TokenFields,
   isWanted: (refreshToken: string) => boolean,
@@ -223,7 +229,7 @@ export function placeOf(
       (one) => typeof one === "string" && (isWanted(one) || isWanted(one.trim())),
     )
   const whole = rootOf(text)
-  const own = pointedAt(whole, fields.at)
+  const own = resolveJsonPointer(whole, fields.at)
   return isJsonObject(own) && has(own) ? (fields.at ?? "") : find(whole, "", has)
 }
 

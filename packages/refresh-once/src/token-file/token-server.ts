@@ -7,7 +7,7 @@ import { QuorateError, quote } from "../../../../src/core/base/errors.ts"
 import { isJsonObject, type JsonObject, parseJson } from "../../../../src/core/oauth/json.ts"
 import type { ClientAuthentication } from "../../../../src/core/oauth/types.ts"
 import { basicAuthorization } from "../../../../src/io/http/headers.ts"
-import { mayNameEndpoint, parseTarget } from "../../../../src/io/http/target.ts"
+import { isEndpointAllowedForIssuer, parseTarget } from "../../../../src/io/http/target.ts"
 import { isSameIssuer } from "../../../../src/io/oauth/issuer.ts"
 import { documentAddresses } from "../../../../src/io/oauth/metadata-document.ts"
 import { sendRequest } from "../shared/exchange.ts"
@@ -63,7 +63,7 @@ async function findEndpoint(server: RefreshFileOptions): Promise<Endpoint> {
     return { url: tokenEndpoint, authentication: clientAuthentication ?? usual }
   const metadata = await readMetadata(issuer, server)
   const { token_endpoint: url, token_endpoint_auth_methods_supported: methods } = metadata
-  if (typeof url !== "string" || !mayNameEndpoint(issuer, url))
+  if (typeof url !== "string" || !isEndpointAllowedForIssuer(issuer, url))
     throw noEndpoint(issuer, "no_token_endpoint")
   const wantsPost =
     Array.isArray(methods) &&

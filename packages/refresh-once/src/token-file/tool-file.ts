@@ -6,7 +6,12 @@
 import { accessSync, closeSync, constants, fstatSync, openSync, statSync } from "node:fs"
 import { dirname } from "node:path"
 
-import { attempt, codeOf, QuorateError, quote } from "../../../../src/core/base/errors.ts"
+import {
+  tryOrNull,
+  errorCodeOrNull,
+  QuorateError,
+  quote,
+} from "../../../../src/core/base/errors.ts"
 import { readWithin } from "../../../../src/io/files/read-within.ts"
 import { type DecodedFile, decodeFile } from "../../../../src/io/files/text-encoding.ts"
 
@@ -33,15 +38,15 @@ export function readToolFile(path: string): ToolFile | null {
       closeSync(descriptor)
     }
   } catch (error) {
-    if (codeOf(error) === "ENOENT") return null
+    if (errorCodeOrNull(error) === "ENOENT") return null
     throw toolFileUnusable(path, "cannot be read", error)
   }
   const hint = "specify the file in which the tool stores its tokens"
-  throw unreadable(path, `it is larger than ${MEGABYTES_MAX} MB`, hint)
+  throw unreadableFileError(path, `it is larger than ${MEGABYTES_MAX} MB`, hint)
 }
 
 /** The error for a file whose content can't be understood. It may still hold a login. */
-export function unreadable(path: string, problem: string, hint: string): QuorateError {
+export function unreadableFileError(path: string, problem: string, hint: string): QuorateError {
   const message = `${quote(path, 256)} cannot be used: ${problem}`
   return new QuorateError("STORE_UNUSABLE", "store", message, { hint })
 }
@@ -52,9 +57,9 @@ export function unreadable(path: string, problem: string, hint: string): Quorate
  * @throws QuorateError `STORE_UNUSABLE`.
  */
 export function checkWritable(path: string): void {
-  if ((attempt(() => statSync(path).size) ?? 0) > BYTES_MAX - GROWTH_MAX) {
+  if ((tryOrNull(() => statSync(path).size) ?? 0) > BYTES_MAX - GROWTH_MAX) {
     const problem = `new tokens could make it larger than ${MEGABYTES_MAX} MB`
-    throw unreadable(path, problem, "remove other data from it; the login is kept")
+    throw unreadableFileError(path, problem, "remove other data from it; the login is kept")
   }
   for (const place of [path, dirname(path)]) {
     try {
@@ -68,7 +73,7 @@ export function checkWritable(path: string): void {
 export const FREE_SPACE = "free some disk space, then try again; the login is kept"
 
 export function toolFileUnusable(path: string, problem: string, cause: unknown): QuorateError {
-  const code = codeOf(cause)
+  const code = errorCodeOrNull(cause)
   const message = `${quote(path, 256)} ${problem}${code === null ? "" : ` (${code})`}`
   const isFull = code === "ENOSPC" || code === "EDQUOT"
   return new QuorateError(isFull ? "STORE_FULL" : "STORE_UNUSABLE", "store", message, {

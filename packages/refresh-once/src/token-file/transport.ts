@@ -5,8 +5,8 @@
 
 import { isLoopback } from "../../../../src/core/oauth/loopback.ts"
 import { proxyOf } from "../../../../src/io/http/proxy.ts"
-import { chooseSender, differenceOf } from "../sender/choose-sender.ts"
-import { directFetch, withinOrigin } from "../sender/direct-fetch.ts"
+import { chooseSender, describeCustomFetch } from "../sender/choose-sender.ts"
+import { directFetch, withSameOriginRedirect } from "../sender/direct-fetch.ts"
 import type { Transport } from "../sender/send.ts"
 import type { Fetch } from "../shared/types.ts"
 import { warnOnce } from "../warn.ts"
@@ -14,15 +14,15 @@ import type { RefreshFileOptions } from "./types.ts"
 
 export function transportFor(url: string, options: RefreshFileOptions): Transport {
   const { fetch: own = fetch, proxy = proxyOf(url), sender } = options
-  const reason = sender === undefined ? differenceOf(own) : null
+  const reason = sender === undefined ? describeCustomFetch(own) : null
   if (reason === null)
     return {
-      fetch: withinOrigin(directFetch(proxy)),
+      fetch: withSameOriginRedirect(directFetch(proxy)),
       direct: { proxy },
       choose: () => chooseSender(own, sender ?? true),
     }
   return {
-    fetch: withinOrigin(checkingCertificates(own)),
+    fetch: withSameOriginRedirect(checkingCertificates(own)),
     choose: () => ({ reason, ...(options.fetch && { isWanted: true }) }),
   }
 }

@@ -8,8 +8,13 @@ import { setTimeout as pause } from "node:timers/promises"
 import { changeFile } from "../../../../src/io/files/change-file.ts"
 import { type DecodedFile, encodeFile } from "../../../../src/io/files/text-encoding.ts"
 import { readJournal, refreshTokenHash, writeJournal } from "./journal.ts"
-import { LOOK_MS, SETTLED_MS } from "./read-tokens.ts"
-import { type NewTokens, placeOf, readFileTokens, withNewTokens } from "./token-fields.ts"
+import { FILE_POLL_INTERVAL_MS, SETTLED_MS } from "./read-tokens.ts"
+import {
+  type NewTokens,
+  findRefreshTokenPointer,
+  readFileTokens,
+  withNewTokens,
+} from "./token-fields.ts"
 import { readToolFile, type ToolFile, toolFileUnusable } from "./tool-file.ts"
 import type { TokenFields } from "./types.ts"
 
@@ -27,14 +32,14 @@ export async function saveTokens(
   fields: TokenFields,
   { answer, last, sent }: { answer?: NewTokens; last: DecodedFile; sent: string },
 ): Promise<void> {
-  for (let waitedMs = 0; ; waitedMs += LOOK_MS) {
+  for (let waitedMs = 0; ; waitedMs += FILE_POLL_INTERVAL_MS) {
     const file = readToolFile(path)
     if (file === null) return
     const isWhole = readFileTokens(file.text, 0, fields) !== null
     if (isWhole || waitedMs >= SETTLED_MS) {
       const { encoding, text } = isWhole ? file : last
       // The file may have several logins, and this one may not be the caller's.
-      const at = placeOf(text, fields, (token) => refreshTokenHash(token) === sent)
+      const at = findRefreshTokenPointer(text, fields, (token) => refreshTokenHash(token) === sent)
       if (at === null) return
       const after =
         answer === undefined
@@ -43,7 +48,7 @@ export async function saveTokens(
       if (after === null || after === file.text) return
       if (writeToolFile(path, file, { encoding, text: after })) return
     }
-    await pause(LOOK_MS)
+    await pause(FILE_POLL_INTERVAL_MS)
   }
 }
 

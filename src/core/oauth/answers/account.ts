@@ -3,7 +3,7 @@
  * accounts, use their subject.
  */
 
-import { claimsOf } from "./lifetime.ts"
+import { unverifiedJwtClaims } from "./lifetime.ts"
 
 const LENGTH_MAX = 100
 /**
@@ -16,8 +16,8 @@ const READABLE = /^(?!\d+$|[\da-f-]{12,}$)[\w.@+-]{1,32}$/i
  * Returns a name from the claims of an ID token (OIDC Core §5.1), or null if there is none that the
  * user would recognise.
  */
-export function accountOf(idToken: string | undefined): string | null {
-  const { email, name, preferred_username: username, sub } = claimsOf(idToken)
+export function accountNameFromIdToken(idToken: string | undefined): string | null {
+  const { email, name, preferred_username: username, sub } = unverifiedJwtClaims(idToken)
   const subject = typeof sub === "string" && READABLE.test(sub) ? sub : null
   const names = [email, username, name, subject]
   const isShown = (name: unknown): name is string =>

@@ -9,12 +9,12 @@
 import type { Headers } from "./headers.ts"
 import { isJsonObject, type JsonObject, parseBody } from "../json.ts"
 import {
-  CLEAR_SENTENCES,
+  OVERRIDING_MESSAGE_RULES,
   kindOfCode,
-  OTHER_SENTENCES,
+  FALLBACK_MESSAGE_RULES,
   REFUSAL_KINDS,
   type RefusalKind,
-  type Sentence,
+  type ErrorMessageRule,
 } from "../servers/refusals.ts"
 
 interface KnownError {
@@ -59,7 +59,7 @@ const TEXT_LENGTH_MAX = 1_024
 export function findError(text: string, headers: Headers): KnownError | null {
   const body = parseBody(text)
   const texts = body === null ? [] : textsOf(body)
-  const said = errorSaid(CLEAR_SENTENCES, texts)
+  const said = errorSaid(OVERRIDING_MESSAGE_RULES, texts)
   if (said !== null) return said
   const codes = body === null ? [] : codesIn(body, texts)
   for (const [name, value] of headers) {
@@ -70,10 +70,13 @@ export function findError(text: string, headers: Headers): KnownError | null {
   const error =
     strongest(errors.filter(({ code }) => code.startsWith("aadsts"))) ?? strongest(errors)
   const isClear = error !== null && CLEAR_KINDS.includes(error.kind)
-  return isClear ? error : (errorSaid(OTHER_SENTENCES, texts) ?? error)
+  return isClear ? error : (errorSaid(FALLBACK_MESSAGE_RULES, texts) ?? error)
 }
 
-function errorSaid(sentences: readonly Sentence[], texts: readonly string[]): KnownError | null {
+function errorSaid(
+  sentences: readonly ErrorMessageRule[],
+  texts: readonly string[],
+): KnownError | null {
   const [, kind, code] =
     sentences.find(([sentence]) => texts.some((text) => sentence.test(text))) ?? []
   return kind === undefined || code === undefined ? null : { kind, code }

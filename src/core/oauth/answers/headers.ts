@@ -9,7 +9,7 @@ import type { Exchange, Pairs } from "../types.ts"
 export type Headers = Pairs
 
 /** Returns the first value with this name, trimmed. */
-export function valueOf(headers: Headers, name: string): string | undefined {
+export function firstHeaderValue(headers: Headers, name: string): string | undefined {
   return headers.find(([candidate]) => candidate === name)?.[1].trim()
 }
 
@@ -44,7 +44,9 @@ export function retryDelayMs(headers: Headers, nowMs: number): number | null {
   if (asked !== null) return asked
   // Auth0 and GitHub send the first name, Okta the second, with epoch seconds. Others send the
   // seconds that remain, which are smaller numbers.
-  const reset = valueOf(headers, "x-ratelimit-reset") ?? valueOf(headers, "x-rate-limit-reset")
+  const reset =
+    firstHeaderValue(headers, "x-ratelimit-reset") ??
+    firstHeaderValue(headers, "x-rate-limit-reset")
   if (reset === undefined || !/^\d{1,10}$/.test(reset)) return null
   const seconds = Number(reset)
   const toGoMs = seconds * 1000
@@ -56,7 +58,7 @@ export function retryDelayMs(headers: Headers, nowMs: number): number | null {
  * send the other headers with every response.
  */
 export function retryAfterMs(headers: Headers, nowMs: number): number | null {
-  const asked = valueOf(headers, "retry-after") ?? ""
+  const asked = firstHeaderValue(headers, "retry-after") ?? ""
   if (/^\d{1,10}$/.test(asked)) return atLeast(Number(asked) * 1000)
   const atMs = parseHttpDate(asked)
   return atMs === null ? null : atLeast(atMs - serverNowMs(headers, nowMs))
@@ -64,7 +66,7 @@ export function retryAfterMs(headers: Headers, nowMs: number): number | null {
 
 /** Returns the server's time from its `Date` header, or `nowMs` if there is none. */
 export function serverNowMs(headers: Headers, nowMs: number): number {
-  return parseHttpDate(valueOf(headers, "date") ?? "") ?? nowMs
+  return parseHttpDate(firstHeaderValue(headers, "date") ?? "") ?? nowMs
 }
 
 function atLeast(delayMs: number): number {
@@ -120,7 +122,7 @@ export function clockOffsetOf({
   const dates = new Set(
     headers.filter(([name]) => name === "date").map(([, value]) => value.trim()),
   )
-  const dateMs = dates.size === 1 ? parseHttpDate(valueOf(headers, "date") ?? "") : null
+  const dateMs = dates.size === 1 ? parseHttpDate(firstHeaderValue(headers, "date") ?? "") : null
   if (dateMs === null) return null
   const middleMs = (startedAtMs + finishedAtMs) / 2
   return {

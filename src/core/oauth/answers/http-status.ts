@@ -60,7 +60,7 @@ const UNREACHED_PAGE =
   /\bno healthy upstream\b|(?<!latest )\breset reason: (?:remote )?connection failure\b|\bno server is available to handle this request\b|<h1>503 service temporarily unavailable<\/h1>/i
 
 /** True if the response shows that the server never got the request. */
-export function isUnreached(status: number, text: string): boolean {
+export function isUndeliveredResponse(status: number, text: string): boolean {
   return UNREACHED.includes(status) || (status >= 500 && UNREACHED_PAGE.test(text.slice(0, 1_000)))
 }
 

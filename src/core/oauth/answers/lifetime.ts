@@ -6,8 +6,8 @@
  * this machine's clock. A file may be old, so there a date is better than a number of seconds.
  */
 
-import { parseHttpDate, parseDate, type ReadTime } from "../dates.ts"
-import { type Fields, type JsonObject, objectOf, parseJson } from "../json.ts"
+import { parseHttpDate, parseDate, type ParsedDate } from "../dates.ts"
+import { type FieldFinder, type JsonObject, asObjectOrEmpty, parseJson } from "../json.ts"
 import { decodeBase64Url, decodeUtf8 } from "../text.ts"
 
 /** The lifetime of an access token if the server doesn't say it, in seconds. */
@@ -56,9 +56,9 @@ export const TIME_SECONDS_MIN = 1_000_000_000
  */
 export const UNIX_SECONDS_MAX = 99_999_999_999
 
-export function readLifetime(fields: Fields, accessToken: string): Lifetime {
+export function readLifetime(fields: FieldFinder, accessToken: string): Lifetime {
   const [lifetime] = fields(...LIFETIME_FIELDS)
-  const given = secondsOf(lifetime)
+  const given = parseLifetimeSeconds(lifetime)
   const seconds = given !== null && given < TIME_SECONDS_MIN ? given : null
   const named = fields(...EXPIRY_FIELDS)
   const times = seconds === null ? [...named, lifetime] : named
@@ -105,22 +105,22 @@ export function expiryOfSavedToken({ beganAtMs, endsAtMs, jwt, seconds }: Lifeti
  * Returns the claims of a JWT without checking its signature. Returns an empty object for any other
  * token.
  */
-export function claimsOf(token: unknown): JsonObject {
+export function unverifiedJwtClaims(token: unknown): JsonObject {
   const payload = typeof token === "string" ? token.split(".", 3)[1] : undefined
   const bytes = payload === undefined ? null : decodeBase64Url(payload)
-  return bytes === null ? {} : objectOf(parseJson(decodeUtf8(bytes)))
+  return bytes === null ? {} : asObjectOrEmpty(parseJson(decodeUtf8(bytes)))
 }
 
 /**
  * Returns when a JWT expires (epoch ms), without checking its signature. Returns null if it doesn't
  * say so, or isn't a JWT.
  */
-export function endOfJwt(token: string): number | null {
+export function jwtExpiryMs(token: string): number | null {
   return lifeOfJwt(token)?.endsAtMs ?? null
 }
 
 function lifeOfJwt(token: string): Lifetime["jwt"] {
-  const { exp, iat } = claimsOf(token)
+  const { exp, iat } = unverifiedJwtClaims(token)
   if (typeof exp !== "number" || !(exp > 0 && exp <= UNIX_SECONDS_MAX)) return null
   const seconds = typeof iat === "number" && iat < exp ? exp - iat : null
   return { seconds, endsAtMs: exp * 1_000 }
@@ -130,7 +130,7 @@ function lifeOfJwt(token: string): Lifetime["jwt"] {
  * Returns a number of seconds, also if a server has sent it as text. Returns null if the value
  * isn't a lifetime.
  */
-export function secondsOf(value: unknown): number | null {
+export function parseLifetimeSeconds(value: unknown): number | null {
   const digits = typeof value === "string" && /^\s*\d{1,10}(?:\.\d{1,9})?\s*$/.test(value)
   const seconds = digits ? Number(value) : value
   if (typeof seconds !== "number" || !Number.isFinite(seconds)) return null
@@ -141,7 +141,7 @@ export function secondsOf(value: unknown): number | null {
  * Returns the earliest of these times, but prefers numbers. Azure's tools write the same time
  * twice: as a number, and as a date in local time.
  */
-function earliestTime(values: readonly unknown[]): ReadTime | null {
+function earliestTime(values: readonly unknown[]): ParsedDate | null {
   const numbers = values.map(numberedTime).filter((ms) => ms !== null)
   if (numbers.length > 0) return { ms: Math.min(...numbers), hasZone: true }
   const dates = values.map(writtenTime).filter((time) => time !== null)
@@ -167,7 +167,7 @@ function numberedTime(value: unknown): number | null {
  * Reads a date in text form. `1/2/2030` isn't accepted, because it means different days in
  * different countries.
  */
-function writtenTime(value: unknown): ReadTime | null {
+function writtenTime(value: unknown): ParsedDate | null {
   if (typeof value !== "string") return null
   const httpMs = parseHttpDate(value.trim())
   const time = httpMs === null ? parseDate(value.trim()) : { ms: httpMs, hasZone: true }

@@ -8,22 +8,22 @@
  * first byte was sent, and a response which shows that the server did not process the request.
  */
 
-import { answerText, findFields, hasToken } from "./response-fields.ts"
+import { decodeResponseText, findFields, hasToken } from "./response-fields.ts"
 import { isCauseCode } from "../cause.ts"
 import { findError, isErrorBody } from "./dialects.ts"
-import { causeOfStatus, isUnreached, meaningOfStatus } from "./http-status.ts"
-import { fieldsOf, isJsonObject, type JsonObject, parseJson } from "../json.ts"
-import { retryAfterMs, retryDelayMs, serverNowMs, valueOf } from "./headers.ts"
+import { causeOfStatus, isUndeliveredResponse, meaningOfStatus } from "./http-status.ts"
+import { fieldFinder, isJsonObject, type JsonObject, parseJson } from "../json.ts"
+import { retryAfterMs, retryDelayMs, serverNowMs, firstHeaderValue } from "./headers.ts"
 import { salvageFields } from "./salvage.ts"
-import { canBeKept, readTokens } from "./tokens.ts"
-import { ENDS_LOGIN_SILENTLY } from "../servers/refusals.ts"
+import { fitsInLogEntry, readTokens } from "./tokens.ts"
+import { EMPTY_400_ISSUER_PATTERN } from "../servers/refusals.ts"
 import type { Exchange, Outcome, RefusalReason } from "../types.ts"
 
 const UNSENDABLE = /^(?:INVALID_URL|INSECURE_URL|ERR_INVALID_[A-Z_]+)$/
 /** For a server that says "later" without a time. */
 const RETRY_DELAY_MS_DEFAULT = 30_000
 /** The server behind a proxy may be restarting. The usual backoff soon exceeds this delay. */
-export const NOT_THERE_DELAY_MS = 1_000
+export const UNREACHABLE_RETRY_MS = 1_000
 /** A proxy that rejects a password may lock the account after a few attempts. */
 const PROXY_LOGIN_DELAY_MS = 300_000
 /** After a rejection that says nothing against the refresh token. */
@@ -41,7 +41,7 @@ const CONFLICT_DELAY_MS = 1_000
 export function classify(exchange: Exchange, isCorrect: boolean, address = ""): Outcome {
   const { response } = exchange
   if (response === null) return classifyFailure(exchange)
-  const text = answerText(response.body)
+  const text = decodeResponseText(response.body)
   const answer = { address, exchange, response, text }
   return response.status >= 200 && response.status < 300
     ? classifySuccess(answer, isCorrect)
@@ -89,7 +89,7 @@ function classifySuccess(answer: Answer, isCorrect: boolean): Outcome {
   const { isWhole, fields } = findFields(text, response.complete)
   // An error response may echo the rejected refresh token.
   const isRefusal = [body ?? {}, fields].some(isErrorBody)
-  if (isRefusal && fieldsOf(fields)("access_token").length === 0) {
+  if (isRefusal && fieldFinder(fields)("access_token").length === 0) {
     return classifyRefusal(answer)
   }
   if (hasToken(fields)) {
@@ -114,7 +114,7 @@ function granted(
   }
   // Anything else that is too long is left out when the pair is prepared for the log
   // (member/state/access-box.ts).
-  if (!canBeKept(tokens.refreshToken)) {
+  if (!fitsInLogEntry(tokens.refreshToken)) {
     return { type: "in-doubt", spent: true, cause: "refresh_token_too_long" }
   }
   // An ID token that wasn't checked doesn't prove which account it is.
@@ -147,7 +147,7 @@ function classifyRefusal(answer: Answer): Outcome {
   // Retry-After means that the server didn't handle the request (RFC 9110 §15.6.4), and some
   // proxies say that they couldn't reach the server. Since the response has arrived, no new pair is
   // in flight.
-  const isNotReached = isUnreached(status, text)
+  const isNotReached = isUndeliveredResponse(status, text)
   const later = (maybeSpent: boolean, unsaidMs: number): Outcome => {
     const isUnhandled = status < 500 || isNotReached || (status === 503 && askedMs !== null)
     const delayMs = retryDelayMs(headers, exchange.finishedAtMs) ?? unsaidMs
@@ -227,7 +227,7 @@ function classifyStatus(
     if (status === 401 && headers.some(([name]) => name === "www-authenticate")) {
       return { type: "misconfigured", cause: "invalid_client" }
     }
-    if (status === 400 && text === "" && ENDS_LOGIN_SILENTLY.test(address))
+    if (status === 400 && text === "" && EMPTY_400_ISSUER_PATTERN.test(address))
       return { type: "rejected", cause }
     if (meaning === "forbidden") return unclear("place")
     // Some servers reject requests with a non-standard status. Their JSON shows that it is a
@@ -236,12 +236,12 @@ function classifyStatus(
     const isRefusal = isOdd && isJsonObject(parseJson(text))
     if (meaning === "refused" || isRefusal) return unclear("unclear")
     if (status === 407) return later(false, PROXY_LOGIN_DELAY_MS)
-    if (meaning === "not-there") return later(false, NOT_THERE_DELAY_MS)
+    if (meaning === "not-there") return later(false, UNREACHABLE_RETRY_MS)
   }
   return { type: "in-doubt", spent: false, cause }
 }
 
 function isMarkup({ response, text }: Answer): boolean {
-  const type = valueOf(response.headers, "content-type") ?? ""
+  const type = firstHeaderValue(response.headers, "content-type") ?? ""
   return text.trim() !== "" && (/html/i.test(type) || /^\s*</.test(text))
 }

@@ -11,7 +11,7 @@ const API_REFUSED = "api_refused"
  * The cause for a target that is never asked for, because the server has only one token for each
  * login (`hasOneToken` of a known server).
  */
-export const ONE_TOKEN: CauseCode = `${API_REFUSED}_one_token`
+export const SINGLE_TOKEN_CAUSE: CauseCode = `${API_REFUSED}_one_token`
 /**
  * If the refresh named a target, these errors are only about the target. Without a target they mean
  * that the login is no longer valid or that the client is wrong.
@@ -23,7 +23,7 @@ const TARGET_ERRORS =
  * Returns the cause that tells the log that a refresh was rejected because of its target. Null if
  * the response is about more than the target.
  */
-export function targetRefusal(outcome: Outcome): CauseCode | null {
+export function targetRejectionCause(outcome: Outcome): CauseCode | null {
   const { type } = outcome
   const isRefusal = type === "retry-later" && outcome.refusal !== undefined
   if (type !== "misconfigured" && type !== "rejected" && !isRefusal) return null
@@ -33,8 +33,8 @@ export function targetRefusal(outcome: Outcome): CauseCode | null {
 }
 
 /**
- * Returns the server's own code from a cause of {@link targetRefusal}. Null for any other cause.
+ * Returns the server's own code from a cause of {@link targetRejectionCause}. Null for any other cause.
  */
-export function refusalIn(cause: CauseCode): CauseCode | null {
+export function serverCodeFromTargetCause(cause: CauseCode): CauseCode | null {
   return cause.startsWith(API_REFUSED) ? cause.slice(API_REFUSED.length + 1) || "refused" : null
 }

@@ -3,7 +3,14 @@
  * a damaged piece of either. `tokens.ts` reads what the fields mean.
  */
 
-import { fieldsOf, isAbsent, isJsonObject, type JsonObject, parseForm, parseJson } from "../json.ts"
+import {
+  fieldFinder,
+  isAbsent,
+  isJsonObject,
+  type JsonObject,
+  parseForm,
+  parseJson,
+} from "../json.ts"
 import { salvageFields } from "./salvage.ts"
 import { decodeText } from "../text.ts"
 import { readTokens } from "./tokens.ts"
@@ -30,7 +37,7 @@ const PAGE_LENGTH = 1_024
  * Returns the text of a response. If it is longer than any token response, only its fields are
  * returned, because parsing the whole text would take up to a hundred times as much memory.
  */
-export function answerText(bytes: Uint8Array): string {
+export function decodeResponseText(bytes: Uint8Array): string {
   const text = decodeText(bytes)
   if (text.length <= TEXT_LENGTH_MAX) return text
   if (/^\s{0,1024}</.test(text)) return text.slice(0, PAGE_LENGTH)
@@ -55,7 +62,7 @@ export function findFields(text: string, isComplete: boolean): FoundFields {
 }
 
 export function hasToken(fields: JsonObject): boolean {
-  return fieldsOf(fields)("access_token", "refresh_token").some(
+  return fieldFinder(fields)("access_token", "refresh_token").some(
     (value) => typeof value === "string" && value !== "",
   )
 }
@@ -64,11 +71,11 @@ export function hasToken(fields: JsonObject): boolean {
  * Returns the response with the field names of RFC 6749 §5.1, or null if it contains no access
  * token.
  */
-export function standardForm(text: string, nowMs: number): JsonObject | null {
+export function normalizeTokenResponse(text: string, nowMs: number): JsonObject | null {
   const { fields } = findFields(text, true)
   const { hasAccessToken, tokens } = readTokens(fields, nowMs)
   if (!hasAccessToken) return null
-  const [idToken] = fieldsOf(fields)("id_token")
+  const [idToken] = fieldFinder(fields)("id_token")
   const form = {
     access_token: tokens.accessToken,
     token_type: tokens.tokenType,

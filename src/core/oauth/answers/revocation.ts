@@ -5,7 +5,7 @@
 
 import type { Exchange } from "../types.ts"
 import { findError } from "./dialects.ts"
-import { answerText } from "./response-fields.ts"
+import { decodeResponseText } from "./response-fields.ts"
 
 /**
  * True if the server says that the token no longer exists. That is a 200, which it should also send
@@ -15,6 +15,6 @@ import { answerText } from "./response-fields.ts"
  */
 export function isRevoked({ response }: Exchange): boolean {
   if (response?.status !== 400) return response?.status === 200
-  const error = findError(answerText(response.body), response.headers)
+  const error = findError(decodeResponseText(response.body), response.headers)
   return error?.kind === "dead" || error?.code === "invalid_token"
 }

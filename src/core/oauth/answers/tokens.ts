@@ -5,20 +5,20 @@
  * up.
  */
 
-import { type Fields, fieldsOf, isAbsent, type JsonObject } from "../json.ts"
+import { type FieldFinder, fieldFinder, isAbsent, type JsonObject } from "../json.ts"
 import {
-  claimsOf,
-  endOfJwt,
+  unverifiedJwtClaims,
+  jwtExpiryMs,
   type Lifetime,
   readLifetime,
   secondsLeft,
-  secondsOf,
+  parseLifetimeSeconds,
 } from "./lifetime.ts"
 import { utf8Length } from "../text.ts"
 import { serverFieldsIn } from "./server-fields.ts"
 import type { TokenResponse } from "../types.ts"
 
-export interface ReadTokens {
+export interface ParsedTokens {
   /** If there is no usable access token, `accessToken` is empty and expires at once. */
   readonly tokens: TokenResponse
   /** The fields that exist but can't be used, apart from the tokens and their lifetime. */
@@ -60,7 +60,7 @@ const REFRESH_LIFETIMES = [
 ] as const
 
 /** True if these texts fit into one log entry together. */
-export function canBeKept(...texts: readonly (string | null)[]): boolean {
+export function fitsInLogEntry(...texts: readonly (string | null)[]): boolean {
   return utf8Length(texts.join("")) <= PAIR_BYTES_MAX
 }
 
@@ -68,9 +68,9 @@ export function canBeKept(...texts: readonly (string | null)[]): boolean {
  * @param nowMs when the response came, epoch ms. Null if that isn't known. Then a date doesn't say
  *   how long the token is still valid, and is ignored.
  */
-export function readTokens(body: JsonObject, nowMs: number | null = null): ReadTokens {
-  const fields = fieldsOf(body)
-  const faults: ReadTokens["faults"][number][] = []
+export function readTokens(body: JsonObject, nowMs: number | null = null): ParsedTokens {
+  const fields = fieldFinder(body)
+  const faults: ParsedTokens["faults"][number][] = []
   const given = fields("access_token", "token")[0]
   const accessToken = nonEmptyText(given)?.replace(SCHEME, "") ?? null
   const usable = accessToken !== null && VISIBLE.test(accessToken)
@@ -124,9 +124,9 @@ function scopeOf(value: unknown): string | null {
   return isList ? value.join(" ") : null
 }
 
-function refreshLifetime(fields: Fields): number | null {
+function refreshLifetime(fields: FieldFinder): number | null {
   // Keycloak sends 0 if the refresh token doesn't expire by itself.
-  const seconds = fields(...REFRESH_LIFETIMES).flatMap((value) => secondsOf(value) || [])
+  const seconds = fields(...REFRESH_LIFETIMES).flatMap((value) => parseLifetimeSeconds(value) || [])
   return seconds.length === 0 ? null : Math.min(...seconds)
 }
 
@@ -135,14 +135,14 @@ function refreshLifetime(fields: Fields): number | null {
  * from the issuer itself over TLS.
  */
 function subjectOf(idToken: unknown): string | null {
-  const subject = nonEmptyText(claimsOf(idToken)["sub"])
+  const subject = nonEmptyText(unverifiedJwtClaims(idToken)["sub"])
   return subject !== null && subject.length <= SUBJECT_LENGTH_MAX ? subject : null
 }
 
 function idTokenIn(value: unknown): Pick<TokenResponse, "idToken"> {
   const text = nonEmptyText(value)
   const isUsable = text !== null && text.length <= ID_TOKEN_LENGTH_MAX && VISIBLE.test(text)
-  return isUsable && endOfJwt(text) !== null ? { idToken: text } : {}
+  return isUsable && jwtExpiryMs(text) !== null ? { idToken: text } : {}
 }
 
 function nonEmptyText(value: unknown): string | null {

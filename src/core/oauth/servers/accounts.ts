@@ -1,8 +1,13 @@
 /** Known servers of services where people have an account of their own: chats, music, AI. */
 
-import { ALLAUTH, type KnownServer, NANGO, NANGO_DOCS } from "./known-server.ts"
+import {
+  ALLAUTH_SOURCE,
+  type KnownServer,
+  NANGO_SOURCE,
+  NANGO_DOCS_SOURCE,
+} from "./known-server.ts"
 
-export const ACCOUNTS: readonly KnownServer[] = [
+export const CONSUMER_SERVERS: readonly KnownServer[] = [
   {
     name: "Spotify",
     host: /^accounts\.spotify\.com$/,
@@ -18,7 +23,7 @@ export const ACCOUNTS: readonly KnownServer[] = [
       scope: "user-read-email",
     },
     from: [
-      NANGO,
+      NANGO_SOURCE,
       "golang/oauth2 endpoints/endpoints.go",
       "developer.spotify.com on refreshing tokens, 'Redirect URIs'",
       "developer.spotify.com/blog 2026-02-06 and 2026-06-18",
@@ -42,8 +47,8 @@ export const ACCOUNTS: readonly KnownServer[] = [
     },
     from: [
       "discord/discord-api-docs developers/topics/oauth2.mdx",
-      `${NANGO_DOCS}/discord`,
-      `${ALLAUTH}/discord.rst`,
+      `${NANGO_DOCS_SOURCE}/discord`,
+      `${ALLAUTH_SOURCE}/discord.rst`,
     ],
     read: "2026-12-22",
   },
@@ -60,7 +65,7 @@ export const ACCOUNTS: readonly KnownServer[] = [
     },
     from: [
       "dev.twitch.tv 'Refreshing access tokens', 'Registering Your App'",
-      `${ALLAUTH}/twitch.rst`,
+      `${ALLAUTH_SOURCE}/twitch.rst`,
     ],
     read: "2026-12-21",
   },
@@ -79,7 +84,7 @@ export const ACCOUNTS: readonly KnownServer[] = [
       choose: 'OAuth 2.0 with the type "Native App"',
       scope: "users.read tweet.read offline.access",
     },
-    from: [NANGO, "docs.x.com 'OAuth 2.0 Authorization Code Flow with PKCE', 'Apps'"],
+    from: [NANGO_SOURCE, "docs.x.com 'OAuth 2.0 Authorization Code Flow with PKCE', 'Apps'"],
     read: "2026-12-21",
   },
   {
@@ -123,7 +128,7 @@ export const ACCOUNTS: readonly KnownServer[] = [
     clientAuthentication: ["client_secret_post"],
     refusesPkceWithSecret: true,
     from: [
-      NANGO,
+      NANGO_SOURCE,
       "nextauthjs/next-auth packages/core/src/providers/linkedin.ts",
       "UsefulSoftwareCo/executor issue 2087: 401 invalid_client for a code_verifier",
     ],
@@ -147,8 +152,8 @@ export const ACCOUNTS: readonly KnownServer[] = [
       scope: "identity",
     },
     from: [
-      NANGO,
-      `${ALLAUTH}/reddit.rst`,
+      NANGO_SOURCE,
+      `${ALLAUTH_SOURCE}/reddit.rst`,
       "r/redditdev 'Introducing the Responsible Builder Policy': self-service access has ended",
     ],
     read: "2026-12-22",

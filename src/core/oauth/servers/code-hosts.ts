@@ -1,6 +1,6 @@
 /** Known servers of services that host code. */
 
-import { type KnownServer, NANGO } from "./known-server.ts"
+import { type KnownServer, NANGO_SOURCE } from "./known-server.ts"
 
 const GOLANG = "golang/oauth2 endpoints/endpoints.go"
 
@@ -96,7 +96,7 @@ export const CODE_HOSTS: readonly KnownServer[] = [
       choose: 'your workspace, its settings, then "OAuth clients"',
     },
     from: [
-      NANGO,
+      NANGO_SOURCE,
       GOLANG,
       "confluence.atlassian.com 'OAuth on Bitbucket Cloud': curl -u client_id:secret",
       "confluence.atlassian.com 'Integrate another application through OAuth'",

@@ -1,27 +1,27 @@
 /** Finds a known server by its address or by its metadata. */
 
 import type { ProviderSettings } from "../types.ts"
-import { ACCOUNTS } from "./accounts.ts"
+import { CONSUMER_SERVERS } from "./accounts.ts"
 import { CODE_HOSTS } from "./code-hosts.ts"
-import { IDENTITY } from "./identity.ts"
-import type { Endpoints, KnownServer, Offer } from "./known-server.ts"
+import { IDENTITY_PROVIDERS } from "./identity.ts"
+import type { Endpoints, KnownServer, ClientRegistrationGuide } from "./known-server.ts"
 import { SERVICES } from "./services.ts"
 
 export const KNOWN_SERVERS: readonly KnownServer[] = [
   ...CODE_HOSTS,
-  ...IDENTITY,
+  ...IDENTITY_PROVIDERS,
   ...SERVICES,
-  ...ACCOUNTS,
+  ...CONSUMER_SERVERS,
 ]
 
-export interface OfferedService extends Offer {
+export interface OfferedService extends ClientRegistrationGuide {
   readonly name: string
   /** Whether the kind of client that the offer describes gets a secret. */
   readonly hasSecret: boolean
 }
 
 /** The services that `quorate up` offers, by name. */
-export const OFFERED: readonly OfferedService[] = KNOWN_SERVERS.flatMap(
+export const OFFERED_SERVICES: readonly OfferedService[] = KNOWN_SERVERS.flatMap(
   ({ clientAuthentication, name, offer }) =>
     offer === undefined
       ? []

@@ -1,10 +1,10 @@
 /** Known servers that log users in to other applications. */
 
-import { type KnownServer, NANGO } from "./known-server.ts"
+import { type KnownServer, NANGO_SOURCE } from "./known-server.ts"
 
 const ENTRA = "MicrosoftDocs/entra-docs docs/identity-platform"
 
-export const IDENTITY: readonly KnownServer[] = [
+export const IDENTITY_PROVIDERS: readonly KnownServer[] = [
   {
     name: "Google",
     host: /^accounts\.google\.com$/,
@@ -25,7 +25,7 @@ export const IDENTITY: readonly KnownServer[] = [
       takesAnyRedirect: true,
     },
     from: [
-      NANGO,
+      NANGO_SOURCE,
       "golang/oauth2 endpoints/endpoints.go",
       "a public copy of the server's metadata",
       "developers.google.com 'OpenID Connect': the scope must begin with openid",
@@ -82,7 +82,7 @@ export const IDENTITY: readonly KnownServer[] = [
       choose: 'an application of the type "Native"',
     },
     from: [
-      NANGO,
+      NANGO_SOURCE,
       "docker/cli internal/oauth/api/api.go, internal/oauth/manager/manager.go",
       "support.auth0.com 'Refresh token leeway'",
       "auth0.com 'Configure and implement multi-resource refresh token'",

@@ -7,9 +7,9 @@ import type { ClientAuthentication } from "../types.ts"
 
 // Sources of many facts.
 
-export const ALLAUTH = "pennersr/django-allauth docs/socialaccount/providers"
-export const NANGO = "NangoHQ/nango packages/providers/providers.yaml"
-export const NANGO_DOCS = "NangoHQ/nango docs/api-integrations"
+export const ALLAUTH_SOURCE = "pennersr/django-allauth docs/socialaccount/providers"
+export const NANGO_SOURCE = "NangoHQ/nango packages/providers/providers.yaml"
+export const NANGO_DOCS_SOURCE = "NangoHQ/nango docs/api-integrations"
 
 export interface Endpoints {
   readonly authorization?: string
@@ -26,7 +26,7 @@ export interface Endpoints {
  * - `may-evict`: it revokes the first, depending on a setting of the server.
  * - `evicts`: it always revokes the first.
  */
-export type SecondLogin = "independent" | "shares-grant" | "may-evict" | "evicts"
+export type SecondLoginEffect = "independent" | "shares-grant" | "may-evict" | "evicts"
 
 export interface KnownServer {
   readonly name: string
@@ -71,7 +71,7 @@ export interface KnownServer {
   /** Set if a revocation (RFC 7009) leaves the user's other logins with the same client alone. */
   readonly endsOneLogin?: true
   /** What a second login of the same user and client does to the first. Absent if unknown. */
-  readonly secondLogin?: SecondLogin
+  readonly secondLogin?: SecondLoginEffect
   /** How many logins a user may have with one client. The next one revokes the oldest. */
   readonly loginsMax?: number
   /** Set if the server compares the whole redirect URI, including the port. */
@@ -82,7 +82,7 @@ export interface KnownServer {
    */
   readonly needsLocalhost?: true
   /** Set if `quorate up` offers this service by name. */
-  readonly offer?: Offer
+  readonly offer?: ClientRegistrationGuide
   /** Where all of this can be read. */
   readonly from: readonly [string, ...string[]]
   /** The day on which this entry was last compared with its sources. */
@@ -90,7 +90,7 @@ export interface KnownServer {
 }
 
 /** What people need in order to register a client. */
-export interface Offer {
+export interface ClientRegistrationGuide {
   /** @defaultValue the server's name */
   readonly name?: string
   /** `*` stands for the user's answer to `asks`. */

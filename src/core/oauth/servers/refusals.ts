@@ -181,13 +181,13 @@ export function textOfKind(kind: RefusalKind): RefusalText {
  * other server such a response proves nothing, because it may come from a middlebox. These are the
  * usual names of Glewlwyd's plugins.
  */
-export const ENDS_LOGIN_SILENTLY: RegExp = /\/api\/(?:glwd|oidc)(?:\/|$)/
+export const EMPTY_400_ISSUER_PATTERN: RegExp = /\/api\/(?:glwd|oidc)(?:\/|$)/
 
 /** What a sentence means, and the code to report for it. */
-export type Sentence = readonly [sentence: RegExp, kind: RefusalKind, code: string]
+export type ErrorMessageRule = readonly [sentence: RegExp, kind: RefusalKind, code: string]
 
 /** Sentences that count more than the code beside them. */
-export const CLEAR_SENTENCES: readonly Sentence[] = [
+export const OVERRIDING_MESSAGE_RULES: readonly ErrorMessageRule[] = [
   // Ory Hydra sends `invalid_request` when two requests collide in its store, and Salesforce sends
   // `invalid_grant`.
   [
@@ -211,7 +211,7 @@ export const CLEAR_SENTENCES: readonly Sentence[] = [
  * Sentences that count if the code beside them is missing, or is one that some servers use for
  * everything.
  */
-export const OTHER_SENTENCES: readonly Sentence[] = [
+export const FALLBACK_MESSAGE_RULES: readonly ErrorMessageRule[] = [
   // "Unknown or invalid refresh token", "expired access/refresh token"
   [
     /\b(?:bad|expired|inactive|incorrect|invalid|revoked|unknown|unrecognized|used)(?: or \w+)? (?:the |your )?(?:(?:access|oauth2?) ?(?:\/|or) ?)?refresh[ _-]?token\b/i,

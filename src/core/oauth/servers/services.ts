@@ -1,6 +1,11 @@
 /** Known servers of services for work: files, tasks, customers, money. */
 
-import { ALLAUTH, type KnownServer, NANGO, NANGO_DOCS } from "./known-server.ts"
+import {
+  ALLAUTH_SOURCE,
+  type KnownServer,
+  NANGO_SOURCE,
+  NANGO_DOCS_SOURCE,
+} from "./known-server.ts"
 
 export const SERVICES: readonly KnownServer[] = [
   {
@@ -20,9 +25,9 @@ export const SERVICES: readonly KnownServer[] = [
       scope: "read:jira-work offline_access",
     },
     from: [
-      NANGO,
-      `${NANGO_DOCS}/jira`,
-      `${ALLAUTH}/atlassian.rst`,
+      NANGO_SOURCE,
+      `${NANGO_DOCS_SOURCE}/jira`,
+      `${ALLAUTH_SOURCE}/atlassian.rst`,
       "a public copy of the server's metadata",
       "community.developer.atlassian.com 54172: reuse within 10 minutes",
       "confluence.js guide 'OAuth 2.0'",
@@ -55,7 +60,7 @@ export const SERVICES: readonly KnownServer[] = [
     refusesPkceWithSecret: true,
     publicScopeParameter: "user_scope",
     from: [
-      NANGO,
+      NANGO_SOURCE,
       "a public copy of the server's metadata",
       "metadata for mcp.slack.com in public code",
       "docs.slack.dev 'Using PKCE': only apps with that setting may use it, and they are public",
@@ -78,7 +83,7 @@ export const SERVICES: readonly KnownServer[] = [
         'in its setup, an external client app with OAuth, and switch off both "Require secret" boxes',
     },
     from: [
-      NANGO,
+      NANGO_SOURCE,
       "public next-auth set-up",
       "help.salesforce.com refresh token flow, 005316711",
       "developer.salesforce.com 'Create an External Client App': http://localhost for Cursor",
@@ -103,8 +108,8 @@ export const SERVICES: readonly KnownServer[] = [
         'a "General App", switch on "Use Public Client OAuth", and copy the public client ID that then appears',
     },
     from: [
-      NANGO,
-      `${ALLAUTH}/zoom.rst`,
+      NANGO_SOURCE,
+      `${ALLAUTH_SOURCE}/zoom.rst`,
       "developers.zoom.us 'Using PKCE': 'Get your public client ID'",
       "devforum.zoom.us 95429 and 72070: a new authorization supersedes the old one",
     ],
@@ -127,7 +132,11 @@ export const SERVICES: readonly KnownServer[] = [
       page: "https://www.notion.so/developers/connections",
       choose: 'a "public" connection, for "Selected workspaces only" if it is for yourself',
     },
-    from: [NANGO, `${ALLAUTH}/notion.rst`, "developers.notion.com 'Public connections'"],
+    from: [
+      NANGO_SOURCE,
+      `${ALLAUTH_SOURCE}/notion.rst`,
+      "developers.notion.com 'Public connections'",
+    ],
     read: "2026-12-22",
   },
   {
@@ -148,7 +157,7 @@ export const SERVICES: readonly KnownServer[] = [
       page: "https://linear.app/settings/api/applications/new",
       scope: "read",
     },
-    from: [NANGO, "linear.app/developers 'OAuth 2.0 authentication'"],
+    from: [NANGO_SOURCE, "linear.app/developers 'OAuth 2.0 authentication'"],
     read: "2026-12-22",
   },
   {
@@ -168,8 +177,8 @@ export const SERVICES: readonly KnownServer[] = [
       choose: 'an app with "Scoped access", and set its permissions',
     },
     from: [
-      NANGO,
-      `${NANGO_DOCS}/dropbox`,
+      NANGO_SOURCE,
+      `${NANGO_DOCS_SOURCE}/dropbox`,
       "dropbox/dropbox-sdk-python dropbox/dropbox_client.py: keeps the token, sends it again after a 5xx",
       "nicoco007/DotNetBox.Docs getauthorizeurl: https, except for localhost",
     ],
@@ -190,8 +199,8 @@ export const SERVICES: readonly KnownServer[] = [
       choose: 'a "Platform App" with "User Authentication (OAuth 2.0)"',
     },
     from: [
-      NANGO,
-      `${NANGO_DOCS}/box`,
+      NANGO_SOURCE,
+      `${NANGO_DOCS_SOURCE}/box`,
       "developer.box.com 'Refresh a Token', 'Setup with OAuth 2.0'",
       "blog.box.com 'OAuth2 update - Longer lived refresh tokens'",
     ],
@@ -214,7 +223,7 @@ export const SERVICES: readonly KnownServer[] = [
       scope: "oauth",
     },
     from: [
-      NANGO,
+      NANGO_SOURCE,
       "developers.hubspot.com 'v1 OAuth API Deprecation': oauth/v1 ends on 16 February 2027",
       "developers.hubspot.com on OAuth tokens, changelog 2018-03-05, 'Legacy public apps'",
     ],
@@ -242,8 +251,8 @@ export const SERVICES: readonly KnownServer[] = [
       scope: "current_user:read",
     },
     from: [
-      NANGO,
-      `${ALLAUTH}/figma.rst`,
+      NANGO_SOURCE,
+      `${ALLAUTH_SOURCE}/figma.rst`,
       "arcticjs.dev/providers/figma",
       "better-auth.com/docs/authentication/figma",
       "developers.figma.com 'Re-publish OAuth Apps'",
@@ -265,8 +274,8 @@ export const SERVICES: readonly KnownServer[] = [
       choose: 'an app of the type "Mobile or desktop app"',
     },
     from: [
-      NANGO,
-      `${NANGO_DOCS}/xero`,
+      NANGO_SOURCE,
+      `${NANGO_DOCS_SOURCE}/xero`,
       "a public copy of the server's metadata",
       "developer.xero.com/faq/oauth2",
       "DaithiBradley/net-desktop-pkce-example",
@@ -281,7 +290,7 @@ export const SERVICES: readonly KnownServer[] = [
       authorization: "https://cloud.digitalocean.com/v1/oauth/authorize",
       token: "https://cloud.digitalocean.com/v1/oauth/token",
     },
-    from: [NANGO],
+    from: [NANGO_SOURCE],
     read: "2026-12-22",
   },
 ]

@@ -8,7 +8,7 @@ import { endpointsOf, serverOfSettings } from "./find.ts"
 import { usableMethod } from "./known-server.ts"
 
 /** One setting that wasn't given by the user. It has the name of the option in `provider`. */
-export interface TakenFact {
+export interface InferredSetting {
   readonly setting:
     | "authorizationEndpoint"
     | "clientAuthentication"
@@ -25,19 +25,22 @@ export interface TakenFact {
 
 interface TakenFacts {
   readonly server: string
-  readonly facts: readonly TakenFact[]
+  readonly facts: readonly InferredSetting[]
 }
 
 /**
  * @param isPolicyOpen true if the user hasn't set a replay policy.
  * @returns null if quorate doesn't know the server.
  */
-export function takenFacts(settings: ProviderSettings, isPolicyOpen: boolean): TakenFacts | null {
+export function inferredServerSettings(
+  settings: ProviderSettings,
+  isPolicyOpen: boolean,
+): TakenFacts | null {
   const known = serverOfSettings(settings)
   if (known === null) return null
   const { issuer, scope, tokenEndpoint } = settings
-  const facts: TakenFact[] = []
-  const take = (setting: TakenFact["setting"], value: string | undefined): void => {
+  const facts: InferredSetting[] = []
+  const take = (setting: InferredSetting["setting"], value: string | undefined): void => {
     if (value !== undefined) facts.push({ setting, value, from: known.from })
   }
   const { authorization, device, revocation, token } = endpointsOf(known, issuer ?? "")

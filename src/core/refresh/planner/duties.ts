@@ -1,6 +1,6 @@
 /** The entries that a member owes the log, apart from those of its own refresh lock. */
 
-import { isFull } from "../state/members.ts"
+import { isFullMember } from "../state/members.ts"
 import { hasHybridKeys, mustPublishHybridKey, usesHybridWraps } from "../state/token-keys.ts"
 import type { PlannerParts } from "./parts.ts"
 import type { PlannerView } from "./step-output.ts"
@@ -15,8 +15,8 @@ export function planKeys({ options, output }: PlannerParts, view: PlannerView): 
   const isDue =
     keys.length === 0 || hasStaleKeys || (usesHybridWraps(state) && !hasHybridKeys(state))
   if (leader === null || !isDue) return
-  const maker = isFull(state, leader) ? leader : options.self
-  if (maker !== options.self || !isFull(state, maker) || !isCaughtUp) return
+  const maker = isFullMember(state, leader) ? leader : options.self
+  if (maker !== options.self || !isFullMember(state, maker) || !isCaughtUp) return
   output.propose({ type: "make-keys", key: `keys ${keys.at(-1)?.number ?? 0}` }, view)
 }
 
@@ -27,7 +27,10 @@ export function planHybridKey({ options, output }: PlannerParts, view: PlannerVi
 }
 
 /** This member knows the successor of the log's current pair. */
-export function planFoundPair({ output, uncommitted }: PlannerParts, view: PlannerView): void {
+export function planSuccessorPairCommit(
+  { output, uncommitted }: PlannerParts,
+  view: PlannerView,
+): void {
   const next = uncommitted.successorOf(view.state.pair)
   if (next !== null) output.proposeEntry(`kept ${next.pair.lineage}`, next, view)
 }

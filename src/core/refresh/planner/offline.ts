@@ -8,20 +8,20 @@
 import type { Random } from "../../base/random.ts"
 import type { CauseCode, ReplayPolicy } from "../../oauth/types.ts"
 import { expiresAtMs } from "../status/status.ts"
-import type { Instant, Lineage, Report, TokenPair } from "../types.ts"
+import type { ClockReadings, Lineage, Report, TokenPair } from "../types.ts"
 import { type Fallback, refreshesLocally } from "./may-send.ts"
 import { HOUR_MS } from "./refusals.ts"
 import { backoffMs } from "./retry-times.ts"
 
 /** The outcome of a local fallback attempt if it brought no pair. */
-export type OfflineEnd =
+export type LocalFallbackOutcome =
   | {
       readonly type: "unsent" | "in-doubt" | "misconfigured" | "rejected"
       readonly cause: CauseCode
     }
   | Extract<Report, { type: "retry-later" }>
 
-export type OfflineStep =
+export type LocalFallbackStep =
   /** Ask every member that can be reached for a newer pair. */
   | { readonly type: "ask" }
   /** Try to send this pair's refresh token. `consent` is true after a takeover. */
@@ -31,7 +31,7 @@ export type OfflineStep =
   | null
 
 /** What the step depends on. */
-export interface OfflineView {
+export interface LocalFallbackView {
   /** The newest pair that this member may use. */
   readonly pair: TokenPair
   readonly policy: ReplayPolicy | null
@@ -59,7 +59,7 @@ const ASKS_BEFORE_LONGER_PAUSES = 10
  */
 const SEND_BEFORE_END_MS = 60_000
 
-export class OfflineRefresh {
+export class LocalFallbackRefresh {
   readonly #random: Random
   /** When the last leader was lost, on the monotonic clock. Null while a leader is heard. */
   #sinceMs: number | null
@@ -103,7 +103,7 @@ export class OfflineRefresh {
   }
 
   /** When the next attempt may begin, on the monotonic clock. Null if it may begin now. */
-  heldUntil(at: Instant): number | null {
+  heldUntil(at: ClockReadings): number | null {
     const { notBeforeMs, latestMs } = this.#retry
     const byServer = Math.min(at.now + (notBeforeMs - at.wall), latestMs)
     const until = Math.max(this.#holdUntilMs, this.#clientRefusedUntilMs, byServer)
@@ -114,7 +114,7 @@ export class OfflineRefresh {
    * Called when a leader is found or lost. Also called after a sleep, because responses from before
    * the sleep are old.
    */
-  leaderChanged(leader: boolean, at: Instant): void {
+  leaderChanged(leader: boolean, at: ClockReadings): void {
     this.#sinceMs = leader ? null : at.now
     this.#questionsAsked = 0
     this.#nextAskMs = -Infinity
@@ -162,7 +162,7 @@ export class OfflineRefresh {
   }
 
   /** Called when the attempt has finished. `end` is null if it brought a pair. */
-  ended(lineage: Lineage, end: OfflineEnd | null, at: Instant): void {
+  ended(lineage: Lineage, end: LocalFallbackOutcome | null, at: ClockReadings): void {
     this.#isRefreshing = false
     this.#trouble = end?.cause ?? null
     if (end === null) {
@@ -184,7 +184,7 @@ export class OfflineRefresh {
    * Returns the next step while no leader is heard and a newer pair is needed. The planner performs
    * it at once.
    */
-  next(view: OfflineView, at: Instant): OfflineStep {
+  next(view: LocalFallbackView, at: ClockReadings): LocalFallbackStep {
     if (this.#sinceMs === null || this.#isRefreshing) return null
     if (this.#nextAskMs <= at.now) {
       this.#questionsAsked += 1
@@ -210,7 +210,7 @@ export class OfflineRefresh {
   /**
    * When this member may use the local fallback, on the monotonic clock. Infinity if it never may.
    */
-  #spendAtMs(view: OfflineView, at: Instant): number {
+  #spendAtMs(view: LocalFallbackView, at: ClockReadings): number {
     const { force, hasStandby, pair } = view
     if (this.#refused.has(pair.lineage)) return Infinity
     const policy = view.policy?.type ?? null

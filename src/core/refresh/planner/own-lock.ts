@@ -7,7 +7,7 @@
 import type { Random } from "../../base/random.ts"
 import type { CauseCode, ReplayPolicy } from "../../oauth/types.ts"
 import type {
-  Instant,
+  ClockReadings,
   MemberId,
   ReportEntry,
   ResultEntry,
@@ -15,7 +15,7 @@ import type {
   RefreshLock,
   LockNumber,
 } from "../types.ts"
-import { type DatedLock, type LastResort, resendFromMs } from "./resend-rules.ts"
+import { type LockWithGiveUpTime, type LastResort, resendFromMs } from "./resend-rules.ts"
 import { REQUEST_LIFE_MS } from "../timings.ts"
 import { backoffMs } from "./retry-times.ts"
 import type { PlannerEffect } from "./types.ts"
@@ -105,7 +105,7 @@ export class OwnLock {
     return this.#number !== null
   }
 
-  busy(lock: LockNumber, at: Instant): void {
+  busy(lock: LockNumber, at: ClockReadings): void {
     if (this.#number === lock) this.#phase = { type: "found", fromMs: at.now + BUSY_CHECK_MS }
   }
 
@@ -113,7 +113,7 @@ export class OwnLock {
    * A request wasn't sent. It was the first one under the refresh lock, or a resend for an in-doubt
    * refresh.
    */
-  unsent(lock: RefreshLock, cause: CauseCode, at: Instant): void {
+  unsent(lock: RefreshLock, cause: CauseCode, at: ClockReadings): void {
     if (this.#number !== lock.number) return
     this.#failures += 1
     const againMs = at.now + backoffMs(this.#failures, this.#random)
@@ -133,7 +133,7 @@ export class OwnLock {
   }
 
   /** Returns the next step for the current refresh lock. The caller performs it at once. */
-  next(lock: DatedLock | null, context: OwnContext, at: Instant): OwnStep {
+  next(lock: LockWithGiveUpTime | null, context: OwnContext, at: ClockReadings): OwnStep {
     if (lock === null || lock.number !== this.#number) return null
     const phase = this.#phase
     switch (phase.type) {
@@ -176,14 +176,14 @@ export class OwnLock {
    * Reports the rejection that this member got when it sent the refresh token without the log.
    * Sending the token again would only be rejected again.
    */
-  #refuse(lock: RefreshLock, cause: CauseCode, at: Instant): OwnStep {
+  #refuse(lock: RefreshLock, cause: CauseCode, at: ClockReadings): OwnStep {
     const report = { type: "rejected", cause, atMs: at.wall } as const
     const entry: ReportEntry = { type: "report", turn: lock.number, holder: lock.holder, report }
     this.#phase = { type: "reporting", entry }
     return { type: "report", turn: lock, entry }
   }
 
-  #resend(lock: DatedLock, context: OwnContext, at: Instant): OwnStep {
+  #resend(lock: LockWithGiveUpTime, context: OwnContext, at: ClockReadings): OwnStep {
     const { policy, currentPair, lastResort, wanted, heard, refused } = context
     if (this.#isAllowedOnce) return this.#send(lock)
     // Only the newest state of the log justifies the risk of a second request. The state on a

@@ -1,25 +1,25 @@
 /** What the planner remembers between steps. Its rules in this folder share these parts. */
 
 import type { RefreshLock } from "../types.ts"
-import type { OfflineRefresh } from "./offline.ts"
+import type { LocalFallbackRefresh } from "./offline.ts"
 import type { OwnLock } from "./own-lock.ts"
 import type { RetryTimes } from "./retry-times.ts"
 import type { RefreshNeeds } from "./schedule.ts"
 import type { StepOutput } from "./step-output.ts"
 import type { PlannerOptions } from "./types.ts"
 import type { PairInUse, UncommittedPairs } from "./uncommitted.ts"
-import type { UnusedConsent } from "./unused-consent.ts"
+import type { PendingTakeoverConsent } from "./unused-consent.ts"
 
 export interface PlannerParts {
   readonly options: PlannerOptions
   readonly output: StepOutput
   readonly needs: RefreshNeeds
   readonly own: OwnLock
-  readonly offline: OfflineRefresh
+  readonly offline: LocalFallbackRefresh
   readonly uncommitted: UncommittedPairs
   readonly pairInUse: PairInUse
   readonly retryTimes: RetryTimes
-  readonly consent: UnusedConsent
+  readonly consent: PendingTakeoverConsent
 }
 
 /** Until when another process of this member handles the refresh lock. See `PlannerOptions`. */

@@ -10,10 +10,10 @@
 
 import type { Random } from "../../base/random.ts"
 import type { CauseCode } from "../../oauth/types.ts"
-import { suspectsOf } from "../status/status.ts"
+import { possibleTokenSenders } from "../status/status.ts"
 import {
   type ClusterState,
-  type Instant,
+  type ClockReadings,
   isOlder,
   isSameVersion,
   type MemberId,
@@ -21,20 +21,25 @@ import {
   type TokenPair,
   type TokenVersion,
 } from "../types.ts"
-import { planFoundPair, planHybridKey, planKeys, planUnusedDeclaration } from "./duties.ts"
-import { OfflineRefresh } from "./offline.ts"
+import {
+  planSuccessorPairCommit,
+  planHybridKey,
+  planKeys,
+  planUnusedDeclaration,
+} from "./duties.ts"
+import { LocalFallbackRefresh } from "./offline.ts"
 import { OwnLock } from "./own-lock.ts"
 import { handledElsewhereUntil, type PlannerParts } from "./parts.ts"
 import { LockRequests } from "./request-lock.ts"
-import type { DatedLock } from "./resend-rules.ts"
+import type { LockWithGiveUpTime } from "./resend-rules.ts"
 import { RetryTimes } from "./retry-times.ts"
 import { queueRankOf, type RefreshNeed, RefreshNeeds } from "./schedule.ts"
-import { planOffline, planOwnLock } from "./sending.ts"
+import { planLocalFallback, planOwnLock } from "./sending.ts"
 import { type PlannerView, StepOutput } from "./step-output.ts"
 import { Takeover } from "./takeover.ts"
 import type { PlannerEffect, PlannerInput, PlannerOptions } from "./types.ts"
 import { PairInUse, UncommittedPairs } from "./uncommitted.ts"
-import { UnusedConsent } from "./unused-consent.ts"
+import { PendingTakeoverConsent } from "./unused-consent.ts"
 
 const NO_VERSION: TokenVersion = { epoch: 0, generation: 0 }
 
@@ -52,9 +57,9 @@ export class RefreshPlanner {
     this.#self = options.self
     this.#parts = {
       options,
-      consent: new UnusedConsent(random),
+      consent: new PendingTakeoverConsent(random),
       own: new OwnLock(options.self, random),
-      offline: new OfflineRefresh(random, now),
+      offline: new LocalFallbackRefresh(random, now),
       output: new StepOutput(random),
       retryTimes: new RetryTimes(options.self, now, options),
       needs: new RefreshNeeds(options.idleLimitMs, random, options.refreshableFromMs),
@@ -124,7 +129,7 @@ export class RefreshPlanner {
   /**
    * When the next attempt may begin, on the monotonic clock. Null if it may begin now.
    */
-  heldUntil(at: Instant): number | null {
+  heldUntil(at: ClockReadings): number | null {
     const { offline, retryTimes } = this.#parts
     const byLog = retryTimes.heldUntil(this.#state, at)
     const alone = this.#leader === null ? offline.heldUntil(at) : null
@@ -135,11 +140,13 @@ export class RefreshPlanner {
    * The log's state, with the dates of the current refresh lock corrected by this member's time.
    * See `retry-times.ts`.
    */
-  stateWithOwnDates(at: Instant): ClusterState & { readonly turn: DatedLock | null } {
+  stateWithOwnDates(
+    at: ClockReadings,
+  ): ClusterState & { readonly turn: LockWithGiveUpTime | null } {
     return { ...this.#state, turn: this.#parts.retryTimes.turn(this.#state, at) }
   }
 
-  step(input: PlannerInput, at: Instant): readonly PlannerEffect[] {
+  step(input: PlannerInput, at: ClockReadings): readonly PlannerEffect[] {
     const { output } = this.#parts
     output.effects = []
     output.needsLeader = false
@@ -149,7 +156,7 @@ export class RefreshPlanner {
     return output.effects
   }
 
-  #handle(input: PlannerInput, at: Instant): void {
+  #handle(input: PlannerInput, at: ClockReadings): void {
     const { consent, needs, offline, output, own, retryTimes, uncommitted } = this.#parts
     switch (input.type) {
       case "applied":
@@ -216,14 +223,14 @@ export class RefreshPlanner {
     }
   }
 
-  #leaderChanged(leader: MemberId | null, at: Instant): void {
+  #leaderChanged(leader: MemberId | null, at: ClockReadings): void {
     if ((leader === null) !== (this.#leader === null))
       this.#parts.offline.leaderChanged(leader !== null, at)
     this.#leader = leader
     this.#lockRequests.leaderChanged()
   }
 
-  #applied(input: Extract<PlannerInput, { type: "applied" }>, at: Instant): void {
+  #applied(input: Extract<PlannerInput, { type: "applied" }>, at: ClockReadings): void {
     this.#follow(input.state, at)
     if (input.verdict.type === "ignored") {
       if (input.entry.type === "result") this.#parts.uncommitted.drop(input.entry)
@@ -235,7 +242,7 @@ export class RefreshPlanner {
     }
   }
 
-  #follow(state: ClusterState, at: Instant): void {
+  #follow(state: ClusterState, at: ClockReadings): void {
     const before = this.#state
     this.#state = state
     this.#parts.retryTimes.applied(before, state, at)
@@ -269,7 +276,7 @@ export class RefreshPlanner {
     needs.want(wanted, wanted.force, wanted.isForOther)
   }
 
-  #message(from: MemberId, message: PeerMessage, at: Instant): void {
+  #message(from: MemberId, message: PeerMessage, at: ClockReadings): void {
     const { needs, offline, output, pairInUse, uncommitted } = this.#parts
     switch (message.type) {
       case "demand": {
@@ -299,12 +306,12 @@ export class RefreshPlanner {
     }
   }
 
-  #view(at: Instant): PlannerView {
+  #view(at: ClockReadings): PlannerView {
     return { state: this.#state, leader: this.#leader, isCaughtUp: this.#isCaughtUp, at }
   }
 
   /** The order matters: each rule sees what the earlier ones have decided in this step. */
-  #plan(at: Instant): void {
+  #plan(at: ClockReadings): void {
     const parts = this.#parts
     const { needs, options, output } = parts
     const view = this.#view(at)
@@ -314,11 +321,11 @@ export class RefreshPlanner {
     planHybridKey(parts, view)
     this.#takeover.planRetry(view)
     planOwnLock(parts, view)
-    planFoundPair(parts, view)
+    planSuccessorPairCommit(parts, view)
     planUnusedDeclaration(parts, view)
     const rank = options.queueRank?.() ?? queueRankOf(this.#self, this.#leader, this.#state.members)
     output.wakeAt(needs.plan(this.uncommittedPair ?? this.#state.pair, at, rank))
-    planOffline(parts, view)
+    planLocalFallback(parts, view)
     this.#lockRequests.plan(view, this.#takeover.isWaitingForLock)
   }
 
@@ -326,7 +333,7 @@ export class RefreshPlanner {
    * Finds the newest pair that this member may use, and clears the need for a refresh if this pair
    * meets it.
    */
-  #choosePair(at: Instant): void {
+  #choosePair(at: ClockReadings): void {
     const { consent, needs, offline, output, pairInUse, uncommitted } = this.#parts
     const currentPair = this.#state.pair
     const aloneAtMs = offline.fromMs
@@ -346,6 +353,6 @@ export class RefreshPlanner {
   #planCatchUp(input: PlannerInput): void {
     const { type } = input.type === "message" ? input.message : input
     if (this.#isCaughtUp || (type !== "resumed" && type !== "demand")) return
-    if (suspectsOf(this.#state).includes(this.#self)) this.#parts.output.needLeader()
+    if (possibleTokenSenders(this.#state).includes(this.#self)) this.#parts.output.needLeader()
   }
 }

@@ -9,9 +9,9 @@
  */
 
 import type { CauseCode, RefusalReason } from "../../oauth/types.ts"
-import { withAskedPause } from "../asked-pause.ts"
-import { causeOf, type Refusals, refusalsOf } from "../refusal-cause.ts"
-import { renewalTimes } from "../state/refresh-limit.ts"
+import { withRetryAfter } from "../asked-pause.ts"
+import { encodeRefusalCause, type Refusals, decodeRefusalCause } from "../refusal-cause.ts"
+import { earliestRefreshTimes } from "../state/refresh-limit.ts"
 import { expiresAtMs } from "../status/status.ts"
 import type { ClusterState } from "../types.ts"
 
@@ -38,7 +38,7 @@ const FIRST_ATTEMPT_AFTER_EXPIRY = 2
  */
 const AFTER_TOKEN_END_MS = 1_000
 
-export interface RefusedAnswer {
+export interface RefreshRejection {
   readonly reason: RefusalReason
   readonly code: CauseCode
   /** The network from which the request came. Null if it isn't known. */
@@ -67,20 +67,20 @@ interface RefusalReport {
  */
 export function refusalReport(
   state: Pick<ClusterState, "lastFailure" | "pair">,
-  answer: RefusedAnswer,
+  answer: RefreshRejection,
 ): RefusalReport {
   const { cause, delayMs } = ownReport(state, answer)
   const { askedMs } = answer
   if (askedMs === undefined) return { cause, delayMs }
-  return { cause: withAskedPause(cause, askedMs), delayMs: Math.max(delayMs, askedMs) }
+  return { cause: withRetryAfter(cause, askedMs), delayMs: Math.max(delayMs, askedMs) }
 }
 
 /** The backoff is an hour at most. */
 function ownReport(
   { lastFailure, pair }: Pick<ClusterState, "lastFailure" | "pair">,
-  { atMs, code, network, newestEndsMs, reason }: RefusedAnswer,
+  { atMs, code, network, newestEndsMs, reason }: RefreshRejection,
 ): RefusalReport {
-  const before = refusalsOf(lastFailure)
+  const before = decodeRefusalCause(lastFailure)
   const firstEndsMs = pair === null ? atMs : expiresAtMs(pair)
   // A server that rejects an early refresh looks at the newest access token, whatever target it is
   // for.
@@ -92,7 +92,13 @@ function ownReport(
   )
   const own = network === null || reason === "early" ? [] : [network]
   const others = before?.networks.filter((name) => name !== network) ?? []
-  const cause = causeOf({ attempts, code, isOlder: false, networks: [...own, ...others], reason })
+  const cause = encodeRefusalCause({
+    attempts,
+    code,
+    isOlder: false,
+    networks: [...own, ...others],
+    reason,
+  })
   if (livesMs > 0) return { cause, delayMs: Math.min(livesMs, HOUR_MS) }
   return { cause, delayMs: BACKOFF_MS[reason][attempts - FIRST_ATTEMPT_AFTER_EXPIRY] ?? HOUR_MS }
 }
@@ -102,8 +108,8 @@ function ownReport(
  * count isn't lost. Null if there were no rejections.
  */
 export function causeOfEarlierRefusals(lastFailure: CauseCode | null): CauseCode | null {
-  const refusals = refusalsOf(lastFailure)
-  return refusals && causeOf({ ...refusals, isOlder: true })
+  const refusals = decodeRefusalCause(lastFailure)
+  return refusals && encodeRefusalCause({ ...refusals, isOlder: true })
 }
 
 export interface RefusalView {
@@ -122,7 +128,7 @@ export interface RefusalView {
  * time, unless its network changes or the user insists. Null if there were no rejections.
  */
 export function refusedUntilMs(state: ClusterState, view: RefusalView): number | null {
-  const refusals = refusalsOf(state.lastFailure)
+  const refusals = decodeRefusalCause(state.lastFailure)
   const { pair } = state
   if (refusals === null || pair === null) return null
   const { attempts, isOlder, reason } = refusals
@@ -130,7 +136,7 @@ export function refusedUntilMs(state: ClusterState, view: RefusalView): number |
   const endMs = expiresAtMs(pair) + AFTER_TOKEN_END_MS
   // Applications can force a refresh too, so forced attempts have a rate limit.
   const forcedMs = (): number =>
-    isOlder ? pausedUntilMs : renewalTimes(pair, state, FORCED_MAX).onDemandMs
+    isOlder ? pausedUntilMs : earliestRefreshTimes(pair, state, FORCED_MAX).onDemandMs
   if (force && nowMs >= endMs) return forcedMs()
   if (reason !== "early" && isOtherNetwork(refusals, network))
     return isOlder || refusals.networks.length > 1 ? pausedUntilMs : -Infinity
@@ -152,7 +158,7 @@ function isOtherNetwork({ networks }: Refusals, network: string | null): boolean
  * once.
  */
 export function isRefusedHereOnly({ lastFailure }: ClusterState, network: string | null): boolean {
-  const refusals = refusalsOf(lastFailure)
+  const refusals = decodeRefusalCause(lastFailure)
   if (refusals === null || refusals.reason === "early") return false
   return refusals.networks.length === 1 && refusals.networks[0] === network
 }

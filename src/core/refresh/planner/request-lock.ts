@@ -4,8 +4,8 @@
  * this member does with its lock.
  */
 
-import { refusalsOf } from "../refusal-cause.ts"
-import { isFull } from "../state/members.ts"
+import { decodeRefusalCause } from "../refusal-cause.ts"
+import { isFullMember } from "../state/members.ts"
 import { type ClusterState, isSameVersion, type MemberId, type TokenVersion } from "../types.ts"
 import { handledElsewhereUntil, type PlannerParts } from "./parts.ts"
 import { isRefusedHereOnly } from "./refusals.ts"
@@ -65,7 +65,7 @@ export class LockRequests {
 
   /** Called on the leader when a member needs a newer pair than `wanted`. */
   onDemand(from: MemberId, wanted: TokenVersion, view: PlannerView): void {
-    const isRefused = refusalsOf(view.state.lastFailure) !== null
+    const isRefused = decodeRefusalCause(view.state.lastFailure) !== null
     if (this.#mayAsk(wanted, view)) this.#offer(isRefused ? this.#self : from, wanted, view)
     else if (isRefusedHereOnly(view.state, this.#network())) this.#offerToOthers(from, wanted, view)
   }
@@ -97,7 +97,7 @@ export class LockRequests {
   ): void {
     const { output } = this.#parts
     const others = state.members.filter(({ id }) => id !== this.#self && id !== from)
-    for (const { id } of others.filter((one) => isFull(state, one.id)))
+    for (const { id } of others.filter((one) => isFullMember(state, one.id)))
       output.send(id, { type: "offer", epoch, generation })
   }
 
@@ -119,7 +119,7 @@ export class LockRequests {
     if (need === null) return
     if (consent) {
       // The user accepts the risk, so replace another member's refresh lock.
-      if (this.#canBeRefreshed(need, state) && isFull(state, this.#self))
+      if (this.#canBeRefreshed(need, state) && isFullMember(state, this.#self))
         this.#proposeLock(need, view, true)
       return
     }
@@ -132,7 +132,7 @@ export class LockRequests {
     if (leader === null) return output.needLeader()
     // A member that may hold the refresh lock proposes it without asking the leader first, which
     // saves two messages. If two members do this at once, the second entry has no effect.
-    if (isFull(state, this.#self)) return this.#proposeLock(need, view)
+    if (isFullMember(state, this.#self)) return this.#proposeLock(need, view)
     if (leader === this.#self) {
       this.#offer(this.#self, need, view)
       // Look again later, because the member that got the offer may be gone.
@@ -170,8 +170,8 @@ export class LockRequests {
     // Offer the refresh lock to the member that asked, or take it here, because both are awake. If
     // neither of the two may hold the lock, offer it to all members that may, because some of them
     // may be asleep. The first one to take it gets it.
-    const nearest = [to, this.#self].find((id) => isFull(state, id))
-    const all = state.members.map(({ id }) => id).filter((id) => isFull(state, id))
+    const nearest = [to, this.#self].find((id) => isFullMember(state, id))
+    const all = state.members.map(({ id }) => id).filter((id) => isFullMember(state, id))
     const invited = nearest === undefined ? all : [nearest]
     if (invited.length === 0) return
     this.#offeredUntilMs = at.now + OFFER_VALID_MS
@@ -231,7 +231,7 @@ export class LockRequests {
   }
 
   #mayTake(wanted: TokenVersion, view: PlannerView): boolean {
-    return this.#isLockFree(wanted, view) && isFull(view.state, this.#self)
+    return this.#isLockFree(wanted, view) && isFullMember(view.state, this.#self)
   }
 
   #mayAsk(wanted: TokenVersion & { force?: boolean }, view: PlannerView): boolean {

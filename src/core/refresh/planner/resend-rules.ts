@@ -6,11 +6,11 @@
  */
 
 import type { CauseCode, ReplayPolicy } from "../../oauth/types.ts"
-import { ORDER_LIFE_MS, REQUEST_LIFE_MS, SETTLE_MS } from "../timings.ts"
+import { ORDER_SEND_TIMEOUT_MS, REQUEST_LIFE_MS, LATE_ARRIVAL_MS } from "../timings.ts"
 import { allowsTakeover } from "../../oauth/policy.ts"
-import { askedPauseMs } from "../asked-pause.ts"
+import { retryAfterMsFromCause } from "../asked-pause.ts"
 import { expiresAtMs } from "../status/status.ts"
-import type { ClusterState, Doubt, MemberId, TokenPair, RefreshLock } from "../types.ts"
+import type { ClusterState, InDoubtRefresh, MemberId, TokenPair, RefreshLock } from "../types.ts"
 
 /**
  * What the lock holder of an in-doubt refresh does with the policy `strict`, just before the login
@@ -25,7 +25,7 @@ export type LastResort = "resend" | "ask" | ((lock: RefreshLock) => boolean)
  * holder assumes that the first request was lost. That doesn't add a risk: if a proxy delivers the
  * first request after the window, it is a replay in any case.
  */
-const LONG_WINDOW_MS = ORDER_LIFE_MS + REQUEST_LIFE_MS + SETTLE_MS
+const LONG_WINDOW_MS = ORDER_SEND_TIMEOUT_MS + REQUEST_LIFE_MS + LATE_ARRIVAL_MS
 /**
  * The last part of a grace window isn't used: this share of it, but at least 2 s and at most 15 s.
  * A request is only sent when its connection is open, which takes time on a slow network. Without
@@ -47,7 +47,7 @@ const LONGEST_PAUSE_MS = 3_600_000
  * The cause of an in-doubt refresh if the journal doesn't have all requests that the log knows of,
  * or has some that it shouldn't have. Then the disk was restored.
  */
-export const SENT_BEFORE: CauseCode = "sent_before"
+export const SENT_BEFORE_CAUSE: CauseCode = "sent_before"
 /**
  * How long a holder that doesn't report anything keeps its refresh lock, if another member may
  * replace it, in ms.
@@ -63,7 +63,7 @@ const HOLDER_SILENT_MS = 15_000
 export const UNKNOWN_SENDS = 2
 
 /** Returns how the log counts this many requests, all of which are in the holder's journal. */
-export function loggedSends(requests: number): number {
+export function encodeSendCount(requests: number): number {
   return requests < 2 ? requests : requests + 1
 }
 
@@ -72,7 +72,7 @@ export function loggedSends(requests: number): number {
  *
  * @defaultValue the first one
  */
-export type DatedLock = RefreshLock & { readonly givenUpMs?: number | undefined }
+export type LockWithGiveUpTime = RefreshLock & { readonly givenUpMs?: number | undefined }
 
 /**
  * Returns when the lock holder of an in-doubt refresh may send the refresh token again, epoch ms.
@@ -95,7 +95,7 @@ export type DatedLock = RefreshLock & { readonly givenUpMs?: number | undefined 
  */
 export function resendFromMs(
   policy: ReplayPolicy,
-  lock: DatedLock,
+  lock: LockWithGiveUpTime,
   currentPair: TokenPair,
   lastResort: LastResort,
   nowMs: number,
@@ -130,18 +130,18 @@ export function resendFromMs(
   }
 }
 
-function isHistoryUnknown({ cause, sends }: Doubt): boolean {
-  return sends === UNKNOWN_SENDS || (sends > 1 && cause === SENT_BEFORE)
+function isHistoryUnknown({ cause, sends }: InDoubtRefresh): boolean {
+  return sends === UNKNOWN_SENDS || (sends > 1 && cause === SENT_BEFORE_CAUSE)
 }
 
 /**
  * The backoff before each further request is a quarter of the time for which the server has failed.
  * So the login is back soon after the server is.
  */
-function nextSendMs({ givenUpMs }: DatedLock, { cause, sinceMs }: Doubt): number {
+function nextSendMs({ givenUpMs }: LockWithGiveUpTime, { cause, sinceMs }: InDoubtRefresh): number {
   const lastMs = givenUpMs ?? sinceMs
   const pauseMs = Math.min((lastMs - sinceMs) / 4, LONGEST_PAUSE_MS)
-  return lastMs + Math.max(REQUEST_LIFE_MS, pauseMs, askedPauseMs(cause) ?? 0)
+  return lastMs + Math.max(REQUEST_LIFE_MS, pauseMs, retryAfterMsFromCause(cause) ?? 0)
 }
 
 /**
@@ -150,8 +150,8 @@ function nextSendMs({ givenUpMs }: DatedLock, { cause, sinceMs }: Doubt): number
  */
 function resendWindow(
   windowSeconds: number,
-  lock: DatedLock,
-  doubt: Doubt,
+  lock: LockWithGiveUpTime,
+  doubt: InDoubtRefresh,
 ): { readonly fromMs: number; readonly untilMs: number } | null {
   if (doubt.sentAtMs === null) return null
   const untilMs = doubt.sentAtMs + usableWindowMs(windowSeconds)
@@ -165,7 +165,7 @@ function resendWindow(
  * Says when a refresh worker sends the refresh token a second time, while it still waits for the
  * first response.
  */
-export interface SecondSend {
+export interface SecondSendTiming {
   /** How long after the first request to send the second one, in ms. */
   readonly afterMs: number
   /**
@@ -188,10 +188,10 @@ export interface SecondSend {
  * arrive is used. So callers don't wait long if a response is lost, and the login also works with a
  * server that is always slow.
  */
-export function secondSend({
+export function secondSendTiming({
   provider,
   spenders,
-}: Pick<ClusterState, "provider" | "spenders">): SecondSend | null {
+}: Pick<ClusterState, "provider" | "spenders">): SecondSendTiming | null {
   const policy = provider?.settings.replayPolicy ?? { type: "strict" }
   switch (policy.type) {
     case "strict":
@@ -210,24 +210,27 @@ export function secondSend({
       // request of another member. If the server rejects that request, a third one would show
       // nothing new.
       if (policy.type === "reject" && spenders.length > 0) return null
-      return { afterMs: SETTLE_MS, withinMs: Infinity, hearsBoth: false }
+      return { afterMs: LATE_ARRIVAL_MS, withinMs: Infinity, hearsBoth: false }
   }
 }
 
 /** Returns the length of a grace window without its last part. See {@link WINDOW_MARGIN}. */
 function usableWindowMs(windowSeconds: number): number {
   const wholeMs = windowSeconds * 1_000
-  return wholeMs - Math.max(WINDOW_MARGIN_MS_MIN, Math.min(ORDER_LIFE_MS, wholeMs * WINDOW_MARGIN))
+  return (
+    wholeMs -
+    Math.max(WINDOW_MARGIN_MS_MIN, Math.min(ORDER_SEND_TIMEOUT_MS, wholeMs * WINDOW_MARGIN))
+  )
 }
 
 function earlySendMs(windowSeconds: number): number {
-  return Math.min(SETTLE_MS, windowSeconds * 250)
+  return Math.min(LATE_ARRIVAL_MS, windowSeconds * 250)
 }
 
 /** Returns when the first request of an in-doubt refresh can't arrive any more. */
-function firstRequestGoneAtMs({ sinceMs, sentAtMs }: Doubt): number {
-  const leftMs = sentAtMs === null ? sinceMs : Math.min(sentAtMs + ORDER_LIFE_MS, sinceMs)
-  return Math.max(sinceMs + SETTLE_MS, leftMs + REQUEST_LIFE_MS)
+function firstRequestGoneAtMs({ sinceMs, sentAtMs }: InDoubtRefresh): number {
+  const leftMs = sentAtMs === null ? sinceMs : Math.min(sentAtMs + ORDER_SEND_TIMEOUT_MS, sinceMs)
+  return Math.max(sinceMs + LATE_ARRIVAL_MS, leftMs + REQUEST_LIFE_MS)
 }
 
 /**
@@ -246,7 +249,7 @@ export function replaceableAtMs(state: ClusterState, openSinceMs: number): numbe
   // that response is lost, too, a third request follows.
   const isRepeated = state.spenders.length > 0
   if (doubt === null) return isRepeated ? null : openSinceMs + HOLDER_SILENT_MS
-  return doubt.sinceMs + (isRepeated ? REQUEST_LIFE_MS : SETTLE_MS)
+  return doubt.sinceMs + (isRepeated ? REQUEST_LIFE_MS : LATE_ARRIVAL_MS)
 }
 
 /**
@@ -283,7 +286,7 @@ export function nextResendMs(
  * arrive as a replay, and the server would revoke the login. There is no wait if a replay is
  * harmless.
  */
-export function quietUntilMs({
+export function lockBlockedUntilMs({
   provider,
   resentAtMs,
 }: Pick<ClusterState, "provider" | "resentAtMs">): number {

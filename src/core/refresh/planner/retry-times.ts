@@ -10,21 +10,21 @@
  */
 
 import { type Random, seededRandom, seedOf } from "../../base/random.ts"
-import { refusalIn } from "../../oauth/answers/refused-target.ts"
+import { serverCodeFromTargetCause } from "../../oauth/answers/refused-target.ts"
 import type { CauseCode } from "../../oauth/types.ts"
-import { askedPauseMs, wholePauseMs } from "../asked-pause.ts"
-import { refusalsOf } from "../refusal-cause.ts"
-import type { ClusterState, Instant, MemberId, LockNumber } from "../types.ts"
+import { retryAfterMsFromCause, fullRetryDelayMs } from "../asked-pause.ts"
+import { decodeRefusalCause } from "../refusal-cause.ts"
+import type { ClusterState, ClockReadings, MemberId, LockNumber } from "../types.ts"
 import { HOUR_MS, refusedUntilMs } from "./refusals.ts"
 import { attemptEndTimes } from "../state/refresh-limit.ts"
-import { type DatedLock, quietUntilMs, replaceableAtMs } from "./resend-rules.ts"
+import { type LockWithGiveUpTime, lockBlockedUntilMs, replaceableAtMs } from "./resend-rules.ts"
 import type { PlannerOptions } from "./types.ts"
 
 /**
  * The cause of a refresh lock that was released unused, because an earlier run of its holder had
  * asked for it.
  */
-export const FOUND_UNSENT: CauseCode = "found_unsent"
+export const UNUSED_LOCK_CAUSE: CauseCode = "found_unsent"
 
 /**
  * When this member heard of the current pair, the refresh lock, its in-doubt state and the last
@@ -71,7 +71,7 @@ export class RetryTimes {
   }
 
   /** Called when an entry of the log took effect. */
-  applied(before: ClusterState, after: ClusterState, at: Instant): void {
+  applied(before: ClusterState, after: ClusterState, at: ClockReadings): void {
     const { now } = at
     const openMs = now - this.#heard.lockMs
     const wasInDoubt = before.turn?.doubt != null && before.turn.number === after.turn?.number
@@ -91,7 +91,7 @@ export class RetryTimes {
    * If each process counted from when it read the log, and drew a new backoff, a command might
    * never see the end of it.
    */
-  #pausedUntil(state: ClusterState, openMs: number, at: Instant): number {
+  #pausedUntil(state: ClusterState, openMs: number, at: ClockReadings): number {
     // After a rejection of the client, an attempt that the user causes needs no backoff.
     if (needsNoPause(state) || state.misconfigured !== null) return -Infinity
     const askedMs = state.askedAtMs ?? at.wall
@@ -112,7 +112,7 @@ export class RetryTimes {
    *
    * @param force the user insists on an attempt.
    */
-  heldUntil(state: ClusterState, at: Instant, force = false): number | null {
+  heldUntil(state: ClusterState, at: ClockReadings, force = false): number | null {
     const until = Math.max(
       this.#holdUntilMs,
       this.#heldByServer(state, at, force),
@@ -124,34 +124,35 @@ export class RetryTimes {
   }
 
   /** Some servers reject a refresh while the current access token is valid. */
-  #heldByTokenAge({ pair }: ClusterState, at: Instant): number {
+  #heldByTokenAge({ pair }: ClusterState, at: ClockReadings): number {
     const fromMs = (pair && this.#options.refreshableFromMs?.(pair)) ?? -Infinity
     return at.now + (fromMs - at.wall)
   }
 
-  #heldByServer(state: ClusterState, at: Instant, force: boolean): number {
+  #heldByServer(state: ClusterState, at: ClockReadings, force: boolean): number {
     const { lastFailure, retry } = state
     const answeredMs = retry === null ? -Infinity : this.#answeredMs(retry, at)
-    const pausedUntilMs = answeredMs + (retry === null ? 0 : wholePauseMs(retry))
+    const pausedUntilMs = answeredMs + (retry === null ? 0 : fullRetryDelayMs(retry))
     // Ask the system for its network only if there were rejections, because that takes a while on
     // machines with many networks.
-    if (refusalsOf(lastFailure) === null) return at.now + (pausedUntilMs - at.wall)
+    if (decodeRefusalCause(lastFailure) === null) return at.now + (pausedUntilMs - at.wall)
     const network = this.#options.network?.() ?? null
     const refusedMs = refusedUntilMs(state, { force, network, nowMs: at.wall, pausedUntilMs })
     // If the server named a time itself, no device asks it sooner.
-    const askedUntilMs = answeredMs + (retry === null ? 0 : (askedPauseMs(retry.cause) ?? 0))
+    const askedUntilMs =
+      answeredMs + (retry === null ? 0 : (retryAfterMsFromCause(retry.cause) ?? 0))
     return at.now + (Math.max(refusedMs ?? pausedUntilMs, askedUntilMs) - at.wall)
   }
 
   /** The server rejects the client. That may have been a fault of the server, so try each hour. */
-  #heldByRefusedClient({ misconfigured }: ClusterState, at: Instant): number {
+  #heldByRefusedClient({ misconfigured }: ClusterState, at: ClockReadings): number {
     if (misconfigured === null) return -Infinity
     const refusedMs = correctedTime(misconfigured.atMs, this.#heard.failureMs, at)
     return at.now + (refusedMs + HOUR_MS - at.wall)
   }
 
   /** When the server asked for the delay, by the server's time. */
-  #answeredMs({ delayMs, notBeforeMs }: Pause, at: Instant): number {
+  #answeredMs({ delayMs, notBeforeMs }: Pause, at: ClockReadings): number {
     return correctedTime(notBeforeMs - delayMs, this.#heard.failureMs, at)
   }
 
@@ -159,13 +160,13 @@ export class RetryTimes {
    * Corrects the date first. Otherwise a machine that started with its clock set forward would send
    * while the earlier request is still on its way.
    */
-  #heldBySecondRequest(state: ClusterState, at: Instant): number {
+  #heldBySecondRequest(state: ClusterState, at: ClockReadings): number {
     if (state.resentAtMs === null) return -Infinity
     const resentAtMs = correctedTime(state.resentAtMs, this.#heard.pairMs, at)
-    return at.now + (quietUntilMs({ ...state, resentAtMs }) - at.wall)
+    return at.now + (lockBlockedUntilMs({ ...state, resentAtMs }) - at.wall)
   }
 
-  sent(lock: LockNumber, agoMs: number, { now, uptime = now }: Instant): void {
+  sent(lock: LockNumber, agoMs: number, { now, uptime = now }: ClockReadings): void {
     this.#sent = { turn: lock, uptimeMs: uptime - agoMs }
   }
 
@@ -179,7 +180,7 @@ export class RetryTimes {
    * be open again. Or the time that it has guessed moves an hour ahead. Then a request that has
    * just left seems to be lost.
    */
-  turn({ ledger, turn: lock }: ClusterState, at: Instant): DatedLock | null {
+  turn({ ledger, turn: lock }: ClusterState, at: ClockReadings): LockWithGiveUpTime | null {
     if (lock === null || lock.doubt === null) return lock
     const { doubtMs, failureMs } = this.#heard
     const { now, uptime = now, wall } = at
@@ -194,7 +195,7 @@ export class RetryTimes {
   }
 
   /** When the current refresh lock may be replaced. Infinity if it never may. */
-  replaceableFrom(state: ClusterState, at: Instant): number {
+  replaceableFrom(state: ClusterState, at: ClockReadings): number {
     const openSinceMs = at.wall - (at.now - this.#heard.lockMs)
     const fromMs = replaceableAtMs({ ...state, turn: this.turn(state, at) }, openSinceMs)
     return fromMs === null ? Infinity : at.now + (fromMs - at.wall)
@@ -207,8 +208,8 @@ export class RetryTimes {
  * asked for again.
  */
 function needsNoPause({ failures, lastFailure }: ClusterState): boolean {
-  if (lastFailure !== null && refusalIn(lastFailure) !== null) return true
-  return failures === 1 && lastFailure === FOUND_UNSENT
+  if (lastFailure !== null && serverCodeFromTargetCause(lastFailure) !== null) return true
+  return failures === 1 && lastFailure === UNUSED_LOCK_CAUSE
 }
 
 /**
@@ -220,7 +221,7 @@ function needsNoPause({ failures, lastFailure }: ClusterState): boolean {
  * be over. And if a wait only counted from when the member heard of it, each new process would
  * begin it again after a restart of the machine, and commands would never see its end.
  */
-function correctedTime(ms: number, heardMs: number, at: Instant): number {
+function correctedTime(ms: number, heardMs: number, at: ClockReadings): number {
   const sinceMs = at.guessedSinceMs ?? at.knownSinceMs ?? -Infinity
   return Math.min(Math.max(ms, sinceMs), at.wall - (at.now - heardMs))
 }

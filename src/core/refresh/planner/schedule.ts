@@ -4,9 +4,9 @@
  * would expire with that token. The planner then asks for the refresh lock.
  */
 
-import { between, type Random } from "../../base/random.ts"
+import { randomBetween, type Random } from "../../base/random.ts"
 import type {
-  Instant,
+  ClockReadings,
   Lineage,
   MemberId,
   MemberInfo,
@@ -50,8 +50,8 @@ const ALONE: QueueRank = { rank: 0, of: 1 }
  * The share of its life after which a used token is refreshed: 60 to 75 %, in the order of the
  * members' rank.
  */
-export function renewalShareOf({ of, rank }: QueueRank, random: Random): number {
-  return 0.6 + (0.15 * (rank + between(random, 0, 1))) / of
+export function refreshLifetimeFraction({ of, rank }: QueueRank, random: Random): number {
+  return 0.6 + (0.15 * (rank + randomBetween(random, 0, 1))) / of
 }
 
 /** The leader comes first, because it can decide without asking another member. */
@@ -131,11 +131,11 @@ export class Schedule {
    *
    * @param pair null if there is none, or if it is being replaced.
    */
-  next(pair: TokenPair | null, at: Instant, queueRank: QueueRank = ALONE): number {
+  next(pair: TokenPair | null, at: ClockReadings, queueRank: QueueRank = ALONE): number {
     this.#renewsAt = null
     if (pair === null) return Infinity
     if (this.#drawn?.lineage !== pair.lineage) {
-      const share = renewalShareOf(queueRank, this.#random)
+      const share = refreshLifetimeFraction(queueRank, this.#random)
       this.#drawn = { lineage: pair.lineage, share }
     }
     const dueMs = at.now + (this.#dueMs(pair, this.#drawn.share, at.wall) - at.wall)
@@ -262,7 +262,7 @@ export class RefreshNeeds {
    *
    * @returns when to look again, on the monotonic clock.
    */
-  plan(newest: TokenPair | null, at: Instant, queueRank: QueueRank): number {
+  plan(newest: TokenPair | null, at: ClockReadings, queueRank: QueueRank): number {
     if (this.#need !== null && this.#need.untilMs <= at.now) this.#need = null
     const dueMs = this.#schedule.next(this.#need === null ? newest : null, at, queueRank)
     if (newest !== null && dueMs <= at.now) {

@@ -46,7 +46,7 @@ export function planOwnLock(parts: PlannerParts, view: PlannerView): void {
   }
 }
 
-export function planOffline(parts: PlannerParts, view: PlannerView): void {
+export function planLocalFallback(parts: PlannerParts, view: PlannerView): void {
   const { consent, needs, offline, options, output, pairInUse } = parts
   const { pair: currentPair, provider, dead, members, refused } = view.state
   const newest = pairInUse.pair ?? currentPair
@@ -69,7 +69,7 @@ export function planOffline(parts: PlannerParts, view: PlannerView): void {
         if (id === options.self) continue
         output.send(id, { type: "ask", epoch, generation })
       }
-      return planOffline(parts, view)
+      return planLocalFallback(parts, view)
     }
     case "spend":
       consent.attemptBegins(NO_LOCK, step.consent)

@@ -1,7 +1,7 @@
 /** Collects what one step of the planner asks for: effects, timers and a leader. */
 
 import type { Random } from "../../base/random.ts"
-import type { ClusterState, Instant, LogEntry, MemberId, PeerMessage } from "../types.ts"
+import type { ClusterState, ClockReadings, LogEntry, MemberId, PeerMessage } from "../types.ts"
 import type { PlannerEffect } from "./types.ts"
 import { PendingProposals } from "./uncommitted.ts"
 
@@ -11,7 +11,7 @@ export interface PlannerView {
   readonly leader: MemberId | null
   /** True if this member has applied everything that was committed before it last woke up. */
   readonly isCaughtUp: boolean
-  readonly at: Instant
+  readonly at: ClockReadings
 }
 
 export class StepOutput {

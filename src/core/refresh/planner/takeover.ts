@@ -4,9 +4,9 @@
  * log.
  */
 
-import { isFull } from "../state/members.ts"
-import type { Instant, Report } from "../types.ts"
-import type { OfflineEnd } from "./offline.ts"
+import { isFullMember } from "../state/members.ts"
+import type { ClockReadings, Report } from "../types.ts"
+import type { LocalFallbackOutcome } from "./offline.ts"
 import type { PlannerParts } from "./parts.ts"
 import type { PlannerView } from "./step-output.ts"
 
@@ -32,7 +32,8 @@ export class Takeover {
     // responds with a new pair, the log accepts it like any other, and the verdict is cleared on
     // every device.
     if (state.dead !== null) {
-      if (isFull(state, options.self)) output.add({ type: "spend-offline", pair, consent: true })
+      if (isFullMember(state, options.self))
+        output.add({ type: "spend-offline", pair, consent: true })
       return
     }
     needs.want(pair, true)
@@ -53,7 +54,11 @@ export class Takeover {
   }
 
   /** @param end null if the attempt brought a pair. */
-  attemptEnded(end: OfflineEnd | Report | null, retryAfterMs: number | null, at: Instant): void {
+  attemptEnded(
+    end: LocalFallbackOutcome | Report | null,
+    retryAfterMs: number | null,
+    at: ClockReadings,
+  ): void {
     const delayMs = end?.type === "retry-later" ? end.delayMs : retryAfterMs
     const isUnused = delayMs !== null || end?.type === "unsent" || end?.type === "unspent"
     if (isUnused) this.#parts.consent.notProcessed(delayMs, at)

@@ -19,7 +19,7 @@ import type {
   EntryOf,
 } from "../types.ts"
 import type { Fallback } from "./may-send.ts"
-import type { OfflineEnd } from "./offline.ts"
+import type { LocalFallbackOutcome } from "./offline.ts"
 import type { LastResort } from "./resend-rules.ts"
 import type { QueueRank } from "./schedule.ts"
 
@@ -89,7 +89,7 @@ export type PlannerInput =
   | {
       readonly type: "offline-ended"
       readonly lineage: Lineage
-      readonly end: OfflineEnd | null
+      readonly end: LocalFallbackOutcome | null
       readonly result: ResultEntry | null
     }
   /** The journal says that the server has rejected this refresh token. */

@@ -12,7 +12,7 @@ import {
   type TokenPair,
   type TokenVersion,
 } from "../types.ts"
-import { below, type Random } from "../../base/random.ts"
+import { randomIntBelow, type Random } from "../../base/random.ts"
 import type { ProposalEnd } from "../../raft/types.ts"
 
 export class UncommittedPairs {
@@ -180,7 +180,7 @@ export class PendingProposals {
     // The state shows whether a committed entry had an effect. If it didn't and is still needed, it
     // is proposed again, but not at once. Otherwise two rules that contradict each other could fill
     // the log.
-    const pauseMs = result === "committed" ? NOOP_MS : 50 + below(this.#random, 250)
+    const pauseMs = result === "committed" ? NOOP_MS : 50 + randomIntBelow(this.#random, 250)
     this.#proposals.set(key, { inFlight: false, retryAtMs: now + pauseMs })
   }
 

@@ -5,7 +5,7 @@
  */
 
 import type { Random } from "../../base/random.ts"
-import { type Instant, NO_LOCK, type LockNumber } from "../types.ts"
+import { type ClockReadings, NO_LOCK, type LockNumber } from "../types.ts"
 import { HOUR_MS } from "./refusals.ts"
 import { backoffMs } from "./retry-times.ts"
 
@@ -24,7 +24,7 @@ interface Consent {
     | { readonly type: "kept"; readonly turn: LockNumber; readonly retryAtMs: number }
 }
 
-export class UnusedConsent {
+export class PendingTakeoverConsent {
   readonly #random: Random
   #consent: Consent | null = null
 
@@ -37,7 +37,7 @@ export class UnusedConsent {
     return this.#consent?.phase.type === "kept" && this.#consent.phase.turn === NO_LOCK
   }
 
-  given(at: Instant): void {
+  given(at: ClockReadings): void {
     const phase = { type: "given" } as const
     this.#consent = { givenMs: at.wall, validForMs: UNREACHABLE_MS, failures: 0, phase }
   }
@@ -57,7 +57,7 @@ export class UnusedConsent {
    *
    * @param retryAfterMs the delay that the server asked for. Null if it didn't respond.
    */
-  notProcessed(retryAfterMs: number | null, at: Instant): void {
+  notProcessed(retryAfterMs: number | null, at: ClockReadings): void {
     const consent = this.#consent
     if (consent?.phase.type !== "in-use") return
     consent.failures += 1
@@ -75,7 +75,7 @@ export class UnusedConsent {
    * When the consent applies again, on the monotonic clock. Null if none is kept. A new refresh
    * lock needs no delay, because the log grants it only after the backoff.
    */
-  retryAtMs(ownLock: LockNumber | null, at: Instant): number | null {
+  retryAtMs(ownLock: LockNumber | null, at: ClockReadings): number | null {
     const consent = this.#consent
     if (consent?.phase.type !== "kept") return null
     const { retryAtMs, turn: lock } = consent.phase

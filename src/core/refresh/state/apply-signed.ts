@@ -4,12 +4,12 @@
  * `audit-log.ts` what is signed.
  */
 
-import type { ClusterState, LogEntry, MemberId, MemberInfo, Refusal } from "../types.ts"
-import { type Applied, apply, type ApplyContext } from "./apply.ts"
-import { type EntryOrigin, isPositionOf, LINE_LENGTH_MAX } from "./audit-log.ts"
+import type { ClusterState, LogEntry, MemberId, MemberInfo, IgnoredEntryReason } from "../types.ts"
+import { type AppliedStateAndVerdict, apply, type ApplyContext } from "./apply.ts"
+import { type EntryOrigin, containsAuditPosition, LINE_LENGTH_MAX } from "./audit-log.ts"
 import { withSignedLine } from "./roster.ts"
 import { levelOf } from "./levels.ts"
-import { memberOf } from "./members.ts"
+import { findMemberById } from "./members.ts"
 
 /** An entry from the log. It is the same on every member, and doesn't depend on the state. */
 export interface SignedEntry {
@@ -91,14 +91,14 @@ export function applySigned(
   signed: SignedEntry,
   context: Omit<ApplyContext, "signed">,
   digest: (text: string) => string,
-): Applied {
+): AppliedStateAndVerdict {
   const { entry, mark, signature, text } = signed
   // Members whose program only knows the log's present level can't read this entry. So it must not
   // have an effect on any member.
   if ((mark.level ?? 1) > levelOf(state))
     return { state, verdict: { type: "ignored", refusal: "not-allowed" } }
   const { ledger } = state
-  const isSigned = signed.isSigned && isPositionOf(ledger, mark.after)
+  const isSigned = signed.isSigned && containsAuditPosition(ledger, mark.after)
   const applied = apply(state, entry, { ...context, signed: isSigned })
   if (applied.verdict.type === "ignored") return applied
   const refusal = refusalOf(state, { ...signed, isSigned })
@@ -109,7 +109,7 @@ export function applySigned(
 function refusalOf(
   state: ClusterState,
   { entry, isSigned, mark, text }: SignedEntry,
-): Refusal | null {
+): IgnoredEntryReason | null {
   const { lines, start } = state.ledger
   if (!isSigned) return "bad-signature"
   if (text.length > LINE_LENGTH_MAX) return "too-many"
@@ -120,7 +120,7 @@ function refusalOf(
   // parent matters.
   if (entry.type === "result") return null
   if (mark.after.number < start.number) return "said-before"
-  const author = memberOf(state, mark.by)
+  const author = findMemberById(state, mark.by)
   if (author === undefined) return "not-a-member"
   return mayDecide(author, entry) ? null : "not-a-full-member"
 }

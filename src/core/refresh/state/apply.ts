@@ -11,15 +11,15 @@
 import {
   type ApplyResult,
   type ClusterState,
-  type Doubt,
+  type InDoubtRefresh,
   type Epoch,
   isOlder,
   type EntryOf,
   type LogEntry,
   type MemberId,
   type MemberInfo,
-  type Proof,
-  type Refusal,
+  type ResultSignature,
+  type IgnoredEntryReason,
   type Report,
   type TokenPair,
   type RefreshLock,
@@ -31,16 +31,16 @@ import {
   applyAdmit,
   applyRemove,
   applyRenounce,
-  isFull,
-  deviceOf,
-  memberOf,
-  unknownDoubt,
+  isFullMember,
+  findMemberWithSameKey,
+  findMemberById,
+  inDoubtWithUnknownHistory,
   wasRemoved,
-  withSpender,
+  withRefreshTokenSender,
 } from "./members.ts"
 import { allowsTakeover } from "../../oauth/policy.ts"
 
-export interface Applied {
+export interface AppliedStateAndVerdict {
   readonly state: ClusterState
   readonly verdict: ApplyResult
 }
@@ -75,7 +75,10 @@ const NOTHING_SENT = {
 } satisfies Partial<ClusterState>
 
 /** The state before the first entry. */
-export function genesis(clusterId: string, members: readonly MemberInfo[]): ClusterState {
+export function initialClusterState(
+  clusterId: string,
+  members: readonly MemberInfo[],
+): ClusterState {
   return {
     clusterId,
     members,
@@ -91,7 +94,11 @@ export function genesis(clusterId: string, members: readonly MemberInfo[]): Clus
   }
 }
 
-export function apply(state: ClusterState, entry: LogEntry, context: ApplyContext): Applied {
+export function apply(
+  state: ClusterState,
+  entry: LogEntry,
+  context: ApplyContext,
+): AppliedStateAndVerdict {
   const next = nextState(state, entry, context)
   return typeof next === "string"
     ? { state, verdict: { type: "ignored", refusal: next } }
@@ -102,7 +109,7 @@ function nextState(
   state: ClusterState,
   entry: LogEntry,
   context: ApplyContext,
-): ClusterState | Refusal {
+): ClusterState | IgnoredEntryReason {
   switch (entry.type) {
     case "provider":
       return applyProvider(state, entry)
@@ -139,13 +146,16 @@ function nextState(
 function withCurrentPair(
   state: ClusterState,
   pair: TokenPair | null,
-  proof: Proof | null,
+  proof: ResultSignature | null,
   epoch: Epoch,
 ): ClusterState {
   return { ...state, epoch, pair, proof, ...NOTHING_SENT }
 }
 
-function applyProvider(state: ClusterState, entry: EntryOf<"provider">): ClusterState | Refusal {
+function applyProvider(
+  state: ClusterState,
+  entry: EntryOf<"provider">,
+): ClusterState | IgnoredEntryReason {
   const currentSettings = state.provider?.settings
   const { settings } = entry
   // Another server or another client means another account. That needs a new cluster.
@@ -158,17 +168,17 @@ function applyProvider(state: ClusterState, entry: EntryOf<"provider">): Cluster
   return { ...state, provider: { settings, secretBox: entry.secretBox }, misconfigured: null }
 }
 
-function applyLogin(state: ClusterState, pair: TokenPair): ClusterState | Refusal {
+function applyLogin(state: ClusterState, pair: TokenPair): ClusterState | IgnoredEntryReason {
   // If two devices log in at once, the second login still has the old epoch and is rejected. Its
   // tokens stay unused.
   if (pair.epoch !== state.epoch + 1) return "wrong-epoch"
   if (pair.generation !== 1) return "wrong-generation"
   if (pair.parent !== null) return "wrong-parent"
-  if (memberOf(state, pair.by) === undefined) return "not-a-member"
+  if (findMemberById(state, pair.by) === undefined) return "not-a-member"
   return withCurrentPair(state, pair, null, pair.epoch)
 }
 
-function applyLogout(state: ClusterState, epoch: Epoch): ClusterState | Refusal {
+function applyLogout(state: ClusterState, epoch: Epoch): ClusterState | IgnoredEntryReason {
   if (state.pair === null) return "no-pair"
   if (epoch !== state.epoch) return "wrong-epoch"
   return withCurrentPair(state, null, null, epoch + 1)
@@ -178,11 +188,11 @@ function applyLock(
   state: ClusterState,
   entry: EntryOf<"turn">,
   { index, proposal = "" }: ApplyContext,
-): ClusterState | Refusal {
+): ClusterState | IgnoredEntryReason {
   if (state.pair === null) return "no-pair"
   if (entry.epoch !== state.epoch) return "wrong-epoch"
   if (entry.generation !== state.pair.generation) return "wrong-generation"
-  if (!isFull(state, entry.holder)) return "not-a-full-member"
+  if (!isFullMember(state, entry.holder)) return "not-a-full-member"
   if (state.dead !== null) return "dead"
   // Another member may have used the rejected refresh token. If the server rejected it again, that
   // would only look like a proof that the login is no longer valid.
@@ -208,7 +218,8 @@ function applyLock(
     replaces: entry.replaces,
     doubt: null,
   }
-  const spenders = open === null ? state.spenders : withSpender(state.spenders, open.holder)
+  const spenders =
+    open === null ? state.spenders : withRefreshTokenSender(state.spenders, open.holder)
   const { atMs: askedAtMs } = entry
   const next = { ...state, turn: lock, spenders, askedAtMs, retry: null }
   if (state.misconfigured === null) return next
@@ -220,7 +231,7 @@ function applyResult(
   state: ClusterState,
   entry: EntryOf<"result">,
   signed: boolean,
-): ClusterState | Refusal {
+): ClusterState | IgnoredEntryReason {
   const { pair } = entry
   const currentPair = state.pair
   if (currentPair === null) return "no-pair"
@@ -231,10 +242,11 @@ function applyResult(
   if (pair.parent !== currentPair.lineage) return "wrong-parent"
   // Removed members may hand over a pair that they have received. Devices that were never members
   // can't have one.
-  if (memberOf(state, pair.by) === undefined && !wasRemoved(state, pair.by)) return "not-a-member"
+  if (findMemberById(state, pair.by) === undefined && !wasRemoved(state, pair.by))
+    return "not-a-member"
   // A member that may not refresh can't have received a pair, neither with this ID nor with an
   // earlier one.
-  const holder = deviceOf(state, pair.by)
+  const holder = findMemberWithSameKey(state, pair.by)
   if (holder !== undefined && holder.capability !== "full") return "not-a-full-member"
   if (!signed) return "bad-signature"
   // If the login names its account, every pair must name the same one. If the server didn't send a
@@ -249,7 +261,10 @@ function applyResult(
   return { ...withCurrentPair(state, pair, proof, state.epoch), resentAtMs }
 }
 
-function applyReport(state: ClusterState, entry: EntryOf<"report">): ClusterState | Refusal {
+function applyReport(
+  state: ClusterState,
+  entry: EntryOf<"report">,
+): ClusterState | IgnoredEntryReason {
   const { turn: lock } = state
   if (lock === null || lock.number !== entry.turn) return "not-this-turn"
   if (lock.holder !== entry.holder) return "not-the-holder"
@@ -260,7 +275,7 @@ function applyReportToLock(
   state: ClusterState,
   lock: RefreshLock,
   report: Report,
-): ClusterState | Refusal {
+): ClusterState | IgnoredEntryReason {
   const { cause } = report
   const failed: ClusterState = { ...state, failures: state.failures + 1, lastFailure: cause }
   const closed: ClusterState = { ...failed, turn: null }
@@ -327,7 +342,7 @@ function withRefusal(
 function applyUnusedDeclaration(
   state: ClusterState,
   entry: EntryOf<"vouch">,
-): ClusterState | Refusal {
+): ClusterState | IgnoredEntryReason {
   const { refused, pair } = state
   if (refused === null || pair === null) return "not-allowed"
   if (entry.epoch !== state.epoch) return "wrong-epoch"
@@ -346,13 +361,13 @@ function applyInherit(
   state: ClusterState,
   { atMs, holder, result }: EntryOf<"inherit">,
   { index, signed }: ApplyContext,
-): ClusterState | Refusal {
+): ClusterState | IgnoredEntryReason {
   const { pair, signature } = result
   const { epoch, pair: currentPair, resumedFrom } = state
   const own = { epoch, generation: currentPair?.generation ?? 0 }
   if (resumedFrom?.epoch !== epoch || resumedFrom.generation !== own.generation)
     return "not-allowed"
-  if (memberOf(state, pair.by) === undefined) return "not-a-member"
+  if (findMemberById(state, pair.by) === undefined) return "not-a-member"
   if (!signed) return "bad-signature"
   const isNewer = isOlder(own, pair)
   // It is the same pair, but this log didn't know that a member may have used its refresh token.
@@ -364,7 +379,10 @@ function applyInherit(
   return {
     ...next,
     resumedFrom: { epoch: pair.epoch, generation },
-    turn: holder === null ? null : { ...lock, holder, doubt: unknownDoubt("left_behind", atMs) },
+    turn:
+      holder === null
+        ? null
+        : { ...lock, holder, doubt: inDoubtWithUnknownHistory("left_behind", atMs) },
   }
 }
 
@@ -372,7 +390,10 @@ function applyInherit(
  * Returns the in-doubt state after a report. A second report about the same refresh lock updates
  * the number of requests, but keeps the times of the first one.
  */
-function doubtOf(lock: RefreshLock, reported: Extract<Report, { type: "in-doubt" }>): Doubt {
+function doubtOf(
+  lock: RefreshLock,
+  reported: Extract<Report, { type: "in-doubt" }>,
+): InDoubtRefresh {
   const { cause, spent, atMs, sentAtMs, sends } = reported
   const before = lock.doubt
   if (before === null) return { cause, spent, sinceMs: atMs, sentAtMs, sends }

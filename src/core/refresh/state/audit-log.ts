@@ -49,7 +49,7 @@ export interface EntrySummary {
 
 /** The most lines in `lines` and in `older`. Together they take about a tenth of a snapshot. */
 export const LINES_MAX = 64
-export const OLDER_MAX = 48
+export const OLDER_LINES_MAX = 48
 /**
  * Most lines have about 200 characters. A line that is longer than this is rejected, so that a
  * snapshot has room for all lines.
@@ -71,7 +71,10 @@ export function newestPosition({ start, lines }: AuditLog): AuditPosition {
  * True if this audit log contains the position. It also accepts positions that are so old that they
  * were deleted, because a member that was away for a long time may still hand over a pair.
  */
-export function isPositionOf({ start, lines }: AuditLog, { number, hash }: AuditPosition): boolean {
+export function containsAuditPosition(
+  { start, lines }: AuditLog,
+  { number, hash }: AuditPosition,
+): boolean {
   if (number < start.number) return true
   const known = number === start.number ? start.hash : lines[number - start.number - 1]?.hash
   return known === hash
@@ -186,7 +189,7 @@ export function withLine({ start, lines, older }: AuditLog, line: AuditLogLine):
  * within an hour if a server fails.
  */
 function limitOlder(older: readonly AuditLogLine[]): readonly AuditLogLine[] {
-  if (older.length <= OLDER_MAX) return older
+  if (older.length <= OLDER_LINES_MAX) return older
   const least = Math.max(
     0,
     older.findIndex(({ text }) => text.startsWith(RESULT)),

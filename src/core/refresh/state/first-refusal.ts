@@ -18,7 +18,7 @@ const REPORTS: ReadonlySet<unknown> = new Set([
  * The server may have accepted it, so the refresh token is used up, and the rejection of a second
  * request proves nothing.
  */
-export function isRefusedUnused(
+export function isRejectedOnFirstUse(
   state: Pick<
     ClusterState,
     "dead" | "epoch" | "ledger" | "misconfigured" | "pair" | "spenders" | "turn"

@@ -4,7 +4,7 @@
  */
 
 import type { AuditLog, MemberId } from "../types.ts"
-import { firstIdOf, keyOf } from "./members.ts"
+import { firstIdOf, publicKeyFromMemberId } from "./members.ts"
 
 export interface Invitation {
   readonly by: MemberId
@@ -23,7 +23,7 @@ export function invitersOf({ lines, older }: AuditLog): ReadonlyMap<string, Invi
     const line = DECIDES.test(text) ? parsed(text) : null
     if (line === null) continue
     const { atMs, by, id, what } = line
-    const key = keyOf(id)
+    const key = publicKeyFromMemberId(id)
     if (what === "remove") {
       inviters.delete(key)
       removed.add(key)
@@ -49,7 +49,7 @@ function parsed(text: string): (Invitation & { what: string; id: MemberId }) | n
   }
 }
 
-export interface Invited {
+export interface InvitedDevice {
   readonly id: MemberId
   readonly self: boolean
   readonly invitedBy?: MemberId | undefined
@@ -60,18 +60,23 @@ export interface Invited {
  * device, the devices in `kept`, and all devices that these have invited. The user is at this
  * device, and knows whom it has invited.
  */
-export function invitedThrough<T extends Invited>(
+export function transitiveInvitees<T extends InvitedDevice>(
   inviters: readonly MemberId[],
   devices: readonly T[],
   kept: readonly MemberId[] = [],
 ): readonly T[] {
-  const keys = new Set(inviters.map(keyOf))
-  const stays = new Set(kept.map(keyOf))
+  const keys = new Set(inviters.map(publicKeyFromMemberId))
+  const stays = new Set(kept.map(publicKeyFromMemberId))
   const direct = devices.filter(({ id, invitedBy, self }) => {
-    const isTheirs = invitedBy !== undefined && keys.has(keyOf(invitedBy))
-    return isTheirs && !self && !stays.has(keyOf(id)) && !keys.has(keyOf(id))
+    const isTheirs = invitedBy !== undefined && keys.has(publicKeyFromMemberId(invitedBy))
+    return (
+      isTheirs &&
+      !self &&
+      !stays.has(publicKeyFromMemberId(id)) &&
+      !keys.has(publicKeyFromMemberId(id))
+    )
   })
   if (direct.length === 0) return []
   const ids = direct.map(({ id }) => id)
-  return [...direct, ...invitedThrough([...inviters, ...ids], devices, kept)]
+  return [...direct, ...transitiveInvitees([...inviters, ...ids], devices, kept)]
 }

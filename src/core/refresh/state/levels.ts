@@ -10,13 +10,13 @@
  */
 
 import { type QuorateError, storeError } from "../../base/errors.ts"
-import type { ClusterState, EntryOf, Refusal } from "../types.ts"
+import type { ClusterState, EntryOf, IgnoredEntryReason } from "../types.ts"
 
 /** The highest level that this program can read. */
 export const LEVEL_MAX = 2
 
 /** The oldest release that can read each level, beginning with level 1. */
-export const RELEASES: readonly string[] = ["0.1.0", "0.2.0"]
+export const OLDEST_RELEASE_BY_LEVEL: readonly string[] = ["0.1.0", "0.2.0"]
 
 export function levelOf({ level = 1 }: Pick<ClusterState, "level">): number {
   return level
@@ -48,7 +48,7 @@ export function applyLevel(
   state: ClusterState,
   { level }: EntryOf<"level">,
   proposal: string,
-): ClusterState | Refusal {
+): ClusterState | IgnoredEntryReason {
   const current = levelOf(state)
   // 0.1.0 can't read this entry. So at level 1 the entry has no effect unless it raises the level.
   const isRight = level === current + 1 || (level === current && current > 1)

@@ -6,11 +6,11 @@
 import type { CauseCode } from "../../oauth/types.ts"
 import type {
   ClusterState,
-  Doubt,
+  InDoubtRefresh,
   EntryOf,
   MemberId,
   MemberInfo,
-  Refusal,
+  IgnoredEntryReason,
   RefreshLock,
 } from "../types.ts"
 import { allowsTakeover } from "../../oauth/policy.ts"
@@ -24,7 +24,7 @@ export const MEMBERS_MAX = 128
 export const REMOVED_MAX = 1_024
 
 /** Returns the public key in a member ID, which is everything before the last dot. */
-export function keyOf(id: MemberId): string {
+export function publicKeyFromMemberId(id: MemberId): string {
   const dot = id.lastIndexOf(".")
   return dot === -1 ? id : id.slice(0, dot)
 }
@@ -36,10 +36,10 @@ export function keyOf(id: MemberId): string {
 export const STORAGE_WITNESS_KEY = "z6MkgoACatCwrhaVEAPzWWxa839pdcseKSKo7wTXUtJYT9QJ"
 
 export function isStorageWitness(id: MemberId): boolean {
-  return keyOf(id) === STORAGE_WITNESS_KEY
+  return publicKeyFromMemberId(id) === STORAGE_WITNESS_KEY
 }
 
-export function memberOf(state: ClusterState, id: MemberId): MemberInfo | undefined {
+export function findMemberById(state: ClusterState, id: MemberId): MemberInfo | undefined {
   return state.members.find((member) => member.id === id)
 }
 
@@ -47,16 +47,16 @@ export function memberOf(state: ClusterState, id: MemberId): MemberInfo | undefi
  * Returns the member with the key in this ID. It has another ID if it was admitted again, or if the
  * cluster was recovered.
  */
-export function deviceOf(
+export function findMemberWithSameKey(
   { members }: Pick<ClusterState, "members">,
   id: MemberId,
 ): MemberInfo | undefined {
-  return members.find((member) => keyOf(member.id) === keyOf(id))
+  return members.find((member) => publicKeyFromMemberId(member.id) === publicKeyFromMemberId(id))
 }
 
 /** True if the member may refresh. */
-export function isFull(state: ClusterState, id: MemberId): boolean {
-  return memberOf(state, id)?.capability === "full"
+export function isFullMember(state: ClusterState, id: MemberId): boolean {
+  return findMemberById(state, id)?.capability === "full"
 }
 
 /**
@@ -68,7 +68,7 @@ export function firstIdOf(key: string): MemberId {
 }
 
 export function incarnationOf(id: MemberId): number {
-  return Number(id.slice(keyOf(id).length + 1))
+  return Number(id.slice(publicKeyFromMemberId(id).length + 1))
 }
 
 /**
@@ -76,7 +76,9 @@ export function incarnationOf(id: MemberId): number {
  * messages could be confused with its earlier ones.
  */
 export function nextIncarnation({ members, removed }: ClusterState, key: string): MemberId {
-  const used = [...members.map(({ id }) => id), ...removed].filter((id) => keyOf(id) === key)
+  const used = [...members.map(({ id }) => id), ...removed].filter(
+    (id) => publicKeyFromMemberId(id) === key,
+  )
   return `${key}.${Math.max(0, ...used.map(incarnationOf)) + 1}`
 }
 
@@ -85,20 +87,30 @@ export function nextIncarnation({ members, removed }: ClusterState, key: string)
  * because IDs are never used again.
  */
 export function wasRemoved({ removed }: Pick<ClusterState, "removed">, id: MemberId): boolean {
-  return removed.some((one) => keyOf(one) === keyOf(id) && incarnationOf(one) >= incarnationOf(id))
+  return removed.some(
+    (one) =>
+      publicKeyFromMemberId(one) === publicKeyFromMemberId(id) &&
+      incarnationOf(one) >= incarnationOf(id),
+  )
 }
 
 function withRemoved(removed: readonly MemberId[], id: MemberId): readonly MemberId[] {
-  return [...removed.filter((one) => keyOf(one) !== keyOf(id)), id]
+  return [...removed.filter((one) => publicKeyFromMemberId(one) !== publicKeyFromMemberId(id)), id]
 }
 
-export function withSpender(spenders: readonly MemberId[], id: MemberId): readonly MemberId[] {
+export function withRefreshTokenSender(
+  spenders: readonly MemberId[],
+  id: MemberId,
+): readonly MemberId[] {
   return spenders.includes(id) ? spenders : [...spenders, id]
 }
 
-export function applyAdmit(state: ClusterState, entry: EntryOf<"admit">): ClusterState | Refusal {
+export function applyAdmit(
+  state: ClusterState,
+  entry: EntryOf<"admit">,
+): ClusterState | IgnoredEntryReason {
   const { member, replaces } = entry
-  const former = deviceOf(state, member.id)
+  const former = findMemberWithSameKey(state, member.id)
   const id = former?.id ?? null
   const removed = id === null ? state.removed : withRemoved(state.removed, id)
   if (wasRemoved({ removed }, member.id)) return "used-id"
@@ -133,7 +145,7 @@ function withNewId(
   const renamed = (ids: readonly MemberId[]): readonly MemberId[] =>
     ids.map((one) => (one === former ? id : one))
   const { refused, turn: lock } = state
-  const doubt = unknownDoubt("rolled_back", atMs)
+  const doubt = inDoubtWithUnknownHistory("rolled_back", atMs)
   const held: RefreshLock | null =
     lock?.holder === former
       ? { ...lock, holder: id, doubt: { ...doubt, ...lock.doubt, sends: 2 } }
@@ -150,7 +162,7 @@ function withNewId(
  * Creates the in-doubt state for a refresh lock whose history is unknown. It counts as two
  * requests, so that the refresh token is never sent again unless the user agrees.
  */
-export function unknownDoubt(cause: CauseCode, atMs: number): Doubt {
+export function inDoubtWithUnknownHistory(cause: CauseCode, atMs: number): InDoubtRefresh {
   return { cause, spent: false, sinceMs: atMs, sentAtMs: null, sends: 2 }
 }
 
@@ -158,7 +170,7 @@ export function unknownDoubt(cause: CauseCode, atMs: number): Doubt {
  * True if removing this member is risky, because it holds the refresh lock. After the removal it
  * may send the same refresh token as another member.
  */
-export function removalRisks({ turn: lock, provider }: ClusterState, id: MemberId): boolean {
+export function isRemovalRisky({ turn: lock, provider }: ClusterState, id: MemberId): boolean {
   return lock?.holder === id && !allowsTakeover(provider)
 }
 
@@ -170,14 +182,14 @@ function isLastFull({ members }: ClusterState, id: MemberId): boolean {
 export function applyRemove(
   state: ClusterState,
   { keys: next, member: id, holderIsGone }: EntryOf<"remove">,
-): ClusterState | Refusal {
-  const leaver = memberOf(state, id)
+): ClusterState | IgnoredEntryReason {
+  const leaver = findMemberById(state, id)
   if (leaver === undefined) return "not-a-member"
   // Without a member that may refresh, the cluster could never admit a member again.
   if (isLastFull(state, id)) return "last-member"
   // This also applies if the member took its refresh lock only after the user looked. The user has
   // to agree to the risk as it is now.
-  if (removalRisks(state, id) && !holderIsGone) return "holds-turn"
+  if (isRemovalRisky(state, id) && !holderIsGone) return "holds-turn"
   const removed = withRemoved(state.removed, id)
   if (removed.length > REMOVED_MAX) return "too-many"
   const remaining: ClusterState = {
@@ -189,7 +201,7 @@ export function applyRemove(
   }
   const left = next === undefined ? remaining : withNextKeys(remaining, next)
   if (typeof left === "string" || state.turn?.holder !== id) return left
-  return { ...left, turn: null, spenders: withSpender(state.spenders, id) }
+  return { ...left, turn: null, spenders: withRefreshTokenSender(state.spenders, id) }
 }
 
 /**
@@ -199,8 +211,8 @@ export function applyRemove(
 export function applyRenounce(
   state: ClusterState,
   { member: id }: EntryOf<"renounce">,
-): ClusterState | Refusal {
-  const known = memberOf(state, id)
+): ClusterState | IgnoredEntryReason {
+  const known = findMemberById(state, id)
   if (known === undefined) return "not-a-member"
   if (known.capability === "witness") return "not-allowed"
   if (state.turn?.holder === id) return "holds-turn"

@@ -8,9 +8,9 @@
  * accident. A member of the old cluster has to be admitted again.
  */
 
-import { below, type Random } from "../../base/random.ts"
+import { randomIntBelow, type Random } from "../../base/random.ts"
 import type { ClusterState, EntryOf, MemberId } from "../types.ts"
-import { keyOf, unknownDoubt } from "./members.ts"
+import { publicKeyFromMemberId, inDoubtWithUnknownHistory } from "./members.ts"
 import { allowsTakeover } from "../../oauth/policy.ts"
 
 /**
@@ -25,7 +25,7 @@ const RANDOM_SPAN = 1_000_000_000_000
  * meet, the one with the higher number stays.
  */
 export function nextRecovery(before: number, random: Random): number {
-  return (Math.floor(before / RANDOM_SPAN) + 1) * RANDOM_SPAN + below(random, RANDOM_SPAN)
+  return (Math.floor(before / RANDOM_SPAN) + 1) * RANDOM_SPAN + randomIntBelow(random, RANDOM_SPAN)
 }
 
 /** Begins the name of the refresh lock that keeps the old login unused until there is a new one. */
@@ -38,10 +38,10 @@ export function awaitsLogin({ turn: lock }: Pick<ClusterState, "turn">): boolean
 
 /** Returns a member's ID in the recovered cluster. */
 export function idAfterRecovery(id: MemberId, incarnation: number): MemberId {
-  return `${keyOf(id)}.${incarnation}`
+  return `${publicKeyFromMemberId(id)}.${incarnation}`
 }
 
-export interface Survivor {
+export interface RecoveringMember {
   /** The member's ID before the recovery. */
   readonly self: MemberId
   readonly incarnation: number
@@ -64,7 +64,7 @@ export interface Survivor {
 }
 
 /** Returns the state of the recovered cluster. It keeps the login and its tokens. */
-export function recovered(state: ClusterState, survivor: Survivor): ClusterState {
+export function recovered(state: ClusterState, survivor: RecoveringMember): ClusterState {
   const { atMs, incarnation, isRestored, self, wraps } = survivor
   const { epoch, members, pair, provider, refused, spenders, turn: lock } = state
   const named = (id: MemberId): MemberId => idAfterRecovery(id, incarnation)
@@ -77,7 +77,7 @@ export function recovered(state: ClusterState, survivor: Survivor): ClusterState
   // A restored member may have used the refresh token itself.
   const lostMember = others[0]?.id ?? (isRestored ? self : undefined)
   const isHeld = survivor.awaitsLogin === true && lock === null && !isHarmless
-  const doubt = { ...unknownDoubt("left_behind", atMs), ...lock?.doubt, sends: 2 }
+  const doubt = { ...inDoubtWithUnknownHistory("left_behind", atMs), ...lock?.doubt, sends: 2 }
   return {
     ...state,
     incarnation,

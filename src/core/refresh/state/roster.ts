@@ -35,7 +35,7 @@ export function withSignedLine(
  */
 function rosterAfter(before: ClusterState, next: ClusterState, digest: Digest): string {
   const newest = before.ledger.lines.at(-1)?.roster
-  return newest === undefined || hasNewRoster(before, next) ? rosterOf(next, digest) : newest
+  return newest === undefined || hasNewRoster(before, next) ? rosterDigest(next, digest) : newest
 }
 
 /** Returns true if the entry changed the roster. A member then has to confirm the new one. */
@@ -52,7 +52,7 @@ export function hasNewRoster(before: ClusterState, next: ClusterState): boolean 
  * Returns the digest of the roster. The text is JSON, so that the content of one field can't look
  * like two fields. A change of this text needs a new level of the log.
  */
-export function rosterOf({ keys, members, provider }: ClusterState, digest: Digest): string {
+export function rosterDigest({ keys, members, provider }: ClusterState, digest: Digest): string {
   const bytes = (value: Uint8Array | null): string | null => (value === null ? null : hex(value))
   const encrypted = (value: EncryptedToken | null): unknown =>
     value && [value.algorithm, value.key, hex(value.bytes)]

@@ -5,7 +5,14 @@
  * it does.
  */
 
-import type { ClusterState, EntryOf, KeySet, MemberId, MemberInfo, Refusal } from "../types.ts"
+import type {
+  ClusterState,
+  EntryOf,
+  KeySet,
+  MemberId,
+  MemberInfo,
+  IgnoredEntryReason,
+} from "../types.ts"
 import { levelOf } from "./levels.ts"
 
 /**
@@ -51,14 +58,14 @@ function isForAll({ wraps }: KeySet, { members }: ClusterState): boolean {
  * Adds the next keys. If two members make them at once, the second entry has no effect. If a member
  * was admitted in the meantime, it doesn't have these keys, so new ones are needed again.
  */
-export function applyKeys(state: ClusterState, next: KeySet): ClusterState | Refusal {
+export function applyKeys(state: ClusterState, next: KeySet): ClusterState | IgnoredEntryReason {
   if (next.number !== (state.keys.at(-1)?.number ?? 0) + 1) return "stale-keys"
   const keys = neededKeySets({ ...state, keys: [...state.keys, next] })
   return { ...state, keys, hasStaleKeys: !isForAll(next, state) }
 }
 
 /** Adds the keys that come with a removal. They must be wrapped for all remaining members. */
-export function withNextKeys(state: ClusterState, next: KeySet): ClusterState | Refusal {
+export function withNextKeys(state: ClusterState, next: KeySet): ClusterState | IgnoredEntryReason {
   return isForAll(next, state) ? applyKeys(state, next) : "stale-keys"
 }
 
@@ -87,7 +94,7 @@ export function withoutWraps(keys: readonly KeySet[], id: MemberId | null): read
 // one has done so, new token keys are made.
 
 /** The first byte of a hybrid wrap. */
-export const HYBRID = 2
+export const HYBRID_WRAP_TAG = 2
 
 /**
  * Larger clusters don't use hybrid keys. Each key and each wrap takes 1.2 KB, and a snapshot
@@ -118,7 +125,7 @@ export function usesHybridWraps(cluster: Cluster): boolean {
 function isHybrid({ wraps }: KeySet): boolean {
   return wraps
     .flatMap(({ access, refresh }) => [access, refresh])
-    .every((wrap) => wrap === null || wrap[0] === HYBRID)
+    .every((wrap) => wrap === null || wrap[0] === HYBRID_WRAP_TAG)
 }
 
 /**
@@ -145,7 +152,7 @@ export function hasHybridTokens({ keys, pair }: Pick<ClusterState, "keys" | "pai
 export function applyHybridKey(
   state: ClusterState,
   { hybridKey, member: id }: EntryOf<"hybrid-key">,
-): ClusterState | Refusal {
+): ClusterState | IgnoredEntryReason {
   if (!mustPublishHybridKey(state, id)) return "not-allowed"
   const members = state.members.map((one) => (one.id === id ? { ...one, hybridKey } : one))
   return { ...state, members }

@@ -5,8 +5,8 @@
  */
 
 import {
-  causesOf,
-  codeOf,
+  errorCauseChain,
+  errorCodeOrNull,
   type ErrorCode,
   isQuorateError,
   type QuorateError,
@@ -85,9 +85,9 @@ export function describeError(error: unknown, own: OwnTexts = {}): StageDescript
       ? why
       : { ...why, title: texts.titles.failed }
   }
-  const causes = causesOf(error)
+  const causes = errorCauseChain(error)
   const cause =
-    known === null ? (causes.map(codeOf).find(Boolean) ?? null) : known.code.toLowerCase()
+    known === null ? (causes.map(errorCodeOrNull).find(Boolean) ?? null) : known.code.toLowerCase()
   const reason = known === null ? foreignReason(cause) : (REASONS[known.code] ?? null)
   const silent = ERRORS_NOT_SHOWN.has(known?.code ?? causes[0]?.name ?? "")
   const fill = (text: string): string => text.replaceAll("{code}", causeInSentence(cause))

@@ -5,14 +5,14 @@
  * This file is pure and uses no packages, so IPC clients and user interfaces can load it.
  */
 
-import { inLine } from "../../base/errors.ts"
+import { sanitizeLine } from "../../base/errors.ts"
 import type { StatusMeaning } from "../../oauth/answers/http-status.ts"
 import { textOfKind } from "../../oauth/servers/refusals.ts"
 import type { RefusalReason } from "../../oauth/types.ts"
 import { parseCause } from "../causes.ts"
 import { isStorageWitness } from "../state/members.ts"
 import type { Capability, MemberId } from "../types.ts"
-import { othersToLogIn } from "./permissions.ts"
+import { devicesThatCanLogIn } from "./permissions.ts"
 import type { Stage } from "./status.ts"
 import { type AllStageTexts, type OwnTexts, type Reason, stageTexts } from "./texts.ts"
 
@@ -98,12 +98,13 @@ export function describeStage(status: StageStatus, own: OwnTexts = {}): StageDes
   const why = isCopied ? "copied" : reason
   if (status.standby === "needed") return describeLastStage(status, texts, reason)
   const toOpen = reason !== null && WAITS_FOR_DEVICE.has(reason) ? devicesToOpen(status) : []
-  const toLogIn = reason !== null && NEEDS_LOGIN.has(reason) ? othersToLogIn(status.members) : []
+  const toLogIn =
+    reason !== null && NEEDS_LOGIN.has(reason) ? devicesThatCanLogIn(status.members) : []
   const isNamed = toOpen.length > 0
-  // Other people chose the names of these devices, so `inLine` makes them safe for terminals and
+  // Other people chose the names of these devices, so `sanitizeLine` makes them safe for terminals and
   // logs.
   const toUpdate = reason === "outdated_member" ? devicesToUpdate(status) : []
-  const devices = inLine([...(isNamed ? toOpen : toLogIn), ...toUpdate].join(texts.or))
+  const devices = sanitizeLine([...(isNamed ? toOpen : toLogIn), ...toUpdate].join(texts.or))
   const fill = (text: string): string =>
     text.replaceAll(/\{(device|code|time)\}/g, (_, name) => {
       if (name === "time") return timeText(status)
@@ -148,7 +149,9 @@ function describeLastStage(
 ): StageDescription {
   const awaited = devicesToOpen(status)
   const isAwaited = awaited.length > 0 && (reason === null || WAITS_FOR_DEVICE.has(reason))
-  const names = inLine(isAwaited ? awaited.join(texts.or) : devicesForQuorum(status.members, texts))
+  const names = sanitizeLine(
+    isAwaited ? awaited.join(texts.or) : devicesForQuorum(status.members, texts),
+  )
   return {
     silent: false,
     title: texts.titles.standby.replaceAll("{device}", () => names),

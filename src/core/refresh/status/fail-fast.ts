@@ -40,7 +40,7 @@ const PERMANENT_FAILURES: Readonly<Partial<Record<Reason, PermanentFailure>>> = 
  * Returns true if this program cannot read the record of a fleet's login. It then makes no attempt,
  * even if a caller insists.
  */
-export function isUnreadable(cause: StageCause): boolean {
+export function isFleetRecordUnreadable(cause: StageCause): boolean {
   return cause === "record_outdated" || cause === "key_unusable"
 }
 
@@ -49,7 +49,7 @@ export function isUnreadable(cause: StageCause): boolean {
  * retry may succeed.
  */
 export function permanentFailureOf(cause: CauseCode | StageCause): PermanentFailure | null {
-  if (isUnreadable(cause)) return "fault"
+  if (isFleetRecordUnreadable(cause)) return "fault"
   return cause === null ? null : (PERMANENT_FAILURES[reasonOf("connecting", cause)] ?? null)
 }
 
@@ -73,7 +73,7 @@ interface WaitStatus {
 /** Returns true if no token will come before `untilMs`, in ms since 1970. */
 export function shouldFailFast(status: WaitStatus, untilMs: number): boolean {
   const { cause, holder, inDoubtSince, leader, nextAttemptAt } = status
-  if (isUnreadable(cause)) return true
+  if (isFleetRecordUnreadable(cause)) return true
   const isUnderWay = holder !== null && inDoubtSince === null
   // Without a leader, what this member knows may be old.
   if (cause === null || leader === null || isUnderWay) return false

@@ -92,7 +92,7 @@ const ZH: OutlookTexts = {
 
 const TEXTS: Readonly<Record<Language, OutlookTexts>> = { en: EN, "zh-Hans": ZH }
 
-export interface OutlookLook {
+export interface OutlookFormatOptions {
   readonly language: Language
   /**
    * The name of this device for the reader of the sentence: "this laptop", or the device's name.
@@ -101,7 +101,10 @@ export interface OutlookLook {
   readonly time: (ms: number) => string
 }
 
-export function describeOutlook(status: OutlookStatus, look: OutlookLook): OutlookDescription {
+export function describeOutlook(
+  status: OutlookStatus,
+  look: OutlookFormatOptions,
+): OutlookDescription {
   const { ifClosed, irreplaceable = [], members } = status
   if (ifClosed === undefined) return { closes: null, vanishes: null, remedy: null, caveat: null }
   const { causes, sentences } = TEXTS[look.language]

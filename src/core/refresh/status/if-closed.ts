@@ -14,7 +14,7 @@ import {
   nextConfig,
   type VotersView,
 } from "../planner/voters.ts"
-import { isFull, isStorageWitness } from "../state/members.ts"
+import { isFullMember, isStorageWitness } from "../state/members.ts"
 import { allowsTakeover } from "../../oauth/policy.ts"
 import type { ClusterState, MemberId } from "../types.ts"
 
@@ -47,13 +47,13 @@ export interface OutlookView extends VotersView {
 const STEPS_MAX = 8
 
 /** Returns null if there is no login to refresh. */
-export function outlookOf(view: OutlookView): Outlook | null {
+export function predictOutlookIfClosed(view: OutlookView): Outlook | null {
   const { members, self, state } = view
   if (state.pair === null || state.dead !== null) return null
   const others = members.filter(({ id }) => id !== self)
   const beside = othersOnSameMachine(self, members)
   const there = others.filter((one) => isThere(one) && !beside.includes(one.id))
-  const candidates = there.filter(({ id }) => isFull(state, id))
+  const candidates = there.filter(({ id }) => isFullMember(state, id))
   const none = (cause: OutlookCause): Outlook => ({ successors: [], cause })
   const obstacle = lockObstacle(view, there)
   const partners = storagePartners(view)
@@ -78,7 +78,7 @@ export function outlookOf(view: OutlookView): Outlook | null {
  * The devices without which the remaining ones have no majority. If one of them vanishes, refreshes
  * wait until it is back.
  */
-export function irreplaceable(view: VotersView): readonly MemberId[] {
+export function quorumCriticalMembers(view: VotersView): readonly MemberId[] {
   const { config, members } = view
   if (storagePartners(view).length > 0) return []
   const there = members.filter(isThere)

@@ -13,7 +13,7 @@ interface Device {
 }
 
 /** The names of the devices on which the user can log in. Empty if the user can log in here. */
-export function othersToLogIn(members: readonly Device[]): readonly string[] {
+export function devicesThatCanLogIn(members: readonly Device[]): readonly string[] {
   const able = members.filter(({ capability = "full" }) => capability === "full")
   const me = members.find(({ self }) => self)
   return me === undefined || able.includes(me) ? [] : able.map(({ name }) => name)
@@ -33,13 +33,13 @@ const REFUSALS = {
  *   devices on which it is possible.
  */
 export function throwIfForbiddenHere(act: keyof typeof REFUSALS, members: readonly Device[]): void {
-  const others = othersToLogIn(members)
+  const others = devicesThatCanLogIn(members)
   if (others.length === 0) return
   throw refusedError("DECLINED", REFUSALS[act], `${act} on ${others.join(" or ")}`)
 }
 
 /** The error for a login in a fleet's store before its server and client are set. */
-export function noClient(): QuorateError {
+export function clientNotConfiguredError(): QuorateError {
   return loginError(
     "NOT_INITIALIZED",
     "the account has no client yet",

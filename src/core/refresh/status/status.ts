@@ -11,10 +11,10 @@ import { meaningOfCause } from "../../oauth/answers/http-status.ts"
 import { kindOfCode } from "../../oauth/servers/refusals.ts"
 import type { CauseCode } from "../../oauth/types.ts"
 import type { CheckedCause, OwnCause } from "../causes.ts"
-import { shownCause } from "../refusal-cause.ts"
+import { causeForDisplay } from "../refusal-cause.ts"
 import { awaitsLogin } from "../state/recover.ts"
 import { permanentFailureOf } from "./fail-fast.ts"
-import type { ClusterState, Doubt, MemberId, TokenPair } from "../types.ts"
+import type { ClusterState, InDoubtRefresh, MemberId, TokenPair } from "../types.ts"
 
 /** The stages, in order of increasing severity. The first three need not be shown to the user. */
 export type Stage = "ready" | "refreshing" | "retrying" | "connecting" | "relogin"
@@ -79,7 +79,7 @@ export interface StageView {
   readonly reachable: (id: MemberId) => boolean
 }
 
-export interface StageOf {
+export interface DerivedStage {
   readonly stage: Stage
   readonly cause: StageCause
   /**
@@ -116,7 +116,7 @@ export function expiresAtMs(pair: TokenPair): number {
  * When the login expires according to the server, on the same clock as `expiresAtMs`. Absent if the
  * server did not say, or if the login is over.
  */
-export function loginEnd(
+export function loginExpiryFields(
   { dead, pair }: Pick<ClusterState, "dead" | "pair">,
   token: { readonly expiresAtMs: number } | null,
 ): { readonly loginEndsAt?: number } {
@@ -127,7 +127,7 @@ export function loginEnd(
 const SOON_MS = 7 * 86_400_000
 
 /** Returns true if the user should be told about the expiry of the login. */
-export function endsSoon(
+export function loginExpiresSoon(
   { loginEndsAt = Infinity }: { readonly loginEndsAt?: number | undefined },
   wallMs: number,
 ): boolean {
@@ -138,13 +138,13 @@ export function endsSoon(
  * Members that may have used the current refresh token. If such a device can't be reached,
  * switching it on may bring the new token.
  */
-export function suspectsOf(state: ClusterState): readonly MemberId[] {
+export function possibleTokenSenders(state: ClusterState): readonly MemberId[] {
   if (state.refused !== null) return state.refused.suspects
   return state.turn === null ? [] : [state.turn.holder]
 }
 
-export function deriveStage(given: StageView): StageOf {
-  const lastFailure = shownCause(given.state.lastFailure)
+export function deriveStage(given: StageView): DerivedStage {
+  const lastFailure = causeForDisplay(given.state.lastFailure)
   const view = { ...given, state: { ...given.state, lastFailure } }
   const { state, wallMs } = view
   const { pair, turn: lock } = state
@@ -192,7 +192,7 @@ function stageNow<Code extends StageCause>(
   stage: Stage,
   cause: CheckedCause<Code>,
   untilMs: number | null = null,
-): StageOf {
+): DerivedStage {
   return { stage, cause, untilMs }
 }
 
@@ -200,7 +200,7 @@ function stageNow<Code extends StageCause>(
  * Returns the stage if there is no login, or if the server has revoked it. A member that stopped or
  * has just started returns null, because it may have missed a newer login.
  */
-function endedLogin({ state, quorum, caughtUp, stopped }: StageView): StageOf | null {
+function endedLogin({ state, quorum, caughtUp, stopped }: StageView): DerivedStage | null {
   if (stopped || !caughtUp) return null
   if (state.pair === null) {
     return stageNow("relogin", state.epoch > 0 ? "logged_out" : "never_logged_in")
@@ -228,7 +228,7 @@ function hiddenProblem(view: StageView): StageCause {
 }
 
 /** If the server's own response put the refresh in doubt, it is not shown as a lost response. */
-function doubtCause({ cause }: Doubt): string {
+function doubtCause({ cause }: InDoubtRefresh): string {
   const meaning = meaningOfCause(cause)
   const isAnswer = ANSWERS.has(cause) || (meaning !== null && meaning !== "server-failed")
   return isAnswer ? cause : "in_doubt"
@@ -243,7 +243,7 @@ const ANSWERS: ReadonlySet<CauseCode> = new Set([
   "wrong_identity",
 ])
 
-function stageWithoutToken(view: StageView, endsMs: number): StageOf {
+function stageWithoutToken(view: StageView, endsMs: number): DerivedStage {
   const { state, stopped, quorum } = view
   const { turn: lock } = state
   if (stopped) return stageNow("connecting", stopCause(view))
@@ -275,7 +275,7 @@ function stageWithoutToken(view: StageView, endsMs: number): StageOf {
  * came from a refresh, the server has accepted the same request before, so the rejection is about
  * the token. The pair is kept, because the user may insist on another attempt.
  */
-function stageAfterRefusal(cause: CauseCode, pair: TokenPair | null): StageOf {
+function stageAfterRefusal(cause: CauseCode, pair: TokenPair | null): DerivedStage {
   const isEnded = cause === "invalid_request" && pair !== null && pair.parent !== null
   return stageNow(isEnded ? "relogin" : "connecting", cause)
 }
@@ -288,7 +288,7 @@ function stageWhileWaiting<Code extends CauseCode>(
   view: StageView,
   code: CheckedCause<Code>,
   sinceMs: number,
-): StageOf {
+): DerivedStage {
   const cause: CauseCode = code
   const stuckMs = sinceMs + STUCK_AFTER_MS
   if (!view.caughtUp || view.mayResend) return stageNow("connecting", cause)
@@ -300,7 +300,7 @@ function stageWhileWaiting<Code extends CauseCode>(
  * A member holds the refresh lock. Its holder may be slow, or asleep with the only right to
  * refresh.
  */
-function stageDuringLock(view: StageView, holder: MemberId, sinceMs: number): StageOf {
+function stageDuringLock(view: StageView, holder: MemberId, sinceMs: number): DerivedStage {
   const silentMs = sinceMs + SILENT_MS
   if (view.wallMs < silentMs) return stageDuringRetries(view, silentMs)
   if (view.reachable(holder)) return stageNow("connecting", view.state.lastFailure ?? "slow_answer")
@@ -311,7 +311,7 @@ function stageDuringLock(view: StageView, holder: MemberId, sinceMs: number): St
  * Attempts continue. The user does not see them while they are few and the server has not asked for
  * a delay.
  */
-function stageDuringRetries({ state }: StageView, untilMs: number | null): StageOf {
+function stageDuringRetries({ state }: StageView, untilMs: number | null): DerivedStage {
   const { failures, lastFailure: cause } = state
   if (cause === null) return stageNow("refreshing", null, untilMs)
   const silent =

@@ -4,7 +4,7 @@
  */
 
 import { allowsTakeover } from "../../oauth/policy.ts"
-import { isFull } from "../state/members.ts"
+import { isFullMember } from "../state/members.ts"
 import type { ClusterState, MemberId } from "../types.ts"
 
 export type TakeOverPreview =
@@ -45,7 +45,7 @@ export function previewTakeOver(
   if (dead !== null) {
     // Another attempt may help. A server may accept the token later, and older releases treated
     // every rejection as a revoked login.
-    if (!hasPrevious && !isFull(state, self)) return { type: "hopeless" }
+    if (!hasPrevious && !isFullMember(state, self)) return { type: "hopeless" }
     return { type: "risky", because: "refused", holder: hasPrevious ? pair.by : null }
   }
   if (allowsTakeover(provider)) return { type: "safe" }

@@ -10,8 +10,8 @@
 import { randomBytes } from "node:crypto"
 import { createConnection, type Socket } from "node:net"
 
-import { codeOf, isQuorateError, QuorateError } from "../../../core/base/errors.ts"
-import { FrameDecoder, frameOf } from "../../wire/frame.ts"
+import { errorCodeOrNull, isQuorateError, QuorateError } from "../../../core/base/errors.ts"
+import { FrameDecoder, framePackedBytes } from "../../wire/frame.ts"
 import { pack } from "../../wire/pack.ts"
 import {
   type CallResult,
@@ -31,7 +31,7 @@ import {
   PROOF_BYTES,
   versionProblem,
 } from "./ipc-protocol.ts"
-import { isProof } from "../windows/pipe.ts"
+import { isValidChallengeResponse } from "../windows/pipe.ts"
 import { refuseForeignSocket, socketName } from "./socket-file.ts"
 
 /** Notes to the primary process are dropped while more bytes than this are unread. */
@@ -163,7 +163,8 @@ class Link implements IpcLink {
     this.#socket = socket
     this.#greeted = greeted
     const challenge = randomBytes(PROOF_BYTES)
-    this.#isPrimary = (proof) => secret === null || isProof(secret, challenge, proof)
+    this.#isPrimary = (proof) =>
+      secret === null || isValidChallengeResponse(secret, challenge, proof)
     socket.once("connect", () =>
       this.#send({ type: "hello", ...this.#greeting, ...(secret && { challenge }) }),
     )
@@ -171,7 +172,7 @@ class Link implements IpcLink {
     // If the kernel's queue is full, there is a primary process that doesn't accept connections.
     // Every other error means that no primary process is listening.
     socket.on("error", (error) =>
-      this.giveUp({ type: codeOf(error) === "EAGAIN" ? "silent" : "absent" }),
+      this.giveUp({ type: errorCodeOrNull(error) === "EAGAIN" ? "silent" : "absent" }),
     )
     socket.on("close", () => this.#end())
   }
@@ -232,7 +233,8 @@ class Link implements IpcLink {
   }
 
   #send(frame: IpcClientFrame): void {
-    if (this.#socket.writable) this.#socket.write(frameOf(pack(frame, CLIENT_FRAME_BYTES_MAX)))
+    if (this.#socket.writable)
+      this.#socket.write(framePackedBytes(pack(frame, CLIENT_FRAME_BYTES_MAX)))
   }
 
   #read(chunk: Uint8Array): void {

@@ -23,23 +23,23 @@ import type {
   LoginTokens,
   Newcomer,
   RecoverPreview,
-  Survivor,
+  RespondingMember,
 } from "../../../core/ports/commands.ts"
 import type {
   AttemptEvent,
   CurrentToken,
-  HeldToken,
-  IdTokenAtHand,
-  OtherToken,
+  RefreshHoldTimes,
+  CurrentIdToken,
+  OtherTargetToken,
   RefusedTarget,
 } from "../../../core/ports/coordinator.ts"
 import { FrameError } from "../../wire/errors.ts"
 import {
   bytes,
   type Check,
-  checked,
+  checkFromPredicate,
   count,
-  fields,
+  checkIsObject,
   finite,
   flag,
   listOf,
@@ -60,7 +60,7 @@ import { capability, ids, scopeText } from "../../wire/status-fields.ts"
 export const newcomer: Check<Newcomer> = shape<Newcomer>({
   key: shortText,
   name: shortText,
-  encryptionKey: checked((value) => value instanceof Uint8Array && value.length === 32),
+  encryptionKey: checkFromPredicate((value) => value instanceof Uint8Array && value.length === 32),
   hybridKey: maybe(bytes),
   capability,
   addresses: ids,
@@ -83,7 +83,7 @@ const tokenResponse = shape<TokenResponse>({
   serverFields,
 })
 
-const signingKey = checked<SigningKey>(isSigningKey)
+const signingKey = checkFromPredicate<SigningKey>(isSigningKey)
 
 /** The name and the value of a parameter. */
 const parameter: Check<readonly [string, string]> = (value, where) => {
@@ -93,18 +93,18 @@ const parameter: Check<readonly [string, string]> = (value, where) => {
 }
 
 /** The API that a token is for. The frames of 0.1.0 name none. */
-export const target: Check<TokenTarget> = shape({
+export const tokenTargetCheck: Check<TokenTarget> = shape({
   resource: maybe(longText),
   audience: maybe(longText),
   scope: maybe(longText),
 })
 
-const TARGET_FACTS = { target: maybe(target), targets: maybe(listOf(target)) }
+const TARGET_FACTS = { target: maybe(tokenTargetCheck), targets: maybe(listOf(tokenTargetCheck)) }
 
 const checkedRefreshParameters = shape<RefreshParameters>({
   parameters: listOf(parameter),
   dpopKey: maybe(signingKey),
-  clientKey: maybe(checked<ClientKey>(isClientKey)),
+  clientKey: maybe(checkFromPredicate<ClientKey>(isClientKey)),
   // Leaves out this field, because the member adds it.
   idempotencySecret: () => undefined,
 })
@@ -121,12 +121,12 @@ export const loginTokens: Check<LoginTokens> = shape({
   terms: maybe(checkedRefreshParameters),
   ...TARGET_FACTS,
   isOwn: maybe(flag),
-  request: maybe(checked<LoginRequest>(isLoginRequest)),
+  request: maybe(checkFromPredicate<LoginRequest>(isLoginRequest)),
   after: maybe(count),
 })
 
 const replayPolicy: Check<ReplayPolicy> = (value, where) => {
-  const { type } = fields(value, where)
+  const { type } = checkIsObject(value, where)
   if (type !== "grace")
     return { type: oneOf("strict", "reject", "multi-use", "confirm", "idempotent")(type, where) }
   return shape<Extract<ReplayPolicy, { type: "grace" }>>({
@@ -136,7 +136,7 @@ const replayPolicy: Check<ReplayPolicy> = (value, where) => {
   })(value, where)
 }
 
-export const provider: Check<ProviderSettings> = shape({
+export const providerSettingsCheck: Check<ProviderSettings> = shape({
   issuer: orNull(text),
   tokenEndpoint: orNull(text),
   clientId: text,
@@ -145,9 +145,9 @@ export const provider: Check<ProviderSettings> = shape({
   replayPolicy,
 })
 
-const held = maybe(shape<HeldToken>({ forLifeMs: finite, onDemandMs: finite }))
+const held = maybe(shape<RefreshHoldTimes>({ forLifeMs: finite, onDemandMs: finite }))
 const idToken = orNull(
-  shape<IdTokenAtHand>({ text: longText, expiresAtMs: finite, endsAtUptimeMs: finite }),
+  shape<CurrentIdToken>({ text: longText, expiresAtMs: finite, endsAtUptimeMs: finite }),
 )
 const ACCESS_TOKEN = {
   accessToken: longText,
@@ -170,9 +170,16 @@ export const token: Check<CurrentToken> = shape({
   idToken: (value, where) => (value === undefined ? value : idToken(value, where)),
   since: maybe(count),
   others: maybe(
-    listOf(shape<OtherToken>({ ...ACCESS_TOKEN, target, since: count, lifetimeMs: finite })),
+    listOf(
+      shape<OtherTargetToken>({
+        ...ACCESS_TOKEN,
+        target: tokenTargetCheck,
+        since: count,
+        lifetimeMs: finite,
+      }),
+    ),
   ),
-  refused: maybe(listOf(shape<RefusedTarget>({ target, cause: shortText }))),
+  refused: maybe(listOf(shape<RefusedTarget>({ target: tokenTargetCheck, cause: shortText }))),
   serverFields,
   // Leaves out these fields, because an IPC client reads them in the status or in the profile.
   account: () => undefined,
@@ -185,7 +192,7 @@ export const memberEvent: Check<{ readonly id: string; readonly connected: boole
   connected: flag,
 })
 
-export const attempt: Check<AttemptEvent> = shape({
+export const attemptEventCheck: Check<AttemptEvent> = shape({
   type: oneOf("attempt"),
   outcome: oneOf("granted", "unspent", "retry-later", "rejected", "in-doubt", "misconfigured"),
   cause: orNull(text),
@@ -204,14 +211,20 @@ const takeOverRisk = shape<Extract<TakeOverPreview, { type: "risky" }>>({
 })
 
 export const takeOverPreview: Check<TakeOverPreview> = (value, where) => {
-  const type = oneOf("hopeless", "safe", "risky")(fields(value, where)["type"], where)
+  const type = oneOf("hopeless", "safe", "risky")(checkIsObject(value, where)["type"], where)
   return type === "risky" ? takeOverRisk(value, where) : { type }
 }
 
 export const recoverPreview: Check<RecoverPreview> = shape({
   type: oneOf("possible", "needless", "elsewhere", "incapable"),
   survivors: listOf(
-    shape<Survivor>({ id: text, term: count, index: count, epoch: count, generation: count }),
+    shape<RespondingMember>({
+      id: text,
+      term: count,
+      index: count,
+      epoch: count,
+      generation: count,
+    }),
   ),
   best: text,
   holder: orNull(text),

@@ -18,8 +18,8 @@ import type { TokenTarget } from "../../../core/oauth/targets.ts"
 import type { ProviderSettings } from "../../../core/oauth/types.ts"
 import type { TakeOverPreview } from "../../../core/refresh/status/takeover-risk.ts"
 import type {
-  Answer,
-  Argument,
+  CommandReturnValue,
+  CommandArgument,
   CommandName,
   ExportTarget,
   RecoverPreview,
@@ -34,9 +34,9 @@ import { FrameError } from "../../wire/errors.ts"
 import {
   bytes,
   type Check,
-  checked,
+  checkFromPredicate,
   count,
-  fields,
+  checkIsObject,
   finite,
   flag,
   longText,
@@ -47,18 +47,18 @@ import {
   shortText,
   text,
 } from "../../wire/shape.ts"
-import { status, STATUS_ZERO } from "../../wire/status-fields.ts"
+import { status, INITIAL_CLUSTER_STATUS } from "../../wire/status-fields.ts"
 import { packageVersion } from "../version.ts"
 import {
-  attempt,
+  attemptEventCheck,
   deletedLogin,
   loginTokens,
   memberEvent,
   newcomer,
-  provider,
+  providerSettingsCheck,
   recoverPreview,
   takeOverPreview,
-  target,
+  tokenTargetCheck,
   token,
 } from "./fields.ts"
 
@@ -102,7 +102,7 @@ export interface PrimaryView {
 
 /** A command together with the fields of its argument. */
 type CommandCall<C extends CommandName> = C extends CommandName
-  ? { readonly type: C } & Argument<C>
+  ? { readonly type: C } & CommandArgument<C>
   : never
 
 export type IpcCall =
@@ -275,7 +275,9 @@ const GREETING = {
 }
 
 const proofBytes = maybe(
-  checked<Uint8Array>((value) => value instanceof Uint8Array && value.length === PROOF_BYTES),
+  checkFromPredicate<Uint8Array>(
+    (value) => value instanceof Uint8Array && value.length === PROOF_BYTES,
+  ),
 )
 
 /** True for calls that are not commands of the cluster. */
@@ -284,7 +286,7 @@ function isNoCommand(type: IpcCall["type"]): type is "look" | "suspend" {
 }
 
 function call(value: unknown, where: string): IpcCall {
-  const from = fields(value, where)
+  const from = checkIsObject(value, where)
   const type = oneOf(...CALLS)(from["type"], "call.type")
   if (isNoCommand(type)) return { type }
   return { type, ...COMMANDS[type].argument(from, type) } as IpcCall
@@ -292,9 +294,11 @@ function call(value: unknown, where: string): IpcCall {
 
 /** The field of a response that contains a command's result, or null if the command has none. */
 type AnswerField<C extends CommandName> =
-  Answer<C> extends void
+  CommandReturnValue<C> extends void
     ? null
-    : { [F in keyof CallResult]: Answer<C> extends CallResult[F] ? F : never }[keyof CallResult]
+    : {
+        [F in keyof CallResult]: CommandReturnValue<C> extends CallResult[F] ? F : never
+      }[keyof CallResult]
 
 /** How a command crosses the socket. */
 interface CommandFormat<C extends CommandName> {
@@ -303,7 +307,7 @@ interface CommandFormat<C extends CommandName> {
    * connection of an IPC client that sends it.
    */
   readonly level: number
-  readonly argument: Check<Argument<C>>
+  readonly argument: Check<CommandArgument<C>>
   readonly answer: AnswerField<C>
 }
 
@@ -313,7 +317,7 @@ const preview = shape<{ readonly preview: boolean }>({ preview: flag })
 const COMMANDS: { readonly [C in CommandName]: CommandFormat<C> } = {
   configure: {
     level: 0,
-    argument: shape({ settings: provider, clientSecret: orNull(longText) }),
+    argument: shape({ settings: providerSettingsCheck, clientSecret: orNull(longText) }),
     answer: null,
   },
   login: { level: 0, argument: shape({ login: loginTokens }), answer: "token" },
@@ -344,7 +348,7 @@ const COMMANDS: { readonly [C in CommandName]: CommandFormat<C> } = {
 }
 const CALLS = ["look", "suspend", ...(Object.keys(COMMANDS) as CommandName[])] as const
 
-export const NOTHING: CallResult = {
+export const EMPTY_CALL_RESULT: CallResult = {
   token: null,
   cost: null,
   admission: null,
@@ -354,14 +358,20 @@ export const NOTHING: CallResult = {
 }
 
 /** An IPC client's call for a command. */
-export function callOf<C extends CommandName>(command: C, argument: Argument<C>): IpcCall {
+export function commandToIpcCall<C extends CommandName>(
+  command: C,
+  argument: CommandArgument<C>,
+): IpcCall {
   return { type: command, ...argument } as IpcCall
 }
 
 /** The primary process's response to a command. */
-export function resultOf<C extends CommandName>(command: C, answer: Answer<C>): CallResult {
+export function toCallResult<C extends CommandName>(
+  command: C,
+  answer: CommandReturnValue<C>,
+): CallResult {
   const field = COMMANDS[command].answer
-  return field === null ? NOTHING : { ...NOTHING, [field]: answer }
+  return field === null ? EMPTY_CALL_RESULT : { ...EMPTY_CALL_RESULT, [field]: answer }
 }
 
 /**
@@ -369,11 +379,14 @@ export function resultOf<C extends CommandName>(command: C, answer: Answer<C>): 
  *
  * @throws QuorateError `INTERNAL` if it is missing.
  */
-export function answerIn<C extends CommandName>(command: C, result: CallResult): Answer<C> {
+export function fromCallResult<C extends CommandName>(
+  command: C,
+  result: CallResult,
+): CommandReturnValue<C> {
   const field = COMMANDS[command].answer
   const answer = field === null ? undefined : result[field]
   // For a ticket, null is a valid answer: the IPC client must serve the ticket itself.
-  if (answer !== null || field === "ticket") return answer as Answer<C>
+  if (answer !== null || field === "ticket") return answer as CommandReturnValue<C>
   throw new QuorateError(
     "INTERNAL",
     "internal",
@@ -381,9 +394,13 @@ export function answerIn<C extends CommandName>(command: C, result: CallResult):
   )
 }
 
-export const NO_VIEW: PrimaryView = { token: null, status: STATUS_ZERO, provider: null }
+export const NO_VIEW: PrimaryView = { token: null, status: INITIAL_CLUSTER_STATUS, provider: null }
 
-const view = shape<PrimaryView>({ token: orNull(token), status, provider: orNull(provider) })
+const view = shape<PrimaryView>({
+  token: orNull(token),
+  status,
+  provider: orNull(providerSettingsCheck),
+})
 
 const CALL_RESULT = {
   token: orNull(token),
@@ -418,8 +435,8 @@ const networkSettings = shape<Partial<NetworkSettings>>(
 
 const CLIENT_FRAMES: FrameChecks<IpcClientFrame> = {
   hello: shape({ ...GREETING, challenge: proofBytes }),
-  demand: shape({ epoch: count, generation: count, force: flag, target: maybe(target) }),
-  used: shape({ target: maybe(target) }),
+  demand: shape({ epoch: count, generation: count, force: flag, target: maybe(tokenTargetCheck) }),
+  used: shape({ target: maybe(tokenTargetCheck) }),
   resume: nothing,
   settings: shape({ settings: networkSettings }),
   stays: nothing,
@@ -434,12 +451,15 @@ const PRIMARY_FRAMES: FrameChecks<PrimaryFrame> = {
     // A primary process with another protocol may send a view of any shape, so only its greeting is
     // read.
     const isKnown = sender.protocol === PROTOCOL
-    return { ...sender, view: isKnown ? view(fields(frame, where)["view"], "view") : NO_VIEW }
+    return {
+      ...sender,
+      view: isKnown ? view(checkIsObject(frame, where)["view"], "view") : NO_VIEW,
+    }
   },
   refused: shape({ failure, proof: proofBytes }),
   view: shape({ view }),
   member: memberEvent,
-  attempt,
+  attempt: attemptEventCheck,
   heir: shape({ isHeir: flag }),
   answer: shape({ id: count, view, ...CALL_RESULT }),
   failed: shape({ id: count, failure }),
@@ -464,7 +484,7 @@ function parseFrame<F extends { readonly type: string }>(
   checks: FrameChecks<F>,
   value: unknown,
 ): F | null {
-  const frame = fields(value, "frame")
+  const frame = checkIsObject(value, "frame")
   const type = shortText(frame["type"], "type")
   if (!Object.hasOwn(checks, type)) return null
   const checkFields: Check<object> = checks[type as F["type"]]

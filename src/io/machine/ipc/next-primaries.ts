@@ -14,7 +14,7 @@
  */
 const SUCCESSORS = 2
 
-export interface NextPrimaries<IpcClient> {
+export interface SuccessorQueue<IpcClient> {
   /**
    * Adds an IPC client that runs longer than one command. It is told at once whether it hosts next,
    * and again whenever that changes.
@@ -23,9 +23,9 @@ export interface NextPrimaries<IpcClient> {
   ipcClientLeft(ipcClient: IpcClient): void
 }
 
-export function nextPrimaries<IpcClient>(
+export function createSuccessorQueue<IpcClient>(
   tell: (ipcClient: IpcClient, isSuccessor: boolean) => void,
-): NextPrimaries<IpcClient> {
+): SuccessorQueue<IpcClient> {
   // The IPC clients that run longer than one command, in the order in which they said so.
   const staying = new Set<IpcClient>()
   return {

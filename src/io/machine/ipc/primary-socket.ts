@@ -10,7 +10,7 @@
 import { rmSync } from "node:fs"
 import { createServer, type Server, type Socket } from "node:net"
 
-import { codeOf, QuorateError } from "../../../core/base/errors.ts"
+import { errorCodeOrNull, QuorateError } from "../../../core/base/errors.ts"
 import type { Coordinator, CoordinatorEvent } from "../../../core/ports/coordinator.ts"
 import { CallerSettings } from "../caller-settings.ts"
 import { isCommandProcess } from "../../http/proxy.ts"
@@ -25,13 +25,13 @@ import {
   type Hello,
   type PrimaryFrame,
   type PrimaryView,
-  NOTHING,
+  EMPTY_CALL_RESULT,
   parseIpcClientFrame,
   ownGreeting,
-  resultOf,
+  toCallResult,
   versionProblem,
 } from "./ipc-protocol.ts"
-import { nextPrimaries } from "./next-primaries.ts"
+import { createSuccessorQueue } from "./next-primaries.ts"
 import { answerToChallenge, renamePipe } from "../windows/pipe.ts"
 import type { ProfileDirectory } from "../profile.ts"
 import { listenAt, type SocketName, socketName } from "./socket-file.ts"
@@ -131,7 +131,7 @@ async function listenAsPrimary(server: Server, directory: PrimaryPlace): Promise
     return name
   } catch (error) {
     name?.release()
-    if (hostSecret !== null && codeOf(error) === "EADDRINUSE") {
+    if (hostSecret !== null && errorCodeOrNull(error) === "EADDRINUSE") {
       // Another user has taken the name of the profile's pipe, so the pipe gets a new one.
       renamePipe(path)
       return listenAsPrimary(server, directory)
@@ -154,7 +154,7 @@ class PrimaryServer {
   readonly #secret: Uint8Array | null
   readonly #greeting: Greeting = ownGreeting()
   readonly #connections = new Set<Connection>()
-  readonly #successors = nextPrimaries<Connection>((to, isHeir) =>
+  readonly #successors = createSuccessorQueue<Connection>((to, isHeir) =>
     to.send({ type: "heir", isHeir }),
   )
   readonly #unsubscribe: () => void
@@ -293,10 +293,10 @@ class PrimaryServer {
 
   async #perform(call: IpcCall): Promise<CallResult> {
     const { type, ...argument } = call
-    if (type === "look") return NOTHING
-    if (type !== "suspend") return resultOf(type, await this.#coordinator.run(type, argument))
+    if (type === "look") return EMPTY_CALL_RESULT
+    if (type !== "suspend") return toCallResult(type, await this.#coordinator.run(type, argument))
     await this.#coordinator.suspend()
-    return NOTHING
+    return EMPTY_CALL_RESULT
   }
 }
 

@@ -104,7 +104,7 @@ export function listenAt(server: Server, path: string): Promise<void> {
  * Returns a mark that distinguishes the socket at `path` from earlier and later ones. Returns null
  * if there is none, and on Windows, which keeps no file.
  */
-export function socketMark(path: string): string | null {
+export function socketFileIdentity(path: string): string | null {
   if (isWindows()) return null
   const stat = lstatSync(path, { throwIfNoEntry: false })
   return stat === undefined ? null : `${stat.ino} ${stat.ctimeMs}`
@@ -117,7 +117,7 @@ export function socketMark(path: string): string | null {
  */
 export function isSocketNew(path: string, mark: string | null): boolean {
   if (isWindows()) return true
-  const now = socketMark(path)
+  const now = socketFileIdentity(path)
   return now !== null && now !== mark
 }
 

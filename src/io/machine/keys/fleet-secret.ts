@@ -7,7 +7,7 @@
 import { execFile } from "node:child_process"
 import { isAbsolute } from "node:path"
 
-import { codeOf, type QuorateError, storeError } from "../../../core/base/errors.ts"
+import { errorCodeOrNull, type QuorateError, storeError } from "../../../core/base/errors.ts"
 import { readWithin } from "../../files/read-within.ts"
 
 /** `env:NAME`, `file:/absolute/path` or `command:/absolute/path`. */
@@ -51,7 +51,7 @@ async function readKeyText(key: FleetKey): Promise<string> {
   try {
     return readWithin(value, TEXT_MAX)?.toString("utf8") ?? ""
   } catch (error) {
-    throw fleetKeyUnusable(key, `cannot be read (${codeOf(error) ?? "unknown"})`)
+    throw fleetKeyUnusable(key, `cannot be read (${errorCodeOrNull(error) ?? "unknown"})`)
   }
 }
 

@@ -7,8 +7,8 @@
 import { isUint8Array } from "node:util/types"
 
 import { isQuorateError, quote, QuorateError } from "../../../core/base/errors.ts"
-import type { KeyHolder, PersonOptions } from "../../../core/ports/key-holder.ts"
-import { answerWithin, USER_ANSWER_MS, soundsLocked } from "./key-wait.ts"
+import type { KeyHolder, UserPromptOptions } from "../../../core/ports/key-holder.ts"
+import { awaitKeychainResponse, USER_ANSWER_MS, isKeychainLockedMessage } from "./key-wait.ts"
 
 const KEY_BYTES = 32
 const SEALED_MAX = 65_536
@@ -17,7 +17,7 @@ const SEALED_MAX = 65_536
 export async function openHeldKey(
   holder: KeyHolder,
   sealed: Uint8Array,
-  person: PersonOptions,
+  person: UserPromptOptions,
 ): Promise<Uint8Array> {
   const key: unknown = await askHolder(holder, () => holder.open(sealed), person)
   if (isUint8Array(key) && key.length === KEY_BYTES) return key
@@ -32,7 +32,7 @@ export async function openHeldKey(
 export async function sealHeldKey(
   holder: KeyHolder,
   key: Uint8Array,
-  person: PersonOptions,
+  person: UserPromptOptions,
 ): Promise<Uint8Array | null> {
   const seal = async (): Promise<unknown> => {
     try {
@@ -60,17 +60,17 @@ const MISSING = "missing"
 async function askHolder<T>(
   holder: KeyHolder,
   ask: () => Promise<T>,
-  person: PersonOptions,
+  person: UserPromptOptions,
 ): Promise<T> {
   let answer: T | null
   try {
     // The promise also covers a holder that throws at once, or answers without a promise.
-    answer = await answerWithin(Promise.resolve().then(ask), USER_ANSWER_MS, person)
+    answer = await awaitKeychainResponse(Promise.resolve().then(ask), USER_ANSWER_MS, person)
   } catch (error) {
     person.signal?.throwIfAborted()
     if (isQuorateError(error)) throw error
     const why = error instanceof Error ? error.message : "it failed"
-    throw soundsLocked(why)
+    throw isKeychainLockedMessage(why)
       ? holderLocked(holder, why, error)
       : holderUnavailable(holder, why, error)
   }

@@ -7,9 +7,9 @@
 import { randomBytes } from "node:crypto"
 import { closeSync, constants, fstatSync, openSync, readSync, writeFileSync } from "node:fs"
 
-import { codeOf, isQuorateError, QuorateError } from "../../../core/base/errors.ts"
+import { errorCodeOrNull, isQuorateError, QuorateError } from "../../../core/base/errors.ts"
 import { permissionsHint } from "../disk-modes.ts"
-import { makeNameDurable, renameUnlessExists } from "../../files/name-draft.ts"
+import { fsyncParentDirectory, renameUnlessExists } from "../../files/name-draft.ts"
 
 const KEY_BYTES = 32
 
@@ -36,9 +36,9 @@ export function writeOnce(path: string, bytes: Uint8Array): void {
   try {
     writeFileSync(draft, bytes, { mode: 0o600, flag: "wx", flush: true })
     isNew = renameUnlessExists(draft, path)
-    makeNameDurable(path)
+    fsyncParentDirectory(path)
   } catch (error) {
-    throw keyFileUnusable(path, `cannot be created (${codeOf(error) ?? "unknown"})`, error)
+    throw keyFileUnusable(path, `cannot be created (${errorCodeOrNull(error) ?? "unknown"})`, error)
   }
   if (!isNew) throw keyFileUnusable(path, "exists already")
 }
@@ -64,7 +64,7 @@ export function readKeyFile(path: string, bytes: number = KEY_BYTES): Uint8Array
     }
   } catch (error) {
     if (isQuorateError(error)) throw error
-    const code = codeOf(error) ?? "unknown"
+    const code = errorCodeOrNull(error) ?? "unknown"
     if (code === "ENOENT") return null
     throw keyFileUnusable(path, `cannot be used (${code})`, error)
   }

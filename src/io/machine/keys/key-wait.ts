@@ -4,7 +4,7 @@
  * notified.
  */
 
-import type { PersonOptions } from "../../../core/ports/key-holder.ts"
+import type { UserPromptOptions } from "../../../core/ports/key-holder.ts"
 import { hasDisplay } from "../browser.ts"
 
 /**
@@ -16,7 +16,7 @@ export const USER_ANSWER_MS = 120_000
 const ASKING_MS = 1_000
 
 /** Tells a locked keychain from a missing one. Only the error texts show the difference. */
-export function soundsLocked(why: string): boolean {
+export function isKeychainLockedMessage(why: string): boolean {
   return /locked|dismissed|denied|interaction|cancell?ed|temporarily unavailable/i.test(why)
 }
 
@@ -33,10 +33,10 @@ export function waitLimitMs(aloneMs: number): number {
  *
  * @throws what `answer` throws, or the signal's reason.
  */
-export async function answerWithin<T>(
+export async function awaitKeychainResponse<T>(
   answer: Promise<T>,
   limitMs: number,
-  { asking, signal }: PersonOptions,
+  { asking, signal }: UserPromptOptions,
 ): Promise<T | null> {
   const { promise: none, reject, resolve } = Promise.withResolvers<null>()
   const aborted = (): void => reject(signal?.reason)

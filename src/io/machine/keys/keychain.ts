@@ -14,12 +14,17 @@ import { spawn } from "node:child_process"
 import { existsSync } from "node:fs"
 import { delimiter, dirname } from "node:path"
 
-import { attempt, type QuorateError, quote, storeError } from "../../../core/base/errors.ts"
-import type { PersonOptions } from "../../../core/ports/key-holder.ts"
+import { tryOrNull, type QuorateError, quote, storeError } from "../../../core/base/errors.ts"
+import type { UserPromptOptions } from "../../../core/ports/key-holder.ts"
 import { homeDirectory } from "../home.ts"
 import { isWindows } from "../windows/access.ts"
-import { answerWithin, soundsLocked, waitLimitMs } from "./key-wait.ts"
-import { asNode, currentExecutable, isElectron, programBeside } from "../child-program.ts"
+import { awaitKeychainResponse, isKeychainLockedMessage, waitLimitMs } from "./key-wait.ts"
+import {
+  runAsNodeArguments,
+  currentExecutable,
+  isElectron,
+  siblingProgramArgument,
+} from "../child-program.ts"
 import { pickVariables } from "../child-environment.ts"
 
 /** What the program answers, with exit code 1, if the keychain doesn't have the key. */
@@ -86,11 +91,11 @@ export interface KeptKey {
  */
 export async function readKeychain(
   { account, helper }: KeptKey,
-  person: PersonOptions,
+  person: UserPromptOptions,
 ): Promise<Uint8Array> {
   const answer = await askKeychainProgram(helper, "get", `${ADDRESS}${account}\n`, person)
   if (answer === null) throw keychainUnavailable(helper, "it doesn't have the key of this profile")
-  const { Secret } = attempt<{ readonly Secret?: unknown }>(() => JSON.parse(answer)) ?? {}
+  const { Secret } = tryOrNull<{ readonly Secret?: unknown }>(() => JSON.parse(answer)) ?? {}
   if (typeof Secret === "string" && /^[0-9a-f]{64}$/.test(Secret)) return Buffer.from(Secret, "hex")
   throw keychainUnavailable(helper, "its response doesn't contain a key")
 }
@@ -99,7 +104,7 @@ export async function readKeychain(
 export async function writeKeychain(
   kept: KeptKey,
   key: Uint8Array,
-  person: PersonOptions,
+  person: UserPromptOptions,
 ): Promise<void> {
   const { account, helper } = kept
   const Secret = Buffer.from(key).toString("hex")
@@ -120,7 +125,7 @@ async function askKeychainProgram(
   helper: string | null,
   verb: "get" | "store",
   input: string,
-  person: PersonOptions,
+  person: UserPromptOptions,
 ): Promise<string | null> {
   const command = helper === null ? ownProgram(verb) : [helper, verb]
   const limitMs = waitLimitMs(helper === null ? KEYCHAIN_MS : HELPER_MS)
@@ -130,7 +135,11 @@ async function askKeychainProgram(
   let outcome: ProgramResult | null
   try {
     const answer = run(command, input, helper, stop.signal)
-    outcome = await answerWithin(answer, limitMs, isAsked ? person : { signal: person.signal })
+    outcome = await awaitKeychainResponse(
+      answer,
+      limitMs,
+      isAsked ? person : { signal: person.signal },
+    )
   } finally {
     stop.abort()
   }
@@ -142,7 +151,9 @@ async function askKeychainProgram(
   if (output.includes(NOT_FOUND)) return null
   const missing = `${isElectron() ? "Electron's fuse runAsNode is off, or " : ""}@napi-rs/keyring does not run here`
   const why = output.trim() || (helper === null ? missing : `exit code ${code}`)
-  throw soundsLocked(why) ? keychainLocked(helper, why) : keychainUnavailable(helper, why)
+  throw isKeychainLockedMessage(why)
+    ? keychainLocked(helper, why)
+    : keychainUnavailable(helper, why)
 }
 
 /** @throws QuorateError `KEYCHAIN_UNAVAILABLE` if the program doesn't start, or writes too much. */
@@ -203,12 +214,12 @@ export function keychainAsks(): string {
  *   a session bus, because such a machine has no keychain.
  */
 function ownProgram(verb: string): readonly string[] {
-  const path = programBeside(import.meta.url, "keychain-program")
+  const path = siblingProgramArgument(import.meta.url, "keychain-program")
   if (path === null)
     throw keychainUnavailable(null, "this build doesn't contain the program that reads it")
   if (process.platform === "linux" && sessionBus() === null)
     throw keychainUnavailable(null, "no session bus")
-  return [currentExecutable(), ...asNode([path, verb])]
+  return [currentExecutable(), ...runAsNodeArguments([path, verb])]
 }
 
 function environment(helper: string | null): Readonly<Record<string, string>> {

@@ -21,21 +21,24 @@ export function isPlaceholder(text: string): boolean {
 }
 
 /** Returns the placeholder of the client with this secret. */
-export function placeholderWith(secret: string | Uint8Array): string {
-  return `${PREFIX}${derivedFrom(digestOf(secret), "refresh token")}`
+export function placeholderFromSecret(secret: string | Uint8Array): string {
+  return `${PREFIX}${deriveKeyForPurpose(digestOf(secret), "refresh token")}`
 }
 
 /** Returns all placeholders that this client's program may have. @param oldKeys of 0.4.0 */
-export function placeholdersWith(
+export function allPlaceholdersForSecret(
   secret: string | Uint8Array,
   oldKeys: readonly string[],
 ): readonly string[] {
   const id = createHmac("sha256", secret).update("placeholder id").digest("hex").slice(0, 16)
-  return [placeholderWith(secret), ...oldKeys.map((key) => `${PREFIX}${id}${proofWith(key, id)}`)]
+  return [
+    placeholderFromSecret(secret),
+    ...oldKeys.map((key) => `${PREFIX}${id}${proofWith(key, id)}`),
+  ]
 }
 
 /** True if the placeholder was made with one of the keys that 0.4.0 shared. */
-export function isMadeWith(oldKeys: readonly string[], placeholder: string): boolean {
+export function isMadeWithLegacyKey(oldKeys: readonly string[], placeholder: string): boolean {
   const [, id = "", proof = ""] = MADE_WITH_KEY.exec(placeholder) ?? []
   // Try every key, so that the time doesn't reveal which one fits.
   return oldKeys.map((key) => isSameText(proofWith(key, id), proof)).includes(true)
@@ -59,7 +62,7 @@ export function placeholderDigest(placeholder: string): string {
 export const DIGEST_CHARACTERS = 22
 
 /** Derives a key for one purpose, which doesn't reveal the client's secret. */
-export function derivedFrom(digest: Uint8Array, purpose: string): string {
+export function deriveKeyForPurpose(digest: Uint8Array, purpose: string): string {
   return createHmac("sha256", digest).update(purpose).digest("base64url")
 }
 

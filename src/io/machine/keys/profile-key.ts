@@ -11,14 +11,14 @@ import { existsSync, readFileSync } from "node:fs"
 
 import { isQuorateError, storeError } from "../../../core/base/errors.ts"
 import {
-  helperOf,
-  holderOf,
+  keyHelperPath,
+  keyHolderName,
   isStoredKeyLocation,
   type StoredKeyLocation,
   type KeyLocation,
 } from "../../../core/base/key-location.ts"
-import { loadPart } from "../../../core/base/late.ts"
-import type { KeyHolder, KeyOptions, PersonOptions } from "../../../core/ports/key-holder.ts"
+import { awaitLazyImport } from "../../../core/base/late.ts"
+import type { KeyHolder, KeyOptions, UserPromptOptions } from "../../../core/ports/key-holder.ts"
 import { openHeldKey, sealHeldKey } from "./held-key.ts"
 import { createKeyFile, readKeyFile, writeOnce } from "./key-file.ts"
 import type * as Keychain from "./keychain.ts"
@@ -60,7 +60,7 @@ export async function readKey(
   // isn't a key file, such as a broken link.
   if (location === null || location === "file") return readKeyFile(directory.keyFile)
   const { entry } = readEntry(directory.keychainFile)
-  const name = holderOf(location)
+  const name = keyHolderName(location)
   if (name !== null) {
     const holder = holderNamed(name, options, directory)
     return openHeldKey(holder, Buffer.from(entry, "base64"), options)
@@ -70,7 +70,10 @@ export async function readKey(
   if (earlier !== undefined) return earlier
   const { readKeychain } = await keychain()
   const { asking = command?.asking, signal } = options
-  const reading = readKeychain({ account: entry, helper: helperOf(location) }, { asking, signal })
+  const reading = readKeychain(
+    { account: entry, helper: keyHelperPath(location) },
+    { asking, signal },
+  )
   command?.known.set(entry, reading)
   return reading
 }
@@ -91,7 +94,7 @@ interface CommandKeys {
  * keychain only once, even if that fails, because each attempt may open a dialog. `asking` is
  * called when the keychain is probably waiting for the user.
  */
-export function askOnce(asking: () => void): void {
+export function enableKeychainReadCache(asking: () => void): void {
   Reflect.set(globalThis, COMMAND_KEYS, { asking, known: new Map() } satisfies CommandKeys)
 }
 
@@ -140,12 +143,12 @@ type StoredKey = readonly [entry: string, location: StoredKeyLocation] | null
 async function storeInKeychain(
   key: Uint8Array,
   wanted: KeyLocation | null,
-  person: PersonOptions,
+  person: UserPromptOptions,
 ): Promise<StoredKey> {
   const account = randomBytes(16).toString("hex")
   try {
     const { writeKeychain } = await keychain()
-    await writeKeychain({ account, helper: wanted && helperOf(wanted) }, key, person)
+    await writeKeychain({ account, helper: wanted && keyHelperPath(wanted) }, key, person)
     return [account, wanted ?? "keychain"]
   } catch (error) {
     const isMissing = isQuorateError(error) && error.code === "KEYCHAIN_UNAVAILABLE"
@@ -156,13 +159,14 @@ async function storeInKeychain(
 
 /** Loaded only when it is needed. A key in a file doesn't need it. */
 function keychain(): Promise<typeof Keychain> {
-  return loadPart(import("./keychain.ts"))
+  return awaitLazyImport(import("./keychain.ts"))
 }
 
 function readEntry(path: string): { readonly entry: string; readonly location: StoredKeyLocation } {
   const [entry = "", location] = readFileSync(path, "utf8").split("\n")
   const isEntry =
-    isStoredKeyLocation(location) && (holderOf(location) === null ? ACCOUNT : SEALED).test(entry)
+    isStoredKeyLocation(location) &&
+    (keyHolderName(location) === null ? ACCOUNT : SEALED).test(entry)
   if (isEntry) return { entry, location }
   throw storeError("KEY_UNUSABLE", `${path} is damaged: it doesn't name an entry of the keychain`)
 }

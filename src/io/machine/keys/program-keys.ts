@@ -7,7 +7,7 @@ import { hash, randomBytes } from "node:crypto"
 import { mkdirSync, readdirSync } from "node:fs"
 import { join } from "node:path"
 
-import { attempt } from "../../../core/base/errors.ts"
+import { tryOrNull } from "../../../core/base/errors.ts"
 import { readKeyFile, writeOnce } from "./key-file.ts"
 
 const PREFIX = ".program-key."
@@ -21,26 +21,26 @@ const KEYS_MAX = 8
  * Returns the keys in a folder, always in the same order. Leaves out files that `readKeyFile`
  * rejects, such as one that other users can read.
  */
-export function programKeysIn(directory: string): readonly string[] {
-  const names = attempt(() => readdirSync(directory)) ?? []
+export function readProgramKeys(directory: string): readonly string[] {
+  const names = tryOrNull(() => readdirSync(directory)) ?? []
   return names
     .filter((name) => name.startsWith(PREFIX) && !name.endsWith(".new"))
     .toSorted()
     .slice(0, KEYS_MAX)
     .flatMap((name) => {
-      const key = attempt(() => readKeyFile(join(directory, name), KEY_CHARACTERS))
+      const key = tryOrNull(() => readKeyFile(join(directory, name), KEY_CHARACTERS))
       return key === null ? [] : [Buffer.from(key).toString("latin1")]
     })
 }
 
 /** Returns the first key, and makes one if there is none. @throws QuorateError `KEY_UNUSABLE` */
-export function programKeyOf(directory: string): string {
-  const [known] = programKeysIn(directory)
+export function readOrCreateProgramKey(directory: string): string {
+  const [known] = readProgramKeys(directory)
   if (known !== undefined) return known
   const key = randomBytes(KEY_BYTES).toString("base64url")
   mkdirSync(directory, { recursive: true, mode: 0o700 })
   const id = hash("sha256", key).slice(0, 16)
   writeOnce(join(directory, `${PREFIX}${id}`), Buffer.from(key, "latin1"))
   // Another process may have made a key at the same moment. Then all of them use the first one.
-  return programKeysIn(directory)[0] ?? key
+  return readProgramKeys(directory)[0] ?? key
 }

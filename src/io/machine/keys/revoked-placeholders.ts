@@ -6,7 +6,7 @@
 import { existsSync, readdirSync, statSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 
-import { attempt } from "../../../core/base/errors.ts"
+import { tryOrNull } from "../../../core/base/errors.ts"
 
 const REVOKED = ".revoked."
 /** A second file, for a placeholder that the other devices accept, too. */
@@ -25,9 +25,9 @@ export function isRevokedHere(clients: string, id: string): boolean {
 /** Returns the IDs that the other devices have to learn, the newest first. */
 export function announcedRevocations(clients: string): readonly string[] {
   if (!existsSync(clients)) return []
-  return (attempt(() => readdirSync(clients)) ?? [])
+  return (tryOrNull(() => readdirSync(clients)) ?? [])
     .filter((name) => name.startsWith(ANNOUNCED))
-    .map((name) => ({ name, atMs: attempt(() => statSync(join(clients, name)).mtimeMs) ?? 0 }))
+    .map((name) => ({ name, atMs: tryOrNull(() => statSync(join(clients, name)).mtimeMs) ?? 0 }))
     .toSorted((a, b) => b.atMs - a.atMs)
     .map(({ name }) => name.slice(ANNOUNCED.length))
 }

@@ -14,16 +14,21 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from "node:f
 import { join } from "node:path"
 import { isDeepStrictEqual } from "node:util"
 
-import { attempt } from "../../../core/base/errors.ts"
-import type { Programs, SharedPrograms } from "../../../core/ports/shared-programs.ts"
+import { tryOrNull } from "../../../core/base/errors.ts"
+import type { PlaceholdersByDevice, SharedPrograms } from "../../../core/ports/shared-programs.ts"
 import { writeDurably } from "../../files/change-file.ts"
 import { readKeyFile } from "./key-file.ts"
-import { isMadeWith, placeholderDigest, placeholderId, placeholdersWith } from "./placeholders.ts"
-import { KEY_CHARACTERS, programKeysIn } from "./program-keys.ts"
+import {
+  isMadeWithLegacyKey,
+  placeholderDigest,
+  placeholderId,
+  allPlaceholdersForSecret,
+} from "./placeholders.ts"
+import { KEY_CHARACTERS, readProgramKeys } from "./program-keys.ts"
 import { announcedRevocations, revokePlaceholder } from "./revoked-placeholders.ts"
 
 /** The names of the clients that `adopt` makes begin with this. */
-export const ADOPTED = "adopted."
+export const ADOPTED_CLIENT_PREFIX = "adopted."
 /** The file in the folder of the gateway's clients. */
 const FILE = ".shared"
 /** The most devices that a token pair names, and the most programs and revocations of each. */
@@ -35,7 +40,7 @@ const REVOKED_MAX = 1_024
 interface Known {
   /** The key of this device. */
   readonly self: string
-  readonly programs: Programs
+  readonly programs: PlaceholdersByDevice
   /** See `learn` in SharedPrograms. */
   readonly oldKeys: readonly string[]
   /** The IDs of the placeholders that any device has revoked. Absent if there are none. */
@@ -49,15 +54,15 @@ function knownIn(clients: string): Known {
   const file = join(clients, FILE)
   // Usually there is none. Callers wait for this, and an error takes ten times as long.
   if (!existsSync(file)) return NOTHING
-  return attempt(() => JSON.parse(readFileSync(file, "utf8")) as Known) ?? NOTHING
+  return tryOrNull(() => JSON.parse(readFileSync(file, "utf8")) as Known) ?? NOTHING
 }
 
 /** Returns a function that tells whether a program of another device has this placeholder. */
-export function othersPlaceholders(clients: string): (placeholder: string) => boolean {
+export function remotePlaceholderMatcher(clients: string): (placeholder: string) => boolean {
   const { oldKeys, programs, self } = knownIn(clients)
   const { [self]: _, ...others } = programs
   const digests = new Set(Object.values(others).flat())
-  return (text) => digests.has(placeholderDigest(text)) || isMadeWith(oldKeys, text)
+  return (text) => digests.has(placeholderDigest(text)) || isMadeWithLegacyKey(oldKeys, text)
 }
 
 /** Returns the IDs of the placeholders that this device knows to be revoked on all devices. */
@@ -66,7 +71,7 @@ export function sharedRevocations(clients: string): ReadonlySet<string> {
 }
 
 /** True if a program of another device may have a placeholder with this ID. */
-export function isOthersPlaceholderId(clients: string, id: string): boolean {
+export function isRemotePlaceholderId(clients: string, id: string): boolean {
   const { oldKeys, programs, self } = knownIn(clients)
   const { [self]: _, ...others } = programs
   // No list names the IDs of the placeholders that 0.4.0 made.
@@ -78,7 +83,7 @@ const isRevocation = (entry: unknown): entry is string =>
   typeof entry === "string" && entry.startsWith(REVOKED_MARK)
 
 /** True if other devices have adopted programs whose files may be on this device, too. */
-export function haveOthersPrograms(clients: string): boolean {
+export function hasRemoteAdoptedPrograms(clients: string): boolean {
   const { oldKeys, programs, self } = knownIn(clients)
   const others = Object.entries(programs).some(
     ([device, entries]) => device !== self && !entries.every(isRevocation),
@@ -87,7 +92,7 @@ export function haveOthersPrograms(clients: string): boolean {
 }
 
 /** True if this device has adopted, released or revoked a program since it last told the others. */
-export function hasUntoldPrograms(clients: string): boolean {
+export function hasUnannouncedPrograms(clients: string): boolean {
   const { programs, self } = knownIn(clients)
   return !isDeepStrictEqual(new Set(ownEntries(clients)), new Set(programs[self]))
 }
@@ -101,14 +106,14 @@ interface OwnProgram {
 
 function ownPrograms(clients: string): readonly OwnProgram[] {
   if (!existsSync(clients)) return []
-  const names = attempt(() => readdirSync(clients)) ?? []
-  const keys = programKeysIn(clients)
+  const names = tryOrNull(() => readdirSync(clients)) ?? []
+  const keys = readProgramKeys(clients)
   return names
-    .filter((name) => name.startsWith(ADOPTED))
+    .filter((name) => name.startsWith(ADOPTED_CLIENT_PREFIX))
     .flatMap((name) => {
       const path = join(clients, name)
-      const secret = attempt(() => readKeyFile(path, KEY_CHARACTERS))
-      return secret === null ? [] : [{ path, placeholders: placeholdersWith(secret, keys) }]
+      const secret = tryOrNull(() => readKeyFile(path, KEY_CHARACTERS))
+      return secret === null ? [] : [{ path, placeholders: allPlaceholdersForSecret(secret, keys) }]
     })
 }
 
@@ -121,8 +126,8 @@ function removeRevokedPrograms(clients: string, revoked: readonly string[]): voi
     const ids = placeholders.map(placeholderId)
     if (!ids.some((id) => revoked.includes(id))) continue
     // On a full disk the client must still be removed.
-    for (const id of ids) attempt(() => revokePlaceholder(clients, id, true))
-    attempt(() => rmSync(path))
+    for (const id of ids) tryOrNull(() => revokePlaceholder(clients, id, true))
+    tryOrNull(() => rmSync(path))
   }
 }
 
@@ -172,7 +177,7 @@ export function sharedPrograms(clients: string, self: string): SharedPrograms {
       }
       if (isDeepStrictEqual({ ...before, self }, next)) return
       // If the disk is full, nothing is lost, because it comes again with the next token.
-      attempt(() => {
+      tryOrNull(() => {
         mkdirSync(clients, { recursive: true, mode: 0o700 })
         writeDurably(join(clients, FILE), JSON.stringify(next))
       })

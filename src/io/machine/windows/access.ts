@@ -9,7 +9,7 @@ import { readFileSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 
-import { attempt } from "../../../core/base/errors.ts"
+import { tryOrNull } from "../../../core/base/errors.ts"
 import { runTool } from "../system-tool.ts"
 
 export const isWindows = (): boolean => process.platform === "win32"
@@ -26,8 +26,8 @@ export function systemTool(name: string): string {
  * Closes a new folder, and everything that will be made in it, to everybody except this user and
  * the system. It stays open if the system rejects that.
  */
-export function closeToOthers(folder: string): void {
-  attempt(() => {
+export function restrictFolderToOwner(folder: string): void {
+  tryOrNull(() => {
     const rights = [ownSid(), SYSTEM_SID].map((sid) => `*${sid}:(OI)(CI)F`)
     runTool(systemTool("icacls"), [folder, "/inheritance:r", "/grant:r", ...rights])
   })

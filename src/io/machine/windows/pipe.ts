@@ -19,7 +19,7 @@ import { createHmac, randomBytes, timingSafeEqual } from "node:crypto"
 import { readFileSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 
-import { codeOf, isQuorateError, QuorateError } from "../../../core/base/errors.ts"
+import { errorCodeOrNull, isQuorateError, QuorateError } from "../../../core/base/errors.ts"
 import { renameUnlessExists } from "../../files/name-draft.ts"
 
 const SECRET_BYTES = 32
@@ -29,7 +29,7 @@ const SECRET_BYTES = 32
  *
  * @throws QuorateError `STORE_UNUSABLE`.
  */
-export function pipeOf(directory: string): string {
+export function readOrCreatePipePath(directory: string): string {
   const name = readOrMake(directory, "pipe", () => randomBytes(16).toString("hex"))
   return `\\\\.\\pipe\\quorate-${name}`
 }
@@ -46,7 +46,7 @@ export function renamePipe(directory: string): string {
   } catch (error) {
     throw pipeFileUnusable(file, error)
   }
-  return pipeOf(directory)
+  return readOrCreatePipePath(directory)
 }
 
 /**
@@ -67,7 +67,7 @@ export function answerToChallenge(secret: Uint8Array, challenge: Uint8Array): Ui
   return createHmac("sha256", secret).update("quorate host").update(challenge).digest()
 }
 
-export function isProof(
+export function isValidChallengeResponse(
   secret: Uint8Array,
   challenge: Uint8Array,
   proof: Uint8Array | undefined,
@@ -101,7 +101,7 @@ function readPipeFile(file: string): string | null {
     const text = readFileSync(file, "utf8")
     return /^[\w-]{32,43}$/.test(text) ? text : null
   } catch (error) {
-    if (codeOf(error) === "ENOENT") return null
+    if (errorCodeOrNull(error) === "ENOENT") return null
     throw error
   }
 }

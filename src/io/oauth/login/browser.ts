@@ -28,14 +28,14 @@ import {
   type LoginResponse,
   type LoginServer,
   hasNonce,
-  responseOf,
+  toLoginResponse,
   safeEndpoint,
   scopeParameter,
-  serverOf,
+  withIdTokenIssuer,
   loginStep,
 } from "./login.ts"
-import { REPEAT_MS, untilAnswered } from "./lost-answer.ts"
-import { formOf } from "../token-endpoint.ts"
+import { CODE_EXCHANGE_RETRY_MS, retryUntilResponse } from "./lost-answer.ts"
+import { toUrlSearchParams } from "../token-endpoint.ts"
 
 interface BrowserLoginOptions extends LoginExtras {
   readonly redirect: Redirect
@@ -77,7 +77,7 @@ export async function browserLogin(
   {
     answered: onAnswer,
     parameters = {},
-    repeatMs = REPEAT_MS,
+    repeatMs = CODE_EXCHANGE_RETRY_MS,
     redirect,
     show,
     terms: refreshParameters = null,
@@ -101,7 +101,7 @@ export async function browserLogin(
   signal.throwIfAborted()
   return loginStep(signal, async () => {
     const checked = validateAuthResponse(server, client, answerUrl, state)
-    return untilAnswered(async (ended) => {
+    return retryUntilResponse(async (ended) => {
       const issuedAtMs = Date.now()
       const answer = await authorizationCodeGrantRequest(
         server,
@@ -112,17 +112,17 @@ export async function browserLogin(
         verifier ?? nopkce,
         {
           ...request,
-          additionalParameters: formOf(exchangeParameters(refreshParameters)),
+          additionalParameters: toUrlSearchParams(exchangeParameters(refreshParameters)),
           signal: ended,
         },
       )
-      const own = await serverOf(server, answer)
+      const own = await withIdTokenIssuer(server, answer)
       // If there is no ID token that repeats the nonce, PKCE alone proves that the response belongs
       // to this login. Without PKCE, `state` does.
       const expectedNonce = nonce !== null && (await hasNonce(answer)) ? nonce : expectNoNonce
       const timed = withServerTime(client, [...answer.headers])
       const tokens = await processAuthorizationCodeResponse(own, timed, answer, { expectedNonce })
-      return responseOf(tokens, answer, issuedAtMs)
+      return toLoginResponse(tokens, answer, issuedAtMs)
     }, repeatMs)
   })
 }

@@ -14,26 +14,26 @@ import {
 import { isQuorateError, type QuorateError, refusedError } from "../../../core/base/errors.ts"
 import { parseBody } from "../../../core/oauth/json.ts"
 import { exchangeParameters, resourcesOf } from "../../../core/oauth/refresh-parameters.ts"
-import { secondsOf } from "../../../core/oauth/answers/lifetime.ts"
+import { parseLifetimeSeconds } from "../../../core/oauth/answers/lifetime.ts"
 import type { RefreshParameters } from "../../../core/oauth/types.ts"
 import {
-  codeExpired,
-  EXCHANGE_MS,
+  deviceCodeExpiredError,
+  CODE_EXCHANGE_TIMEOUT_MS,
   isServerError,
   type LoginExtras,
   type LoginResponse,
   type LoginServer,
-  responseOf,
+  toLoginResponse,
   safeEndpoint,
   scopeParameter,
-  serverOf,
+  withIdTokenIssuer,
   loginStep,
   errorCodeOf,
 } from "./login.ts"
 import { withServerTime } from "../id-token-time.ts"
 import { longPause } from "../../http/long-pause.ts"
 import { isUsedCode, lostAnswerError } from "./lost-answer.ts"
-import { formOf } from "../token-endpoint.ts"
+import { toUrlSearchParams } from "../token-endpoint.ts"
 
 /** What the user needs to log in. */
 export interface DeviceCode {
@@ -102,8 +102,8 @@ async function inStandardForm(answer: Response): Promise<Response> {
   if (body === null) return new Response(text, { headers: answer.headers, status })
   const { expires_in: life, interval, ...rest } = body
   const numbers = {
-    expires_in: secondsOf(life) ?? CODE_SECONDS,
-    interval: Math.max(secondsOf(interval) || INTERVAL_SECONDS, INTERVAL_SECONDS_MIN),
+    expires_in: parseLifetimeSeconds(life) ?? CODE_SECONDS,
+    interval: Math.max(parseLifetimeSeconds(interval) || INTERVAL_SECONDS, INTERVAL_SECONDS_MIN),
   }
   return Response.json({ ...rest, ...numbers }, { status })
 }
@@ -130,7 +130,7 @@ async function poll(
     if (answer !== "authorization_pending") seconds += SLOWER_SECONDS
     isRepeated = !STILL_WAITING.has(answer)
   }
-  throw codeExpired()
+  throw deviceCodeExpiredError()
 }
 
 /**
@@ -162,10 +162,10 @@ async function askForTokens(
   try {
     // Wait for the response even if the login is cancelled. If it contains tokens, they have to be
     // read so that they can be revoked.
-    const signal = AbortSignal.timeout(EXCHANGE_MS)
+    const signal = AbortSignal.timeout(CODE_EXCHANGE_TIMEOUT_MS)
     const whole = {
       ...request,
-      additionalParameters: formOf(exchangeParameters(refreshParameters)),
+      additionalParameters: toUrlSearchParams(exchangeParameters(refreshParameters)),
       signal,
     }
     answer = await deviceCodeGrantRequest(server, client, authentication, deviceCode, whole)
@@ -176,9 +176,9 @@ async function askForTokens(
     return errorCodeOf(error)
   }
   try {
-    const own = await serverOf(server, answer)
+    const own = await withIdTokenIssuer(server, answer)
     const timed = withServerTime(client, [...answer.headers])
-    return responseOf(await processDeviceCodeResponse(own, timed, answer), answer, issuedAtMs)
+    return toLoginResponse(await processDeviceCodeResponse(own, timed, answer), answer, issuedAtMs)
   } catch (error) {
     const word = isServerError(error) ? errorCodeOf(error) : ""
     if (STILL_WAITING.has(word)) return word

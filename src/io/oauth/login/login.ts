@@ -25,18 +25,18 @@ import {
 } from "../../../core/base/errors.ts"
 import { isCauseCode } from "../../../core/oauth/cause.ts"
 import { privateKeyJwt } from "../client-assertion.ts"
-import { issuerFor, issuerInIdToken } from "../issuer.ts"
-import { fieldsOf } from "../known-endpoints.ts"
-import { claimsOf } from "../../../core/oauth/answers/lifetime.ts"
+import { expectedIdTokenIssuer, issuerInIdToken } from "../issuer.ts"
+import { endpointsToMetadata } from "../known-endpoints.ts"
+import { unverifiedJwtClaims } from "../../../core/oauth/answers/lifetime.ts"
 import type { Endpoints, KnownServer } from "../../../core/oauth/servers/known-server.ts"
 import { findServer } from "../../../core/oauth/servers/find.ts"
 import { isLoopback } from "../../../core/oauth/loopback.ts"
 import type { RefreshParameters, ProviderSettings } from "../../../core/oauth/types.ts"
-import { send, boundSender, bodyOf } from "./request.ts"
+import { send, createDpopSender, peekJsonBody } from "./request.ts"
 import { discover, errorCodeFor, hintForErrorCode } from "../metadata.ts"
-import { offsetBy } from "../probe.ts"
-import { mayNameEndpoint } from "../../http/target.ts"
-import { authenticationOf } from "../token-endpoint.ts"
+import { clockOffsetFromResponse } from "../probe.ts"
+import { isEndpointAllowedForIssuer } from "../../http/target.ts"
+import { createClientAuth } from "../token-endpoint.ts"
 
 export interface LoginServer {
   readonly server: AuthorizationServer
@@ -82,14 +82,14 @@ export interface LoginResponse {
  * How long to wait for the tokens after a code was sent, in ms. This applies even if the login is
  * cancelled, because the response may contain tokens.
  */
-export const EXCHANGE_MS = 30_000
+export const CODE_EXCHANGE_TIMEOUT_MS = 30_000
 
 /**
  * @param own the endpoints that the user set. With them the server doesn't need metadata.
  * @throws QuorateError `DISCOVERY_FAILED`, or one of the kind `usage` if neither an issuer nor an
  *   endpoint for logins is set.
  */
-export async function loginServer(
+export async function resolveLoginServer(
   settings: ProviderSettings,
   clientSecret: string | null,
   signal: AbortSignal,
@@ -103,7 +103,7 @@ export async function loginServer(
   }
   const { known, server } =
     settings.issuer === null
-      ? { known: findServer(issuer), server: { issuer, ...fieldsOf(endpoints) } }
+      ? { known: findServer(issuer), server: { issuer, ...endpointsToMetadata(endpoints) } }
       : await discover(issuer, { endpoints })
   const insecure = isLoopback(new URL(issuer).hostname)
   return {
@@ -111,7 +111,7 @@ export async function loginServer(
     known,
     hasPkce: known?.refusesPkceWithSecret !== true || clientSecret === null,
     client: { client_id: clientId },
-    authentication: authenticationOf(
+    authentication: createClientAuth(
       settings,
       clientSecret,
       tokenEndpoint === null ? server : undefined,
@@ -152,7 +152,7 @@ const OWN_LOGIN_HINT = "get a token response with your own login, then call `log
  */
 export function safeEndpoint(server: AuthorizationServer, field: keyof typeof OTHER_WAY): string {
   const url = server[field]
-  if (url !== undefined && mayNameEndpoint(server.issuer, url)) return url
+  if (url !== undefined && isEndpointAllowedForIssuer(server.issuer, url)) return url
   const name = field.replaceAll("_", " ")
   const what = url === undefined ? "the server has no" : "the server names an insecure"
   throw refusedError(
@@ -166,7 +166,7 @@ export function safeEndpoint(server: AuthorizationServer, field: keyof typeof OT
  * Returns the same server for a login that has its own keys. The client then authenticates with
  * `clientKey`, and the tokens are bound to `dpopKey`.
  */
-export function withKeys(
+export function withClientAndDpopKeys(
   at: LoginServer,
   refreshParameters: RefreshParameters | undefined,
 ): LoginServer {
@@ -174,7 +174,7 @@ export function withKeys(
   return {
     ...at,
     ...(clientKey && { authentication: privateKeyJwt(clientKey) }),
-    ...(dpopKey && { request: { ...at.request, [customFetch]: boundSender(dpopKey) } }),
+    ...(dpopKey && { request: { ...at.request, [customFetch]: createDpopSender(dpopKey) } }),
   }
 }
 
@@ -182,29 +182,29 @@ export function withKeys(
  * Returns the server with the issuer as the response's ID token spells it, if that means the same
  * server. This is needed because oauth4webapi compares issuers letter by letter.
  */
-export async function serverOf(
+export async function withIdTokenIssuer(
   server: AuthorizationServer,
   answer: Response,
 ): Promise<AuthorizationServer> {
-  const { id_token: idToken } = await bodyOf(answer)
+  const { id_token: idToken } = await peekJsonBody(answer)
   // Without metadata we don't know the server's own name, and accept any.
   const isNamed = server.issuer !== server.token_endpoint
-  const issuer = isNamed ? issuerFor(server.issuer, idToken) : issuerInIdToken(idToken)
+  const issuer = isNamed ? expectedIdTokenIssuer(server.issuer, idToken) : issuerInIdToken(idToken)
   return { ...server, issuer: issuer ?? server.issuer }
 }
 
 /** True if the response has an ID token that contains a nonce. */
 export async function hasNonce(answer: Response): Promise<boolean> {
-  return claimsOf((await bodyOf(answer))["id_token"])["nonce"] !== undefined
+  return unverifiedJwtClaims((await peekJsonBody(answer))["id_token"])["nonce"] !== undefined
 }
 
 /** Returns the token response in the form that `login(tokens)` accepts. */
-export function responseOf(
+export function toLoginResponse(
   tokens: TokenEndpointResponse,
   answer: Response,
   issuedAtMs: number,
 ): LoginResponse {
-  const clockOffsetMs = offsetBy(answer, issuedAtMs)?.offsetMs
+  const clockOffsetMs = clockOffsetFromResponse(answer, issuedAtMs)?.offsetMs
   return { text: JSON.stringify(tokens), issuedAtMs, clockOffsetMs }
 }
 
@@ -233,7 +233,7 @@ function loginError(error: unknown): unknown {
   if (word === "access_denied") {
     return refusedError("DECLINED", "the login was declined at the server")
   }
-  if (word === "expired_token") return codeExpired()
+  if (word === "expired_token") return deviceCodeExpiredError()
   if (isServerError(error)) {
     return new QuorateError("LOGIN_FAILED", "refused", `the server rejected the login (${word})`, {
       hint: CLIENT_REFUSED.has(word)
@@ -272,7 +272,7 @@ function loginError(error: unknown): unknown {
 }
 
 /** The error for a device code that the user didn't enter in time. */
-export function codeExpired(): QuorateError {
+export function deviceCodeExpiredError(): QuorateError {
   return retryableError("TIMEOUT", "the code was not used in time", "Log in again.")
 }
 

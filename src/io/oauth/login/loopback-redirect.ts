@@ -7,7 +7,7 @@
 import { once } from "node:events"
 import type { IncomingMessage, ServerResponse } from "node:http"
 
-import { isSamePlace, type LoginEnd, type Redirect } from "../../../core/ports/redirect.ts"
+import { isSameRedirectUri, type LoginEnd, type Redirect } from "../../../core/ports/redirect.ts"
 import { loginPage } from "./last-page.ts"
 import { loopbackServer, respond, type AnswerHandler } from "./loopback-server.ts"
 
@@ -80,5 +80,7 @@ function answerIn(
   const expected = new URL(uri)
   const target = URL.parse(url ?? "", uri)
   if (method !== "GET" || target === null || headers.host !== expected.host) return null
-  return isSamePlace(target, expected) && target.searchParams.get("state") === state ? target : null
+  return isSameRedirectUri(target, expected) && target.searchParams.get("state") === state
+    ? target
+    : null
 }

@@ -14,7 +14,7 @@ import {
 } from "node:http"
 import type { AddressInfo } from "node:net"
 
-import { codeOf, QuorateError } from "../../../core/base/errors.ts"
+import { errorCodeOrNull, QuorateError } from "../../../core/base/errors.ts"
 
 /**
  * Returns true if the request was the response to this login. The login then answers the browser.
@@ -118,7 +118,7 @@ async function listenAt(host: string, port: string, handle: RequestListener): Pr
     await once(server, "listening")
     return server
   } catch (error) {
-    const message = `the browser's redirect cannot be received at ${host}:${port} (${codeOf(error) ?? "UNKNOWN"})`
+    const message = `the browser's redirect cannot be received at ${host}:${port} (${errorCodeOrNull(error) ?? "UNKNOWN"})`
     throw new QuorateError("CANNOT_LISTEN", "usage", message, {
       cause: error,
       hint: "Cancel the other login or stop the program that uses this port, or choose another redirect URI.",

@@ -7,13 +7,13 @@
 import { setTimeout as sleep } from "node:timers/promises"
 import { OperationProcessingError } from "oauth4webapi"
 import { type QuorateError, retryableError } from "../../../core/base/errors.ts"
-import { EXCHANGE_MS, isServerError, errorCodeOf } from "./login.ts"
+import { CODE_EXCHANGE_TIMEOUT_MS, isServerError, errorCodeOf } from "./login.ts"
 
 /**
  * How long to repeat the request, in ms. Codes are valid for at least a minute, but the user is
  * looking at an empty page in the meantime.
  */
-export const REPEAT_MS = 10_000
+export const CODE_EXCHANGE_RETRY_MS = 10_000
 const PAUSE_MS = 500
 
 /** The error codes for a code that was already used: from RFC 6749 §5.2, and from GitHub. */
@@ -24,7 +24,7 @@ const USED_CODE_ERRORS: ReadonlySet<string> = new Set([
 ])
 
 /** @param exchange sends the request once. The signal ends the request if there is no response. */
-export async function untilAnswered<T>(
+export async function retryUntilResponse<T>(
   exchange: (signal: AbortSignal) => Promise<T>,
   repeatMs: number,
 ): Promise<T> {
@@ -33,7 +33,7 @@ export async function untilAnswered<T>(
     try {
       // Wait for the response even if the login is cancelled. If it contains tokens, they have to
       // be read so that they can be revoked.
-      return await exchange(AbortSignal.timeout(EXCHANGE_MS))
+      return await exchange(AbortSignal.timeout(CODE_EXCHANGE_TIMEOUT_MS))
     } catch (error) {
       if (isRepeated && isUsedCode(error)) throw lostAnswerError()
       const isRead = isServerError(error) || error instanceof OperationProcessingError

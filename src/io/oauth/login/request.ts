@@ -8,12 +8,15 @@
 import type { CustomFetchOptions } from "oauth4webapi"
 import { QuorateError, retryableError } from "../../../core/base/errors.ts"
 import { causeOfStatus, meaningOfStatus } from "../../../core/oauth/answers/http-status.ts"
-import { answerText, standardForm } from "../../../core/oauth/answers/response-fields.ts"
-import { type JsonObject, objectOf, parseBody, parseJson } from "../../../core/oauth/json.ts"
+import {
+  decodeResponseText,
+  normalizeTokenResponse,
+} from "../../../core/oauth/answers/response-fields.ts"
+import { type JsonObject, asObjectOrEmpty, parseBody, parseJson } from "../../../core/oauth/json.ts"
 import { serverNowMs } from "../../../core/oauth/answers/headers.ts"
 import type { SigningKey } from "../../../core/oauth/types.ts"
 import { ProofSigner } from "../proofs.ts"
-import { readDocument } from "../../http/small-request.ts"
+import { sendSmallRequest } from "../../http/small-request.ts"
 
 /**
  * The longest response, in bytes. This is much more than servers send, because the response
@@ -33,10 +36,10 @@ export async function send(
   { body: form, headers: extra, signal }: Options,
   onHeaders?: (headers: readonly [string, string][]) => void,
 ): Promise<Response> {
-  const response = await readDocument(url, extra, signal, { form, bytesMax: BYTES_MAX })
+  const response = await sendSmallRequest(url, extra, signal, { form, bytesMax: BYTES_MAX })
   const { headers, status } = response
   onHeaders?.([...headers])
-  const text = answerText(new Uint8Array(await response.arrayBuffer()))
+  const text = decodeResponseText(new Uint8Array(await response.arrayBuffer()))
   const meaning = meaningOfStatus(status)
   if (meaning === "busy" || meaning === "server-failed") {
     const message = `the server is not available at the moment (HTTP ${status})`
@@ -51,7 +54,9 @@ export async function send(
   // Add the standard name of this field, because Google uses the name from an early draft.
   const page = body["verification_url"]
   if (page !== undefined) return Response.json({ verification_uri: page, ...body }, { status })
-  const tokens = response.ok ? standardForm(text, serverNowMs([...headers], Date.now())) : null
+  const tokens = response.ok
+    ? normalizeTokenResponse(text, serverNowMs([...headers], Date.now()))
+    : null
   // These headers tell the server's time, and whether it comes from a cache.
   const times = [...headers].filter(([name]) => name === "date" || name === "age")
   if (tokens !== null) return Response.json(tokens, { status, headers: times })
@@ -65,7 +70,7 @@ export async function send(
  * Returns a function that sends a login's requests with a proof of the key to which the tokens will
  * be bound (RFC 9449 §5, §10.1).
  */
-export function boundSender(key: SigningKey): typeof send {
+export function createDpopSender(key: SigningKey): typeof send {
   const signer = new ProofSigner(key)
   return async (url, options) => {
     const attempt = (): Promise<Response> => {
@@ -73,7 +78,7 @@ export function boundSender(key: SigningKey): typeof send {
       return send(url, { ...options, headers }, (received) => signer.rememberNonce(url, received))
     }
     const answer = await attempt()
-    const { error } = await bodyOf(answer)
+    const { error } = await peekJsonBody(answer)
     // Try again, because the response contained the nonce and the time that the server wants. The
     // login's code is still unused (RFC 9449 §8).
     return error === "use_dpop_nonce" || error === "invalid_dpop_proof" ? attempt() : answer
@@ -81,8 +86,8 @@ export function boundSender(key: SigningKey): typeof send {
 }
 
 /** Returns the fields of a response in JSON. The response can still be read by others. */
-export async function bodyOf(answer: Response): Promise<JsonObject> {
-  return objectOf(parseJson(await answer.clone().text()))
+export async function peekJsonBody(answer: Response): Promise<JsonObject> {
+  return asObjectOrEmpty(parseJson(await answer.clone().text()))
 }
 
 /**

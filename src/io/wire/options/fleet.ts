@@ -6,8 +6,8 @@
 import { isAbsolute } from "node:path"
 
 import * as z from "zod"
-import { checkGiven } from "../problems.ts"
-import { provider, type ProviderChoice } from "./provider.ts"
+import { validateUserInput } from "../problems.ts"
+import { provider, type ResolvedProviderOptions } from "./provider.ts"
 
 export const STORES = ["redis", "postgres", "etcd"] as const
 
@@ -24,7 +24,7 @@ export interface FleetSettings {
   readonly spool: string | null
   /** Where the fleet's keys are. The first key encrypts, and all of them decrypt. */
   readonly keys: readonly string[]
-  readonly provider: ProviderChoice | null
+  readonly provider: ResolvedProviderOptions | null
   /** Null if none was chosen. Then a process sends again only what it has sent itself. */
   readonly lastResort: "ask" | "resend" | null
   /** As given. `parseOrigins` checks them. */
@@ -84,7 +84,7 @@ const options = (isMany: boolean) =>
  *   `INVALID_OPTIONS`.
  */
 export function parseFleetOptions(given: unknown, isMany: boolean): FleetSettings {
-  const data = checkGiven(options(isMany), given, "the options are invalid")
+  const data = validateUserInput(options(isMany), given, "the options are invalid")
   const { cluster, key: keys, lastResort = null, provider: choice = null } = data
   const type = STORES.find((name) => cluster[name] !== undefined) ?? "redis"
   const { listen, prefix, replicas, spool = null } = cluster

@@ -7,7 +7,7 @@
 import { encodingProblem, parseLooseJson } from "../../../core/base/loose-json.ts"
 import { withoutPasteMarks } from "../../../core/base/typed.ts"
 import { isJsonObject } from "../../../core/oauth/json.ts"
-import { checkMembers, FILE_IS_WRONG, type MembersFile } from "../members.ts"
+import { checkMembers, INVALID_MEMBERS_FILE_TEXT, type MembersFile } from "../members.ts"
 import { invalidOptions } from "../problems.ts"
 import { addressProblem, asMultiaddr } from "./typed-address.ts"
 
@@ -18,9 +18,9 @@ import { addressProblem, asMultiaddr } from "./typed-address.ts"
  */
 export function readMembersFile(text: string, isNew: boolean): MembersFile {
   const encoding = isNew ? encodingProblem(text) : null
-  if (encoding !== null) throw invalidOptions(FILE_IS_WRONG, encoding)
+  if (encoding !== null) throw invalidOptions(INVALID_MEMBERS_FILE_TEXT, encoding)
   const read = parseLooseJson(text)
-  if (!read.ok) throw invalidOptions(FILE_IS_WRONG, read.problem)
+  if (!read.ok) throw invalidOptions(INVALID_MEMBERS_FILE_TEXT, read.problem)
   const file = checkMembers(plain(read.value))
   const problems = file.members.flatMap(({ addresses }, member) =>
     addresses.flatMap((address, at) => {
@@ -28,7 +28,7 @@ export function readMembersFile(text: string, isNew: boolean): MembersFile {
       return problem === null ? [] : [`members.${member}.addresses.${at}: ${problem}`]
     }),
   )
-  if (problems.length > 0) throw invalidOptions(FILE_IS_WRONG, problems.join("; "))
+  if (problems.length > 0) throw invalidOptions(INVALID_MEMBERS_FILE_TEXT, problems.join("; "))
   return file
 }
 

@@ -6,7 +6,7 @@
 import { isJsonObject } from "../../../core/oauth/json.ts"
 import {
   ASSUMED_LIFETIME_SECONDS,
-  claimsOf,
+  unverifiedJwtClaims,
   expiryOfSavedToken,
 } from "../../../core/oauth/answers/lifetime.ts"
 import { readTokens } from "../../../core/oauth/answers/tokens.ts"
@@ -28,12 +28,12 @@ export interface BorrowedToken {
  * @param savedAtMs when the tool wrote the file. A lifetime begins then.
  * @returns null if there is no usable token.
  */
-export function readBorrowed(value: unknown, savedAtMs: number): BorrowedToken | null {
+export function readBorrowedToken(value: unknown, savedAtMs: number): BorrowedToken | null {
   if (!isJsonObject(value)) return null
   const { hasAccessToken, lifetime, tokens } = readTokens(value)
   if (!hasAccessToken) return null
   const { accessToken, tokenType } = tokens
-  const { sub } = claimsOf(accessToken)
+  const { sub } = unverifiedJwtClaims(accessToken)
   const { seconds } = lifetime
   const expiresAtMs =
     expiryOfSavedToken(lifetime) ?? savedAtMs + (seconds ?? ASSUMED_LIFETIME_SECONDS) * 1_000
@@ -45,8 +45,8 @@ export function readBorrowed(value: unknown, savedAtMs: number): BorrowedToken |
  * True if there is an access token anywhere in the document. Many tools keep several things in one
  * file.
  */
-export function hasTokenWithin(document: unknown, depth = 4): boolean {
+export function containsAccessToken(document: unknown, depth = 4): boolean {
   if (!isJsonObject(document)) return false
   if (readTokens(document).hasAccessToken) return true
-  return depth > 0 && Object.values(document).some((value) => hasTokenWithin(value, depth - 1))
+  return depth > 0 && Object.values(document).some((value) => containsAccessToken(value, depth - 1))
 }

@@ -8,7 +8,7 @@
  */
 
 import * as z from "zod"
-import { defined } from "../../../core/base/defined.ts"
+import { omitUndefined } from "../../../core/base/defined.ts"
 import { isLoopback } from "../../../core/oauth/loopback.ts"
 import { parseReplayPolicy } from "../../../core/oauth/policy.ts"
 import type { Endpoints } from "../../../core/oauth/servers/known-server.ts"
@@ -66,7 +66,7 @@ export type ProviderChange = Partial<
 >
 
 /** {@link ProviderOptions} with all defaults. */
-export interface ProviderChoice {
+export interface ResolvedProviderOptions {
   readonly settings: ProviderSettings
   readonly clientSecret: string | null
   /** True if no replay policy was given. */
@@ -142,7 +142,7 @@ function schemeOf(value: unknown): "http" | "https" | null {
 }
 
 /** Checks the options and adds the defaults. @internal */
-export const provider: z.ZodType<ProviderChoice> = z
+export const provider: z.ZodType<ResolvedProviderOptions> = z
   .strictObject({
     issuer: url(true).optional(),
     tokenEndpoint: url(false).optional(),
@@ -176,9 +176,11 @@ export const provider: z.ZodType<ProviderChoice> = z
   })
 
 /** Returns the endpoints that were given, in the form in which a profile stores them. */
-function endpointsIn(options: Partial<ProviderOptions>): Pick<ProviderChoice, "endpoints"> {
+function endpointsIn(
+  options: Partial<ProviderOptions>,
+): Pick<ResolvedProviderOptions, "endpoints"> {
   const { authorizationEndpoint, deviceEndpoint, revocationEndpoint } = options
-  const endpoints = defined({
+  const endpoints = omitUndefined({
     authorization: authorizationEndpoint,
     device: deviceEndpoint,
     revocation: revocationEndpoint,

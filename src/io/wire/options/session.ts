@@ -6,19 +6,23 @@
 import { isIP } from "node:net"
 
 import * as z from "zod"
-import { isKeyLocation, KEY_LOCATIONS, type KeyLocation } from "../../../core/base/key-location.ts"
+import {
+  isKeyLocation,
+  KEY_LOCATION_RULE,
+  type KeyLocation,
+} from "../../../core/base/key-location.ts"
 import {
   isKeyHolder,
-  KEY_HOLDER,
+  KEY_HOLDER_DESCRIPTION,
   type KeyHolder,
   type KeyOptions,
-  type PersonOptions,
+  type UserPromptOptions,
 } from "../../../core/ports/key-holder.ts"
 import type { WriteLog } from "../../../core/ports/log.ts"
-import { checkGiven } from "../problems.ts"
+import { validateUserInput } from "../problems.ts"
 import type { QuorateError } from "../../../core/base/errors.ts"
 import { asMultiaddr } from "./typed-address.ts"
-import { provider, type ProviderChoice, type ProviderOptions } from "./provider.ts"
+import { provider, type ResolvedProviderOptions, type ProviderOptions } from "./provider.ts"
 import { isWitnessUrl, WITNESS_URL_RULE } from "./witness-url.ts"
 
 export type { ProviderChange, ProviderOptions } from "./provider.ts"
@@ -66,7 +70,7 @@ export interface ClusterOptions {
   readonly witnessStorage?: string | undefined
 }
 
-export interface SessionOptions extends PersonOptions {
+export interface SessionOptions extends UserPromptOptions {
   /**
    * The profile's directory, on a local disk. All processes that open it share one login. If it
    * doesn't exist, it is created, accessible only to this user.
@@ -146,7 +150,7 @@ export interface SessionOptions extends PersonOptions {
 /** {@link SessionOptions} with all defaults. Other folders only see this form. */
 export interface SessionSettings extends KeyOptions {
   readonly profile: string
-  readonly provider: ProviderChoice | null
+  readonly provider: ResolvedProviderOptions | null
   /** If `listen` is null, it wasn't given, and the profile keeps its addresses. */
   readonly cluster: {
     readonly listen: readonly string[] | null
@@ -221,7 +225,7 @@ const options = z.strictObject({
   key: z
     .custom<KeyLocation | KeyHolder>(
       (value) => isKeyLocation(value) || isKeyHolder(value),
-      `${KEY_LOCATIONS}; or ${KEY_HOLDER}`,
+      `${KEY_LOCATION_RULE}; or ${KEY_HOLDER_DESCRIPTION}`,
     )
     .optional(),
   asking: z
@@ -248,7 +252,7 @@ export function parseSessionOptions(given: SessionOptions): SessionSettings {
     origins: __,
     provider: choice = null,
     ...others
-  } = checkGiven(options, given, "the options are invalid")
+  } = validateUserInput(options, given, "the options are invalid")
   const relaying = { relay: relay === true, relayAsWitness: relay !== false }
   const cluster = { listen, members, mdns, ...relaying, ...listeners }
   return { ...others, provider: choice, cluster, name }

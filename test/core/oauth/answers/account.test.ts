@@ -1,6 +1,6 @@
 import { expect, test } from "vitest"
 
-import { accountOf } from "../../../../src/core/oauth/answers/account.ts"
+import { accountNameFromIdToken } from "../../../../src/core/oauth/answers/account.ts"
 
 const tokenOf = (claims: object): string =>
   `e30.${Buffer.from(JSON.stringify(claims)).toString("base64url")}.c2ln`
@@ -16,10 +16,10 @@ test.each<[object, string | null]>([
   [{ sub: "8c1b8c5e-5b0e-4b4e-9a2f-0c7d2f1e6a3b" }, null],
   [{ email: ["ada@example.com"] }, null],
 ])("the claims %j name the account %s", (claims, account) => {
-  expect(accountOf(tokenOf(claims))).toBe(account)
+  expect(accountNameFromIdToken(tokenOf(claims))).toBe(account)
 })
 
 test("a login without an ID token names no account", () => {
-  expect(accountOf(undefined)).toBeNull()
-  expect(accountOf("opaque")).toBeNull()
+  expect(accountNameFromIdToken(undefined)).toBeNull()
+  expect(accountNameFromIdToken("opaque")).toBeNull()
 })

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest"
-import { standardForm } from "../../../../src/core/oauth/answers/response-fields.ts"
+import { normalizeTokenResponse } from "../../../../src/core/oauth/answers/response-fields.ts"
 import { isScopeMissing } from "../../../../src/core/oauth/answers/missing-scope.ts"
 import type { Exchange } from "../../../../src/core/oauth/types.ts"
 
@@ -30,11 +30,11 @@ test("a refresh without a response does not lack the scope", () => {
 })
 
 test("a form-encoded answer becomes a standard one (RFC 6749), without the fields that it lacks", () => {
-  expect(standardForm("access_token=a1&expires_in=60&refresh_token=r1", 0)).toEqual({
+  expect(normalizeTokenResponse("access_token=a1&expires_in=60&refresh_token=r1", 0)).toEqual({
     access_token: "a1",
     expires_in: 60,
     refresh_token: "r1",
     token_type: "Bearer",
   })
-  expect(standardForm('{"refresh_token":"r1"}', 0)).toBe(null)
+  expect(normalizeTokenResponse('{"refresh_token":"r1"}', 0)).toBe(null)
 })

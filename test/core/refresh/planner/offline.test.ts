@@ -1,40 +1,43 @@
 import { describe, expect, test } from "vitest"
 
-import { OfflineRefresh, type OfflineView } from "../../../../src/core/refresh/planner/offline.ts"
-import type { Instant } from "../../../../src/core/refresh/types.ts"
+import {
+  LocalFallbackRefresh,
+  type LocalFallbackView,
+} from "../../../../src/core/refresh/planner/offline.ts"
+import type { ClockReadings } from "../../../../src/core/refresh/types.ts"
 import { pair } from "../fixtures.ts"
 
 /** A token pair that ends when the monotonic clock shows 20 minutes. */
 const PAIR = pair(1, { lifetimeMs: 1_200_000 })
 const ENDS = 1_200_000
-const at = (now: number): Instant => ({ now, wall: PAIR.issuedAtMs + now })
+const at = (now: number): ClockReadings => ({ now, wall: PAIR.issuedAtMs + now })
 
-const STRICT: OfflineView = {
+const STRICT: LocalFallbackView = {
   pair: PAIR,
   policy: { type: "strict" },
   fallback: "proof",
   hasStandby: false,
   force: false,
 }
-const MULTI: OfflineView = { ...STRICT, policy: { type: "multi-use" } }
-const EAGER: OfflineView = { ...STRICT, fallback: "eager" }
-const urgent = (view: OfflineView): OfflineView => ({ ...view, force: true })
+const MULTI: LocalFallbackView = { ...STRICT, policy: { type: "multi-use" } }
+const EAGER: LocalFallbackView = { ...STRICT, fallback: "eager" }
+const urgent = (view: LocalFallbackView): LocalFallbackView => ({ ...view, force: true })
 
 /**
  * A member that has had no leader since the time 0. With `drawn = 1` its random pauses are the
  * longest possible ones.
  */
-const alone = (drawn = 1): OfflineRefresh => new OfflineRefresh(() => drawn, 0)
+const alone = (drawn = 1): LocalFallbackRefresh => new LocalFallbackRefresh(() => drawn, 0)
 
-type Step = ReturnType<OfflineRefresh["next"]>
+type Step = ReturnType<LocalFallbackRefresh["next"]>
 
 /** Returns what the member does at this time, apart from asking its peers. */
-function nextStep(mine: OfflineRefresh, view: OfflineView, now: number): Step {
+function nextStep(mine: LocalFallbackRefresh, view: LocalFallbackView, now: number): Step {
   const step = mine.next(view, at(now))
   return step?.type === "ask" ? mine.next(view, at(now)) : step
 }
 
-const spends = (mine: OfflineRefresh, view: OfflineView, now: number): boolean =>
+const spends = (mine: LocalFallbackRefresh, view: LocalFallbackView, now: number): boolean =>
   nextStep(mine, view, now)?.type === "spend"
 
 describe("a member that hears no leader", () => {
@@ -250,7 +253,7 @@ describe("a member that is alone and was rejected", () => {
     }
   })
 
-  test.each<[string, (mine: OfflineRefresh) => void]>([
+  test.each<[string, (mine: LocalFallbackRefresh) => void]>([
     ["somebody insists", (mine) => mine.retryRefusedClient()],
     ["a person accepts the cost", (mine) => mine.allow()],
     [

@@ -5,7 +5,7 @@ import type { ReplayPolicy } from "../../../../src/core/oauth/types.ts"
 import { type OwnContext, OwnLock } from "../../../../src/core/refresh/planner/own-lock.ts"
 import { REQUEST_LIFE_MS } from "../../../../src/core/refresh/timings.ts"
 import type {
-  Instant,
+  ClockReadings,
   ReportEntry,
   ResultEntry,
   RefreshLock,
@@ -29,7 +29,7 @@ const OPEN: RefreshLock = { ...lockInDoubt(), doubt: null }
  * The time from which the first request of {@link lockInDoubt} can no longer arrive at the server.
  */
 const GONE = 1_000 + REQUEST_LIFE_MS
-const at = (ms: number): Instant => ({ now: ms, wall: ms })
+const at = (ms: number): ClockReadings => ({ now: ms, wall: ms })
 
 /** A refresh lock that this process has proposed and already sent. */
 function carried(lock = OPEN): OwnLock {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest"
 
-import { genesis } from "../../../../src/core/refresh/state/apply.ts"
+import { initialClusterState } from "../../../../src/core/refresh/state/apply.ts"
 import type { LogEntry, ReportEntry, ResultEntry } from "../../../../src/core/refresh/types.ts"
 import {
   DOUBT,
@@ -41,7 +41,7 @@ describe("a member's own refresh lock", () => {
 
   test("a refresh lock that an earlier process proposed is judged, and never sent", () => {
     const applied = new Bench("b", LOGGED_IN)
-    const restored = new Bench("b", genesis("cluster", MEMBERS))
+    const restored = new Bench("b", initialClusterState("cluster", MEMBERS))
     const opened = new Bench("b", state(KEYS, LOGIN, turn("b")), null)
 
     expect(typesOf(applied.commit(turn("b"), false))).toEqual(["judge"])

@@ -4,7 +4,7 @@
 import { describe, expect, test } from "vitest"
 
 import type { PlannerEffect } from "../../../../src/core/refresh/planner/types.ts"
-import { genesis } from "../../../../src/core/refresh/state/apply.ts"
+import { initialClusterState } from "../../../../src/core/refresh/state/apply.ts"
 import type { ClusterState } from "../../../../src/core/refresh/types.ts"
 import {
   keySet,
@@ -116,7 +116,7 @@ describe("encryption keys", () => {
   }
 
   test("the first encryption keys are made by the leader alone", () => {
-    const empty = genesis("cluster", MEMBERS)
+    const empty = initialClusterState("cluster", MEMBERS)
 
     expect(led("b", empty).step({ type: "wake" })).toEqual([])
     const leader = new Bench("a", empty)
@@ -132,7 +132,11 @@ describe("encryption keys", () => {
   })
 
   test("the first encryption keys are made by a full member if the leader is a witness", () => {
-    const witnessed = genesis("cluster", [member("a", "witness"), member("b"), member("c")])
+    const witnessed = initialClusterState("cluster", [
+      member("a", "witness"),
+      member("b"),
+      member("c"),
+    ])
 
     const asked = ["a", "b", "c"].map((self) =>
       new Bench(self, witnessed).step({ type: "caught-up" }),

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest"
 
 import type { PlannerInput } from "../../../../src/core/refresh/planner/types.ts"
-import { apply, genesis } from "../../../../src/core/refresh/state/apply.ts"
+import { apply, initialClusterState } from "../../../../src/core/refresh/state/apply.ts"
 import type { MemberId } from "../../../../src/core/refresh/types.ts"
 import {
   keySet,
@@ -152,7 +152,10 @@ describe("an offer of the refresh lock", () => {
 
   test("an offer in answer to a member that may not refresh goes to a full one", () => {
     const members = [member("a", "owner-only"), member("b", "owner-only"), member("c")]
-    const start = apply(genesis("cluster", members), LOGIN, { index: 1, signed: true }).state
+    const start = apply(initialClusterState("cluster", members), LOGIN, {
+      index: 1,
+      signed: true,
+    }).state
     const bench = new Bench("a", start)
 
     expect(bench.step(asked("b")).filter(({ type }) => type === "send")).toEqual([

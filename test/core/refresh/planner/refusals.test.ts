@@ -13,7 +13,7 @@ import {
   refusedUntilMs,
   type RefusalView,
 } from "../../../../src/core/refresh/planner/refusals.ts"
-import { refusalsOf, shownCause } from "../../../../src/core/refresh/refusal-cause.ts"
+import { decodeRefusalCause, causeForDisplay } from "../../../../src/core/refresh/refusal-cause.ts"
 import { expiresAtMs } from "../../../../src/core/refresh/status/status.ts"
 import type { ClusterState } from "../../../../src/core/refresh/types.ts"
 import { LOGIN, state } from "../fixtures.ts"
@@ -119,17 +119,17 @@ describe("attempts after a rejection that says nothing against the refresh token
     const offline = { ...twice, lastFailure: kept, retry: null }
 
     expect(causeOfEarlierRefusals("ECONNREFUSED")).toBeNull()
-    expect(refusalsOf(kept)?.attempts).toBe(refusalsOf(twice.lastFailure)?.attempts)
-    expect(refusalsOf(refused(offline, END_MS + 2 * HOUR_MS).lastFailure)?.attempts).toBe(4)
+    expect(decodeRefusalCause(kept)?.attempts).toBe(decodeRefusalCause(twice.lastFailure)?.attempts)
+    expect(decodeRefusalCause(refused(offline, END_MS + 2 * HOUR_MS).lastFailure)?.attempts).toBe(4)
   })
 
   test("the status shows the reason and the server's code, but neither the count nor the network", () => {
     const { lastFailure } = refused(LOGGED_IN, END_MS)
 
     expect(lastFailure).toBe("refused_2_place_cafe1_ip_restricted")
-    expect(shownCause(lastFailure)).toBe("refused_place_ip_restricted")
-    expect(shownCause("http_429")).toBe("http_429")
-    expect(shownCause(null)).toBeNull()
+    expect(causeForDisplay(lastFailure)).toBe("refused_place_ip_restricted")
+    expect(causeForDisplay("http_429")).toBe("http_429")
+    expect(causeForDisplay(null)).toBeNull()
   })
 
   test("the report asks programs before 0.4.0 to wait an hour at most", () => {

@@ -3,17 +3,17 @@ import { describe, expect, test } from "vitest"
 import type { ProviderSettings, ReplayPolicy } from "../../../../src/core/oauth/types.ts"
 import {
   nextResendMs,
-  quietUntilMs,
+  lockBlockedUntilMs,
   replaceableAtMs,
   resendFromMs,
-  secondSend,
-  SENT_BEFORE,
+  secondSendTiming,
+  SENT_BEFORE_CAUSE,
   UNKNOWN_SENDS,
 } from "../../../../src/core/refresh/planner/resend-rules.ts"
 import { REQUEST_LIFE_MS } from "../../../../src/core/refresh/timings.ts"
 import { apply } from "../../../../src/core/refresh/state/apply.ts"
 import { expiresAtMs } from "../../../../src/core/refresh/status/status.ts"
-import type { Doubt, LogEntry } from "../../../../src/core/refresh/types.ts"
+import type { InDoubtRefresh, LogEntry } from "../../../../src/core/refresh/types.ts"
 import {
   DOUBT,
   lockInDoubt,
@@ -35,7 +35,7 @@ const GRACE: ReplayPolicy = { type: "grace", windowSeconds: 60, answers: "new" }
 /** Returns from when on the holder may send its second request, as decided at the time `nowMs`. */
 const from = (
   policy: ReplayPolicy,
-  changes: Partial<Doubt> = {},
+  changes: Partial<InDoubtRefresh> = {},
   lastResort: "ask" | "resend" = "ask",
   nowMs = 0,
 ): number | null => resendFromMs(policy, lockInDoubt(changes), HEAD, lastResort, nowMs)
@@ -90,7 +90,7 @@ describe("the holder of a refresh lock in doubt sends a second request", () => {
     "under $type the holder sends nothing again if nobody knows how often the token was sent, or without a doubt",
     (policy) => {
       expect(from(policy, { sends: UNKNOWN_SENDS }, "resend")).toBeNull()
-      expect(from(policy, { sends: 4, cause: SENT_BEFORE }, "resend")).toBeNull()
+      expect(from(policy, { sends: 4, cause: SENT_BEFORE_CAUSE }, "resend")).toBeNull()
       expect(resendFromMs(policy, { ...lockInDoubt(), doubt: null }, HEAD, "resend", 0)).toBeNull()
     },
   )
@@ -98,7 +98,7 @@ describe("the holder of a refresh lock in doubt sends a second request", () => {
   // A login was lost permanently because the server had failed for three minutes.
   test("under strict a holder that has all its requests in its journal goes on after the access token has ended", () => {
     const policy = { type: "strict" } as const
-    const next = (givenUpMs: number, changes: Partial<Doubt> = {}): number | null => {
+    const next = (givenUpMs: number, changes: Partial<InDoubtRefresh> = {}): number | null => {
       const lock = { ...lockInDoubt({ sends: 3, ...changes }), givenUpMs }
       return resendFromMs(policy, lock, HEAD, "resend", 0)
     }
@@ -210,13 +210,13 @@ describe("when the next request can end the doubt", () => {
 })
 
 test("a pair whose refresh token was sent twice is not refreshed while such a request may be in progress", () => {
-  expect(quietUntilMs({ ...state(LOGIN), resentAtMs: 4 })).toBe(4 + REQUEST_LIFE_MS)
-  expect(quietUntilMs(state(LOGIN))).toBe(-Infinity)
+  expect(lockBlockedUntilMs({ ...state(LOGIN), resentAtMs: 4 })).toBe(4 + REQUEST_LIFE_MS)
+  expect(lockBlockedUntilMs(state(LOGIN))).toBe(-Infinity)
   // An idempotent server answers the repeated request with the same pair, so there is nothing to
   // wait for.
-  expect(quietUntilMs({ ...state(provider({ type: "idempotent" }), LOGIN), resentAtMs: 4 })).toBe(
-    -Infinity,
-  )
+  expect(
+    lockBlockedUntilMs({ ...state(provider({ type: "idempotent" }), LOGIN), resentAtMs: 4 }),
+  ).toBe(-Infinity)
 })
 
 describe("turns in doubt in the log", () => {
@@ -247,7 +247,7 @@ describe("turns in doubt in the log", () => {
  * must not.
  */
 const again = (replayPolicy: ReplayPolicy, spenders: readonly string[] = []): unknown =>
-  secondSend({
+  secondSendTiming({
     provider: { settings: { replayPolicy } as ProviderSettings, secretBox: null },
     spenders,
   })
@@ -273,6 +273,6 @@ test.each<[ReplayPolicy, unknown]>([
 )
 
 test("a refresh worker sends no token twice if the policy is unknown, or if another member may have used the token", () => {
-  expect(secondSend({ provider: null, spenders: [] })).toBeNull()
+  expect(secondSendTiming({ provider: null, spenders: [] })).toBeNull()
   expect(again({ type: "reject" }, ["b.0"])).toBeNull()
 })

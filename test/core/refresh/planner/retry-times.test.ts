@@ -4,10 +4,10 @@ import { seededRandom, seedOf } from "../../../../src/core/base/random.ts"
 import { REQUEST_LIFE_MS } from "../../../../src/core/refresh/timings.ts"
 import {
   backoffMs,
-  FOUND_UNSENT,
+  UNUSED_LOCK_CAUSE,
   RetryTimes,
 } from "../../../../src/core/refresh/planner/retry-times.ts"
-import type { ClusterState, Instant, LogEntry } from "../../../../src/core/refresh/types.ts"
+import type { ClusterState, ClockReadings, LogEntry } from "../../../../src/core/refresh/types.ts"
 import {
   ASKED_MS,
   DOUBT,
@@ -23,7 +23,7 @@ import {
 const HOUR = 3_600_000
 /** The server's time at the moment when the monotonic clock shows 0. */
 const WALL = 1_000_000
-const at = (now: number): Instant => ({ now, wall: WALL + now })
+const at = (now: number): ClockReadings => ({ now, wall: WALL + now })
 
 /** A member that started at the time 0 and then applied these states, each at the given time. */
 function retryTimesAfter(
@@ -77,7 +77,7 @@ describe("the time until the next attempt", () => {
   test("the pause after a failure continues in the next process, which reads it from the log", () => {
     const once = state(LOGIN, turn(), report(2, UNSPENT))
     const many = { ...once, failures: 7 }
-    const lateBy = (ms: number): Instant => ({ now: 0, wall: ASKED_MS + ms })
+    const lateBy = (ms: number): ClockReadings => ({ now: 0, wall: ASKED_MS + ms })
     const read = (ms: number): number | null => {
       const waits = new RetryTimes("a", 0)
       waits.applied(state(LOGIN, turn()), many, lateBy(ms))
@@ -92,7 +92,7 @@ describe("the time until the next attempt", () => {
   })
 
   test("a holder that was killed before it sent anything causes no pause, unless it happens again", () => {
-    const unsent = { type: "unspent", cause: FOUND_UNSENT } as const
+    const unsent = { type: "unspent", cause: UNUSED_LOCK_CAUSE } as const
     const once = state(LOGIN, turn(), report(2, unsent))
     const twice = state(LOGIN, turn(), report(2, unsent), turn(), report(4, unsent))
 
@@ -347,7 +347,7 @@ describe("the time until an open refresh lock may be replaced", () => {
 // Found by the simulator, seeds 5098 and 90: after a reboot the members trusted the wall clock. It
 // was wrong, and so all waiting times seemed to be over.
 describe("a member that does not know the time after a reboot", () => {
-  const unsure = (ms: number): Instant => ({ now: ms, wall: 1e12, knownSinceMs: Infinity })
+  const unsure = (ms: number): ClockReadings => ({ now: ms, wall: 1e12, knownSinceMs: Infinity })
   const resent = { ...state(LOGIN), resentAtMs: 0 }
 
   test("a member that does not know the time waits until an earlier request has ended, from when it heard of the pair", () => {

@@ -1,12 +1,12 @@
 import { expect, test } from "vitest"
 
-import { UnusedConsent } from "../../../../src/core/refresh/planner/unused-consent.ts"
+import { PendingTakeoverConsent } from "../../../../src/core/refresh/planner/unused-consent.ts"
 import { NO_LOCK } from "../../../../src/core/refresh/types.ts"
 
 const at = (ms: number) => ({ now: ms, wall: ms })
 
-function inUse(): UnusedConsent {
-  const consent = new UnusedConsent(() => 0)
+function inUse(): PendingTakeoverConsent {
+  const consent = new PendingTakeoverConsent(() => 0)
   consent.given(at(0))
   consent.attemptBegins(NO_LOCK, true)
   return consent

@@ -3,7 +3,7 @@
 
 import fc from "fast-check"
 import { describe, expect, test } from "vitest"
-import { isOneStep, isWellFormed, majority } from "../../../../src/core/raft/quorum.ts"
+import { isSingleVoterChange, isWellFormed, majority } from "../../../../src/core/raft/quorum.ts"
 import {
   type MemberPresence,
   nextConfig,
@@ -66,7 +66,7 @@ function way(voters: string, members: string): string {
   let now = view(voters, members)
   const steps = [now.config.voters.join("")]
   for (let next = nextConfig(now); next !== null && steps.length < 20; next = nextConfig(now)) {
-    expect(isWellFormed(next) && isOneStep(now.config, next)).toBe(true)
+    expect(isWellFormed(next) && isSingleVoterChange(now.config, next)).toBe(true)
     const able = now.members.filter(({ caughtUp, id }) => caughtUp && next?.voters.includes(id))
     expect(able.length).toBeGreaterThanOrEqual(majority(next.voters.length))
     const self = next.voters.includes(now.self) ? now.self : (next.voters[0] ?? "")

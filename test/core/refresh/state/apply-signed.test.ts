@@ -11,7 +11,11 @@ import {
   newestPosition,
 } from "../../../../src/core/refresh/state/audit-log.ts"
 import { proposalPrefix } from "../../../../src/core/refresh/state/levels.ts"
-import type { ClusterState, LogEntry, Refusal } from "../../../../src/core/refresh/types.ts"
+import type {
+  ClusterState,
+  LogEntry,
+  IgnoredEntryReason,
+} from "../../../../src/core/refresh/types.ts"
 import { keySet, LOGIN, member, pair, provider, result, state, turn, UNSPENT } from "../fixtures.ts"
 
 const signature = new Uint8Array([1])
@@ -33,7 +37,7 @@ function signed(
   by: string,
   changes: { text?: string; isSigned?: boolean; origin?: Partial<EntryOrigin> } = {},
   before: ClusterState = cluster(),
-): Refusal | null {
+): IgnoredEntryReason | null {
   const mark = { by, atMs: 1_000, after: newestPosition(before.ledger), ...changes.origin }
   const text = changes.text ?? auditLine(entry, mark, "digest")
   const context = { index: 99, proposal: `${proposalPrefix(2)}x` }

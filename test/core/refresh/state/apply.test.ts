@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest"
 
-import { apply, genesis } from "../../../../src/core/refresh/state/apply.ts"
+import { apply, initialClusterState } from "../../../../src/core/refresh/state/apply.ts"
 
 import type { LogEntry } from "../../../../src/core/refresh/types.ts"
 import {
@@ -48,7 +48,7 @@ describe("login and logout", () => {
     ["a parent", { type: "login", pair: pair(1, { parent: "x" }) }, "wrong-parent"],
     ["a stranger", { type: "login", pair: pair(1, { by: "z" }) }, "not-a-member"],
   ])("a login with %s is rejected", (_, entry, why) => {
-    expect(refusal(genesis("cluster", MEMBERS), entry)).toBe(why)
+    expect(refusal(initialClusterState("cluster", MEMBERS), entry)).toBe(why)
   })
 
   test("a login clears the failures of the one before", () => {
@@ -74,7 +74,9 @@ describe("login and logout", () => {
 
   test("a logout of another epoch, or without a login, is rejected", () => {
     expect(refusal(state(LOGIN), { type: "logout", epoch: 2 })).toBe("wrong-epoch")
-    expect(refusal(genesis("cluster", MEMBERS), { type: "logout", epoch: 0 })).toBe("no-pair")
+    expect(refusal(initialClusterState("cluster", MEMBERS), { type: "logout", epoch: 0 })).toBe(
+      "no-pair",
+    )
   })
 
   test("a refresh result from before a new login is rejected", () => {
@@ -119,7 +121,10 @@ describe("turns", () => {
     "a refresh lock of a member that is %s is rejected",
     (capability) => {
       const members = [...MEMBERS, member("d", capability)]
-      const before = apply(genesis("cluster", members), LOGIN, { index: 1, signed: true }).state
+      const before = apply(initialClusterState("cluster", members), LOGIN, {
+        index: 1,
+        signed: true,
+      }).state
 
       expect(refusal(before, turn("d"))).toBe("not-a-full-member")
     },

@@ -1,10 +1,10 @@
 import { expect, test } from "vitest"
 import {
   emptyAuditLog,
-  isPositionOf,
+  containsAuditPosition,
   LINES_MAX,
   newestPosition,
-  OLDER_MAX,
+  OLDER_LINES_MAX,
   withLine,
 } from "../../../../src/core/refresh/state/audit-log.ts"
 import type { AuditLog } from "../../../../src/core/refresh/types.ts"
@@ -28,7 +28,7 @@ test("the audit log is bounded: failed attempts are dropped first, then refreshe
 
   const known = ledger("login", "admit", "remove", ...refreshes)
 
-  expect([known.lines.length, known.older.length]).toEqual([LINES_MAX, OLDER_MAX])
+  expect([known.lines.length, known.older.length]).toEqual([LINES_MAX, OLDER_LINES_MAX])
   expect(newestPosition(known).number).toBe(403)
   expect(kindsOf(known).slice(0, 4)).toEqual(["login", "admit", "remove", "result"])
   expect(kindsOf(known)).not.toContain("turn")
@@ -41,10 +41,10 @@ test("a position in the audit log is recognised by number and hash, and accepted
   const known = ledger(...Array.from({ length: LINES_MAX + 2 }, () => "turn"))
   const newest = newestPosition(known)
 
-  expect(isPositionOf(known, newest)).toBe(true)
-  expect(isPositionOf(known, known.start)).toBe(true)
-  expect(isPositionOf(known, { ...newest, hash: "other" })).toBe(false)
-  expect(isPositionOf(known, { ...known.start, hash: "other" })).toBe(false)
-  expect(isPositionOf(known, { ...newest, number: newest.number + 1 })).toBe(false)
-  expect(isPositionOf(known, { number: 1, hash: "other" })).toBe(true)
+  expect(containsAuditPosition(known, newest)).toBe(true)
+  expect(containsAuditPosition(known, known.start)).toBe(true)
+  expect(containsAuditPosition(known, { ...newest, hash: "other" })).toBe(false)
+  expect(containsAuditPosition(known, { ...known.start, hash: "other" })).toBe(false)
+  expect(containsAuditPosition(known, { ...newest, number: newest.number + 1 })).toBe(false)
+  expect(containsAuditPosition(known, { number: 1, hash: "other" })).toBe(true)
 })

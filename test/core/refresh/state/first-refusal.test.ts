@@ -3,7 +3,7 @@ import { expect, test } from "vitest"
 import { apply } from "../../../../src/core/refresh/state/apply.ts"
 import { auditLine } from "../../../../src/core/refresh/state/audit-log.ts"
 import { withSignedLine } from "../../../../src/core/refresh/state/roster.ts"
-import { isRefusedUnused } from "../../../../src/core/refresh/state/first-refusal.ts"
+import { isRejectedOnFirstUse } from "../../../../src/core/refresh/state/first-refusal.ts"
 import type { ClusterState, LogEntry } from "../../../../src/core/refresh/types.ts"
 import {
   DOUBT,
@@ -30,7 +30,7 @@ function signedState(...entries: readonly LogEntry[]): ClusterState {
 }
 
 test("a login whose first refresh was rejected can go back to its program", () => {
-  expect(isRefusedUnused(signedState(STRICT, LOGIN, turn(), report(3, REJECTED)))).toBe(true)
+  expect(isRejectedOnFirstUse(signedState(STRICT, LOGIN, turn(), report(3, REJECTED)))).toBe(true)
 })
 
 test("requests that never reached the server don't keep a rejected login from going back", () => {
@@ -43,7 +43,7 @@ test("requests that never reached the server don't keep a rejected login from go
     report(5, REJECTED),
   )
 
-  expect(isRefusedUnused(refused)).toBe(true)
+  expect(isRejectedOnFirstUse(refused)).toBe(true)
 })
 
 test.each([
@@ -51,11 +51,11 @@ test.each([
   ["was refreshed before", [STRICT, LOGIN, turn(), result(2), turn("a", 2), report(5, REJECTED)]],
   ["may have been refreshed", [STRICT, LOGIN, turn(), report(3, DOUBT), report(3, REJECTED)]],
 ])("a login that %s stays with the cluster", (_, entries) => {
-  expect(isRefusedUnused(signedState(...entries))).toBe(false)
+  expect(isRejectedOnFirstUse(signedState(...entries))).toBe(false)
 })
 
 test("a rejected login stays with the cluster if the audit log no longer tells how it began", () => {
   const refused = signedState(STRICT, LOGIN, turn(), report(3, REJECTED))
 
-  expect(isRefusedUnused({ ...refused, ledger: { ...refused.ledger, lines: [] } })).toBe(false)
+  expect(isRejectedOnFirstUse({ ...refused, ledger: { ...refused.ledger, lines: [] } })).toBe(false)
 })

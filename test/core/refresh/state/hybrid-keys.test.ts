@@ -8,12 +8,12 @@ import {
   applyHybridKey,
   applyKeys,
   hasHybridKeys,
-  HYBRID,
+  HYBRID_WRAP_TAG,
   HYBRID_MEMBERS_MAX,
   mustPublishHybridKey,
   usesHybridWraps,
 } from "../../../../src/core/refresh/state/token-keys.ts"
-import { rosterOf } from "../../../../src/core/refresh/state/roster.ts"
+import { rosterDigest } from "../../../../src/core/refresh/state/roster.ts"
 import type {
   ClusterState,
   KeySet,
@@ -35,7 +35,7 @@ function hardened(members: readonly MemberInfo[]): ClusterState {
 
 /** Makes the next key set in the same way as `member/state/token-keys.ts`. */
 function keysFor(of: ClusterState): KeySet {
-  const wrap = Uint8Array.of(usesHybridWraps(of) ? HYBRID : 1)
+  const wrap = Uint8Array.of(usesHybridWraps(of) ? HYBRID_WRAP_TAG : 1)
   const wraps = of.members.map(({ capability, id }) => ({
     member: id,
     access: null,
@@ -75,7 +75,7 @@ test("a cluster that is too large for hybrid wraps keeps to the old ones", () =>
 // another member's.
 test("members vouch for each other's hybrid keys", () => {
   const one = (changes: Partial<MemberInfo>): string =>
-    rosterOf(hardened([{ ...member("a"), ...changes }]), (text) => text)
+    rosterDigest(hardened([{ ...member("a"), ...changes }]), (text) => text)
 
   expect(one({ hybridKey })).not.toBe(one({ hybridKey: new Uint8Array([6]) }))
   expect(one({ hybridKey })).not.toBe(one({}))

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest"
 import { emptyAuditLog, auditLine, withLine } from "../../../../src/core/refresh/state/audit-log.ts"
-import { invitedThrough, invitersOf } from "../../../../src/core/refresh/state/inviters.ts"
+import { transitiveInvitees, invitersOf } from "../../../../src/core/refresh/state/inviters.ts"
 import type { AuditLog, LogEntry, MemberId } from "../../../../src/core/refresh/types.ts"
 
 type MemberChange = readonly [by: MemberId, what: "admit" | "remove", member: MemberId]
@@ -72,7 +72,7 @@ test("the devices that a removed one had invited are found through all generatio
 
   // The removed device has another id now (`thief.2`), but the devices that `thief.1` invited are
   // still found.
-  const found = invitedThrough(["thief.2"], devices, ["kept.1"])
+  const found = transitiveInvitees(["thief.2"], devices, ["kept.1"])
 
   expect(found.map(({ id }) => id)).toEqual(["child.1", "grandchild.1"])
 })

@@ -8,7 +8,7 @@ import { apply } from "../../../../src/core/refresh/state/apply.ts"
 import {
   nextRecovery,
   recovered,
-  type Survivor,
+  type RecoveringMember,
 } from "../../../../src/core/refresh/state/recover.ts"
 import type { ClusterState, LogEntry, TokenPair } from "../../../../src/core/refresh/types.ts"
 import {
@@ -24,7 +24,7 @@ import {
 } from "../fixtures.ts"
 
 const STRICT = provider({ type: "strict" })
-const A: Survivor = { self: "a", incarnation: 7, wraps: [], isRestored: false, atMs: 50 }
+const A: RecoveringMember = { self: "a", incarnation: 7, wraps: [], isRestored: false, atMs: 50 }
 
 function recoveredAfter(...entries: readonly LogEntry[]): ClusterState {
   return recovered(state(STRICT, LOGIN, ...entries), A)

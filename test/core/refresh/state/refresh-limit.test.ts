@@ -1,6 +1,6 @@
 import { expect, test } from "vitest"
 
-import { renewalTimes } from "../../../../src/core/refresh/state/refresh-limit.ts"
+import { earliestRefreshTimes } from "../../../../src/core/refresh/state/refresh-limit.ts"
 import type { AuditLog, TokenPair } from "../../../../src/core/refresh/types.ts"
 
 const MAX = 5
@@ -21,7 +21,7 @@ test("the fifth newest response of the server decides when a token is replaced o
   const ledger = logOf(...answers.map((what, at) => [what, at * 1_000] as const))
   const pair = pairOf(4)
 
-  expect(renewalTimes(pair, { ledger, pair }, MAX).onDemandMs).toBe(61_000)
+  expect(earliestRefreshTimes(pair, { ledger, pair }, MAX).onDemandMs).toBe(61_000)
 })
 
 test("what did not reach the server does not count, nor does what came before the login", () => {
@@ -30,7 +30,7 @@ test("what did not reach the server does not count, nor does what came before th
   const ledger = logOf(...before, ["login", 1_000], ...unsent, ["result", 3_000])
   const pair = pairOf(2)
 
-  expect(renewalTimes(pair, { ledger, pair }, MAX)).toEqual({
+  expect(earliestRefreshTimes(pair, { ledger, pair }, MAX)).toEqual({
     forLifeMs: 65_000,
     onDemandMs: -Infinity,
   })
@@ -39,11 +39,11 @@ test("what did not reach the server does not count, nor does what came before th
 test("a login may be replaced for its life at once: its tokens may be older than they say", () => {
   const pair = pairOf(1)
 
-  expect(renewalTimes(pair, { ledger: logOf(), pair }, MAX).forLifeMs).toBe(-Infinity)
+  expect(earliestRefreshTimes(pair, { ledger: logOf(), pair }, MAX).forLifeMs).toBe(-Infinity)
 })
 
 test("refreshes without the log are spread over the minute", () => {
   const newest = { ledger: logOf(), pair: pairOf(3) }
 
-  expect(renewalTimes(pairOf(4), newest, MAX).onDemandMs).toBe(17_000)
+  expect(earliestRefreshTimes(pairOf(4), newest, MAX).onDemandMs).toBe(17_000)
 })

@@ -5,9 +5,9 @@ import { expect, test } from "vitest"
 
 import type { MemberPresence } from "../../../../src/core/refresh/planner/voters.ts"
 import {
-  irreplaceable,
+  quorumCriticalMembers,
   type Outlook,
-  outlookOf,
+  predictOutlookIfClosed,
   type OutlookView,
 } from "../../../../src/core/refresh/status/if-closed.ts"
 import type { ClusterState } from "../../../../src/core/refresh/types.ts"
@@ -56,7 +56,7 @@ test.each([
 ])(
   "with the voters %s of the devices %s the refreshes continue at: %s",
   (voters, members, expected) => {
-    expect(textOf(outlookOf(viewOf(voters, members)))).toBe(expected)
+    expect(textOf(predictOutlookIfClosed(viewOf(voters, members)))).toBe(expected)
   },
 )
 
@@ -73,22 +73,22 @@ test.each<[string, ClusterState, string | null]>([
   ["the login has ended", state(LOGIN, turn("a"), report(2, REJECTED)), null],
   ["nobody has logged in", state(), null],
 ])("what happens when a device closes while %s", (_, of, expected) => {
-  expect(textOf(outlookOf(viewOf("a", "a b", of)))).toBe(expected)
+  expect(textOf(predictOutlookIfClosed(viewOf("a", "a b", of)))).toBe(expected)
 })
 
 test("a device that is not notified before it sleeps may take a needed vote with it", () => {
   const silent = { handsOver: false }
 
-  expect(textOf(outlookOf({ ...viewOf("a", "a b"), ...silent }))).toBe("no_signal")
-  expect(textOf(outlookOf({ ...viewOf("b", "a b"), ...silent }))).toBe("b")
-  expect(textOf(outlookOf({ ...viewOf("abc", "a b c"), ...silent }))).toBe("bc")
+  expect(textOf(predictOutlookIfClosed({ ...viewOf("a", "a b"), ...silent }))).toBe("no_signal")
+  expect(textOf(predictOutlookIfClosed({ ...viewOf("b", "a b"), ...silent }))).toBe("b")
+  expect(textOf(predictOutlookIfClosed({ ...viewOf("abc", "a b c"), ...silent }))).toBe("bc")
 })
 
 test("a witness and a reader do not carry on", () => {
   const of = state(LOGIN)
   const members = [member("a"), member("b", "witness"), member("c", "owner-only")]
 
-  expect(textOf(outlookOf(viewOf("abc", "a b c", { ...of, members })))).toBe("reader")
+  expect(textOf(predictOutlookIfClosed(viewOf("abc", "a b c", { ...of, members })))).toBe("reader")
 })
 
 test.each([
@@ -101,6 +101,6 @@ test.each([
 ])(
   "with the voters %s of the devices %s these are irreplaceable: %s",
   (voters, members, expected) => {
-    expect(irreplaceable(viewOf(voters, members)).join("")).toBe(expected)
+    expect(quorumCriticalMembers(viewOf(voters, members)).join("")).toBe(expected)
   },
 )

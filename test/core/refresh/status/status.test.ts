@@ -1,12 +1,12 @@
 import fc from "fast-check"
 import { describe, expect, test } from "vitest"
 
-import { genesis } from "../../../../src/core/refresh/state/apply.ts"
+import { initialClusterState } from "../../../../src/core/refresh/state/apply.ts"
 import {
   deriveStage,
   expiresAtMs,
   type StageView,
-  suspectsOf,
+  possibleTokenSenders,
 } from "../../../../src/core/refresh/status/status.ts"
 import type { ClusterState } from "../../../../src/core/refresh/types.ts"
 import {
@@ -267,12 +267,12 @@ describe("the stage without a login", () => {
   })
 
   test("a cluster before its first login, or after a logout, asks for a login", () => {
-    expect(stage(genesis("c", MEMBERS))).toBe("relogin never_logged_in")
+    expect(stage(initialClusterState("c", MEMBERS))).toBe("relogin never_logged_in")
     expect(stage(state(LOGIN, { type: "logout", epoch: 1 }))).toBe("relogin logged_out")
   })
 
   test.each<[string, ClusterState]>([
-    ["that nobody has logged in", genesis("c", MEMBERS)],
+    ["that nobody has logged in", initialClusterState("c", MEMBERS)],
     ["that somebody has logged out", state(LOGIN, { type: "logout", epoch: 1 })],
     ["that the grant is dead", dead],
     ["that a doubt is stuck", state(LOGIN, turn(), report(2, DOUBT))],
@@ -318,9 +318,9 @@ describe("the time at which a stage changes by itself", () => {
 })
 
 test("the suspects are the members that may have used a rejected token, or else the holder of the open refresh lock", () => {
-  expect(suspectsOf(refused(state(LOGIN, turn("a"))))).toEqual(["b"])
-  expect(suspectsOf(state(LOGIN, turn("a")))).toEqual(["a"])
-  expect(suspectsOf(state(LOGIN))).toEqual([])
+  expect(possibleTokenSenders(refused(state(LOGIN, turn("a"))))).toEqual(["b"])
+  expect(possibleTokenSenders(state(LOGIN, turn("a")))).toEqual(["a"])
+  expect(possibleTokenSenders(state(LOGIN))).toEqual([])
 })
 
 test("a witness is ready whatever happens to the token, but reports a login that ended and its own faults", () => {

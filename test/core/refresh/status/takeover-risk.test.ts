@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest"
 
-import { genesis } from "../../../../src/core/refresh/state/apply.ts"
+import { initialClusterState } from "../../../../src/core/refresh/state/apply.ts"
 import { previewTakeOver } from "../../../../src/core/refresh/status/takeover-risk.ts"
 import { DOUBT, LOGIN, MEMBERS, provider, REJECTED, report, state, turn } from "../fixtures.ts"
 
@@ -8,7 +8,9 @@ const STRICT = provider({ type: "strict" })
 
 describe("the preview of a takeover", () => {
   test("a takeover of an ended or missing login is called hopeless", () => {
-    expect(previewTakeOver(genesis("c", MEMBERS), "a", true)).toEqual({ type: "hopeless" })
+    expect(previewTakeOver(initialClusterState("c", MEMBERS), "a", true)).toEqual({
+      type: "hopeless",
+    })
     const dead = state(provider({ type: "multi-use" }), LOGIN, turn(), report(3, REJECTED))
     expect(previewTakeOver(dead, "nobody", true)).toEqual({ type: "hopeless" })
   })

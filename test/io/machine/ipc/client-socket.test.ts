@@ -14,7 +14,7 @@ import type { PrimaryView } from "../../../../src/io/machine/ipc/ipc-protocol.ts
 import {
   isSocketNew,
   SOCKET_BYTES_MAX,
-  socketMark,
+  socketFileIdentity,
   socketName,
 } from "../../../../src/io/machine/ipc/socket-file.ts"
 import type { AttemptEvent } from "../../../../src/core/ports/coordinator.ts"
@@ -101,7 +101,7 @@ test.runIf(isPosix)(
   "a new primary process's socket can be distinguished from the previous one's",
   async () => {
     const { path, server } = await serveMember()
-    const mark = socketMark(path)
+    const mark = socketFileIdentity(path)
     expect(isSocketNew(path, mark)).toBe(false)
 
     await server.close()

@@ -2,7 +2,7 @@ import { EventEmitter, once } from "node:events"
 
 import { expect, onTestFinished, test, vi } from "vitest"
 
-import { answerWithin, waitLimitMs } from "../../../../src/io/machine/keys/key-wait.ts"
+import { awaitKeychainResponse, waitLimitMs } from "../../../../src/io/machine/keys/key-wait.ts"
 import { setVariables } from "../imitated.ts"
 
 test("an application is notified when it has waited a second for its key, and not before", async () => {
@@ -12,8 +12,10 @@ test("an application is notified when it has waited a second for its key, and no
   const typing = new EventEmitter()
   const answer = once(typing, "typed")
 
-  expect(await answerWithin(Promise.resolve("at once"), 120_000, { asking })).toBe("at once")
-  const waiting = answerWithin(answer, 120_000, { asking })
+  expect(await awaitKeychainResponse(Promise.resolve("at once"), 120_000, { asking })).toBe(
+    "at once",
+  )
+  const waiting = awaitKeychainResponse(answer, 120_000, { asking })
   vi.advanceTimersByTime(999)
   expect(asking).not.toHaveBeenCalled()
   vi.advanceTimersByTime(1)
@@ -29,7 +31,7 @@ test("waiting for a key that never comes ends at the limit", async () => {
   vi.useFakeTimers()
   onTestFinished(() => void vi.useRealTimers())
 
-  const waiting = answerWithin(new Promise(() => {}), 120_000, {})
+  const waiting = awaitKeychainResponse(new Promise(() => {}), 120_000, {})
   vi.advanceTimersByTime(120_000)
 
   expect(await waiting).toBeNull()

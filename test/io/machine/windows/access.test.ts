@@ -7,7 +7,7 @@ import { writeFileSync } from "node:fs"
 import { expect, test } from "vitest"
 
 import {
-  closeToOthers,
+  restrictFolderToOwner,
   otherReaders,
   systemTool,
 } from "../../../../src/io/machine/windows/access.ts"
@@ -34,7 +34,7 @@ function windows(list: string): readonly string[][] {
 test("a new profile directory on Windows is closed to all but its user and the system", () => {
   const calls = windows("")
 
-  closeToOthers("D:\\quorate")
+  restrictFolderToOwner("D:\\quorate")
 
   expect(calls.at(-1)).toEqual([
     systemTool("icacls"),
@@ -64,5 +64,5 @@ test("if Windows does not say who can read a folder, no user is reported", () =>
   })
 
   expect(otherReaders("D:\\quorate")).toBe(null)
-  expect(() => closeToOthers("D:\\quorate")).not.toThrow()
+  expect(() => restrictFolderToOwner("D:\\quorate")).not.toThrow()
 })

@@ -9,7 +9,7 @@ import { join } from "node:path"
 import { expect, onTestFinished, test } from "vitest"
 
 import { systemClock } from "../../../../src/io/machine/clock.ts"
-import { STATUS_ZERO } from "../../../../src/io/wire/status-fields.ts"
+import { INITIAL_CLUSTER_STATUS } from "../../../../src/io/wire/status-fields.ts"
 import {
   failureToSend,
   PROOF_BYTES,
@@ -18,7 +18,7 @@ import {
 import { connectToPrimary } from "../../../../src/io/machine/ipc/client-socket.ts"
 import { serveProfile } from "../../../../src/io/machine/ipc/primary-socket.ts"
 import { machineLock } from "../../../../src/io/machine/lock.ts"
-import { pipeOf, pipeSecret } from "../../../../src/io/machine/windows/pipe.ts"
+import { readOrCreatePipePath, pipeSecret } from "../../../../src/io/machine/windows/pipe.ts"
 import { openProfileDirectory, type ProfileDirectory } from "../../../../src/io/machine/profile.ts"
 import { PrimaryElection } from "../../../../src/session/process/primary-election.ts"
 import { encodeFrame, FrameDecoder } from "../../../../src/io/wire/frame.ts"
@@ -33,7 +33,7 @@ function profile(): ProfileDirectory {
   return {
     ...directory,
     get socket() {
-      return join(directory.path, pipeOf(directory.path).slice(-32))
+      return join(directory.path, readOrCreatePipePath(directory.path).slice(-32))
     },
     hostSecret: pipeSecret(directory.path),
   }
@@ -69,7 +69,7 @@ async function stranger(path: string, answer: object): Promise<readonly Buffer[]
 
 const FALSE_VIEW = {
   token: { ...TOKEN, accessToken: "another user's" },
-  status: STATUS_ZERO,
+  status: INITIAL_CLUSTER_STATUS,
   provider: null,
 }
 const WELCOME = { type: "welcome", protocol: PROTOCOL, version: "0.1.0", view: FALSE_VIEW }

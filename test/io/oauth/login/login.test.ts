@@ -13,7 +13,7 @@ import { type DeviceCode, deviceLogin } from "../../../../src/io/oauth/login/dev
 import {
   type LoginResponse,
   type LoginServer,
-  loginServer,
+  resolveLoginServer,
 } from "../../../../src/io/oauth/login/login.ts"
 import { mockedServer } from "../../../helpers/mocked-server.ts"
 import { settingsOf } from "../attempts.ts"
@@ -81,7 +81,7 @@ async function server(answers: readonly Answer[], device: object = {}): Promise<
     scope: null,
     replayPolicy: { type: "strict" },
   } as const
-  return loginServer(settings, "s3cret", new AbortController().signal)
+  return resolveLoginServer(settings, "s3cret", new AbortController().signal)
 }
 
 const onDevice = (at: LoginServer): Promise<LoginResponse> => deviceLogin(at, () => {})
@@ -296,7 +296,7 @@ test.each([
   const { issuer } = await mockedServer(undefined, () => ({ scopes_supported: known }))
   const settings = settingsOf({ issuer, clientId: "app" })
 
-  const { scope } = await loginServer(settings, null, new AbortController().signal)
+  const { scope } = await resolveLoginServer(settings, null, new AbortController().signal)
 
   expect(scope).toBe(asked)
 })

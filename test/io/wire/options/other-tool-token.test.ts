@@ -1,7 +1,7 @@
 import { expect, test } from "vitest"
 
-import { pointedAt } from "../../../../src/core/oauth/json.ts"
-import { readBorrowed } from "../../../../src/io/wire/options/other-tool-token.ts"
+import { resolveJsonPointer } from "../../../../src/core/oauth/json.ts"
+import { readBorrowedToken } from "../../../../src/io/wire/options/other-tool-token.ts"
 
 const SAVED = 1_800_000_000_000
 const END = SAVED + 600_000
@@ -15,7 +15,7 @@ test.each([
   ["Google's", { access_token: "at", expiry_date: END, token_type: "bearer" }],
   ["a date in words", { accessToken: "at", expiresAt: new Date(END).toISOString() }],
 ])("another tool's token is read from its file: %s", (_, saved) => {
-  expect(readBorrowed(saved, SAVED)).toEqual({
+  expect(readBorrowedToken(saved, SAVED)).toEqual({
     accessToken: "at",
     tokenType: "Bearer",
     expiresAtMs: END,
@@ -24,16 +24,16 @@ test.each([
 })
 
 test("another tool's token without an end has that of its JWT, or else an hour", () => {
-  const told = readBorrowed({ access_token: jwt({ exp: END / 1_000 }) }, SAVED)
-  const silent = readBorrowed({ access_token: jwt({}) }, SAVED)
+  const told = readBorrowedToken({ access_token: jwt({ exp: END / 1_000 }) }, SAVED)
+  const silent = readBorrowedToken({ access_token: jwt({}) }, SAVED)
 
   expect(told?.expiresAtMs).toBe(END)
   expect(silent?.expiresAtMs).toBe(SAVED + 3_600_000)
 })
 
 test("another tool's token yields its account from the JWT or the ID token beside it", () => {
-  const own = readBorrowed({ access_token: jwt({ sub: "ada" }) }, SAVED)
-  const beside = readBorrowed({ access_token: "at", id_token: jwt({ sub: "bob" }) }, SAVED)
+  const own = readBorrowedToken({ access_token: jwt({ sub: "ada" }) }, SAVED)
+  const beside = readBorrowedToken({ access_token: "at", id_token: jwt({ sub: "bob" }) }, SAVED)
 
   expect([own?.subject, beside?.subject]).toEqual(["ada", "bob"])
 })
@@ -41,15 +41,15 @@ test("another tool's token yields its account from the JWT or the ID token besid
 test.each([null, [], "at", {}, { access_token: null }, { access_token: "a\nb" }, { token: 7 }])(
   "%j contains no token of another tool",
   (saved) => {
-    expect(readBorrowed(saved, SAVED)).toBe(null)
+    expect(readBorrowedToken(saved, SAVED)).toBe(null)
   },
 )
 
 test("a JSON pointer finds a value or nothing", () => {
   const document = { "a/b": { "~": [{ c: 1 }] } }
 
-  expect(pointedAt(document, "")).toBe(document)
-  expect(pointedAt(document, "/a~1b/~0/0/c")).toBe(1)
-  expect(pointedAt(document, "/toString/name")).toBe(undefined)
-  expect(pointedAt(null, "/a")).toBe(undefined)
+  expect(resolveJsonPointer(document, "")).toBe(document)
+  expect(resolveJsonPointer(document, "/a~1b/~0/0/c")).toBe(1)
+  expect(resolveJsonPointer(document, "/toString/name")).toBe(undefined)
+  expect(resolveJsonPointer(null, "/a")).toBe(undefined)
 })

@@ -5,20 +5,20 @@
 
 import type { QuorateError } from "#base/errors"
 import { refusesLogin } from "#internal/io/oauth/sts"
-import { isBound } from "#http/authorization"
+import { isDpopBound } from "#http/authorization"
 import type { Context } from "../../context.ts"
 import {
-  type Ask,
-  askOf,
+  type CredentialRequest,
+  parseCredentialRequest,
   credentialOf,
-  gitRequest,
-  lifeFor,
-  LIFE_MS,
+  readGitCredentialRequest,
+  credentialMinTtlMs,
+  CREDENTIAL_MIN_TTL_MS,
   printAnswer,
-  replyTo,
+  prepareCredentialResponse,
   wantsToken,
 } from "../../credential-protocols.ts"
-import { usage } from "../../failure.ts"
+import { cliUsageError } from "../../failure.ts"
 import type { Token } from "#api/types"
 import { storedLogin, validIdToken, validToken } from "../../valid-token.ts"
 
@@ -38,25 +38,29 @@ export async function credential(
   words: readonly string[],
   { idToken = false, username }: CredentialOptions = {},
 ): Promise<void> {
-  const ask = askOf(words)
+  const ask = parseCredentialRequest(words)
   if (ask === null) throw misunderstood(words[0] ?? "")
   if (username !== undefined) {
-    if (!("host" in ask)) throw usage("--username is for git and docker")
+    if (!("host" in ask)) throw cliUsageError("--username is for git and docker")
     // The other program would read a second line as another field.
-    if (!/^[^\s\p{Cc}]+$/u.test(username)) throw usage("--username must be a name without spaces")
+    if (!/^[^\s\p{Cc}]+$/u.test(username))
+      throw cliUsageError("--username must be a name without spaces")
   }
-  if (idToken && ask.tool !== "kubectl") throw usage("--id-token is for kubectl")
+  if (idToken && ask.tool !== "kubectl") throw cliUsageError("--id-token is for kubectl")
   if (!wantsToken(ask)) return handleReport(context, ask)
-  const reply = replyTo(ask, username)
+  const reply = prepareCredentialResponse(ask, username)
   // Answer before a token is fetched. A helper may be configured for every host, and most of them
   // get no token.
   if (typeof reply !== "function") return printAnswer(context.output, reply)
   const token = idToken
-    ? credentialOf(await validIdToken(context, LIFE_MS))
+    ? credentialOf(await validIdToken(context, CREDENTIAL_MIN_TTL_MS))
     : await longToken(context, ask)
   const answer = await reply(token)
   if (answer !== null) return printAnswer(context.output, answer)
-  const next = await validToken(context, { minTtlMs: LIFE_MS, rejected: token.accessToken })
+  const next = await validToken(context, {
+    minTtlMs: CREDENTIAL_MIN_TTL_MS,
+    rejected: token.accessToken,
+  })
   const second = await reply(next)
   if (second === null) throw refusesLogin()
   printAnswer(context.output, second)
@@ -67,16 +71,16 @@ export async function credential(
  *
  * @throws QuorateError kind `usage` if the program can't use this login's tokens.
  */
-async function longToken(context: Context, ask: Ask): Promise<Token> {
-  const minTtlMs = lifeFor(ask, await storedLogin(context))
+async function longToken(context: Context, ask: CredentialRequest): Promise<Token> {
+  const minTtlMs = credentialMinTtlMs(ask, await storedLogin(context))
   const longLived =
-    minTtlMs > LIFE_MS
+    minTtlMs > CREDENTIAL_MIN_TTL_MS
       ? await validToken(context, { minTtlMs, timeoutMs: SOON_MS }).catch(() => null)
       : null
-  const token = longLived ?? (await validToken(context, { minTtlMs: LIFE_MS }))
-  if (!isBound(token)) return token
+  const token = longLived ?? (await validToken(context, { minTtlMs: CREDENTIAL_MIN_TTL_MS }))
+  if (!isDpopBound(token)) return token
   const message = `this login's tokens are bound to a key (DPoP), and ${ask.tool} can't use such tokens`
-  throw usage(message, "log in without --dpop, if the server allows it")
+  throw cliUsageError(message, "log in without --dpop, if the server allows it")
 }
 
 const FORMS: Readonly<Record<string, string>> = {
@@ -92,7 +96,7 @@ function misunderstood(tool: string): QuorateError {
     form === undefined
       ? `the programs are ${Object.keys(FORMS).join(", ")}`
       : `${tool} asks with \`quorate credential ${form}\``
-  return usage(message, "`quorate credential --help` shows how each is configured")
+  return cliUsageError(message, "`quorate credential --help` shows how each is configured")
 }
 
 /**
@@ -100,12 +104,12 @@ function misunderstood(tool: string): QuorateError {
  * there is nothing to do, with one exception: git asks to erase a token after a server rejected it,
  * and then the token is replaced.
  */
-async function handleReport(context: Context, ask: Ask): Promise<void> {
+async function handleReport(context: Context, ask: CredentialRequest): Promise<void> {
   if (ask.tool === "docker" && ask.action === "list") {
     return printAnswer(context.output, { value: {}, text: "{}" })
   }
   if (ask.tool !== "git" || ask.action !== "erase") return
-  const { host, password } = gitRequest()
+  const { host, password } = readGitCredentialRequest()
   if (host?.toLowerCase() !== ask.host || password === undefined) return
   await validToken(context, { rejected: password })
 }

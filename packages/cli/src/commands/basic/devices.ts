@@ -3,7 +3,7 @@
  * them.
  */
 
-import { keyOf } from "#internal/core/refresh/state/members"
+import { publicKeyFromMemberId } from "#internal/core/refresh/state/members"
 import { fingerprint } from "#internal/io/crypto/member-key"
 import { memberJson } from "#internal/session/json"
 import type { Context } from "../../context.ts"
@@ -18,7 +18,7 @@ export async function devices(context: Context): Promise<void> {
     const status = session.status()
     const text = devicesText(status, {
       ...lookOf(context),
-      fingerprintOf: (id) => fingerprint(keyOf(id)),
+      fingerprintOf: (id) => fingerprint(publicKeyFromMemberId(id)),
     })
     // Print now, because closing the session may have to wait for a refresh.
     output.answer({ leader: status.leader, members: status.members.map(memberJson) }, text)

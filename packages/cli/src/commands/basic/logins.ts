@@ -10,10 +10,10 @@ import { describeStage } from "#api/describe"
 import { describeLogin } from "#internal/core/refresh/status/if-closed-texts"
 import { loginsDirectory } from "#internal/io/machine/profile"
 import { remoteLogins } from "../../../../mcp/src/login-folder.ts"
-import { readShortLogin } from "../../../../mcp/src/short-login.ts"
-import { givenBackText } from "../../adopted-programs.ts"
+import { readAccessOnlyLogin } from "../../../../mcp/src/short-login.ts"
+import { releasedLoginText } from "../../adopted-programs.ts"
 import type { Context } from "../../context.ts"
-import { printedFailure } from "../../failure.ts"
+import { describeFailure } from "../../failure.ts"
 import { tableText } from "../../terminal/text.ts"
 import { isProfile, waitForClusterState, withSession } from "../../with-session.ts"
 
@@ -31,7 +31,8 @@ export async function logins(context: Context): Promise<void> {
   // The login that commands use if no name is given.
   const usual = { name: "default", profile }
   const remote = remoteLogins().map(({ folder, name, profile, record }): KnownLogin => {
-    const isServed = async () => (await readShortLogin(folder, record.profile))?.isUsable === true
+    const isServed = async () =>
+      (await readAccessOnlyLogin(folder, record.profile))?.isUsable === true
     return { name, profile, isServed }
   })
   const directory = loginsDirectory()
@@ -59,12 +60,12 @@ async function stateOfLogin(context: Context, { isServed, ...known }: KnownLogin
       const status = { ...session.status(), ...served }
       const { cause, stage } = status
       const whose = describeLogin(status, "en")
-      const [given] = givenBackText(known.profile, status)?.split("\n") ?? []
+      const [given] = releasedLoginText(known.profile, status)?.split("\n") ?? []
       return { ...known, whose, stage, cause, state: given ?? describeStage(status).title }
     })
   } catch (error) {
     context.signal.throwIfAborted()
-    const { code, message } = printedFailure(error)
+    const { code, message } = describeFailure(error)
     return { ...known, whose: null, stage: null, cause: code, state: message }
   }
 }

@@ -5,17 +5,17 @@
 
 import { type Command, Option } from "commander"
 
-import { type Context, loadedAction } from "../../context.ts"
-import { DAY_MS, durationBetween } from "../../terminal/seconds.ts"
+import { type Context, lazyCommandAction } from "../../context.ts"
+import { DAY_MS, durationOptionParser } from "../../terminal/seconds.ts"
 
-export function addUseCommands(program: Command, context: () => Context): void {
+export function addBasicCommands(program: Command, context: () => Context): void {
   program
     .command("token")
     .description("Print a valid access token, refreshing it if necessary.")
     .option(
       "--min-ttl <time>",
       "minimum remaining lifetime, in seconds or with a unit such as 5m",
-      durationBetween(0, 366 * DAY_MS),
+      durationOptionParser(0, 366 * DAY_MS),
     )
     .option(
       "--rejected <token>",
@@ -23,13 +23,17 @@ export function addUseCommands(program: Command, context: () => Context): void {
     )
     .option("--cached-only", "never refresh")
     .option("--force", "refresh, even if the current token is valid")
-    .option("--timeout <time>", "maximum time to wait (default: 30)", durationBetween(0, DAY_MS))
+    .option(
+      "--timeout <time>",
+      "maximum time to wait (default: 30)",
+      durationOptionParser(0, DAY_MS),
+    )
     .option("--header", "print the token as an Authorization header")
     .option("--resource <uri>", "get a token for this API (RFC 8707), if the login covers several")
     .option("--audience <name>", "like --resource, for servers that use an audience parameter")
     .option("--scope <scopes>", "limit the token to these scopes, if the login allows it")
     .addHelpText("after", TOKEN_EXAMPLE)
-    .action(loadedAction(context, () => import("./token.ts"), "token"))
+    .action(lazyCommandAction(context, () => import("./token.ts"), "token"))
   addForPrograms(program, context)
   addKeeping(program, context)
   program
@@ -37,18 +41,18 @@ export function addUseCommands(program: Command, context: () => Context): void {
     .description("Show the account, the state of the login, and the cluster's health.")
     .option("--watch", "keep running, and update the display")
     .addHelpText("after", "\nExample:\n  quorate status --json | jq -r .stage")
-    .action(loadedAction(context, () => import("./status.ts"), "status"))
+    .action(lazyCommandAction(context, () => import("./status.ts"), "status"))
   program
     .command("devices")
     .alias("members")
     .description("List the devices that share the login.")
     .addHelpText("after", "\nExample:\n  quorate devices")
-    .action(loadedAction(context, () => import("./devices.ts"), "devices"))
+    .action(lazyCommandAction(context, () => import("./devices.ts"), "devices"))
   program
     .command("logins")
     .description("List all your logins on this machine, with their state.")
     .addHelpText("after", LOGINS_EXAMPLE)
-    .action(loadedAction(context, () => import("./logins.ts"), "logins"))
+    .action(lazyCommandAction(context, () => import("./logins.ts"), "logins"))
 }
 
 const LOGINS_EXAMPLE = `
@@ -87,14 +91,18 @@ function addForPrograms(program: Command, context: () => Context): void {
     .option(
       "--min-ttl <time>",
       "minimum remaining lifetime, in seconds or with a unit such as 5m (default: 60)",
-      durationBetween(0, 366 * DAY_MS),
+      durationOptionParser(0, 366 * DAY_MS),
     )
     .option("--rejected <token>", "a token that an API rejected; - for stdin")
     .option("--force", "refresh, even if the current token is valid")
-    .option("--timeout <time>", "maximum time to wait (default: 30)", durationBetween(0, DAY_MS))
+    .option(
+      "--timeout <time>",
+      "maximum time to wait (default: 30)",
+      durationOptionParser(0, DAY_MS),
+    )
     .option("--header", "print the token as an Authorization header")
     .addHelpText("after", REFRESH_EXAMPLE)
-    .action(loadedAction(context, () => import("./refresh.ts"), "refresh"))
+    .action(lazyCommandAction(context, () => import("./refresh.ts"), "refresh"))
   program
     .command("credential")
     .argument("<program>", "aws, docker, git or kubectl")
@@ -159,7 +167,7 @@ function addKeeping(program: Command, context: () => Context): void {
     .addOption(new Option("--task").hideHelp())
     .addOption(new Option("--variable <assignments...>").hideHelp())
     .addHelpText("after", RUN_EXAMPLE)
-    .action(loadedAction(context, () => import("./run.ts"), "run"))
+    .action(lazyCommandAction(context, () => import("./run.ts"), "run"))
   const service = program
     .command("service")
     .description("Manage the background service that starts quorate automatically.")
@@ -168,7 +176,9 @@ function addKeeping(program: Command, context: () => Context): void {
     service
       .command(name)
       .description(description)
-      .action(loadedAction(context, () => import("../up/service.ts"), name as keyof typeof SERVICE))
+      .action(
+        lazyCommandAction(context, () => import("../up/service.ts"), name as keyof typeof SERVICE),
+      )
   }
 }
 

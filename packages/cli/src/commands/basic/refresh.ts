@@ -5,13 +5,13 @@
 
 import { statSync } from "node:fs"
 
-import { isQuorateError, reworded } from "#base/errors"
+import { isQuorateError, withErrorMessage } from "#base/errors"
 import { isQuorateExecutable, PROGRAM_OPTION } from "#internal/io/machine/child-program"
 import { refreshFile, type TokenFields } from "../../../../refresh-once/src/token-file/index.ts"
 import { readFileTokens } from "../../../../refresh-once/src/token-file/token-fields.ts"
 import type { Context } from "../../context.ts"
-import { usage } from "../../failure.ts"
-import { parametersIn, readInput, readSecret, secretIn } from "../../input.ts"
+import { cliUsageError } from "../../failure.ts"
+import { parseNameValueOptions, readInput, readSecret, clientSecretFromText } from "../../input.ts"
 import { rejectedOf } from "./token.ts"
 
 export interface RefreshOptions {
@@ -38,9 +38,9 @@ export async function refresh(
 ): Promise<void> {
   const { at, clientId, force, header = false, issuer, minTtl, timeout, tokenEndpoint } = options
   if (issuer === undefined && tokenEndpoint === undefined)
-    throw usage("--issuer or --token-endpoint is required")
+    throw cliUsageError("--issuer or --token-endpoint is required")
   if (options.clientSecretFile === "-" && options.rejected === "-")
-    throw usage("--client-secret-file and --rejected cannot both be read from stdin")
+    throw cliUsageError("--client-secret-file and --rejected cannot both be read from stdin")
   const fields = { ...fieldsIn(options.field), at }
   const clientSecret = await secretOf(options.clientSecretFile, clientId, signal)
   const rejected = await rejectedOf(options.rejected, signal)
@@ -59,7 +59,7 @@ export async function refresh(
     tokenEndpoint,
   }).catch((error: unknown) => {
     if (!isQuorateError(error) || error.hint === undefined) throw error
-    throw reworded(error, error.message, withFlags(error.hint))
+    throw withErrorMessage(error, error.message, withFlags(error.hint))
   })
   const read = readFileTokens(JSON.stringify(tokens), statSync(file).mtimeMs, { ...fields, at: "" })
   const { accessToken = "", endsAtMs: expiresAt = null, lacksZone, tokenType } = read ?? {}
@@ -89,7 +89,7 @@ async function secretOf(
   if (file === undefined) return undefined
   if (file !== "-") return readSecret("--client-secret-file", file, clientId)
   const text = await readInput("--client-secret-file", "-", signal)
-  return secretIn(text, "--client-secret-file: stdin", clientId)
+  return clientSecretFromText(text, "--client-secret-file: stdin", clientId)
 }
 
 /** The names that `--field` takes, by their names in `fields`. */
@@ -102,12 +102,12 @@ const FIELD_NAMES: Readonly<Record<string, string>> = {
 const TIME_FORMS: ReadonlySet<string> = new Set(["seconds", "milliseconds", "iso", "local"])
 
 function fieldsIn(texts: readonly string[] | undefined): TokenFields {
-  const entries = Object.entries(parametersIn("--field", texts)).map(([name, value]) => {
+  const entries = Object.entries(parseNameValueOptions("--field", texts)).map(([name, value]) => {
     const option = Object.keys(FIELD_NAMES).find((one) => FIELD_NAMES[one] === name)
     if (option === undefined || value === "")
-      throw usage(`--field must set one of ${Object.values(FIELD_NAMES).join(", ")}`)
+      throw cliUsageError(`--field must set one of ${Object.values(FIELD_NAMES).join(", ")}`)
     if (option === "time" && !TIME_FORMS.has(value))
-      throw usage(`--field time must be one of ${[...TIME_FORMS].join(", ")}`)
+      throw cliUsageError(`--field time must be one of ${[...TIME_FORMS].join(", ")}`)
     return [option, value]
   })
   return Object.fromEntries(entries) as TokenFields

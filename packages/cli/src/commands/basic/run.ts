@@ -5,9 +5,9 @@
 
 import { setTimeout as sleep } from "node:timers/promises"
 
-import { inLine, isQuorateError, type QuorateError, storeError } from "#base/errors"
+import { sanitizeLine, isQuorateError, type QuorateError, storeError } from "#base/errors"
 import { retryPauseMs } from "#base/random"
-import { within } from "#base/wait"
+import { withTimeoutOrNull } from "#base/wait"
 import { outdatedError } from "#internal/core/refresh/state/levels"
 import type { Session, SessionEvent } from "#api/types"
 import type { ClusterOptions } from "#internal/io/wire/options/session"
@@ -15,18 +15,18 @@ import { systemClock } from "#internal/io/machine/clock"
 import { setServiceVariables } from "../../service/files.ts"
 import { stopService } from "../../service/system.ts"
 import { type ProcessKind, stopSignal } from "../../service/stop-file.ts"
-import { abortOf, type Context } from "../../context.ts"
+import { waitForAbort, type Context } from "../../context.ts"
 import { failsAgainAfterRestart, Interrupted } from "../../exit.ts"
-import { printedFailure, usage } from "../../failure.ts"
+import { describeFailure, cliUsageError } from "../../failure.ts"
 import { type JsonObject, statusJson, unixSeconds } from "#internal/session/json"
-import { saveMemory } from "../../own-process.ts"
+import { reduceV8MemoryUse } from "../../own-process.ts"
 import { reloadAtHangup } from "../../run-command.ts"
 import type { Output } from "../../terminal/output.ts"
-import { keepProgramsWorking } from "../../programs-after-login.ts"
-import { keepTokenFile, tokenFile } from "../../token-file.ts"
+import { syncProgramsOnNewLogin } from "../../programs-after-login.ts"
+import { keepTokenFile, parseTokenFileOption } from "../../token-file.ts"
 import { statusLine } from "../../terminal/status-text.ts"
-import { clockText, untilText } from "../../terminal/text.ts"
-import { keepSession, requireProfile, waitForClusterState } from "../../with-session.ts"
+import { timeOfDayText, untilText } from "../../terminal/text.ts"
+import { withSessionUntilDone, requireProfile, waitForClusterState } from "../../with-session.ts"
 
 /** One event, as text and as JSON. */
 interface PrintedEvent {
@@ -70,15 +70,16 @@ export async function run(
 }
 
 async function runMember(base: Context, options: Omit<RunOptions, "variable">): Promise<void> {
-  saveMemory()
+  reduceV8MemoryUse()
   const { background, task, untilStdinEnds, ...others } = options
   const { tokenFormat, tokenInPlace, witness, writeToken, ...cluster } = others
   if ((tokenFormat ?? tokenInPlace) !== undefined && writeToken === undefined) {
-    throw usage(
+    throw cliUsageError(
       `--token-${tokenFormat === undefined ? "in-place" : "format"} needs --write-token FILE`,
     )
   }
-  const file = writeToken === undefined ? null : tokenFile(writeToken, tokenFormat, tokenInPlace)
+  const file =
+    writeToken === undefined ? null : parseTokenFileOption(writeToken, tokenFormat, tokenInPlace)
   const kind = task === true ? "task" : background === true ? "background" : null
   const context = kind === null ? untilStopped(base, untilStdinEnds) : withStopFile(base, kind)
   if (context === null) return
@@ -90,14 +91,14 @@ async function runMember(base: Context, options: Omit<RunOptions, "variable">): 
     const until = AbortSignal.any([signal, ended.signal])
     // Keep the login even if its programs can't be served.
     const serving = serveAdopted(session, context, until, tell).catch((error: unknown) =>
-      output.note(`your adopted programs can't get tokens here: ${printedFailure(error).message}`),
+      output.note(`your adopted programs can't get tokens here: ${describeFailure(error).message}`),
     )
     try {
       const hosted = host(session, context, tell)
       if (file !== null) {
         let reported = ""
         const told = (error: unknown): void => {
-          const message = error === null ? "" : printedFailure(error).message
+          const message = error === null ? "" : describeFailure(error).message
           if (message !== reported && message !== "") {
             output.note(`${file.path} is not current: ${message}`)
           }
@@ -115,12 +116,12 @@ async function runMember(base: Context, options: Omit<RunOptions, "variable">): 
       await hosted
     } finally {
       ended.abort()
-      await within(systemClock, SERVING_MS, serving)
+      await withTimeoutOrNull(systemClock, SERVING_MS, serving)
     }
   }
   const listenFailed = ({ hint, message }: QuorateError): void =>
     output.note(`${message}. ${hint} quorate keeps trying, and serves tokens meanwhile`)
-  await keepSession(context, work, true, { ...cluster, listenFailed })
+  await withSessionUntilDone(context, work, true, { ...cluster, listenFailed })
   tell(stoppedBy(signal))
 }
 
@@ -178,7 +179,7 @@ export function stoppedBy({ reason }: AbortSignal): PrintedEvent {
 /** Prints one line for each event. Text lines begin with the time. */
 export function eventPrinter(output: Output): Tell {
   return ({ json, text }) =>
-    output.answer(json, output.prose(`${clockText(Date.now())} ${inLine(text)}`))
+    output.answer(json, output.prose(`${timeOfDayText(Date.now())} ${sanitizeLine(text)}`))
 }
 
 /**
@@ -188,7 +189,7 @@ export function eventPrinter(output: Output): Tell {
  */
 export async function host(session: Session, context: Context, tell: Tell): Promise<void> {
   const { profile, signal, store } = context
-  const stop = store === undefined ? keepProgramsWorking(session, context) : () => {}
+  const stop = store === undefined ? syncProgramsOnNewLogin(session, context) : () => {}
   const failed = new AbortController()
   // Remember the names, because a removed member is no longer listed when it disconnects.
   const names = new Map<string, string>()
@@ -223,7 +224,7 @@ export async function host(session: Session, context: Context, tell: Tell): Prom
   await waitForClusterState(session, end).catch(() => false)
   isSettled = true
   tell(printedEvent({ type: "status", status: session.status() }, nameOf))
-  await abortOf(end)
+  await waitForAbort(end)
   unsubscribe()
   stop()
   failed.signal.throwIfAborted()

@@ -5,18 +5,28 @@
 
 import { profileDirectory } from "#internal/io/machine/profile"
 import type { ClusterStatus, Session } from "#api/types"
-import { givenBackText, programsJson, programStates, programsText } from "../../adopted-programs.ts"
-import { abortOf, type Context } from "../../context.ts"
+import {
+  releasedLoginText,
+  programsJson,
+  programStates,
+  programsText,
+} from "../../adopted-programs.ts"
+import { waitForAbort, type Context } from "../../context.ts"
 import { statusJson } from "#internal/session/json"
-import { keyText } from "../../terminal/key-text.ts"
+import { describeKeyLocation } from "../../terminal/key-text.ts"
 import type { Output } from "../../terminal/output.ts"
-import { statusLine, type StatusLook, statusText } from "../../terminal/status-text.ts"
+import { statusLine, type StatusTextOptions, statusText } from "../../terminal/status-text.ts"
 import { storeStatusText, storeWarnings } from "../../terminal/store-status.ts"
-import { clockText, untilText } from "../../terminal/text.ts"
+import { timeOfDayText, untilText } from "../../terminal/text.ts"
 import { hasPrimary } from "../../service/keep-running.ts"
 import { brokenServiceText, REPAIR_SERVICE } from "../../service/system.ts"
 import { thisDevice } from "../../terminal/this-device.ts"
-import { isProfile, keepSession, waitForClusterState, withSession } from "../../with-session.ts"
+import {
+  isProfile,
+  withSessionUntilDone,
+  waitForClusterState,
+  withSession,
+} from "../../with-session.ts"
 
 interface StatusOptions {
   readonly watch?: boolean
@@ -28,7 +38,7 @@ export async function status(context: Context, options: StatusOptions): Promise<
   const { output, profile, signal, store } = context
   if (options.watch === true) {
     // This command runs until a signal, and may be the only program here that keeps the login.
-    return keepSession(context, (session) => watch(session, context), true)
+    return withSessionUntilDone(context, (session) => watch(session, context), true)
   }
   // Ask before this command opens the login itself.
   const runsOn = store !== undefined || !isProfile(profile) || (await hasPrimary(profile))
@@ -55,14 +65,14 @@ function notRunningText(profile: string): string {
 
 function statusBlock(now: ClusterStatus, context: Context): string {
   if (context.store !== undefined) return storeStatusText(now)
-  return givenBackText(context.profile, now) ?? statusText(now, lookOf(context))
+  return releasedLoginText(context.profile, now) ?? statusText(now, lookOf(context))
 }
 
 /** Returns what the layout of a status depends on: the terminal, the time and this device. */
-export function lookOf({ output, profile }: Context): StatusLook {
+export function lookOf({ output, profile }: Context): StatusTextOptions {
   return {
     columns: output.columns,
-    key: keyText(profileDirectory(profile)),
+    key: describeKeyLocation(profileDirectory(profile)),
     nowMs: Date.now(),
     paint: output.paint,
     self: thisDevice(),
@@ -80,7 +90,7 @@ async function watch(session: Session, context: Context): Promise<void> {
   const unsubscribe = session.subscribe(update)
   const timer = setInterval(update, REDRAW_MS)
   try {
-    await abortOf(AbortSignal.any([signal, output.gone]))
+    await waitForAbort(AbortSignal.any([signal, output.gone]))
   } finally {
     clearInterval(timer)
     unsubscribe()
@@ -108,6 +118,6 @@ function linePrinter(output: Output): (now: ClusterStatus) => void {
     last = key
     const isValid = expiresAt !== null && expiresAt > nowMs
     const token = isValid ? `, token valid until ${untilText(expiresAt, nowMs)}` : ""
-    output.answer(statusJson(now), `${clockText(nowMs)} ${text}${token}`)
+    output.answer(statusJson(now), `${timeOfDayText(nowMs)} ${text}${token}`)
   }
 }

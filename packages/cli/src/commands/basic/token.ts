@@ -2,7 +2,7 @@
 
 import type { TokenTarget } from "#oauth/targets"
 import type { Context } from "../../context.ts"
-import { usage } from "../../failure.ts"
+import { cliUsageError } from "../../failure.ts"
 import { readInput } from "../../input.ts"
 import { printToken } from "../../terminal/token-text.ts"
 import { validToken } from "../../valid-token.ts"
@@ -19,7 +19,7 @@ export interface TokenOptions extends TokenTarget {
 
 export async function token(context: Context, options: TokenOptions): Promise<void> {
   const { cachedOnly = false, force = false, header = false } = options
-  if (cachedOnly && force) throw usage("--cached-only and --force cannot be combined")
+  if (cachedOnly && force) throw cliUsageError("--cached-only and --force cannot be combined")
   const rejected = await rejectedOf(options.rejected, context.signal)
   const { minTtl: minTtlMs, timeout: timeoutMs } = options
   const mode = cachedOnly ? "cached-only" : force ? "force" : "refresh-if-needed"
@@ -39,9 +39,9 @@ export async function rejectedOf(
   // Users may paste the rejected token together with the words around it, as in a request or in the
   // output of --header.
   const text = input.trim().replace(/^(?:authorization: *)?bearer +/i, "")
-  if (text === "") throw usage("--rejected must not be empty")
+  if (text === "") throw cliUsageError("--rejected must not be empty")
   if (text.startsWith("sha256:") && !/^sha256:[0-9A-Fa-f]{64}$/.test(text)) {
-    throw usage("--rejected: after sha256: there must be 64 hexadecimal digits")
+    throw cliUsageError("--rejected: after sha256: there must be 64 hexadecimal digits")
   }
   return text
 }

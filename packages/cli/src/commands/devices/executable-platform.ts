@@ -2,7 +2,7 @@
 
 import { closeSync, openSync, readSync } from "node:fs"
 
-import { attempt } from "#base/errors"
+import { tryOrNull } from "#base/errors"
 
 const HEAD_BYTES = 20
 const ELF = 0x7f454c46
@@ -15,9 +15,9 @@ const MACH_O_MACHINES: Readonly<Record<number, string>> = {
 }
 
 /** @returns `Linux x86_64`, for instance; null if the file isn't such an executable. */
-export function platformOf(file: string): string | null {
+export function readExecutablePlatform(file: string): string | null {
   const head = Buffer.alloc(HEAD_BYTES)
-  attempt(() => {
+  tryOrNull(() => {
     const descriptor = openSync(file, "r")
     try {
       readSync(descriptor, head)

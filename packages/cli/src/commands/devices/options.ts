@@ -2,8 +2,8 @@
 
 import { type Command } from "commander"
 
-import { type Context, loadedAction } from "../../context.ts"
-import { DAY_MS, durationBetween } from "../../terminal/seconds.ts"
+import { type Context, lazyCommandAction } from "../../context.ts"
+import { DAY_MS, durationOptionParser } from "../../terminal/seconds.ts"
 
 export function addDeviceCommands(program: Command, context: () => Context): void {
   program
@@ -12,9 +12,13 @@ export function addDeviceCommands(program: Command, context: () => Context): voi
     .option(
       "--expires <time>",
       "how long the ticket is valid (default: 10m)",
-      durationBetween(1_000, DAY_MS),
+      durationOptionParser(1_000, DAY_MS),
     )
-    .option("--listen <address>", "address to listen on from now on; repeatable", repeated)
+    .option(
+      "--listen <address>",
+      "address to listen on from now on; repeatable",
+      collectRepeatedOption,
+    )
     .option("--confirm", "show each device's fingerprint, and ask before it may join")
     .option(
       "--reader",
@@ -32,7 +36,7 @@ export function addDeviceCommands(program: Command, context: () => Context): voi
     .option("--ssh <host>", "add this machine over SSH, and copy quorate there if it is missing")
     .option("--program <file>", "the executable to copy, if this quorate runs on Node")
     .addHelpText("after", INVITE_EXAMPLE)
-    .action(loadedAction(context, () => import("./invite.ts"), "invite"))
+    .action(lazyCommandAction(context, () => import("./invite.ts"), "invite"))
   program
     .command("join")
     .argument(
@@ -40,21 +44,24 @@ export function addDeviceCommands(program: Command, context: () => Context): voi
       "the ticket or code, or - to read it from the first line of stdin (default: prompt for it)",
     )
     .description("Join another device's cluster and share its login.")
-    .option("--listen <address>", "address to listen on; repeatable", repeated)
+    .option("--listen <address>", "address to listen on; repeatable", collectRepeatedOption)
     .option("--name <name>", "device name shown to other devices (default: the hostname)")
     .option("--key <place>", "where to store the profile's encryption key; see init")
     .addHelpText("after", JOIN_EXAMPLE)
-    .action(loadedAction(context, () => import("./join.ts"), "join"))
+    .action(lazyCommandAction(context, () => import("./join.ts"), "join"))
   program
     .command("witness")
     .argument("<url>", "a private git repository, or s3://BUCKET/KEY")
     .description("Let a git repository or a bucket vote, so that each of two devices works alone.")
     .addHelpText("after", WITNESS_EXAMPLE)
-    .action(loadedAction(context, () => import("./witness.ts"), "witness"))
+    .action(lazyCommandAction(context, () => import("./witness.ts"), "witness"))
 }
 
 /** Collects the values of an option. `<address...>` would take the ticket as well. */
-export function repeated(value: string, all: readonly string[] = []): readonly string[] {
+export function collectRepeatedOption(
+  value: string,
+  all: readonly string[] = [],
+): readonly string[] {
   return [...all, value]
 }
 

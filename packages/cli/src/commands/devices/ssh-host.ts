@@ -16,12 +16,12 @@ import { text } from "node:stream/consumers"
 import { pipeline } from "node:stream/promises"
 import { promisify } from "node:util"
 
-import { codeOf } from "#base/errors"
+import { errorCodeOrNull } from "#base/errors"
 import { isQuorateExecutable } from "#internal/io/machine/child-program"
 import { loginsDirectory } from "#internal/io/machine/profile"
 import type { Context } from "../../context.ts"
-import { usage } from "../../failure.ts"
-import { platformOf } from "./executable-platform.ts"
+import { cliUsageError } from "../../failure.ts"
+import { readExecutablePlatform } from "./executable-platform.ts"
 
 // Commands for `sh` on the other machine. The user's own shell there gets them in single quotes.
 // Every shell passes such a text on unchanged, as long as it contains no single quotes, backslashes
@@ -58,7 +58,7 @@ export class SshHost {
   readonly #directory: string
 
   constructor(context: Context, host: string) {
-    if (!/^[^\s-]\S*$/.test(host)) throw usage("--ssh must be a destination, as for `ssh`")
+    if (!/^[^\s-]\S*$/.test(host)) throw cliUsageError("--ssh must be a destination, as for `ssh`")
     this.#context = context
     this.#host = host
     this.#directory = mkdtempSync(join(tmpdir(), "quorate-ssh-"))
@@ -73,21 +73,21 @@ export class SshHost {
     const { output } = this.#context
     const { stdout } = await this.#run(LOOK, null)
     const [, there = "", installed = ""] = /^quorate-host\|(.*)\|(.*)$/m.exec(stdout) ?? []
-    if (there === "") throw usage(`${this.#host} has no POSIX shell`, BY_HAND)
+    if (there === "") throw cliUsageError(`${this.#host} has no POSIX shell`, BY_HAND)
     if (installed !== "") return output.note(`${this.#host} has quorate already (${installed})`)
     const file = program ?? (isQuorateExecutable() ? process.execPath : null)
-    if (file === null) throw usage(`${this.#host} has no quorate`, NEEDS_PROGRAM)
-    const own = platformOf(file)
-    if (own === null) throw usage(`--program: ${file} is not a quorate executable`)
+    if (file === null) throw cliUsageError(`${this.#host} has no quorate`, NEEDS_PROGRAM)
+    const own = readExecutablePlatform(file)
+    if (own === null) throw cliUsageError(`--program: ${file} is not a quorate executable`)
     if (own !== there)
-      throw usage(`${file} is for ${own}, and ${this.#host} is ${there}`, OTHER_PROGRAM)
+      throw cliUsageError(`${file} is for ${own}, and ${this.#host} is ${there}`, OTHER_PROGRAM)
     output.note(`copying quorate to ${this.#host}`)
     const hash = createHash("sha256")
     await pipeline(createReadStream(file), hash)
     const { code } = await this.#run(copy(hash.digest("hex")), createReadStream(file), ["-C"])
     if (code !== 0) {
       const problem = COPY_PROBLEMS[code ?? 0] ?? "the file can't be written there"
-      throw usage(`${this.#host}: ${problem}`, BY_HAND)
+      throw cliUsageError(`${this.#host}: ${problem}`, BY_HAND)
     }
     output.note(`${this.#host} has quorate now: ~/.local/bin/quorate`)
   }
@@ -119,7 +119,10 @@ export class SshHost {
     const { code, stdout } = await this.#run(command, Readable.from([`${ticket}\n`]))
     for (const line of stdout.trimEnd().split("\n")) this.#context.output.note(`  ${line}`)
     if (code !== 0) {
-      throw usage(`${this.#host} did not join`, "quorate printed the reason there; see above")
+      throw cliUsageError(
+        `${this.#host} did not join`,
+        "quorate printed the reason there; see above",
+      )
     }
   }
 
@@ -152,11 +155,13 @@ export class SshHost {
       // the error that this causes here.
       const sent = input === null ? child.stdin.end() : pipeline(input, child.stdin).catch(() => {})
       const [stdout, [code]] = await Promise.all([text(child.stdout), ended, sent])
-      if (code === NO_CONNECTION) throw usage(`ssh cannot connect to ${this.#host}`, "see above")
+      if (code === NO_CONNECTION)
+        throw cliUsageError(`ssh cannot connect to ${this.#host}`, "see above")
       return { code, stdout }
     } catch (error) {
       signal.throwIfAborted()
-      if (codeOf(error) === "ENOENT") throw usage("`ssh` is not installed on this machine", BY_HAND)
+      if (errorCodeOrNull(error) === "ENOENT")
+        throw cliUsageError("`ssh` is not installed on this machine", BY_HAND)
       throw error
     }
   }

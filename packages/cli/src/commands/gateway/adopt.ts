@@ -4,14 +4,14 @@
  * program's own login into the cluster.
  */
 
-import { attempt, quote } from "#base/errors"
+import { tryOrNull, quote } from "#base/errors"
 import { shellWord } from "#base/typed"
 import { readTokenImport } from "#oauth/import"
 import type { ExportTarget } from "#internal/core/ports/commands"
 import {
   clientForFile,
   removeProgram,
-  tellOtherDevices,
+  publishPlaceholders,
   writeNote,
 } from "../../../../gateway/src/adopted.ts"
 import { placeholderFor } from "../../../../gateway/src/clients.ts"
@@ -24,23 +24,31 @@ import { isPlaceholder } from "#internal/io/machine/keys/placeholders"
 import { openProfileDirectory } from "#internal/io/machine/profile"
 import type { ClusterStatus } from "#api/types"
 import type { Context } from "../../context.ts"
-import { usage } from "../../failure.ts"
+import { cliUsageError } from "../../failure.ts"
 import { endBackground } from "../../service/background.ts"
-import { isKeptRunning, keepRunning, keepRunningText } from "../../service/keep-running.ts"
-import { type Agree, whenAgreed } from "../../terminal/confirm.ts"
-import { gatewayAt, isServed, noGateway, tokenUrlAt } from "./find-gateway.ts"
-import { otherService, programsWithOldLibrary, whereToSetTokenUrl } from "./known-programs.ts"
-import { type LoginPlace, plannedChange, type PlannedChange } from "./planned-change.ts"
 import {
-  differenceOf,
-  OTHER_MOVE_MS,
+  hasLastingMember,
+  startLastingMember,
+  lastingMemberText,
+} from "../../service/keep-running.ts"
+import { type RequireConfirmation, runWithConfirmation } from "../../terminal/confirm.ts"
+import { resolveGatewayUrl, waitForGateway, noGateway, tokenUrlAt } from "./find-gateway.ts"
+import {
+  findMismatchedService,
+  programsWithOldLibrary,
+  whereToSetTokenUrl,
+} from "./known-programs.ts"
+import { type LoginLocationInFile, planFileChange, type PlannedChange } from "./planned-change.ts"
+import {
+  describeProviderMismatch,
+  LOGIN_MOVE_WAIT_MS,
   programFile,
   type ProfileServer,
   serverOfProfile,
-  whileNoOtherMoves,
+  withLoginMoveLock,
 } from "./program.ts"
 
-interface AdoptOptions extends LoginPlace {
+interface AdoptOptions extends LoginLocationInFile {
   readonly gateway?: string
   readonly yes?: boolean
 }
@@ -51,19 +59,19 @@ const ANY_PLACEHOLDER = "quorate-refresh-"
 export async function adopt(context: Context, named: string, options: AdoptOptions): Promise<void> {
   const { output, profile } = context
   const path = programFile(context, "adopt", named)
-  const gateway = await gatewayAt(options.gateway)
+  const gateway = await resolveGatewayUrl(options.gateway)
   // Rejects a file that cannot be changed safely before anything starts.
-  plannedChange(path, options, ANY_PLACEHOLDER, tokenUrlAt(gateway), false)
+  planFileChange(path, options, ANY_PLACEHOLDER, tokenUrlAt(gateway), false)
   const { gatewayClients: clients } = openProfileDirectory(profile)
   addUserLogin(profile)
   const client = clientForFile(path)
   try {
-    const text = await whenAgreed(context, options.yes === true, (agree) =>
+    const text = await runWithConfirmation(context, options.yes === true, (agree) =>
       adoptFile(context, { clients, client, gateway, path }, options, agree),
     )
     output.answer({ adopted: true, file: path, client }, text)
   } finally {
-    await whileNoneMoves(clients, () => forgetUnused(clients, client, path), OTHER_MOVE_MS)
+    await whileNoneMoves(clients, () => forgetUnused(clients, client, path), LOGIN_MOVE_WAIT_MS)
   }
 }
 
@@ -72,7 +80,7 @@ export async function adopt(context: Context, named: string, options: AdoptOptio
  * it there, or may still need the client: that command then makes a new one.
  */
 function forgetUnused(clients: string, client: string, path: string): void {
-  const text = attempt(() => readProgramFile(path).text)
+  const text = tryOrNull(() => readProgramFile(path).text)
   if (text?.includes(placeholderFor(clients, client)) === false) removeProgram(clients, client)
 }
 
@@ -89,7 +97,7 @@ async function adoptFile(
   context: Context,
   program: Program,
   options: AdoptOptions,
-  agree: Agree,
+  agree: RequireConfirmation,
 ): Promise<string> {
   const { output, profile, signal } = context
   const { clients, gateway, path } = program
@@ -97,29 +105,29 @@ async function adoptFile(
   // If a process already keeps the login running, it notices the new program and starts the gateway
   // by itself.
   newPlaceholder(program)
-  const starts = !(await isServed(gateway, signal, NOTICED_MS))
+  const starts = !(await waitForGateway(gateway, signal, NOTICED_MS))
   if (starts && options.gateway !== undefined) throw noGateway(gateway)
   const decide = (status: ClusterStatus): Decision =>
     decideOn(program, options, { known, starts, status }, agree)
   if (starts) {
-    await whileNoOtherMoves(context, path, (_, session) => void decide(session.status()))
+    await withLoginMoveLock(context, path, (_, session) => void decide(session.status()))
     // A background process of an older release doesn't notice new programs, so it has to be
     // restarted.
     await endBackground(profile)
-    output.note(keepRunningText(await keepRunning(context), profile))
-    if (!(await isServed(gateway, signal, STARTING_MS))) throw noGateway(gateway)
+    output.note(lastingMemberText(await startLastingMember(context), profile))
+    if (!(await waitForGateway(gateway, signal, STARTING_MS))) throw noGateway(gateway)
   }
-  const done = await whileNoOtherMoves(context, path, async (mover, session) => {
+  const done = await withLoginMoveLock(context, path, async (mover, session) => {
     const status = session.status()
     const { target, plan, text } = decide(status)
     if (!(await mover.takeLogin(target, status.epoch, plan))) output.note(LOGIN_NOT_TRIED)
-    await tellOtherDevices(clients, session)
+    await publishPlaceholders(clients, session)
     const old = devicesWithOldPlaceholders(status.members)
     if (old.length > 0) output.note(`${old.join(", ")}: ${TOO_OLD}`)
     return text
   })
   // One gateway serves all of the user's logins.
-  const isForGood = [profile, ...userLogins()].some(isKeptRunning)
+  const isForGood = [profile, ...userLogins()].some(hasLastingMember)
   if (options.gateway === undefined && !isForGood) output.note(GATEWAY_MUST_RUN)
   return done
 }
@@ -150,19 +158,19 @@ function decideOn(
   program: Program,
   options: AdoptOptions,
   { known, starts, status }: Situation,
-  agree: Agree,
+  agree: RequireConfirmation,
 ): Decision {
   const { gateway, path } = program
   const placeholder = newPlaceholder(program)
   const tokenUrl = tokenUrlAt(gateway)
   const plan = (isMove: boolean): PlannedChange =>
-    plannedChange(path, options, placeholder, tokenUrl, isMove)
+    planFileChange(path, options, placeholder, tokenUrl, isMove)
   const { before, login } = plan(false)
   const moves = status.stage === "relogin" && !isPlaceholder(login.refreshToken)
   const server = serverFor(known, login, path, status, moves)
-  const service = server === undefined ? null : otherService(before, login, server)
+  const service = server === undefined ? null : findMismatchedService(before, login, server)
   if (service !== null)
-    throw usage(
+    throw cliUsageError(
       `the login in ${path} is at ${service}, and quorate's is at ${server}`,
       ADOPT_AS_NEW_LOGIN,
     )
@@ -210,25 +218,34 @@ function serverFor(
   const { clientId, hasSecret, name, token } = login
   const tokenUrl = ownTokenUrl(login)
   if (!moves) {
-    const other = known && differenceOf(known, { clientId: null, hasSecret: false }, tokenUrl)
+    const other =
+      known && describeProviderMismatch(known, { clientId: null, hasSecret: false }, tokenUrl)
     if (other === null) return server
-    throw usage(`${name} uses a different server than this login: ${other}`, ADOPT_AS_NEW_LOGIN)
+    throw cliUsageError(
+      `${name} uses a different server than this login: ${other}`,
+      ADOPT_AS_NEW_LOGIN,
+    )
   }
   if (members.find(({ self }) => self)?.capability !== "full")
-    throw usage(
+    throw cliUsageError(
       `this device may not refresh, so it can't take over the login of ${name}`,
       "run `quorate login` or `quorate adopt` on a device that may, then try again",
     )
   if (clientId === "")
-    throw usage(`${name} has no client_id, and quorate must know the client`, MAKE_OWN_CLIENT)
+    throw cliUsageError(
+      `${name} has no client_id, and quorate must know the client`,
+      MAKE_OWN_CLIENT,
+    )
   const parsed = readTokenImport(token)
-  if (!parsed.ok) throw usage(`the login of ${name} cannot be taken over: ${parsed.problem}`)
-  const other = known === null ? "no server is set" : differenceOf(known, login, tokenUrl)
+  if (!parsed.ok)
+    throw cliUsageError(`the login of ${name} cannot be taken over: ${parsed.problem}`)
+  const other =
+    known === null ? "no server is set" : describeProviderMismatch(known, login, tokenUrl)
   if (known === null || other !== null) {
     const own = login.tokenUrl
     const url = own === null ? "--issuer URL" : `--token-endpoint ${shellWord(own)}`
     const secret = hasSecret ? ` --client-secret-file ${shellWord(path)}` : ""
-    throw usage(
+    throw cliUsageError(
       `this profile is not set up for the server and the client of ${name}: ${other}`,
       `run: quorate init ${url} --client-id ${shellWord(clientId ?? "ID")}${secret}`,
     )

@@ -7,9 +7,13 @@ import { setTimeout as sleep } from "node:timers/promises"
 
 import { type QuorateError, retryableError } from "#base/errors"
 import { TOKEN_PATH } from "../../../../gateway/src/token-endpoint.ts"
-import { askGateway, gatewayAddress, strangerText } from "../../../../gateway/src/user-gateway.ts"
+import {
+  identifyGateway,
+  gatewayAddress,
+  portTakenText,
+} from "../../../../gateway/src/user-gateway.ts"
 import { parseTarget } from "#http/target"
-import { usage } from "../../failure.ts"
+import { cliUsageError } from "../../failure.ts"
 
 const PAUSE_MS = 200
 
@@ -18,11 +22,13 @@ const PAUSE_MS = 200
  *
  * @throws QuorateError `USAGE`.
  */
-export async function gatewayAt(named: string | undefined): Promise<string> {
+export async function resolveGatewayUrl(named: string | undefined): Promise<string> {
   if (named === undefined) return gatewayAddress()
   const url = URL.parse(named)?.href ?? ""
   if (typeof parseTarget(url) !== "string") return url
-  throw usage("--gateway must be an https: URL (http: on loopback), such as http://127.0.0.1:7867")
+  throw cliUsageError(
+    "--gateway must be an https: URL (http: on loopback), such as http://127.0.0.1:7867",
+  )
 }
 
 /** Returns the URL at which programs ask this gateway for tokens. */
@@ -35,19 +41,19 @@ export function tokenUrlAt(gateway: string): string {
  *
  * @throws QuorateError `HOST_BUSY` if another program listens at the address.
  */
-export async function isServed(
+export async function waitForGateway(
   gateway: string,
   signal: AbortSignal,
   withinMs: number,
 ): Promise<boolean> {
   const endsMs = performance.now() + withinMs
   for (;;) {
-    const who = await askGateway(gateway, signal)
+    const who = await identifyGateway(gateway, signal)
     if (who === "own") return true
     if (who === "stranger")
       throw retryableError(
         "HOST_BUSY",
-        strangerText(gateway),
+        portTakenText(gateway),
         "nothing was changed; try again afterwards",
       )
     if (performance.now() >= endsMs) return false

@@ -13,13 +13,13 @@ import { followGateway } from "../../../../gateway/src/gateway-proof.ts"
 import {
   gatewayAddress,
   hasPrograms,
-  strangerText,
-  userKey,
+  portTakenText,
+  gatewayIdentityKey,
 } from "../../../../gateway/src/user-gateway.ts"
 import { userLogins } from "../../../../gateway/src/user-logins.ts"
 import { openProfileDirectory } from "#internal/io/machine/profile"
 import type { Session } from "#api/types"
-import { abortOf, type Context } from "../../context.ts"
+import { waitForAbort, type Context } from "../../context.ts"
 import type { Tell } from "../basic/run.ts"
 
 /**
@@ -61,7 +61,7 @@ export async function serveAdopted(
       throw error
     })
     if (!isQuorateError(gateway)) {
-      await abortOf(signal)
+      await waitForAbort(signal)
       return gateway.close()
     }
     failures = (await waitForOtherGateway(url, signal, news)) ? 0 : failures + 1
@@ -99,14 +99,14 @@ const pause = (ms: number, signal: AbortSignal): Promise<void> =>
 
 /** Waits until the gateway's port may be free again. Returns false if no program answers there. */
 async function waitForOtherGateway(url: string, signal: AbortSignal, tell: Tell): Promise<boolean> {
-  const found = await followGateway(url, userKey(), signal).catch(() => null)
+  const found = await followGateway(url, gatewayIdentityKey(), signal).catch(() => null)
   if (found?.proven === "own") {
     const text = `another process of yours serves your programs at ${url}`
     tell({ json: { event: "gateway", url, state: "elsewhere" }, text })
     await found.ended
   }
   if (found?.proven === "stranger") {
-    tell({ json: { event: "gateway", url, state: "stranger" }, text: strangerText(url) })
+    tell({ json: { event: "gateway", url, state: "stranger" }, text: portTakenText(url) })
     await pause(STRANGER_MS, signal)
   }
   return found?.proven === "own" || found?.proven === "stranger"

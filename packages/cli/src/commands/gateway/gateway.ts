@@ -3,8 +3,8 @@
  * options.
  */
 
-import { codeOf } from "#base/errors"
-import { DEFAULT_CLIENT, secretOf } from "../../../../gateway/src/clients.ts"
+import { errorCodeOrNull } from "#base/errors"
+import { DEFAULT_CLIENT, readOrCreateClientSecret } from "../../../../gateway/src/clients.ts"
 import {
   parseListenAddress,
   readTls,
@@ -13,20 +13,28 @@ import {
 import { adoptedPrograms } from "../../../../gateway/src/adopted.ts"
 import { followGateway } from "../../../../gateway/src/gateway-proof.ts"
 import { KeyedClients } from "../../../../gateway/src/keyed-clients.ts"
-import { portsIn } from "../../../../gateway/src/other-ports.ts"
+import { localGatewayPortsInFiles } from "../../../../gateway/src/other-ports.ts"
 import { parseUpstream } from "../../../../gateway/src/proxy.ts"
 import { type Gateway, type GatewayOptions, startGateway } from "../../../../gateway/src/server.ts"
 import { UserClients } from "../../../../gateway/src/user-clients.ts"
-import { askGateway, currentAddress, userKey } from "../../../../gateway/src/user-gateway.ts"
-import { addUserLogin, clientsOf, userLogins } from "../../../../gateway/src/user-logins.ts"
+import {
+  identifyGateway,
+  currentAddress,
+  gatewayIdentityKey,
+} from "../../../../gateway/src/user-gateway.ts"
+import {
+  addUserLogin,
+  gatewayClientsFolder,
+  userLogins,
+} from "../../../../gateway/src/user-logins.ts"
 import { readFleetKeys } from "#internal/io/machine/keys/fleet-secret"
 import { openProfileDirectory, profileDirectory } from "#internal/io/machine/profile"
 import { openAccounts } from "#api/open"
 import type { FleetSessionOptions } from "#internal/fleet/types"
 import type { Session } from "#api/types"
 import type { Context } from "../../context.ts"
-import { usage } from "../../failure.ts"
-import { keepSession, requireProfile } from "../../with-session.ts"
+import { cliUsageError } from "../../failure.ts"
+import { withSessionUntilDone, requireProfile } from "../../with-session.ts"
 import { showDashboard } from "./show-dashboard.ts"
 import { eventPrinter, host, stoppedBy, type Tell, untilStopped } from "../basic/run.ts"
 
@@ -58,10 +66,10 @@ export async function gateway(outer: Context, typed: GatewayCommandOptions): Pro
     const listen = (): Promise<Gateway> => listening(session, { ...options, ...storage }, tell)
     const served = await listen().catch(async (error: unknown) => {
       const { place } = options
-      if (store || codeOf(error) !== "CANNOT_LISTEN" || place.type === "unix") throw error
+      if (store || errorCodeOrNull(error) !== "CANNOT_LISTEN" || place.type === "unix") throw error
       if (await isServedAlready(typed)) return null
       // The user's gateway may only have this port because an adopted program's file names it.
-      await followGateway(`http://127.0.0.1:${place.port}`, userKey(), ended.signal)
+      await followGateway(`http://127.0.0.1:${place.port}`, gatewayIdentityKey(), ended.signal)
       return listen()
     })
     if (served === null) {
@@ -83,10 +91,10 @@ export async function gateway(outer: Context, typed: GatewayCommandOptions): Pro
   if (store) await serveStore(store, serve)
   else {
     requireProfile(profile)
-    secretOf(openProfileDirectory(profile).gatewayClients, DEFAULT_CLIENT)
+    readOrCreateClientSecret(openProfileDirectory(profile).gatewayClients, DEFAULT_CLIENT)
     const serveUser = (session: Session): Promise<void> =>
       serve(session, userGatewayOptions(profile))
-    await keepSession(context, serveUser, true).finally(() => ended.abort())
+    await withSessionUntilDone(context, serveUser, true).finally(() => ended.abort())
   }
   tell(stoppedBy(signal))
 }
@@ -97,7 +105,7 @@ export async function gateway(outer: Context, typed: GatewayCommandOptions): Pro
  */
 async function isServedAlready(typed: GatewayCommandOptions): Promise<boolean> {
   const hasOnlyDefaults = Object.keys(typed).every((name) => name === "untilStdinEnds")
-  return hasOnlyDefaults && (await askGateway(currentAddress())) === "own"
+  return hasOnlyDefaults && (await identifyGateway(currentAddress())) === "own"
 }
 
 async function listening(session: Session, options: GatewayOptions, tell: Tell): Promise<Gateway> {
@@ -123,7 +131,7 @@ export async function listenForPrograms(
 ): Promise<Gateway> {
   const { host: listen } = new URL(url)
   const files = userLogins().flatMap((login) => adoptedPrograms(profileDirectory(login)))
-  const otherPorts = portsIn(files.flatMap(({ file }) => file ?? []))
+  const otherPorts = localGatewayPortsInFiles(files.flatMap(({ file }) => file ?? []))
   const options = { ...checkedOptions({ listen }), ...userGatewayOptions(profile), otherPorts }
   return listening(session, options, tell)
 }
@@ -145,8 +153,8 @@ function userGatewayOptions(profile: string): LoginSource {
   return {
     clients,
     stateDb,
-    accounts: { own: clients.own, open, clientFiles: clientsOf },
-    proofKeys: () => [userKey()],
+    accounts: { own: clients.own, open, clientFiles: gatewayClientsFolder },
+    proofKeys: () => [gatewayIdentityKey()],
   }
 }
 
@@ -170,10 +178,10 @@ async function serveStore(
 function checkedOptions(typed: GatewayCommandOptions): Omit<GatewayOptions, "clients" | "stateDb"> {
   const { allowHost: hosts = [], allowOrigin = [], listen = new URL(currentAddress()).host } = typed
   const place = parseListenAddress(listen)
-  if (place === null) throw usage("--listen must be PORT, HOST:PORT or unix:PATH")
+  if (place === null) throw cliUsageError("--listen must be PORT, HOST:PORT or unix:PATH")
   const { tlsCert: certificate, tlsKey: key } = typed
   if ((certificate === undefined) !== (key === undefined))
-    throw usage("--tls-cert and --tls-key must be used together")
+    throw cliUsageError("--tls-cert and --tls-key must be used together")
   const tls = certificate === undefined || key === undefined ? null : readTls(certificate, key)
   refuseClearText(place, tls)
   const { upstream: url, upstreamTimeout: silenceMs = UPSTREAM_MS } = typed
@@ -188,7 +196,7 @@ function checkedOptions(typed: GatewayCommandOptions): Omit<GatewayOptions, "cli
 
 function hostOf(name: string): string {
   if (/^[A-Za-z0-9]([A-Za-z0-9.-]*[A-Za-z0-9])?$/.test(name)) return name
-  throw usage("--allow-host must be a name without a port, such as gateway.example")
+  throw cliUsageError("--allow-host must be a name without a port, such as gateway.example")
 }
 
 /**
@@ -199,7 +207,7 @@ function originOf(text: string): string {
     ? URL.parse(text)?.origin === text
     : /^[a-z][a-z0-9+.-]*:\/\/[A-Za-z0-9.:-]+$/.test(text)
   if (isOrigin) return text
-  throw usage(
+  throw cliUsageError(
     "--allow-origin must be an origin, such as https://app.example, with nothing after it",
   )
 }

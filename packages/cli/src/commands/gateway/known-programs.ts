@@ -65,7 +65,11 @@ const RCLONE: ReadonlyMap<unknown, Service> = new Map([
  *
  * @param server the issuer or the token endpoint of quorate's login.
  */
-export function otherService(text: string, login: FileLogin, server: string): string | null {
+export function findMismatchedService(
+  text: string,
+  login: FileLogin,
+  server: string,
+): string | null {
   if (ownTokenUrl(login) !== null) return null
   const { root } = documentOf(text)
   const service = isOfMutt(root) ? MUTT.get(root["registration"]) : RCLONE.get(login.type)
@@ -76,7 +80,7 @@ export function otherService(text: string, login: FileLogin, server: string): st
  * Returns the name of the program if it never saves a new refresh token. A login of its own then
  * ends soon on a server that accepts each refresh token only once.
  */
-export function keepsOldToken({ at }: FileLogin): string | null {
+export function programIgnoringRotation({ at }: FileLogin): string | null {
   return /^\/Repository [^/]+\/oauth2_refresh_token$/.test(at) ? "offlineimap" : null
 }
 

@@ -17,11 +17,11 @@ import {
   remotesIn,
   urlWithFormer,
 } from "../../../../gateway/src/program-file.ts"
-import { usage } from "../../failure.ts"
+import { cliUsageError } from "../../failure.ts"
 import { ignoresTokenUrl } from "./known-programs.ts"
 
 /** Where the program's login is in its file. */
-export interface LoginPlace {
+export interface LoginLocationInFile {
   readonly at?: string
   readonly remote?: string
   readonly tokenUrlAt?: string
@@ -36,9 +36,9 @@ export interface PlannedChange extends FileChange {
  * @param moves true if the program's login moves into the cluster.
  * @throws QuorateError `USAGE` if the file can't be changed safely.
  */
-export function plannedChange(
+export function planFileChange(
   path: string,
-  place: LoginPlace,
+  place: LoginLocationInFile,
   placeholder: string,
   gateway: string,
   moves: boolean,
@@ -47,7 +47,7 @@ export function plannedChange(
   const login = loginIn(path, text, place)
   const { refreshToken, token } = login
   if (ignoresTokenUrl(text, login))
-    throw usage(
+    throw cliUsageError(
       `${path}: Google's Python library ignores \`token_uri\` in a file and always ` +
         "contacts Google, so it cannot use quorate through this file",
       "in your own code, pass the URL to `Credentials(...)`, or use the token that `quorate token` prints",
@@ -55,27 +55,34 @@ export function plannedChange(
   const edits = editsTo(text, login, placeholder, urlWithFormer(gateway, ownTokenUrl(login)))
   const after = edited(text, edits, isPlaceholder(refreshToken) ? null : refreshToken)
   if (after === null)
-    throw usage(
+    throw cliUsageError(
       `${path} can't be changed safely, because the login of ${login.name} is also somewhere else in the file, such as in a comment, or because there is no field for the token URL`,
       "remove such comments, and specify the location of the token URL: --token-url-at PLACE",
     )
   return { after, before: text, edits, encoding, login, tokens: moves ? token : null }
 }
 
-function loginIn(path: string, text: string, { at, remote, tokenUrlAt }: LoginPlace): FileLogin {
+function loginIn(
+  path: string,
+  text: string,
+  { at, remote, tokenUrlAt }: LoginLocationInFile,
+): FileLogin {
   if (at !== undefined) {
     const login = loginInFileAt(text, at, tokenUrlAt ?? null)
     const syntaxError = login === null ? syntaxErrorOf(path, text) : null
     if (syntaxError !== null)
-      throw usage(`${path} ${syntaxError}`, `correct that; no refresh token was found at ${at}`)
+      throw cliUsageError(
+        `${path} ${syntaxError}`,
+        `correct that; no refresh token was found at ${at}`,
+      )
     if (login === null)
-      throw usage(
+      throw cliUsageError(
         `${path} has no refresh token at ${at}`,
         "give the full path, such as /tokens/refresh_token; the file must be JSON, YAML, TOML or INI",
       )
     const problem = problemOfToken(text, login)
     if (problem === null) return login
-    throw usage(
+    throw cliUsageError(
       `the value at ${at} in ${path} isn't a refresh token: it is ${problem}`,
       "specify the location of the refresh token itself",
     )
@@ -85,7 +92,7 @@ function loginIn(path: string, text: string, { at, remote, tokenUrlAt }: LoginPl
   const [login, ...others] = logins
   if (login === undefined) {
     const isClosed = text.includes("RCLONE_ENCRYPT_V0:")
-    throw usage(
+    throw cliUsageError(
       `${path} has no ${name ?? "remote"} with a login`,
       isClosed
         ? "it is encrypted; remove its password with `rclone config`"
@@ -94,5 +101,5 @@ function loginIn(path: string, text: string, { at, remote, tokenUrlAt }: LoginPl
   }
   if (others.every(({ refreshToken }) => refreshToken === login.refreshToken)) return login
   const names = logins.map((entry) => entry.name).join(", ")
-  throw usage(`${path} has several logins: ${names}`, "name one: --remote NAME")
+  throw cliUsageError(`${path} has several logins: ${names}`, "name one: --remote NAME")
 }

@@ -5,24 +5,24 @@
 
 import { realpathSync } from "node:fs"
 
-import { codeOf, isQuorateError, loginError, retryableError } from "#base/errors"
+import { errorCodeOrNull, isQuorateError, loginError, retryableError } from "#base/errors"
 import type { ProviderSettings } from "#oauth/types"
 import { readProgramFile } from "../../../../gateway/src/moves/files.ts"
 import { Mover } from "../../../../gateway/src/moves/mover.ts"
 import { hasMoves } from "../../../../gateway/src/moves/records.ts"
 import type { FileLogin } from "../../../../gateway/src/program-file.ts"
-import { namedDirectory, openProfileDirectory } from "#internal/io/machine/profile"
+import { resolveUserPath, openProfileDirectory } from "#internal/io/machine/profile"
 import { discover } from "#internal/io/oauth/metadata"
 import { inspectProfile } from "#internal/session/profile/inspect"
 import { openKey } from "#internal/session/profile/settings"
 import type { Session } from "#api/types"
 import type { Context } from "../../context.ts"
-import { usage } from "../../failure.ts"
+import { cliUsageError } from "../../failure.ts"
 import {
   isProfile,
   FIND_DEVICES_MS,
   waitForClusterState,
-  waitForWholeState,
+  waitForFullyLoadedState,
   withSession,
 } from "../../with-session.ts"
 
@@ -39,18 +39,21 @@ export function programFile({ profile }: Context, command: string, named: string
       "set it up for the server and the client of the program: quorate init",
     )
   try {
-    const path = realpathSync(namedDirectory(named))
+    const path = realpathSync(resolveUserPath(named))
     readProgramFile(path)
     return path
   } catch (error) {
     if (isQuorateError(error)) throw error
-    const code = codeOf(error) ?? "unknown"
-    throw usage(`${command}: ${named} cannot be read (${code})`, "specify the program's own file")
+    const code = errorCodeOrNull(error) ?? "unknown"
+    throw cliUsageError(
+      `${command}: ${named} cannot be read (${code})`,
+      "specify the program's own file",
+    )
   }
 }
 
 /** How long another command may take to finish its move, in ms. */
-export const OTHER_MOVE_MS = 30_000
+export const LOGIN_MOVE_WAIT_MS = 30_000
 
 /**
  * Finishes interrupted moves of logins, as far as possible.
@@ -74,7 +77,7 @@ export async function finishEarlierMoves(context: Context): Promise<void> {
  * @param file the program's file. It may have been renamed during such a move.
  * @throws QuorateError `NO_QUORUM`.
  */
-export function whileNoOtherMoves<T>(
+export function withLoginMoveLock<T>(
   context: Context,
   file: string,
   work: (mover: Mover, session: Session) => Promise<T> | T,
@@ -87,10 +90,15 @@ export function whileNoOtherMoves<T>(
     return work(mover, session)
   }
   return withSession(context, async (session) => {
-    const isWhole = await waitForWholeState(session, context, FIND_DEVICES_MS)
+    const isWhole = await waitForFullyLoadedState(session, context, FIND_DEVICES_MS)
     const { cause, stage } = session.status()
     if (isWhole && stage !== "connecting" && cause !== "removed")
-      return Mover.run(gatewayClients, session, (mover) => settled(mover, session), OTHER_MOVE_MS)
+      return Mover.run(
+        gatewayClients,
+        session,
+        (mover) => settled(mover, session),
+        LOGIN_MOVE_WAIT_MS,
+      )
     const message = "it is not known whether your devices have a login; nothing was changed"
     throw retryableError("NO_QUORUM", message, "see: quorate status")
   })
@@ -123,7 +131,7 @@ export async function serverOfProfile({ profile }: Context): Promise<ProfileServ
  * @param tokenUrl the program's own token URL. Null if its file doesn't name one.
  * @returns the first difference, in words. Null if the file shows none.
  */
-export function differenceOf(
+export function describeProviderMismatch(
   { provider, tokenEndpoint }: ProfileServer,
   { clientId, hasSecret }: Pick<FileLogin, "clientId" | "hasSecret">,
   tokenUrl: string | null,

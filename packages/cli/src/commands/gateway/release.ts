@@ -12,11 +12,11 @@ import {
   adoptedPrograms,
   clientForFile,
   removeProgram,
-  tellOtherDevices,
-  writeGivenBack,
+  publishPlaceholders,
+  writeLoginReleaseNote,
 } from "../../../../gateway/src/adopted.ts"
-import { ClientFiles, DEFAULT_CLIENT, namesIn } from "../../../../gateway/src/clients.ts"
-import { textAt, textsIn } from "../../../../gateway/src/moves/documents.ts"
+import { ClientFiles, DEFAULT_CLIENT, listClientNames } from "../../../../gateway/src/clients.ts"
+import { textAt, listStringValues } from "../../../../gateway/src/moves/documents.ts"
 import { readProgramFile } from "../../../../gateway/src/moves/files.ts"
 import type { Mover } from "../../../../gateway/src/moves/mover.ts"
 import {
@@ -30,19 +30,19 @@ import { isPlaceholder } from "#internal/io/machine/keys/placeholders"
 import { openProfileDirectory } from "#internal/io/machine/profile"
 import type { ClusterStatus, Session } from "#api/types"
 import type { Context } from "../../context.ts"
-import { usage } from "../../failure.ts"
+import { cliUsageError } from "../../failure.ts"
 import { stopIfUnneeded } from "../../programs-after-login.ts"
-import { type Agree, whenAgreed } from "../../terminal/confirm.ts"
-import { keepsOldToken } from "./known-programs.ts"
+import { type RequireConfirmation, runWithConfirmation } from "../../terminal/confirm.ts"
+import { programIgnoringRotation } from "./known-programs.ts"
 import {
-  differenceOf,
+  describeProviderMismatch,
   programFile,
   type ProfileServer,
   serverOfProfile,
-  whileNoOtherMoves,
+  withLoginMoveLock,
 } from "./program.ts"
 import { reconnectCommand } from "./reconnect-command.ts"
-import { hasGatewayUrl, withFormerUrls, withLogin } from "./released-file.ts"
+import { hasGatewayUrl, planTokenUrlRestore, planLoginRelease } from "./released-file.ts"
 
 interface ReleaseOptions {
   readonly yes?: boolean
@@ -66,14 +66,14 @@ export async function release(
   const { gatewayClients: clients } = openProfileDirectory(profile)
   const { text: before } = readProgramFile(file)
   const known = await serverOfProfile(context)
-  const found = await whenAgreed(context, yes, (agree) =>
-    whileNoOtherMoves(context, file, (mover, session) =>
+  const found = await runWithConfirmation(context, yes, (agree) =>
+    withLoginMoveLock(context, file, (mover, session) =>
       giveBack(context, { file, known, mover, session }, agree),
     ),
   )
   if (typeof found === "object") {
     await newLogin(context, file, found, known?.tokenEndpoint ?? null)
-    await whileNoOtherMoves(context, file, (mover, session) =>
+    await withLoginMoveLock(context, file, (mover, session) =>
       finish({ file, mover, session }, clients),
     )
   }
@@ -101,7 +101,7 @@ interface Release {
 async function giveBack(
   context: Context,
   { file, known, mover, session }: Release,
-  agree: Agree,
+  agree: RequireConfirmation,
 ): Promise<"given" | "own" | FileLogin> {
   const { gatewayClients: clients } = openProfileDirectory(context.profile)
   const found = adoptedLoginIn(clients, file)
@@ -112,9 +112,10 @@ async function giveBack(
   const { client, login } = found
   const status = session.status()
   const others = otherUsersText(context, status, client)
-  const isOfProfile = known !== null && differenceOf(known, login, ownTokenUrl(login)) === null
+  const isOfProfile =
+    known !== null && describeProviderMismatch(known, login, ownTokenUrl(login)) === null
   const isShared = known?.provider.replayPolicy.type === "multi-use"
-  const program = isShared ? null : keepsOldToken(login)
+  const program = isShared ? null : programIgnoringRotation(login)
   const warning = program === null ? "" : `\n${program} ${CANNOT_KEEP_LOGIN}`
   if (others !== "" || status.stage === "relogin" || !isOfProfile) {
     const why = others === "" ? "quorate has none for it" : `quorate keeps this one for ${others}`
@@ -128,12 +129,12 @@ async function giveBack(
   const { at, refreshToken: placeholder } = login
   let without: readonly string[] = []
   await mover.giveLogin({ file, at, standIn: placeholder }, ({ refresh_token: refreshToken }) => {
-    const change = withLogin(file, { at, placeholder }, String(refreshToken), isShared)
+    const change = planLoginRelease(file, { at, placeholder }, String(refreshToken), isShared)
     ;({ without } = change)
     return change
   })
   removeProgram(clients, client)
-  writeGivenBack(clients, { file, epoch: session.status().epoch })
+  writeLoginReleaseNote(clients, { file, epoch: session.status().epoch })
   for (const remote of without)
     context.output.note(
       `[${remote}] had the same login; it needs one of its own: ${reconnectCommand(remote)}`,
@@ -157,16 +158,16 @@ function adoptedLoginIn(
   file: string,
 ): { readonly client: string; readonly login: FileLogin } | null {
   const { text } = readProgramFile(file)
-  const placeholders = textsIn(text).filter(([, value]) => isPlaceholder(value))
+  const placeholders = listStringValues(text).filter(([, value]) => isPlaceholder(value))
   const known = new ClientFiles(clients)
   for (const [at, placeholder] of placeholders) {
     const client = known.clientWithSecret(placeholder)?.name
     const login = remotesIn(text).find((entry) => entry.at === at) ?? loginInFileAt(text, at, null)
     if (client !== undefined && login !== null) return { client, login }
   }
-  if (namesIn(clients).includes(clientForFile(file))) return null
-  if (placeholders.length === 0) throw usage(`${file} does not use quorate`)
-  throw usage(`${file} uses a different quorate login`, "select it with --account")
+  if (listClientNames(clients).includes(clientForFile(file))) return null
+  if (placeholders.length === 0) throw cliUsageError(`${file} does not use quorate`)
+  throw cliUsageError(`${file} uses a different quorate login`, "select it with --account")
 }
 
 /**
@@ -177,7 +178,7 @@ function otherUsersText({ profile }: Context, { members }: ClusterStatus, client
   const directory = openProfileDirectory(profile)
   const devices = members.filter(({ self }) => !self).map(({ name }) => name)
   const files = new Map(adoptedPrograms(directory).map((one) => [one.client, one.file]))
-  const programs = namesIn(directory.gatewayClients).flatMap((name) => {
+  const programs = listClientNames(directory.gatewayClients).flatMap((name) => {
     const file = files.get(name) ?? null
     if (name === client || name === DEFAULT_CLIENT) return []
     return file === null ? [name] : existsSync(file) ? [file] : []
@@ -224,8 +225,8 @@ async function finish(
   { file, mover, session }: Omit<Release, "known">,
   clients: string,
 ): Promise<void> {
-  const [at = ""] = textsIn(readProgramFile(file).text)[0] ?? []
-  await mover.takeLogin({ file, at, standIn: NO_PLACEHOLDER }, 0, () => withFormerUrls(file))
+  const [at = ""] = listStringValues(readProgramFile(file).text)[0] ?? []
+  await mover.takeLogin({ file, at, standIn: NO_PLACEHOLDER }, 0, () => planTokenUrlRestore(file))
   removeProgram(clients, clientForFile(file))
-  await tellOtherDevices(clients, session)
+  await publishPlaceholders(clients, session)
 }

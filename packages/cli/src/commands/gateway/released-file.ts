@@ -1,6 +1,6 @@
 /** Works out how `release` changes a program's file. */
 
-import { scalarsIn, textsIn } from "../../../../gateway/src/moves/documents.ts"
+import { listScalarValues, listStringValues } from "../../../../gateway/src/moves/documents.ts"
 import { type ProgramText, readProgramFile } from "../../../../gateway/src/moves/files.ts"
 import type { FileChange } from "../../../../gateway/src/moves/mover.ts"
 import { isPlaceholder } from "#internal/io/machine/keys/placeholders"
@@ -11,8 +11,8 @@ import {
   formerUrl,
   remotesIn,
 } from "../../../../gateway/src/program-file.ts"
-import { PLACEHOLDER_LIFE, TOKEN_PATH } from "../../../../gateway/src/token-endpoint.ts"
-import { usage } from "../../failure.ts"
+import { PLACEHOLDER_EXPIRY_FIELDS, TOKEN_PATH } from "../../../../gateway/src/token-endpoint.ts"
+import { cliUsageError } from "../../failure.ts"
 
 const isGateway = ([, value]: readonly [string, string]): boolean =>
   URL.parse(value)?.pathname === TOKEN_PATH
@@ -22,7 +22,7 @@ const isGateway = ([, value]: readonly [string, string]): boolean =>
  * URL back.
  */
 export function hasGatewayUrl(text: string): boolean {
-  return textsIn(text).some(isGateway)
+  return listStringValues(text).some(isGateway)
 }
 
 interface Released extends FileChange {
@@ -39,7 +39,7 @@ interface Released extends FileChange {
  * @param isShared true if the server accepts a refresh token any number of times. Then all remotes
  *   that shared the login get it back.
  */
-export function withLogin(
+export function planLoginRelease(
   file: string,
   { at, placeholder }: { readonly at: string; readonly placeholder: string },
   refreshToken: string,
@@ -49,7 +49,7 @@ export function withLogin(
   const { text } = found
   const remotes = remotesIn(text).filter((remote) => remote.refreshToken === placeholder)
   const without = isShared ? [] : remotes.filter((remote) => remote.at !== at)
-  const edits = textsIn(text)
+  const edits = listStringValues(text)
     .filter(([, value]) => value === placeholder)
     .map(([place, before]): Edit => {
       const isWithout = without.some((remote) => remote.at === place)
@@ -73,16 +73,16 @@ export function withLogin(
 function lifeEdits(text: string, at: string): readonly Edit[] {
   const besides = at.slice(0, at.lastIndexOf("/"))
   const lives = new Map(
-    Object.entries(PLACEHOLDER_LIFE).map(([name, life]) => [`${besides}/${name}`, life]),
+    Object.entries(PLACEHOLDER_EXPIRY_FIELDS).map(([name, life]) => [`${besides}/${name}`, life]),
   )
-  return scalarsIn(text)
+  return listScalarValues(text)
     .filter(([place, value]) => lives.get(place) === value)
     .map(([place, before]): Edit => ({ at: place, before, after: null }))
     .filter((edit) => edited(text, [edit]) !== null)
 }
 
 /** Puts the program's own token URLs back wherever the file has a login of its own. */
-export function withFormerUrls(file: string): FileChange {
+export function planTokenUrlRestore(file: string): FileChange {
   const found = readProgramFile(file)
   return changed(file, found, urlEdits(found.text, null))
 }
@@ -94,7 +94,7 @@ function changed(
 ): FileChange {
   const after = edited(before, edits)
   if (after !== null) return { after, before, edits, encoding, tokens: null }
-  throw usage(
+  throw cliUsageError(
     `${file} does not say what its token URL was before`,
     "write the provider's own token URL there, then try again",
   )
@@ -108,7 +108,7 @@ function changed(
  */
 function urlEdits(text: string, placeholder: string | null): readonly Edit[] {
   const section = (at: string): string | undefined => at.split("/")[1]
-  const texts = textsIn(text)
+  const texts = listStringValues(text)
   const staying = texts.filter(([, value]) => isPlaceholder(value) && value !== placeholder)
   const sections = new Set(staying.map(([at]) => section(at)))
   return texts

@@ -5,11 +5,11 @@
 
 import { realpathSync } from "node:fs"
 
-import { inLine } from "#base/errors"
+import { sanitizeLine } from "#base/errors"
 import { readStoredLogin } from "#internal/session/profile/cached-token"
-import { commandFor, userLogins } from "../../../../gateway/src/user-logins.ts"
+import { cliPrefixForProfile, userLogins } from "../../../../gateway/src/user-logins.ts"
 import type { Context } from "../../context.ts"
-import { issuerOf } from "./redirect.ts"
+import { readProfileIssuer } from "./redirect.ts"
 
 const ADVICE =
   "For another account, log in again in a private window, or with --parameter prompt=select_account"
@@ -21,12 +21,13 @@ export async function accountNotes(
   before: string | undefined,
 ): Promise<readonly string[]> {
   if (account === undefined || account === before) return []
-  const replaced = before === undefined ? [] : [`this replaces the login of ${inLine(before)}`]
+  const replaced =
+    before === undefined ? [] : [`this replaces the login of ${sanitizeLine(before)}`]
   const twin = context.store === undefined ? await loginOfAccount(context, account) : null
   if (twin === null) return replaced
   return [
     ...replaced,
-    `\`${commandFor(twin)}\` is already logged in to the same account. ${ADVICE}`,
+    `\`${cliPrefixForProfile(twin)}\` is already logged in to the same account. ${ADVICE}`,
   ]
 }
 
@@ -37,7 +38,8 @@ async function loginOfAccount(context: Context, account: string): Promise<string
     try {
       const { token } = await readStoredLogin(profile)
       if (token?.account !== account) continue
-      if ((await issuerOf({ ...context, profile })) === (await issuerOf(context))) return profile
+      if ((await readProfileIssuer({ ...context, profile })) === (await readProfileIssuer(context)))
+        return profile
     } catch {
       // A login that can't be read is no reason to fail this one.
     }

@@ -5,21 +5,25 @@
 
 import { isDeepStrictEqual } from "node:util"
 
-import { type QuorateError, isQuorateError, usageError, reworded } from "#base/errors"
+import { type QuorateError, isQuorateError, usageError, withErrorMessage } from "#base/errors"
 import { shellWord, withoutPasteMarks } from "#base/typed"
-import { type TakenFact, takenFacts } from "#oauth/servers/taken-facts"
+import { type InferredSetting, inferredServerSettings } from "#oauth/servers/taken-facts"
 import { keyLocation } from "#internal/io/machine/keys/profile-key"
 import { openProfileDirectory, type ProfileDirectory } from "#internal/io/machine/profile"
-import { foundAnew, isUntouched } from "#internal/session/profile/unused-profile"
+import { recreateCluster, isUntouched } from "#internal/session/profile/unused-profile"
 import { hostLock, type Profile, setUp, savedProfile } from "#internal/session/profile/profile"
-import { isSecretAlone, mismatch, openKey } from "#internal/session/profile/settings"
+import {
+  differsOnlyInSecret,
+  firstDifferingProviderField,
+  openKey,
+} from "#internal/session/profile/settings"
 import {
   parseSessionOptions,
   type ProviderOptions,
   type SessionSettings,
 } from "#internal/io/wire/options/session"
 import type { Context } from "../../context.ts"
-import { usage } from "../../failure.ts"
+import { cliUsageError } from "../../failure.ts"
 import { readSecret } from "../../input.ts"
 import { whileStopped } from "../../service/keep-running.ts"
 import { keyLocationOf } from "../../terminal/key-text.ts"
@@ -50,7 +54,7 @@ export async function init(context: Context, options: InitOptions): Promise<void
   // The settings that the user didn't name, and that quorate took from its list of known servers.
   const taken =
     created && provider !== null
-      ? takenFacts(provider.settings, provider.isPolicyOpen === true)
+      ? inferredServerSettings(provider.settings, provider.isPolicyOpen === true)
       : null
   output.answer(
     {
@@ -80,7 +84,7 @@ export async function init(context: Context, options: InitOptions): Promise<void
 /** Stores the client's settings with the account. */
 async function initInStore(context: Context, options: InitOptions): Promise<void> {
   if (options.listen !== undefined || options.key !== undefined)
-    throw usage("--listen and --key are for devices, and this login is in a store")
+    throw cliUsageError("--listen and --key are for devices, and this login is in a store")
   const provider = providerOf(options)
   await withSession(context, (session) =>
     session.setProvider(provider).catch((error: unknown) => {
@@ -111,14 +115,17 @@ export async function setUpClient(context: Context, options: InitOptions): Promi
   const { endpoints } = settings.provider ?? {}
   const { listen } = settings.cluster
   const isSameListen = listen === null || isDeepStrictEqual(listen, earlier.record.listen)
-  const hasNewSecret = isSecretAlone(before, settings.provider)
+  const hasNewSecret = differsOnlyInSecret(before, settings.provider)
   const differs =
-    (hasNewSecret ? null : mismatch(before, settings.provider)) ?? (isSameListen ? null : "listen")
+    (hasNewSecret ? null : firstDifferingProviderField(before, settings.provider)) ??
+    (isSameListen ? null : "listen")
   if (differs !== null) {
     // As long as nobody has logged in, the profile can be set up again, for example after a typing
     // error.
     if (!isUntouched(directory)) throw settingDiffers(earlier, differs)
-    const profile = await whileStopped(context, () => whileLocked(directory, settings, foundAnew))
+    const profile = await whileStopped(context, () =>
+      whileLocked(directory, settings, recreateCluster),
+    )
     return { profile, note: `set up again, with another ${optionFor(differs)}`, created: true }
   }
   if (before !== null && endpoints && !isDeepStrictEqual(endpoints, before.endpoints)) {
@@ -186,17 +193,18 @@ function settingDiffers({ directory }: Profile, setting: string): QuorateError {
 const CHANGEABLE: readonly string[] = ["scope", "replayPolicy", "listen"]
 
 /** The name of each setting for the user, and the option that changes it. */
-const TAKEN: Readonly<Record<TakenFact["setting"], readonly [name: string, option: string]>> = {
-  authorizationEndpoint: ["login page", "--authorization-endpoint"],
-  tokenEndpoint: ["token endpoint", "--token-endpoint"],
-  deviceEndpoint: ["device endpoint", "--device-endpoint"],
-  revocationEndpoint: ["revocation endpoint", "--revocation-endpoint"],
-  clientAuthentication: ["client authentication", "--client-authentication"],
-  scope: ["scope", "--scope"],
-  parameters: ["for the login page", "login --parameter"],
-  replayPolicy: ["replay policy", "--replay-policy"],
-  redirectUri: ["redirect URI", "login --redirect-uri"],
-}
+const TAKEN: Readonly<Record<InferredSetting["setting"], readonly [name: string, option: string]>> =
+  {
+    authorizationEndpoint: ["login page", "--authorization-endpoint"],
+    tokenEndpoint: ["token endpoint", "--token-endpoint"],
+    deviceEndpoint: ["device endpoint", "--device-endpoint"],
+    revocationEndpoint: ["revocation endpoint", "--revocation-endpoint"],
+    clientAuthentication: ["client authentication", "--client-authentication"],
+    scope: ["scope", "--scope"],
+    parameters: ["for the login page", "login --parameter"],
+    replayPolicy: ["replay policy", "--replay-policy"],
+    redirectUri: ["redirect URI", "login --redirect-uri"],
+  }
 
 function providerOf(options: InitOptions): ProviderOptions {
   const { clientSecretFile, key: _, listen: __, name: ___, ...typed } = options
@@ -205,10 +213,10 @@ function providerOf(options: InitOptions): ProviderOptions {
   ) as typeof typed
   const { clientId, issuer, tokenEndpoint } = settings
   if (issuer === undefined && tokenEndpoint === undefined) {
-    throw usage("--issuer or --token-endpoint is required", exampleFor("URL"))
+    throw cliUsageError("--issuer or --token-endpoint is required", exampleFor("URL"))
   }
   if (clientId === undefined || clientId === "")
-    throw usage("--client-id is missing", exampleFor(issuer ?? "URL"))
+    throw cliUsageError("--client-id is missing", exampleFor(issuer ?? "URL"))
   const clientSecret =
     clientSecretFile === undefined
       ? settings.clientSecret
@@ -238,5 +246,5 @@ function errorNamingOption(error: unknown): unknown {
     .replace(/^the options are invalid: /, "")
     .replaceAll(/\bprovider\.([A-Za-z]+)/g, (_, field: string) => optionFor(field))
     .replaceAll(/\bcluster\.listen(?:\.\d+)?/g, "--listen")
-  return reworded(error, message, error.hint)
+  return withErrorMessage(error, message, error.hint)
 }

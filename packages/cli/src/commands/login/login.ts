@@ -5,13 +5,13 @@
 
 import { statSync } from "node:fs"
 
-import { defined } from "#base/defined"
-import { attempt, codeOf, inLine, isQuorateError } from "#base/errors"
+import { omitUndefined } from "#base/defined"
+import { tryOrNull, errorCodeOrNull, sanitizeLine, isQuorateError } from "#base/errors"
 import { parseTokenImport } from "#oauth/import"
 import { canShowBrowser } from "#internal/io/machine/browser"
-import { namedDirectory } from "#internal/io/machine/profile"
+import { resolveUserPath } from "#internal/io/machine/profile"
 import { userName } from "#internal/io/machine/system-names"
-import { pageHelp } from "#internal/session/login/redirect-inbox"
+import { loginPageErrorHint } from "#internal/session/login/redirect-inbox"
 import { unixSeconds } from "#internal/session/json"
 import type {
   ClusterStatus,
@@ -22,20 +22,20 @@ import type {
 } from "#api/types"
 import type { TokenTarget } from "#oauth/targets"
 import type { Context } from "../../context.ts"
-import { usage } from "../../failure.ts"
-import { parametersIn, readFile, readInput } from "../../input.ts"
+import { cliUsageError } from "../../failure.ts"
+import { parseNameValueOptions, readFile, readInput } from "../../input.ts"
 import { durationText, untilText } from "../../terminal/text.ts"
 import { expireTokensOnce } from "../../programs-after-login.ts"
 import { accountNotes } from "./account-notes.ts"
-import { issuerOf, redirectFor, withAnyPort } from "./redirect.ts"
+import { readProfileIssuer, defaultRedirectUri, withAnyPort } from "./redirect.ts"
 import {
   agreeToStandby,
   type LogInStandby,
   notesAfterStandby,
   STANDBY_CREATED,
-  wantsStandbyInstead,
+  offerStandbyAfterFailure,
 } from "./standby.ts"
-import { requireLogin, withSession } from "../../with-session.ts"
+import { requireProfileOrStore, withSession } from "../../with-session.ts"
 
 export interface LoginOptions {
   readonly import?: string
@@ -71,9 +71,9 @@ export async function login(context: Context, options: LoginOptions): Promise<vo
   const answer = { epoch, generation, expires_at: unixSeconds(expiresAt), notes }
   if (isStandby) context.output.answer({ ...answer, standby: true }, STANDBY_CREATED)
   else {
-    const text = `Logged in${account === undefined ? "" : ` as ${inLine(account)}`}.`
+    const text = `Logged in${account === undefined ? "" : ` as ${sanitizeLine(account)}`}.`
     context.output.answer(
-      { ...answer, ...defined({ account }) },
+      { ...answer, ...omitUndefined({ account }) },
       `${text} The access token is ${life}.`,
     )
   }
@@ -102,9 +102,9 @@ async function logInOrStandBy(
   if (options.standby === true) {
     if (conflict !== undefined) {
       const hint = "a standby login is a new authorization with the settings of the shared login"
-      throw usage(`--standby and ${conflict} cannot be combined`, hint)
+      throw cliUsageError(`--standby and ${conflict} cannot be combined`, hint)
     }
-    requireLogin(context)
+    requireProfileOrStore(context)
     await agreeToStandby(context)
   } else {
     let status: ClusterStatus | null = null
@@ -112,7 +112,7 @@ async function logInOrStandBy(
       const loggedIn = await logInHere(context, options, (last) => (status = last))
       return { ...loggedIn, isStandby: false }
     } catch (error) {
-      if (conflict !== undefined || !(await wantsStandbyInstead(context, error, status)))
+      if (conflict !== undefined || !(await offerStandbyAfterFailure(context, error, status)))
         throw error
     }
   }
@@ -130,18 +130,18 @@ export async function logInHere(
 ): Promise<LoggedIn> {
   const ways = (["browser", "device", "import"] as const).filter((way) => options[way] != null)
   const [way, ...others] = ways
-  if (others.length > 0) throw usage(`--${ways.join(" and --")} cannot be combined`)
-  requireLogin(context)
+  if (others.length > 0) throw cliUsageError(`--${ways.join(" and --")} cannot be combined`)
+  requireProfileOrStore(context)
   const { clientKeyFile: keyFile } = options
   const shared = {
     clientKey: keyFile === undefined ? undefined : readFile("--client-key-file", keyFile, true),
     resource: options.resource,
     targets: options.target?.map(targetIn),
-    parameters: parametersIn("--parameter", options.parameter),
-    refreshParameters: parametersIn("--refresh-parameter", options.refreshParameter),
+    parameters: parseNameValueOptions("--parameter", options.parameter),
+    refreshParameters: parseNameValueOptions("--refresh-parameter", options.refreshParameter),
   }
   if (way === "import" && options.dpop === true) {
-    throw usage(
+    throw cliUsageError(
       "--dpop creates a new key, but imported tokens are bound to their old key or to none",
     )
   }
@@ -152,7 +152,10 @@ export async function logInHere(
     clearTimeout(late)
     stepText(step).forEach((line) => output.note(line))
     if (step.type === "page")
-      late = setTimeout(() => output.note(pageHelp(step.redirectUri, step.scope)), PAGE_MS)
+      late = setTimeout(
+        () => output.note(loginPageErrorHint(step.redirectUri, step.scope)),
+        PAGE_MS,
+      )
   }
   try {
     const request = {
@@ -181,11 +184,11 @@ async function withRedirect(
   context: Context,
   login: (redirectUri: string | undefined) => Promise<LoggedIn>,
 ): Promise<LoggedIn> {
-  const usual = redirectFor(await issuerOf(context))
+  const usual = defaultRedirectUri(await readProfileIssuer(context))
   try {
     return await login(named ?? usual)
   } catch (error) {
-    if (named !== undefined || codeOf(error) !== "CANNOT_LISTEN") throw error
+    if (named !== undefined || errorCodeOrNull(error) !== "CANNOT_LISTEN") throw error
     return login(withAnyPort(usual))
   }
 }
@@ -263,7 +266,7 @@ function errorNamingOption(error: unknown): unknown {
     .replace(/^resource\b/, "--resource")
     .replace(/^clientKey\b/, "--client-key-file")
     .replace(/^targets\b/, "--target")
-  return usage(message, error.hint)
+  return cliUsageError(message, error.hint)
 }
 
 async function importLogin(
@@ -275,7 +278,7 @@ async function importLogin(
   const parsed = parseTokenImport(text)
   if (!parsed.ok) {
     const hint = parsed.hint ?? "pass the token endpoint's response unchanged"
-    throw usage(`--import: ${parsed.problem}`, hint)
+    throw cliUsageError(`--import: ${parsed.problem}`, hint)
   }
   const tokens = parsed.value.response as unknown as ServerTokens
   const { expiry, notes } = parsed.value
@@ -286,7 +289,7 @@ async function importLogin(
 
 /** A token can't be newer than its file. Undefined for a pipe. */
 function modifiedAtMs(path: string): number | undefined {
-  const stat = attempt(() => statSync(namedDirectory(path)))
+  const stat = tryOrNull(() => statSync(resolveUserPath(path)))
   return stat?.isFile() === true ? Math.min(Math.floor(stat.mtimeMs), Date.now()) : undefined
 }
 

@@ -7,9 +7,9 @@
 import { isQuorateError, quotedNames } from "#base/errors"
 import type { MemberStatus } from "#api/types"
 import type { Context } from "../../context.ts"
-import { usage } from "../../failure.ts"
+import { cliUsageError } from "../../failure.ts"
 import { finishEarlierMoves } from "../gateway/program.ts"
-import { unendedText } from "../../terminal/status-text.ts"
+import { pendingRevocationText } from "../../terminal/status-text.ts"
 import { FIND_DEVICES_MS, waitForClusterState, withSession } from "../../with-session.ts"
 import { STANDBY_NOT_REVOKED } from "./standby.ts"
 
@@ -21,7 +21,7 @@ export interface LogoutOptions {
 export async function logout(context: Context, options: LogoutOptions): Promise<void> {
   const { output, signal } = context
   const { keepGrant = false, revoke = false } = options
-  if (keepGrant && revoke) throw usage("--keep-grant and --revoke cannot be combined")
+  if (keepGrant && revoke) throw cliUsageError("--keep-grant and --revoke cannot be combined")
   // If `quorate adopt` was killed while it moved a login here, finish that first. Otherwise the
   // login would arrive after the logout.
   if (context.store === undefined)
@@ -55,9 +55,11 @@ export async function logout(context: Context, options: LogoutOptions): Promise<
   if (keepGrant || revoked === true) return
   if (wasLoggedIn)
     output.note(
-      revoked === null ? NOT_REVOKED_AT_SERVER : (unendedText(after) ?? REVOCATION_FAILED),
+      revoked === null
+        ? NOT_REVOKED_AT_SERVER
+        : (pendingRevocationText(after) ?? REVOCATION_FAILED),
     )
-  else if (revoke) output.note(unendedText(after) ?? NOTHING_TO_REVOKE)
+  else if (revoke) output.note(pendingRevocationText(after) ?? NOTHING_TO_REVOKE)
 }
 
 /** A primary process before 0.7.0 only says which peers have reported that they have no token. */

@@ -2,7 +2,7 @@
 
 import { type Command, Option } from "commander"
 
-import { type Context, loadedAction } from "../../context.ts"
+import { type Context, lazyCommandAction } from "../../context.ts"
 
 export function addLoginCommands(program: Command, context: () => Context): void {
   addInit(program, context)
@@ -12,7 +12,7 @@ export function addLoginCommands(program: Command, context: () => Context): void
     .argument("<setting>", "replay-policy or scope, on all devices; listen, on this one")
     .argument("<value>", "the new value, in the same format as for `quorate init`")
     .addHelpText("after", SET_EXAMPLE)
-    .action(loadedAction(context, () => import("./set.ts"), "set"))
+    .action(lazyCommandAction(context, () => import("./set.ts"), "set"))
   addLogin(program, context)
   program
     .command("logout")
@@ -20,7 +20,7 @@ export function addLoginCommands(program: Command, context: () => Context): void
     .option("--keep-grant", "don't revoke the grant at the authorization server")
     .option("--revoke", "revoke the grant even if the login was imported (RFC 7009)")
     .addHelpText("after", LOGOUT_EXAMPLE)
-    .action(loadedAction(context, () => import("./logout.ts"), "logout"))
+    .action(lazyCommandAction(context, () => import("./logout.ts"), "logout"))
 }
 
 function addInit(program: Command, context: () => Context): void {
@@ -57,7 +57,7 @@ function addInit(program: Command, context: () => Context): void {
     .option("--listen <address...>", LISTEN_HELP)
     .option("--key <place>", KEY_HELP)
     .addHelpText("after", INIT_EXAMPLE)
-    .action(loadedAction(context, () => import("./init.ts"), "init"))
+    .action(lazyCommandAction(context, () => import("./init.ts"), "init"))
 }
 
 /** RFC 6749 §2.3.1. */
@@ -116,7 +116,7 @@ function addLogin(program: Command, context: () => Context): void {
       "import a token response with a refresh_token (RFC 6749 5.1); - for stdin",
     )
     .addHelpText("after", LOGIN_EXAMPLE)
-    .action(loadedAction(context, () => import("./login.ts"), "login"))
+    .action(lazyCommandAction(context, () => import("./login.ts"), "login"))
 }
 
 const RESOURCE_HELP = "the API that the tokens are for, by its resource URI (RFC 8707)"

@@ -6,12 +6,12 @@
 
 import { findServer } from "#oauth/servers/find"
 import type { Context } from "../../context.ts"
-import { recordOf } from "../../terminal/reach.ts"
+import { readProfileSettings } from "../../terminal/reach.ts"
 
 const PORT = 8400
 
 /** The address to register for a client of this server. */
-export function redirectFor(issuer: string | null): string {
+export function defaultRedirectUri(issuer: string | null): string {
   const needsLocalhost = findServer(issuer ?? "")?.needsLocalhost !== undefined
   return `http://${needsLocalhost ? "localhost" : "127.0.0.1"}:${PORT}/callback`
 }
@@ -28,7 +28,7 @@ export function withAnyPort(redirectUri: string): string {
  * The issuer in the profile's settings. Null if the login is in a store, or came from another
  * device.
  */
-export async function issuerOf({ profile, store }: Context): Promise<string | null> {
+export async function readProfileIssuer({ profile, store }: Context): Promise<string | null> {
   if (store !== undefined) return null
-  return (await recordOf(profile))?.provider?.settings.issuer ?? null
+  return (await readProfileSettings(profile))?.provider?.settings.issuer ?? null
 }

@@ -5,7 +5,7 @@
 
 import { isDeepStrictEqual } from "node:util"
 
-import { codeOf, isQuorateError, QuorateError } from "#base/errors"
+import { errorCodeOrNull, isQuorateError, QuorateError } from "#base/errors"
 import { openProfileDirectory } from "#internal/io/machine/profile"
 import { setUp } from "#internal/session/profile/profile"
 import {
@@ -14,9 +14,14 @@ import {
   type SessionSettings,
 } from "#internal/io/wire/options/session"
 import type { Context } from "../../context.ts"
-import { usage } from "../../failure.ts"
+import { cliUsageError } from "../../failure.ts"
 import { whileStopped } from "../../service/keep-running.ts"
-import { listenOf, reachJson, reachOf, reachText } from "../../terminal/reach.ts"
+import {
+  readListenAddresses,
+  memberAddressesJson,
+  readMemberAddresses,
+  memberAddressesText,
+} from "../../terminal/reach.ts"
 import { requireProfile, waitForClusterState, withSession } from "../../with-session.ts"
 import { whileLocked } from "./init.ts"
 
@@ -32,12 +37,12 @@ const SETTINGS: ReadonlyMap<string, readonly [keyof ProviderOptions, string]> = 
 export async function set(context: Context, name: string, value: string): Promise<void> {
   if (name === "listen") {
     await listenOn(context, value.split(/[\s,]+/).filter(Boolean))
-    const reach = await reachOf(context.profile)
-    return context.output.answer(reachJson(reach), reachText(reach))
+    const reach = await readMemberAddresses(context.profile)
+    return context.output.answer(memberAddressesJson(reach), memberAddressesText(reach))
   }
   const [setting, done = ""] = SETTINGS.get(name) ?? []
   if (setting === undefined)
-    throw usage(
+    throw cliUsageError(
       `there is no setting called ${name}`,
       `the settings are ${[...SETTINGS.keys(), "listen"].join(", ")}`,
     )
@@ -45,7 +50,7 @@ export async function set(context: Context, name: string, value: string): Promis
     await waitForClusterState(session, context.signal)
     await session.setProvider({ [setting]: value }).catch((error: unknown) => {
       if (!isQuorateError(error) || error.code !== "INVALID_OPTIONS") throw error
-      throw usage(error.message.replace(/^.*\bprovider\.\w+/, name))
+      throw cliUsageError(error.message.replace(/^.*\bprovider\.\w+/, name))
     })
   })
   context.output.answer({ [name.replace("-", "_")]: value }, done)
@@ -59,11 +64,11 @@ export async function listenOn(context: Context, listen: readonly string[]): Pro
   const { profile } = context
   requireProfile(profile)
   const settings = settingsOf(profile, listen)
-  if (isDeepStrictEqual(settings.cluster.listen, await listenOf(profile))) return
+  if (isDeepStrictEqual(settings.cluster.listen, await readListenAddresses(profile))) return
   await whileStopped(context, () =>
     whileLocked(openProfileDirectory(profile), settings, setUp),
   ).catch((error: unknown) => {
-    if (codeOf(error) !== "HOST_BUSY") throw error
+    if (errorCodeOrNull(error) !== "HOST_BUSY") throw error
     const message = "a running program uses this login, and would not notice the new address"
     throw new QuorateError("HOST_BUSY", "retryable", message, {
       cause: error,
@@ -77,6 +82,6 @@ function settingsOf(profile: string, listen: readonly string[]): SessionSettings
     return parseSessionOptions({ profile, cluster: { listen } })
   } catch (error) {
     if (!isQuorateError(error)) throw error
-    throw usage(error.message.replace(/^.*\bcluster\.listen(?:\.\d+)?/, "the address"))
+    throw cliUsageError(error.message.replace(/^.*\bcluster\.listen(?:\.\d+)?/, "the address"))
   }
 }

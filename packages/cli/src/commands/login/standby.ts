@@ -1,10 +1,10 @@
 /** What the CLI tells and asks the user around a standby login. */
 
-import { codeOf, isQuorateError, refusedError } from "#base/errors"
+import { errorCodeOrNull, isQuorateError, refusedError } from "#base/errors"
 import { standbyWarningOf } from "#api/describe"
 import type { ClusterStatus } from "#api/types"
 import type { Context } from "../../context.ts"
-import { printedFailure } from "../../failure.ts"
+import { describeFailure } from "../../failure.ts"
 import { canAsk, confirmed } from "../../terminal/confirm.ts"
 import { fallbackLines } from "../../terminal/fallback-advice.ts"
 import { withSession } from "../../with-session.ts"
@@ -44,12 +44,12 @@ export async function agreeToStandby(context: Context): Promise<void> {
  *
  * @param status that of the session in which the login failed.
  */
-export async function wantsStandbyInstead(
+export async function offerStandbyAfterFailure(
   { output, signal }: Context,
   error: unknown,
   status: ClusterStatus | null,
 ): Promise<boolean> {
-  if (codeOf(error) !== "NO_QUORUM" || !canAsk(output)) return false
+  if (errorCodeOrNull(error) !== "NO_QUORUM" || !canAsk(output)) return false
   if (status?.standby !== "possible" && status?.standby !== "needed") return false
   const problem = "The cluster has no quorum, so you can't log in for all devices."
   return confirmed(`${problem}\n${explanationFor(status)}\nLog in on this device only?`, signal)
@@ -81,7 +81,7 @@ export async function offerStandby(
     for (const note of notes.length > 0 ? notes : [STANDBY_CREATED]) output.note(note)
   } catch (error) {
     if (!isQuorateError(error) || signal.aborted) throw error
-    output.note(`no standby login was created: ${printedFailure(error).message}`)
+    output.note(`no standby login was created: ${describeFailure(error).message}`)
     output.note(LATER)
   }
   return true

@@ -5,7 +5,11 @@
 
 import { basename, join } from "node:path"
 
-import { DEFAULT_CLIENT, revokeClient, secretOf } from "../../../../gateway/src/clients.ts"
+import {
+  DEFAULT_CLIENT,
+  revokeClient,
+  readOrCreateClientSecret,
+} from "../../../../gateway/src/clients.ts"
 import { parseListenAddress, refuseClearText } from "../../../../gateway/src/listen-address.ts"
 import { type RemoteMcpServer, serveMcpServers } from "../../../../gateway/src/mcp-servers.ts"
 import { HttpBridge } from "../../../../mcp/src/http-bridge.ts"
@@ -15,9 +19,13 @@ import {
   remoteLogins,
   remotesDirectory,
 } from "../../../../mcp/src/login-folder.ts"
-import { abortOf, type Context } from "../../context.ts"
-import { usage } from "../../failure.ts"
-import { type McpCommandOptions, type Remote, remoteOf } from "../../mcp-arguments.ts"
+import { waitForAbort, type Context } from "../../context.ts"
+import { cliUsageError } from "../../failure.ts"
+import {
+  type McpCommandOptions,
+  type McpRemoteConfig,
+  parseMcpArguments,
+} from "../../mcp-arguments.ts"
 import { reloadAtHangup } from "../../run-command.ts"
 import { loginAt } from "./mcp.ts"
 import { loginsAt } from "./mcp-login.ts"
@@ -55,7 +63,7 @@ export async function serveAll(
 ): Promise<void> {
   const { account, listen = [] } = options
   const place = parseListenAddress(listen.at(-1) ?? LISTEN_DEFAULT)
-  if (place === null) throw usage("--listen must be PORT, HOST:PORT or unix:PATH")
+  if (place === null) throw cliUsageError("--listen must be PORT, HOST:PORT or unix:PATH")
   refuseClearText(place, null)
   const own = ownOptions(address, options)
   const logins = (): readonly RemoteLogin[] =>
@@ -66,7 +74,7 @@ export async function serveAll(
   const known = logins()
   const note = (text: string): void => void (options.silent === true || output.note(text))
   own.notes.forEach(note)
-  secretOf(CLIENTS, DEFAULT_CLIENT)
+  readOrCreateClientSecret(CLIENTS, DEFAULT_CLIENT)
   const remote = (name: string): RemoteMcpServer | null => {
     const found = logins().find((login) => nameOf(login) === name)
     if (found === undefined) return null
@@ -88,7 +96,7 @@ export async function serveAll(
       { event: "listening", url, servers },
       [`listening at ${url}`, ...lines].join("\n"),
     )
-    await abortOf(signal)
+    await waitForAbort(signal)
   } finally {
     served.close()
   }
@@ -103,23 +111,29 @@ const nameOf = ({ folder }: RemoteLogin): string => basename(folder.directory)
 function ownOptions(
   address: string | undefined,
   options: McpCommandOptions,
-): Pick<Remote, "headers" | "isIgnored" | "notes"> {
+): Pick<McpRemoteConfig, "headers" | "isIgnored" | "notes"> {
   const login = OF_LOGINS.find((name) => options[name] !== undefined)
   if (login !== undefined) {
     const flag = login.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)
-    throw usage(
+    throw cliUsageError(
       `--${flag} only matters when you log in, and --http uses the logins that exist`,
       "pass it to `quorate mcp login`",
     )
   }
   const hasHeaders = options.header !== undefined || options.headerFile !== undefined
   if (address === undefined && hasHeaders) {
-    throw usage("every server would get the --header", "specify a single server: mcp --http URL")
+    throw cliUsageError(
+      "every server would get the --header",
+      "specify a single server: mcp --http URL",
+    )
   }
   // Without an address, only `--ignore-tool` matters, so any address will do.
-  const remote = remoteOf(address ?? "https://localhost", undefined, options)
+  const remote = parseMcpArguments(address ?? "https://localhost", undefined, options)
   if (remote.login !== null) return remote
-  throw usage("a server with an Authorization header needs no --http", "the client can send it")
+  throw cliUsageError(
+    "a server with an Authorization header needs no --http",
+    "the client can send it",
+  )
 }
 
 /** Prints the secret that clients send to {@link serveAll}, or revokes it. */
@@ -132,7 +146,7 @@ export async function secret(
     const text = "The secret is revoked. For a new one: quorate mcp secret"
     return output.answer({ revoked: true }, text)
   }
-  const value = secretOf(CLIENTS, DEFAULT_CLIENT)
+  const value = readOrCreateClientSecret(CLIENTS, DEFAULT_CLIENT)
   output.answer({ secret: value }, value)
 }
 

@@ -15,15 +15,19 @@ import {
   loginFolderFor,
   LoginFolder,
 } from "../../../../mcp/src/login-folder.ts"
-import { readShortLogin } from "../../../../mcp/src/short-login.ts"
+import { readAccessOnlyLogin } from "../../../../mcp/src/short-login.ts"
 import { endUnusedLogins } from "../../../../mcp/src/unused-logins.ts"
 import { canShowBrowser, openBrowser } from "#internal/io/machine/browser"
-import { isFreeWithin, machineLock } from "#internal/io/machine/lock"
+import { waitUntilLockIsFree, machineLock } from "#internal/io/machine/lock"
 import { unixSeconds } from "#internal/session/json"
 import type { LoginStep } from "#api/types"
 import type { Context } from "../../context.ts"
 import { readLine } from "../../input.ts"
-import { mcpCommand, type McpCommandOptions, remoteLoginOf } from "../../mcp-arguments.ts"
+import {
+  mcpLoginCommandText,
+  type McpCommandOptions,
+  parseMcpLoginArguments,
+} from "../../mcp-arguments.ts"
 import { tableText } from "../../terminal/text.ts"
 import { browserOpener, stepText } from "../login/login.ts"
 import { logout as endLogin } from "../login/logout.ts"
@@ -56,7 +60,7 @@ export async function login(
     await logIn(folder, order, () => {}, signal)
     return
   }
-  const wanted = remoteLoginOf(address, port, options)
+  const wanted = parseMcpLoginArguments(address, port, options)
   if (standby === true) return createStandby(context, wanted)
   const folder = loginFolderFor(wanted)
   const tell = (step: LoginStep): void => stepText(step).forEach((text) => output.note(text))
@@ -91,7 +95,7 @@ export function loginFor(wanted: RemoteLoginOptions): RemoteLogin {
   const { directory } = loginFolderFor(wanted)
   const found = remoteLogins().find(({ folder }) => folder.directory === directory)
   if (found !== undefined) return found
-  const hint = `run: ${mcpCommand("login", wanted)}`
+  const hint = `run: ${mcpLoginCommandText("login", wanted)}`
   throw loginError("LOGIN_REQUIRED", `there is no login for ${wanted.url}`, hint)
 }
 
@@ -111,7 +115,7 @@ const LOOK_MS = 500
  */
 async function finishOther(folder: LoginFolder, { output, signal }: Context): Promise<void> {
   let shown: string | null = null
-  while (!(await isFreeWithin(folder.lock, LOOK_MS, signal))) {
+  while (!(await waitUntilLockIsFree(folder.lock, LOOK_MS, signal))) {
     const task = folder.progress()?.task ?? null
     if (task === null || task === shown) continue
     output.note(`this login has already started: ${task}`)
@@ -147,7 +151,7 @@ export async function logout(
 
 /** Lets other commands work with the login. Their messages then name the commands for it. */
 export function contextOf(context: Context, { asked, name, profile }: RemoteLogin): Context {
-  context.output.nameLogin(name, mcpCommand("login", asked))
+  context.output.nameLogin(name, mcpLoginCommandText("login", asked))
   return { ...context, profile }
 }
 
@@ -158,7 +162,7 @@ export async function status(
 ): Promise<void> {
   const [entry] = loginsAt(address, account)
   if (entry === undefined) return
-  const short = await readShortLogin(entry.folder, entry.record.profile)
+  const short = await readAccessOnlyLogin(entry.folder, entry.record.profile)
   if (short === null) return showStatus(contextOf(context, entry), {})
   const { isUsable, token } = short
   const ends = new Date(token.expiresAt).toLocaleString()
@@ -197,6 +201,6 @@ export function loginsAt(address: string, account: string | undefined): readonly
   throw loginError(
     "LOGIN_REQUIRED",
     `there is no login for ${address}`,
-    `run: ${mcpCommand("login", { url: address, account })}`,
+    `run: ${mcpLoginCommandText("login", { url: address, account })}`,
   )
 }

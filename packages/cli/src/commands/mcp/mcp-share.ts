@@ -5,12 +5,12 @@
 
 import { rmSync } from "node:fs"
 
-import { attempt, isQuorateError, retryableError, reworded } from "#base/errors"
+import { tryOrNull, isQuorateError, retryableError, withErrorMessage } from "#base/errors"
 import { shellWord } from "#base/typed"
 import { findLogin } from "../../../../mcp/src/find-login.ts"
 import {
   finishJoin,
-  refuseOther,
+  assertLoginMatchesServer,
   useJoinedLogin,
   type WantedLogin,
 } from "../../../../mcp/src/finish-join.ts"
@@ -26,8 +26,12 @@ import { isInClusterOf } from "#internal/session/profile/inspect"
 import { hasRecord } from "#internal/session/profile/settings"
 import type { ClusterStatus, Session, Token } from "#api/types"
 import type { Context } from "../../context.ts"
-import { usage } from "../../failure.ts"
-import { mcpCommand, type McpCommandOptions, remoteLoginOf } from "../../mcp-arguments.ts"
+import { cliUsageError } from "../../failure.ts"
+import {
+  mcpLoginCommandText,
+  type McpCommandOptions,
+  parseMcpLoginArguments,
+} from "../../mcp-arguments.ts"
 import { invite as inviteTo } from "../devices/invite.ts"
 import { joinAndReport, type JoinCommandOptions, ticketOf } from "../devices/join.ts"
 import { offerFallback } from "../login/standby.ts"
@@ -42,7 +46,7 @@ export async function invite(
   if (found === undefined) return
   // The other machine finds the login only under the same name, and the options are a part of that
   // name.
-  const joinsWith = mcpCommand("join", found.asked)
+  const joinsWith = mcpLoginCommandText("join", found.asked)
   const own = contextOf(context, found)
   const logInStandby = standbyLoginAt(own, found.asked)
   await inviteTo(own, { ...options, joinsWith, mayLeaveAgain: true, logInStandby })
@@ -54,10 +58,10 @@ export async function join(
   port: string | undefined,
   options: McpCommandOptions & JoinCommandOptions,
 ): Promise<void> {
-  const login = remoteLoginOf(address, port, options)
+  const login = parseMcpLoginArguments(address, port, options)
   // Looked up first, so that a mistyped address doesn't use up the ticket.
   const found = await findLogin(new URL(address), login, context.signal)
-  if (found === null) throw usage(`${address} requires no login, so there is none to share`)
+  if (found === null) throw cliUsageError(`${address} requires no login, so there is none to share`)
   const folder = loginFolderFor(login)
   folder.create()
   const lock = machineLock(folder.lock)
@@ -102,7 +106,7 @@ export async function join(
 function withMcpCommand(error: unknown, { account, url }: RemoteLoginOptions): unknown {
   if (!isQuorateError(error) || error.hint?.includes("`invite()`") !== true) return error
   const named = account === undefined ? "" : ` --account ${shellWord(account)}`
-  return reworded(
+  return withErrorMessage(
     error,
     error.message,
     `ask for a new ticket. On the other machine run: quorate mcp invite ${shellWord(url)}${named}`,
@@ -122,7 +126,7 @@ async function joinAt(
   let token: Token | null = null
   const check = async (session: Session): Promise<void> => {
     try {
-      await refuseOther(session, wanted, name)
+      await assertLoginMatchesServer(session, wanted, name)
     } catch (error) {
       // If the other machine is only away, the next `join` goes on from here.
       if (isQuorateError(error) && error.kind !== "retryable")
@@ -158,7 +162,7 @@ function unfinishedProfile(folder: LoginFolder, key: string | undefined): string
   const isOpen = (name: string): boolean => {
     const directory = openProfileDirectory(folder.profile(name))
     const keptAt = keyLocation(directory)
-    const isNew = attempt(() => !hasRecord(directory)) ?? false
+    const isNew = tryOrNull(() => !hasRecord(directory)) ?? false
     return isNew && (key === undefined || keptAt === null || keptAt === key)
   }
   return folder.profiles().find(isOpen) ?? null

@@ -3,14 +3,18 @@
  * in through a separate process, because clients end this one if the login takes long.
  */
 
-import { isQuorateError, reworded } from "#base/errors"
+import { isQuorateError, withErrorMessage } from "#base/errors"
 import { bridge } from "../../../../mcp/src/bridge.ts"
 import { type TokenSource, HttpClient } from "../../../../mcp/src/http-client.ts"
 import type { RemoteLoginOptions } from "../../../../mcp/src/log-in.ts"
 import { loginFolderFor, type LoginFolder } from "../../../../mcp/src/login-folder.ts"
 import { SharedLogin } from "../../../../mcp/src/shared-login.ts"
 import type { Context } from "../../context.ts"
-import { mcpCommand, type McpCommandOptions, remoteOf } from "../../mcp-arguments.ts"
+import {
+  mcpLoginCommandText,
+  type McpCommandOptions,
+  parseMcpArguments,
+} from "../../mcp-arguments.ts"
 import { spawnDetached, tokenFromProcess } from "../../own-process.ts"
 
 export async function bridgeTo(
@@ -19,7 +23,7 @@ export async function bridgeTo(
   port: string | undefined,
   options: McpCommandOptions,
 ): Promise<void> {
-  const { headers, isIgnored, login, notes, url } = remoteOf(address, port, options)
+  const { headers, isIgnored, login, notes, url } = parseMcpArguments(address, port, options)
   const note = (text: string): void => void (options.silent === true || output.note(text))
   notes.forEach(note)
   const folder = login === null ? undefined : loginFolderFor(login)
@@ -48,7 +52,7 @@ export function loginAt(
   login: RemoteLoginOptions,
   note: (text: string) => void,
 ): SharedLogin {
-  const command = mcpCommand("login", login)
+  const command = mcpLoginCommandText("login", login)
   return new SharedLogin({
     folder,
     ask: (profile, requirement) =>
@@ -71,7 +75,7 @@ export function loginAt(
 /** `quorate login` would address another login, so the hint names this server's command. */
 function withLoginCommand(error: unknown, command: string): unknown {
   if (!isQuorateError(error)) return error
-  return reworded(
+  return withErrorMessage(
     error,
     error.message,
     error.hint?.replaceAll("quorate login", () => command),

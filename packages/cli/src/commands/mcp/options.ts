@@ -2,10 +2,14 @@
 
 import { type Command, Option } from "commander"
 
-import { type Context, loadedAction } from "../../context.ts"
-import { repeated } from "../devices/options.ts"
-import { usage } from "../../failure.ts"
-import { type McpCommandOptions, NEEDLESS, REFUSED } from "../../mcp-arguments.ts"
+import { type Context, lazyCommandAction } from "../../context.ts"
+import { collectRepeatedOption } from "../devices/options.ts"
+import { cliUsageError } from "../../failure.ts"
+import {
+  type McpCommandOptions,
+  IGNORED_MCP_REMOTE_OPTIONS,
+  REJECTED_MCP_REMOTE_OPTIONS,
+} from "../../mcp-arguments.ts"
 
 export function addMcpCommand(program: Command, contextOf: () => Context): void {
   const context = (): Context => {
@@ -30,7 +34,7 @@ export function addMcpCommand(program: Command, contextOf: () => Context): void 
     .option(
       "--listen <place>",
       "listen address for --http: PORT, HOST:PORT or unix:PATH (default: 127.0.0.1:7868)",
-      repeated,
+      collectRepeatedOption,
     )
   takeRemoteOptions(mcp)
   mcp.addHelpText("after", EXAMPLE)
@@ -41,7 +45,7 @@ export function addMcpCommand(program: Command, contextOf: () => Context): void 
       return serveAll(context(), url, options)
     }
     if (url === undefined)
-      throw usage(
+      throw cliUsageError(
         "the server's URL is missing",
         "quorate mcp https://mcp.example.com/mcp, or for all servers: quorate mcp --http",
       )
@@ -56,7 +60,7 @@ function addLogins(mcp: Command, context: () => Context): void {
   const addFor = <Name extends string>(
     name: Name,
     description: string,
-    load: Parameters<typeof loadedAction<Name>>[1],
+    load: Parameters<typeof lazyCommandAction<Name>>[1],
     url = "the remote server",
   ): Command =>
     mcp
@@ -65,7 +69,7 @@ function addLogins(mcp: Command, context: () => Context): void {
       .argument("<url>", url)
       .action((...typed: unknown[]) => {
         const own = typed.at(-1) as Command
-        return loadedAction(context, load, name)(...typed.slice(0, -2), allOf(own), own)
+        return lazyCommandAction(context, load, name)(...typed.slice(0, -2), allOf(own), own)
       })
   const url = "the remote server (- is used by the bridge itself)"
   takeRemoteOptions(
@@ -90,14 +94,14 @@ function addLogins(mcp: Command, context: () => Context): void {
   mcp
     .command("list")
     .description("List the servers that this machine has a login for.")
-    .action(loadedAction(context, () => import("./mcp-login.ts"), "list"))
+    .action(lazyCommandAction(context, () => import("./mcp-login.ts"), "list"))
   addFor(
     "invite",
     "Print a ticket that lets another machine share the login.",
     () => import("./mcp-share.ts"),
   )
     .addOption(ACCOUNT)
-    .option("--listen <address>", "address to listen on", repeated)
+    .option("--listen <address>", "address to listen on", collectRepeatedOption)
   takeRemoteOptions(
     addFor(
       "join",
@@ -109,7 +113,7 @@ function addLogins(mcp: Command, context: () => Context): void {
     .command("secret")
     .description("Print the secret that clients send to --http.")
     .option("--revoke", "revoke the secret, for example after someone else has seen it")
-    .action(loadedAction(context, () => import("./mcp-http.ts"), "secret"))
+    .action(lazyCommandAction(context, () => import("./mcp-http.ts"), "secret"))
 }
 
 /** Lets a command take the same arguments after the URL as mcp-remote. */
@@ -129,7 +133,7 @@ const ACCOUNT = new Option(
 )
 
 const several = (flags: string, description: string): Option =>
-  new Option(flags, description).argParser<readonly string[]>(repeated)
+  new Option(flags, description).argParser<readonly string[]>(collectRepeatedOption)
 
 const OPTIONS: readonly Option[] = [
   ACCOUNT,
@@ -163,8 +167,8 @@ const OPTIONS: readonly Option[] = [
   ),
   new Option("--debug", "write debug logs to stderr, without secrets"),
   new Option("--silent", "write nothing to stderr"),
-  ...[...Object.keys(NEEDLESS), ...Object.keys(REFUSED)].map((flags) =>
-    new Option(flags).hideHelp(),
+  ...[...Object.keys(IGNORED_MCP_REMOTE_OPTIONS), ...Object.keys(REJECTED_MCP_REMOTE_OPTIONS)].map(
+    (flags) => new Option(flags).hideHelp(),
   ),
 ]
 
@@ -178,12 +182,13 @@ function allOf(own: Command): McpAction {
   // If a parent command has the same option, commander gives the value to the parent, because it
   // reads the line from the left.
   const options = own.optsWithGlobals<McpAction>()
-  for (const [flags, hint] of Object.entries(REFUSED)) {
+  for (const [flags, hint] of Object.entries(REJECTED_MCP_REMOTE_OPTIONS)) {
     const option = new Option(flags)
-    if (option.attributeName() in options) throw usage(`${option.long} is not supported`, hint)
+    if (option.attributeName() in options)
+      throw cliUsageError(`${option.long} is not supported`, hint)
   }
   if (options.debug === true) process.env["QUORATE_LOG"] ??= "debug"
-  const needless = Object.entries(NEEDLESS).flatMap(([flags, instead]) => {
+  const needless = Object.entries(IGNORED_MCP_REMOTE_OPTIONS).flatMap(([flags, instead]) => {
     const option = new Option(flags)
     return option.attributeName() in options ? [`${option.long} has no effect: ${instead}`] : []
   })

@@ -3,14 +3,14 @@
  * decided in `session/profile/audit.ts`.
  */
 
-import { keyOf } from "#internal/core/refresh/state/members"
+import { publicKeyFromMemberId } from "#internal/core/refresh/state/members"
 import { fingerprint } from "#internal/io/crypto/member-key"
 import { openProfileDirectory } from "#internal/io/machine/profile"
 import { type JsonObject, unixSeconds } from "#internal/session/json"
 import { type Audit, type AuditLine, auditProfile } from "#internal/session/profile/audit"
 import { openKey } from "#internal/session/profile/settings"
 import type { Context } from "../../context.ts"
-import { momentText, type Painter, tableText } from "../../terminal/text.ts"
+import { dateTimeText, type Painter, tableText } from "../../terminal/text.ts"
 import { requireProfile } from "../../with-session.ts"
 import { lastLoginEnd, type LoginEnd, loginEndReason } from "./login-end.ts"
 
@@ -57,10 +57,10 @@ const endJson = (end: LoginEnd | null): JsonObject | null =>
 
 export function auditText({ broken, last, lines, names }: Audit, paint: Painter): string {
   // Of a member that left long ago, only the key is known.
-  const nameOf = (id: string): string => names.get(id) ?? fingerprint(keyOf(id))
+  const nameOf = (id: string): string => names.get(id) ?? fingerprint(publicKeyFromMemberId(id))
   const rows = lines.map((line) => [
     line.number === null ? "-" : String(line.number),
-    momentText(line.atMs),
+    dateTimeText(line.atMs),
     nameOf(line.by),
     describeEntry(line, nameOf),
   ])

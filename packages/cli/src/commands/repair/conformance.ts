@@ -7,9 +7,9 @@ import { parseTokenImport } from "#oauth/import"
 import { NOT_TRIED, tryRefreshConcurrency } from "#internal/io/oauth/conformance"
 import { tokenEndpoint } from "#internal/io/oauth/token-endpoint"
 import type { Context } from "../../context.ts"
-import { orAborted } from "#internal/session/keep-alive"
+import { raceWithAbort } from "#internal/session/keep-alive"
 import { type Check, check, printChecks } from "../../doctor/check.ts"
-import { usage } from "../../failure.ts"
+import { cliUsageError } from "../../failure.ts"
 import { readInput, readSecret } from "../../input.ts"
 
 export interface ConformanceOptions {
@@ -31,7 +31,7 @@ function policyCheck(policy: string | null): Check {
 export async function conformance(context: Context, options: ConformanceOptions): Promise<void> {
   const { output, signal } = context
   const parsed = parseTokenImport(await readInput("--import", options.import, signal))
-  if (!parsed.ok) throw usage(`--import: ${parsed.problem}`, parsed.hint)
+  if (!parsed.ok) throw cliUsageError(`--import: ${parsed.problem}`, parsed.hint)
   const file = options.clientSecretFile
   const clientSecret =
     file === undefined ? null : readSecret("--client-secret-file", file, options.clientId)
@@ -47,7 +47,10 @@ export async function conformance(context: Context, options: ConformanceOptions)
     },
   })
   const { refreshToken } = parsed.value.tokens
-  const { policy, trials } = await orAborted(tryRefreshConcurrency(endpoint, refreshToken), signal)
+  const { policy, trials } = await raceWithAbort(
+    tryRefreshConcurrency(endpoint, refreshToken),
+    signal,
+  )
   const checks = trials.map(({ about, expected, got, name }) =>
     got === null
       ? check("ok", name, `${about}: ${expected}`)

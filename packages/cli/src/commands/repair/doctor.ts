@@ -5,7 +5,7 @@
 
 import { programsCheck, programStates } from "../../adopted-programs.ts"
 import type { Context } from "../../context.ts"
-import { orAborted } from "#internal/session/keep-alive"
+import { raceWithAbort } from "#internal/session/keep-alive"
 import { type Check, printChecks } from "../../doctor/check.ts"
 import { checkDisk } from "../../doctor/disk.ts"
 import { checkPrimary, checkService } from "../../doctor/primary.ts"
@@ -14,7 +14,7 @@ import { checkServer } from "../../doctor/server.ts"
 import { checkStore } from "../../terminal/store-status.ts"
 
 export async function doctor(context: Context): Promise<void> {
-  printChecks(context.output, await orAborted(findings(context), context.signal))
+  printChecks(context.output, await raceWithAbort(findings(context), context.signal))
 }
 
 async function findings(context: Context): Promise<readonly Check[]> {

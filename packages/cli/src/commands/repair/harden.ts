@@ -4,7 +4,7 @@
  */
 
 import type { ClusterStatus, Session } from "#api/types"
-import { type Agree, whenAgreed } from "../../terminal/confirm.ts"
+import { type RequireConfirmation, runWithConfirmation } from "../../terminal/confirm.ts"
 import type { Context } from "../../context.ts"
 import { FIND_DEVICES_MS, waitForClusterState, withSession } from "../../with-session.ts"
 import { quotedNames } from "#base/errors"
@@ -19,7 +19,7 @@ export async function harden(
   { preview = false, yes = false }: HardenOptions,
 ): Promise<void> {
   const { output, signal } = context
-  const work = async (session: Session, agree: Agree): Promise<void> => {
+  const work = async (session: Session, agree: RequireConfirmation): Promise<void> => {
     await waitForClusterState(session, signal, FIND_DEVICES_MS)
     const status = session.status()
     if (status.hardened === true) return output.answer({ hardened: true }, DONE_BEFORE)
@@ -30,7 +30,9 @@ export async function harden(
     await session.harden()
     output.answer({ hardened: true }, DONE)
   }
-  await whenAgreed(context, yes, (agree) => withSession(context, (session) => work(session, agree)))
+  await runWithConfirmation(context, yes, (agree) =>
+    withSession(context, (session) => work(session, agree)),
+  )
 }
 
 /**

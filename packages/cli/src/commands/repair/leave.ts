@@ -4,7 +4,7 @@
  */
 
 import type { MemberStatus } from "#api/types"
-import { type Agree, whenAgreed } from "../../terminal/confirm.ts"
+import { type RequireConfirmation, runWithConfirmation } from "../../terminal/confirm.ts"
 import type { Context } from "../../context.ts"
 import {
   FIND_DEVICES_MS,
@@ -17,7 +17,7 @@ import { quotedNames } from "#base/errors"
 export async function leave(context: Context): Promise<void> {
   const { output, profile, signal } = context
   requireProfile(profile)
-  await whenAgreed(context, process.stdin.isTTY !== true, (agree) =>
+  await runWithConfirmation(context, process.stdin.isTTY !== true, (agree) =>
     withSession(context, async (session) => {
       await waitForClusterState(session, signal, FIND_DEVICES_MS)
       const { members } = session.status()
@@ -35,7 +35,7 @@ export async function leave(context: Context): Promise<void> {
 export function agreeToLeave(
   going: string | undefined,
   members: readonly Pick<MemberStatus, "knowsOnly" | "name">[],
-  agree: Agree,
+  agree: RequireConfirmation,
 ): void {
   const alone = members.filter(({ knowsOnly }) => knowsOnly !== undefined && knowsOnly === going)
   if (alone.length === 0) return

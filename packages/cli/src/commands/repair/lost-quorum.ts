@@ -5,7 +5,7 @@
  */
 
 import { quote, retryableError, refusedError } from "#base/errors"
-import { keyOf } from "#internal/core/refresh/state/members"
+import { publicKeyFromMemberId } from "#internal/core/refresh/state/members"
 import type { ClusterStatus, RecoverOptions, RecoverPreview, Session } from "#api/types"
 import type { Context } from "../../context.ts"
 import { waitForClusterState } from "../../with-session.ts"
@@ -27,14 +27,22 @@ export function missingDevices(
   { survivors }: RecoverPreview,
   { members }: ClusterStatus,
 ): ClusterStatus["members"] {
-  return members.filter(({ id }) => !survivors.some((survivor) => keyOf(survivor.id) === keyOf(id)))
+  return members.filter(
+    ({ id }) =>
+      !survivors.some(
+        (survivor) => publicKeyFromMemberId(survivor.id) === publicKeyFromMemberId(id),
+      ),
+  )
 }
 
 /**
  * Waits for devices that this one doesn't know. They may have joined while it was away, and a
  * recovery would end the login there.
  */
-export async function waitForCallers(session: Session, { output, signal }: Context): Promise<void> {
+export async function waitForUnknownDevices(
+  session: Session,
+  { output, signal }: Context,
+): Promise<void> {
   const { leaderSeenAt } = session.status()
   if (leaderSeenAt !== null && Date.now() - leaderSeenAt < CURRENT_MS) return
   output.note("waiting a minute for devices that may have joined while this one was offline")
@@ -52,7 +60,7 @@ export async function recoverOnThisDevice(
   options: RecoverOptions,
 ): Promise<RecoverPreview> {
   const done = await session.recover(options)
-  refuseUnlessPossible(done, session.status())
+  assertRecoveryPossible(done, session.status())
   if (await waitForClusterState(session, signal, RESTART_MS)) return done
   const message = "the login was recovered, but this device has not started again yet"
   throw retryableError("TIMEOUT", message, "see `quorate status`")
@@ -70,7 +78,7 @@ export async function logInAgain(context: Context, done: string): Promise<void> 
 }
 
 /** @throws QuorateError `DECLINED`, naming the command that helps instead. */
-export function refuseUnlessPossible(preview: RecoverPreview, status: ClusterStatus): void {
+export function assertRecoveryPossible(preview: RecoverPreview, status: ClusterStatus): void {
   if (preview.type === "possible") return
   if (isUnknown(preview, status)) {
     const hint =
@@ -99,7 +107,10 @@ const UNKNOWN =
 
 /** True if the device that knows the most is calling this one, and this one doesn't know it. */
 function isUnknown({ best, type }: RecoverPreview, { members }: ClusterStatus): boolean {
-  return type === "elsewhere" && !members.some(({ id }) => keyOf(id) === keyOf(best))
+  return (
+    type === "elsewhere" &&
+    !members.some(({ id }) => publicKeyFromMemberId(id) === publicKeyFromMemberId(best))
+  )
 }
 
 const WHY_NOT = {
@@ -109,5 +120,8 @@ const WHY_NOT = {
 } as const
 
 export function deviceName(id: string, { members }: ClusterStatus): string {
-  return quote(members.find((member) => keyOf(member.id) === keyOf(id))?.name ?? id)
+  return quote(
+    members.find((member) => publicKeyFromMemberId(member.id) === publicKeyFromMemberId(id))
+      ?.name ?? id,
+  )
 }

@@ -6,8 +6,8 @@
 import type { Command } from "commander"
 
 import type { RemoveOptions } from "./remove.ts"
-import { type Context, loadedAction } from "../../context.ts"
-import { repeated } from "../devices/options.ts"
+import { type Context, lazyCommandAction } from "../../context.ts"
+import { collectRepeatedOption } from "../devices/options.ts"
 
 export function addRepairCommands(program: Command, context: () => Context): void {
   program
@@ -17,39 +17,39 @@ export function addRepairCommands(program: Command, context: () => Context): voi
     )
     .option("--yes", "don't ask for confirmation")
     .addHelpText("after", TAKEOVER_EXAMPLE)
-    .action(loadedAction(context, () => import("./takeover.ts"), "takeover"))
+    .action(lazyCommandAction(context, () => import("./takeover.ts"), "takeover"))
   program
     .command("recover")
     .description("Recover the cluster from this device after a permanent loss of quorum.")
     .option("--preview", "only show which devices are reachable, and what a recovery would do")
     .option("--yes", "don't ask for confirmation")
     .addHelpText("after", RECOVER_EXAMPLE)
-    .action(loadedAction(context, () => import("./recover.ts"), "recover"))
+    .action(lazyCommandAction(context, () => import("./recover.ts"), "recover"))
   addRemove(program, context)
   program
     .command("leave")
     .description("Remove this device from the cluster. The other devices keep the login.")
     .addHelpText("after", LEAVE_EXAMPLE)
-    .action(loadedAction(context, () => import("./leave.ts"), "leave"))
+    .action(lazyCommandAction(context, () => import("./leave.ts"), "leave"))
   program
     .command("harden")
     .description("Require signed membership changes. Locks out quorate 0.1.0.")
     .option("--preview", "only show whether every device supports it, and which ones it locks out")
     .option("--yes", "don't ask for confirmation")
     .addHelpText("after", HARDEN_EXAMPLE)
-    .action(loadedAction(context, () => import("./harden.ts"), "harden"))
+    .action(lazyCommandAction(context, () => import("./harden.ts"), "harden"))
   program
     .command("doctor")
     .description(
       "Check for problems with the files, primary process, server, clock, token lifetimes and devices.",
     )
     .addHelpText("after", DOCTOR_EXAMPLE)
-    .action(loadedAction(context, () => import("./doctor.ts"), "doctor"))
+    .action(lazyCommandAction(context, () => import("./doctor.ts"), "doctor"))
   program
     .command("audit")
     .description("Show and verify the audit log of refreshes, logins and membership changes.")
     .addHelpText("after", AUDIT_EXAMPLE)
-    .action(loadedAction(context, () => import("./audit.ts"), "audit"))
+    .action(lazyCommandAction(context, () => import("./audit.ts"), "audit"))
   program
     .command("conformance")
     .description(
@@ -66,7 +66,7 @@ export function addRepairCommands(program: Command, context: () => Context): voi
       "a token response from a test login, which the server may then revoke; - for stdin",
     )
     .addHelpText("after", CONFORMANCE_EXAMPLE)
-    .action(loadedAction(context, () => import("./conformance.ts"), "conformance"))
+    .action(lazyCommandAction(context, () => import("./conformance.ts"), "conformance"))
 }
 
 function addRemove(program: Command, context: () => Context): void {
@@ -88,7 +88,7 @@ function addRemove(program: Command, context: () => Context): void {
     .option(
       "--keep <device>",
       "with --compromised: keep this device although the stolen one invited it; repeatable",
-      repeated,
+      collectRepeatedOption,
     )
     .option("--yes", "with --compromised: don't ask about other unreachable devices")
     .addHelpText("after", REMOVE_EXAMPLE)

@@ -6,7 +6,7 @@
 
 import { quote, refusedError, quotedNames } from "#base/errors"
 import { shellWord } from "#base/typed"
-import { keyOf } from "#internal/core/refresh/state/members"
+import { publicKeyFromMemberId } from "#internal/core/refresh/state/members"
 import type { JsonObject } from "#internal/session/json"
 import type { ClusterStatus, MemberStatus, RecoverPreview, Session } from "#api/types"
 import { confirmed } from "../../terminal/confirm.ts"
@@ -19,8 +19,8 @@ import {
   logInAgain,
   missingDevices,
   deviceName,
-  refuseUnlessPossible,
-  waitForCallers,
+  assertRecoveryPossible,
+  waitForUnknownDevices,
   whyNoRecovery,
 } from "./lost-quorum.ts"
 
@@ -41,7 +41,7 @@ export async function recover(context: Context, options: RecoverOptions): Promis
       output.answer(previewJson(preview, status), text)
       return false
     }
-    refuseUnlessPossible(preview, status)
+    assertRecoveryPossible(preview, status)
     const isLoggedOut = status.stage === "relogin"
     let newLogin = false
     const unwanted: MemberStatus[] = []
@@ -52,7 +52,7 @@ export async function recover(context: Context, options: RecoverOptions): Promis
       const question = isLoggedOut ? "Log in again now?" : LOG_IN
       newLogin = (isLoggedOut || canEnd) && (await confirmed(question, signal, process, true))
     } else throw refusedError("DECLINED", "nothing was changed", text)
-    await waitForCallers(session, context)
+    await waitForUnknownDevices(session, context)
     // Devices may have come back while the user was asked, so this checks again whether to recover.
     const stay = status.members.filter((one) => !unwanted.includes(one))
     const keep = stay.map(({ id }) => id)
@@ -80,7 +80,7 @@ function keepQuestion({ name }: MemberStatus): string {
 }
 
 function isListed({ id }: MemberStatus, { members }: ClusterStatus): boolean {
-  return members.some((one) => keyOf(one.id) === keyOf(id))
+  return members.some((one) => publicKeyFromMemberId(one.id) === publicKeyFromMemberId(id))
 }
 
 const LOG_IN = [

@@ -5,24 +5,35 @@
  */
 
 import { shellWord } from "#base/typed"
-import { type QuorateError, isQuorateError, quote, quotedNames, reworded } from "#base/errors"
+import {
+  type QuorateError,
+  isQuorateError,
+  quote,
+  quotedNames,
+  withErrorMessage,
+} from "#base/errors"
 import { openProfileDirectory } from "#internal/io/machine/profile"
 import { probeServer } from "#internal/io/oauth/probe"
 import { inspectProfile } from "#internal/session/profile/inspect"
 import { openKey } from "#internal/session/profile/settings"
-import { invitedThrough } from "#internal/core/refresh/state/inviters"
-import { keyOf } from "#internal/core/refresh/state/members"
+import { transitiveInvitees } from "#internal/core/refresh/state/inviters"
+import { publicKeyFromMemberId } from "#internal/core/refresh/state/members"
 import type { MemberStatus, Removal, Session } from "#api/types"
-import { type Agree, canAsk, confirmed, whenAgreed } from "../../terminal/confirm.ts"
+import {
+  type RequireConfirmation,
+  canAsk,
+  confirmed,
+  runWithConfirmation,
+} from "../../terminal/confirm.ts"
 import type { Context } from "../../context.ts"
-import { unendedText } from "../../terminal/status-text.ts"
+import { pendingRevocationText } from "../../terminal/status-text.ts"
 import { FIND_DEVICES_MS } from "../../with-session.ts"
 import { waitUntil } from "#internal/session/wait-for-status"
 import {
   recoverOnThisDevice,
   logInAgain,
   missingDevices,
-  refuseUnlessPossible,
+  assertRecoveryPossible,
 } from "./lost-quorum.ts"
 
 export interface StolenOptions {
@@ -41,7 +52,7 @@ export async function removeStolen(
   await waitForServer(context)
   const { revoked } = await session.logout({ revoke: true })
   try {
-    await whenAgreed(
+    await runWithConfirmation(
       context,
       yes,
       (agree) => regainMajority(session, stolen, keep, context, agree),
@@ -51,7 +62,8 @@ export async function removeStolen(
     const removal = await session.removeMember(stolen.id, options)
     return { ...removal, revoked }
   } catch (error) {
-    const done = revoked === true ? REVOKED : (unendedText(session.status()) ?? NOT_REVOKED)
+    const done =
+      revoked === true ? REVOKED : (pendingRevocationText(session.status()) ?? NOT_REVOKED)
     const again = `quorate remove --compromised ${shellWord(stolen.name)}`
     // The command ends with the signal, and not with this error.
     if (context.signal.aborted)
@@ -104,19 +116,20 @@ async function regainMajority(
   stolen: MemberStatus,
   keep: readonly string[],
   { signal }: Context,
-  agree: Agree,
+  agree: RequireConfirmation,
 ): Promise<void> {
   if (await waitUntil(session, signal, FIND_DEVICES_MS, ({ quorum }) => quorum)) return
   const status = session.status()
   const preview = await session.recover({ preview: true })
   if (preview.type === "needless") return
-  refuseUnlessPossible(preview, status)
-  const removed = [stolen, ...invitedThrough([stolen.id], status.members, keep)]
+  assertRecoveryPossible(preview, status)
+  const removed = [stolen, ...transitiveInvitees([stolen.id], status.members, keep)]
   // A backup may list devices that were removed since.
   const isRestored = status.restoredFrom !== undefined
   const others = missingDevices(preview, status).filter(
     ({ id, role }) =>
-      (role === "voter" || isRestored) && !removed.some((one) => keyOf(one.id) === keyOf(id)),
+      (role === "voter" || isRestored) &&
+      !removed.some((one) => publicKeyFromMemberId(one.id) === publicKeyFromMemberId(id)),
   )
   if (others.length > 0) {
     agree(
@@ -129,9 +142,13 @@ async function regainMajority(
   })
   // The recovery gives each device a new ID. If a device is removed before it has heard of that, it
   // doesn't believe for more than a minute that it was removed, and can't be admitted again.
-  const back = removed.filter(({ connected }) => connected).map(({ id }) => keyOf(id))
+  const back = removed
+    .filter(({ connected }) => connected)
+    .map(({ id }) => publicKeyFromMemberId(id))
   await waitUntil(session, signal, RETURN_MS, ({ members }) =>
-    back.every((key) => members.some(({ connected, id }) => connected && keyOf(id) === key)),
+    back.every((key) =>
+      members.some(({ connected, id }) => connected && publicKeyFromMemberId(id) === key),
+    ),
   )
 }
 
@@ -139,5 +156,5 @@ function unfinished(error: QuorateError, name: string, done: string, again: stri
   const message = `${done}. ${quote(name)} is not removed yet: ${error.message}`
   const hint =
     error.hint === undefined ? `repeat: ${again}` : `${error.hint}, then repeat: ${again}`
-  return reworded(error, message, hint)
+  return withErrorMessage(error, message, hint)
 }

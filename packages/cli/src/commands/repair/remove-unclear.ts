@@ -6,9 +6,9 @@
  */
 
 import { quote } from "#base/errors"
-import { keyOf } from "#internal/core/refresh/state/members"
+import { publicKeyFromMemberId } from "#internal/core/refresh/state/members"
 import { fingerprint } from "#internal/io/crypto/member-key"
-import { ofUnknownOrigin } from "#internal/session/remove-invited"
+import { membersWithUnknownInviter } from "#internal/session/remove-invited"
 import { canAsk, confirmed } from "../../terminal/confirm.ts"
 import type { Context } from "../../context.ts"
 import { FIND_DEVICES_MS, waitForClusterState, withSession } from "../../with-session.ts"
@@ -21,8 +21,8 @@ export async function removeUnclear(context: Context, kept: readonly string[] = 
     await waitForClusterState(session, signal, FIND_DEVICES_MS)
     const { members } = session.status()
     const keep = kept.map((device) => memberMeant(device, members).id)
-    for (const { id, name } of ofUnknownOrigin({ members }, keep)) {
-      const short = fingerprint(keyOf(id))
+    for (const { id, name } of membersWithUnknownInviter({ members }, keep)) {
+      const short = fingerprint(publicKeyFromMemberId(id))
       const text = `The log doesn't say who invited ${quote(name)} (${short}). It may be your first device, or one of the thief's.`
       if (!canAsk(output)) {
         output.note(

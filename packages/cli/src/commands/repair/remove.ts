@@ -5,14 +5,14 @@
 
 import { quote, type QuorateError, retryableError, usageError, quotedNames } from "#base/errors"
 import { shellWord } from "#base/typed"
-import { isStorageWitness, keyOf } from "#internal/core/refresh/state/members"
+import { isStorageWitness, publicKeyFromMemberId } from "#internal/core/refresh/state/members"
 import { fingerprint } from "#internal/io/crypto/member-key"
 import type { ClusterStatus, InvitedMember, MemberStatus, Session } from "#api/types"
 import type { Context } from "../../context.ts"
-import { usage } from "../../failure.ts"
-import { canAsk, whenAgreed } from "../../terminal/confirm.ts"
-import { unendedText } from "../../terminal/status-text.ts"
-import { capitalized, clockText, linesText } from "../../terminal/text.ts"
+import { cliUsageError } from "../../failure.ts"
+import { canAsk, runWithConfirmation } from "../../terminal/confirm.ts"
+import { pendingRevocationText } from "../../terminal/status-text.ts"
+import { capitalized, timeOfDayText, linesText } from "../../terminal/text.ts"
 import { nextRefreshText } from "../../terminal/waiting.ts"
 import {
   FIND_DEVICES_MS,
@@ -55,13 +55,13 @@ export async function remove(
   { compromised = false, holderIsGone = false, keep: kept = [], yes = false }: RemoveOptions,
 ): Promise<boolean> {
   if (kept.length > 0 && !compromised) {
-    throw usage("--keep needs --compromised", "without it, invited devices are kept anyway")
+    throw cliUsageError("--keep needs --compromised", "without it, invited devices are kept anyway")
   }
   const { output, profile, signal } = context
   requireProfile(profile)
   // After a theft there is no time for a question.
   const mayNotAsk = compromised || process.stdin.isTTY !== true
-  const done = await whenAgreed(context, mayNotAsk, (agree) =>
+  const done = await runWithConfirmation(context, mayNotAsk, (agree) =>
     withSession(context, async (session) => {
       await waitForClusterState(session, signal, FIND_DEVICES_MS)
       const before = session.status()
@@ -71,7 +71,12 @@ export async function remove(
       const expiresAtMs = before.expiresAt
       if (compromised) {
         const removal = await removeStolen(session, member, { keep, yes }, context)
-        return { ...member, ...removal, expiresAtMs, unended: unendedText(session.status()) }
+        return {
+          ...member,
+          ...removal,
+          expiresAtMs,
+          unended: pendingRevocationText(session.status()),
+        }
       }
       if (!(await waitUntil(session, signal, FIND_DEVICES_MS, ({ quorum }) => quorum)))
         throw tooFewToRemove(member, session.status())
@@ -181,7 +186,7 @@ async function waitForReplacement(
 function notReplacedText(name: string, status: ClusterStatus): string {
   const nextMs = heldRefreshMs(status)
   const when =
-    nextMs === null ? ". To refresh now: quorate token --force" : ` at ${clockText(nextMs)}`
+    nextMs === null ? ". To refresh now: quorate token --force" : ` at ${timeOfDayText(nextMs)}`
   return `${quote(name)} has a copy of the login, which works until the next refresh${when}`
 }
 
@@ -206,12 +211,12 @@ const LOG_IN = "Then log in again: quorate login"
  */
 function accessTokenText(expiresAtMs: number | null): string | null {
   if (expiresAtMs === null || expiresAtMs <= Date.now()) return null
-  return `Its access token may work until ${clockText(expiresAtMs)}: only the provider can revoke it sooner.`
+  return `Its access token may work until ${timeOfDayText(expiresAtMs)}: only the provider can revoke it sooner.`
 }
 
 /** Returns the fingerprint that `quorate devices` shows for an ID. */
 function shortOf(id: string): string {
-  return fingerprint(keyOf(id))
+  return fingerprint(publicKeyFromMemberId(id))
 }
 
 /**
@@ -228,11 +233,11 @@ export function memberMeant(meant: string, members: readonly MemberStatus[]): Me
   if (member === undefined) throw notFound(meant, members)
   if (others.length > 0) {
     const message = `${quote(meant)} matches more than one device: ${listed(fitting)}`
-    throw usage(message, "use the fingerprint instead")
+    throw cliUsageError(message, "use the fingerprint instead")
   }
   if (member.self) {
     const hint = "run `quorate leave` here, or remove it from another device"
-    throw usage(`${quote(member.name)} is this device itself`, hint)
+    throw cliUsageError(`${quote(member.name)} is this device itself`, hint)
   }
   return member
 }

@@ -5,15 +5,15 @@
 
 import { quote, type QuorateError, refusedError, loginError, retryableError } from "#base/errors"
 import { isOlder } from "#internal/core/refresh/types"
-import { failureOf } from "#internal/session/token-errors"
+import { errorThatEndsWait } from "#internal/session/token-errors"
 import type { ClusterStatus, Session, TakeOverPreview, Token } from "#api/types"
 import { isReady, waitUntil } from "#internal/session/wait-for-status"
 import { confirmed } from "../../terminal/confirm.ts"
 import type { Context } from "../../context.ts"
-import { orAborted } from "#internal/session/keep-alive"
+import { raceWithAbort } from "#internal/session/keep-alive"
 import { type JsonObject, unixSeconds } from "#internal/session/json"
-import { clockText, momentText } from "../../terminal/text.ts"
-import { keepSession, FIND_DEVICES_MS, waitForClusterState } from "../../with-session.ts"
+import { timeOfDayText, dateTimeText } from "../../terminal/text.ts"
+import { withSessionUntilDone, FIND_DEVICES_MS, waitForClusterState } from "../../with-session.ts"
 
 export interface TakeoverOptions {
   readonly yes?: boolean
@@ -29,7 +29,7 @@ type PossibleTakeOver = Exclude<TakeOverPreview, { readonly type: "hopeless" }>
 
 export async function takeover(context: Context, { yes = false }: TakeoverOptions): Promise<void> {
   const { output, signal } = context
-  await keepSession(context, async (session) => {
+  await withSessionUntilDone(context, async (session) => {
     await waitForClusterState(session, signal, FIND_DEVICES_MS)
     await waitWhileAsking(session, context)
     const before = session.status()
@@ -84,7 +84,7 @@ export async function refreshHere(
   const waiting = newerToken(session, before)
   try {
     throwIfHopeless(await session.takeOver(), now)
-    return { spent: true, token: await orAborted(waiting.token, signal) }
+    return { spent: true, token: await raceWithAbort(waiting.token, signal) }
   } finally {
     waiting.stop()
   }
@@ -107,7 +107,7 @@ function newerToken(session: Session, before: ClusterStatus): Waiting {
       const { token: newer = null } = event.type === "token" ? event : {}
       // A newer token that has expired isn't the result yet. Its successor is on its way.
       if (newer !== null && isOlder(before, newer) && newer.expiresAt > Date.now()) resolve(newer)
-      const failure = event.type === "attempt" ? failureOf(event, session.status()) : null
+      const failure = event.type === "attempt" ? errorThatEndsWait(event, session.status()) : null
       if (failure !== null) reject(failure)
       const isRefused = event.type === "attempt" && event.outcome === "rejected"
       if (wasDead ? isRefused : event.type === "status" && isDead(event.status))
@@ -161,7 +161,7 @@ export function costText(cost: PossibleTakeOver, status: CostStatus): string {
 }
 
 function restoredText(restoredFromMs: number): string {
-  return `This profile was restored or copied. If the original or another device has refreshed after ${momentText(restoredFromMs)}, or does so later, the same refresh token is sent twice. That can make the server revoke the login for every device, and you have to log in again.`
+  return `This profile was restored or copied. If the original or another device has refreshed after ${dateTimeText(restoredFromMs)}, or does so later, the same refresh token is sent twice. That can make the server revoke the login for every device, and you have to log in again.`
 }
 
 /** The larger risk lies ahead: an unreachable device still has the token that is used up here. */
@@ -188,7 +188,7 @@ function outcomeJson({ spent, token }: Outcome): JsonObject {
 }
 
 function outcomeText({ spent, token }: Outcome): string {
-  const until = `valid until ${clockText(token.expiresAt)}`
+  const until = `valid until ${timeOfDayText(token.expiresAt)}`
   return spent
     ? `Refreshed: a new token, ${until}.`
     : `Another device has refreshed in the meantime, so this one did not: the token is ${until}.`

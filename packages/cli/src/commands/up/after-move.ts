@@ -4,13 +4,13 @@
  * if no other device answers.
  */
 
-import { momentText } from "../../terminal/text.ts"
+import { dateTimeText } from "../../terminal/text.ts"
 import { answered, canAsk } from "../../terminal/confirm.ts"
 import type { Context } from "../../context.ts"
 import { withSession } from "../../with-session.ts"
 import { refreshHere, waitWhileAsking } from "../repair/takeover.ts"
 
-export async function askAfterMove(context: Context): Promise<void> {
+export async function askHowToResumeAfterMove(context: Context): Promise<void> {
   const { output, signal } = context
   if (!canAsk(output)) return
   await withSession(context, async (session) => {
@@ -21,7 +21,7 @@ export async function askAfterMove(context: Context): Promise<void> {
     if (restoredFrom === undefined || !mayRefresh) return
     const question = [
       "The files of this device were moved here, or restored from a backup.",
-      `Has this or another device used the login after ${momentText(restoredFrom)}? [Y/n]`,
+      `Has this or another device used the login after ${dateTimeText(restoredFrom)}? [Y/n]`,
     ].join("\n")
     // Only a clear no may send the refresh token, unless another device has brought a newer one
     // meanwhile.

@@ -5,12 +5,12 @@
 
 import { URL } from "node:url"
 
-import { OFFERED, type OfferedService } from "#oauth/servers/find"
+import { OFFERED_SERVICES, type OfferedService } from "#oauth/servers/find"
 import { isLoopback } from "#oauth/loopback"
 import type { Context } from "../../context.ts"
-import { usage } from "../../failure.ts"
+import { cliUsageError } from "../../failure.ts"
 import { askSecret, answered } from "../../terminal/confirm.ts"
-import { redirectFor } from "../login/redirect.ts"
+import { defaultRedirectUri } from "../login/redirect.ts"
 import type { InitOptions } from "../login/init.ts"
 
 const COLUMN = 24
@@ -26,7 +26,7 @@ export async function askForClient(context: Context): Promise<InitOptions> {
   if (service?.choose !== undefined) output.note(`  choose ${service.choose}`)
   if (service?.caveat !== undefined) output.note(`  note that ${service.caveat}`)
   if (service?.takesAnyRedirect !== true)
-    output.note(`  redirect URI (callback URL): ${redirectFor(issuer)}`)
+    output.note(`  redirect URI (callback URL): ${defaultRedirectUri(issuer)}`)
   const clientId = await answerOrThrow("The client ID that you get there:", signal)
   const secret = service?.hasSecret === true ? await askSecret("Its client secret", signal) : ""
   const client = { issuer, clientId, clientSecret: secret || undefined }
@@ -59,7 +59,7 @@ async function askForService({ output, signal }: Context): Promise<Choice> {
         issuer: service.issuer.replace("*", withoutScheme(service, answer)),
       }
     }
-    const issuer = addressIn(text)
+    const issuer = parseServerAddress(text)
     if (issuer !== null) return { service: null, answer: "", issuer }
     output.note("this is neither one of the services nor an address")
   }
@@ -69,10 +69,10 @@ async function askForService({ output, signal }: Context): Promise<Choice> {
  * The service with this number or name, or the only one in whose name a word begins with the text.
  */
 export function serviceNamed(text: string): OfferedService | null {
-  if (/^\d+$/.test(text)) return OFFERED[Number(text) - 1] ?? null
+  if (/^\d+$/.test(text)) return OFFERED_SERVICES[Number(text) - 1] ?? null
   const name = text.toLowerCase()
-  const same = OFFERED.find((one) => one.name.toLowerCase() === name)
-  const similar = OFFERED.filter((one) =>
+  const same = OFFERED_SERVICES.find((one) => one.name.toLowerCase() === name)
+  const similar = OFFERED_SERVICES.filter((one) =>
     one.name
       .toLowerCase()
       .split(/[ (]+/)
@@ -92,7 +92,7 @@ function withoutScheme({ issuer }: OfferedService, answer: string): string {
  * Returns the address with its scheme, or null if the text isn't an address. A server on this
  * machine, such as one for tests, needs no certificate.
  */
-export function addressIn(text: string): string | null {
+export function parseServerAddress(text: string): string | null {
   const bare = text.replace(/^https?:\/\//, "")
   const url = URL.parse(`https://${bare}`)
   if (url === null || !/[.:]/.test(bare)) return null
@@ -102,15 +102,15 @@ export function addressIn(text: string): string | null {
 
 async function answerOrThrow(question: string, signal: AbortSignal): Promise<string> {
   const answer = await answered(question, signal)
-  if (answer === "") throw usage("this is needed for a new login", "repeat: quorate up")
+  if (answer === "") throw cliUsageError("this is needed for a new login", "repeat: quorate up")
   return answer
 }
 
 /** The numbered names, in as many columns as fit. */
 function listText(columns: number): string {
   const across = Math.max(1, Math.floor(columns / COLUMN))
-  const down = Math.ceil(OFFERED.length / across)
-  const cells = OFFERED.map(({ name }, at) => `${String(at + 1).padStart(4)} ${name}`)
+  const down = Math.ceil(OFFERED_SERVICES.length / across)
+  const cells = OFFERED_SERVICES.map(({ name }, at) => `${String(at + 1).padStart(4)} ${name}`)
   const lines = cells.slice(0, down).map((_, line) =>
     cells
       .filter((_cell, at) => at % down === line)

@@ -7,10 +7,10 @@
  * addresses through files that the members on one machine leave for each other.
  */
 
-import { keyOf } from "#internal/core/refresh/state/members"
+import { publicKeyFromMemberId } from "#internal/core/refresh/state/members"
 import { isLoopbackAddress, type Ticket } from "#internal/io/crypto/ticket"
 import { openProfileDirectory } from "#internal/io/machine/profile"
-import { answerQuestions, askNetwork } from "#internal/io/network/mdns"
+import { createMdnsResponder, queryMdns } from "#internal/io/network/mdns"
 import type { ReportedAddresses } from "#internal/io/network/peer-addresses"
 import { sqliteView } from "#internal/io/storage/sqlite"
 import { localDiscovery } from "#internal/session/discovery"
@@ -20,7 +20,7 @@ import { openKey } from "#internal/session/profile/settings"
 import type { ClusterStatus, MemberStatus, Session } from "#api/types"
 import type { Context } from "../../context.ts"
 import { spawnDetached } from "../../own-process.ts"
-import { reachableAddresses, reachOf } from "../../terminal/reach.ts"
+import { reachableAddresses, readMemberAddresses } from "../../terminal/reach.ts"
 import { FIND_DEVICES_MS, waitForClusterState, withSession } from "../../with-session.ts"
 import { isStorageWitness } from "#internal/core/refresh/state/members"
 import { isAnotherConnected, waitUntil } from "#internal/session/wait-for-status"
@@ -47,7 +47,7 @@ export async function findDevices(
   isBackground = false,
 ): Promise<void> {
   const { output, profile, signal } = context
-  const { listen, reachedAt } = await reachOf(profile)
+  const { listen, reachedAt } = await readMemberAddresses(profile)
   // A profile that listens only on the loopback address should send nothing to the network.
   if (reachedAt.length === 0) return
   const directory = openProfileDirectory(profile)
@@ -55,7 +55,7 @@ export async function findDevices(
   if (saved === null) return
   const near = localDiscovery({
     clusterId: saved.record.clusterId,
-    lan: { answer: answerQuestions, ask: askNetwork },
+    lan: { answer: createMdnsResponder, ask: queryMdns },
   })
   const isEnough = isBackground ? isConnectedToAll : isConnectedToOthers
   await withSession(context, async (session) => {
@@ -86,7 +86,7 @@ export async function findDevices(
         answering?.end()
       }
       output.note(isEnough(session.status()) ? "found" : notFound(names, session.status()))
-      for (const { id } of looked) near.remove(keyOf(id))
+      for (const { id } of looked) near.remove(publicKeyFromMemberId(id))
     }
     if (isBackground) return
     // The device that was found may know others that joined later.
@@ -117,8 +117,8 @@ async function lookOnce(
 ): Promise<void> {
   const found = await Promise.all(
     missing.map(async ({ id }) => {
-      const addresses = await near.ask(keyOf(id))
-      if (addresses.length > 0) near.keep(keyOf(id), addresses)
+      const addresses = await near.ask(publicKeyFromMemberId(id))
+      if (addresses.length > 0) near.keep(publicKeyFromMemberId(id), addresses)
       return addresses.length > 0
     }),
   )

@@ -4,7 +4,7 @@
  * without losing anything.
  */
 
-import { isQuorateError, quote, reworded } from "#base/errors"
+import { isQuorateError, quote, withErrorMessage } from "#base/errors"
 import { reasonOf } from "#api/describe"
 import { openProfileDirectory } from "#internal/io/machine/profile"
 import { isUntouched } from "#internal/session/profile/unused-profile"
@@ -12,8 +12,8 @@ import type { Context } from "../../context.ts"
 import { askSecret, answered, canAsk } from "../../terminal/confirm.ts"
 import { setUpClient } from "../login/init.ts"
 import { type LoggedIn, logInHere } from "../login/login.ts"
-import { addressIn } from "./choose-service.ts"
-import { recordOf } from "../../terminal/reach.ts"
+import { parseServerAddress } from "./choose-service.ts"
+import { readProfileSettings } from "../../terminal/reach.ts"
 
 type Wrong = "address" | "client"
 
@@ -38,7 +38,7 @@ export async function firstLogin(context: Context, isRepeated: boolean): Promise
 
 async function askAgain(context: Context, wrong: Wrong): Promise<void> {
   const { profile, signal } = context
-  const known = (await recordOf(profile))?.provider
+  const known = (await readProfileSettings(profile))?.provider
   // `init` has set up the endpoints of such a server, which `up` doesn't ask for.
   if (known == null || known.endpoints !== undefined) return
   let { clientSecret } = known
@@ -49,7 +49,7 @@ async function askAgain(context: Context, wrong: Wrong): Promise<void> {
     (await answered(`${question}, or Enter for ${quote(last)}:`, signal)) || last
   if (wrong === "address") {
     const typed = await orEnter("The server's address", issuer)
-    issuer = addressIn(typed) ?? typed
+    issuer = parseServerAddress(typed) ?? typed
   } else {
     clientId = await orEnter("The client ID", clientId)
     if (clientSecret !== null)
@@ -82,5 +82,9 @@ function wrongIn(error: unknown): Wrong | null {
 function withWayBack(error: unknown): unknown {
   if (!isQuorateError(error) || error.code !== "DISCOVERY_FAILED") return error
   if (reasonOf("connecting", error.statusCause ?? "") !== "unreachable") return error
-  return reworded(error, error.message, "run `quorate up` again later; your client is saved")
+  return withErrorMessage(
+    error,
+    error.message,
+    "run `quorate up` again later; your client is saved",
+  )
 }

@@ -2,8 +2,8 @@
 
 import { type Command, Option } from "commander"
 
-import { type Context, loadedAction } from "../../context.ts"
-import { repeated } from "../devices/options.ts"
+import { type Context, lazyCommandAction } from "../../context.ts"
+import { collectRepeatedOption } from "../devices/options.ts"
 
 export function addUpAndDown(program: Command, context: () => Context): void {
   program
@@ -23,7 +23,7 @@ export function addUpAndDown(program: Command, context: () => Context): void {
     .option(
       "--listen <address>",
       "address to listen on; repeatable (default: a free port on all addresses)",
-      repeated,
+      collectRepeatedOption,
     )
     .option("--name <name>", "device name shown to other devices (default: the hostname)")
     .option("--key <place>", "where to store the profile's encryption key; see init")
@@ -31,14 +31,14 @@ export function addUpAndDown(program: Command, context: () => Context): void {
     // Only `quorate up` itself uses it.
     .addOption(new Option("--background").hideHelp())
     .addHelpText("after", UP_EXAMPLE)
-    .action(loadedAction(context, () => import("./up.ts"), "up"))
+    .action(lazyCommandAction(context, () => import("./up.ts"), "up"))
   program
     .command("down")
     .description(
       "Stop quorate on this device and disable automatic start. Commands can still use the login.",
     )
     .addHelpText("after", "\nExample:\n  quorate down")
-    .action(loadedAction(context, () => import("./service.ts"), "uninstall"))
+    .action(lazyCommandAction(context, () => import("./service.ts"), "uninstall"))
 }
 
 const UP_EXAMPLE = `
@@ -62,7 +62,7 @@ export function addReset(program: Command, context: () => Context): void {
       "reset even if the other devices cannot be notified, or the files cannot be read",
     )
     .addHelpText("after", RESET_EXAMPLE)
-    .action(loadedAction(context, () => import("./reset.ts"), "reset"))
+    .action(lazyCommandAction(context, () => import("./reset.ts"), "reset"))
 }
 
 const RESET_EXAMPLE = `

@@ -7,28 +7,28 @@
 import { existsSync, readdirSync, rmdirSync, rmSync } from "node:fs"
 import { dirname, join } from "node:path"
 
-import { isQuorateError, retryableError, reworded, quotedNames } from "#base/errors"
+import { isQuorateError, retryableError, withErrorMessage, quotedNames } from "#base/errors"
 import { shellWord } from "#base/typed"
 import { adoptedPrograms } from "../../../../gateway/src/adopted.ts"
-import { commandFor } from "../../../../gateway/src/user-logins.ts"
-import { isFreeWithin } from "#internal/io/machine/lock"
+import { cliPrefixForProfile } from "../../../../gateway/src/user-logins.ts"
+import { waitUntilLockIsFree } from "#internal/io/machine/lock"
 import { loginsDirectory, openProfileDirectory } from "#internal/io/machine/profile"
 import { hostLock } from "#internal/session/profile/profile"
-import { forgetStore } from "#internal/session/process/restored-store"
+import { deleteStoreNote } from "#internal/session/process/restored-store"
 import { onDisk } from "#internal/session/profile/inspect"
 import { hasRecord } from "#internal/session/profile/settings"
 import { BINDING_FILE, STANDBY_FOLDER } from "#internal/session/standby/files"
 import type { ClusterStatus } from "#api/types"
-import { type Agree, whenAgreed } from "../../terminal/confirm.ts"
+import { type RequireConfirmation, runWithConfirmation } from "../../terminal/confirm.ts"
 import type { Context } from "../../context.ts"
 import { finishEarlierMoves } from "../gateway/program.ts"
 import { REVOCATION_FAILED } from "../login/logout.ts"
-import { removeTokenFiles, WRITTEN_TOKENS } from "../../token-file.ts"
-import { hasPrimary, isKeptRunning, disableAutostart } from "../../service/keep-running.ts"
+import { removeTokenFiles, TOKEN_FILE_NOTES_FOLDER } from "../../token-file.ts"
+import { hasPrimary, hasLastingMember, disableAutostart } from "../../service/keep-running.ts"
 import {
   FIND_DEVICES_MS,
   requireProfile,
-  waitForWholeState,
+  waitForFullyLoadedState,
   withSession,
 } from "../../with-session.ts"
 
@@ -46,19 +46,19 @@ export async function reset(
 ): Promise<void> {
   const { output, profile } = context
   requireProfile(profile)
-  if ((await hasPrimary(profile)) && !isKeptRunning(profile))
+  if ((await hasPrimary(profile)) && !hasLastingMember(profile))
     throw retryableError(
       "HOST_BUSY",
       `a program uses ${profile}`,
       "stop it first; `quorate doctor` names it",
     )
-  const { epoch, ...ended } = await whenAgreed(context, yes, (agree) =>
+  const { epoch, ...ended } = await runWithConfirmation(context, yes, (agree) =>
     endLogin(context, force, agree),
   )
   // Get the path before the reset. Afterwards this call would create the profile's directory again.
   const { stateDb } = openProfileDirectory(profile)
   await resetProfile(context, epoch)
-  if (ended.revoked === true) forgetStore(stateDb)
+  if (ended.revoked === true) deleteStoreNote(stateDb)
   output.answer(
     { reset: true, ...ended },
     "This device has forgotten the login. To set it up again: quorate up",
@@ -79,14 +79,18 @@ interface EndedLogin {
  *
  * @throws QuorateError kind `store` if the files can't be read, unless `force` is set.
  */
-async function endLogin(context: Context, force: boolean, agree: Agree): Promise<EndedLogin> {
+async function endLogin(
+  context: Context,
+  force: boolean,
+  agree: RequireConfirmation,
+): Promise<EndedLogin> {
   try {
     if (hasRecord(openProfileDirectory(context.profile)))
       return await leaveOrLogOut(context, force, agree)
   } catch (error) {
     if (!isQuorateError(error) || error.kind !== "store") throw error
     if (!force)
-      throw reworded(
+      throw withErrorMessage(
         error,
         error.message,
         "quorate can't tell whether the login still works. To delete it anyway: quorate reset --force",
@@ -96,13 +100,17 @@ async function endLogin(context: Context, force: boolean, agree: Agree): Promise
   return { left: false, revoked: null, epoch: null }
 }
 
-async function leaveOrLogOut(context: Context, force: boolean, agree: Agree): Promise<EndedLogin> {
+async function leaveOrLogOut(
+  context: Context,
+  force: boolean,
+  agree: RequireConfirmation,
+): Promise<EndedLogin> {
   await finishEarlierMoves(context).catch((error: unknown) => {
     if (!force || !isQuorateError(error)) throw error
     context.output.note(`${ADOPTED_LOGIN_DELETED} (${error.message})`)
   })
   return withSession(context, async (session) => {
-    if (!(await waitForWholeState(session, context, FIND_DEVICES_MS)) && !force)
+    if (!(await waitForFullyLoadedState(session, context, FIND_DEVICES_MS)) && !force)
       throw retryableError(
         "NO_QUORUM",
         "it isn't clear yet which devices share the login; nothing was changed",
@@ -128,7 +136,7 @@ async function leaveOrLogOut(context: Context, force: boolean, agree: Agree): Pr
     } catch (error) {
       if (!isQuorateError(error)) throw error
       if (!force)
-        throw reworded(
+        throw withErrorMessage(
           error,
           `${error.message}; nothing was changed`,
           "start quorate on another device and try again. --force resets " +
@@ -163,7 +171,7 @@ function programsLosingLogin(profile: string): string {
   const programs = adoptedPrograms(openProfileDirectory(profile))
   const files = programs.flatMap(({ file }) => (file !== null && existsSync(file) ? [file] : []))
   if (files.length === 0) return ""
-  const releases = files.map((file) => `${commandFor(profile)} release ${shellWord(file)}`)
+  const releases = files.map((file) => `${cliPrefixForProfile(profile)} release ${shellWord(file)}`)
   return `\nPrograms use this login here, and stop working. To give them their own login first:\n${releases.join("\n")}`
 }
 
@@ -180,7 +188,7 @@ export async function resetProfile(
   const directory = openProfileDirectory(profile)
   const host = hostLock(directory)
   try {
-    if (!(await isFreeWithin(directory.courierLock, REFRESHING_MS, signal))) {
+    if (!(await waitUntilLockIsFree(directory.courierLock, REFRESHING_MS, signal))) {
       throw retryableError("HOST_BUSY", "a refresh is in progress", "try again in a minute")
     }
     if (epoch !== null && onDisk(directory).epoch > epoch)
@@ -220,7 +228,7 @@ const PARTS = [
   "state.db",
   "courier.db",
   "gateway",
-  WRITTEN_TOKENS,
+  TOKEN_FILE_NOTES_FOLDER,
   "guesses",
   "members.json",
   "pipe",

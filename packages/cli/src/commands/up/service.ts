@@ -4,7 +4,7 @@
  */
 
 import { usageError } from "#base/errors"
-import { endBackground, runsInBackground } from "../../service/background.ts"
+import { endBackground, hasBackgroundProcess } from "../../service/background.ts"
 import type { Context } from "../../context.ts"
 import {
   brokenServiceText,
@@ -56,7 +56,7 @@ export async function uninstall({ output, profile }: Context): Promise<void> {
 
 export function status({ output, profile }: Context): void {
   const { installed, running, service } = serviceState(profile)
-  const isApart = !running && runsInBackground(profile)
+  const isApart = !running && hasBackgroundProcess(profile)
   output.answer({ installed, running: running || isApart }, textOf())
   const broken = brokenServiceText(profile)
   if (broken !== null) output.note(`${broken}; ${REPAIR_SERVICE}`)

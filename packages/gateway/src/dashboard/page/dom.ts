@@ -26,7 +26,7 @@ export function write(node: Node, text: string): void {
   if (node.textContent !== text) node.textContent = text
 }
 
-export function put(node: Element, name: string, value: string | number): void {
+export function setAttributeIfChanged(node: Element, name: string, value: string | number): void {
   const text = String(value)
   if (node.getAttribute(name) !== text) node.setAttribute(name, text)
 }

@@ -4,21 +4,21 @@
  * seen.
  */
 
-import { byId, ElementList, put, write } from "./dom.ts"
+import { byId, ElementList, setAttributeIfChanged, write } from "./dom.ts"
 import { shownState } from "./members.ts"
-import type { Frame, Member, Refresh } from "./picture.ts"
+import type { TimedDashboardState, Member, Refresh } from "./picture.ts"
 import {
-  besides,
-  FEW,
-  length,
-  MIDDLE,
-  NODE_MAX,
+  labelPosition,
+  SMALL_CLUSTER_MAX,
+  distanceFromCenter,
+  CENTER_RADIUS,
+  NODE_RADIUS_MAX,
   type Place,
-  placesOf,
+  layOutMembers,
   RADIUS,
-  sizeOf,
+  memberNodeRadius,
 } from "./places.ts"
-import { say } from "./words.ts"
+import { localizedText } from "./words.ts"
 
 /** The size of the drawing, as in its `viewBox`. */
 const DRAWN = { left: -285, top: -268, width: 570 }
@@ -48,75 +48,88 @@ export class Graph {
   #moving: readonly Animation[] = []
   #shownMs: number | null = null
 
-  show(frame: Frame): void {
+  show(frame: TimedDashboardState): void {
     this.#lay(frame)
     this.#nodes.show(
       frame.members,
       ({ id }) => id,
       ({ root }, member) => this.#paint(root, member, frame),
     )
-    put(this.#login, "class", frame.stage)
+    setAttributeIfChanged(this.#login, "class", frame.stage)
     this.#move(frame)
     write(this.#title, spoken(frame))
   }
 
   /** Places the members and their links. */
-  #lay({ leader, links, members }: Frame): void {
-    const isMany = members.length > FEW
+  #lay({ leader, links, members }: TimedDashboardState): void {
+    const isMany = members.length > SMALL_CLUSTER_MAX
     const awake = new Set(members.filter(({ state }) => state === "up").map(({ id }) => id))
     const isLive = ([from, to]: Link): boolean => awake.has(from) && awake.has(to)
     const drawn = isMany ? links.filter((link) => link.includes(leader ?? "")) : links
-    this.#places = placesOf(members)
-    put(this.#picture, "data-many", isMany ? "yes" : members.length === 1 ? "one" : "no")
-    put(this.#links, "d", this.#lines(drawn.filter(isLive)))
-    put(this.#deadLinks, "d", this.#lines(drawn.filter((link) => !isLive(link))))
+    this.#places = layOutMembers(members)
+    setAttributeIfChanged(
+      this.#picture,
+      "data-many",
+      isMany ? "yes" : members.length === 1 ? "one" : "no",
+    )
+    setAttributeIfChanged(this.#links, "d", this.#lines(drawn.filter(isLive)))
+    setAttributeIfChanged(this.#deadLinks, "d", this.#lines(drawn.filter((link) => !isLive(link))))
   }
 
   /** Updates the remaining time, also between two frames. */
-  tick({ demo, generation, isOnStandby, life, stage }: Frame, nowMs: number): void {
+  tick({ demo, generation, isOnStandby, life, stage }: TimedDashboardState, nowMs: number): void {
     const leftMs = life === null ? 0 : Math.max(0, life.untilMs - nowMs)
     const whole = life === null ? 1 : Math.max(1, life.untilMs - life.fromMs)
-    put(this.#ring, "stroke-dasharray", `${Math.min(1, leftMs / whole).toFixed(3)} 1`)
+    setAttributeIfChanged(
+      this.#ring,
+      "stroke-dasharray",
+      `${Math.min(1, leftMs / whole).toFixed(3)} 1`,
+    )
     // No program needs a token now, and the next one that does gets one.
     const isAtRest = life !== null && leftMs === 0 && stage === "ready"
     const ended = isAtRest ? "atRest" : "expired"
     const word = life === null ? "noToken" : leftMs === 0 ? ended : null
-    write(this.#left, word === null ? clock(leftMs) : say(word))
-    write(this.#ends, word === null ? say("valid") : "")
-    const numbered = demo ? say("numbered", { number: generation }) : ""
-    const number = isOnStandby === true ? say("state.standby") : numbered
-    write(this.#number, isAtRest ? say("nextUse") : number)
-    put(this.#left, "y", isAtRest || number !== "" ? 2 : 10)
-    put(this.#left, "class", word === null ? "" : "word")
+    write(this.#left, word === null ? formatCountdown(leftMs) : localizedText(word))
+    write(this.#ends, word === null ? localizedText("valid") : "")
+    const numbered = demo ? localizedText("numbered", { number: generation }) : ""
+    const number = isOnStandby === true ? localizedText("state.standby") : numbered
+    write(this.#number, isAtRest ? localizedText("nextUse") : number)
+    setAttributeIfChanged(this.#left, "y", isAtRest || number !== "" ? 2 : 10)
+    setAttributeIfChanged(this.#left, "class", word === null ? "" : "word")
   }
 
-  #paint(node: Element, member: Member, frame: Frame): void {
+  #paint(node: Element, member: Member, frame: TimedDashboardState): void {
     const part = (name: string): Element => node.querySelector(`.${name}`) ?? node
     const { demo, leader, members } = frame
     const { id, name, role } = member
     const generation = member.generation ?? 0
     const count = members.length
-    const size = sizeOf(count)
+    const size = memberNodeRadius(count)
     const place = this.#places.get(id) ?? { x: 0, y: 0 }
     const state = shownState(member, frame.generation)
     const isOdd = state !== "up" && state !== "ready"
-    const note = isOdd ? say(`state.${state}`) : demo && role === "leader" ? say("leader") : null
+    const note = isOdd
+      ? localizedText(`state.${state}`)
+      : demo && role === "leader"
+        ? localizedText("leader")
+        : null
     // If there are many members, those with the newest token show nothing about it, because the
     // middle of the picture stands for that token.
-    const isPlain = generation === 0 || (count > FEW && generation === frame.generation)
+    const isPlain =
+      generation === 0 || (count > SMALL_CLUSTER_MAX && generation === frame.generation)
     const sign = demo ? String(generation) : state === "behind" ? "…" : "✓"
     // The leader in the demonstration. At a gateway, a member with the newest token.
     const isSolid = demo ? id === leader : !isOdd && generation > 0
-    put(node, "transform", `translate(${place.x} ${place.y})`)
-    put(node, "data-state", state)
-    put(node, "data-solid", isSolid ? "yes" : "no")
-    put(part("halo"), "r", size + 6)
-    put(part("body"), "r", size)
+    setAttributeIfChanged(node, "transform", `translate(${place.x} ${place.y})`)
+    setAttributeIfChanged(node, "data-state", state)
+    setAttributeIfChanged(node, "data-solid", isSolid ? "yes" : "no")
+    setAttributeIfChanged(part("halo"), "r", size + 6)
+    setAttributeIfChanged(part("body"), "r", size)
     write(part("number"), isPlain ? "" : sign)
     write(part("who"), name.length > 18 ? `${name.slice(0, 17)}…` : name)
     write(part("note"), note === null ? "" : ` ${note}`)
-    for (const [attribute, value] of Object.entries(besides(place, size, count)))
-      put(part("name"), attribute, value)
+    for (const [attribute, value] of Object.entries(labelPosition(place, size, count)))
+      setAttributeIfChanged(part("name"), attribute, value)
   }
 
   /** Returns all links as one path. */
@@ -129,20 +142,23 @@ export class Graph {
    * Shows each refresh once: it moves from the member that had the turn to the middle, then the new
    * token moves to all members.
    */
-  #move({ holder, refreshes }: Frame): void {
+  #move({ holder, refreshes }: TimedDashboardState): void {
     const newest = refreshes.at(-1)
     const isNew = newest !== undefined && this.#shownMs !== null && newest.atMs > this.#shownMs
     this.#shownMs = newest?.atMs ?? this.#shownMs ?? 0
     if (isNew) this.#play(newest)
     const place = holder === null ? null : this.#towards(holder)
-    put(this.#turn, "data-shown", place === null ? "no" : "yes")
+    setAttributeIfChanged(this.#turn, "data-shown", place === null ? "no" : "yes")
     if (place !== null) this.#turn.style.transform = moved(place)
   }
 
   #play({ who }: Refresh): void {
     const at = who === null ? null : this.#towards(who)
     if (at === null || CALM.matches) return
-    const edge = { x: (at.x * MIDDLE) / length(at), y: (at.y * MIDDLE) / length(at) }
+    const edge = {
+      x: (at.x * CENTER_RADIUS) / distanceFromCenter(at),
+      y: (at.y * CENTER_RADIUS) / distanceFromCenter(at),
+    }
     // End the old animations first. If one element had two, the graphics card couldn't draw them,
     // and the page itself would have to.
     for (const old of this.#moving) old.cancel()
@@ -156,7 +172,10 @@ export class Graph {
       { duration: 1.4 * SECOND, easing: "ease-in-out" },
     )
     const wave = this.#wave.animate(
-      { transform: [`scale(${MIDDLE / (RADIUS + NODE_MAX)})`, "scale(1)"], opacity: [0.5, 0] },
+      {
+        transform: [`scale(${CENTER_RADIUS / (RADIUS + NODE_RADIUS_MAX)})`, "scale(1)"],
+        opacity: [0.5, 0],
+      },
       { duration: SECOND, delay: 0.7 * SECOND, easing: "ease-out" },
     )
     this.#moving = [trip, wave]
@@ -166,7 +185,7 @@ export class Graph {
   #towards(id: string): Place | null {
     const place = this.#places.get(id)
     if (place === undefined) return null
-    const part = 1 - (sizeOf(this.#places.size) + 15) / length(place)
+    const part = 1 - (memberNodeRadius(this.#places.size) + 15) / distanceFromCenter(place)
     return { x: place.x * part, y: place.y * part }
   }
 }
@@ -195,12 +214,14 @@ function moved({ x, y }: Place): string {
 }
 
 /** Describes the picture for people who can't see it. */
-function spoken({ generation, members }: Frame): string {
-  const each = members.map((one) => `${one.name}: ${say(`state.${shownState(one, generation)}`)}`)
-  return say("told", { members: each.join(", ") })
+function spoken({ generation, members }: TimedDashboardState): string {
+  const each = members.map(
+    (one) => `${one.name}: ${localizedText(`state.${shownState(one, generation)}`)}`,
+  )
+  return localizedText("told", { members: each.join(", ") })
 }
 
-export function clock(ms: number): string {
+export function formatCountdown(ms: number): string {
   const seconds = Math.ceil(ms / SECOND)
   const [hours, minutes] = [Math.floor(seconds / 3_600), Math.floor(seconds / 60) % 60]
   const rest = String(seconds % 60).padStart(2, "0")

@@ -1,21 +1,21 @@
 /** Shows what happened, with the latest event first, and how long refreshes took. */
 
-import { byId, ElementList, make, put, write } from "./dom.ts"
-import type { Frame, News, Refresh } from "./picture.ts"
-import { say, speaks } from "./words.ts"
+import { byId, ElementList, make, setAttributeIfChanged, write } from "./dom.ts"
+import type { TimedDashboardState, ActivityEntry, Refresh } from "./picture.ts"
+import { localizedText, currentLanguage } from "./words.ts"
 
 const BARS = 24
 const HEIGHT = 60
 
 /** Returns a function that shows a frame. */
-export function listsPart(): (frame: Frame) => void {
-  const storyList = new ElementList<News, Told>(byId("story"), newsItem)
+export function createListsRenderer(): (frame: TimedDashboardState) => void {
+  const storyList = new ElementList<ActivityEntry, Told>(byId("story"), newsItem)
   const times = document.querySelectorAll("#times dd")
   let before = ""
   return ({ demo, members, refreshes, story }) => {
-    const names = namesOf(members)
+    const names = memberNamesById(members)
     // Stop if nothing in the lists has changed, because most changes are only about the members.
-    const shown = JSON.stringify([speaks(), [...names], story, refreshes])
+    const shown = JSON.stringify([currentLanguage(), [...names], story, refreshes])
     if (shown === before) return
     before = shown
     storyList.show(
@@ -43,7 +43,7 @@ function chart(all: readonly Refresh[], texts: NodeListOf<Element>): void {
     return `M${at * 10 + 4} ${HEIGHT}v${-Math.max(3, Math.round(part * HEIGHT))}`
   })
   // All bars are one SVG path, because they move together.
-  put(byId("bars"), "d", bars.join(""))
+  setAttributeIfChanged(byId("bars"), "d", bars.join(""))
 }
 
 function duration(ms: number | null): string {
@@ -53,7 +53,7 @@ function duration(ms: number | null): string {
 
 type Names = ReadonlyMap<string, string>
 
-export function namesOf(members: Frame["members"]): Names {
+export function memberNamesById(members: TimedDashboardState["members"]): Names {
   return new Map(members.map(({ id, name }) => [id, name]))
 }
 
@@ -70,16 +70,16 @@ const DAYS = inEachLanguage({
 })
 
 /** Returns the time of day, with the date if it isn't today. */
-export function timeOf(ms: number): string {
+export function formatEventTime(ms: number): string {
   const isToday = new Date(ms).toDateString() === new Date().toDateString()
-  return (isToday ? TIMES : DAYS)[speaks()].format(ms)
+  return (isToday ? TIMES : DAYS)[currentLanguage()].format(ms)
 }
 
-export function nameOf(who: string | null, names: Names): string | null {
+export function memberDisplayName(who: string | null, names: Names): string | null {
   if (who === null) return null
   // The name of a device that left long ago isn't known. `who` is then its key, which means nothing
   // to users.
-  return names.get(who) ?? (who.startsWith("z6Mk") ? say("somebody") : who)
+  return names.get(who) ?? (who.startsWith("z6Mk") ? localizedText("somebody") : who)
 }
 
 interface Told {
@@ -93,11 +93,11 @@ function newsItem(): Told {
   return { root: make("li", {}, time, text), time, text }
 }
 
-function tell({ root, text, time }: Told, news: News, names: Names): void {
+function tell({ root, text, time }: Told, news: ActivityEntry, names: Names): void {
   const { atMs, ms, number, ours, what } = news
-  const who = nameOf(news.who, names) ?? say("somebody")
-  write(time, timeOf(atMs))
-  const took = ms === null ? "" : say("took", { time: duration(ms) })
-  write(text, say(`story.${what}`, { who, number, took }))
-  put(root, "class", ours ? "ours" : what)
+  const who = memberDisplayName(news.who, names) ?? localizedText("somebody")
+  write(time, formatEventTime(atMs))
+  const took = ms === null ? "" : localizedText("took", { time: duration(ms) })
+  write(text, localizedText(`story.${what}`, { who, number, took }))
+  setAttributeIfChanged(root, "class", ours ? "ours" : what)
 }

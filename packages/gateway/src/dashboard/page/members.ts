@@ -1,8 +1,8 @@
 /** Shows the members as a table, with the state of each device. */
 
-import { byId, ElementList, make, put, write } from "./dom.ts"
-import type { Frame, Member } from "./picture.ts"
-import { say, speaks } from "./words.ts"
+import { byId, ElementList, make, setAttributeIfChanged, write } from "./dom.ts"
+import type { TimedDashboardState, Member } from "./picture.ts"
+import { localizedText, currentLanguage } from "./words.ts"
 
 export interface Row {
   readonly root: HTMLTableRowElement
@@ -34,7 +34,7 @@ export class Members {
   readonly #update = byId("update")
   readonly #storage = byId("storage")
 
-  show(frame: Frame): void {
+  show(frame: TimedDashboardState): void {
     const { members } = frame
     this.#rows.show(
       members,
@@ -45,9 +45,12 @@ export class Members {
     const { style } = this.#box
     if (style.getPropertyValue("--rows") !== rows) style.setProperty("--rows", rows)
     const outdated = members.filter(({ isOutdated }) => isOutdated === true)
-    write(this.#update, say("update", { who: outdated.map(({ name }) => name).join(", ") }))
+    write(
+      this.#update,
+      localizedText("update", { who: outdated.map(({ name }) => name).join(", ") }),
+    )
     this.#update.hidden = outdated.length === 0
-    write(this.#storage, frame.storageFailure?.[speaks()] ?? "")
+    write(this.#storage, frame.storageFailure?.[currentLanguage()] ?? "")
     this.#storage.hidden = frame.storageFailure === undefined
   }
 
@@ -58,11 +61,15 @@ export class Members {
     return { root: make("tr", {}, heading, stateCell), name, state, stateCell }
   }
 
-  protected write(row: Row, member: Member, { generation }: Frame): void {
+  protected write(row: Row, member: Member, { generation }: TimedDashboardState): void {
     const shown = shownState(member, generation)
     write(row.name, member.name)
-    write(row.state, say(`state.${shown}`))
-    put(row.root, "title", member.release === undefined ? "" : `quorate ${member.release}`)
-    put(row.stateCell, "data-state", shown)
+    write(row.state, localizedText(`state.${shown}`))
+    setAttributeIfChanged(
+      row.root,
+      "title",
+      member.release === undefined ? "" : `quorate ${member.release}`,
+    )
+    setAttributeIfChanged(row.stateCell, "data-state", shown)
   }
 }

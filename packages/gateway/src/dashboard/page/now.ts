@@ -4,10 +4,10 @@
  * the login page by itself, because browsers allow that only right after a click.
  */
 
-import { byId, put, write } from "./dom.ts"
-import type { Frame, LoginOrder, LoginPlace } from "./picture.ts"
-import { timeOf } from "./lists.ts"
-import { say, speaks } from "./words.ts"
+import { byId, setAttributeIfChanged, write } from "./dom.ts"
+import type { TimedDashboardState, LoginActionRequest, LoginPrompt } from "./picture.ts"
+import { formatEventTime } from "./lists.ts"
+import { localizedText, currentLanguage } from "./words.ts"
 
 const LOOPBACK = /^(?:localhost|127\.\d+\.\d+\.\d+|\[::1\])$/
 
@@ -17,10 +17,10 @@ const LOOPBACK = /^(?:localhost|127\.\d+\.\d+\.\d+|\[::1\])$/
  * @param mayAct true if the user of this browser runs the gateway.
  * @param logIn returns null if the login failed. The user was told why in that case.
  */
-export function nowPart(
+export function createStatusRenderer(
   mayAct: () => boolean,
-  logIn: (order: LoginOrder) => Promise<LoginPlace | null>,
-): (frame: Frame) => void {
+  logIn: (order: LoginActionRequest) => Promise<LoginPrompt | null>,
+): (frame: TimedDashboardState) => void {
   const stageLine = byId("stage")
   const whoseLine = byId("whose")
   const outlookLine = byId("outlook")
@@ -28,17 +28,21 @@ export function nowPart(
   const placeLine = byId("place")
   button.addEventListener("click", () => void begin(button, placeLine, logIn))
   return ({ isEnding, mayLogIn = false, nextMs = null, nowMs, outlook, said, stage, whose }) => {
-    const { action, detail, title, warning = "" } = said[speaks()]
+    const { action, detail, title, warning = "" } = said[currentLanguage()]
     const isOffered = mayLogIn && mayAct()
     // If the button is shown, the text leaves out the `action`, because the button says the same.
     const isLater = stage === "connecting" && nextMs !== null && nextMs > nowMs
-    const next = isLater ? say("next", { time: timeOf(nextMs) }) : ""
+    const next = isLater ? localizedText("next", { time: formatEventTime(nextMs) }) : ""
     const texts = [title, sentence(detail) + next, isOffered ? warning : (action ?? "")]
     texts.forEach((text, at) => write(stageLine.children[at] ?? stageLine, text))
-    put(stageLine, "data-stage", isEnding === true ? "connecting" : stage)
-    put(stageLine, "data-said", texts[1] === "" && texts[2] === "" ? "all" : "more")
-    show(whoseLine, whose?.[speaks()])
-    show(outlookLine, outlook?.[speaks()].join(" "))
+    setAttributeIfChanged(stageLine, "data-stage", isEnding === true ? "connecting" : stage)
+    setAttributeIfChanged(
+      stageLine,
+      "data-said",
+      texts[1] === "" && texts[2] === "" ? "all" : "more",
+    )
+    show(whoseLine, whose?.[currentLanguage()])
+    show(outlookLine, outlook?.[currentLanguage()].join(" "))
     if (!isOffered) placeLine.hidden = true
     button.hidden = !isOffered || !placeLine.hidden
   }
@@ -53,7 +57,7 @@ function show(line: HTMLElement, text = ""): void {
 async function begin(
   button: HTMLButtonElement,
   placeLine: HTMLElement,
-  logIn: (order: LoginOrder) => Promise<LoginPlace | null>,
+  logIn: (order: LoginActionRequest) => Promise<LoginPrompt | null>,
 ): Promise<void> {
   button.disabled = true
   const place = await logIn({ do: "log-in", here: LOOPBACK.test(location.hostname) })
@@ -74,5 +78,5 @@ async function begin(
 /** Turns a reason into a sentence. The reason was written to follow other words. */
 function sentence(detail: string | null): string {
   if (detail === null) return ""
-  return `${detail.charAt(0).toUpperCase()}${detail.slice(1)}${speaks() === "en" ? "." : "。"}`
+  return `${detail.charAt(0).toUpperCase()}${detail.slice(1)}${currentLanguage() === "en" ? "." : "。"}`
 }

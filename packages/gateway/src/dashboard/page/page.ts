@@ -4,13 +4,13 @@
  * server that was restarted by itself.
  */
 
-import { byId, put } from "./dom.ts"
+import { byId, setAttributeIfChanged } from "./dom.ts"
 import { Graph } from "./graph.ts"
-import { listsPart } from "./lists.ts"
+import { createListsRenderer } from "./lists.ts"
 import { Members } from "./members.ts"
-import { nowPart } from "./now.ts"
-import { FORMAT, type Frame, type LoginPlace } from "./picture.ts"
-import { change, say, translate } from "./words.ts"
+import { createStatusRenderer } from "./now.ts"
+import { FORMAT, type TimedDashboardState, type LoginPrompt } from "./picture.ts"
+import { toggleLanguage, localizedText, translate } from "./words.ts"
 
 /**
  * The read-only key is kept for this tab only. No other page or program on this machine gets it.
@@ -27,7 +27,7 @@ const main = byId("main")
 const notice = byId("notice")
 const door = byId<HTMLFormElement>("door")
 
-let frame: Frame | null = null
+let frame: TimedDashboardState | null = null
 let retryMs = RETRY_MS.first
 /** The difference between the server's clock and this machine's, in ms. */
 let offsetMs = 0
@@ -35,16 +35,16 @@ let offsetMs = 0
 /** What a page adds to the gateway's own parts. It may replace the table of members. */
 export interface PageExtras {
   readonly members: Members
-  readonly show: (frame: Frame) => void
+  readonly show: (frame: TimedDashboardState) => void
 }
 
 let more: PageExtras = { members: new Members(), show: () => {} }
 const graph = new Graph()
-const showNow = nowPart(
+const showNow = createStatusRenderer(
   () => sessionStorage.getItem(KEY) !== null,
-  (what) => order(what) as Promise<LoginPlace | null>,
+  (what) => requestServerAction(what) as Promise<LoginPrompt | null>,
 )
-const showLists = listsPart()
+const showLists = createListsRenderer()
 
 export function draw(): void {
   if (frame === null) return
@@ -52,7 +52,7 @@ export function draw(): void {
   graph.show(frame)
   showLists(frame)
   more.show(frame)
-  put(main, "data-demo", frame.demo ? "yes" : "no")
+  setAttributeIfChanged(main, "data-demo", frame.demo ? "yes" : "no")
   showNow(frame)
   tick()
 }
@@ -61,7 +61,7 @@ function tick(): void {
   if (frame !== null) graph.tick(frame, Date.now() + offsetMs)
 }
 
-function told(next: Frame): void {
+function told(next: TimedDashboardState): void {
   if (next.format !== FORMAT) return outdated(next.format)
   if (frame === null) sessionStorage.removeItem(RELOADED)
   frame = next
@@ -77,7 +77,7 @@ function told(next: Frame): void {
  * for each format, so that it can't loop.
  */
 function outdated(format: number): void {
-  if (sessionStorage.getItem(RELOADED) === String(format)) return tell(say("old"))
+  if (sessionStorage.getItem(RELOADED) === String(format)) return tell(localizedText("old"))
   sessionStorage.setItem(RELOADED, String(format))
   location.reload()
 }
@@ -106,11 +106,13 @@ function listen(pass: string): void {
   const url = new URL("live", location.href)
   url.protocol = url.protocol.replace("http", "ws")
   const socket = new WebSocket(url, ["quorate.dashboard", `pass.${pass}`])
-  socket.addEventListener("message", ({ data }) => told(JSON.parse(String(data)) as Frame))
+  socket.addEventListener("message", ({ data }) =>
+    told(JSON.parse(String(data)) as TimedDashboardState),
+  )
   socket.addEventListener("open", () => (retryMs = RETRY_MS.first))
   socket.addEventListener("close", () => {
     main.setAttribute("aria-busy", "true")
-    tell(say("away"))
+    tell(localizedText("away"))
     againLater(pass)
   })
 }
@@ -125,10 +127,10 @@ function againLater(pass: string): void {
  * still valid.
  */
 async function again(pass: string): Promise<void> {
-  if (frame === null) tell(say("loading"))
+  if (frame === null) tell(localizedText("loading"))
   try {
     const known = await enter(pass)
-    if (known === null) ask(say("wrong"))
+    if (known === null) ask(localizedText("wrong"))
     else listen(known)
   } catch {
     againLater(pass)
@@ -146,13 +148,13 @@ function ask(why: string | null): void {
 }
 
 /** Asks the server to carry out an action. Returns the result, or null if it failed. */
-export async function order(what: object): Promise<unknown> {
+export async function requestServerAction(what: object): Promise<unknown> {
   const secret = sessionStorage.getItem(KEY) ?? sessionStorage.getItem(PASS) ?? ""
   try {
     const response = await post("do", secret, JSON.stringify(what))
     if (response.ok) return (await response.json()) as unknown
     const { error } = (await response.json()) as { readonly error: { readonly message: string } }
-    tell(say("failed", { why: error.message }))
+    tell(localizedText("failed", { why: error.message }))
   } catch {
     // If the server doesn't answer, the WebSocket closes too, and the page says so.
   }
@@ -164,7 +166,7 @@ export function start(parts: PageExtras = more): void {
   translate()
   document.documentElement.dataset["theme"] = localStorage.getItem(THEME) ?? "auto"
   byId("language").addEventListener("click", () => {
-    change()
+    toggleLanguage()
     draw()
   })
   byId("theme").addEventListener("click", () => {

@@ -15,7 +15,7 @@ export const FORMAT = 2
 
 export type Stage = "ready" | "refreshing" | "retrying" | "connecting" | "relogin"
 
-export interface Picture {
+export interface DashboardState {
   readonly format: number
   /** True for the demonstration, which also shows the leader and each member's token. */
   readonly demo: boolean
@@ -37,7 +37,7 @@ export interface Picture {
   /** True if the token is valid but no new one will come. Absent if it is renewed. */
   readonly isEnding?: boolean
   /** The stage in words, in each language. */
-  readonly said: Readonly<Record<Language, Said>>
+  readonly said: Readonly<Record<Language, StageDisplayText>>
   /**
    * When the next attempt to get a token begins, in epoch ms. Absent or null if that isn't known,
    * or if nothing is waiting.
@@ -58,15 +58,15 @@ export interface Picture {
   readonly links: readonly (readonly [string, string])[]
   /** The oldest one comes first, as in the story. */
   readonly refreshes: readonly Refresh[]
-  readonly story: readonly News[]
+  readonly story: readonly ActivityEntry[]
 }
 
 /** Each picture has the server's time, because the page may be shown on another machine. */
-export type Frame = Picture & { readonly nowMs: number }
+export type TimedDashboardState = DashboardState & { readonly nowMs: number }
 
 export type Language = "en" | "zh"
 
-export interface Said {
+export interface StageDisplayText {
   readonly title: string
   readonly detail: string | null
   readonly action: string | null
@@ -108,20 +108,20 @@ export interface Refresh {
  * At a gateway, users can only log in. `here` is true if their browser runs on the gateway's
  * machine, where the login page sends its result.
  */
-export interface LoginOrder {
+export interface LoginActionRequest {
   readonly do: "log-in"
   readonly here: boolean
 }
 
 /** Where the user logs in. */
-export interface LoginPlace {
+export interface LoginPrompt {
   readonly url: string
   /** The code that the user has to type in there, or null if the address is enough. */
   readonly code: string | null
 }
 
 /** A sentence of the story. The page has the words. */
-export interface News {
+export interface ActivityEntry {
   /** A number that goes up. */
   readonly id: number
   readonly atMs: number

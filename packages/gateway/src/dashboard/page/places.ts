@@ -7,30 +7,33 @@ import type { Member } from "./picture.ts"
 
 export const RADIUS = 205
 /** The radius of the login in the middle. */
-export const MIDDLE = 74
-export const NODE_MAX = 34
+export const CENTER_RADIUS = 74
+export const NODE_RADIUS_MAX = 34
 /**
  * If there are more members than this, names are next to their members, and only the leader's links
  * are drawn.
  */
-export const FEW = 9
+export const SMALL_CLUSTER_MAX = 9
 
 export interface Place {
   readonly x: number
   readonly y: number
 }
 
-export function length({ x, y }: Place): number {
+export function distanceFromCenter({ x, y }: Place): number {
   return Math.hypot(x, y) || 1
 }
 
-export function sizeOf(count: number): number {
-  return Math.min(NODE_MAX, Math.round(RADIUS * Math.sin(Math.PI / Math.max(count, 3)) * 0.6))
+export function memberNodeRadius(count: number): number {
+  return Math.min(
+    NODE_RADIUS_MAX,
+    Math.round(RADIUS * Math.sin(Math.PI / Math.max(count, 3)) * 0.6),
+  )
 }
 
-export function placesOf(members: readonly Member[]): Map<string, Place> {
+export function layOutMembers(members: readonly Member[]): Map<string, Place> {
   // A single device is close to its login.
-  const radius = members.length === 1 ? MIDDLE + NODE_MAX + 14 : RADIUS
+  const radius = members.length === 1 ? CENTER_RADIUS + NODE_RADIUS_MAX + 14 : RADIUS
   return new Map(
     members.map(({ id }, at) => {
       const angle = (2 * Math.PI * at) / members.length - Math.PI / 2
@@ -44,14 +47,14 @@ export function placesOf(members: readonly Member[]): Map<string, Place> {
 }
 
 /** Puts a name on the side away from the middle, because the turn moves through the middle. */
-export function besides(
+export function labelPosition(
   place: Place,
   size: number,
   count: number,
 ): Readonly<Record<string, string | number>> {
   const { x, y } = place
   const middle = { x: 0, y: y < 0 ? -size - 14 : size + 24, "text-anchor": "middle" }
-  if (count <= FEW || Math.abs(x) < RADIUS / 8) return middle
-  const part = (size + 8) / length(place)
+  if (count <= SMALL_CLUSTER_MAX || Math.abs(x) < RADIUS / 8) return middle
+  const part = (size + 8) / distanceFromCenter(place)
   return { x: x * part, y: y * part + 4, "text-anchor": x < 0 ? "end" : "start" }
 }

@@ -133,17 +133,17 @@ function chosen(): Language {
   return navigator.language.toLowerCase().startsWith("zh") ? "zh" : "en"
 }
 
-export function speaks(): Language {
+export function currentLanguage(): Language {
   return language
 }
 
 /** Adds the texts of a page that shows more than this one. */
-export function learn(more: Readonly<Record<Language, Words>>): void {
+export function addTranslations(more: Readonly<Record<Language, Words>>): void {
   for (const each of ["en", "zh"] as const) ALL[each] = { ...ALL[each], ...more[each] }
 }
 
 /** Changes to the other language. */
-export function change(): void {
+export function toggleLanguage(): void {
   language = language === "en" ? "zh" : "en"
   localStorage.setItem(KEPT, language)
   translate()
@@ -153,12 +153,12 @@ export function change(): void {
 export function translate(): void {
   document.documentElement.lang = language === "en" ? "en" : "zh-Hans"
   for (const element of document.querySelectorAll<HTMLElement>("[data-word]")) {
-    element.textContent = say(element.dataset["word"] ?? "")
+    element.textContent = localizedText(element.dataset["word"] ?? "")
   }
 }
 
 /** Returns a text with its values. Characters such as `$` have no special meaning in a value. */
-export function say(
+export function localizedText(
   word: string,
   values: Readonly<Record<string, string | number | null>> = {},
 ): string {
