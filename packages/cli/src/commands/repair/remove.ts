@@ -71,12 +71,8 @@ export async function remove(
       const expiresAtMs = before.expiresAt
       if (compromised) {
         const removal = await removeStolen(session, member, { keep, yes }, context)
-        return {
-          ...member,
-          ...removal,
-          expiresAtMs,
-          unended: pendingRevocationText(session.status()),
-        }
+        const unended = pendingRevocationText(session.status())
+        return { ...member, ...removal, expiresAtMs, unended }
       }
       if (!(await waitUntil(session, signal, FIND_DEVICES_MS, ({ quorum }) => quorum)))
         throw tooFewToRemove(member, session.status())
@@ -88,9 +84,8 @@ export async function remove(
       }
       // A member that was refreshing may have used the refresh token. Using it a second time could
       // end the login, so the refresh is left to the next caller that needs a token.
-      if (before.holder !== member.id && !(await waitForReplacement(session, before, context))) {
+      if (before.holder !== member.id && !(await waitForReplacement(session, before, context)))
         output.note(notReplacedText(member.name, session.status()))
-      }
       return { ...member, ...removal, expiresAtMs, unended: null }
     }),
   )
