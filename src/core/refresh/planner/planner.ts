@@ -43,12 +43,19 @@ import { PendingTakeoverConsent } from "./unused-consent.ts"
 
 const NO_VERSION: TokenVersion = { epoch: 0, generation: 0 }
 
+type DemandInput = Extract<PlannerInput, { type: "demand" }>
+
 export class RefreshPlanner {
   readonly #self: MemberId
   readonly #parts: PlannerParts
   readonly #takeover: Takeover
   readonly #lockRequests: LockRequests
   #state: ClusterState
+  /**
+   * A demand that names a pair which this member doesn't use yet. The caller got that pair from an
+   * earlier primary process, and doesn't ask twice.
+   */
+  #earlyDemand: DemandInput | null = null
   #leader: MemberId | null = null
   #isCaughtUp = false
 
@@ -119,6 +126,11 @@ export class RefreshPlanner {
    */
   get uncommittedPair(): TokenPair | null {
     return this.#parts.pairInUse.pair
+  }
+
+  /** True if this member has a result that the log may still accept. */
+  get hasUncommittedResult(): boolean {
+    return !this.#parts.uncommitted.isEmpty
   }
 
   /** Why the last attempt without the log brought nothing. */
@@ -267,9 +279,10 @@ export class RefreshPlanner {
     uncommitted.prune(this.#state)
   }
 
-  #demanded(wanted: Extract<PlannerInput, { type: "demand" }>): void {
+  #demanded(wanted: DemandInput): void {
     const { needs, offline } = this.#parts
     const pair = this.uncommittedPair ?? this.#state.pair
+    if (pair?.epoch === wanted.epoch && isOlder(pair, wanted)) this.#earlyDemand = wanted
     if (pair === null || !isSameVersion(pair, wanted)) return
     offline.askSoon()
     if (wanted.force) offline.retryRefusedClient()
@@ -342,7 +355,12 @@ export class RefreshPlanner {
     if (this.uncommittedPair !== before) consent.withdraw()
     if (aloneAtMs > at.now && uncommitted.successorOf(currentPair) !== null)
       output.wakeAt(aloneAtMs)
-    needs.newestPairChanged(this.uncommittedPair ?? currentPair)
+    const newest = this.uncommittedPair ?? currentPair
+    needs.newestPairChanged(newest)
+    const early = this.#earlyDemand
+    if (early === null || (newest !== null && isOlder(newest, early))) return
+    this.#earlyDemand = null
+    this.#demanded(early)
   }
 
   /**

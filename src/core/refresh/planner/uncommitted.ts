@@ -18,6 +18,10 @@ import type { ProposalEnd } from "../../raft/types.ts"
 export class UncommittedPairs {
   #links: readonly ResultEntry[] = []
 
+  get isEmpty(): boolean {
+    return this.#links.length === 0
+  }
+
   /** Adds a pair, unless it is already here. */
   keep(result: ResultEntry): void {
     const isThere = this.#links.some(({ pair }) => isSamePair(pair, result.pair))

@@ -28,6 +28,27 @@ describe("a pair found in the journal", () => {
     expect(effects).toEqual([{ type: "propose", key: "kept 1.2", entry: kept }])
   })
 
+  // The caller got that pair from an earlier primary process, which had no leader.
+  test("a demand that names the pair from the journal is kept until the log has that pair", () => {
+    const bench = new Bench("b", LOGGED_IN)
+    bench.step({ type: "found-pairs", results: [kept] })
+    bench.step({ type: "demand", epoch: 1, generation: 2, force: true })
+    expect(bench.planner.need).toBeNull()
+
+    bench.commit(kept)
+
+    expect(bench.planner.need).toMatchObject({ generation: 2, force: true })
+  })
+
+  test("a demand that came early causes no refresh if the log has gone past it", () => {
+    const bench = new Bench("b", LOGGED_IN)
+    bench.step({ type: "demand", epoch: 1, generation: 2, force: false })
+
+    bench.step({ type: "restored", state: state(KEYS, LOGIN, result(2), result(3)) })
+
+    expect(bench.planner.need).toBeNull()
+  })
+
   // A pair that was encrypted again after a member's removal has the same refresh token as the pair
   // before it. The server would receive that token twice.
   test("a member with a pair in its journal does not send the refresh token before it, even with an earlier refresh lock", () => {
