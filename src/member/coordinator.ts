@@ -48,6 +48,19 @@ export function clusterCoordinator(options: ClusterCoordinatorOptions): Coordina
     membership,
     server: context.server,
   })
+  const isRefreshingAtStorage = (): boolean => {
+    if (storageWitness?.state !== "ok" && storageWitness?.state !== "pending") return false
+    const { holder, inDoubtSince, nextAttemptAt, stage } = member.status()
+    if (login.planner.hasUncommittedResult) return true
+    if (holder !== null) return holder === options.self && inDoubtSince === null
+    // The storage may already have the lock entry.
+    return login.planner.needsRefresh && nextAttemptAt === null && stage !== "relogin"
+  }
+  const close = async (): Promise<void> => {
+    if (isRefreshingAtStorage()) await gracefulLeave.finishAtStorage(isRefreshingAtStorage)
+    await gracefulLeave.stepDown()
+    await member.close()
+  }
   return {
     start: () => member.start(),
     token: () => login.token(),
@@ -70,6 +83,6 @@ export function clusterCoordinator(options: ClusterCoordinatorOptions): Coordina
       await gracefulLeave.stepDown()
     },
     resume: () => member.woke(),
-    close: () => (closing ??= gracefulLeave.stepDown().then(() => member.close())),
+    close: () => (closing ??= close()),
   }
 }

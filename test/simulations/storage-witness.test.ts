@@ -75,6 +75,43 @@ describe("two devices that never meet", () => {
     expect(apart.harm).toEqual([])
   })
 
+  test("an application that quits during a refresh leaves no lock behind", async () => {
+    const apart = await Apart.paired()
+    const { desk, home, laptop } = apart
+    await apart.visits(laptop)
+    for (let atMs = 500; atMs < 3_500; atMs += 500) {
+      await home.runFor(2 * HOUR_MS)
+      await apart.on(desk)
+      desk.application.session.getToken().catch(() => {})
+      await home.runFor(atMs)
+      await home.finish(desk.shutDown())
+
+      expect(await apart.visits(laptop), `at ${atMs} ms`).toEqual([true])
+    }
+    expect(apart.harm).toEqual([])
+  })
+
+  test("an application that restarts after a crash commits its result before it quits", async () => {
+    const apart = await Apart.paired()
+    const { desk, home, laptop } = apart
+    await apart.visits(laptop)
+    await home.runFor(2 * HOUR_MS)
+    await apart.on(desk)
+    const { refreshes } = home.world.server.counts
+    desk.application.session.getToken().catch(() => {})
+    while (home.world.server.counts.refreshes === refreshes) await home.runFor(10)
+    apart.storage.fault = () => "request lost"
+    await home.runFor(500)
+    apart.off(desk)
+    apart.storage.fault = () => null
+
+    await apart.on(desk)
+    await home.finish(desk.shutDown())
+
+    expect(await apart.visits(laptop)).toEqual([true])
+    expect(apart.harm).toEqual([])
+  })
+
   test("a crash at any step of a refresh causes no replay", { tags: ["long"] }, async () => {
     const apart = await Apart.paired()
     const { desk, home, laptop } = apart

@@ -24,6 +24,8 @@ const SEND_LOG_MS = 500
 const GIVE_UP_VOTE_MS = 1_000
 const GIVE_UP_LEADERSHIP_MS = 500
 const FIND_LEADER_MS = 300
+/** How long an exit waits for the read and the two writes of a refresh at a storage witness, in ms. */
+const FINISH_AT_STORAGE_MS = 8_000
 
 export interface GracefulLeaveOptions
   extends
@@ -52,6 +54,15 @@ export class GracefulLeave {
       const { turn: lock } = stateMachine.state
       return lock?.holder !== self || lock.doubt !== null
     }, FINISH_REFRESH_MS)
+  }
+
+  /**
+   * Waits for the end of a refresh that needs the storage witness, before the process exits. The
+   * committer lacks the storage's credentials, so the lock would block the other device until this
+   * one runs again.
+   */
+  finishAtStorage(isRefreshing: () => boolean): Promise<void> {
+    return this.#until(() => !isRefreshing(), FINISH_AT_STORAGE_MS)
   }
 
   /**
