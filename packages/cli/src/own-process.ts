@@ -14,6 +14,7 @@ import { ownCommand } from "#internal/io/machine/child-program"
 import { readCachedToken } from "#internal/session/profile/cached-token"
 import type { TokenRequirement } from "#internal/core/refresh/token-request"
 import type { Token } from "#api/types"
+import { LOW_MEMORY_V8_FLAGS } from "./low-memory.ts"
 
 /** Gets a token from `quorate token`. @throws QuorateError the error that the command printed. */
 export async function tokenFromProcess(
@@ -66,28 +67,6 @@ export function spawnDetached(args: readonly string[], input: string): number | 
   child.stdin.on("error", () => {}).end(input)
   child.unref()
   return child.pid
-}
-
-/**
- * Flags of V8 for a process that mostly waits. Without them V8 keeps up to 32 MB for new objects,
- * and starts threads that optimise code. That takes 10 MB and never pays off here.
- */
-export const LOW_MEMORY_V8_FLAGS: readonly string[] = [
-  "--max-semi-space-size=1",
-  "--v8-pool-size=1",
-  "--no-opt",
-  "--no-maglev",
-]
-
-/**
- * Has nearly the effect of {@link LOW_MEMORY_V8_FLAGS} in a process that was started without those flags.
- * The limit for new objects can't be changed any more, so their space is kept from growing.
- */
-export function reduceV8MemoryUse(): void {
-  // Other runtimes than Node lack these flags.
-  if (process.versions["bun"] !== undefined || process.versions["deno"] !== undefined) return
-  const v8 = process.getBuiltinModule("node:v8")
-  v8.setFlagsFromString("--semi-space-growth-factor=1 --no-opt --no-maglev")
 }
 
 function errorWithHint(code: ErrorCode, message: string, hint?: string): QuorateError {

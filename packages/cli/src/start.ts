@@ -6,6 +6,7 @@
 import { tryOrNull } from "#base/errors"
 import { enableKeychainReadCache } from "#internal/io/machine/keys/profile-key"
 import { readStoredLogin } from "#internal/session/profile/cached-token"
+import { reduceV8MemoryUse } from "./low-memory.ts"
 import { parseFastPathCommand } from "./plain-command.ts"
 import { tryPrintCachedToken } from "./quick-token.ts"
 import { directStreams } from "./terminal/direct-streams.ts"
@@ -19,6 +20,8 @@ export async function start(
   streams: Streams = directStreams(),
 ): Promise<number> {
   enableKeychainReadCache(() => process.stderr.write(`quorate: ${ASKING}\n`))
+  // Loading the command would already make the heap grow.
+  if (argv.includes("run")) reduceV8MemoryUse()
   const plain = tryOrNull(() => parseFastPathCommand(argv))
   if (plain == null) {
     const { main } = await import("./main.ts")

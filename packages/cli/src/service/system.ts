@@ -10,7 +10,7 @@ import { dirname, isAbsolute } from "node:path"
 import { tryOrNull, errorCodeOrNull } from "#base/errors"
 import { ownCommand } from "#internal/io/machine/child-program"
 import { defaultProfileDirectory, canonicalWindowsPath } from "#internal/io/machine/profile"
-import { LOW_MEMORY_V8_FLAGS } from "../own-process.ts"
+import { LOW_MEMORY_V8_FLAGS } from "../low-memory.ts"
 import {
   type ServiceManagerCommand,
   parseServiceCommand,

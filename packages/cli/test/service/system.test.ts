@@ -4,7 +4,7 @@ import { dirname, join, sep } from "node:path"
 
 import { expect, test, vi } from "vitest"
 
-import { LOW_MEMORY_V8_FLAGS } from "../../src/own-process.ts"
+import { LOW_MEMORY_V8_FLAGS } from "../../src/low-memory.ts"
 import { stopSignal } from "../../src/service/stop-file.ts"
 import {
   brokenServiceText,

@@ -19,7 +19,6 @@ import { waitForAbort, type Context } from "../../context.ts"
 import { failsAgainAfterRestart, Interrupted } from "../../exit.ts"
 import { describeFailure, cliUsageError } from "../../failure.ts"
 import { type JsonObject, statusJson, unixSeconds } from "#internal/session/json"
-import { reduceV8MemoryUse } from "../../own-process.ts"
 import { reloadAtHangup } from "../../run-command.ts"
 import type { Output } from "../../terminal/output.ts"
 import { syncProgramsOnNewLogin } from "../../programs-after-login.ts"
@@ -70,7 +69,6 @@ export async function run(
 }
 
 async function runMember(base: Context, options: Omit<RunOptions, "variable">): Promise<void> {
-  reduceV8MemoryUse()
   const { background, task, untilStdinEnds, ...others } = options
   const { tokenFormat, tokenInPlace, witness, writeToken, ...cluster } = others
   if ((tokenFormat ?? tokenInPlace) !== undefined && writeToken === undefined) {
