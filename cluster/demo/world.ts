@@ -10,7 +10,7 @@ import { join } from "node:path"
 
 import type { TokenResponse } from "../../src/core/oauth/types.ts"
 import { openProfileDirectory, type ProfileDirectory } from "../../src/io/machine/profile.ts"
-import { publicKeyFromMemberId } from "../../src/core/refresh/state/members.ts"
+import { publicKeyFromMemberId } from "../../src/core/refresh/state/member-id.ts"
 import type { Account, Counts } from "./account.ts"
 import { Member, RefusalError } from "../harness/child.ts"
 import { countSent, type Sent } from "../harness/journals.ts"

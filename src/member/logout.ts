@@ -13,11 +13,8 @@
 
 import { tryOrNull } from "../core/base/errors.ts"
 import type { LogoutNotice, WireMessage } from "../core/ports/transport.ts"
-import {
-  isFullMember,
-  isStorageWitness,
-  publicKeyFromMemberId,
-} from "../core/refresh/state/members.ts"
+import { isStorageWitness, publicKeyFromMemberId } from "../core/refresh/state/member-id.ts"
+import { isFullMember } from "../core/refresh/state/members.ts"
 import { throwIfForbiddenHere } from "../core/refresh/status/permissions.ts"
 import type { ClusterState, Epoch, MemberId } from "../core/refresh/types.ts"
 import { decodeMessage, encodeMessage } from "../io/wire/messages.ts"

@@ -8,11 +8,8 @@ import { expiryDateMs } from "../core/base/expiry.ts"
 import { type LastResort, nextResendMs } from "../core/refresh/planner/resend-rules.ts"
 import { hasHybridTokens, withoutHybridKey } from "../core/refresh/state/token-keys.ts"
 import { levelOf } from "../core/refresh/state/levels.ts"
-import {
-  isStorageWitness,
-  publicKeyFromMemberId,
-  findMemberById,
-} from "../core/refresh/state/members.ts"
+import { isStorageWitness, publicKeyFromMemberId } from "../core/refresh/state/member-id.ts"
+import { findMemberById } from "../core/refresh/state/members.ts"
 import { refreshesWithoutQuorum } from "../core/refresh/status/fail-fast.ts"
 import { loginExpiryFields, possibleTokenSenders } from "../core/refresh/status/status.ts"
 import type { ClusterState, ClockReadings, MemberId } from "../core/refresh/types.ts"

@@ -5,7 +5,7 @@
 
 import { retryableError } from "../core/base/errors.ts"
 import type { ClusterStatus, Coordinator } from "../core/ports/coordinator.ts"
-import { publicKeyFromMemberId } from "../core/refresh/state/members.ts"
+import { publicKeyFromMemberId } from "../core/refresh/state/member-id.ts"
 import type { RecoverOptions, RecoverPreview } from "./types.ts"
 import { waitUntil } from "./wait-for-status.ts"
 

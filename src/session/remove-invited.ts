@@ -5,7 +5,7 @@
  */
 
 import { transitiveInvitees } from "../core/refresh/state/inviters.ts"
-import { publicKeyFromMemberId } from "../core/refresh/state/members.ts"
+import { publicKeyFromMemberId } from "../core/refresh/state/member-id.ts"
 import type { ClusterStatus, Coordinator, MemberStatus } from "../core/ports/coordinator.ts"
 import type { InvitedMember, RemovalOptions } from "./types.ts"
 

@@ -2,7 +2,7 @@
 
 import { setTimeout as pause } from "node:timers/promises"
 
-import { isStorageWitness } from "../core/refresh/state/members.ts"
+import { isStorageWitness } from "../core/refresh/state/member-id.ts"
 import type { SavedCluster } from "./profile/inspect.ts"
 import type { ClusterStatus, Joiner, Session } from "./types.ts"
 

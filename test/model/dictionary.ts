@@ -3,7 +3,7 @@
  * turns by index and proposal, and members by ID. It learns new names during the run.
  */
 
-import { publicKeyFromMemberId } from "../../src/core/refresh/state/members.ts"
+import { publicKeyFromMemberId } from "../../src/core/refresh/state/member-id.ts"
 import type { LogEntry } from "../../src/core/refresh/types.ts"
 import { nodeCrypto } from "../../src/io/crypto/node-crypto.ts"
 import { CLUSTER } from "../../cluster/simulate/world/world.ts"

@@ -6,7 +6,8 @@
 import { randomIntBelow, type Random } from "../../src/core/base/random.ts"
 import type { AppEntry } from "../../src/core/raft/types.ts"
 import { newestPosition } from "../../src/core/refresh/state/audit-log.ts"
-import { firstIdOf, publicKeyFromMemberId } from "../../src/core/refresh/state/members.ts"
+import { publicKeyFromMemberId } from "../../src/core/refresh/state/member-id.ts"
+import { firstIdOf } from "../../src/core/refresh/state/members.ts"
 import type {
   ClusterState,
   KeySet,

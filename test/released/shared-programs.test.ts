@@ -5,7 +5,7 @@ import { expect, test } from "vitest"
 
 import { type MemberRelease, TODAY } from "../../cluster/simulate/world/member-release.ts"
 import type { PlaceholdersByDevice, SharedPrograms } from "../../src/core/ports/shared-programs.ts"
-import { publicKeyFromMemberId } from "../../src/core/refresh/state/members.ts"
+import { publicKeyFromMemberId } from "../../src/core/refresh/state/member-id.ts"
 import { ClientFiles, placeholderFor, revokeClient } from "../../packages/gateway/src/clients.ts"
 import { placeholderId, allPlaceholdersForSecret } from "../../src/io/machine/keys/placeholders.ts"
 import { sharedPrograms } from "../../src/io/machine/keys/shared-programs.ts"

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest"
 
-import { STORAGE_WITNESS_KEY } from "../../src/core/refresh/state/members.ts"
+import { STORAGE_WITNESS_KEY } from "../../src/core/refresh/state/member-id.ts"
 import { describeStage } from "../../src/core/refresh/status/describe.ts"
 import { INITIAL_CLUSTER_STATUS } from "../../src/io/wire/status-fields.ts"
 import { mayCommit } from "../../src/session/process/commit-kept.ts"

@@ -7,7 +7,7 @@ import { HOUR_MS, Household } from "../../cluster/simulate/availability/househol
 import type { SimulatedStorage } from "../../cluster/simulate/world/witness-storage.ts"
 import type { World } from "../../cluster/simulate/world/world.ts"
 import type { CommandArgument, CommandName } from "../../src/core/ports/commands.ts"
-import { isStorageWitness } from "../../src/core/refresh/state/members.ts"
+import { isStorageWitness } from "../../src/core/refresh/state/member-id.ts"
 
 export class Apart {
   readonly home: Household

@@ -6,7 +6,7 @@
 import { randomBetween, type Random } from "../../../src/core/base/random.ts"
 import type { TokenTarget } from "../../../src/core/oauth/targets.ts"
 import type { ReplayPolicy } from "../../../src/core/oauth/types.ts"
-import { publicKeyFromMemberId } from "../../../src/core/refresh/state/members.ts"
+import { publicKeyFromMemberId } from "../../../src/core/refresh/state/member-id.ts"
 import type { Capability } from "../../../src/core/refresh/types.ts"
 import type { SimulatedCoordinator } from "../world/coordinator.ts"
 import { pick } from "../world/pick.ts"

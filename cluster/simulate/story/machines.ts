@@ -9,7 +9,7 @@ import {
   type Random,
   seededRandom,
 } from "../../../src/core/base/random.ts"
-import { isStorageWitness } from "../../../src/core/refresh/state/members.ts"
+import { isStorageWitness } from "../../../src/core/refresh/state/member-id.ts"
 import { isOlder } from "../../../src/core/refresh/types.ts"
 import { pick } from "../world/pick.ts"
 import type { SimulatedMember } from "../world/watch.ts"

@@ -3,7 +3,7 @@
  * other. Faults of a network, and bytes from strangers, are tested beside each implementation.
  */
 
-import { publicKeyFromMemberId } from "../../../src/core/refresh/state/members.ts"
+import { publicKeyFromMemberId } from "../../../src/core/refresh/state/member-id.ts"
 import type { MemberId, ResultEntry } from "../../../src/core/refresh/types.ts"
 import type { PeerAddress, Transport, WireMessage } from "../../../src/core/ports/transport.ts"
 import type { TestRunner } from "./runner.ts"

@@ -5,7 +5,7 @@
  */
 
 import { randomBetween, type Random } from "../../../src/core/base/random.ts"
-import { publicKeyFromMemberId } from "../../../src/core/refresh/state/members.ts"
+import { publicKeyFromMemberId } from "../../../src/core/refresh/state/member-id.ts"
 import type { MemberId } from "../../../src/core/refresh/types.ts"
 import type {
   Introductions,

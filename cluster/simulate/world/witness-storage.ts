@@ -14,7 +14,7 @@ import {
 } from "../../../src/core/ports/witness-storage.ts"
 import { lastIndexOf } from "../../../src/core/raft/durability.ts"
 import type { PersistedState, Write } from "../../../src/core/raft/types.ts"
-import { isStorageWitness } from "../../../src/core/refresh/state/members.ts"
+import { isStorageWitness } from "../../../src/core/refresh/state/member-id.ts"
 import type { MemberId } from "../../../src/core/refresh/types.ts"
 import { encodeAdmission } from "../../../src/io/wire/admission.ts"
 import type { WitnessImage } from "../../../src/io/wire/witness-object.ts"

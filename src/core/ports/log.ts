@@ -7,7 +7,7 @@
  * nothing.
  */
 
-import { publicKeyFromMemberId } from "../refresh/state/members.ts"
+import { publicKeyFromMemberId } from "../refresh/state/member-id.ts"
 import type { MemberId } from "../refresh/types.ts"
 
 /** `info` is what a user would notice or ask about. `debug` is every step that led there. */

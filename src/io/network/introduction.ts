@@ -7,7 +7,7 @@
 import type { Connection, Stream } from "@libp2p/interface"
 
 import { tryOrNull } from "../../core/base/errors.ts"
-import { publicKeyFromMemberId } from "../../core/refresh/state/members.ts"
+import { publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
 import type { Introductions } from "../../core/ports/transport.ts"
 import { type Greeting, type Hello, parseHello, readGreeting } from "../wire/messages.ts"
 import { FramedStream } from "./framed-stream.ts"

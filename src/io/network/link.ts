@@ -7,7 +7,7 @@
 import { isDeepStrictEqual } from "node:util"
 import type { Connection, Stream } from "@libp2p/interface"
 import { omitUndefined } from "../../core/base/defined.ts"
-import { publicKeyFromMemberId } from "../../core/refresh/state/members.ts"
+import { publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
 import type { MemberId, ResultEntry } from "../../core/refresh/types.ts"
 import type { PeerRelease, WireMessage } from "../../core/ports/transport.ts"
 import { FrameError } from "../wire/errors.ts"

@@ -10,7 +10,7 @@ import type { Connection, Stream } from "@libp2p/interface"
 import { omitUndefined } from "../../core/base/defined.ts"
 import { tryOrNull } from "../../core/base/errors.ts"
 import { LEVEL_MAX } from "../../core/refresh/state/levels.ts"
-import { publicKeyFromMemberId } from "../../core/refresh/state/members.ts"
+import { publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
 import type { MemberId } from "../../core/refresh/types.ts"
 import type {
   Introductions,

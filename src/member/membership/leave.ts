@@ -7,7 +7,7 @@
 
 import { QuorateError } from "../../core/base/errors.ts"
 import { areNeededForQuorum } from "../../core/refresh/planner/voters.ts"
-import { isStorageWitness } from "../../core/refresh/state/members.ts"
+import { isStorageWitness } from "../../core/refresh/state/member-id.ts"
 import type { MemberId } from "../../core/refresh/types.ts"
 import type { LogParts } from "../raft/replicated-log.ts"
 import type { MemberContext } from "../types.ts"

@@ -10,7 +10,7 @@
 
 import { isQuorateError } from "../../core/base/errors.ts"
 import type { PersistedState, RaftMessage, RaftStatus } from "../../core/raft/types.ts"
-import { publicKeyFromMemberId } from "../../core/refresh/state/members.ts"
+import { publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
 import type { MemberId } from "../../core/refresh/types.ts"
 import type { Position, WireMessage } from "../../core/ports/transport.ts"
 import { decodeAdmission } from "../../io/wire/admission.ts"

@@ -9,11 +9,10 @@
 
 import { tryOrNull } from "../../core/base/errors.ts"
 import type { PeerAddress } from "../../core/ports/transport.ts"
+import { isStorageWitness, publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
 import {
   findMemberWithSameKey,
-  isStorageWitness,
   isFullMember,
-  publicKeyFromMemberId,
   MEMBERS_MAX,
 } from "../../core/refresh/state/members.ts"
 import type { ClusterState, MemberId } from "../../core/refresh/types.ts"

@@ -3,7 +3,7 @@
  * and before a revocation is retried.
  */
 
-import { isStorageWitness } from "../../core/refresh/state/members.ts"
+import { isStorageWitness } from "../../core/refresh/state/member-id.ts"
 import type { MemberId } from "../../core/refresh/types.ts"
 import type { Position, SurveyResponse, WireMessage } from "../../core/ports/transport.ts"
 import type { LogParts } from "../raft/replicated-log.ts"

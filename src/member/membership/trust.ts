@@ -10,7 +10,7 @@
 
 import type { RaftMessage, Snapshot } from "../../core/raft/types.ts"
 import { LEVEL_MAX, levelOf } from "../../core/refresh/state/levels.ts"
-import { isStorageWitness, publicKeyFromMemberId } from "../../core/refresh/state/members.ts"
+import { isStorageWitness, publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
 import type { ClusterState, MemberId } from "../../core/refresh/types.ts"
 import { shortId } from "../../core/ports/log.ts"
 import { createTermValidator } from "../raft/runner.ts"

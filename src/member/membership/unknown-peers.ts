@@ -6,7 +6,8 @@
  */
 
 import { levelOf } from "../../core/refresh/state/levels.ts"
-import { publicKeyFromMemberId, wasRemoved } from "../../core/refresh/state/members.ts"
+import { publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
+import { wasRemoved } from "../../core/refresh/state/members.ts"
 import type { MemberId } from "../../core/refresh/types.ts"
 import type { AdmissionLine, UnknownCaller, Introductions } from "../../core/ports/transport.ts"
 import { ADMISSIONS_MAX, readAuditLine } from "../../io/wire/signed.ts"

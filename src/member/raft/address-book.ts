@@ -6,12 +6,8 @@
 
 import type { Config, Entry, Index } from "../../core/raft/types.ts"
 import type { SignedEntry } from "../../core/refresh/state/apply-signed.ts"
-import {
-  findMemberWithSameKey,
-  isStorageWitness,
-  publicKeyFromMemberId,
-  wasRemoved,
-} from "../../core/refresh/state/members.ts"
+import { isStorageWitness, publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
+import { findMemberWithSameKey, wasRemoved } from "../../core/refresh/state/members.ts"
 import type { ClusterState, MemberId, MemberInfo } from "../../core/refresh/types.ts"
 import type { PeerAddress, Transport } from "../../core/ports/transport.ts"
 import type { Contact } from "../../io/wire/admission.ts"

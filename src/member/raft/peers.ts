@@ -9,11 +9,8 @@ import { omitUndefined } from "../../core/base/defined.ts"
 import type { Config, Index, Term } from "../../core/raft/types.ts"
 import { type Invitation, invitersOf } from "../../core/refresh/state/inviters.ts"
 import { LEVEL_MAX, levelOf } from "../../core/refresh/state/levels.ts"
-import {
-  incarnationOf,
-  isStorageWitness,
-  publicKeyFromMemberId,
-} from "../../core/refresh/state/members.ts"
+import { isStorageWitness, publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
+import { incarnationOf } from "../../core/refresh/state/members.ts"
 import { idAfterRecovery } from "../../core/refresh/state/recover.ts"
 import type {
   AuditLog,

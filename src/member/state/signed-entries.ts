@@ -6,7 +6,7 @@
 import { mayBeSignedBy, type SignedEntry } from "../../core/refresh/state/apply-signed.ts"
 import { type EntryOrigin, auditLine } from "../../core/refresh/state/audit-log.ts"
 import { resultStatement } from "../../core/refresh/state/signed-text.ts"
-import { publicKeyFromMemberId } from "../../core/refresh/state/members.ts"
+import { publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
 import type { LogEntry, ResultEntry } from "../../core/refresh/types.ts"
 import type { Crypto, Identity } from "../../core/ports/crypto.ts"
 import { decodeEntry, encodeEntry } from "../../io/wire/entries.ts"

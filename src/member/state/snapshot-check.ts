@@ -10,11 +10,8 @@
 import { tryOrNull } from "../../core/base/errors.ts"
 import type { ProviderSettings } from "../../core/oauth/types.ts"
 import { levelOf } from "../../core/refresh/state/levels.ts"
-import {
-  findMemberWithSameKey,
-  publicKeyFromMemberId,
-  wasRemoved,
-} from "../../core/refresh/state/members.ts"
+import { publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
+import { findMemberWithSameKey, wasRemoved } from "../../core/refresh/state/members.ts"
 import type { ClusterState, MemberId, MemberInfo } from "../../core/refresh/types.ts"
 import type { Crypto } from "../../core/ports/crypto.ts"
 import type { Storage } from "../../core/ports/storage.ts"

@@ -7,7 +7,7 @@
 
 import { QuorateError } from "../../core/base/errors.ts"
 import { usesHybridWraps } from "../../core/refresh/state/token-keys.ts"
-import { publicKeyFromMemberId } from "../../core/refresh/state/members.ts"
+import { publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
 import type {
   ClusterState,
   KeySet,

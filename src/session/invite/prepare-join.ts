@@ -7,7 +7,7 @@
 
 import { type QuorateError, refusedError, usageError } from "../../core/base/errors.ts"
 import { LEVEL_MAX } from "../../core/refresh/state/levels.ts"
-import { publicKeyFromMemberId } from "../../core/refresh/state/members.ts"
+import { publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
 import type { Capability } from "../../core/refresh/types.ts"
 import { openProfileDirectory } from "../../io/machine/profile.ts"
 import type { Newcomer } from "../../core/ports/commands.ts"

@@ -6,7 +6,7 @@
 import { sanitizeLine, QuorateError, usageError } from "../../core/base/errors.ts"
 import type { AtRestCipher } from "../../core/ports/crypto.ts"
 import { StorageError, type WitnessStorage } from "../../core/ports/witness-storage.ts"
-import { publicKeyFromMemberId } from "../../core/refresh/state/members.ts"
+import { publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
 import { describeStorageProblem } from "../../core/refresh/status/storage-texts.ts"
 import { isWitnessUrl, WITNESS_URL_RULE } from "../../io/wire/options/witness-url.ts"
 import { verifyCompareAndSwap } from "../../io/witness-storage/check-swap.ts"

@@ -18,7 +18,7 @@ import {
   LINES_MAX,
   newestPosition,
 } from "../../core/refresh/state/audit-log.ts"
-import { publicKeyFromMemberId } from "../../core/refresh/state/members.ts"
+import { publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
 import type {
   AuditLogLine,
   AuditPosition,

@@ -6,7 +6,7 @@
 import { storeError } from "../../core/base/errors.ts"
 import type { ProviderSettings } from "../../core/oauth/types.ts"
 import type { PersistedState } from "../../core/raft/types.ts"
-import { publicKeyFromMemberId } from "../../core/refresh/state/members.ts"
+import { publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
 import type { ClusterState, LogEntry, MemberId, TokenPair } from "../../core/refresh/types.ts"
 import type { ProfileDirectory } from "../../io/machine/profile.ts"
 import type { AtRestCipher } from "../../core/ports/crypto.ts"

@@ -5,7 +5,7 @@
 import { createHash } from "node:crypto"
 import { beforeEach, describe, expect, test } from "vitest"
 import { newestPosition } from "../../../src/core/refresh/state/audit-log.ts"
-import { publicKeyFromMemberId } from "../../../src/core/refresh/state/members.ts"
+import { publicKeyFromMemberId } from "../../../src/core/refresh/state/member-id.ts"
 import type { Capability, ClusterState, LogEntry } from "../../../src/core/refresh/types.ts"
 import { identityFrom } from "../../../src/io/crypto/identity.ts"
 import { nodeCrypto } from "../../../src/io/crypto/node-crypto.ts"

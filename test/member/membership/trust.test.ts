@@ -4,7 +4,7 @@
 
 import { beforeEach, describe, expect, test } from "vitest"
 
-import { publicKeyFromMemberId } from "../../../src/core/refresh/state/members.ts"
+import { publicKeyFromMemberId } from "../../../src/core/refresh/state/member-id.ts"
 import type { Capability } from "../../../src/core/refresh/types.ts"
 import type { Transport, WireMessage } from "../../../src/core/ports/transport.ts"
 import { CLUSTER } from "../../../cluster/simulate/world/world.ts"

@@ -5,7 +5,7 @@
 import { describe, expect, test } from "vitest"
 
 import { initialClusterState } from "../../../src/core/refresh/state/apply.ts"
-import { publicKeyFromMemberId } from "../../../src/core/refresh/state/members.ts"
+import { publicKeyFromMemberId } from "../../../src/core/refresh/state/member-id.ts"
 import type { Capability, ClusterState, MemberInfo } from "../../../src/core/refresh/types.ts"
 import type { WireMessage } from "../../../src/core/ports/transport.ts"
 import { encodeState } from "../../../src/io/wire/entries.ts"

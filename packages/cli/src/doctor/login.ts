@@ -3,7 +3,7 @@
  * generation that each device has.
  */
 
-import { isStorageWitness } from "#internal/core/refresh/state/members"
+import { isStorageWitness } from "#internal/core/refresh/state/member-id"
 import { HYBRID_MEMBERS_MAX } from "#internal/core/refresh/state/token-keys"
 import { describeStage } from "#api/describe"
 import type { ProfileFacts } from "#internal/session/profile/inspect"

@@ -5,7 +5,7 @@
 
 import { quote } from "#base/errors"
 import { shellWord } from "#base/typed"
-import { isStorageWitness } from "#internal/core/refresh/state/members"
+import { isStorageWitness } from "#internal/core/refresh/state/member-id"
 import { devicesThatCanLogIn } from "#internal/core/refresh/status/permissions"
 import { describeStage, reasonOf } from "#api/describe"
 import type { Reason } from "#api/texts"

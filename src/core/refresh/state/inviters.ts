@@ -4,7 +4,8 @@
  */
 
 import type { AuditLog, MemberId } from "../types.ts"
-import { firstIdOf, publicKeyFromMemberId } from "./members.ts"
+import { publicKeyFromMemberId } from "./member-id.ts"
+import { firstIdOf } from "./members.ts"
 
 export interface Invitation {
   readonly by: MemberId

@@ -15,6 +15,7 @@ import type {
 } from "../types.ts"
 import { allowsTakeover } from "../../oauth/policy.ts"
 import { withNextKeys, withoutWraps, withWraps } from "./token-keys.ts"
+import { publicKeyFromMemberId } from "./member-id.ts"
 
 /**
  * How many members and removed members a state can have. Members reject a snapshot with more, so
@@ -22,22 +23,6 @@ import { withNextKeys, withoutWraps, withWraps } from "./token-keys.ts"
  */
 export const MEMBERS_MAX = 128
 export const REMOVED_MAX = 1_024
-
-/** Returns the public key in a member ID, which is everything before the last dot. */
-export function publicKeyFromMemberId(id: MemberId): string {
-  const dot = id.lastIndexOf(".")
-  return dot === -1 ? id : id.slice(0, dot)
-}
-
-/**
- * The key of every storage witness. It is the SHA-256 hash of "quorate storage witness", so no peer
- * can prove it on the network, and nothing can be signed with it.
- */
-export const STORAGE_WITNESS_KEY = "z6MkgoACatCwrhaVEAPzWWxa839pdcseKSKo7wTXUtJYT9QJ"
-
-export function isStorageWitness(id: MemberId): boolean {
-  return publicKeyFromMemberId(id) === STORAGE_WITNESS_KEY
-}
 
 export function findMemberById(state: ClusterState, id: MemberId): MemberInfo | undefined {
   return state.members.find((member) => member.id === id)

@@ -10,7 +10,8 @@
 
 import { randomIntBelow, type Random } from "../../base/random.ts"
 import type { ClusterState, EntryOf, MemberId } from "../types.ts"
-import { publicKeyFromMemberId, inDoubtWithUnknownHistory } from "./members.ts"
+import { publicKeyFromMemberId } from "./member-id.ts"
+import { inDoubtWithUnknownHistory } from "./members.ts"
 import { allowsTakeover } from "../../oauth/policy.ts"
 
 /**

@@ -14,7 +14,8 @@ import {
   nextConfig,
   type VotersView,
 } from "../planner/voters.ts"
-import { isFullMember, isStorageWitness } from "../state/members.ts"
+import { isStorageWitness } from "../state/member-id.ts"
+import { isFullMember } from "../state/members.ts"
 import { allowsTakeover } from "../../oauth/policy.ts"
 import type { ClusterState, MemberId } from "../types.ts"
 

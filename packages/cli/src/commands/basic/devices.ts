@@ -3,7 +3,7 @@
  * them.
  */
 
-import { publicKeyFromMemberId } from "#internal/core/refresh/state/members"
+import { publicKeyFromMemberId } from "#internal/core/refresh/state/member-id"
 import { fingerprint } from "#internal/io/crypto/member-key"
 import { memberJson } from "#internal/session/json"
 import type { Context } from "../../context.ts"

@@ -2,7 +2,7 @@
 
 import { QuorateError, quotedNames } from "#base/errors"
 import { describeStorageProblem } from "#plugin/status"
-import { isStorageWitness } from "#internal/core/refresh/state/members"
+import { isStorageWitness } from "#internal/core/refresh/state/member-id"
 import type { ClusterStatus } from "#api/types"
 import { waitUntil } from "#internal/session/wait-for-status"
 import type { Context } from "../../context.ts"

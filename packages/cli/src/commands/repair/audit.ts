@@ -3,7 +3,7 @@
  * decided in `session/profile/audit.ts`.
  */
 
-import { publicKeyFromMemberId } from "#internal/core/refresh/state/members"
+import { publicKeyFromMemberId } from "#internal/core/refresh/state/member-id"
 import { fingerprint } from "#internal/io/crypto/member-key"
 import { openProfileDirectory } from "#internal/io/machine/profile"
 import { type JsonObject, unixSeconds } from "#internal/session/json"

@@ -5,7 +5,7 @@
  */
 
 import { quote, retryableError, refusedError } from "#base/errors"
-import { publicKeyFromMemberId } from "#internal/core/refresh/state/members"
+import { publicKeyFromMemberId } from "#internal/core/refresh/state/member-id"
 import type { ClusterStatus, RecoverOptions, RecoverPreview, Session } from "#api/types"
 import type { Context } from "../../context.ts"
 import { waitForClusterState } from "../../with-session.ts"

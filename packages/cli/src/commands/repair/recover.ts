@@ -6,7 +6,7 @@
 
 import { quote, refusedError, quotedNames } from "#base/errors"
 import { shellWord } from "#base/typed"
-import { publicKeyFromMemberId } from "#internal/core/refresh/state/members"
+import { publicKeyFromMemberId } from "#internal/core/refresh/state/member-id"
 import type { JsonObject } from "#internal/session/json"
 import type { ClusterStatus, MemberStatus, RecoverPreview, Session } from "#api/types"
 import { confirmed } from "../../terminal/confirm.ts"

@@ -17,7 +17,7 @@ import { probeServer } from "#internal/io/oauth/probe"
 import { inspectProfile } from "#internal/session/profile/inspect"
 import { openKey } from "#internal/session/profile/settings"
 import { transitiveInvitees } from "#internal/core/refresh/state/inviters"
-import { publicKeyFromMemberId } from "#internal/core/refresh/state/members"
+import { publicKeyFromMemberId } from "#internal/core/refresh/state/member-id"
 import type { MemberStatus, Removal, Session } from "#api/types"
 import {
   type RequireConfirmation,

@@ -6,7 +6,7 @@
  */
 
 import { quote } from "#base/errors"
-import { publicKeyFromMemberId } from "#internal/core/refresh/state/members"
+import { publicKeyFromMemberId } from "#internal/core/refresh/state/member-id"
 import { fingerprint } from "#internal/io/crypto/member-key"
 import { membersWithUnknownInviter } from "#internal/session/remove-invited"
 import { canAsk, confirmed } from "../../terminal/confirm.ts"

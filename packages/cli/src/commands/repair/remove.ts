@@ -5,7 +5,7 @@
 
 import { quote, type QuorateError, retryableError, usageError, quotedNames } from "#base/errors"
 import { shellWord } from "#base/typed"
-import { isStorageWitness, publicKeyFromMemberId } from "#internal/core/refresh/state/members"
+import { isStorageWitness, publicKeyFromMemberId } from "#internal/core/refresh/state/member-id"
 import { fingerprint } from "#internal/io/crypto/member-key"
 import type { ClusterStatus, InvitedMember, MemberStatus, Session } from "#api/types"
 import type { Context } from "../../context.ts"

@@ -7,7 +7,7 @@
  * addresses through files that the members on one machine leave for each other.
  */
 
-import { publicKeyFromMemberId } from "#internal/core/refresh/state/members"
+import { publicKeyFromMemberId } from "#internal/core/refresh/state/member-id"
 import { isLoopbackAddress, type Ticket } from "#internal/io/crypto/ticket"
 import { openProfileDirectory } from "#internal/io/machine/profile"
 import { createMdnsResponder, queryMdns } from "#internal/io/network/mdns"
@@ -22,7 +22,7 @@ import type { Context } from "../../context.ts"
 import { spawnDetached } from "../../own-process.ts"
 import { reachableAddresses, readMemberAddresses } from "../../terminal/reach.ts"
 import { FIND_DEVICES_MS, waitForClusterState, withSession } from "../../with-session.ts"
-import { isStorageWitness } from "#internal/core/refresh/state/members"
+import { isStorageWitness } from "#internal/core/refresh/state/member-id"
 import { isAnotherConnected, waitUntil } from "#internal/session/wait-for-status"
 import { quotedNames } from "#base/errors"
 
