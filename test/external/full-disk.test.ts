@@ -1,6 +1,7 @@
 // The profile is on a separate disk, which is full for some time.
 
 import { mkdirSync } from "node:fs"
+import { join } from "node:path"
 import { expect, onTestFinished, test, vi } from "vitest"
 
 import { type Disk, mountDisk } from "../../cluster/nemesis/disk.ts"
@@ -95,4 +96,17 @@ test("an application that starts on a full disk returns the stored token, and be
   disk.empty()
 
   expect((await application.token({ mode: "force" })).generation).toBe(2)
+})
+
+// A member only opens its profile again after `STORE_FULL`.
+test("a lock that is first taken on a full disk reports the full disk, and works later", async () => {
+  const { disk, profile } = await onDisk()
+  const lock = machineLock(join(profile, "new.lock"))
+  disk.fill()
+
+  expect(() => lock.tryAcquire()).toThrow(expect.objectContaining({ code: "STORE_FULL" }))
+  disk.empty()
+
+  expect(lock.tryAcquire()).toBe(true)
+  lock.close()
 })

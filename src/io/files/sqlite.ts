@@ -5,6 +5,8 @@
 
 import type * as Sqlite from "node:sqlite"
 
+import { QuorateError } from "../../core/base/errors.ts"
+
 const warn = process.emitWarning.bind(process)
 process.emitWarning = () => {}
 const sqlite: typeof Sqlite = process.getBuiltinModule("node:sqlite")
@@ -24,4 +26,11 @@ export function sqliteCode(error: unknown): number | null {
   const { errcode } = error
   if (errcode === NO_ROOM_FOR_INDEX) return SQLITE_FULL_CODE
   return typeof errcode === "number" ? errcode & 0xff : null
+}
+
+export function diskFullError(path: string, cause: unknown): QuorateError {
+  return new QuorateError("STORE_FULL", "store", `${path} can't grow, because the disk is full`, {
+    cause,
+    hint: "Free some space and try again. A running application resumes automatically.",
+  })
 }

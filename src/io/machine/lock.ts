@@ -17,7 +17,7 @@ import {
   usageError,
 } from "../../core/base/errors.ts"
 import type { MachineLock } from "../../core/ports/machine-lock.ts"
-import { DatabaseSync, sqliteCode } from "../files/sqlite.ts"
+import { DatabaseSync, diskFullError, SQLITE_FULL_CODE, sqliteCode } from "../files/sqlite.ts"
 
 /** The letters "quol". This number never changes. */
 const APPLICATION_ID = 0x71756f6c
@@ -29,7 +29,8 @@ const APPLICATION_ID = 0x71756f6c
  * length.
  *
  * @throws QuorateError `STORE_UNUSABLE`, from here or from `tryAcquire`, if the file can't be
- *   opened, is damaged, or belongs to another user. The error names the file.
+ *   opened, is damaged, or belongs to another user. The error names the file. `STORE_FULL` if the
+ *   disk has no room for a new lock.
  */
 export function machineLock(path: string): MachineLock {
   const db = withLockErrors(path, () => {
@@ -126,6 +127,8 @@ function withLockErrors<T>(path: string, work: () => T): T {
     if (isQuorateError(error) || !(error instanceof Error)) throw error
     const code = sqliteCode(error)
     if (code === null && !("syscall" in error)) throw error
+    if (code === SQLITE_FULL_CODE || errorCodeOrNull(error) === "ENOSPC")
+      throw diskFullError(path, error)
     const what = code === 26 ? "is not a quorate lock file" : `cannot be used: ${error.message}`
     throw lockUnusable(path, what, error)
   }

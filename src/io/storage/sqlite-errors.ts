@@ -9,7 +9,7 @@ import { dirname } from "node:path"
 
 import { InvariantError } from "../../core/base/assert.ts"
 import { isQuorateError, QuorateError, type QuorateErrorOptions } from "../../core/base/errors.ts"
-import { SQLITE_FULL_CODE, sqliteCode } from "../files/sqlite.ts"
+import { diskFullError, SQLITE_FULL_CODE, sqliteCode } from "../files/sqlite.ts"
 
 /**
  * Thrown for a row that no release of quorate can have written. {@link toStoreError} turns it into
@@ -104,15 +104,7 @@ function sqliteError(path: string, code: number, cause: unknown): QuorateError {
     case 11:
       return storeUnusable(path, "is damaged", damaged(cause))
     case SQLITE_FULL_CODE:
-      return new QuorateError(
-        "STORE_FULL",
-        "store",
-        `${path} can't grow, because the disk is full`,
-        {
-          cause,
-          hint: "Free some space and try again. A running application resumes automatically.",
-        },
-      )
+      return diskFullError(path, cause)
     case 26:
       return storeForeign(path, "is not a database")
     default:
