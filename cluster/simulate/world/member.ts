@@ -369,7 +369,7 @@ export class Profile implements SimulatedMember {
     this.#world.watch.died(this)
   }
 
-  crashRefreshWorker(): void {
+  crashCourier(): void {
     this.#worker.crash()
   }
 
