@@ -62,7 +62,7 @@ async function said(
     for await (const chunk of shell.stdout) {
       text += String(chunk)
       const [question, answer] = questions[0] ?? []
-      if (question === undefined || !text.split(question)[1]?.includes(": ")) continue
+      if (question === undefined || !/: |\] /.test(text.split(question)[1] ?? "")) continue
       questions.shift()
       if (ends && questions.length === 0) break
       shell.stdin.write(`${answer}\n`)
@@ -109,7 +109,10 @@ export async function secondMachine(): Promise<{ readonly wide: string; readonly
     await pause(READY_MS)
     const invited = await said(laptop, "invite")
     const ticket = /^QUORATE\S+/m.exec(invited)?.[0] ?? ""
-    const joined = await said(desk, "up --key file --name desk", [["hidden)", ticket]])
+    const joined = await said(desk, "up --key file --name desk", [
+      ["hidden)", ticket],
+      ["standby login now?", "n"],
+    ])
     // The QR code is taller than all the rest.
     const left = invited.split("\n").filter((line) => !/[█▀▄]|QR code/.test(line))
     const right = joined.split("\n")
