@@ -15,8 +15,8 @@ export const main = async (argv: readonly string[]): Promise<number> =>
   (await import("../../packages/cli/src/main.ts")).main(argv)
 
 /**
- * By the names that `siblingProgramArgument` uses. The third program, the refresh worker, is a script of its
- * own.
+ * By the names that `siblingProgramArgument` uses. The third program, the refresh worker, is a
+ * script of its own.
  */
 export const programs: Readonly<Record<string, () => Promise<unknown>>> = {
   committer: () => import("../../src/session/process/committer.ts"),

@@ -12,8 +12,8 @@ export const LOW_MEMORY_V8_FLAGS: readonly string[] = [
 ]
 
 /**
- * Has nearly the effect of {@link LOW_MEMORY_V8_FLAGS} in a process that was started without those flags.
- * The limit for new objects can't be changed any more, so their space is kept from growing.
+ * Has nearly the effect of {@link LOW_MEMORY_V8_FLAGS} in a process that was started without those
+ * flags. The limit for new objects can't be changed any more, so their space is kept from growing.
  */
 export function reduceV8MemoryUse(): void {
   // Other runtimes than Node lack these flags.

@@ -40,9 +40,9 @@ export const DEFAULT_CLIENT = "default"
  */
 const SECRET_BYTES = 32
 /**
- * What keys are derived for: `dashboard` for a read-only key (see {@link deriveReadOnlyKey}), and `owner`
- * for the key with which the client's owner can act on the dashboard. Neither key reveals the
- * secret.
+ * What keys are derived for: `dashboard` for a read-only key (see {@link deriveReadOnlyKey}), and
+ * `owner` for the key with which the client's owner can act on the dashboard. Neither key reveals
+ * the secret.
  */
 export type KeyPurpose = "dashboard" | "owner"
 const NAME = /^[A-Za-z0-9][A-Za-z0-9_.-]{0,63}$/

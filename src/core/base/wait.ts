@@ -1,4 +1,6 @@
-/** Waits by a clock. Callers with an abort signal use `raceWithAbort` of `session/keep-alive.ts`. */
+/**
+ * Waits by a clock. Callers with an abort signal use `raceWithAbort` of `session/keep-alive.ts`.
+ */
 
 /** The longest delay that a timer of Node or of a browser takes, in ms: 24.8 days. */
 export const TIMER_MS_MAX: number = 2 ** 31 - 1

@@ -33,7 +33,8 @@ export function targetRejectionCause(outcome: Outcome): CauseCode | null {
 }
 
 /**
- * Returns the server's own code from a cause of {@link targetRejectionCause}. Null for any other cause.
+ * Returns the server's own code from a cause of {@link targetRejectionCause}. Null for any other
+ * cause.
  */
 export function serverCodeFromTargetCause(cause: CauseCode): CauseCode | null {
   return cause.startsWith(API_REFUSED) ? cause.slice(API_REFUSED.length + 1) || "refused" : null
