@@ -1,9 +1,12 @@
 import { expect, test } from "vitest"
 import {
   keyOfTarget,
+  loginPageParameters,
+  nameOfTarget,
   parametersAndTargets,
   readTargets,
   refreshParametersForTarget,
+  scopeIncludingTargets,
   type TokenTarget,
 } from "../../../src/core/oauth/targets.ts"
 import {
@@ -58,6 +61,7 @@ test.each<[TokenTarget[], string]>([
   [[{}], "each must have a resource, an audience or a scope"],
   [[{ resource: "notes" }], "must be an absolute URI"],
   [[{ scope: " " }], "must not be empty"],
+  [[{ audience: "café" }], "must be printable ASCII"],
   [Array.from({ length: 17 }, (_, at) => ({ audience: `api ${at}` })), "at most 16"],
 ])("the targets %j of a login are rejected with their fault", (targets, problem) => {
   expect(readTargets(targets)).toMatchObject({
@@ -83,4 +87,51 @@ test("an error about one API does not end the login, and an error about the clie
   expect(targetRejectionCause({ type: "rejected", cause: "invalid_grant" })).toBeNull()
   expect(targetRejectionCause({ type: "misconfigured", cause: "invalid_client" })).toBeNull()
   expect(serverCodeFromTargetCause("invalid_scope")).toBeNull()
+})
+
+test("a login's only resource is the target of its first token, and isn't listed again", () => {
+  expect(parametersAndTargets({ ...A, targets: [B, A] })).toEqual({
+    ok: true,
+    value: { terms: { parameters: [["resource", A.resource]] }, target: A, targets: [B] },
+  })
+})
+
+test("a login is rejected if its targets are too long for a log entry", () => {
+  expect(parametersAndTargets({ targets: [{ audience: "x".repeat(8_193) }] })).toEqual({
+    ok: false,
+    problem: "targets: must not have more than 8192 characters",
+  })
+})
+
+test("the login page is told of every resource once", () => {
+  const terms = { parameters: [["resource", A.resource]] } as const
+  const targets = [B, { ...A, scope: "read" }, { scope: "write" }]
+
+  expect(loginPageParameters({ terms, target: A, targets })).toEqual({
+    resources: [A.resource, B.resource],
+    parameters: {},
+  })
+})
+
+test("the login page is told of the first audience only", () => {
+  const login = { target: { audience: "notes" }, targets: [{ audience: "mail" }] }
+
+  expect(loginPageParameters(login)).toEqual({ resources: [], parameters: { audience: "notes" } })
+})
+
+test.each<[string | null, TokenTarget[], string | null]>([
+  [null, [A], null],
+  ["openid", [A], "openid"],
+  [null, [{ scope: "read" }], "read"],
+  ["openid read", [A, { scope: "read write" }], "openid read write"],
+])("a login with the scope %j and the targets %j asks for %j", (scope, targets, asked) => {
+  expect(scopeIncludingTargets(scope, targets)).toBe(asked)
+})
+
+test.each<[TokenTarget, string]>([
+  [{ ...A, audience: "notes", scope: "read" }, A.resource],
+  [{ audience: "notes", scope: "read" }, "notes"],
+  [{ scope: "read" }, "read"],
+])("users see the target %j as %s", (target, name) => {
+  expect(nameOfTarget(target)).toBe(name)
 })

@@ -6,6 +6,7 @@ import { describe, expect, test } from "vitest"
 import { seededRandom } from "../../../../src/core/base/random.ts"
 import { apply } from "../../../../src/core/refresh/state/apply.ts"
 import {
+  awaitsLogin,
   nextRecovery,
   recovered,
   type RecoveringMember,
@@ -13,6 +14,7 @@ import {
 import type { ClusterState, LogEntry, TokenPair } from "../../../../src/core/refresh/types.ts"
 import {
   LOGIN,
+  member,
   pair,
   provider,
   refusal,
@@ -133,4 +135,34 @@ test("a later recovery has a higher number, and two concurrent ones differ", () 
   expect(first).not.toBe(rival)
   expect(nextRecovery(first, random)).toBeGreaterThan(Math.max(first, rival))
   expect(String(nextRecovery(first, random)).length).toBeLessThanOrEqual(15)
+})
+
+describe("a recovery after which the user will log in", () => {
+  const survivor = { ...A, awaitsLogin: true }
+
+  test("locks the old refresh token until the new login", () => {
+    const waiting = recovered(state(STRICT, LOGIN), survivor)
+    const login: LogEntry = { type: "login", pair: pair(1, { epoch: 2, by: "a.7" }) }
+
+    expect(awaitsLogin(waiting)).toBe(true)
+    expect(refusal(waiting, turn("a.7"))).not.toBeNull()
+    expect(awaitsLogin(folded(waiting, login))).toBe(false)
+  })
+
+  test("neither locks a multi-use token nor suspects a member", () => {
+    const before = state(provider({ type: "multi-use" }), LOGIN)
+
+    expect(recovered(before, survivor)).toMatchObject({ turn: null, spenders: [] })
+  })
+
+  test("locks nothing if there was no login", () => {
+    expect(recovered(state(STRICT), survivor).turn).toBeNull()
+  })
+
+  test("locks the token of a lone member only if its disk was restored", () => {
+    const alone = { ...state(STRICT, LOGIN), members: [member("a")] }
+
+    expect(awaitsLogin(recovered(alone, survivor))).toBe(false)
+    expect(awaitsLogin(recovered(alone, { ...survivor, isRestored: true }))).toBe(true)
+  })
 })

@@ -2,7 +2,10 @@ import { describe, expect, test } from "vitest"
 
 import {
   shouldFailFast,
+  lacksVoters,
+  needsLoginFirst,
   permanentFailureOf,
+  refreshesWithoutQuorum,
 } from "../../../../src/core/refresh/status/fail-fast.ts"
 
 const NOW = 1_000_000
@@ -64,4 +67,45 @@ test("a rejection by the server is told from a fault on the way to it", () => {
   expect(["ECONNRESET", "http_503", "invalid_grant", null].map(permanentFailureOf)).toEqual(
     Array(4).fill(null),
   )
+})
+
+test.each([
+  ["relogin", undefined, true],
+  ["relogin", "ready", false],
+  ["relogin", "active", false],
+  ["connecting", undefined, false],
+])("at the stage %s with the standby login %s, only a login helps: %s", (stage, standby, needs) => {
+  expect(needsLoginFirst({ stage, standby })).toBe(needs)
+})
+
+describe("the search for a quorum", () => {
+  const away = { role: "voter", connected: false, self: false } as const
+  const self = { ...away, self: true }
+  const near = { ...away, connected: true }
+
+  test.each([
+    ["one of three voters", [self, away, away]],
+    ["half of the voters", [self, near, away, away]],
+    ["one of two voters and a learner", [self, away, { ...near, role: "learner" }]],
+  ] as const)("%s are too few", (_, members) => {
+    expect(lacksVoters({ members, quorum: false })).toBe(true)
+  })
+
+  test("two of three voters may still elect a leader", () => {
+    expect(lacksVoters({ members: [self, near, away], quorum: false })).toBe(false)
+  })
+
+  test("connections don't matter once there is a quorum", () => {
+    expect(lacksVoters({ members: [self, away, away], quorum: true })).toBe(false)
+  })
+})
+
+test.each([
+  ["eager", "strict", true],
+  ["proof", "strict", false],
+  ["proof", "multi-use", true],
+  [undefined, "multi-use", true],
+  ["never", "multi-use", false],
+] as const)("the fallback %s refreshes a %s token without a quorum: %s", (fallback, type, does) => {
+  expect(refreshesWithoutQuorum(fallback, { type })).toBe(does)
 })
