@@ -12,7 +12,7 @@ import { join } from "node:path"
 
 import { unableHere } from "../test/external/programs.ts"
 import { installOthers } from "../test/process/registry.ts"
-import { type Counted, counted } from "./test-report.ts"
+import { type Counted, counted, reporterArgs } from "./test-report.ts"
 
 const ROOT = join(import.meta.dirname, "..")
 const VITEST = join(ROOT, "node_modules/vitest/vitest.mjs")
@@ -48,14 +48,16 @@ async function codeOf(child: ChildProcess): Promise<number | null> {
 /** Runs Vitest with these arguments. If `isShown`, its output is shown at once. */
 function tests(title: string, isShown: boolean, ...args: readonly string[]): Part {
   const report = join(reports, title.replaceAll(" ", "-"))
-  const reporters = ["--reporter", "default", "--reporter", "json", "--outputFile", report]
   const stdio = isShown ? "inherit" : "pipe"
-  const child = spawn(process.execPath, [VITEST, "run", ...reporters, ...args], {
+  const child = spawn(process.execPath, [VITEST, "run", ...reporterArgs(report), ...args], {
     cwd: ROOT,
     stdio: ["ignore", stdio, stdio],
   })
-  const ended = codeOf(child).then((code) => counted(report, code === 0, ROOT))
-  return { title, ended, printed: printedBy(child) }
+  const printed = printedBy(child)
+  const ended = codeOf(child).then((code) =>
+    counted(report, { args, code, signal: child.signalCode, output: printed() }, ROOT),
+  )
+  return { title, ended, printed }
 }
 
 function staticChecks(): Part {
