@@ -32,7 +32,7 @@ const AT_HOME = {
  */
 function needsBuild(): boolean {
   const files = process.argv.filter((word) => /^(?:test|packages)\//.test(word))
-  return files.length === 0 || files.some((path) => /^test\/(?:process|desktop)/.test(path))
+  return files.length === 0 || files.some((path) => /^test\/(?:process|external)/.test(path))
 }
 
 /** Called once for each project of a run. All projects share the directory of the first one. */
