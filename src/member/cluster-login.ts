@@ -118,6 +118,7 @@ export class ClusterLogin {
   stop(): void {
     this.pendingRevocations.stop()
     this.peerCheck.stop()
+    this.logout.stop()
     this.runner.stopWakeUps()
   }
 

@@ -6,7 +6,8 @@
  *
  * A logged-out device may log in for itself (`session/standby`). That login belongs to the epoch
  * that follows the logout, so a second logout names that epoch, although it has no shared login.
- * A device that keeps such a login doesn't count as logged out.
+ * Devices that are apart may log out of the same epoch, so the notice also has a time, and ends
+ * such a login if it is older. A device that keeps its login doesn't count as logged out.
  *
  * A notice only makes a member stop using a login, so no state of the log depends on it.
  */
@@ -27,7 +28,16 @@ export interface ClusterLogoutOptions
   extends
     Pick<
       MemberContext,
-      "crypto" | "identity" | "isShortLived" | "ownLoginEpoch" | "self" | "storage" | "transport"
+      | "clock"
+      | "crypto"
+      | "endOwnLogin"
+      | "identity"
+      | "isShortLived"
+      | "ownLoginEpoch"
+      | "self"
+      | "server"
+      | "storage"
+      | "transport"
     >,
     Pick<LogParts, "addressBook" | "peers" | "proposals" | "stateMachine"> {
   readonly carryOver: { readDisk(): StateMachine }
@@ -40,6 +50,8 @@ export interface ClusterLogoutOptions
 
 /** How long a logout waits for confirmations, in ms. The transport drops a silent peer by then. */
 const CONFIRM_MS = 4_000
+/** How long the log has to bring a peer a newer login, before the peer gets the notice, in ms. */
+const CATCH_UP_MS = 1_000
 
 export class ClusterLogout {
   readonly #options: ClusterLogoutOptions
@@ -47,6 +59,8 @@ export class ClusterLogout {
   #notice: LogoutNotice | null
   /** The newest epoch whose logout each peer has confirmed in this run. */
   readonly #confirmed = new Map<MemberId, Epoch>()
+  /** Cancels the notice that waits for each peer. */
+  readonly #delayed = new Map<MemberId, () => void>()
 
   constructor(options: ClusterLogoutOptions) {
     this.#options = options
@@ -64,7 +78,7 @@ export class ClusterLogout {
    */
   async logOut(revokes: boolean): Promise<void> {
     const { identity, login, proposals, replicatedLog, self } = this.#options
-    const { stateMachine, transport } = this.#options
+    const { server, stateMachine, transport } = this.#options
     const { state } = stateMachine
     const newest = this.#newestLogin(this.#options.carryOver.readDisk().state)
     const epoch = newest ?? state.epoch
@@ -76,7 +90,8 @@ export class ClusterLogout {
     const hadQuorum = replicatedLog.hasQuorum
     this.#logOutHere(epoch, revokes)
     if (stateMachine.state.members.length === 1 && stateMachine.state.epoch > epoch) return
-    const fields = { type: "logout", by: self, epoch, revokes } as const
+    const atMs = Math.max(Math.round(server.nowMs()), 0)
+    const fields = { type: "logout", by: self, epoch, revokes, atMs } as const
     this.#spread({ ...fields, signature: identity.sign(this.#statement(fields)) })
     // An idle connection may lead to a machine that is asleep or has moved.
     transport.kick()
@@ -124,7 +139,23 @@ export class ClusterLogout {
     if (message.generation === 0) this.#options.confirmed(ended)
     if (message.generation === 0 && !keepsOwn) this.#confirm(from, ended)
     else this.#confirmed.delete(from)
-    if (message.epoch <= (this.#notice?.epoch ?? -1)) this.#tell(from)
+    if (keepsOwn || message.epoch <= (this.#notice?.epoch ?? -1)) this.#tellReturning(from)
+  }
+
+  stop(): void {
+    for (const cancel of this.#delayed.values()) cancel()
+  }
+
+  /** If the notice overtook a newer login, the peer's callers would be told to log in. */
+  #tellReturning(id: MemberId): void {
+    const { clock, stateMachine } = this.#options
+    if ((stateMachine.state.pair?.epoch ?? 0) <= (this.#notice?.epoch ?? 0)) return this.#tell(id)
+    if (this.#delayed.has(id)) return
+    const cancel = clock.timer(clock.nowMs() + CATCH_UP_MS, () => {
+      this.#delayed.delete(id)
+      this.#tell(id)
+    })
+    this.#delayed.set(id, cancel)
   }
 
   #noticeReceived(from: MemberId, notice: LogoutNotice): void {
@@ -135,13 +166,20 @@ export class ClusterLogout {
     // A recovery changes all IDs, so a notice can't end a later login that has the same number.
     const disk = carryOver.readDisk().state
     if (!isFullMember(disk, by)) return
+    this.#endOwnLogin(notice)
     // The notice ends no login that this member hasn't seen yet. Otherwise a stolen device could
     // name a high epoch, and so end all future logins.
     this.#logOutHere(Math.min(epoch, disk.epoch), revokes)
     if (disk.epoch < epoch || (this.#newestLogin(disk) ?? 0) > epoch) return
-    // A login that this device has made for itself after that epoch stays.
+    // A login that this device has made for itself after that logout stays.
     if ((ownLoginEpoch?.() ?? 0) <= epoch) transport.send(from, { type: "logged-out", epoch })
-    if (epoch > (this.#notice?.epoch ?? 0)) this.#spread(notice)
+    if (isNewer(notice, this.#notice)) this.#spread(notice)
+  }
+
+  /** A logout that this member already knew came before that login, whatever the clocks say. */
+  #endOwnLogin({ atMs }: LogoutNotice): void {
+    const { endOwnLogin, statusChanged } = this.#options
+    if (atMs > (this.#notice?.atMs ?? 0) && endOwnLogin?.(atMs) === true) statusChanged()
   }
 
   #confirm(from: MemberId, epoch: Epoch): void {
@@ -184,8 +222,12 @@ export class ClusterLogout {
     if (this.#notice !== null && peers.isUpdated(id)) transport.send(id, this.#notice)
   }
 
-  #statement({ by, epoch, revokes }: Omit<LogoutNotice, "signature">): Uint8Array {
+  #statement({ atMs, by, epoch, revokes }: Omit<LogoutNotice, "signature">): Uint8Array {
     const { clusterId } = this.#options.stateMachine.state
-    return Buffer.from(`quorate logout 1\n${JSON.stringify([clusterId, by, epoch, revokes])}`)
+    return Buffer.from(`quorate logout 1\n${JSON.stringify([clusterId, by, epoch, revokes, atMs])}`)
   }
+}
+
+function isNewer({ atMs, epoch }: LogoutNotice, known: LogoutNotice | null): boolean {
+  return epoch === known?.epoch ? atMs > known.atMs : epoch > (known?.epoch ?? 0)
 }

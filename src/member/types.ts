@@ -43,6 +43,8 @@ export interface MemberOptions
   readonly isMoved?: boolean | undefined
   /** Returns the epoch of the login that this device has made for itself after a logout, if any. */
   readonly ownLoginEpoch?: (() => Epoch | undefined) | undefined
+  /** Ends that login if it is older than this time of the server. Returns true if it was. */
+  readonly endOwnLogin?: ((logoutAtMs: number) => boolean) | undefined
   /** The refresh worker's journal. Absent if the profile is never restored. */
   readonly journal?: Pick<Journal, "claim"> | undefined
   /**

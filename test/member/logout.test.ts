@@ -134,9 +134,9 @@ async function withSenders() {
   const send = async (from: number, named: number, epoch: number): Promise<void> => {
     const { identity, transport } = senders.get(cluster.member(from).id)!
     const by = cluster.member(named).id
-    const text = `quorate logout 1\n${JSON.stringify([CLUSTER, by, epoch, false])}`
+    const text = `quorate logout 1\n${JSON.stringify([CLUSTER, by, epoch, false, 1])}`
     const signature = identity.sign(Buffer.from(text))
-    const notice: LogoutNotice = { type: "logout", by, epoch, revokes: false, signature }
+    const notice: LogoutNotice = { type: "logout", by, epoch, revokes: false, atMs: 1, signature }
     await cluster.runFor(5_000)
     transport.send(cluster.member(0).id, notice)
     await cluster.runFor(5_000)

@@ -63,6 +63,14 @@ describe.each(["before", "after"])("after a logout %s the device was cut off", (
 
   test.each<[string, (devices: Devices) => Promise<unknown>]>([
     ["a later logout here", (devices) => logOut(devices, devices.laptop)],
+    ["a later logout elsewhere", (devices) => logOut(devices, devices.desk)],
+    [
+      "a later logout and a login elsewhere",
+      async (devices) => {
+        await logOut(devices, devices.desk)
+        await devices.home.logIn(devices.desk)
+      },
+    ],
     ["a login for another account", ({ home, desk }) => home.logIn(desk, { subject: "grace" })],
     [
       "a login and a logout elsewhere",
@@ -85,6 +93,7 @@ describe.each(["before", "after"])("after a logout %s the device was cut off", (
     const devices = await loggedOut()
     const { home, laptop, comeBack, grantInUse } = devices
     const grant = await home.logInStandby(laptop)
+    await home.runFor(5_000)
 
     if (name === "a removal") await comeBack()
     await end(devices)
@@ -95,17 +104,18 @@ describe.each(["before", "after"])("after a logout %s the device was cut off", (
   })
 })
 
-describe("a device that keeps its own login isn't reported as logged out", () => {
+describe("a device is reported as logged out", () => {
   const isConfirmed = ({ desk }: Devices): boolean | undefined =>
     desk.status().members.find(({ self }) => !self)?.loggedOut
 
-  test("if both devices have logged out while they were apart", async () => {
+  test("not while it keeps a login that is newer than both devices' logouts", async () => {
     const devices = await twoDevices()
     const { home, desk, laptop, leave, comeBack, grantInUse } = devices
     await leave()
     await logOut(devices, laptop)
-    const grant = await home.logInStandby(laptop)
     await logOut(devices, desk)
+    await home.runFor(5_000)
+    const grant = await home.logInStandby(laptop)
 
     await comeBack()
     expect([await grantInUse(), isConfirmed(devices)]).toEqual([grant, false])
@@ -115,20 +125,21 @@ describe("a device that keeps its own login isn't reported as logged out", () =>
     expect([laptop.store.profiles.size, isConfirmed(devices)]).toEqual([0, true])
   })
 
-  test("if it has confirmed two earlier logouts", async () => {
+  test("only once it has confirmed the last of several logouts", async () => {
     const devices = await twoDevices()
-    const { home, desk, laptop, leave, comeBack, grantInUse } = devices
+    const { home, desk, laptop, leave, comeBack } = devices
     await logOut(devices, desk)
     await logOut(devices, desk)
     expect(isConfirmed(devices)).toBe(true)
     await leave()
-    const grant = await home.logInStandby(laptop)
+    await home.logInStandby(laptop)
+    await home.runFor(5_000)
 
     await logOut(devices, desk)
     expect(isConfirmed(devices)).toBe(false)
 
     await comeBack()
-    expect([await grantInUse(), isConfirmed(devices)]).toEqual([grant, false])
+    expect([laptop.store.profiles.size, isConfirmed(devices)]).toEqual([0, true])
   })
 })
 
@@ -150,3 +161,28 @@ test("a revocation isn't retried while a peer has a login of its own", async () 
   await home.runFor(2 * HOUR_MS)
   expect(server.isRevoked(SHARED)).toBe(true)
 })
+
+test.each([1, 2, 3, 4, 5, 6])(
+  "a device that has missed a logout and the next login keeps a login (seed %i)",
+  async (seed) => {
+    const devices = await twoDevices({ invited: ["full", "witness"], seed })
+    const { home, desk, laptop } = devices
+    desk.sleep()
+    home.connect()
+    await home.runFor(2 * HOUR_MS)
+    await home.getToken(laptop)
+    await logOut(devices, laptop)
+    await home.logIn(laptop)
+    await home.runFor(60_000)
+    const epochs = new Set<number | undefined>()
+    desk.application.shared.subscribe((event) => {
+      if (event.type === "token") epochs.add(event.token?.epoch)
+    })
+
+    desk.wake()
+    home.connect()
+    await home.runFor(60_000)
+
+    expect([epochs.has(undefined), epochs.has(3)]).toEqual([false, true])
+  },
+)

@@ -1,6 +1,6 @@
 /** The devices of one user in a simulated world: logged in, and joined by invitation. */
 
-import { ownLoginEpochOf } from "../../../src/session/standby/matching.ts"
+import { standbyHooks } from "../../../src/session/standby/member-hooks.ts"
 import { seededRandom } from "../../../src/core/base/random.ts"
 import type { ReplayPolicy, TokenResponse } from "../../../src/core/oauth/types.ts"
 import type { Fallback } from "../../../src/core/refresh/planner/may-send.ts"
@@ -67,8 +67,7 @@ export class Household {
       courierSurvives: true,
       real: false,
       hasStorageWitness,
-      hasStandby: (member) => this.devices[member.at]?.store.readBinding()?.id != null,
-      ownLoginEpoch: ({ at }) => ownLoginEpochOf(this.devices[at]?.store.readBinding() ?? null),
+      standbyHooks: ({ at }) => this.devices[at] && standbyHooks(this.devices[at].store),
       watch: watchWithBoth(this.clusters?.watch ?? IGNORE_ALL, {
         ...IGNORE_ALL,
         leaves: (sending) => this.invariants.requestLeft(sending),

@@ -21,6 +21,7 @@ import type { Transport } from "../../../src/core/ports/transport.ts"
 import { type Admission, decodeAdmission } from "../../../src/io/wire/admission.ts"
 import { founderRaftState, type MembersFile } from "../../../src/io/wire/members.ts"
 import { isOnlyVoterInSavedState } from "../../../src/session/process/restored-store.ts"
+import type { StandbyHooks } from "../../../src/session/standby/member-hooks.ts"
 import { readSavedLogin } from "../../../src/session/standby/saved-login.ts"
 import type { SavedLogin } from "../../../src/session/standby/types.ts"
 import type { ClusterCoordinatorOptions } from "../../../src/member/coordinator.ts"
@@ -53,7 +54,7 @@ export interface ProfileOptions {
   readonly fallback: Fallback
   readonly idleLimitMs: number
   readonly hasStandby: () => boolean
-  readonly ownLoginEpoch: () => number | undefined
+  readonly standbyHooks: () => StandbyHooks | undefined
   /** Adds the storage witness to the options of today's program, if the world has one. */
   readonly extend: (options: ClusterCoordinatorOptions) => ClusterCoordinatorOptions
 }
@@ -279,7 +280,7 @@ export class Profile implements SimulatedMember {
         fallback,
         idleLimitMs,
         hasStandby: this.#options.hasStandby,
-        ownLoginEpoch: this.#options.ownLoginEpoch,
+        ...this.#options.standbyHooks(),
         isShortLived,
         log: watch.logged && program.version === TODAY.version ? { info: tell, debug: tell } : null,
         send: (request) => this.#revoke(request.body, life),

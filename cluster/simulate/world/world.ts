@@ -21,6 +21,7 @@ import {
   type FoundingMember,
   type MembersFile,
 } from "../../../src/io/wire/members.ts"
+import type { StandbyHooks } from "../../../src/session/standby/member-hooks.ts"
 import { type Scheduler, virtualScheduler } from "./clock.ts"
 import { type MemberRelease, TODAY } from "./member-release.ts"
 import { simulatedNetwork, type SimulatedNetwork } from "./network.ts"
@@ -51,8 +52,8 @@ export interface WorldOptions {
   readonly idleLimitMs?: number | undefined
   /** Returns true if the member's device has a standby login. @defaultValue no member has one */
   readonly hasStandby?: ((member: SimulatedMember) => boolean) | undefined
-  /** See `MemberOptions.ownLoginEpoch`. */
-  readonly ownLoginEpoch?: ((member: SimulatedMember) => number | undefined) | undefined
+  /** Connects the member to its device's standby login. It overrides `hasStandby`. */
+  readonly standbyHooks?: ((member: SimulatedMember) => StandbyHooks | undefined) | undefined
   /** Raft's timing options. @defaultValue those of a desktop */
   readonly pacing?: Omit<RaftOptions, "self"> | undefined
   /**
@@ -219,7 +220,7 @@ class Simulation implements World, ProfileWorld {
       fallback,
       idleLimitMs,
       hasStandby: () => this.#options.hasStandby?.(profile) ?? false,
-      ownLoginEpoch: () => this.#options.ownLoginEpoch?.(profile),
+      standbyHooks: () => this.#options.standbyHooks?.(profile),
       extend: (options) => this.storage?.extend(profile, options) ?? options,
     })
     return profile

@@ -46,7 +46,7 @@ import { type FirstLog, establishFirstLog } from "../profile/first-log.ts"
 import type { Profile } from "../profile/profile.ts"
 import { saveProviderChange } from "../profile/settings.ts"
 import { StandbyFiles } from "../standby/files.ts"
-import { ownLoginEpochOf } from "../standby/matching.ts"
+import { type StandbyHooks, standbyHooks } from "../standby/member-hooks.ts"
 import { createLoginNotesStore } from "../standby/login-notes.ts"
 import { LazyTransport } from "./lazy-network.ts"
 import { checkStoreForRestore } from "./restored-store.ts"
@@ -282,13 +282,10 @@ function aboutStandby(
   { atRest: key, directory }: Profile,
   storage: Storage,
   clusterId: string,
-): Pick<ClusterCoordinatorOptions, "hasStandby" | "ownLoginEpoch"> & {
-  readonly notes: LoginNotesStore
-} {
+): StandbyHooks & { readonly notes: LoginNotesStore } {
   const files = new StandbyFiles(directory.path, key)
   return {
-    hasStandby: () => files.readBinding()?.id != null,
-    ownLoginEpoch: () => ownLoginEpochOf(files.readBinding()),
+    ...standbyHooks(files),
     notes: createLoginNotesStore({ storage, files, key, clusterId }),
   }
 }

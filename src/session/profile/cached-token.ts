@@ -90,7 +90,7 @@ function selectedToken(
   const epoch = shared?.epoch ?? (binding?.isAfterLogout === true ? binding.epoch : null)
   if (selection == null || selection.epoch !== epoch) return shared
   if (selection.standby === null) return shared && renumbered(shared, selection)
-  if (selection.standby !== binding?.id) return shared
+  if (selection.standby !== binding?.id || binding.isLoggedOut === true) return shared
   const { stateDb } = profileDirectory(standbyProfile(profile, selection.standby))
   const standby = tryOrNull(() => decryptCachedToken(sqliteView(stateDb).readBlob("view"), key))
   return standby === null ? shared : renumbered(standby, selection)

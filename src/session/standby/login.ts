@@ -92,11 +92,12 @@ export class StandbyLogin {
   }
 
   /** A lower epoch proves nothing: a member that starts without a quorum lags behind its disk. */
-  #mayHaveEnded({ epoch, isAfterLogout = false, member }: Binding, status: ClusterStatus): boolean {
+  #mayHaveEnded(binding: Binding, status: ClusterStatus): boolean {
+    const { epoch, isAfterLogout = false, member } = binding
     const self = status.members.find((one) => one.self)
     if (self !== undefined && (self.id !== member || self.capability !== "full")) return true
     if (status.cause === "removed" || isRestored(status)) return true
-    if ((status.loggedOutEpoch ?? 0) >= epoch) return true
+    if (binding.isLoggedOut === true || (status.loggedOutEpoch ?? 0) >= epoch) return true
     if (status.epoch !== epoch) return status.epoch > epoch
     const isLoggedOut = this.#options.shared.token() === null
     return isLoggedOut !== isAfterLogout
@@ -263,8 +264,9 @@ export class StandbyLogin {
       if (shared.epoch !== template.epoch || shared.member !== template.member)
         throw sharedLoginChanged()
       if (shared.isLoggedOut !== template.isLoggedOut) throw sharedLoginChanged()
+      const serverMs = clock.wallMs() + (login.clockOffsetMs ?? 0)
       if (login.tokens.refreshToken === shared.refreshToken)
-        keepFinding(store, { type: "single", atMs: clock.wallMs() + (login.clockOffsetMs ?? 0) })
+        keepFinding(store, { type: "single", atMs: serverMs })
       for (const known of [template, shared]) checkStandbyTokens(login.tokens, known)
       const id = await this.#newProfile(login, shared)
       const earlier = store.readBinding()?.id ?? null
@@ -278,6 +280,7 @@ export class StandbyLogin {
           isLoggedOut ? { ...shared, scope: scope ?? shared.scope, subject } : shared,
         ),
         isAfterLogout: isLoggedOut,
+        ownSinceMs: isLoggedOut ? serverMs : undefined,
         createdAtMs: clock.wallMs(),
       })
       await this.#stop()

@@ -85,18 +85,13 @@ export function loginEquivalenceKey({
  * the epoch rose by more, there may have been a logout in between.
  */
 export function isStillBound(binding: Binding, shared: SavedLogin): boolean {
-  if (shared.member !== binding.member) return false
+  if (shared.member !== binding.member || binding.isLoggedOut === true) return false
   const { access, epoch, isAfterLogout = false } = binding
   // A login that the device made after a logout outlasts only that logout.
   if (shared.isLoggedOut === true) return isAfterLogout && shared.epoch === epoch
   if (shared.epoch === epoch && !isAfterLogout) return true
   const isSameAccess = access !== null && loginEquivalenceKey(shared) === access
   return (shared.epoch === epoch || shared.epoch === epoch + 1) && isSameAccess
-}
-
-/** Returns the epoch of a login that the device has made for itself after a logout, if any. */
-export function ownLoginEpochOf(binding: Binding | null): Binding["epoch"] | undefined {
-  return binding?.id != null && binding.isAfterLogout === true ? binding.epoch : undefined
 }
 
 /** False if revoking one grant may revoke all grants of the same user and client. */

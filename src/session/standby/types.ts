@@ -28,6 +28,10 @@ export interface Binding {
    * `epoch` is then the one that follows that logout, and `access` is the standby login's own.
    */
   readonly isAfterLogout?: boolean | undefined
+  /** When such a login was created, by the server's time. It stays after a new shared login. */
+  readonly ownSinceMs?: number | undefined
+  /** True if another device has logged out after `ownSinceMs`. The next check deletes the login. */
+  readonly isLoggedOut?: boolean | undefined
   /** Set once a shared login has ended. The standby login may have been revoked with it. */
   readonly suspicion?: StandbyValidityDoubt | undefined
   /** Written by 0.6.0 if it guessed that this standby login had revoked the shared one. */
