@@ -48,6 +48,7 @@ export class ClusterLogin {
     this.peerCheck = new PeerCheck({
       ...parts,
       isSending: (pair) => this.runner.offlineSender.isSending(pair),
+      plansToSend: (pair) => this.runner.offlineSender.plansToSend(pair),
     })
     this.runner = new LoginRunner({
       ...parts,

@@ -318,3 +318,38 @@ test.each([{ type: "strict" }, { type: "confirm" }] as const)(
     expect(server.counts.revoked).toBe(0)
   },
 )
+
+test.each([0, 2, 5, 500])(
+  "of eager members that reach each other without a quorum, only one sends (%i ms apart)",
+  async (apartMs) => {
+    const cluster = await Cluster.loggedIn({ members: 5, learners: 1, fallback: "eager" })
+    for (const at of [0, 1, 2]) cluster.member(at).crashMachine()
+    await cluster.runFor(MINUTE_MS)
+
+    for (let generation = 2; generation < 10; generation += 1) {
+      for (const at of [3, 4, 5]) {
+        cluster.demand(at, true)
+        await cluster.runFor(apartMs)
+      }
+      await cluster.runFor(5_000)
+      for (const at of [3, 4, 5])
+        expect(cluster.status(at)).toMatchObject({ quorum: false, generation })
+      await cluster.runFor(5 * MINUTE_MS)
+    }
+
+    expect(cluster.world.server.counts).toMatchObject({ sentTwice: 0, revoked: 0 })
+  },
+)
+
+test("a read-only member reports the missing quorum, although full members could refresh alone", async () => {
+  const cluster = await Cluster.loggedIn({ members: 1, policy: { type: "multi-use" } })
+  const reader = await cluster.admit(0, "owner-only")
+  await cluster.runFor(MINUTE_MS)
+  cluster.member(0).crashMachine()
+  await cluster.runFor(HOUR_MS)
+
+  cluster.demand(reader)
+  await cluster.runFor(MINUTE_MS)
+
+  expect(cluster.status(reader)).toMatchObject({ stage: "connecting", cause: "no_quorum" })
+})

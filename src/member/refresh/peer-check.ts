@@ -23,6 +23,8 @@ export interface PeerCheckOptions
     Pick<LogParts, "peers" | "runner" | "stateMachine"> {
   /** See `OfflineSender.isSending`. */
   readonly isSending: (pair: TokenVersion) => boolean
+  /** See `OfflineSender.plansToSend`. */
+  readonly plansToSend: (pair: TokenVersion) => boolean
 }
 
 /** Proof that the peers were asked. A sleep voids it. */
@@ -169,8 +171,20 @@ export class PeerCheck {
 
   #reportOpenRequest(to: MemberId, { epoch, generation }: TokenVersion): void {
     const { isSending, peers, transport } = this.#options
-    if (peers.isUpdated(to) && isSending({ epoch, generation }))
-      transport.send(to, { type: "sending", epoch, generation })
+    const pair = { epoch, generation }
+    if (peers.isUpdated(to) && (isSending(pair) || this.#goesBefore(to, pair)))
+      transport.send(to, { type: "sending", ...pair })
+  }
+
+  /**
+   * A token expires on all members at once, so those without a quorum ask each other at the same
+   * time. The one that already has the other's response goes first. If the questions have crossed,
+   * the lower ID does.
+   */
+  #goesBefore(peer: MemberId, pair: TokenVersion): boolean {
+    const { plansToSend, runner, self } = this.#options
+    if (runner.status.leader !== null || !plansToSend(pair)) return false
+    return self < peer || ![...this.#open].some(({ unanswered }) => unanswered.has(peer))
   }
 
   #peerIsSending(from: MemberId, { epoch, generation }: TokenVersion): void {

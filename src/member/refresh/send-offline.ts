@@ -47,6 +47,8 @@ const ended = (end: LocalFallbackOutcome): OfflineResult => ({ end, result: null
 export class OfflineSender {
   readonly #options: SenderOptions
   readonly #resultBuilder: ResultBuilder
+  /** The pair of the current attempt, which may still wait for the peers. */
+  #planned: TokenPair | null = null
   #sending: TokenPair | null = null
 
   constructor(options: SenderOptions, resultBuilder: ResultBuilder) {
@@ -58,7 +60,8 @@ export class OfflineSender {
   async send(pair: TokenPair, permission: SendConditions): Promise<OfflineResult> {
     const endpoint = this.#options.endpoint()
     if (endpoint === null) return ended({ type: "unsent", cause: "no_provider" })
-    return sendIfAllowed(this.#options, {
+    this.#planned = pair
+    return sendIfAllowed<OfflineResult>(this.#options, {
       ...permission,
       endpoint,
       pair,
@@ -79,7 +82,12 @@ export class OfflineSender {
         }
       },
       refuse: (refusal, history) => this.#refused(pair, refusal, history),
-    })
+    }).finally(() => (this.#planned = null))
+  }
+
+  /** True if this member will send the pair's refresh token without the lock, unless a peer does. */
+  plansToSend(version: TokenVersion): boolean {
+    return this.#planned !== null && isSameVersion(this.#planned, version)
   }
 
   /** True if this member has sent the pair's refresh token without the lock, and has no result. */

@@ -46,6 +46,8 @@ export interface LocalFallbackView {
  * Members that are asked respond sooner.
  */
 const ALONE_AFTER_MS = 4_000
+/** The shortest time between two questions, because the members need a moment to respond. */
+const RESPONSE_MS = 500
 /**
  * After this many questions, about five minutes, no caller is waiting any more and no reachable
  * member has a newer pair. From then on the interval doubles each time, until a caller needs a
@@ -178,6 +180,11 @@ export class LocalFallbackRefresh {
       this.#retry = { notBeforeMs: end.notBeforeMs, latestMs: at.now + end.delayMs }
     }
     if (end.type === "in-doubt") this.#inDoubt.add(lineage)
+    if (end.cause === "too_late") {
+      // A peer has sent the token first, and will have the new pair in a moment.
+      this.#questionsAsked = 0
+      this.#nextAskMs = at.now + RESPONSE_MS
+    }
   }
 
   /**
@@ -189,8 +196,8 @@ export class LocalFallbackRefresh {
     if (this.#nextAskMs <= at.now) {
       this.#questionsAsked += 1
       const patience = 2 ** Math.max(this.#questionsAsked - ASKS_BEFORE_LONGER_PAUSES, 0)
-      // Wait at least half a second, because the members that were asked need a moment to respond.
-      this.#nextAskMs = at.now + (500 + backoffMs(this.#questionsAsked, this.#random)) * patience
+      this.#nextAskMs =
+        at.now + (RESPONSE_MS + backoffMs(this.#questionsAsked, this.#random)) * patience
       return { type: "ask" }
     }
     const spendMs = this.#spendAtMs(view, at)

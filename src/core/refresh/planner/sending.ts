@@ -5,6 +5,7 @@
  */
 
 import { allowsTakeover } from "../../oauth/policy.ts"
+import { lacksRefreshToken } from "../state/members.ts"
 import { NO_LOCK } from "../types.ts"
 import { handledElsewhereUntil, type PlannerParts } from "./parts.ts"
 import type { PlannerView } from "./step-output.ts"
@@ -53,7 +54,7 @@ export function planLocalFallback(parts: PlannerParts, view: PlannerView): void 
   const { need } = needs
   const hopeless = dead !== null || refused !== null
   if (newest === null || need === null || hopeless) return
-  const { fallback } = options
+  const fallback = lacksRefreshToken(view.state, options.self) ? "never" : options.fallback
   const hasStandby = fallback === "eager" && options.hasStandby?.() === true
   const policy = provider?.settings.replayPolicy ?? null
   // Without the log, a refresh only brings the token for the login's first target. So a need for

@@ -15,5 +15,5 @@ export function publicKeyFromMemberId(id: MemberId): string {
 export const STORAGE_WITNESS_KEY = "z6MkgoACatCwrhaVEAPzWWxa839pdcseKSKo7wTXUtJYT9QJ"
 
 export function isStorageWitness(id: MemberId): boolean {
-  return publicKeyFromMemberId(id) === STORAGE_WITNESS_KEY
+  return id.startsWith(STORAGE_WITNESS_KEY) && publicKeyFromMemberId(id) === STORAGE_WITNESS_KEY
 }

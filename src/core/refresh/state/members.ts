@@ -210,3 +210,8 @@ export function applyRenounce(
     hasStaleKeys: true,
   }
 }
+
+/** True if the state names the member as read-only or as a witness. */
+export function lacksRefreshToken(state: ClusterState, id: MemberId): boolean {
+  return (findMemberById(state, id)?.capability ?? "full") !== "full"
+}
