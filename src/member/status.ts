@@ -9,7 +9,7 @@ import { type LastResort, nextResendMs } from "../core/refresh/planner/resend-ru
 import { hasHybridTokens, withoutHybridKey } from "../core/refresh/state/token-keys.ts"
 import { levelOf } from "../core/refresh/state/levels.ts"
 import { isStorageWitness, publicKeyFromMemberId } from "../core/refresh/state/member-id.ts"
-import { findMemberById } from "../core/refresh/state/members.ts"
+import { findMemberById, lacksRefreshToken } from "../core/refresh/state/members.ts"
 import { refreshesWithoutQuorum } from "../core/refresh/status/fail-fast.ts"
 import { loginExpiryFields, possibleTokenSenders } from "../core/refresh/status/status.ts"
 import type { ClusterState, ClockReadings, MemberId } from "../core/refresh/types.ts"
@@ -168,12 +168,13 @@ export class StatusReport {
     const isHardened = levelOf(state) >= 2
     return {
       ...loginStatus(view, since, token, login.runner.commands.provider(), this.#nextMs(view)),
-      quorum: replicatedLog.hasQuorum && !run.hasStopped,
+      quorum: replicatedLog.hasQuorum && !run.hasStopped && !oldDisk.isWaiting,
       leader: replicatedLog.leader,
       leaderSeenAt: leaderSeenMs === null ? null : Math.round(wallMs - (at.now - leaderSeenMs)),
       suspects: possibleTokenSenders(state),
       ...omitUndefined({
-        restoredFrom: oldDisk.restoredFromMs ?? undefined,
+        // Once a peer has shown that the disk is old, the user has nothing to confirm.
+        restoredFrom: oldDisk.isWaiting ? undefined : (oldDisk.restoredFromMs ?? undefined),
         copied: oldDisk.isCopied || undefined,
         unendedSince: login.pendingRevocations.sinceMs ?? undefined,
         loggedOutEpoch: loggedOutEpoch >= Math.max(state.epoch, 1) ? loggedOutEpoch : undefined,
@@ -218,14 +219,15 @@ export class StatusReport {
       state: this.#stateInUse(),
       quorum: replicatedLog.hasQuorum,
       failoverLeftMs: replicatedLog.failoverLeftMs,
-      caughtUp: term > 0 && replicatedLog.appliedTerm === term,
+      caughtUp: term > 0 && replicatedLog.appliedTerm === term && !rejoin.waitsToRejoin,
       stopped: run.hasStopped,
       isOutdated: run.isOutdated,
       isDiskFull: run.isDiskFull,
       isWitness: findMemberById(stateMachine.state, self)?.capability === "witness",
       removed: membership.isRemoved,
       restored: rejoin.waitsForOthers,
-      refreshesAlone: refreshesWithoutQuorum(fallback, policy),
+      refreshesAlone:
+        refreshesWithoutQuorum(fallback, policy) && !lacksRefreshToken(stateMachine.state, self),
       gotImpossibleState: trust.distrusted.length > 0,
       hasOutdated: peers.incompatible(stateMachine.state).length > 0,
       reachable: this.#isThere,

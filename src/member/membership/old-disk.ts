@@ -12,7 +12,7 @@ import { NO_LOCK, type TokenVersion } from "../../core/refresh/types.ts"
 import type { LogParts } from "../raft/replicated-log.ts"
 import type { MemberContext } from "../types.ts"
 import type { CarryOver } from "./carry-over.ts"
-import { readMark, writeMark } from "./mark.ts"
+import { NO_TOKEN, readMark, writeMark } from "./mark.ts"
 
 export interface StaleDiskGuardOptions
   extends
@@ -33,7 +33,7 @@ export class StaleDiskGuard {
   #token: TokenVersion | null = null
   /** When another member last saw two machines with this disk, by the server's time. */
   #copiedAtMs: number
-  #isStranded = false
+  #isWaiting = false
 
   constructor(options: StaleDiskGuardOptions) {
     this.#options = options
@@ -83,19 +83,16 @@ export class StaleDiskGuard {
   }
 
   /**
-   * True if this member waits to be admitted again, and its disk names no full member that could do
-   * that. One may have joined after the backup, and has to call.
+   * True if this member waits to be admitted again. The only full member that can do that may have
+   * joined after the backup, and has to call.
    */
-  get isStranded(): boolean {
-    return this.#isStranded
+  get isWaiting(): boolean {
+    return this.#isWaiting
   }
 
   /** Called when this member begins to wait for the others. */
   noteWaiting(): void {
-    const { carryOver, self } = this.#options
-    const members = tryOrNull(() => carryOver.readDisk().state.members) ?? []
-    const full = members.filter(({ capability }) => capability === "full")
-    this.#isStranded = full.length === 1 && full[0]?.id === self
+    this.#isWaiting = true
   }
 
   /**
@@ -142,7 +139,7 @@ export class StaleDiskGuard {
   mark(): void {
     const { carryOver, journal, storage } = this.#options
     const { epoch, pair } = carryOver.readDisk().state
-    const { generation = 0, lineage: parent } = pair ?? {}
+    const { generation = NO_TOKEN, lineage: parent } = pair ?? {}
     // The mark comes last. If the process is killed before that, the next one finds the same signs.
     if (parent !== undefined)
       for (const attempt of [1, 2])
@@ -150,6 +147,27 @@ export class StaleDiskGuard {
     const newest = this.#newestInJournal({ epoch, generation })
     writeMark(storage, { type: "restored", token: newest })
     this.#token = newest
+  }
+
+  /**
+   * The disk may be old, but has no refresh token whose reuse could do harm. So this member carries
+   * on, and only listens for devices that joined after the backup.
+   */
+  markMembersOnly(): void {
+    const { carryOver, storage } = this.#options
+    this.readMark()
+    if (readMark(storage).type !== "none") return
+    const token = { epoch: carryOver.readDisk().state.epoch, generation: NO_TOKEN }
+    writeMark(storage, { type: "restored", token })
+    this.#token = token
+  }
+
+  /** Ends such a mark, because a known full member has found nothing missing in this log. */
+  membersConfirmed(): void {
+    if (this.#token?.generation !== NO_TOKEN) return
+    this.#token = null
+    // If the disk is full, the next run asks again.
+    tryOrNull(() => writeMark(this.#options.storage, { type: "none" }))
   }
 
   /**

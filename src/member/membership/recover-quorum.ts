@@ -50,11 +50,13 @@ export async function recoverQuorum(
 }
 
 async function previewOf(options: QuorumRecoveryOptions): Promise<RecoverPreview> {
-  const { isRemoved, rejoin, runner, self, stateMachine, trust } = options
+  const { carryOver, isRemoved, rejoin, runner, self, stateMachine, trust } = options
   if (isRemoved()) throw deviceRemovedError()
   const { survey, waitsToRejoin } = rejoin
   const answers = await survey.ask()
-  const { members, turn: lock } = stateMachine.state
+  const { turn: lock } = stateMachine.state
+  // Without a quorum, the admissions after the last snapshot aren't applied.
+  const { members } = carryOver.readDisk().state
   const { voters } = runner.status.config
   const own: RespondingMember = { id: self, ...survey.position }
   const others = [...answers].map(([id, response]) => {
@@ -62,8 +64,11 @@ async function previewOf(options: QuorumRecoveryOptions): Promise<RecoverPreview
     return { id, term, index, epoch, generation }
   })
   const survivors = [own, ...others]
-  const isFull = (id: MemberId): boolean =>
-    findMemberWithSameKey({ members }, id)?.capability === "full"
+  const isFull = (id: MemberId): boolean => {
+    const known = findMemberWithSameKey({ members }, id)
+    if (known !== undefined) return known.capability === "full"
+    return trust.unknownPeers.isForgottenMember(id) && answers.get(id)?.isFull === true
+  }
   const able = survivors.filter(({ id }) => isFull(id) && !(id === self && waitsToRejoin))
   const best = able.toSorted(furthestFirst)[0] ?? own
   const deciding = voters.filter((id) => answers.has(id) || (id === self && !waitsToRejoin))

@@ -121,7 +121,8 @@ export class Rejoin {
     // soon as a caller asks for a token.
     if (oldDisk.hasLostLog) this.#rejoiningSinceMs = options.clock.nowMs()
     else if (options.isRestored === true) oldDisk.mark()
-    else if (options.isMoved !== true || !oldDisk.hasLoginToLose) oldDisk.readMark()
+    else if (options.isMoved !== true) oldDisk.readMark()
+    else if (!oldDisk.hasLoginToLose) oldDisk.markMembersOnly()
     else if (oldDisk.knowsOthers) {
       this.#isLooking = true
       oldDisk.noteWaiting()
@@ -254,7 +255,10 @@ export class Rejoin {
    * The later of two recoveries counts, and only a member that took part in it can admit this one.
    */
   #checkAcknowledged(from: MemberId, message: Standing): void {
-    if (!this.#hasLostEntries(message) || this.#cannotAsk) return
+    const hasLostEntries = this.#hasLostEntries(message)
+    if (!hasLostEntries && !this.#hasStopped && this.#options.trust.believes(from))
+      this.oldDisk.membersConfirmed()
+    if (!hasLostEntries || this.#cannotAsk) return
     // Ask once for each recovery. If two members of one recovery admitted this member, the second
     // admission would invalidate the id of the first.
     const isNews = message.incarnation > Math.max(this.incarnation, this.#askedIncarnation)

@@ -12,8 +12,8 @@ import { ownLoginFor } from "./own-login.ts"
 
 export interface SurveyOptions
   extends
-    Pick<MemberContext, "clock" | "ownLoginEpoch" | "transport">,
-    Pick<LogParts, "peers" | "runner" | "stateMachine"> {}
+    Pick<MemberContext, "clock" | "ownLoginEpoch" | "self" | "transport">,
+    Pick<LogParts, "addressBook" | "peers" | "runner" | "stateMachine"> {}
 
 /** How long to wait for responses (ms). An open connection may lead to a machine that is gone. */
 const ANSWER_MS = 1_000
@@ -37,8 +37,11 @@ export class Survey {
   }
 
   answer(to: MemberId): void {
+    const { addressBook, peers, self, stateMachine, transport } = this.#options
     const own = ownLoginFor(to, this.#options)
-    this.#options.transport.send(to, { type: "position", ...this.position, ...own })
+    // 0.1.0 rejects unknown fields.
+    const rights = peers.isUpdated(to) && { isFull: addressBook.isFull(self, stateMachine.state) }
+    transport.send(to, { type: "position", ...this.position, ...own, ...rights })
   }
 
   receivePosition(from: MemberId, message: Extract<WireMessage, { type: "position" }>): void {

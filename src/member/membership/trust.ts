@@ -172,6 +172,8 @@ export class Trust {
     if (index <= runner.status.commit) return null
     const viewHere = { state, client: readFixedProviderSettings(storage, state) }
     const sentState = decodeSnapshotState(data)
+    // A cluster that was recovered from a backup may not name its server until the next login.
+    if (isBelieved && sentState?.provider === null && viewHere.client !== null) return "unproven"
     if (sentState === null || !isPlausibleNextState(sentState, viewHere, crypto))
       return "impossible"
     // A state that no known member vouches for isn't necessarily false. This member may have been

@@ -20,7 +20,7 @@ export interface UnknownPeersOptions
   extends
     Pick<MemberContext, "clock" | "crypto" | "self">,
     Pick<LogParts, "addressBook" | "runner" | "stateMachine"> {
-  readonly oldDisk: Pick<StaleDiskGuard, "isStranded" | "mayHaveForgottenOthers">
+  readonly oldDisk: Pick<StaleDiskGuard, "isWaiting" | "mayHaveForgottenOthers">
 }
 
 /** How long a caller is remembered (ms). A caller that was rejected calls again within a minute. */
@@ -31,7 +31,7 @@ export class UnknownPeers implements Introductions {
   readonly #options: UnknownPeersOptions
   /** When each caller called last, oldest first. */
   readonly #calledAtMs = new Map<MemberId, number>()
-  /** Keys of callers that were admitted as full members by a member that this one knows. */
+  /** Keys of callers that a known member admitted. Only a hardened log proves that they are full. */
   readonly #proven = new Set<string>()
 
   constructor(options: UnknownPeersOptions) {
@@ -54,17 +54,17 @@ export class UnknownPeers implements Introductions {
    */
   hearsCallers(): boolean {
     const { oldDisk, runner } = this.#options
-    if (oldDisk.isStranded) return true
+    if (oldDisk.isWaiting) return true
     return !runner.isClosed && (!runner.status.quorum || oldDisk.mayHaveForgottenOthers)
   }
 
   /**
    * Returns true if the member joined after the backup from which this one was restored, and has
-   * proved that it may hold the login.
+   * proved its admission.
    */
   isForgottenMember(id: MemberId): boolean {
-    const { isStranded, mayHaveForgottenOthers } = this.#options.oldDisk
-    return this.#proven.has(publicKeyFromMemberId(id)) && (isStranded || mayHaveForgottenOthers)
+    const { isWaiting, mayHaveForgottenOthers } = this.#options.oldDisk
+    return this.#proven.has(publicKeyFromMemberId(id)) && (isWaiting || mayHaveForgottenOthers)
   }
 
   /** The audit lines that say who admitted this member, who admitted that member, and so on. */

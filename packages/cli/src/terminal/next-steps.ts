@@ -65,6 +65,8 @@ function stepsForSharedLogin(status: ClusterStatus): readonly string[] {
   const { cause, inDoubtSince, nextAttemptAt, stage, stopsAt } = status
   const { action, silent } = describeStage(status)
   if (cause === null && status.copied === true) return [INVITE_COPY]
+  // This quorum doesn't return by itself, even if tokens still come without it.
+  if (cause === "no_quorum" && awaitsRestoredVoter(status)) return stepsWithoutQuorum(status)
   if (cause === null || (silent && stopsAt === undefined)) return []
   // The cause of a doubt may be the server's last response.
   const isDoubt = stage !== "relogin" && cause !== "restored" && inDoubtSince !== null
@@ -78,6 +80,11 @@ function stepsForSharedLogin(status: ClusterStatus): readonly string[] {
   if (stopsAt !== undefined) return openOrLogIn(status)
   // Nothing is planned, for example because the device has just joined.
   return stage === "connecting" && nextAttemptAt === null ? [TRY_NOW] : []
+}
+
+function awaitsRestoredVoter({ members }: ClusterStatus): boolean {
+  const voters = members.filter(({ role }) => role === "voter")
+  return voters.length === 1 && voters[0]?.isRestored === true
 }
 
 const INVITE_COPY = "to use both, run `quorate invite` here, then on the other one: quorate up"
@@ -102,9 +109,9 @@ export function stepsWithoutQuorum(status: ClusterStatus): readonly string[] {
   const others = status.members.filter(isOtherDevice)
   const restored = others.find((one) => one.isRestored === true)
   if (restored !== undefined) {
-    return [
-      `${quote(restored.name)} was restored from a backup. To continue from this device: quorate recover`,
-    ]
+    const isFull = status.members.some(({ capability, self }) => self && capability === "full")
+    const where = isFull ? "To continue from this device" : "Run this there"
+    return [`${quote(restored.name)} was restored from a backup. ${where}: quorate recover`]
   }
   const away = others.filter(({ connected }) => !connected)
   const [first] = away
@@ -125,6 +132,9 @@ const IN_MINORITY =
 const ALL_RESTORED =
   "the other device was restored from a backup, too. On the one that was used last: quorate recover"
 
+const FOUND_BY_NEWER_DEVICE =
+  "if this persists, run it on another device, or here if the others are witnesses or read-only: quorate recover"
+
 /** A login needs a majority, like a refresh. */
 function toLogIn(status: ClusterStatus): readonly string[] {
   const [first, ...others] = status.quorum ? [] : stepsWithoutQuorum(status)
@@ -138,12 +148,11 @@ function afterBackup({ members, restoredFrom }: ClusterStatus): readonly string[
     others.length === 0
       ? "start your other devices: they find this one within a minute or two"
       : startAdvice(namesOf(others))
-  const isAlone = "if there is no other device: quorate login"
   if (restoredFrom !== undefined) {
     const wasMoved = `if no device has used the login after ${dateTimeText(restoredFrom)}: quorate takeover`
-    return [start, wasMoved, isAlone]
+    return [start, wasMoved, "if there is no other device: quorate login"]
   }
-  if (others.length === 0) return [start, isAlone]
+  if (others.length === 0) return [start, FOUND_BY_NEWER_DEVICE]
   if (others.every(({ capability }) => capability !== "full"))
     return ["a witness or read-only device can't readmit this one: quorate recover"]
   const there = others.filter(({ capability, connected }) => connected && capability === "full")

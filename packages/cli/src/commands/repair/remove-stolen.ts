@@ -125,7 +125,7 @@ async function regainMajority(
   assertRecoveryPossible(preview, status)
   const removed = [stolen, ...transitiveInvitees([stolen.id], status.members, keep)]
   // A backup may list devices that were removed since.
-  const isRestored = status.restoredFrom !== undefined
+  const isRestored = status.cause === "restored" || status.restoredFrom !== undefined
   const others = missingDevices(preview, status).filter(
     ({ id, role }) =>
       (role === "voter" || isRestored) &&

@@ -135,8 +135,8 @@ const isConnectedToAll = (status: ClusterStatus): boolean =>
   status.members.length < 2 ? isAlone(status) : missingDevices(status).length === 0
 
 /** False for a device that was restored from a backup, because it may have forgotten the others. */
-const isAlone = ({ members, restoredFrom }: ClusterStatus): boolean =>
-  members.length < 2 && restoredFrom === undefined
+const isAlone = ({ cause, members, restoredFrom }: ClusterStatus): boolean =>
+  members.length < 2 && cause !== "restored" && restoredFrom === undefined
 
 function missingDevices({ members }: ClusterStatus): readonly MemberStatus[] {
   return members.filter(({ connected, id, self }) => !connected && !self && !isStorageWitness(id))

@@ -1,0 +1,109 @@
+// The first device is restored from a backup in which it was the only voter. Whatever that backup
+// knows, the advice in the status must bring the devices back to one login.
+
+import { describe, expect, test } from "vitest"
+
+import { Day, MINUTE_MS } from "../../cluster/simulate/story/day.ts"
+import { seededRandom } from "../../src/core/base/random.ts"
+import type { Capability } from "../../src/core/refresh/types.ts"
+import { Cluster } from "../helpers/simulated-cluster.ts"
+
+interface Case {
+  readonly policy: "strict" | "reject" | "multi-use"
+  readonly sign: "detected" | "moved"
+  /** The state of the login in the backup. */
+  readonly login: "none" | "valid" | "logged out"
+  /** The members that joined before and after the backup. */
+  readonly before: readonly Capability[]
+  readonly after: readonly Capability[]
+  /** True if those that the backup knows have all been removed. */
+  readonly areReplaced?: boolean
+}
+
+const CLUSTERS: readonly Pick<Case, "before" | "after" | "areReplaced">[] = [
+  { before: [], after: ["full"] },
+  { before: [], after: ["witness"] },
+  { before: [], after: ["owner-only"] },
+  { before: [], after: ["witness", "full"] },
+  { before: ["full"], after: [] },
+  { before: ["witness"], after: [] },
+  { before: ["owner-only"], after: [] },
+  { before: ["witness"], after: ["full"] },
+  { before: ["owner-only"], after: ["witness"] },
+  { before: ["full"], after: ["full"], areReplaced: true },
+  { before: ["full"], after: ["witness", "full"], areReplaced: true },
+]
+
+async function restore({ after, areReplaced, before, login, policy, sign }: Case) {
+  const day = new Day(seededRandom(1), { policy: { type: policy }, lifetimeSeconds: 600 })
+  const first = day.member(0)
+  const admit = async (capability: Capability) => {
+    const member = day.world.arrive()
+    await day.ask(first, async (one) =>
+      member.enter(await one.admit({ ...member.newcomer, capability })),
+    )
+    member.start()
+    await day.run(MINUTE_MS)
+    return { capability, member }
+  }
+  first.start()
+  await day.run(5_000)
+  if (login !== "none") await day.login(first)
+  const known = []
+  for (const capability of before) known.push(await admit(capability))
+  if (login === "logged out") await day.ask(first, (one) => one.run("logout", {}))
+  await day.run(MINUTE_MS)
+  const backup = first.disk.image()
+
+  if (login !== "valid") await day.login(first)
+  const unknown = []
+  for (const capability of after) unknown.push(await admit(capability))
+  if (areReplaced) for (const { member } of known.splice(0)) await day.remove(first, member)
+  await day.refresh(first)
+  await day.run(15 * MINUTE_MS)
+  day.record.restore(first, backup, sign)
+  await day.run(1_000)
+  first.start()
+
+  // Without another full member, those that the backup lacks have to be invited again.
+  const all = [...known, ...unknown]
+  const hasFullPeer = all.some(({ capability }) => capability === "full")
+  const users = (hasFullPeer ? all : known).filter(({ capability }) => capability !== "witness")
+  await day.endsByAdvice([first, ...users.map(({ member }) => member)])
+  return day.world.server.counts
+}
+
+describe.each(["strict", "reject", "multi-use"] as const)(
+  "under %s",
+  { tags: ["long"] },
+  (policy) => {
+    describe.each(["detected", "moved"] as const)("a %s backup", (sign) => {
+      describe.each(["none", "valid", "logged out"] as const)("whose login is %s", (login) => {
+        test.each(CLUSTERS)("knows $before and lacks $after", async (cluster) => {
+          expect(await restore({ policy, sign, login, ...cluster })).toMatchObject({ revoked: 0 })
+        })
+      })
+    })
+  },
+)
+
+test.each(["knows", "lacks"])(
+  "recover names the full member with the newer log, which the backup %s",
+  async (what) => {
+    const cluster = await Cluster.loggedIn({ members: 1 })
+    const alone = cluster.member(0).disk.image()
+    const peer = await cluster.admit(0)
+    const backup = what === "knows" ? cluster.member(0).disk.image() : alone
+    await cluster.runFor(MINUTE_MS)
+    cluster.demand(0, true)
+    await cluster.runFor(MINUTE_MS)
+    cluster.member(0).restore(backup, true)
+    cluster.member(0).start()
+    await cluster.runFor(10 * MINUTE_MS)
+
+    const preview = cluster.at(0).run("recover", { preview: true })
+    await cluster.finish(preview)
+
+    expect(await preview).toMatchObject({ type: "elsewhere", best: cluster.member(peer).id })
+  },
+)
