@@ -6,8 +6,10 @@ import { expect, test } from "vitest"
 import type { Rules } from "../../cluster/simulate/story/invariants.ts"
 import { StoryRecord, type Watched } from "../../cluster/simulate/story/record.ts"
 import { observerWith } from "../../cluster/simulate/story/tally.ts"
+import { memoryDisk } from "../../cluster/simulate/world/storage.ts"
 import type { SendingEnd, SimulatedMember } from "../../cluster/simulate/world/watch.ts"
 import { NO_LOCK } from "../../src/core/refresh/types.ts"
+import { founderRaftState } from "../../src/io/wire/members.ts"
 
 const LOST: SendingEnd = { type: "no-answer" }
 const answer = (status: number, refreshToken: string | null = null): SendingEnd => ({
@@ -97,6 +99,21 @@ test("eager does not cover a member that repeats its own request", () => {
   send(1, LOST, { hasLock: false })
 
   expect(record.violations).toEqual([REPLAY])
+})
+
+test.each([
+  ["none", []],
+  ["detected", [REPLAY]],
+] as const)("eager covers an own request only if a restore left no sign: %s", (sign, wrong) => {
+  const { members, record, send } = story({ fallback: "eager" })
+  send(1, LOST)
+  const member = Object.assign(members[1]!, { disk: memoryDisk(), restore: () => {} })
+  member.disk.openStorage().bootstrap(founderRaftState({ clusterId: "c", members: [] }))
+  record.restore(member, member.disk.image(), sign)
+
+  send(1, LOST, { hasLock: false })
+
+  expect(record.violations).toEqual(wrong)
 })
 
 test.each([

@@ -48,6 +48,7 @@ function sentRequest(change: Partial<Sent> & { attempt?: number; turn?: number }
     fate: "unknown",
     over: true,
     isForgotten: false,
+    isErased: false,
     ...rest,
   }
 }

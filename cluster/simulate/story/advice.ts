@@ -56,7 +56,7 @@ export async function followAdvice(options: AdviceOptions): Promise<string | nul
 }
 
 /** Returns the access token that all devices have, if the server accepts its refresh token. */
-function sharedToken({ devices, world }: AdviceOptions): string | null {
+export function sharedToken({ devices, world }: AdviceOptions): string | null {
   const tokens = devices.map(({ coordinator }) => newestAccessToken(coordinator?.token() ?? null))
   const [token = ""] = tokens
   const isShared = tokens.every((one) => one === token)

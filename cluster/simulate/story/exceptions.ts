@@ -128,10 +128,11 @@ export class Exceptions {
   /**
    * Returns the earlier requests with the same token that `now` must still respect. A risk only
    * hides the requests of two members from each other. A member's own requests always count, back
-   * to the last one that the user allowed.
+   * to the last one that the user allowed. One that a restored image has erased counts like another
+   * member's.
    */
   respected(now: Sent, before: readonly Sent[]): readonly Sent[] {
-    const isOwn = ({ member }: Sent): boolean => member === now.member
+    const isOwn = ({ isErased, member }: Sent): boolean => member === now.member && !isErased
     const since = [...before, now].findLastIndex(
       (one) => isOwn(one) && one.hasConsent && one.fate !== "unspent",
     )

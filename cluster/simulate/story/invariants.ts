@@ -57,6 +57,8 @@ export interface Sent extends Sending {
   over: boolean
   /** True if the member's disk was restored since, so that its journal may not have it. */
   isForgotten: boolean
+  /** True if that disk shows neither the request nor the restore. */
+  isErased: boolean
 }
 
 export interface Rules {

@@ -1,5 +1,7 @@
 /** Remembers every refresh request of a story, and checks each against the earlier ones. */
 
+import { isDeepStrictEqual } from "node:util"
+
 import { TODAY } from "../world/member-release.ts"
 import type { Sending, SendingEnd, SimulatedMember } from "../world/watch.ts"
 import type { World } from "../world/world.ts"
@@ -58,6 +60,7 @@ export class Requests {
       aheadMs,
       fate: "unknown",
       isForgotten: false,
+      isErased: false,
       over: false,
     }
     const { exceptions } = this.#options
@@ -148,14 +151,22 @@ export class Requests {
   }
 
   /** The member's disk was restored, so its journal may lack its requests. */
-  forget(member: SimulatedMember): void {
-    const rows = [...member.disk.durable().attempts.values()]
+  forget(member: SimulatedMember, isNoticed: boolean): void {
     const isKept = (one: Sending): boolean =>
-      one.member !== member || rows.some(({ key }) => printVersion(key) === printVersion(one.key))
+      one.member !== member || journalRowOf(one) === "answered"
     for (const [name, requests] of this.#refusals) this.#refusals.set(name, requests.filter(isKept))
-    for (const sent of [...this.#sent.values()].flat())
-      if (sent.member === member) sent.isForgotten = true
+    for (const sent of [...this.#sent.values()].flat()) {
+      if (sent.member !== member) continue
+      sent.isForgotten = true
+      sent.isErased = !isNoticed && journalRowOf(sent) === undefined
+    }
   }
+}
+
+/** Returns the type of the request's row in its member's journal, if there is one. */
+export function journalRowOf({ key, member }: Sending): string | undefined {
+  const rows = [...member.disk.durable().attempts.values()]
+  return rows.find((row) => isDeepStrictEqual(row.key, key))?.record.type
 }
 
 /** A server that doesn't rotate keeps a token for several generations. */
