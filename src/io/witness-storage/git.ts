@@ -4,16 +4,13 @@
  * compare-and-swap, which the server repeats while it has locked the ref.
  */
 
-import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises"
-import { tmpdir } from "node:os"
-import { join } from "node:path"
-
 import {
   StorageError,
   type StorageProblem,
   type WitnessStorage,
 } from "../../core/ports/witness-storage.ts"
 import { type GitResult, runGit } from "./run-git.ts"
+import { inScratchRepository, removeAbandonedRepositories } from "./scratch-repository.ts"
 
 const FILE = "witness"
 const LOCAL_REF = "refs/witness"
@@ -33,9 +30,15 @@ const PROBLEMS: readonly (readonly [RegExp, StorageProblem])[] = [
 /** @param deadline returns the signal that ends a call. */
 export function gitStorage(url: string, name: string, deadline: () => AbortSignal): WitnessStorage {
   const ref = `refs/quorate/${name}`
+  let cleanUp: Promise<void> | undefined
+  async function withGit<T>(work: (git: Git) => Promise<T>): Promise<T> {
+    await (cleanUp ??= removeAbandonedRepositories())
+    const signal = deadline()
+    return inScratchRepository((path) => work((args, input) => runGit(path, args, signal, input)))
+  }
   return {
     read: () =>
-      inEmptyRepository(deadline(), async (git) => {
+      withGit(async (git) => {
         const options = ["-c", "gc.auto=0", "-c", "maintenance.auto=false"]
         const flags = ["--quiet", "--no-tags", "--no-recurse-submodules"]
         const fetched = await git([...options, "fetch", ...flags, "--", url, `${ref}:${LOCAL_REF}`])
@@ -45,7 +48,7 @@ export function gitStorage(url: string, name: string, deadline: () => AbortSigna
         return { revision, bytes: outputOf(await git(["cat-file", "blob", `${revision}:${FILE}`])) }
       }),
     swap: (from, bytes) =>
-      inEmptyRepository(deadline(), async (git) => {
+      withGit(async (git) => {
         const revision = String(
           outputOf(await git(["fast-import", "--quiet"], commitOf(bytes))),
         ).trim()
@@ -73,26 +76,6 @@ function commitOf(bytes: Uint8Array): Buffer {
 }
 
 type Git = (args: readonly string[], input?: Uint8Array) => Promise<GitResult>
-
-/**
- * Each call has its own repository, so nothing piles up, and a killed git leaves no lock behind.
- */
-async function inEmptyRepository<T>(
-  signal: AbortSignal,
-  work: (git: Git) => Promise<T>,
-): Promise<T> {
-  const path = await mkdtemp(join(tmpdir(), "quorate-witness-"))
-  try {
-    await Promise.all([
-      mkdir(join(path, "objects", "pack"), { recursive: true }),
-      mkdir(join(path, "refs")),
-      writeFile(join(path, "HEAD"), "ref: refs/heads/main\n"),
-    ])
-    return await work((args, input) => runGit(path, args, signal, input))
-  } finally {
-    await rm(path, { force: true, maxRetries: 3, recursive: true }).catch(() => {})
-  }
-}
 
 /** @throws StorageError if git has failed. */
 function outputOf({ isOk, stderr, stdout }: GitResult): Buffer {

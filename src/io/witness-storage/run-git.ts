@@ -1,6 +1,7 @@
 /** Runs the user's own git with the user's credentials, so that it can neither prompt nor hang. */
 
 import { spawn } from "node:child_process"
+import { existsSync } from "node:fs"
 
 import { tryOrNull, errorCodeOrNull } from "../../core/base/errors.ts"
 import { OBJECT_BYTES_MAX, StorageError } from "../../core/ports/witness-storage.ts"
@@ -54,7 +55,8 @@ export function runGit(
     child.on("error", (error) =>
       reject(
         new StorageError(
-          errorCodeOrNull(error) === "ENOENT" ? "no_git" : "unreachable",
+          // A missing working directory has the same code as a missing program.
+          errorCodeOrNull(error) === "ENOENT" && existsSync(repository) ? "no_git" : "unreachable",
           error.message,
         ),
       ),

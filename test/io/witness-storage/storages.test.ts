@@ -1,7 +1,15 @@
 import { execFileSync } from "node:child_process"
 import { createHash, randomBytes } from "node:crypto"
 import { once } from "node:events"
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  rmSync,
+  utimesSync,
+  writeFileSync,
+} from "node:fs"
 import { createServer } from "node:http"
 import type { AddressInfo } from "node:net"
 import { tmpdir } from "node:os"
@@ -13,7 +21,9 @@ import { describe, expect, onTestFinished, test, vi } from "vitest"
 import { isWitnessUrl } from "../../../src/io/wire/options/witness-url.ts"
 import { verifyCompareAndSwap } from "../../../src/io/witness-storage/check-swap.ts"
 import { gitStorage } from "../../../src/io/witness-storage/git.ts"
+import { runGit } from "../../../src/io/witness-storage/run-git.ts"
 import { s3Storage } from "../../../src/io/witness-storage/s3.ts"
+import { inScratchRepository } from "../../../src/io/witness-storage/scratch-repository.ts"
 import { isPosix } from "../../helpers/portable.ts"
 
 const never = (): AbortSignal => new AbortController().signal
@@ -90,6 +100,31 @@ describe("git", () => {
       AbortSignal.timeout(200),
     )
     await expect(storage.read()).rejects.toMatchObject({ problem: "unreachable" })
+  })
+
+  test("an abandoned temporary repository is removed, but not one that is in use", async () => {
+    const [path, temporary] = [repository(), directory()]
+    for (const name of ["TMPDIR", "TEMP"]) vi.stubEnv(name, temporary)
+    const unrelated = join(temporary, "quorate-witness-backup")
+    mkdirSync(unrelated)
+    const read = () => gitStorage(path, "object", never).read()
+
+    await inScratchRepository(async (scratch) => {
+      await read()
+      expect(existsSync(scratch)).toBe(true)
+
+      const yesterday = new Date(Date.now() - 86_400_000)
+      for (const old of [scratch, unrelated]) utimesSync(old, yesterday, yesterday)
+      expect(await Promise.all([read(), read()])).toEqual([null, null])
+      expect(readdirSync(temporary).filter((name) => name.startsWith("quorate"))).toEqual([
+        "quorate-witness-backup",
+      ])
+    })
+  })
+
+  test("a removed temporary repository isn't reported as a missing git", async () => {
+    const run = runGit(join(directory(), "removed"), ["version"], never())
+    await expect(run).rejects.toMatchObject({ problem: "unreachable" })
   })
 
   test("without git, the error says so", async () => {
