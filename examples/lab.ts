@@ -52,7 +52,7 @@ export async function show(run: (lab: Lab) => Promise<void>): Promise<void> {
       ends.push(() => session.close())
       return session
     },
-    login: (session) => logIn(server, session),
+    login: async (session) => session.ensureLogin({ tokens: await server.mint() }),
     start(...args) {
       const [, file = ""] = process.argv
       const child = spawn(process.execPath, [...process.execArgv, file, ...args], {
@@ -78,20 +78,6 @@ export async function show(run: (lab: Lab) => Promise<void>): Promise<void> {
     await server.close()
     await rm(profile, { recursive: true, force: true, maxRetries: 20, retryDelay: 100 })
   }
-}
-
-export async function logIn(server: AuthorizationServer, session: Session): Promise<void> {
-  const { access_token, expires_in, refresh_token, scope } = await server.mint()
-  const tokens = {
-    accessToken: access_token,
-    refreshToken: refresh_token,
-    expiresInSeconds: expires_in,
-    tokenType: "Bearer",
-    scope,
-    refreshExpiresInSeconds: null,
-    subject: null,
-  }
-  await session.login(tokens, Date.now())
 }
 
 /** Returns the next message from a process that {@link Lab.start} has started. */

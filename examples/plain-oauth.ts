@@ -53,18 +53,14 @@ const session = await openSession({
   },
   key: "file",
 })
-await session.login(
-  {
-    accessToken: "access-1",
-    refreshToken: current,
-    expiresInSeconds: 3_600,
-    tokenType: "bearer",
-    scope: null,
-    refreshExpiresInSeconds: null,
-    subject: null,
+await session.ensureLogin({
+  tokens: {
+    access_token: "access-1",
+    refresh_token: current,
+    expires_in: 3_600,
+    token_type: "bearer",
   },
-  Date.now(),
-)
+})
 const { accessToken } = await session.getToken({ rejected: "access-1" })
 const isSo = accessToken === "access-2" && answers.size === 1
 process.stdout.write(`${isSo ? "✓" : "✗"} the first answer was lost, the token is ${accessToken}\n`)
