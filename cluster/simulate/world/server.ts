@@ -318,9 +318,8 @@ class Server implements SimulatedServer {
         break
       case "idempotent":
         // As packages/server-plugin/refresh-concurrency.md specifies. The idempotency key is made
-        // from the refresh token, so all members use the same one, and nothing is ever revoked.
-        if (token.api !== api)
-          return { ...answer(422, { error: "idempotency_key_reused" }), isKept: true }
+        // from the refresh token and the API, and only another key counts as reuse.
+        if (token.api !== api) break
         return isParent && token.successor !== null
           ? this.#repeated(token.successor)
           : this.#reject()

@@ -17,6 +17,7 @@ import {
   type MemberId,
   type ResultEntry,
   type TokenPair,
+  type TokenVersion,
 } from "../../core/refresh/types.ts"
 import { decodeState, encodeState } from "../../io/wire/entries.ts"
 import { foundingMembers } from "../../io/wire/members.ts"
@@ -158,6 +159,6 @@ export class CarryOver {
   }
 }
 
-function versionOf({ epoch, pair }: ClusterState) {
+export function versionOf({ epoch, pair }: ClusterState): TokenVersion {
   return { epoch, generation: pair?.generation ?? 0 }
 }

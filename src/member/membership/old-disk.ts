@@ -8,10 +8,11 @@
 import { tryOrNull } from "../../core/base/errors.ts"
 import { meaningOfStatus } from "../../core/oauth/answers/http-status.ts"
 import { allowsTakeover } from "../../core/oauth/policy.ts"
-import { NO_LOCK, type TokenVersion } from "../../core/refresh/types.ts"
+import { isOlder, NO_LOCK, type TokenPair, type TokenVersion } from "../../core/refresh/types.ts"
 import type { LogParts } from "../raft/replicated-log.ts"
+import type { StateMachine } from "../state/state-machine.ts"
 import type { MemberContext } from "../types.ts"
-import type { CarryOver } from "./carry-over.ts"
+import { type CarryOver, versionOf } from "./carry-over.ts"
 import { NO_TOKEN, readMark, writeMark } from "./mark.ts"
 
 export interface StaleDiskGuardOptions
@@ -99,8 +100,14 @@ export class StaleDiskGuard {
    * True if sending the disk's refresh token could get the login revoked, should the disk be old.
    */
   get hasLoginToLose(): boolean {
-    const { pair, provider } = this.#options.carryOver.readDisk().state
-    return pair !== null && !allowsTakeover(provider)
+    const disk = this.#options.carryOver.readDisk()
+    const { pair, provider } = disk.state
+    return pair !== null && (!allowsTakeover(provider) || dependsOnTarget(disk, pair))
+  }
+
+  /** True if the server tolerates only a repetition of a request that this disk may have lost. */
+  mayLackTarget(pair: TokenPair): boolean {
+    return this.holds(pair) && dependsOnTarget(this.#options.stateMachine, pair)
   }
 
   /**
@@ -128,6 +135,13 @@ export class StaleDiskGuard {
    */
   holds({ epoch, generation }: TokenVersion): boolean {
     return epoch === this.#token?.epoch && generation <= this.#token.generation
+  }
+
+  /** True if the log on the disk ends before this pair, even with its uncommitted entries. */
+  lacks(version: TokenVersion): boolean {
+    const { carryOver, stateMachine } = this.#options
+    if (!isOlder(versionOf(stateMachine.state), version)) return false
+    return tryOrNull(() => isOlder(versionOf(carryOver.readDisk().state), version)) === true
   }
 
   /**
@@ -194,4 +208,12 @@ export class StaleDiskGuard {
     if (mark.token.epoch === carryOver.readDisk().state.epoch) this.#token = mark.token
     else writeMark(storage, { type: "none" })
   }
+}
+
+/** Each API of a login has its own idempotency key, and the server takes another key for reuse. */
+function dependsOnTarget(stateMachine: StateMachine, pair: TokenPair): boolean {
+  if (stateMachine.state.provider?.settings.replayPolicy.type !== "idempotent") return false
+  // A hardened cluster's keys aren't loaded yet at the start.
+  const box = stateMachine.accessBox(pair)
+  return box === null || (box.targets ?? []).length > 0
 }

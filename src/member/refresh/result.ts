@@ -77,7 +77,7 @@ export interface SenderOptions extends Pick<
   /** Absent in a fleet, which has no peers. */
   readonly peerCheck?: Pick<PeerCheck, "ask" | "knowledge">
   /** Knows the pairs that came from a restored disk. Absent in a fleet. */
-  readonly oldDisk?: { holds(pair: TokenPair): boolean }
+  readonly oldDisk?: { holds(pair: TokenPair): boolean; mayLackTarget(pair: TokenPair): boolean }
 }
 
 /**

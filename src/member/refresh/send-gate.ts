@@ -121,7 +121,7 @@ function stateOf<Result>(
   history: SendHistory,
   inquiry: PeerCheckReceipt | null,
 ): SendState {
-  const { fallback = "proof", hasStandby, peerCheck, planner, stateMachine } = options
+  const { fallback = "proof", hasStandby, oldDisk, peerCheck, planner, stateMachine } = options
   const { dead, provider } = stateMachine.state
   const { hasConsent, isSameRequest, pair, turn: refreshLock } = attempt
   return {
@@ -134,7 +134,7 @@ function stateOf<Result>(
     isCurrent: isCurrent(options, attempt),
     isGrantDead: dead != null,
     isPaused: attempt.isPaused(),
-    isSameRequest,
+    isSameRequest: isSameRequest && (hasConsent || oldDisk?.mayLackTarget(pair) !== true),
     journal: journalState(options, attempt, history),
     peers: peerCheck?.knowledge(pair, refreshLock !== null, inquiry) ?? "nothing-newer",
   }
