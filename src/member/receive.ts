@@ -110,7 +110,8 @@ export class MessageReceiver {
   }
 
   #receiveVersion(from: MemberId, message: Extract<WireMessage, { type: "newest" }>): void {
-    const { failed, login, versionAnnouncer } = this.#options
+    const { failed, login, trust, versionAnnouncer } = this.#options
+    trust.versionAnnounced(from, message)
     try {
       if (versionAnnouncer.received(from, message)) login.timeChanged()
     } catch (error) {

@@ -3,6 +3,7 @@
 import { expect, test } from "vitest"
 
 import { loginAnswer } from "../../cluster/simulate/story/login.ts"
+import { TODAY } from "../../cluster/simulate/world/member-release.ts"
 import { IGNORE_ALL } from "../../cluster/simulate/world/watch.ts"
 import { REQUEST_LIFE_MS } from "../../src/core/refresh/timings.ts"
 import { Cluster } from "../helpers/simulated-cluster.ts"
@@ -61,7 +62,7 @@ test("a member that sleeps unnoticed does not keep the time of a message that wa
   expect(second - first).toBeGreaterThan(48_000)
 })
 
-test("a late duplicate at an idempotent server costs nothing, although the kept token was used for another API", async () => {
+test("a token that an idempotent server has kept is not used for another API while a duplicate may arrive", async () => {
   const notes = { resource: "https://notes.example" }
   const sentAtMs: number[] = []
   const cluster: Cluster = await Cluster.loggedIn({
@@ -81,11 +82,12 @@ test("a late duplicate at an idempotent server costs nothing, although the kept 
   const kept = server.currentOf(2)
 
   cluster.at(0).demand({ epoch: 2, generation: 0, force: false, target: notes })
-  await cluster.until("the API has its token", () => cluster.all("2.3"))
+  await cluster.runFor(2 * MINUTE_MS)
+  server.setFaults({ keepsToken: true })
+  server.post(kept, cluster.nowMs)
 
-  expect(server.post(kept, cluster.nowMs).status).toBe(422)
-  cluster.demand(0, true)
-  await cluster.until("the login still works", () => cluster.all("2.4"))
+  expect(server.counts.revoked).toBe(0)
+  await cluster.until("the API has its token", () => cluster.all("2.3"), MINUTE_MS)
 })
 
 test("a read-only member that had to postpone its snapshot restarts with the newest token", async () => {
@@ -352,4 +354,34 @@ test("a read-only member reports the missing quorum, although full members could
   await cluster.runFor(MINUTE_MS)
 
   expect(cluster.status(reader)).toMatchObject({ stage: "connecting", cause: "no_quorum" })
+})
+
+test("an idle member catches up if it has missed both the admission and the election of its leader", async () => {
+  let deaf: string | null = null
+  const coordinator: typeof TODAY.coordinator = (options) => {
+    const send: typeof options.transport.send = (to, message) => {
+      if (to !== deaf) options.transport.send(to, message)
+    }
+    return TODAY.coordinator({ ...options, transport: { ...options.transport, send } })
+  }
+  const programs = [{ ...TODAY, coordinator }]
+  const cluster = await Cluster.loggedIn({
+    members: 1,
+    learners: 1,
+    lifetimeSeconds: 7_200,
+    programs,
+  })
+  await cluster.runFor(MINUTE_MS)
+  deaf = cluster.member(1).id
+  const newcomer = await cluster.admit(0)
+  await cluster.runFor(15 * MINUTE_MS)
+  await cluster.finish(cluster.at(0).suspend())
+  await cluster.runFor(5 * MINUTE_MS)
+  expect(cluster.status(0).leader).toBe(cluster.member(newcomer).id)
+  deaf = null
+
+  cluster.demand(newcomer, true)
+  await cluster.runFor(5_000)
+
+  expect(cluster.heads()).toEqual(["1.2", "1.2", "1.2"])
 })

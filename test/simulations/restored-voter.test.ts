@@ -107,3 +107,47 @@ test.each(["knows", "lacks"])(
     expect(await preview).toMatchObject({ type: "elsewhere", best: cluster.member(peer).id })
   },
 )
+
+test.each([true, false])(
+  "a backup of a login for several APIs needs consent at an idempotent server (detected: %s)",
+  async (isDetected) => {
+    const cluster = await Cluster.loggedIn({ members: 1, policy: { type: "idempotent" } })
+    await cluster.login(0, { parameters: [] }, [{ resource: "https://notes.example" }])
+    await cluster.runFor(MINUTE_MS)
+    const backup = cluster.member(0).disk.image()
+    await cluster.login(0)
+    await cluster.runFor(MINUTE_MS)
+    cluster.member(0).restore(backup, isDetected, !isDetected)
+    cluster.member(0).start()
+    await cluster.runFor(MINUTE_MS)
+
+    cluster.demand(0, true)
+    await cluster.runFor(20 * MINUTE_MS)
+    expect([cluster.world.server.counts.posts, cluster.status(0).cause]).toEqual([0, "restored"])
+
+    await cluster.finish(cluster.at(0).takeOver(false))
+    await cluster.until("it has refreshed", () => cluster.all("2.2"))
+  },
+)
+
+test("an image without any sign sends nothing beside a peer that has only followed others since", async () => {
+  const cluster = await Cluster.loggedIn({ members: 1, learners: 1, lifetimeSeconds: 7_200 })
+  await cluster.runFor(MINUTE_MS)
+  const image = cluster.member(0).disk.image()
+  cluster.member(1).crashMachine()
+  const later = [await cluster.admit(0), await cluster.admit(0)]
+  await cluster.runFor(15 * MINUTE_MS)
+  cluster.member(0).crashMachine()
+  cluster.member(1).start()
+  cluster.demand(later[0]!, true)
+  await cluster.runFor(5 * MINUTE_MS)
+  expect(cluster.status(1).generation).toBe(2)
+
+  cluster.member(0).restore(image)
+  cluster.member(0).start()
+  cluster.demand(0, true)
+  await cluster.runFor(5 * MINUTE_MS)
+
+  expect(cluster.world.server.counts).toMatchObject({ sentTwice: 0, revoked: 0 })
+  expect(cluster.heads()).toEqual(["1.2", "1.2", "1.2", "1.2"])
+})

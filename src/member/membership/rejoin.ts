@@ -11,6 +11,7 @@
 import { isQuorateError } from "../../core/base/errors.ts"
 import type { PersistedState, RaftMessage, RaftStatus } from "../../core/raft/types.ts"
 import { publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
+import { isFullMember } from "../../core/refresh/state/members.ts"
 import type { MemberId } from "../../core/refresh/types.ts"
 import type { Position, WireMessage } from "../../core/ports/transport.ts"
 import { decodeAdmission } from "../../io/wire/admission.ts"
@@ -50,6 +51,7 @@ export interface RejoinOptions
 }
 
 type Standing = Extract<WireMessage, { type: "standing" }>
+type PeerProgress = Extract<WireMessage, { type: "newest" | "position" }>
 
 /**
  * Ask another member after this time (ms), because the first one may have no quorum. This is longer
@@ -227,6 +229,7 @@ export class Rejoin {
       this.survey.receivePosition(from, message)
       this.#checkDisk(from, message)
     }
+    if (type === "position" || type === "newest") this.#checkSoleVoter(from, message)
     if (type === "standing" && this.#isBelieved(from, message))
       this.#checkAcknowledged(from, message)
     if (type === "lost") {
@@ -279,6 +282,19 @@ export class Rejoin {
     // Only a trusted member may say that the refresh token is unused.
     else if (term === lastTerm && index === lastIndex && trust.believes(from))
       this.#endSearch(false)
+  }
+
+  /** The peer may have followed another leader since, and so remember no acknowledgement. */
+  #checkSoleVoter(from: MemberId, peer: PeerProgress): void {
+    const { runner, stateMachine, transport } = this.#options
+    // A recovery changes all IDs, so a member with a known ID has the same history.
+    if (this.#hasStopped || !runner.decidesAlone || !isFullMember(stateMachine.state, from)) return
+    // Nobody can have been elected, and nothing committed, without the only voter.
+    const hasLaterTerm = peer.type === "position" && peer.term > runner.status.term
+    if (!hasLaterTerm && !this.oldDisk.lacks(peer)) return
+    // The peer may be the restored one. It has found that out by now, and then doesn't respond.
+    if (peer.type === "newest") transport.send(from, { type: "survey" })
+    else this.startRejoin(from)
   }
 
   /**

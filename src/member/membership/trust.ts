@@ -11,7 +11,12 @@
 import type { RaftMessage, Snapshot } from "../../core/raft/types.ts"
 import { LEVEL_MAX, levelOf } from "../../core/refresh/state/levels.ts"
 import { isStorageWitness, publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
-import type { ClusterState, MemberId } from "../../core/refresh/types.ts"
+import {
+  type ClusterState,
+  isOlder,
+  type MemberId,
+  type TokenVersion,
+} from "../../core/refresh/types.ts"
 import { shortId } from "../../core/ports/log.ts"
 import { createTermValidator } from "../raft/runner.ts"
 import { snapshotLogLevel } from "../../io/wire/entries.ts"
@@ -21,6 +26,7 @@ import {
   decodeSnapshotState,
 } from "../state/snapshot-check.ts"
 import { isRosterConfirmed, keysOfMembers } from "../state/roster-check.ts"
+import { versionOf } from "./carry-over.ts"
 import { UnknownPeers, type UnknownPeersOptions } from "./unknown-peers.ts"
 import type { LogParts } from "../raft/replicated-log.ts"
 import type { MemberContext } from "../types.ts"
@@ -188,6 +194,16 @@ export class Trust {
     const knownKeys = this.#isAdmissionPending ? addressBook.contactKeys() : keysOfMembers(state)
     const reader = { ...knownKeys, full: new Set([...knownKeys.full, publicKeyFromMemberId(self)]) }
     return levelOf(sentState) >= 2 && isRosterConfirmed(reader, sentState, crypto)
+  }
+
+  /**
+   * A leader sends its entries before it announces their pair. So this one has been replaced,
+   * perhaps by a member whose connections this member rejects because it missed the admission.
+   */
+  versionAnnounced(from: MemberId, version: TokenVersion): void {
+    const { runner, stateMachine } = this.#options
+    if (from === runner.status.leader && isOlder(versionOf(stateMachine.state), version))
+      this.#askForLeader()
   }
 
   #askForLeader(): void {
