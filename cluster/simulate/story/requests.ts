@@ -158,6 +158,7 @@ export class Requests {
     for (const sent of [...this.#sent.values()].flat()) {
       if (sent.member !== member) continue
       sent.isForgotten = true
+      if (sent.fate === "refused" && !isKept(sent)) sent.fate = "unknown"
       sent.isErased = !isNoticed && journalRowOf(sent) === undefined
     }
   }
