@@ -385,3 +385,22 @@ test("an idle member catches up if it has missed both the admission and the elec
 
   expect(cluster.heads()).toEqual(["1.2", "1.2", "1.2"])
 })
+
+test("a takeover that waits for the quorum doesn't apply to a new login", async () => {
+  const cluster = await Cluster.loggedIn()
+  const { network, server } = cluster.world
+  cluster.demand(0, true)
+  await cluster.until("the others keep the previous pair", () => cluster.all("1.2"))
+  server.revoke(1)
+  cluster.demand(0, true)
+  await cluster.until("the login has ended", () => cluster.status(2).stage === "relogin")
+  network.partition([[cluster.member(0).id, cluster.member(1).id]])
+  await cluster.login(0)
+
+  const takeover = cluster.at(2).takeOver(false)
+  network.heal()
+  await cluster.finish(takeover)
+  await cluster.runFor(MINUTE_MS)
+
+  expect(cluster.heads()).toEqual(["2.1", "2.1", "2.1"])
+})
