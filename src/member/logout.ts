@@ -139,7 +139,8 @@ export class ClusterLogout {
     if (message.generation === 0) this.#options.confirmed(ended)
     if (message.generation === 0 && !keepsOwn) this.#confirm(from, ended)
     else this.#confirmed.delete(from)
-    if (keepsOwn || message.epoch <= (this.#notice?.epoch ?? -1)) this.#tellReturning(from)
+    if (keepsOwn) this.#tell(from)
+    else if (message.epoch <= (this.#notice?.epoch ?? -1)) this.#tellReturning(from)
   }
 
   stop(): void {

@@ -186,3 +186,21 @@ test.each([1, 2, 3, 4, 5, 6])(
     expect([epochs.has(undefined), epochs.has(3)]).toEqual([false, true])
   },
 )
+
+test("a later logout arrives in a short contact that also brings a new login", async () => {
+  const devices = await twoDevices()
+  const { home, desk, laptop, leave } = devices
+  await leave()
+  await logOut(devices, laptop)
+  await home.logInStandby(laptop)
+  await home.runFor(5_000)
+  await logOut(devices, desk)
+  await home.logIn(desk)
+
+  laptop.place = "home"
+  home.connect()
+  await home.runFor(500)
+  await leave()
+
+  expect([laptop.status().epoch, laptop.store.profiles.size]).toEqual([3, 0])
+})

@@ -56,7 +56,7 @@ export class VersionAnnouncer {
     const serverMs = counts ? server.nowMs() : null
     const generation = pair?.generation ?? 0
     for (const id of to) {
-      const own = pair === null ? ownLoginFor(id, this.#options) : {}
+      const own = ownLoginFor(id, this.#options)
       transport.send(id, { type: "newest", epoch, generation, serverMs, ...own })
     }
   }
