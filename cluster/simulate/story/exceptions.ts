@@ -143,6 +143,13 @@ export class Exceptions {
     )
   }
 
+  /** Once a takeover has sent the token for a second API, no resend can equal both requests. */
+  forOtherApi(now: Sent, before: readonly Sent[]): Risk | null {
+    const [first, ...later] = before.filter(({ fate }) => fate !== "unspent")
+    const others = later.filter(({ api }) => api !== now.api)
+    return first?.api === now.api && others.every((one) => one.hasConsent) ? "takeover" : null
+  }
+
   #isGivenUp(id: MemberId): boolean {
     const known = this.#givenUp.get(id)
     if (known !== false) return known === true

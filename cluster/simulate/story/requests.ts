@@ -77,9 +77,8 @@ export class Requests {
     this.#options.complain(exceptions.unless(ended, () => (isOld ? "old version" : null)))
     this.#options.complain(sentByItsRow(now, before, reason))
     this.#options.complain(oneRefreshWorker(now, before))
-    this.#options.complain(
-      repeatsRequest(now, exceptions.respected(now, before), this.#options.rules),
-    )
+    const differs = repeatsRequest(now, exceptions.respected(now, before), this.#options.rules)
+    this.#options.complain(exceptions.unless(differs, () => exceptions.forOtherApi(now, before)))
     this.#options.complain(claimedFirst(sending))
     const early = this.#options.pace.leaves(sending, atMs)
     this.#options.complain(exceptions.unless(early, () => exceptions.riskAmong([now, ...before])))

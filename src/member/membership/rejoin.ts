@@ -58,7 +58,7 @@ type PeerProgress = Extract<WireMessage, { type: "newest" | "position" }>
  * than a member waits for a quorum: a second admission would invalidate the id that the first one
  * gave.
  */
-const ASK_AGAIN_MS = 35_000
+export const ASK_AGAIN_MS = 35_000
 /**
  * How long a member whose disk may be old looks for other members that can tell (ms). Members that
  * know each other's addresses find each other much sooner.
