@@ -6,6 +6,7 @@ import { expect, test } from "vitest"
 import { loginAnswer } from "../../cluster/simulate/story/login.ts"
 import { StoryRecord } from "../../cluster/simulate/story/record.ts"
 import { type MemberRelease, TODAY } from "../../cluster/simulate/world/member-release.ts"
+import { IGNORE_ALL, type WorldWatch } from "../../cluster/simulate/world/watch.ts"
 import { Cluster } from "../helpers/simulated-cluster.ts"
 import { releasedMembers } from "../released/released-member.ts"
 
@@ -77,3 +78,30 @@ test.each(programs.filter(hasLimit))(
     expect(await correctedAfterTheWindow(program)).toEqual({ revoked: 1, violations: [] })
   },
 )
+
+test("a resend that waits for the peers isn't sent after a sleep", async () => {
+  let isAsking = false
+  const logged: WorldWatch["logged"] = (_member, _event, fields) => {
+    isAsking ||= fields?.["verdict"] === "ask-peers" && fields["lock"] === "resend"
+  }
+  const cluster = await Cluster.loggedIn({
+    members: 1,
+    learners: 1,
+    policy,
+    watch: { ...IGNORE_ALL, logged },
+  })
+  const holder = cluster.member(0)
+  cluster.member(1).sleep()
+  cluster.world.setRoute({ replyLost: 1 })
+  cluster.demand(0, true)
+  await cluster.until("the server has the request", () => cluster.world.server.counts.posts === 1)
+  holder.crashCourier()
+  await cluster.until("the resend is due", () => isAsking)
+
+  holder.sleep()
+  await cluster.runFor(120_000)
+  holder.wake()
+  await cluster.runFor(60_000)
+
+  expect(cluster.world.server.counts).toMatchObject({ posts: 1, revoked: 0 })
+})

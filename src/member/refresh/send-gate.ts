@@ -64,13 +64,16 @@ export const SEND_VERDICT_LOG_EVENT = "checked whether the refresh token may be 
 const NOTHING_SENT: SendHistory = { sends: 0, unknownOutcomes: 0, granted: null, rejected: null }
 /** A resend must stay within the grace window, whose margin leaves this much time for peers. */
 const RESEND_ASK_MS_MAX = 1_000
+/** After a longer delay, such as a sleep, the planner has to check the window again. */
+const RESEND_DELAY_MS_MAX = 2 * RESEND_ASK_MS_MAX
 
 export async function sendIfAllowed<Result>(
   options: SenderOptions,
   attempt: Attempt<Result>,
 ): Promise<Result> {
-  const { courier: worker, member, peerCheck } = options
+  const { courier: worker, member, peerCheck, server } = options
   const { pair } = attempt
+  const dueMs = server.read().uptimeMs
   let history = NOTHING_SENT
   let inquiry: PeerCheckReceipt | null = null
   let request: RefreshRequest | null = null
@@ -83,10 +86,11 @@ export async function sendIfAllowed<Result>(
       continue
     }
     const state: SendState = stateOf(options, attempt, history, inquiry)
-    const verdict = maySend(state)
+    const isUrgent: boolean = state.lock === "resend" && state.policy === "grace"
+    const isLate = isUrgent && server.read().uptimeMs - dueMs > RESEND_DELAY_MS_MAX
+    const verdict = maySend({ ...state, isPaused: state.isPaused || isLate })
     options.log?.debug?.(SEND_VERDICT_LOG_EVENT, { verdict, lock: state.lock })
     if (verdict === "ask-peers") {
-      const isUrgent: boolean = state.lock === "resend" && state.policy === "grace"
       inquiry = (await peerCheck?.ask(pair, isUrgent ? RESEND_ASK_MS_MAX : Infinity)) ?? null
     } else if (verdict !== "send") {
       return attempt.refuse(refusalOf(verdict, history), history)

@@ -39,7 +39,10 @@ export interface SendState {
   readonly isCurrent: boolean
   /** The log says that the server has rejected this token permanently. */
   readonly isGrantDead: boolean
-  /** The machine is about to sleep, or the pair of a former cluster isn't carried over yet. */
+  /**
+   * The machine is about to sleep, a delayed resend may have missed its grace window, or the pair
+   * of a former cluster isn't carried over yet.
+   */
   readonly isPaused: boolean
   /** The request names the same API as any earlier one whose outcome is unknown. */
   readonly isSameRequest: boolean
