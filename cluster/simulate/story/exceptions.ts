@@ -89,9 +89,17 @@ export class Exceptions {
   mark(now: Sent, before: readonly Sent[]): void {
     if (this.useTakeover(now, now.member)) return
     const own = before.findLast(({ fate, member }) => member === now.member && fate !== "unspent")
-    if (reopensWindow(now, before, this.#rules)) Object.assign(now, OLD_VERSION)
+    const isOldFault =
+      reopensWindow(now, before, this.#rules) || (own?.fate === "unknown" && this.#isOldEager(now))
+    if (isOldFault) Object.assign(now, OLD_VERSION)
     else if (isAlone(now) && this.#rules.fallback === "eager") now.risk = "eager"
     else now.risk = own?.risk ?? null
+  }
+
+  /** Before 0.6.0, `eager` didn't look for the member's own earlier requests in the journal. */
+  #isOldEager(now: Sent): boolean {
+    const isAffected = /^0\.[1-5]\./.test(now.member.program?.version ?? "")
+    return isAffected && isAlone(now) && this.#rules.fallback === "eager"
   }
 
   /**

@@ -1,0 +1,24 @@
+// Shows which releases have the limitation of `eager` that the compatibility page states.
+
+import { expect, test } from "vitest"
+
+import { TODAY } from "../../cluster/simulate/world/member-release.ts"
+import { Cluster } from "../helpers/simulated-cluster.ts"
+import { releasedMembers } from "../released/released-member.ts"
+
+test.each([TODAY, ...(await releasedMembers())])(
+  "an eager member resends its own in-doubt refresh only before 0.6.0 ($version)",
+  async (program) => {
+    const cluster = await Cluster.loggedIn({ fallback: "eager", programs: [program] })
+    const { server } = cluster.world
+    server.setFaults({ failsAfterCommit: true })
+    cluster.demand(0, true)
+    await cluster.runFor(5_000)
+
+    for (const at of [1, 2]) cluster.member(at).crashMachine()
+    cluster.demand(0, true)
+    await cluster.runFor(60_000)
+
+    expect(server.counts.posts).toBe(/^0\.[1-5]\./.test(program.version) ? 2 : 1)
+  },
+)
