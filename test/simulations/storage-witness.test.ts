@@ -7,9 +7,12 @@ import { HABITS } from "../../cluster/simulate/availability/habits.ts"
 import { HOUR_MS } from "../../cluster/simulate/availability/household.ts"
 import { runWeek } from "../../cluster/simulate/availability/week.ts"
 import { runSeed } from "../../cluster/simulate/story/story.ts"
+import { memberClock, virtualScheduler } from "../../cluster/simulate/world/clock.ts"
 import { TODAY } from "../../cluster/simulate/world/member-release.ts"
 import type { RecoverPreview } from "../../src/core/ports/commands.ts"
+import { DEFAULT_RAFT_TIMING } from "../../src/core/raft/pacing.ts"
 import { writeNote } from "../../src/member/storage-witness/note.ts"
+import { Replica } from "../../src/member/storage-witness/replica.ts"
 import { Apart } from "./storage-household.ts"
 
 describe("two devices that never meet", () => {
@@ -413,6 +416,23 @@ describe("changes of the members", () => {
     expect(apart.votersOf(desk)).toEqual(["m0"])
   })
 
+  test("a voter that is behind catches up from the storage while a third device is connected", async () => {
+    const apart = await Apart.paired({ count: 3 })
+    const { desk, home, laptop } = apart
+    const third = home.devices[2]!
+    third.place = laptop.place
+    await apart.on(third)
+    expect(await apart.visits(laptop)).toEqual([true])
+    apart.off(third)
+    await home.runFor(2 * HOUR_MS)
+    third.place = desk.place
+    await apart.on(third)
+    await apart.open(desk)
+
+    expect([await apart.getsToken(desk), await apart.getsToken(third)]).toEqual([true, true])
+    expect(apart.harm).toEqual([])
+  })
+
   test("a third device needs one of the two voters, and gets the vote of one that is removed", async () => {
     const apart = await Apart.paired({ count: 3 })
     const { desk, home, laptop } = apart
@@ -448,3 +468,27 @@ test.for([1, 5])(
     expect((await runSeed(seed, undefined, undefined, undefined, true)).violations).toEqual([])
   },
 )
+
+test("a witness that led before its first snapshot still brings a device up to date", () => {
+  const config = { voters: ["desk", "laptop", "storage"], learners: [] }
+  const disk = {
+    hard: { term: 1, votedFor: "storage" },
+    snapshot: { index: 0, term: 0, config, data: new Uint8Array() },
+    entries: [{ type: "noop", index: 1, term: 1 }] as const,
+  }
+  const image = { witness: "storage", disk, ledTerm: 1, writes: [], readers: [], incarnation: 0 }
+  const clock = memberClock(virtualScheduler(), {})
+  const replica = new Replica(image, {
+    clock,
+    raft: DEFAULT_RAFT_TIMING,
+    random: () => 0,
+    self: "desk",
+  })
+
+  replica.receive(
+    { type: "vote", pre: true, term: 1, lastIndex: 0, lastTerm: 0, transfer: false },
+    true,
+  )
+
+  expect(replica.takeOutput().messages).toMatchObject([{ type: "vote", pre: false, term: 2 }])
+})

@@ -46,7 +46,8 @@ export class Replica {
     const { config, lastIndex } = this.status
     this.loadedIndex = lastIndex
     // With a learner it could commit nothing, but would collect that device's proposals.
-    if (ledTerm === disk.hard.term && config.voters.includes(self))
+    // Without a snapshot it knows of no commit, so it would have nothing to send to the device.
+    if (ledTerm === disk.hard.term && disk.snapshot.index > 0 && config.voters.includes(self))
       this.#step({ type: "resume-leading" })
   }
 
