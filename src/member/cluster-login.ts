@@ -56,7 +56,10 @@ export class ClusterLogin {
       owner: this.#owner(),
       patientClock: sleep.patientClock,
       peerCheck: this.peerCheck,
-      planner: createRefreshPlanner(options, stateMachine),
+      planner: createRefreshPlanner(
+        { ...options, needsConsent: (pair) => options.oldDisk?.mayLackTarget(pair) === true },
+        stateMachine,
+      ),
       rank: () => queueRankOf(self, replicatedLog.leader, stateMachine.state.members),
     })
     const { commands, targets } = this.runner

@@ -6,6 +6,7 @@ import { describe, expect, test } from "vitest"
 import { Day, MINUTE_MS } from "../../cluster/simulate/story/day.ts"
 import { seededRandom } from "../../src/core/base/random.ts"
 import type { Capability } from "../../src/core/refresh/types.ts"
+import { hasMovedMark } from "../../src/member/membership/moved-mark.ts"
 import { Cluster } from "../helpers/simulated-cluster.ts"
 
 interface Case {
@@ -124,6 +125,7 @@ test.each([true, false])(
     cluster.demand(0, true)
     await cluster.runFor(20 * MINUTE_MS)
     expect([cluster.world.server.counts.posts, cluster.status(0).cause]).toEqual([0, "restored"])
+    expect(cluster.state(0).failures).toBe(0)
 
     await cluster.finish(cluster.at(0).takeOver(false))
     await cluster.until("it has refreshed", () => cluster.all("2.2"))
@@ -150,4 +152,48 @@ test("an image without any sign sends nothing beside a peer that has only follow
 
   expect(cluster.world.server.counts).toMatchObject({ sentTwice: 0, revoked: 0 })
   expect(cluster.heads()).toEqual(["1.2", "1.2", "1.2", "1.2"])
+})
+
+test.each([false, true])(
+  "a witness that joined after the backup doesn't block recover (hardened: %s)",
+  async (isHardened) => {
+    const cluster = await Cluster.loggedIn({ members: 1, learners: 1 })
+    await cluster.runFor(MINUTE_MS)
+    if (isHardened) await cluster.finish(cluster.at(0).run("harden", { preview: false }))
+    await cluster.runFor(MINUTE_MS)
+    const backup = cluster.member(0).disk.image()
+    await cluster.admit(0, "witness")
+    await cluster.runFor(MINUTE_MS)
+    cluster.member(1).crashMachine()
+    cluster.member(0).restore(backup, true)
+    cluster.member(0).start()
+    await cluster.runFor(MINUTE_MS)
+
+    const preview = cluster.at(0).run("recover", { preview: true })
+    await cluster.finish(preview)
+
+    expect((await preview).type).toBe("possible")
+  },
+)
+
+test("a moved device at a tolerant server listens for forgotten devices for a week", async () => {
+  const cluster = await Cluster.loggedIn({ members: 1, policy: { type: "multi-use" } })
+  const member = cluster.member(0)
+  const listensAfter = async (days: number): Promise<boolean> => {
+    member.crash()
+    await cluster.runFor(days * 24 * 60 * MINUTE_MS)
+    member.start()
+    cluster.demand(0, true)
+    await cluster.runFor(MINUTE_MS)
+    return hasMovedMark({ readBlob: (name) => member.disk.content.blobs.get(name) ?? null })
+  }
+  await cluster.runFor(MINUTE_MS)
+  member.restore(member.disk.image(), false, true)
+
+  expect([await listensAfter(0), await listensAfter(6), await listensAfter(2)]).toEqual([
+    true,
+    true,
+    false,
+  ])
+  expect(cluster.heads()).toEqual(["1.4"])
 })

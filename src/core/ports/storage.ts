@@ -18,6 +18,7 @@ import type { PersistedState, Write } from "../raft/types.ts"
  * - `removed`: says that this member was removed, has lost its log, or may have forgotten other
  *   devices.
  * - `removed-devices`: devices that may not know yet that they were removed.
+ * - `moved`: says that this member carries on after a move, but listens for forgotten devices.
  * - `client`: the provider's client, for a member that was admitted again and is still reading the
  *   log.
  * - `copied`: when another member last said that a second machine uses this disk.
@@ -46,6 +47,7 @@ export type BlobName =
   | "seen"
   | "removed"
   | "removed-devices"
+  | "moved"
   | "copied"
   | "committed"
   | "peer-wait"

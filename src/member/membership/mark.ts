@@ -16,9 +16,6 @@ export type MembershipMark =
   | { readonly type: "none" | "removed" | "log-lost" }
   | { readonly type: "restored"; readonly token: TokenVersion }
 
-/** The generation in the mark of a restored disk that has no token to hold back. */
-export const NO_TOKEN = 0
-
 const BLOB = "removed"
 const REMOVED = 1
 const LOG_LOST = 2

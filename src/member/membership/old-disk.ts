@@ -8,17 +8,24 @@
 import { tryOrNull } from "../../core/base/errors.ts"
 import { meaningOfStatus } from "../../core/oauth/answers/http-status.ts"
 import { allowsTakeover } from "../../core/oauth/policy.ts"
-import { isOlder, NO_LOCK, type TokenPair, type TokenVersion } from "../../core/refresh/types.ts"
+import {
+  type Epoch,
+  isOlder,
+  NO_LOCK,
+  type TokenPair,
+  type TokenVersion,
+} from "../../core/refresh/types.ts"
 import type { LogParts } from "../raft/replicated-log.ts"
 import type { StateMachine } from "../state/state-machine.ts"
 import type { MemberContext } from "../types.ts"
 import { type CarryOver, versionOf } from "./carry-over.ts"
-import { NO_TOKEN, readMark, writeMark } from "./mark.ts"
+import { readMark, writeMark } from "./mark.ts"
+import { checkMovedMark, hasMovedMark, writeMovedMark } from "./moved-mark.ts"
 
 export interface StaleDiskGuardOptions
   extends
     Pick<MemberContext, "courier" | "isRestored" | "journal" | "self" | "server" | "storage">,
-    Pick<LogParts, "peers" | "stateMachine"> {
+    Pick<LogParts, "peers" | "runner" | "stateMachine"> {
   readonly carryOver: Pick<CarryOver, "readDisk">
 }
 
@@ -35,6 +42,8 @@ export class StaleDiskGuard {
   /** When another member last saw two machines with this disk, by the server's time. */
   #copiedAtMs: number
   #isWaiting = false
+  /** The epoch in the mark of `moved-mark.ts`. Null without one. */
+  #movedEpoch: Epoch | null = null
 
   constructor(options: StaleDiskGuardOptions) {
     this.#options = options
@@ -116,9 +125,11 @@ export class StaleDiskGuard {
    * ends this: the user has decided to carry on without them.
    */
   get mayHaveForgottenOthers(): boolean {
-    const restored = this.#token
+    const { runner, stateMachine } = this.#options
+    // Any member but the only voter may just have missed an admission.
+    const epoch = this.#token?.epoch ?? (runner.decidesAlone ? this.#movedEpoch : null)
     // After a start the state is older than the log until there is a leader.
-    return restored !== null && this.#options.stateMachine.state.epoch <= restored.epoch
+    return epoch !== null && stateMachine.state.epoch <= epoch
   }
 
   /**
@@ -153,7 +164,7 @@ export class StaleDiskGuard {
   mark(): void {
     const { carryOver, journal, storage } = this.#options
     const { epoch, pair } = carryOver.readDisk().state
-    const { generation = NO_TOKEN, lineage: parent } = pair ?? {}
+    const { generation = 0, lineage: parent } = pair ?? {}
     // The mark comes last. If the process is killed before that, the next one finds the same signs.
     if (parent !== undefined)
       for (const attempt of [1, 2])
@@ -163,25 +174,10 @@ export class StaleDiskGuard {
     this.#token = newest
   }
 
-  /**
-   * The disk may be old, but has no refresh token whose reuse could do harm. So this member carries
-   * on, and only listens for devices that joined after the backup.
-   */
-  markMembersOnly(): void {
-    const { carryOver, storage } = this.#options
+  /** See `moved-mark.ts`. */
+  markMoved(): void {
+    writeMovedMark(this.#options, this.#options.carryOver.readDisk().state.epoch)
     this.readMark()
-    if (readMark(storage).type !== "none") return
-    const token = { epoch: carryOver.readDisk().state.epoch, generation: NO_TOKEN }
-    writeMark(storage, { type: "restored", token })
-    this.#token = token
-  }
-
-  /** Ends such a mark, because a known full member has found nothing missing in this log. */
-  membersConfirmed(): void {
-    if (this.#token?.generation !== NO_TOKEN) return
-    this.#token = null
-    // If the disk is full, the next run asks again.
-    tryOrNull(() => writeMark(this.#options.storage, { type: "none" }))
   }
 
   /**
@@ -203,6 +199,10 @@ export class StaleDiskGuard {
    */
   readMark(): void {
     const { carryOver, storage } = this.#options
+    if (hasMovedMark(storage)) {
+      const { epoch } = carryOver.readDisk().state
+      if (checkMovedMark(this.#options, epoch)) this.#movedEpoch = epoch
+    }
     const mark = readMark(storage)
     if (mark.type !== "restored") return
     if (mark.token.epoch === carryOver.readDisk().state.epoch) this.#token = mark.token

@@ -73,7 +73,9 @@ async function previewOf(options: QuorumRecoveryOptions): Promise<RecoverPreview
   const best = able.toSorted(furthestFirst)[0] ?? own
   const deciding = voters.filter((id) => answers.has(id) || (id === self && !waitsToRejoin))
   // A device that joined while this one was away has the login, and would lose it.
-  const [caller] = trust.unknownPeers.callers
+  const caller = trust.unknownPeers.callers.find(
+    (id) => !waitsToRejoin || answers.get(id)?.isFull !== false,
+  )
   const isElsewhere = isFurther(best, own) || (waitsToRejoin && best !== own)
   // Only a full member can readmit this one, so a quorum of the others would not help.
   const isStranded = waitsToRejoin && !members.some(({ id }) => id !== self && isFull(id))

@@ -124,7 +124,7 @@ export class Rejoin {
     if (oldDisk.hasLostLog) this.#rejoiningSinceMs = options.clock.nowMs()
     else if (options.isRestored === true) oldDisk.mark()
     else if (options.isMoved !== true) oldDisk.readMark()
-    else if (!oldDisk.hasLoginToLose) oldDisk.markMembersOnly()
+    else if (!oldDisk.hasLoginToLose) oldDisk.markMoved()
     else if (oldDisk.knowsOthers) {
       this.#isLooking = true
       oldDisk.noteWaiting()
@@ -258,10 +258,7 @@ export class Rejoin {
    * The later of two recoveries counts, and only a member that took part in it can admit this one.
    */
   #checkAcknowledged(from: MemberId, message: Standing): void {
-    const hasLostEntries = this.#hasLostEntries(message)
-    if (!hasLostEntries && !this.#hasStopped && this.#options.trust.believes(from))
-      this.oldDisk.membersConfirmed()
-    if (!hasLostEntries || this.#cannotAsk) return
+    if (!this.#hasLostEntries(message) || this.#cannotAsk) return
     // Ask once for each recovery. If two members of one recovery admitted this member, the second
     // admission would invalidate the id of the first.
     const isNews = message.incarnation > Math.max(this.incarnation, this.#askedIncarnation)
@@ -329,7 +326,8 @@ export class Rejoin {
    */
   #markLogLost(): boolean {
     // A member that doesn't know the others needs the mark of a disk that was restored.
-    if (this.oldDisk.isMarked && !this.oldDisk.knowsOthers) return true
+    const { isMarked, mayHaveForgottenOthers } = this.oldDisk
+    if ((isMarked || mayHaveForgottenOthers) && !this.oldDisk.knowsOthers) return true
     try {
       writeMark(this.#options.storage, { type: "log-lost" })
       return true

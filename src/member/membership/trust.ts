@@ -83,7 +83,11 @@ export class Trust {
    * log says that it was removed.
    */
   believesRemovalBy(id: MemberId): boolean {
-    return this.isLeaving || this.believes(id)
+    // A forgotten member may be a witness, and a removal is permanent.
+    const { addressBook, stateMachine } = this.#options
+    const isUnknown =
+      this.unknownPeers.isForgottenMember(id) && !addressBook.isFull(id, stateMachine.state)
+    return this.isLeaving || (this.believes(id) && !isUnknown)
   }
 
   /**

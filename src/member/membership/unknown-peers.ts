@@ -87,9 +87,11 @@ export class UnknownPeers implements Introductions {
   }
 
   called({ addresses, admissions, id }: UnknownCaller): void {
-    const { addressBook, clock, crypto, runner, stateMachine } = this.#options
+    const { addressBook, clock, crypto, oldDisk, runner, stateMachine } = this.#options
     const { state } = stateMachine
     if (wasRemoved(state, id)) return
+    // It can't readmit this member, and must not hold up a recovery.
+    if (oldDisk.isWaiting && admissions.some((line) => limitsRights(line, id))) return
     this.#calledAtMs.delete(id)
     this.#calledAtMs.set(id, clock.nowMs())
     const [oldest] = this.#calledAtMs.keys()
@@ -101,4 +103,10 @@ export class UnknownPeers implements Introductions {
     addressBook.memberNamed({ id, addresses })
     addressBook.updateTransport(state, runner.status.applied)
   }
+}
+
+/** True if the line admits the member as read-only or as a witness. Only a hardened log says so. */
+function limitsRights({ text }: AdmissionLine, id: MemberId): boolean {
+  const read = readAuditLine(text)
+  return read?.member === id && (read.capability ?? "full") !== "full"
 }

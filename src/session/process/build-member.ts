@@ -28,6 +28,7 @@ import { currentNetwork } from "../../io/machine/network-name.ts"
 import { packageVersion } from "../../io/machine/version.ts"
 import { clusterCoordinator, type ClusterCoordinatorOptions } from "../../member/coordinator.ts"
 import { readMark } from "../../member/membership/mark.ts"
+import { hasMovedMark } from "../../member/membership/moved-mark.ts"
 import { createMdnsResponder, queryMdns } from "../../io/network/mdns.ts"
 import type { MemberPort } from "../../io/network/member-port.ts"
 import type { MakeTicket, MovingLogin } from "../../core/ports/commands.ts"
@@ -95,7 +96,7 @@ function network(
     lan: mdns ? { answer: createMdnsResponder, ask: queryMdns } : null,
   })
   const transport = new LazyTransport({
-    mayHaveForgottenPeers: () => readMark(storage).type === "restored",
+    mayHaveForgottenPeers: () => readMark(storage).type === "restored" || hasMovedMark(storage),
     open: async (peers, addressesChanged) => {
       const { p2pTransport } = await awaitLazyImport(import("../../io/network/transport.ts"))
       return p2pTransport({

@@ -10,7 +10,7 @@ import type { Crypto, Identity } from "../../core/ports/crypto.ts"
 import type { Storage } from "../../core/ports/storage.ts"
 import { loginHistory } from "../../core/standby/login-history.ts"
 import { foundingMembers, type MembersFile } from "../../io/wire/members.ts"
-import { NO_TOKEN, readMark } from "../../member/membership/mark.ts"
+import { readMark } from "../../member/membership/mark.ts"
 import { StateMachine } from "../../member/state/state-machine.ts"
 import { ServerClock } from "../../member/time/server-clock.ts"
 import { blobText } from "../profile/blob-text.ts"
@@ -85,6 +85,5 @@ export async function readSavedLogin(disk: MemberDisk): Promise<SavedLogin | nul
 /** True if the member was removed or lost its log. The log doesn't show these. */
 function hasLeft(storage: MemberDisk["storage"], epoch: number): boolean {
   const mark = readMark(storage)
-  if (mark.type !== "restored") return mark.type !== "none"
-  return mark.token.epoch >= epoch && mark.token.generation !== NO_TOKEN
+  return mark.type === "restored" ? mark.token.epoch >= epoch : mark.type !== "none"
 }
