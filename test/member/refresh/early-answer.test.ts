@@ -21,7 +21,7 @@ test("a refresh worker's response that cannot be read fails the attempt, and doe
       refreshSecret: () => ({ refreshToken: "token", terms: null }),
     },
     endpoint: () => ({ prepare: () => Promise.resolve({}) }),
-    server: { read: () => null },
+    server: { read: () => ({ uptimeMs: 0, wallMs: 0 }) },
     targets: { maySend: () => true, ofLock: () => null },
     courier: {
       dial: () => {},

@@ -21,7 +21,7 @@ test("a member that is closed, removed or restored while its request is being pr
         return Promise.resolve({})
       },
     }),
-    server: { read: () => null },
+    server: { read: () => ({ uptimeMs: 0, wallMs: 0 }) },
     targets: { maySend: () => true, ofLock: () => null },
     courier: {
       dial: () => {},

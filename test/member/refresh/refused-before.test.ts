@@ -33,7 +33,7 @@ test("a refresh lock in doubt sends nothing more after a rejection of its token 
         ),
     }),
     targets: { maySend: () => true, ofLock: () => null },
-    server: { read: () => null, nowMs: () => 7, fromWall: () => 7 },
+    server: { read: () => ({ uptimeMs: 0, wallMs: 0 }), nowMs: () => 7, fromWall: () => 7 },
     courier: {
       dial: () => {},
       sends: () => 1,
