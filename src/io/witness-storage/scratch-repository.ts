@@ -8,7 +8,7 @@ const PREFIX = "quorate-git-scratch-"
 /** Far longer than the deadline of a call. */
 const ABANDONED_MS = 3_600_000
 
-/** Each call has its own repository, so no objects pile up, and a killed git blocks no later one. */
+/** Each call has its own repository, so nothing piles up, and a killed git blocks no later one. */
 export async function inScratchRepository<T>(work: (path: string) => Promise<T>): Promise<T> {
   const path = await mkdtemp(join(tmpdir(), PREFIX))
   try {

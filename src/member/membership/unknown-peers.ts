@@ -31,7 +31,7 @@ export class UnknownPeers implements Introductions {
   readonly #options: UnknownPeersOptions
   /** When each caller called last, oldest first. */
   readonly #calledAtMs = new Map<MemberId, number>()
-  /** Keys of callers that a known member admitted. Only a hardened log proves that they are full. */
+  /** Keys of callers that a known member admitted. Only a hardened log proves their rights. */
   readonly #proven = new Set<string>()
 
   constructor(options: UnknownPeersOptions) {

@@ -85,7 +85,7 @@ export class OfflineSender {
     }).finally(() => (this.#planned = null))
   }
 
-  /** True if this member will send the pair's refresh token without the lock, unless a peer does. */
+  /** True if this member is about to send the refresh token without the lock. */
   plansToSend(version: TokenVersion): boolean {
     return this.#planned !== null && isSameVersion(this.#planned, version)
   }
