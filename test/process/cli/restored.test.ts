@@ -1,23 +1,56 @@
 // Profiles that are restored from a backup although their login has continued. Their refresh tokens
 // were used long ago.
 
-import { chmodSync, cpSync, existsSync, renameSync, rmSync } from "node:fs"
+import {
+  chmodSync,
+  cpSync,
+  existsSync,
+  globSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs"
 import { homedir } from "node:os"
 import { join } from "node:path"
 
 import { expect, test } from "vitest"
 
+import { endProcess, refreshWorkersOf } from "../../../cluster/processes.ts"
+import { tryOrNull } from "../../../src/core/base/errors.ts"
 import { deskAndPhone } from "./devices.ts"
 import { lab, type Lab, type Running } from "./quorate.ts"
 
+/** All devices of a test share this folder, and those that are running write to it. */
+const NOTES = join(homedir(), ".local/state/quorate-notes")
+
+/** Returns the paths of the notes about one profile, which must not be running. */
+function notesAbout(profile: string): readonly string[] {
+  const paths = globSync(join(NOTES, "*")).filter((path) =>
+    tryOrNull(() => readFileSync(path, "utf8").includes(join(profile, "state.db"))),
+  )
+  expect(paths).not.toEqual([])
+  return paths
+}
+
+function deleteNotesAbout(profile: string): void {
+  for (const path of notesAbout(profile)) rmSync(path)
+}
+
+/**
+ * Ends a device as a power failure would. A refresh worker that survived would open the profile,
+ * and might start a committer in it, while the test replaces it.
+ */
 async function kill(host: Running): Promise<void> {
+  host.process.kill("SIGSTOP")
+  for (const { pid } of refreshWorkersOf(host.process.pid)) endProcess(pid)
   host.process.kill("SIGKILL")
   await host.ended
 }
 
 /**
  * Copies a folder as a backup would, as the disk has it at one moment. The folder that is replaced
- * is moved away, because a refresh worker that is still running may write to it.
+ * is moved away, because a refresh worker that was just killed may still finish a write.
  */
 function copyFolder(from: string, to: string): void {
   if (existsSync(to)) renameSync(to, `${to}.replaced`)
@@ -51,8 +84,7 @@ test.each(["its note", "the other device"])(
       .toMatchObject({ generation: 3 })
     await kill(later)
     copyFolder(backup, profile)
-    if (teller !== "its note")
-      rmSync(join(homedir(), ".local/state/quorate-notes"), { recursive: true })
+    if (teller !== "its note") deleteNotesAbout(profile)
 
     expect((await one.run("token", "--force", "--timeout", "5", ...desk.at)).code).not.toBe(0)
     expect(one.server.counters()).toMatchObject({ posts: 2, ...UNHARMED })
@@ -96,8 +128,6 @@ test.each(["SIGTERM", "SIGKILL"] as const)(
   },
 )
 
-const NOTES = join(homedir(), ".local/state/quorate-notes")
-
 test.each(["its profile", "its home folder, with the notes about the profile,"])(
   "if a backup is older than the other devices and %s comes back, the restored device sends no old refresh token, and the others can continue",
   { tags: "long" },
@@ -105,9 +135,8 @@ test.each(["its profile", "its home folder, with the notes about the profile,"])
     const one = await lab()
     await one.loggedIn()
     const backup = join(one.directory, "backup")
-    const notes = join(one.directory, "notes")
     copyFolder(one.profile, backup)
-    copyFolder(NOTES, notes)
+    const notes = notesAbout(one.profile).map((path) => [path, readFileSync(path)] as const)
     const first = await startPrimary(one)
     const others: (readonly string[])[] = []
     for (const name of ["phone", "desk"]) {
@@ -118,9 +147,17 @@ test.each(["its profile", "its home folder, with the notes about the profile,"])
       others.push(at)
     }
     expect((await one.json("token", "--force")).value).toMatchObject({ generation: 2 })
+    for (const at of others) {
+      await expect
+        .poll(async () => (await one.json("token", ...at)).value)
+        .toMatchObject({ generation: 2 })
+    }
     await kill(first)
     copyFolder(backup, one.profile)
-    if (what !== "its profile") copyFolder(notes, NOTES)
+    if (what !== "its profile") {
+      deleteNotesAbout(one.profile)
+      for (const [path, bytes] of notes) writeFileSync(path, bytes, { mode: 0o600 })
+    }
 
     expect((await one.run("token", "--force", "--timeout", "5")).code).not.toBe(0)
     const [phone = [], desk = []] = others
@@ -170,7 +207,8 @@ test.runIf(process.platform === "linux")(
     const one = await lab()
     await one.loggedInWith("--listen", "127.0.0.2:0")
     copyFolder(one.profile, join(one.directory, "moved"))
-    for (const old of [one.profile, NOTES]) rmSync(old, { recursive: true })
+    rmSync(one.profile, { recursive: true })
+    deleteNotesAbout(one.profile)
     const at = ["--profile", join(one.directory, "moved")]
     // In this process `up` can't start it.
     await one.start("run", "--background", "--json", ...at).prints(/"event":"started"/)
