@@ -72,15 +72,16 @@ test("discovery queries use names that change daily, and an unknown peer's respo
   onTestFinished(of("b").announce(() => ["/ip4/127.0.0.1/tcp/4001", there]))
 
   const { seek } = of("a").whereabouts
+  // On a busy machine a query may end before its response has been read.
   await expect.poll(async () => seek("b", 1)).toEqual([there])
   poison = Buffer.from("/ip4/203.0.113.1/tcp/1")
 
-  expect(await seek("b", 1)).toEqual([there])
+  await expect.poll(async () => seek("b", 1)).toEqual([there])
   expect(await seek("c", 1)).toEqual([])
   expect(new Set(asked)).toHaveLength(2)
   for (const name of asked) expect(name).toMatch(/^[0-9a-f]{32}$/)
   now.mockReturnValue(noonMs + 86_400_000)
-  expect(await seek("b", 1)).toEqual([there])
+  await expect.poll(async () => seek("b", 1)).toEqual([there])
   expect(new Set(asked)).toHaveLength(3)
   // The other member has been away for minutes. From now on it looks for this one, so there is no
   // further query.

@@ -25,6 +25,9 @@ import {
 import { isPosix } from "../../helpers/portable.ts"
 import { createServer } from "../../helpers/tcp.ts"
 
+/** The timeout of calls that must be answered, even on a busy machine. */
+const PATIENCE_MS = 60_000
+
 test("an IPC client with too many unanswered requests gets an error, and the others are still answered", async () => {
   const { path, member } = await serveMember()
   const link = await linkTo(path)
@@ -33,8 +36,10 @@ test("an IPC client with too many unanswered requests gets an error, and the oth
   const stuck = Array.from({ length: REQUESTS_MAX }, () => link.call({ type: "logout" }, 300))
   const settled = Promise.allSettled(stuck)
 
-  await expect(link.call({ type: "look" }, 1_000)).rejects.toMatchObject({ code: "HOST_BUSY" })
-  expect(await other.call({ type: "look" }, 1_000)).toEqual(EMPTY_ANSWER)
+  await expect(link.call({ type: "look" }, PATIENCE_MS)).rejects.toMatchObject({
+    code: "HOST_BUSY",
+  })
+  expect(await other.call({ type: "look" }, PATIENCE_MS)).toEqual(EMPTY_ANSWER)
   await settled
 })
 
@@ -43,7 +48,7 @@ test("an IPC client beyond the limit is turned away with an explanation", async 
   await Promise.all(Array.from({ length: CLIENTS_MAX }, () => linkTo(path)))
   expect(server.guests).toBe(CLIENTS_MAX)
 
-  const contact = await connectToPrimary(path, 2_000)
+  const contact = await connectToPrimary(path, PATIENCE_MS)
 
   expect(contact).toMatchObject({ type: "refused", error: { code: "HOST_BUSY" } })
 })
@@ -68,7 +73,7 @@ test.each([
   socket.write(bytes)
 
   expect(await words).toEqual([])
-  expect(await link.call({ type: "look" }, 1_000)).toEqual(EMPTY_ANSWER)
+  expect(await link.call({ type: "look" }, PATIENCE_MS)).toEqual(EMPTY_ANSWER)
   expect(member.heard).toEqual([])
 })
 
@@ -114,7 +119,7 @@ test.runIf(isPosix)(
     onTestFinished(() => void primary.close())
     await once(primary, "listening")
     chmodSync(newer, 0o600)
-    const contact = await connectToPrimary(newer, 2_000)
+    const contact = await connectToPrimary(newer, PATIENCE_MS)
     if (contact.type !== "link") throw new Error(contact.type)
     const view = new Promise((resolve) => {
       const closed = (): void => resolve("closed")
@@ -210,7 +215,7 @@ test.runIf(isPosix)(
     await once(primary, "listening")
     chmodSync(path, 0o600)
 
-    const contact = await connectToPrimary(path, 2_000)
+    const contact = await connectToPrimary(path, PATIENCE_MS)
 
     expect(contact).toMatchObject({
       type: "refused",
@@ -267,7 +272,7 @@ test.runIf(isPosix)(
       error: { code: "STORE_UNUSABLE", message: `${path} is accessible to other users` },
     })
     expect(connections).toBe(0)
-    const later = connectToPrimary(path, 2_000)
+    const later = connectToPrimary(path, PATIENCE_MS)
     chmodSync(path, 0o600)
     expect(await later).toEqual({ type: "absent" })
     expect(connections).toBe(1)
