@@ -7,7 +7,8 @@
 import { once } from "node:events"
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http"
 import type { AddressInfo } from "node:net"
-import { mkdtempSync, rmSync } from "node:fs"
+import { mkdtempSync } from "node:fs"
+import { rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { text } from "node:stream/consumers"
@@ -68,4 +69,5 @@ process.exitCode = isSo ? 0 : 1
 
 await session.close()
 endpoint.close()
-rmSync(profile, { recursive: true, force: true })
+// The refresh worker runs for a moment longer than its session, and may still write here.
+await rm(profile, { recursive: true, force: true, maxRetries: 10 })

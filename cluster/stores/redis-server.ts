@@ -1,6 +1,7 @@
 /** Starts a separate Redis for a test: on loopback, with its own directory and port. */
 
-import { mkdtempSync, rmSync } from "node:fs"
+import { mkdtempSync } from "node:fs"
+import { rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 
@@ -40,7 +41,8 @@ export async function redisServer(...settings: readonly string[]): Promise<Redis
     admin,
     async remove() {
       await server.stop()
-      rmSync(directory, { recursive: true, force: true })
+      // A child that saves the data may outlive a killed server.
+      await rm(directory, { recursive: true, force: true, maxRetries: 10 })
     },
   }
 }

@@ -9,7 +9,7 @@
  */
 
 import { execFileSync } from "node:child_process"
-import { mkdtempSync, rmSync } from "node:fs"
+import { mkdtempSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 
@@ -20,6 +20,7 @@ import {
   startAuthorizationServer,
 } from "../../cluster/authorization-server/start.ts"
 import { LocalNetwork, type Machine } from "../../cluster/machines.ts"
+import { removeFolder } from "../helpers/folders.ts"
 
 /** They are made before the Wi-Fi, so the system lists them first. */
 const BRIDGES = {
@@ -65,7 +66,7 @@ export class LaptopNetwork {
     const server = await startAuthorizationServer()
     onTestFinished(() => server.close())
     const directory = mkdtempSync(join(tmpdir(), "quorate-laptops-"))
-    onTestFinished(() => rmSync(directory, { recursive: true, force: true }))
+    onTestFinished(() => removeFolder(directory))
     const internet = await LocalNetwork.make(directory)
     onTestFinished(() => internet.close())
     internet.ip("link", "add", "vpn", "up", "type", "bridge")

@@ -1,7 +1,7 @@
 // Several machines in a network. Each has its own address, name, home directory and processes, and
 // they are set up as users would do it.
 
-import { mkdtempSync, rmSync } from "node:fs"
+import { mkdtempSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
@@ -10,6 +10,7 @@ import { expect, onTestFinished, test } from "vitest"
 
 import { LocalNetwork, type Machine, type RemoteProcess } from "../../cluster/machines.ts"
 import { startAuthorizationServer } from "../../cluster/authorization-server/start.ts"
+import { removeFolder } from "../helpers/folders.ts"
 
 const NAMES = ["desk", "laptop", "tower"] as const
 type Name = (typeof NAMES)[number]
@@ -23,7 +24,7 @@ class Machines {
     const server = await startAuthorizationServer()
     onTestFinished(() => server.close())
     const directory = mkdtempSync(join(tmpdir(), "quorate-machines-"))
-    onTestFinished(() => rmSync(directory, { recursive: true, force: true }))
+    onTestFinished(() => removeFolder(directory))
     const network = await LocalNetwork.make(directory)
     onTestFinished(() => network.close())
     const household = new Machines()

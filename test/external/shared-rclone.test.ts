@@ -1,7 +1,7 @@
 // Two machines share one login. Each has an rclone that was set up long ago and knows nothing about
 // quorate. The server ends the login if a refresh token is used twice.
 
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { mkdtempSync, readFileSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
@@ -14,6 +14,7 @@ import {
 } from "../../cluster/authorization-server/start.ts"
 import { LocalNetwork, type Machine, type RemoteProcess } from "../../cluster/machines.ts"
 import { remotesIn } from "../../packages/gateway/src/program-file.ts"
+import { removeFolder } from "../helpers/folders.ts"
 
 const REFRESHES = 200
 /** A token lives for two seconds, so the server refreshes less often than rclone does. */
@@ -88,7 +89,7 @@ test("two machines with rclone share a login through 200 refreshes, kills, a sus
   const server = await startAuthorizationServer({ accessTokenTtlSeconds: 2 })
   onTestFinished(() => server.close())
   const directory = mkdtempSync(join(tmpdir(), "quorate-rclone-"))
-  onTestFinished(() => rmSync(directory, { recursive: true, force: true }))
+  onTestFinished(() => removeFolder(directory))
   const network = await LocalNetwork.make(directory)
   onTestFinished(() => network.close())
   const port = Number(new URL(server.issuer).port)

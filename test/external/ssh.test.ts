@@ -10,7 +10,6 @@ import {
   mkdtempSync,
   readdirSync,
   readFileSync,
-  rmSync,
   writeFileSync,
 } from "node:fs"
 import { tmpdir } from "node:os"
@@ -23,6 +22,7 @@ import { type ProgramResult, LocalNetwork, type Machine } from "../../cluster/ma
 import { builtExecutable } from "../process/built-executable.ts"
 import { visit } from "../process/cli/person.ts"
 import { dropIncoming } from "./laptop-network.ts"
+import { removeFolder } from "../helpers/folders.ts"
 
 let executable = ""
 const PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
@@ -77,7 +77,7 @@ test("the executable logs in without Node, and adds a second machine over SSH, o
   const server = await startAuthorizationServer()
   onTestFinished(() => server.close())
   const directory = mkdtempSync(join(tmpdir(), "quorate-ssh-"))
-  onTestFinished(() => rmSync(directory, { recursive: true, force: true }))
+  onTestFinished(() => removeFolder(directory))
   const network = await LocalNetwork.make(directory)
   onTestFinished(() => network.close())
   const port = Number(new URL(server.issuer).port)

@@ -3,7 +3,7 @@
 // `refreshOnce` beside that of 0.5.0: both versions of a tool use one login, and some are killed.
 
 import { type ChildProcess, spawn } from "node:child_process"
-import { mkdtempSync, rmSync } from "node:fs"
+import { mkdtempSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { text } from "node:stream/consumers"
@@ -12,6 +12,7 @@ import { beforeAll, beforeEach, expect, onTestFinished, test, vi } from "vitest"
 
 import { startAuthorizationServer } from "../../cluster/authorization-server/start.ts"
 import { type ReleasedPackage, releasedPackage } from "./released-package.ts"
+import { removeFolder } from "../helpers/folders.ts"
 
 const TODAY = join(import.meta.dirname, "../../packages/refresh-once/src/index.ts")
 const PROGRAM = `const [library, url, body] = process.argv.slice(1)
@@ -36,7 +37,7 @@ async function tool(knobs: object) {
   const home = mkdtempSync(join(tmpdir(), "quorate-versions-"))
   onTestFinished(async () => {
     await as.close()
-    rmSync(home, { recursive: true, force: true })
+    await removeFolder(home)
   })
   const { refresh_token: first } = await as.mint()
   const run = (version: string): { child: ChildProcess; output: Promise<string> } => {

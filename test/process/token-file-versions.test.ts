@@ -3,7 +3,7 @@
 // `refreshFile` beside that of 0.4.0: both versions of a tool use one file, and some are killed.
 
 import { type ChildProcess, spawn } from "node:child_process"
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { mkdtempSync, readFileSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 
@@ -11,6 +11,7 @@ import { beforeAll, beforeEach, expect, onTestFinished, test, vi } from "vitest"
 
 import { startAuthorizationServer } from "../../cluster/authorization-server/start.ts"
 import { type ReleasedPackage, releasedPackage } from "./released-package.ts"
+import { removeFolder } from "../helpers/folders.ts"
 
 const TODAY = join(import.meta.dirname, "../../packages/refresh-once/src/token-file/index.ts")
 const PROGRAM = `import(process.argv[1]).then(({ refreshFile }) => refreshFile(process.argv[2], JSON.parse(process.argv[3])))
@@ -30,7 +31,7 @@ async function tool(knobs: object = {}) {
   const home = mkdtempSync(join(tmpdir(), "quorate-versions-"))
   onTestFinished(async () => {
     await as.close()
-    rmSync(home, { recursive: true, force: true })
+    await removeFolder(home)
   })
   const file = join(home, "credentials.json")
   writeFileSync(file, JSON.stringify({ ...(await as.mint()), expires_at: 1 }), { mode: 0o600 })

@@ -1,7 +1,7 @@
 // `quorate/fetch` and `quorate/file` as they are published.
 
 import { spawn } from "node:child_process"
-import { mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs"
+import { mkdirSync, mkdtempSync, statSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 
@@ -10,6 +10,7 @@ import { expect, onTestFinished, test } from "vitest"
 
 import { builtModules } from "../../scripts/token-file.ts"
 import { startAuthorizationServer } from "../../cluster/authorization-server/start.ts"
+import { removeFolder } from "../helpers/folders.ts"
 
 /** Of the ES module. CommonJS has all of it, whatever a tool uses. */
 const BYTES_MAX = { esm: 125_000, cjs: 125_000 }
@@ -18,7 +19,7 @@ test("a tool's bundle with refreshOnce and refreshFile stays small, and refreshe
   const as = await startAuthorizationServer()
   onTestFinished(() => as.close())
   const directory = mkdtempSync(join(tmpdir(), "quorate-file-"))
-  onTestFinished(() => rmSync(directory, { recursive: true, force: true }))
+  onTestFinished(() => removeFolder(directory))
   mkdirSync(join(directory, "package"))
   for (const [name, text] of Object.entries(await builtModules("index"))) {
     writeFileSync(join(directory, "package", name), text, { mode: 0o600 })

@@ -10,6 +10,7 @@ import { sqliteView } from "../../src/io/storage/sqlite.ts"
 import { decodeState } from "../../src/io/wire/entries.ts"
 import { decodeEntryWithoutSignature } from "../../src/io/wire/signed.ts"
 import { loggedIn, open, server } from "./profiles.ts"
+import { untilUnused } from "../helpers/folders.ts"
 
 function forms(secret: string): readonly string[] {
   const bytes = Buffer.from(secret, "utf8")
@@ -45,6 +46,7 @@ test("a token is in no file of the profile, and in no event, status or error", a
   const again = await open({ profile })
   said.push(again.status())
   await again.close()
+  await untilUnused(profile)
 
   const secrets = [refreshToken, ...tokens].flatMap(forms)
   const found = files(profile).flatMap(([name, bytes]) =>
@@ -85,6 +87,7 @@ test("a replaced refresh token leaves every file of the profile, even in its enc
     sealed.push(sealedToken(profile))
   }
   await session.close()
+  await untilUnused(profile)
 
   const holding = sealed.map((bytes) =>
     files(profile).flatMap(([name, content]) => (content.includes(bytes) ? [name] : [])),

@@ -103,7 +103,7 @@ export async function startDebianServer(name: keyof typeof SETUPS): Promise<Debi
     close: async () => {
       child.kill()
       await failed.catch(() => undefined)
-      await rm(folder, { recursive: true, force: true })
+      await rm(folder, { recursive: true, force: true, maxRetries: 10 })
     },
   }
 }

@@ -1,15 +1,7 @@
 import { execFileSync } from "node:child_process"
 import { createHash, randomBytes } from "node:crypto"
 import { once } from "node:events"
-import {
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  rmSync,
-  utimesSync,
-  writeFileSync,
-} from "node:fs"
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, utimesSync, writeFileSync } from "node:fs"
 import { createServer } from "node:http"
 import type { AddressInfo } from "node:net"
 import { tmpdir } from "node:os"
@@ -25,6 +17,7 @@ import { runGit } from "../../../src/io/witness-storage/run-git.ts"
 import { s3Storage } from "../../../src/io/witness-storage/s3.ts"
 import { inScratchRepository } from "../../../src/io/witness-storage/scratch-repository.ts"
 import { isPosix } from "../../helpers/portable.ts"
+import { removeFolder } from "../../helpers/folders.ts"
 
 const never = (): AbortSignal => new AbortController().signal
 
@@ -32,7 +25,7 @@ function directory(): string {
   const path = mkdtempSync(join(tmpdir(), "quorate-storage-"))
   onTestFinished(() => {
     vi.unstubAllEnvs()
-    rmSync(path, { force: true, recursive: true })
+    return removeFolder(path)
   })
   return path
 }

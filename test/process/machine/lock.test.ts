@@ -1,7 +1,7 @@
 // The lock between real processes. The system releases it when its holder dies, and no process can
 // take it from a living one.
 
-import { mkdtempSync, rmSync } from "node:fs"
+import { mkdtempSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
@@ -11,6 +11,7 @@ import { afterEach, beforeEach, expect, test } from "vitest"
 import { machineLock } from "../../../src/io/machine/lock.ts"
 import type { MachineLock } from "../../../src/core/ports/machine-lock.ts"
 import { type Child, child, moduleUrl } from "../children.ts"
+import { removeFolder } from "../../helpers/folders.ts"
 
 let directory: string
 let path: string
@@ -18,7 +19,7 @@ beforeEach(() => {
   directory = mkdtempSync(join(tmpdir(), "quorate-lock-"))
   path = join(directory, "host.lock")
 })
-afterEach(() => rmSync(directory, { recursive: true, force: true }))
+afterEach(() => removeFolder(directory))
 
 /**
  * A process that tries to get the lock a few times within about 50 ms, reports the result, and

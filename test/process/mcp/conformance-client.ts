@@ -5,7 +5,8 @@
  */
 
 import { spawn } from "node:child_process"
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
+import { mkdtempSync, writeFileSync } from "node:fs"
+import { rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 
@@ -85,5 +86,5 @@ const name = listed.result?.tools?.[0]?.name
 if (name !== undefined) await ask("tools/call", { name, arguments: { a: 1, b: 2 } })
 child.stdin.end()
 await ended
-rmSync(home, { recursive: true, force: true })
+await rm(home, { recursive: true, force: true, maxRetries: 10 })
 process.exitCode = listed.error === undefined ? 0 : 1

@@ -3,13 +3,15 @@
 
 import { type ChildProcess, spawn } from "node:child_process"
 import { once } from "node:events"
-import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { copyFileSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs"
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http"
 import type { AddressInfo } from "node:net"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 
 import { expect, onTestFinished, test, vi } from "vitest"
+
+import { removeFolder } from "../../helpers/folders.ts"
 
 const PROGRAM = join(import.meta.dirname, "refresh-once-program.mjs")
 const LIBRARIES =
@@ -103,7 +105,7 @@ test.each(LIBRARIES.split(","))(
     const service = new Service()
     await service.start()
     const home = mkdtempSync(join(tmpdir(), "quorate-libraries-"))
-    onTestFinished(() => rmSync(home, { recursive: true, force: true }))
+    onTestFinished(() => removeFolder(home))
     const [file, old] = [join(home, "tokens.json"), join(home, "old.json")]
     writeFileSync(file, JSON.stringify({ ...service.tokens(), expires_at: 1 }))
     copyFileSync(file, old)

@@ -38,6 +38,7 @@ import { machineLock } from "../../../src/io/machine/lock.ts"
 import { profileDirectory, type ProfileDirectory } from "../../../src/io/machine/profile.ts"
 import type { RefreshWorker } from "../../../src/core/ports/refresh-worker.ts"
 import { sqliteJournal } from "../../../src/io/storage/sqlite-journal.ts"
+import { removeFolder } from "../../helpers/folders.ts"
 
 const PROGRAM = programOf("src/member/refresh-worker/program.ts")
 const KEY = { epoch: 1, generation: 3, parent: "p", turn: 9, attempt: 1 }
@@ -65,7 +66,7 @@ async function tokenEndpoint(): Promise<Endpoint> {
 
 function newProfile(): ProfileDirectory {
   const path = mkdtempSync(join(tmpdir(), "quorate-courier-"))
-  onTestFinished(() => rmSync(path, { recursive: true, force: true }))
+  onTestFinished(() => removeFolder(path))
   return profileDirectory(path)
 }
 

@@ -1,7 +1,7 @@
 // The stores with real processes. Acknowledged writes survive `kill -9`, and failed writes are
 // reported.
 
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { mkdtempSync, readFileSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
@@ -11,6 +11,7 @@ import { openStoreFile, type StoreFormat } from "../../../src/io/storage/sqlite-
 import { sqliteJournal } from "../../../src/io/storage/sqlite-journal.ts"
 import { sqliteStorage, sqliteView } from "../../../src/io/storage/sqlite.ts"
 import { type Child, child, moduleUrl } from "../children.ts"
+import { removeFolder } from "../../helpers/folders.ts"
 
 let directory: string
 let path: string
@@ -18,7 +19,7 @@ beforeEach(() => {
   directory = mkdtempSync(join(tmpdir(), "quorate-store-"))
   path = join(directory, "state.db")
 })
-afterEach(() => rmSync(directory, { recursive: true, force: true }))
+afterEach(() => removeFolder(directory))
 
 /**
  * A primary process that appends one entry after another and prints each one's index once it is

@@ -2,7 +2,7 @@
 
 import { spawn } from "node:child_process"
 import { once } from "node:events"
-import { mkdtempSync, rmSync } from "node:fs"
+import { mkdtempSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { text } from "node:stream/consumers"
@@ -10,6 +10,7 @@ import { fileURLToPath } from "node:url"
 
 import { expect, onTestFinished, test } from "vitest"
 import { filesLeft } from "./left.ts"
+import { removeFolder } from "../../helpers/folders.ts"
 
 const DEMO = fileURLToPath(new URL("../../../cluster/demo.ts", import.meta.url))
 
@@ -42,7 +43,7 @@ function demo(...args: readonly string[]): {
   onTestFinished(async () => {
     if (child.exitCode === null && child.signalCode === null) child.kill("SIGKILL")
     await exit
-    rmSync(temporary, { recursive: true, force: true })
+    await removeFolder(temporary)
   })
   return { child, stdout: text(child.stdout), stderr: text(child.stderr), exit, temporary }
 }

@@ -18,6 +18,7 @@ import { expect, onTestFinished, test } from "vitest"
 import { processesRunning } from "../../../cluster/processes.ts"
 import { isThere } from "../../external/programs.ts"
 import { filesLeft } from "./left.ts"
+import { removeFolder } from "../../helpers/folders.ts"
 
 const NEMESIS = fileURLToPath(new URL("../../../cluster/nemesis.ts", import.meta.url))
 /** Of a run on the machine that built it: what a seed draws does not change, what it hits does. */
@@ -45,7 +46,7 @@ function nemesisWith(env: NodeJS.ProcessEnv, ...args: readonly string[]): Run {
   onTestFinished(async () => {
     if (child.exitCode === null && child.signalCode === null) child.kill("SIGTERM")
     await exit
-    rmSync(temporary, { recursive: true, force: true })
+    await removeFolder(temporary)
   })
   return { child, stdout: text(child.stdout), stderr: text(child.stderr), exit, temporary }
 }

@@ -8,6 +8,7 @@ import { basename } from "node:path"
 import { expect, onTestFinished, test } from "vitest"
 
 import { directory, loggedIn, login, open, server } from "../profiles.ts"
+import { untilUnused } from "../../helpers/folders.ts"
 
 test("a copied login is refreshed only after the user has agreed, and the original continues", async () => {
   const as = await server()
@@ -52,7 +53,8 @@ test("a login that was restored from a backup never sends its old refresh token,
   const later = await open({ profile })
   expect((await later.getToken({ mode: "force" })).generation).toBe(2)
   await later.close()
-  // The refresh worker runs for a moment longer than its session, and may still write here.
+  await untilUnused(profile)
+  // On Windows the refresh worker may still be running.
   await rm(profile, { recursive: true, maxRetries: 35 })
   cpSync(backup, profile, { recursive: true })
   chmodSync(profile, 0o700)

@@ -17,6 +17,7 @@ import type { SavedLogin } from "../../../src/session/standby/types.ts"
 import { API_SCOPES, FIRST, isFor, NOTES } from "../apis.ts"
 import { directory, open, server } from "../profiles.ts"
 import { cutOff, inBrowser, isAccepted, oneDevice, standbyIds, twoDevices } from "./devices.ts"
+import { untilUnused } from "../../helpers/folders.ts"
 
 async function savedLogins(profile: string): Promise<{ shared: SavedLogin; standby: SavedLogin }> {
   const key = await openKey(profileDirectory(profile))
@@ -298,6 +299,7 @@ test(
     await inBrowser(session, { standby: true })
     await session.getToken({ mode: "force" })
     await session.close()
+    await untilUnused(laptop.profile)
     // An older program logs out, and doesn't know these files.
     const [kept, names] = [directory(), ["standby", "standby.binding"]]
     for (const name of names)
@@ -322,6 +324,7 @@ test("a profile from a backup deletes its standby login unsent", { tags: ["long"
   const { as, desk, laptop } = await twoDevices()
   await inBrowser(laptop.session, { standby: true })
   await (await cutOff(desk, laptop)).close()
+  await untilUnused(laptop.profile)
   const backup = directory()
   cpSync(laptop.profile, backup, { recursive: true })
   const session = await open({ profile: laptop.profile })
@@ -329,6 +332,7 @@ test("a profile from a backup deletes its standby login unsent", { tags: ["long"
   await session.getToken({ mode: "force" })
   await session.close()
   const { posts } = as.counters()
+  await untilUnused(laptop.profile)
   for (const name of readdirSync(laptop.profile))
     rmSync(join(laptop.profile, name), { recursive: true })
   cpSync(backup, laptop.profile, { recursive: true })

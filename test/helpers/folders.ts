@@ -1,0 +1,30 @@
+/** For folders in which processes work that a test can't await, such as refresh workers. */
+
+import { globSync } from "node:fs"
+import { rm } from "node:fs/promises"
+import { join } from "node:path"
+
+import { expect } from "vitest"
+
+import { processesRunning } from "../../cluster/processes.ts"
+import { findProcessesWithFileOpen } from "../../src/io/machine/lock-holder.ts"
+
+/** Removes a folder, even if a process that is about to exit still creates files in it. */
+export function removeFolder(path: string): Promise<void> {
+  return rm(path, { recursive: true, force: true, maxRetries: 10 })
+}
+
+/**
+ * Waits until the refresh workers of a closed profile have exited, and the committers that they
+ * have started. Both create and delete files. On Windows they can't be found, so this doesn't wait.
+ */
+export async function untilUnused(profile: string): Promise<void> {
+  const journals = globSync("**/courier.db", { cwd: profile }).map((path) => join(profile, path))
+  // A worker starts its committer before it exits, so in this order one of them is always found.
+  const users = (): readonly number[] => [
+    ...journals.flatMap((path) => findProcessesWithFileOpen(path)),
+    ...processesRunning(profile).map(({ pid }) => pid),
+  ]
+  // A committer may stay for a minute.
+  await expect.poll(users, { timeout: 120_000, interval: 50 }).toEqual([])
+}
