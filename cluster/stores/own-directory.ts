@@ -17,7 +17,7 @@ export interface OwnDirectory {
 
 export function ownDirectory(name: string, parent: string = tmpdir()): OwnDirectory {
   const path = mkdtempSync(join(parent, `quorate-${name}-`))
-  const remove = (): void => rmSync(path, { recursive: true, force: true, maxRetries: 10 })
+  const remove = (): void => rmSync(path, { recursive: true, force: true })
   if (process.getuid?.() !== 0) return { path, user: undefined, remove }
   const [uid = 0, gid = 0] = ["-u", "-g"].map((flag) =>
     Number(execFileSync("id", [flag, "nobody"], { encoding: "utf8" })),
