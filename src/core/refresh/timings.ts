@@ -4,18 +4,20 @@
  * quorate sends a refresh token again, or uses its successor after a resend, only when the earlier
  * request can't reach the server any more. Nothing tells it so, so it waits:
  *
- *     order      taken      first byte               worker gives up    may send again
- *       |----------|------------|---------------------------|------------------|
- *       0    ORDER_TAKEN   ORDER_LIFE          + RESPONSE_TIMEOUT        REQUEST_LIFE
+ *     order        accepted            first byte        worker gives up    may send again
+ *       |--------------|--------------------|-------------------|------------------|
+ *       0    ORDER_ACCEPT_TIMEOUT  ORDER_SEND_TIMEOUT  + RESPONSE_TIMEOUT     REQUEST_LIFE
  *
- * - `ORDER_TAKEN < ORDER_LIFE`: a worker that takes an order still has time to connect.
- * - `ORDER_LIFE + RESPONSE_TIMEOUT + CLOCK_UNCERTAINTY + PEER_CLOCK_ERROR <= REQUEST_LIFE`: the
- *   worker has given up before any member's wait ends, by whichever clock that member counts.
- * - `SETTLE <= REQUEST_LIFE - RESPONSE_TIMEOUT`: the short wait never outlasts the long one.
+ * - `ORDER_ACCEPT_TIMEOUT < ORDER_SEND_TIMEOUT`: a worker that accepts an order can still connect.
+ * - `ORDER_SEND_TIMEOUT + RESPONSE_TIMEOUT + CLOCK_UNCERTAINTY + PEER_CLOCK_ERROR <= REQUEST_LIFE`:
+ *   the worker has given up before any member's wait ends, by whichever clock that member counts.
+ * - `LATE_ARRIVAL <= REQUEST_LIFE - RESPONSE_TIMEOUT`: the short wait never outlasts the long one.
+ * - `RESEND_ASK < RESEND_DELAY <= WINDOW_MARGIN`: a resend that waits for the peers is still
+ *   ordered within the server's grace window.
  *
  * Members of all releases wait for each other's requests. So `REQUEST_LIFE` must never shrink, and
- * `ORDER_LIFE` and `RESPONSE_TIMEOUT` must never grow. `test/core/refresh/timings.test.ts` checks
- * these relations.
+ * `ORDER_SEND_TIMEOUT` and `RESPONSE_TIMEOUT` must never grow. `test/core/refresh/timings.test.ts`
+ * checks these relations.
  */
 
 /**
@@ -42,3 +44,9 @@ export const CLOCK_UNCERTAINTY_MS = 10_000
 export const PEER_CLOCK_ERROR_MS = 2_000
 /** After this time, a request can't arrive any more. The guarantees state this assumption. */
 export const REQUEST_LIFE_MS = 150_000
+/** No resend is planned for this last part of a grace window, however short the window is. */
+export const WINDOW_MARGIN_MS_MIN = 2_000
+/** How long a resend within a grace window waits for the peers. */
+export const RESEND_ASK_MS_MAX = 1_000
+/** After a longer delay of a resend, such as a sleep, the planner checks the window again. */
+export const RESEND_DELAY_MS_MAX = 2_000

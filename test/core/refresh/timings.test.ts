@@ -12,6 +12,9 @@ import {
   REQUEST_LIFE_MS,
   RESPONSE_TIMEOUT_MS,
   LATE_ARRIVAL_MS,
+  RESEND_ASK_MS_MAX,
+  RESEND_DELAY_MS_MAX,
+  WINDOW_MARGIN_MS_MIN,
 } from "../../../src/core/refresh/timings.ts"
 
 test("a worker that takes an order still has time to connect", () => {
@@ -28,6 +31,11 @@ test("a worker has given up before the wait for its request ends, by any member'
 
 test("the short wait after a timeout does not outlast the long wait", () => {
   expect(RESPONSE_TIMEOUT_MS + LATE_ARRIVAL_MS).toBeLessThanOrEqual(REQUEST_LIFE_MS)
+})
+
+test("a resend that waits for the peers is still ordered within the grace window", () => {
+  expect(RESEND_ASK_MS_MAX).toBeLessThan(RESEND_DELAY_MS_MAX)
+  expect(RESEND_DELAY_MS_MAX).toBeLessThanOrEqual(WINDOW_MARGIN_MS_MIN)
 })
 
 test("the timings fit those that released versions rely on", () => {

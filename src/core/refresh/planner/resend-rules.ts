@@ -6,7 +6,12 @@
  */
 
 import type { CauseCode, ReplayPolicy } from "../../oauth/types.ts"
-import { ORDER_SEND_TIMEOUT_MS, REQUEST_LIFE_MS, LATE_ARRIVAL_MS } from "../timings.ts"
+import {
+  ORDER_SEND_TIMEOUT_MS,
+  REQUEST_LIFE_MS,
+  LATE_ARRIVAL_MS,
+  WINDOW_MARGIN_MS_MIN,
+} from "../timings.ts"
 import { allowsTakeover } from "../../oauth/policy.ts"
 import { retryAfterMsFromCause } from "../asked-pause.ts"
 import { expiresAtMs } from "../status/status.ts"
@@ -33,7 +38,6 @@ const LONG_WINDOW_MS = ORDER_SEND_TIMEOUT_MS + REQUEST_LIFE_MS + LATE_ARRIVAL_MS
  * replay.
  */
 const WINDOW_MARGIN = 1 / 4
-const WINDOW_MARGIN_MS_MIN = 2_000
 /**
  * With the policy `strict`, the holder sends again this long before the access token expires (ms).
  * So the response comes before a caller has to wait.
