@@ -5,6 +5,7 @@
 
 import { omitUndefined } from "../core/base/defined.ts"
 import { expiryDateMs } from "../core/base/expiry.ts"
+import { withCorrectedIssueDate } from "../core/refresh/issue-date.ts"
 import { type LastResort, nextResendMs } from "../core/refresh/planner/resend-rules.ts"
 import { hasHybridTokens, withoutHybridKey } from "../core/refresh/state/token-keys.ts"
 import { levelOf } from "../core/refresh/state/levels.ts"
@@ -214,9 +215,10 @@ export class StatusReport {
     const { rejoin, trust } = membership
     const { term } = runner.status
     const policy = stateMachine.state.provider?.settings.replayPolicy
+    const view = this.#view()
     return {
-      ...loginStage(this.#view(), this.#isThere, lastResort),
-      state: this.#stateInUse(),
+      ...loginStage(view, this.#isThere, lastResort),
+      state: withCorrectedIssueDate(this.#stateInUse(), view.at),
       quorum: replicatedLog.hasQuorum,
       failoverLeftMs: replicatedLog.failoverLeftMs,
       caughtUp: term > 0 && replicatedLog.appliedTerm === term && !rejoin.waitsToRejoin,

@@ -209,6 +209,8 @@ export interface ClockReadings {
    * to the log.
    */
   readonly guessedSinceMs?: number | null | undefined
+  /** The dates of tokens that were in the future when this member saw them, by `wall`. */
+  readonly futureDates?: readonly { readonly issuedAtMs: number; readonly seenAtMs: number }[]
 }
 
 /**

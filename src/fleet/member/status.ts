@@ -4,6 +4,7 @@
  */
 
 import { isQuorateError } from "../../core/base/errors.ts"
+import { withCorrectedIssueDate } from "../../core/refresh/issue-date.ts"
 import type { LastResort } from "../../core/refresh/planner/resend-rules.ts"
 import type { ClusterStatus, CurrentToken } from "../../core/ports/coordinator.ts"
 import type { RefreshWorker } from "../../core/ports/refresh-worker.ts"
@@ -36,7 +37,10 @@ export function stageInputOf(view: FleetView): StageInput {
   const away = (isQuorateError(trouble) && AWAY[trouble.code]) || "store_unreachable"
   return {
     ...loginStage(view, () => true, lastResort),
-    state: planner.uncommittedPair === null ? state : { ...state, pair: planner.uncommittedPair },
+    state: withCorrectedIssueDate(
+      { ...state, pair: planner.uncommittedPair ?? state.pair },
+      view.at,
+    ),
     quorum: isReached,
     ...(trouble !== null && { causeWithoutQuorum: away }),
     caughtUp: isRead,

@@ -196,6 +196,7 @@ export class ServerClock {
       uptime: this.#clock.uptimeMs(),
       knownSinceMs: this.knownSinceMs,
       guessedSinceMs: isAlone ? this.guessedSinceMs : null,
+      futureDates: this.#futureDates,
     }
   }
 

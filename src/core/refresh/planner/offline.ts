@@ -7,6 +7,7 @@
 
 import type { Random } from "../../base/random.ts"
 import type { CauseCode, ReplayPolicy } from "../../oauth/types.ts"
+import { issueDateErrorMs } from "../issue-date.ts"
 import { expiresAtMs } from "../status/status.ts"
 import type { ClockReadings, Lineage, Report, TokenPair } from "../types.ts"
 import { type Fallback, refreshesLocally } from "./may-send.ts"
@@ -226,7 +227,8 @@ export class LocalFallbackRefresh {
       refreshesLocally({ fallback: view.fallback, hasStandby, policy }) && !isFutile
     if (!isAutomatic && !this.#isAllowedOnce) return Infinity
     const margin = Math.min(SEND_BEFORE_END_MS, pair.lifetimeMs / 10)
-    const due = force || this.#isAllowedOnce ? -Infinity : expiresAtMs(pair) - margin
+    const endsMs = expiresAtMs(pair) - issueDateErrorMs(pair, at)
+    const due = force || this.#isAllowedOnce ? -Infinity : endsMs - margin
     return Math.max(this.fromMs, at.now + (due - at.wall), this.heldUntil(at) ?? -Infinity)
   }
 }

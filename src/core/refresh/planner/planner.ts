@@ -10,6 +10,7 @@
 
 import type { Random } from "../../base/random.ts"
 import type { CauseCode } from "../../oauth/types.ts"
+import { withCorrectedIssueDate } from "../issue-date.ts"
 import { possibleTokenSenders } from "../status/status.ts"
 import {
   type ClusterState,
@@ -149,13 +150,14 @@ export class RefreshPlanner {
   }
 
   /**
-   * The log's state, with the dates of the current refresh lock corrected by this member's time.
-   * See `retry-times.ts`.
+   * The log's state, with the dates of the pair and the refresh lock corrected by this member's
+   * time. See `retry-times.ts`.
    */
   stateWithOwnDates(
     at: ClockReadings,
   ): ClusterState & { readonly turn: LockWithGiveUpTime | null } {
-    return { ...this.#state, turn: this.#parts.retryTimes.turn(this.#state, at) }
+    const state = withCorrectedIssueDate(this.#state, at)
+    return { ...state, turn: this.#parts.retryTimes.turn(state, at) }
   }
 
   step(input: PlannerInput, at: ClockReadings): readonly PlannerEffect[] {

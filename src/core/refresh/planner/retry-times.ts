@@ -13,6 +13,7 @@ import { type Random, seededRandom, seedOf } from "../../base/random.ts"
 import { serverCodeFromTargetCause } from "../../oauth/answers/refused-target.ts"
 import type { CauseCode } from "../../oauth/types.ts"
 import { retryAfterMsFromCause, fullRetryDelayMs } from "../asked-pause.ts"
+import { issueDateErrorMs, withCorrectedIssueDate } from "../issue-date.ts"
 import { decodeRefusalCause } from "../refusal-cause.ts"
 import type { ClusterState, ClockReadings, MemberId, LockNumber } from "../types.ts"
 import { HOUR_MS, refusedUntilMs } from "./refusals.ts"
@@ -115,7 +116,7 @@ export class RetryTimes {
   heldUntil(state: ClusterState, at: ClockReadings, force = false): number | null {
     const until = Math.max(
       this.#holdUntilMs,
-      this.#heldByServer(state, at, force),
+      this.#heldByServer(withCorrectedIssueDate(state, at), at, force),
       force ? -Infinity : this.#heldByRefusedClient(state, at),
       this.#heldBySecondRequest(state, at),
       this.#heldByTokenAge(state, at),
@@ -125,8 +126,9 @@ export class RetryTimes {
 
   /** Some servers reject a refresh while the current access token is valid. */
   #heldByTokenAge({ pair }: ClusterState, at: ClockReadings): number {
-    const fromMs = (pair && this.#options.refreshableFromMs?.(pair)) ?? -Infinity
-    return at.now + (fromMs - at.wall)
+    if (pair === null) return -Infinity
+    const fromMs = this.#options.refreshableFromMs?.(pair) ?? -Infinity
+    return at.now + (fromMs - issueDateErrorMs(pair, at) - at.wall)
   }
 
   #heldByServer(state: ClusterState, at: ClockReadings, force: boolean): number {

@@ -5,6 +5,7 @@
  */
 
 import { randomBetween, type Random } from "../../base/random.ts"
+import { issueDateErrorMs } from "../issue-date.ts"
 import type {
   ClockReadings,
   Lineage,
@@ -138,7 +139,7 @@ export class Schedule {
       const share = refreshLifetimeFraction(queueRank, this.#random)
       this.#drawn = { lineage: pair.lineage, share }
     }
-    const dueMs = at.now + (this.#dueMs(pair, this.#drawn.share, at.wall) - at.wall)
+    const dueMs = at.now + (this.#dueMs(pair, this.#drawn.share, at) - at.wall)
     this.#triesUntilMs = Infinity
     if (this.#used) return dueMs
     const fromMs = Math.max(dueMs, this.#againMs)
@@ -155,12 +156,15 @@ export class Schedule {
    * Returns when the pair is due, by the server's time. Infinity if the login is unused and may
    * expire.
    */
-  #dueMs(pair: TokenPair, share: number, nowMs: number): number {
-    const { issuedAtMs, lifetimeMs } = pair
+  #dueMs(pair: TokenPair, share: number, at: ClockReadings): number {
+    const { lifetimeMs } = pair
+    const nowMs = at.wall
+    const errorMs = issueDateErrorMs(pair, at)
+    const issuedAtMs = pair.issuedAtMs - errorMs
     const usedAtMs = (this.#usedAtMs ??= nowMs)
     const refreshLifeMs = refreshLifeOf(pair)
     const lapsesMs = issuedAtMs + refreshLifeMs * share
-    const fromMs = this.#refreshableFromMs?.(pair) ?? -Infinity
+    const fromMs = (this.#refreshableFromMs?.(pair) ?? -Infinity) - errorMs
     if (this.#used) return Math.max(fromMs, Math.min(issuedAtMs + lifetimeMs * share, lapsesMs))
     const idleMs = Math.max(lapsesMs, nowMs) - usedAtMs
     const isKept = refreshLifeMs >= RENEWED_MS_MIN && idleMs <= this.#idleLimitMs

@@ -5,6 +5,7 @@
  */
 
 import { allowsTakeover } from "../../oauth/policy.ts"
+import { withCorrectedIssueDate } from "../issue-date.ts"
 import { lacksRefreshToken } from "../state/members.ts"
 import { NO_LOCK } from "../types.ts"
 import { handledElsewhereUntil, type PlannerParts } from "./parts.ts"
@@ -13,10 +14,10 @@ import type { PlannerView } from "./step-output.ts"
 export function planOwnLock(parts: PlannerParts, view: PlannerView): void {
   const { consent, needs, offline, options, output, own, retryTimes, uncommitted } = parts
   const { at, isCaughtUp, leader, state } = view
-  const { pair: currentPair, provider } = state
+  const { pair: currentPair, provider } = withCorrectedIssueDate(state, at)
   // The next pair is on its way to the log and may hold the same refresh token under newer keys.
   // Sending the token now would use it twice.
-  if (uncommitted.successorOf(currentPair) !== null) return
+  if (uncommitted.successorOf(state.pair) !== null) return
   const elsewhereMs = handledElsewhereUntil(parts, state.turn)
   if (elsewhereMs > at.now) return needs.isInUse ? output.wakeAt(elsewhereMs) : undefined
   // The process that had the refresh lock was silent for too long, or this process has taken over
