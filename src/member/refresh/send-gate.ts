@@ -15,6 +15,7 @@ import {
   type SendVerdict,
 } from "../../core/refresh/planner/may-send.ts"
 import { encodeSendCount, UNKNOWN_SENDS } from "../../core/refresh/planner/resend-rules.ts"
+import { RESEND_ASK_MS_MAX, RESEND_DELAY_MS_MAX } from "../../core/refresh/timings.ts"
 import { NO_LOCK, type TokenPair, type RefreshLock } from "../../core/refresh/types.ts"
 import type { PeerCheckReceipt } from "./peer-check.ts"
 import { attemptKey, preparationFailureCause, newestFirst, type SenderOptions } from "./result.ts"
@@ -30,7 +31,7 @@ export interface Attempt<Result> extends SendConditions {
   /** The refresh lock. Null for a local fallback. */
   readonly turn: RefreshLock | null
   readonly endpoint: TokenEndpoint
-  readonly isSameRequest: boolean
+  isSameRequest(history: SendHistory): boolean
   prepare(): Promise<RefreshRequest>
   /** Called in the same tick as the last decision. */
   send(request: RefreshRequest, history: SendHistory): Promise<Result>
@@ -62,10 +63,6 @@ type Recorded<Type> = RecordedAnswer & { readonly outcome: Extract<Outcome, { ty
 export const SEND_VERDICT_LOG_EVENT = "checked whether the refresh token may be sent"
 
 const NOTHING_SENT: SendHistory = { sends: 0, unknownOutcomes: 0, granted: null, rejected: null }
-/** A resend must stay within the grace window, whose margin leaves this much time for peers. */
-const RESEND_ASK_MS_MAX = 1_000
-/** After a longer delay, such as a sleep, the planner has to check the window again. */
-const RESEND_DELAY_MS_MAX = 2 * RESEND_ASK_MS_MAX
 
 export async function sendIfAllowed<Result>(
   options: SenderOptions,
@@ -127,7 +124,7 @@ function stateOf<Result>(
 ): SendState {
   const { fallback = "proof", hasStandby, oldDisk, peerCheck, planner, stateMachine } = options
   const { dead, provider } = stateMachine.state
-  const { hasConsent, isSameRequest, pair, turn: refreshLock } = attempt
+  const { hasConsent, pair, turn: refreshLock } = attempt
   return {
     policy: provider?.settings.replayPolicy.type ?? null,
     fallback,
@@ -138,7 +135,8 @@ function stateOf<Result>(
     isCurrent: isCurrent(options, attempt),
     isGrantDead: dead != null,
     isPaused: attempt.isPaused(),
-    isSameRequest: isSameRequest && (hasConsent || oldDisk?.mayLackTarget(pair) !== true),
+    isSameRequest:
+      attempt.isSameRequest(history) && (hasConsent || oldDisk?.mayLackTarget(pair) !== true),
     journal: journalState(options, attempt, history),
     peers: peerCheck?.knowledge(pair, refreshLock !== null, inquiry) ?? "nothing-newer",
   }

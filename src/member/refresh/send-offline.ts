@@ -60,14 +60,14 @@ export class OfflineSender {
   async send(pair: TokenPair, permission: SendConditions): Promise<OfflineResult> {
     const endpoint = this.#options.endpoint()
     if (endpoint === null) return ended({ type: "unsent", cause: "no_provider" })
+    const mayDiffer = !permission.hasConsent && this.#needsOtherTarget(pair)
     this.#planned = pair
     return sendIfAllowed<OfflineResult>(this.#options, {
       ...permission,
       endpoint,
       pair,
       turn: null,
-      // Without the lock, every request is for the login's first API.
-      isSameRequest: true,
+      isSameRequest: ({ unknownOutcomes }) => !mayDiffer || unknownOutcomes === 0,
       prepare: () => {
         const { refreshToken, terms: refreshParameters } =
           this.#options.stateMachine.refreshSecret(pair)
@@ -83,6 +83,16 @@ export class OfflineSender {
       },
       refuse: (refusal, history) => this.#refused(pair, refusal, history),
     }).finally(() => (this.#planned = null))
+  }
+
+  /**
+   * Without the lock, every request is for the login's first API. But an idempotent server only
+   * tolerates a second use of the token for the same API.
+   */
+  #needsOtherTarget(pair: TokenPair): boolean {
+    const { stateMachine, targets } = this.#options
+    const policy = stateMachine.state.provider?.settings.replayPolicy
+    return policy?.type === "idempotent" && targets.wasTriedForOther(pair)
   }
 
   /** True if this member is about to send the refresh token without the lock. */
@@ -109,6 +119,7 @@ export class OfflineSender {
       case "already-rejected":
         return ended({ type: "rejected", cause: refusal.response.outcome.cause })
       case "maybe-spent":
+      case "different-request":
         return ended({ type: "in-doubt", cause: SENT_BEFORE_CAUSE })
       case "worker-busy":
         return ended({ type: "unsent", cause: "courier_busy" })
@@ -118,7 +129,6 @@ export class OfflineSender {
         return ended({ type: "unsent", cause: GOING_TO_SLEEP })
       case "superseded":
       case "needs-lock":
-      case "different-request":
       case "spent-by-peer":
         return ended({ type: "unsent", cause: TOO_LATE })
     }

@@ -35,13 +35,16 @@ import {
   tokenFor,
 } from "../../core/ports/coordinator.ts"
 import type { Crypto } from "../../core/ports/crypto.ts"
+import type { RefreshWorker } from "../../core/ports/refresh-worker.ts"
 import type { Transport } from "../../core/ports/transport.ts"
 import type { Peers } from "../raft/peers.ts"
 import type { StateMachine } from "../state/state-machine.ts"
 import { type QueueRank, refreshLifetimeFraction } from "../../core/refresh/planner/schedule.ts"
 import type { MemberContext } from "../types.ts"
+import { attemptKey } from "./result.ts"
 
 export interface TargetsOptions {
+  readonly courier: Pick<RefreshWorker, "latest">
   readonly crypto: Pick<Crypto, "digest">
   readonly stateMachine: StateMachine
   readonly self: MemberId
@@ -221,7 +224,26 @@ export class Targets {
    */
   maySend(target: TokenTarget | null): boolean {
     const lost = this.#lostLockOfPair()
-    return lost === null || isSameTarget(this.#named(lost.proposal) ?? null, target)
+    if (lost !== null) return isSameTarget(this.#named(lost.proposal) ?? null, target)
+    const { spenders, turn: lock } = this.#options.stateMachine.state
+    const isRepeated = spenders.length > 0 || lock?.doubt != null
+    return target === null || isRepeated || !this.#wasTriedWithoutLock()
+  }
+
+  /** True if this member may have sent the pair's refresh token for any but the first target. */
+  wasTriedForOther(pair: TokenPair): boolean {
+    const locks = [...this.#locks.keys()]
+    return locks.some((lock) => this.ofLock(lock) != null && this.#wasTried(pair, lock))
+  }
+
+  /** Such a request was for the first target, and the log knows nothing of it. */
+  #wasTriedWithoutLock(): boolean {
+    const { pair } = this.#options.stateMachine.state
+    return pair !== null && this.#wasTried(pair, NO_LOCK)
+  }
+
+  #wasTried(pair: TokenPair, lock: LockNumber): boolean {
+    return this.#options.courier.latest(attemptKey(pair, lock, 1)) > 0
   }
 
   /**
@@ -289,7 +311,8 @@ export class Targets {
     const token = this.#token()
     if (token === null || this.#options.member.planner.need?.isForOther !== true) return null
     const next = this.#wantedTokens.find(({ target }) => target !== null)
-    return next === undefined || this.#isFirstDue() ? null : next.target
+    if (next === undefined || this.#isFirstDue() || this.#wasTriedWithoutLock()) return null
+    return next.target
   }
 
   /**

@@ -1,0 +1,55 @@
+// A request without the lock is for the login's first API, and the log knows nothing of it. An
+// idempotent server revokes the grant if it gets one refresh token for two APIs.
+
+import { expect, test } from "vitest"
+
+import { Cluster } from "../helpers/simulated-cluster.ts"
+
+const notes = { resource: "https://notes.example" }
+const FOR_NOTES = { epoch: 2, generation: 0, force: false, target: notes }
+
+/** Member 0 makes a request, and its machine fails before the response arrives. */
+async function afterLostResponse(request: (cluster: Cluster) => void): Promise<Cluster> {
+  const cluster = await Cluster.loggedIn({ policy: { type: "idempotent" }, fallback: "eager" })
+  await cluster.login(0, { parameters: [] }, [notes])
+  await cluster.runFor(5_000)
+  cluster.world.setRoute({ replyLost: 1 })
+  request(cluster)
+  await cluster.until("the server has the request", () => cluster.world.server.counts.posts === 1)
+  for (const member of cluster.members) member.crashMachine()
+  cluster.world.setRoute({ replyLost: 0 })
+  return cluster
+}
+
+test("a lost request for another API isn't followed by one without the lock", async () => {
+  const cluster = await afterLostResponse((one) => one.at(0).demand(FOR_NOTES))
+  const { counts } = cluster.world.server
+
+  cluster.member(0).start()
+  await cluster.runFor(1_000)
+  cluster.demand(0, true)
+  await cluster.runFor(60_000)
+  expect(counts).toMatchObject({ posts: 1, revoked: 0 })
+
+  cluster.member(1).start()
+  await cluster.until("both APIs have a token", () => cluster.all("2.3"), 120_000)
+  expect(counts.revoked).toBe(0)
+})
+
+test("a lost request without the lock is repeated before another API gets its token", async () => {
+  const cluster = await afterLostResponse((one) => {
+    one.member(1).crash()
+    one.member(2).crash()
+    one.member(0).crash()
+    one.member(0).start()
+    one.demand(0, true)
+  })
+
+  for (const member of cluster.members) member.start()
+  await cluster.runFor(10_000)
+  cluster.at(0).demand(FOR_NOTES)
+  await cluster.runFor(60_000)
+
+  expect(cluster.world.server.counts.revoked).toBe(0)
+  expect(cluster.at(0).token()?.others).toMatchObject([{ target: notes }])
+})
