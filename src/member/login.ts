@@ -116,6 +116,8 @@ export class LoginCommands {
     const lineage = this.#options.crypto.lineage(clusterId, refreshToken)
     const knownToken = this.#tokenOfKnownLogin(login, lineage)
     if (knownToken !== null) return knownToken
+    // This member may have heard of a logout before it has the log up to there.
+    if (this.isLoggedOut()) await this.#proposals.until(() => !this.isLoggedOut())
     const epoch = (login.after ?? this.#stateMachine.state.epoch) + 1
     const secret = {
       refreshToken,
@@ -150,6 +152,10 @@ export class LoginCommands {
     )
     const verdict = await this.#proposals.submit({ type: "login", pair })
     if (verdict.type === "ignored" && verdict.refusal === "not-a-member") throw deviceRemovedError()
+    // If a logout has taken this epoch, the login has never been in effect, and follows it.
+    const { epoch: newestEpoch, pair: newestPair } = this.#stateMachine.state
+    if (newestEpoch === epoch && newestPair === null && login.after === undefined)
+      return this.login(login)
     // Another process may have given the same tokens at the same moment.
     const sameToken = verdict.type === "ignored" ? this.#tokenOfKnownLogin(login, lineage) : null
     if (sameToken !== null) return sameToken

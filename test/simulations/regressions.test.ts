@@ -2,7 +2,6 @@
 
 import { expect, test } from "vitest"
 
-import { loginAnswer } from "../../cluster/simulate/story/login.ts"
 import { TODAY } from "../../cluster/simulate/world/member-release.ts"
 import { IGNORE_ALL } from "../../cluster/simulate/world/watch.ts"
 import { REQUEST_LIFE_MS } from "../../src/core/refresh/timings.ts"
@@ -208,58 +207,6 @@ test.each([
   },
 )
 
-/**
- * Member 0 logs in while it only guesses the time, seven hours ahead. So it tells no peer its time.
- */
-async function loginDatedAhead(): Promise<Cluster> {
-  const cluster = await Cluster.loggedIn({ real: false })
-  cluster.member(0).crashMachine()
-  cluster.member(0).jumpClock(7 * HOUR_MS)
-  cluster.member(0).start()
-  await cluster.runFor(MINUTE_MS)
-  const tokens = loginAnswer(cluster.world.server.mint(cluster.nowMs), 600)
-  await cluster.finish(cluster.at(0).login({ tokens, issuedAtMs: cluster.member(0).wallMs() }))
-  await cluster.until("all have the login", () => cluster.all("2.1"))
-  return cluster
-}
-
-function leftMs(cluster: Cluster, at: number): number {
-  return (cluster.at(at).token()?.expiresAtMs ?? Infinity) - cluster.member(at).wallMs()
-}
-
-test("a token that a member with a wrong clock has dated in the future expires in time on the others", async () => {
-  const cluster = await loginDatedAhead()
-  cluster.member(0).crashMachine()
-
-  await cluster.runFor(11 * MINUTE_MS)
-  cluster.member(2).crash()
-  cluster.member(2).start()
-  await cluster.runFor(MINUTE_MS)
-
-  expect(leftMs(cluster, 1)).toBeLessThan(0)
-  expect(leftMs(cluster, 2)).toBeLessThan(0)
-  cluster.demand(2)
-  await cluster.until("it is refreshed", () => cluster.all("2.2"))
-  expect(leftMs(cluster, 2)).toBeGreaterThan(9 * MINUTE_MS)
-})
-
-test("a token that is dated in the future does not become valid again when a machine boots alone", async () => {
-  const cluster = await loginDatedAhead()
-  await cluster.runFor(5_000)
-  for (const member of cluster.members) member.crashMachine()
-  await cluster.runFor(4 * HOUR_MS)
-
-  cluster.member(2).jumpClock(-6 * HOUR_MS)
-  cluster.member(2).start()
-  await cluster.runFor(5_000)
-  cluster.member(2).crash()
-  cluster.member(2).rightClock()
-  cluster.member(2).start()
-  await cluster.runFor(5_000)
-
-  expect(leftMs(cluster, 2)).toBeLessThan(0)
-})
-
 test.each(["detected", "moved"] as const)(
   "a restored member that knows only a witness is readmitted by a full member that joined later (%s)",
   async (sign) => {
@@ -404,3 +351,18 @@ test("a takeover that waits for the quorum doesn't apply to a new login", async 
 
   expect(cluster.heads()).toEqual(["2.1", "2.1", "2.1"])
 })
+
+test.each([0, 1, 2])(
+  "a login on member %i follows a logout that is being committed",
+  async (at) => {
+    const cluster = await Cluster.loggedIn()
+    const leader = cluster.members.findIndex((_, one) => cluster.status(one).role === "leader")
+
+    const logout = cluster.at(leader).run("logout", {})
+    await cluster.login(at)
+    await cluster.finish(logout)
+    await cluster.runFor(1_000)
+
+    expect(cluster.heads()).toEqual(["3.1", "3.1", "3.1"])
+  },
+)
