@@ -43,3 +43,9 @@ test("an application of the Mac App Store starts no process, which its sandbox w
   expect(refreshWorkerArguments()).toBeNull()
   expect(siblingProgramArgument(import.meta.url, "start.test")).toBeNull()
 })
+
+test("a background process uses the state directory that the user has chosen", () => {
+  const env = { XDG_STATE_HOME: "/data/state", LOCALAPPDATA: "D:/state" }
+
+  expect(childProcessEnvironment(env, [], false)).toMatchObject(env)
+})
