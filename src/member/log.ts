@@ -10,6 +10,9 @@ import type { PlannerEffect, PlannerInput } from "../core/refresh/planner/types.
 import type { ApplyResult, ClockReadings, LogEntry, MemberId } from "../core/refresh/types.ts"
 import { type Log, type LogFields, shortId } from "../core/ports/log.ts"
 
+/** The event for a request that the planner has decided on. */
+export const SEND_LOG_EVENT = "sending the refresh request"
+
 type MaybeLog = Log | null | undefined
 
 export function logRaft(log: MaybeLog, events: readonly RaftEvent[]): void {
@@ -158,7 +161,7 @@ export function logPlannerEffect(log: MaybeLog, effect: PlannerEffect): void {
     case "spend": {
       const { consent, turn: lock } = effect
       const { epoch, generation, number } = lock
-      return log.debug("sending the refresh request", {
+      return log.debug(SEND_LOG_EVENT, {
         turn: number,
         epoch,
         generation,
@@ -168,7 +171,7 @@ export function logPlannerEffect(log: MaybeLog, effect: PlannerEffect): void {
     case "spend-offline": {
       const { epoch, generation } = effect.pair
       const consent = effect.consent || null
-      return log.debug("sending the refresh request without the refresh lock", {
+      return log.debug(`${SEND_LOG_EVENT} without the refresh lock`, {
         epoch,
         generation,
         consent,

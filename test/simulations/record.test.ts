@@ -10,6 +10,7 @@ import { memoryDisk } from "../../cluster/simulate/world/storage.ts"
 import type { SendingEnd, SimulatedMember } from "../../cluster/simulate/world/watch.ts"
 import { NO_LOCK } from "../../src/core/refresh/types.ts"
 import { founderRaftState } from "../../src/io/wire/members.ts"
+import { SEND_LOG_EVENT } from "../../src/member/log.ts"
 
 const LOST: SendingEnd = { type: "no-answer" }
 const answer = (status: number, refreshToken: string | null = null): SendingEnd => ({
@@ -69,6 +70,34 @@ test("a takeover is not used up by a request that the server has not processed",
   send(1, LOST)
 
   expect(record.violations).toEqual([])
+})
+
+test("a takeover is not used up by a request that was planned without it", () => {
+  const { members, record, send, takeOver } = story()
+  record.logged(members[1]!, SEND_LOG_EVENT, { consent: null })
+  takeOver(1)
+  send(1, LOST)
+
+  send(1, LOST)
+  expect(record.violations).toEqual([])
+
+  send(1, LOST)
+  expect(record.violations).toEqual([REPLAY])
+})
+
+test("one holder inherits the takeover of a member that was given up", () => {
+  const { ids, record, send, takeOver } = story()
+  send(0, LOST)
+  takeOver(1)
+  send(1, LOST)
+  record.exceptions.giveUp("m1")
+  ids.delete("m1")
+
+  send(2, LOST)
+  expect(record.violations).toEqual([])
+
+  send(2, LOST)
+  expect(record.violations).toEqual([REPLAY])
 })
 
 test("a takeover that was never used does not cover later tokens of the login", () => {

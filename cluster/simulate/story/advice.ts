@@ -82,9 +82,18 @@ async function takeStep(options: AdviceOptions): Promise<boolean> {
   if (advising.length > 0)
     for (const member of new Set([...advising, ...options.devices]))
       if (await recover(options, member)) return true
-  const [member] = advised("quorate login")
+  const [member] = [...advised("quorate login"), ...namedForLogin(options.devices)]
   if (member !== undefined) options.login(member)
   return member !== undefined
+}
+
+/** A device that may not log in names one that may. */
+function namedForLogin(devices: readonly SimulatedMember[]): readonly SimulatedMember[] {
+  const steps = devices.flatMap(({ coordinator }) =>
+    coordinator ? nextSteps(coordinator.status()) : [],
+  )
+  const logins = steps.filter((step) => step.includes("quorate login"))
+  return devices.filter((member) => logins.some((step) => step.includes(`"${nameOf(member)}"`)))
 }
 
 /** Runs the command as the CLI does: it asks first, and offers a new login. */

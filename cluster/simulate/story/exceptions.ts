@@ -47,6 +47,7 @@ export class Exceptions {
   readonly #takeovers: Takeover[] = []
   /** Members that the user has given up. True once that has taken effect on any member. */
   readonly #givenUp = new Map<MemberId, boolean>()
+  readonly #plannedWithConsent = new Map<SimulatedMember, boolean | null>()
 
   constructor(rules: Rules, counts: Counts, members: () => readonly SimulatedMember[]) {
     this.#rules = rules
@@ -85,9 +86,19 @@ export class Exceptions {
     return this.#rules.fallback === "eager" ? "eager" : null
   }
 
+  /**
+   * A request that a member has planned without the consent doesn't use a takeover up.
+   *
+   * @param hasConsent null if that isn't known.
+   */
+  plans(member: SimulatedMember, hasConsent: boolean | null): void {
+    this.#plannedWithConsent.set(member, hasConsent)
+  }
+
   /** Called when a request leaves. Marks it if it is made at a risk. */
   mark(now: Sent, before: readonly Sent[]): void {
-    if (this.useTakeover(now, now.member)) return
+    const isOrdinary = this.#plannedWithConsent.get(now.member) === false
+    if (!isOrdinary && this.useTakeover(now, now.member)) return
     const own = before.findLast(({ fate, member }) => member === now.member && fate !== "unspent")
     const isOldFault =
       reopensWindow(now, before, this.#rules) || (own?.fate === "unknown" && this.#isOldEager(now))
@@ -137,17 +148,21 @@ export class Exceptions {
    * Returns the earlier requests with the same token that `now` must still respect. A risk only
    * hides the requests of two members from each other. A member's own requests always count, back
    * to the last one that the user allowed. One that a restored image has erased counts like another
-   * member's.
+   * member's. If the user gives up a member that has taken over the lock, the next holder inherits
+   * that takeover.
    */
   respected(now: Sent, before: readonly Sent[]): readonly Sent[] {
     const isOwn = ({ isErased, member }: Sent): boolean => member === now.member && !isErased
     const since = [...before, now].findLastIndex(
       (one) => isOwn(one) && one.hasConsent && one.fate !== "unspent",
     )
+    const inherited = before.findLastIndex(
+      (one) => one.hasConsent && !isAlone(one) && this.#isGivenUp(one.by),
+    )
     return before.filter((one, at) =>
       isOwn(one)
         ? at >= since && !(one.isForgotten && this.#isGivenUp(one.by))
-        : this.riskAmong([now, one]) === null,
+        : at > inherited && this.riskAmong([now, one]) === null,
     )
   }
 

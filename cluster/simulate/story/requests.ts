@@ -40,6 +40,8 @@ export class Requests {
   readonly #sent = new Map<string, Sent[]>()
   /** For each token, the requests whose rejection is on their member's disk. */
   readonly #refusals = new Map<string, readonly Sending[]>()
+  /** Requests that left while their member waited for another response with the same token. */
+  readonly #concurrent = new Set<Sending["key"]>()
 
   constructor(options: RequestsOptions) {
     this.#options = options
@@ -63,6 +65,8 @@ export class Requests {
       isErased: false,
       over: false,
     }
+    if (before.some(({ member, over }) => member === now.member && !over))
+      this.#concurrent.add(now.key)
     const { exceptions } = this.#options
     exceptions.mark(now, before)
     const reason = this.#reasonOf(now, before)
@@ -122,7 +126,9 @@ export class Requests {
   /** Rule 6. A request that was made at a risk couldn't know of the other rejections. */
   refused(request: Sending): void {
     const name = nameOfToken(request)
-    const refused = [...(this.#refusals.get(name) ?? []), request]
+    const earlier = this.#refusals.get(name) ?? []
+    if (earlier.some((one) => this.#wereConcurrent(one, request))) return
+    const refused = [...earlier, request]
     this.#refusals.set(name, refused)
     const check = (times: number): string | null =>
       refusedOnce(request.key, times, this.#options.world().members.length, this.#options.rules)
@@ -136,6 +142,13 @@ export class Requests {
     )
   }
 
+  /** True if a refresh worker made the second request while it still waited for the first. */
+  #wereConcurrent(a: Sending, b: Sending): boolean {
+    const second = a.key.attempt > b.key.attempt ? a : b
+    const isOneLock = a.member === b.member && a.key.turn === b.key.turn
+    return isOneLock && this.#concurrent.has(second.key)
+  }
+
   #sentWith(sending: Sending): Sent | undefined {
     return this.#sent.get(nameOfToken(sending))?.findLast(({ key }) => key === sending.key)
   }
@@ -147,6 +160,13 @@ export class Requests {
 
   with(refreshToken: string | undefined): readonly Sent[] {
     return [...this.#sent.values()].flat().filter((one) => one.refreshToken === refreshToken)
+  }
+
+  /** A rejection is lost if the machine failed before the journal had it. */
+  restarted(member: SimulatedMember): void {
+    for (const sent of [...this.#sent.values()].flat())
+      if (sent.member === member && sent.fate === "refused" && journalRowOf(sent) === "sending")
+        sent.fate = "unknown"
   }
 
   /** The member's disk was restored, so its journal may lack its requests. */
