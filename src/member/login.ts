@@ -54,6 +54,8 @@ export class LoginCommands {
    */
   #loggedOutEpoch: Epoch
   #isProposingLogout = false
+  /** How often this member's user has asked for a logout in this run. */
+  #logoutRequests = 0
   /** True if the logout that waits for a quorum should also revoke the login at the server. */
   #hasRevoked = false
 
@@ -109,6 +111,8 @@ export class LoginCommands {
     if (refreshToken === null) {
       throw new QuorateError("USAGE", "usage", "the token response has no refresh_token")
     }
+    const logoutRequests = this.#logoutRequests
+    const isCancelled = (): boolean => this.#logoutRequests !== logoutRequests
     await this.#proposals.until(() => this.#stateMachine.state.keys.length > 0)
     if (wasRemoved(this.#stateMachine.state, this.#options.self)) throw deviceRemovedError()
     throwIfForbiddenHere("log in", this.#stateMachine.devices())
@@ -118,6 +122,7 @@ export class LoginCommands {
     if (knownToken !== null) return knownToken
     // This member may have heard of a logout before it has the log up to there.
     if (this.isLoggedOut()) await this.#proposals.until(() => !this.isLoggedOut())
+    if (isCancelled()) throw loggedOutMeanwhile()
     const epoch = (login.after ?? this.#stateMachine.state.epoch) + 1
     const secret = {
       refreshToken,
@@ -154,8 +159,10 @@ export class LoginCommands {
     if (verdict.type === "ignored" && verdict.refusal === "not-a-member") throw deviceRemovedError()
     // If a logout has taken this epoch, the login has never been in effect, and follows it.
     const { epoch: newestEpoch, pair: newestPair } = this.#stateMachine.state
-    if (newestEpoch === epoch && newestPair === null && login.after === undefined)
+    if (newestEpoch === epoch && newestPair === null && login.after === undefined) {
+      if (isCancelled()) throw loggedOutMeanwhile()
       return this.login(login)
+    }
     // Another process may have given the same tokens at the same moment.
     const sameToken = verdict.type === "ignored" ? this.#tokenOfKnownLogin(login, lineage) : null
     if (sameToken !== null) return sameToken
@@ -235,11 +242,17 @@ export class LoginCommands {
    *   member may revoke a token of this login.
    */
   async logout(revokes = false): Promise<void> {
+    this.logoutRequested()
     const { epoch, pair } = this.#stateMachine.state
     if (pair === null) return
     throwIfForbiddenHere("log out", this.#stateMachine.devices())
     this.#hasRevoked = revokes
     await this.#submitLogout(epoch)
+  }
+
+  /** A login that still waits for the log must not undo this logout. */
+  logoutRequested(): void {
+    this.#logoutRequests += 1
   }
 
   /**
@@ -287,6 +300,11 @@ export class LoginCommands {
     const suffix = this.#hasRevoked ? REVOKED_LOGOUT_SUFFIX : ""
     await this.#proposals.submit({ type: "logout", epoch }, undefined, suffix)
   }
+}
+
+function loggedOutMeanwhile(): QuorateError {
+  const message = "this device was logged out before the login was committed"
+  return new QuorateError("TIMEOUT", "retryable", message, { hint: "log in again" })
 }
 
 function tokenTooLong(which: string): QuorateError {

@@ -80,6 +80,7 @@ export class ClusterLogout {
     const { identity, login, proposals, replicatedLog, self } = this.#options
     const { server, stateMachine, transport } = this.#options
     const { state } = stateMachine
+    login.commands.logoutRequested()
     const newest = this.#newestLogin(this.#options.carryOver.readDisk().state)
     const epoch = newest ?? state.epoch
     const mayOthersHaveOwn = epoch > 0 && state.members.length > 1 && isFullMember(state, self)

@@ -2,6 +2,7 @@
 
 import { expect, test } from "vitest"
 
+import { loginAnswer } from "../../cluster/simulate/story/login.ts"
 import { TODAY } from "../../cluster/simulate/world/member-release.ts"
 import { IGNORE_ALL } from "../../cluster/simulate/world/watch.ts"
 import { REQUEST_LIFE_MS } from "../../src/core/refresh/timings.ts"
@@ -364,5 +365,29 @@ test.each([0, 1, 2])(
     await cluster.runFor(1_000)
 
     expect(cluster.heads()).toEqual(["3.1", "3.1", "3.1"])
+  },
+)
+
+test.each([false, true])(
+  "a waiting login doesn't undo a later logout (after a first logout: %s)",
+  async (isSecond) => {
+    const cluster = await Cluster.loggedIn()
+    const others = cluster.members.slice(1)
+    for (const member of others) member.crash()
+    await cluster.runFor(20_000)
+    if (isSecond) await cluster.finish(cluster.at(0).run("logout", {}))
+    const tokens = loginAnswer(cluster.world.server.mint(cluster.nowMs), 600)
+    const login = cluster
+      .at(0)
+      .login({ tokens, issuedAtMs: cluster.member(0).wallMs() })
+      .catch((error) => error)
+    await cluster.runFor(5_000)
+
+    await cluster.finish(cluster.at(0).run("logout", {}))
+    for (const member of others) member.start()
+    await cluster.runFor(MINUTE_MS)
+
+    expect(cluster.heads()).toEqual(["-", "-", "-"])
+    expect(await login).toMatchObject({ code: "TIMEOUT" })
   },
 )
