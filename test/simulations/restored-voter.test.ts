@@ -197,3 +197,29 @@ test("a moved device at a tolerant server listens for forgotten devices for a we
   ])
   expect(cluster.heads()).toEqual(["1.4"])
 })
+
+test("a moved backup still believes a read-only member after a restart", async () => {
+  const cluster = await Cluster.loggedIn({ members: 1, policy: { type: "idempotent" } })
+  const voter = cluster.member(0)
+  const reader = cluster.member(await cluster.admit(0, "owner-only"))
+  await cluster.runFor(60_000)
+  const backup = voter.disk.image()
+  for (let refreshes = 0; refreshes < 3; refreshes += 1) {
+    cluster.demand(0, true)
+    await cluster.runFor(60_000)
+  }
+  reader.crash()
+  voter.restore(backup, false, true)
+  voter.start()
+  await cluster.runFor(10_000)
+
+  voter.crash()
+  voter.start()
+  reader.start()
+  await cluster.runFor(60_000)
+  cluster.demand(0, true)
+  await cluster.runFor(60_000)
+
+  expect(cluster.status(0).cause).toBe("restored")
+  expect(cluster.world.server.counts.sentTwice).toBe(0)
+})

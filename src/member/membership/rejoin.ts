@@ -250,7 +250,8 @@ export class Rejoin {
   #isBelieved(from: MemberId, { incarnation }: Standing): boolean {
     const { isMoved = false, runner, trust } = this.#options
     const votes = runner.status.config.voters.includes(from)
-    const isPlausible = votes || isMoved || this.oldDisk.isMarked
+    const { isMarked, mayHaveForgottenOthers } = this.oldDisk
+    const isPlausible = votes || isMoved || isMarked || mayHaveForgottenOthers
     return trust.believes(from) || (isPlausible && incarnation === this.incarnation)
   }
 
