@@ -8,11 +8,16 @@ import { Cluster } from "../helpers/simulated-cluster.ts"
 const notes = { resource: "https://notes.example" }
 const FOR_NOTES = { epoch: 2, generation: 0, force: false, target: notes }
 
-/** Member 0 makes a request, and its machine fails before the response arrives. */
-async function afterLostResponse(request: (cluster: Cluster) => void): Promise<Cluster> {
+async function withTwoApis(): Promise<Cluster> {
   const cluster = await Cluster.loggedIn({ policy: { type: "idempotent" }, fallback: "eager" })
   await cluster.login(0, { parameters: [] }, [notes])
   await cluster.runFor(5_000)
+  return cluster
+}
+
+/** Member 0 makes a request, and its machine fails before the response arrives. */
+async function afterLostResponse(request: (cluster: Cluster) => void): Promise<Cluster> {
+  const cluster = await withTwoApis()
   cluster.world.setRoute({ replyLost: 1 })
   request(cluster)
   await cluster.until("the server has the request", () => cluster.world.server.counts.posts === 1)
@@ -28,6 +33,8 @@ test("a lost request for another API isn't followed by one without the lock", as
   cluster.member(0).start()
   await cluster.runFor(1_000)
   cluster.demand(0, true)
+  await cluster.runFor(60_000)
+  await cluster.finish(cluster.at(0).takeOver(false))
   await cluster.runFor(60_000)
   expect(counts).toMatchObject({ posts: 1, revoked: 0 })
 
@@ -52,4 +59,34 @@ test("a lost request without the lock is repeated before another API gets its to
 
   expect(cluster.world.server.counts.revoked).toBe(0)
   expect(cluster.at(0).token()?.others).toMatchObject([{ target: notes }])
+})
+
+test.each([0, 1])("member %i doesn't bypass an unused lock for another API", async (at) => {
+  const cluster = await withTwoApis()
+  cluster.at(0).demand(FOR_NOTES)
+  await cluster.until("the lock is written", () => [0, 1].every((one) => cluster.state(one).turn))
+  for (const member of cluster.members) member.crash()
+
+  cluster.member(at).start()
+  await cluster.runFor(1_000)
+  cluster.demand(at, true)
+  await cluster.runFor(60_000)
+
+  expect(cluster.world.server.counts.posts).toBe(0)
+})
+
+test("a lock for another API that was released doesn't prevent the fallback", async () => {
+  const cluster = await withTwoApis()
+  cluster.world.server.setFaults({ throttled: true, retryAfterSeconds: 10 })
+  cluster.at(0).demand(FOR_NOTES)
+  await cluster.runFor(1_000)
+  for (const member of cluster.members) member.crash()
+  cluster.world.server.setFaults({ throttled: false })
+
+  cluster.member(0).start()
+  await cluster.runFor(20_000)
+  cluster.demand(0, true)
+  await cluster.runFor(60_000)
+
+  expect(cluster.heads()).toEqual(["2.2"])
 })

@@ -105,3 +105,32 @@ test("a resend that waits for the peers isn't sent after a sleep", async () => {
 
   expect(cluster.world.server.counts).toMatchObject({ posts: 1, revoked: 0 })
 })
+
+test("a resend that is slow to prepare is sent while the window is open", async () => {
+  const slow: MemberRelease = {
+    ...TODAY,
+    coordinator: (options) =>
+      TODAY.coordinator({
+        ...options,
+        endpoint(...settings) {
+          const { clock } = options
+          const endpoint = options.endpoint(...settings)
+          const prepare: typeof endpoint.prepare = async (...request) => {
+            await new Promise<void>((resolve) => clock.timer(clock.nowMs() + 2_000, resolve))
+            return endpoint.prepare(...request)
+          }
+          return { ...endpoint, prepare }
+        },
+      }),
+  }
+  const cluster = await Cluster.loggedIn({ members: 1, policy, programs: [slow] })
+  cluster.world.setRoute({ replyLost: 1 })
+  cluster.demand(0, true)
+  await cluster.until("the server has the request", () => cluster.world.server.counts.posts === 1)
+
+  cluster.member(0).crashCourier()
+  cluster.world.setRoute({ replyLost: 0 })
+  await cluster.runFor(30_000)
+
+  expect(cluster.heads()).toEqual(["1.2"])
+})

@@ -48,5 +48,5 @@ export const REQUEST_LIFE_MS = 150_000
 export const WINDOW_MARGIN_MS_MIN = 2_000
 /** How long a resend within a grace window waits for the peers. */
 export const RESEND_ASK_MS_MAX = 1_000
-/** After a longer delay of a resend, such as a sleep, the planner checks the window again. */
+/** How long a resend may be delayed that is due at the last usable moment of a grace window. */
 export const RESEND_DELAY_MS_MAX = 2_000

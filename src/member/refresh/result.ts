@@ -65,7 +65,7 @@ export interface SenderOptions extends Pick<
 > {
   readonly endpoint: CurrentEndpoint
   readonly stateMachine: StateMachine
-  readonly targets: Pick<Targets, "maySend" | "ofLock" | "wasTriedForOther">
+  readonly targets: Pick<Targets, "isLockedForOther" | "maySend" | "ofLock">
   /** Once the member has stopped or logged out, not even a prepared request is sent. */
   readonly member?: { readonly isOver?: boolean; readonly isLoggedOut?: () => boolean }
   readonly programs?: SharedPrograms | undefined

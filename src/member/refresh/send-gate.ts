@@ -14,8 +14,12 @@ import {
   type SendState,
   type SendVerdict,
 } from "../../core/refresh/planner/may-send.ts"
-import { encodeSendCount, UNKNOWN_SENDS } from "../../core/refresh/planner/resend-rules.ts"
-import { RESEND_ASK_MS_MAX, RESEND_DELAY_MS_MAX } from "../../core/refresh/timings.ts"
+import {
+  allowedResendDelayMs,
+  encodeSendCount,
+  UNKNOWN_SENDS,
+} from "../../core/refresh/planner/resend-rules.ts"
+import { RESEND_ASK_MS_MAX } from "../../core/refresh/timings.ts"
 import { NO_LOCK, type TokenPair, type RefreshLock } from "../../core/refresh/types.ts"
 import type { PeerCheckReceipt } from "./peer-check.ts"
 import { attemptKey, preparationFailureCause, newestFirst, type SenderOptions } from "./result.ts"
@@ -31,7 +35,7 @@ export interface Attempt<Result> extends SendConditions {
   /** The refresh lock. Null for a local fallback. */
   readonly turn: RefreshLock | null
   readonly endpoint: TokenEndpoint
-  isSameRequest(history: SendHistory): boolean
+  readonly isSameRequest: boolean
   prepare(): Promise<RefreshRequest>
   /** Called in the same tick as the last decision. */
   send(request: RefreshRequest, history: SendHistory): Promise<Result>
@@ -70,7 +74,7 @@ export async function sendIfAllowed<Result>(
 ): Promise<Result> {
   const { courier: worker, member, peerCheck, server } = options
   const { pair } = attempt
-  const dueMs = server.read().uptimeMs
+  const deadlineMs = server.read().uptimeMs + allowedDelayMs(options, attempt)
   let history = NOTHING_SENT
   let inquiry: PeerCheckReceipt | null = null
   let request: RefreshRequest | null = null
@@ -84,7 +88,7 @@ export async function sendIfAllowed<Result>(
     }
     const state: SendState = stateOf(options, attempt, history, inquiry)
     const isUrgent: boolean = state.lock === "resend" && state.policy === "grace"
-    const isLate = isUrgent && server.read().uptimeMs - dueMs > RESEND_DELAY_MS_MAX
+    const isLate = server.read().uptimeMs > deadlineMs
     const verdict = maySend({ ...state, isPaused: state.isPaused || isLate })
     options.log?.debug?.(SEND_VERDICT_LOG_EVENT, { verdict, lock: state.lock })
     if (verdict === "ask-peers") {
@@ -106,6 +110,16 @@ export async function sendIfAllowed<Result>(
   }
 }
 
+function allowedDelayMs(
+  { courier: worker, member, stateMachine }: SenderOptions,
+  { pair, turn: lock }: Pick<Attempt<unknown>, "pair" | "turn">,
+): number {
+  const policy = stateMachine.state.provider?.settings.replayPolicy
+  if (lock?.doubt == null || policy?.type !== "grace" || member?.isOver === true) return Infinity
+  const sentAgoMs = worker.sentAgoMs?.(attemptKey(pair, lock.number, 1)) ?? null
+  return allowedResendDelayMs(policy.windowSeconds, sentAgoMs)
+}
+
 function refusalOf(
   type: Exclude<SendVerdict, "send" | "ask-peers">,
   { granted, rejected }: SendHistory,
@@ -124,7 +138,7 @@ function stateOf<Result>(
 ): SendState {
   const { fallback = "proof", hasStandby, oldDisk, peerCheck, planner, stateMachine } = options
   const { dead, provider } = stateMachine.state
-  const { hasConsent, pair, turn: refreshLock } = attempt
+  const { hasConsent, isSameRequest, pair, turn: refreshLock } = attempt
   return {
     policy: provider?.settings.replayPolicy.type ?? null,
     fallback,
@@ -135,8 +149,7 @@ function stateOf<Result>(
     isCurrent: isCurrent(options, attempt),
     isGrantDead: dead != null,
     isPaused: attempt.isPaused(),
-    isSameRequest:
-      attempt.isSameRequest(history) && (hasConsent || oldDisk?.mayLackTarget(pair) !== true),
+    isSameRequest: isSameRequest && (hasConsent || oldDisk?.mayLackTarget(pair) !== true),
     journal: journalState(options, attempt, history),
     peers: peerCheck?.knowledge(pair, refreshLock !== null, inquiry) ?? "nothing-newer",
   }

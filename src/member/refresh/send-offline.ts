@@ -60,14 +60,13 @@ export class OfflineSender {
   async send(pair: TokenPair, permission: SendConditions): Promise<OfflineResult> {
     const endpoint = this.#options.endpoint()
     if (endpoint === null) return ended({ type: "unsent", cause: "no_provider" })
-    const mayDiffer = !permission.hasConsent && this.#needsOtherTarget(pair)
     this.#planned = pair
     return sendIfAllowed<OfflineResult>(this.#options, {
       ...permission,
       endpoint,
       pair,
       turn: null,
-      isSameRequest: ({ unknownOutcomes }) => !mayDiffer || unknownOutcomes === 0,
+      isSameRequest: !this.#needsOtherTarget(pair),
       prepare: () => {
         const { refreshToken, terms: refreshParameters } =
           this.#options.stateMachine.refreshSecret(pair)
@@ -91,8 +90,9 @@ export class OfflineSender {
    */
   #needsOtherTarget(pair: TokenPair): boolean {
     const { stateMachine, targets } = this.#options
-    const policy = stateMachine.state.provider?.settings.replayPolicy
-    return policy?.type === "idempotent" && targets.wasTriedForOther(pair)
+    const { dead, provider } = stateMachine.state
+    const isAtRisk = dead === null && provider?.settings.replayPolicy.type === "idempotent"
+    return isAtRisk && targets.isLockedForOther(pair)
   }
 
   /** True if this member is about to send the refresh token without the lock. */

@@ -211,13 +211,12 @@ export class RefreshSender {
     if (pair === null || pair.generation !== lock.generation || endpoint === null)
       return this.checkJournal(lock, TOO_LATE)
     const target = targets.ofLock(lock.number)
-    const isSameRequest = target !== undefined && targets.maySend(target)
     return sendIfAllowed(this.#options, {
       ...permission,
       endpoint,
       pair,
       turn: lock,
-      isSameRequest: () => isSameRequest,
+      isSameRequest: target !== undefined && targets.maySend(target),
       prepare: () => {
         const prepared = this.#preparedFor(pair, target ?? null)
         this.#prepared = null

@@ -17,6 +17,7 @@ import type { PlannerInput } from "../../core/refresh/planner/types.ts"
 import { isFullMember } from "../../core/refresh/state/members.ts"
 import type { SignedEntry } from "../../core/refresh/state/apply-signed.ts"
 import {
+  isSameVersion,
   NO_LOCK,
   type Generation,
   type LogEntry,
@@ -82,6 +83,8 @@ export class Targets {
   readonly #options: TargetsOptions
   /** The proposal of each refresh lock in the log, by its number. */
   readonly #locks = new Map<LockNumber, string>()
+  /** The pair of each of these locks, unless its holder has reported the token as unused. */
+  readonly #unresolved = new Map<LockNumber, TokenVersion>()
   #wantedTokens: readonly WantedToken[] = []
   #refused: readonly RefusedTarget[] = []
   #missed: TokenTarget | null = null
@@ -110,13 +113,20 @@ export class Targets {
 
   /** Called when an entry is on the disk. It may not be committed yet. */
   entryWritten(entry: Entry, read: SignedEntry | null): void {
-    if (entry.type === "app" && read?.entry.type === "turn") this.#opened(entry.index, entry.id)
+    if (entry.type !== "app" || read === null) return
+    const { entry: written } = read
+    if (written.type === "turn") this.#opened(entry.index, entry.id, written)
+    if (written.type === "report" && ["unspent", "retry-later"].includes(written.report.type))
+      this.#unresolved.delete(written.turn)
   }
 
-  #opened(number: LockNumber, proposal: string): void {
+  #opened(number: LockNumber, proposal: string, pair: TokenVersion): void {
+    if (this.#locks.get(number) !== proposal) this.#unresolved.set(number, pair)
     this.#locks.set(number, proposal)
     const [oldest = 0] = this.#locks.keys()
-    if (this.#locks.size > LOCKS_MAX) this.#locks.delete(oldest)
+    if (this.#locks.size <= LOCKS_MAX) return
+    this.#locks.delete(oldest)
+    this.#unresolved.delete(oldest)
   }
 
   /** Returns the end of the name of a proposal for the refresh lock. */
@@ -205,7 +215,7 @@ export class Targets {
     const { spenders, turn: lock } = this.#options.stateMachine.state
     const before = this.#openLock
     this.#openLock = lock
-    if (lock !== null) this.#opened(lock.number, lock.proposal)
+    if (lock !== null) this.#opened(lock.number, lock.proposal, lock)
     if (this.#lostLockOfPair() !== null || before?.number === lock?.number || spenders.length === 0)
       return
     this.#lostLock = before
@@ -230,20 +240,18 @@ export class Targets {
     return target === null || isRepeated || !this.#wasTriedWithoutLock()
   }
 
-  /** True if this member may have sent the pair's refresh token for any but the first target. */
-  wasTriedForOther(pair: TokenPair): boolean {
-    const locks = [...this.#locks.keys()]
-    return locks.some((lock) => this.ofLock(lock) != null && this.#wasTried(pair, lock))
+  /** True if a holder may send or have sent the pair's token for any but the first target. */
+  isLockedForOther(pair: TokenVersion): boolean {
+    return [...this.#unresolved].some(
+      ([lock, version]) => isSameVersion(version, pair) && this.ofLock(lock) != null,
+    )
   }
 
   /** Such a request was for the first target, and the log knows nothing of it. */
   #wasTriedWithoutLock(): boolean {
-    const { pair } = this.#options.stateMachine.state
-    return pair !== null && this.#wasTried(pair, NO_LOCK)
-  }
-
-  #wasTried(pair: TokenPair, lock: LockNumber): boolean {
-    return this.#options.courier.latest(attemptKey(pair, lock, 1)) > 0
+    const { courier: worker, stateMachine } = this.#options
+    const { pair } = stateMachine.state
+    return pair !== null && worker.latest(attemptKey(pair, NO_LOCK, 1)) > 0
   }
 
   /**

@@ -10,6 +10,7 @@ import {
   ORDER_SEND_TIMEOUT_MS,
   REQUEST_LIFE_MS,
   LATE_ARRIVAL_MS,
+  RESEND_DELAY_MS_MAX,
   WINDOW_MARGIN_MS_MIN,
 } from "../timings.ts"
 import { allowsTakeover } from "../../oauth/policy.ts"
@@ -216,6 +217,17 @@ export function secondSendTiming({
       if (policy.type === "reject" && spenders.length > 0) return null
       return { afterMs: LATE_ARRIVAL_MS, withinMs: Infinity, hearsBoth: false }
   }
+}
+
+/**
+ * Returns how long a resend that is due now may be delayed, for example by a sleep, in ms. Only a
+ * resend within a grace window can come too late.
+ *
+ * @param sentAgoMs the age of the first request. Without it, no window is used.
+ */
+export function allowedResendDelayMs(windowSeconds: number, sentAgoMs: number | null): number {
+  if (sentAgoMs === null || sentAgoMs >= windowSeconds * 1_000) return Infinity
+  return Math.max(usableWindowMs(windowSeconds) - sentAgoMs, RESEND_DELAY_MS_MAX)
 }
 
 /** Returns the length of a grace window without its last part. See {@link WINDOW_MARGIN}. */
