@@ -391,3 +391,29 @@ test.each([false, true])(
     expect(await login).toMatchObject({ code: "TIMEOUT" })
   },
 )
+
+test("a member that inherits the only vote from a removed holder asks its peers first", async () => {
+  const cluster = await Cluster.loggedIn({
+    members: 1,
+    learners: 2,
+    fallback: "eager",
+    machines: ["a", "a", "a"],
+  })
+  const [voter, ahead] = [cluster.member(0), cluster.member(2)]
+  const { network, server } = cluster.world
+  network.cut(voter.id, ahead.id)
+  network.cut(ahead.id, voter.id)
+  cluster.world.setRoute({ requestLost: 1 })
+  cluster.demand(0, true)
+  await cluster.runFor(3 * MINUTE_MS)
+  cluster.world.setRoute({ requestLost: 0 })
+  cluster.demand(2, true)
+  cluster.demand(1, true)
+  await cluster.runFor(MINUTE_MS)
+  expect(cluster.heads()).toEqual(["1.1", "1.1", "1.2"])
+
+  await cluster.finish(cluster.at(1).remove(voter.id, true))
+  await cluster.runFor(MINUTE_MS)
+
+  expect(server.counts).toMatchObject({ sentTwice: 0, revoked: 0 })
+})

@@ -11,7 +11,7 @@
 import { tryOrNull } from "../../core/base/errors.ts"
 import type { WireMessage } from "../../core/ports/transport.ts"
 import type { SendState } from "../../core/refresh/planner/may-send.ts"
-import { isFullMember } from "../../core/refresh/state/members.ts"
+import { isFullMember, wasRemoved } from "../../core/refresh/state/members.ts"
 import { REQUEST_LIFE_MS } from "../../core/refresh/timings.ts"
 import { isSameVersion, type MemberId, type TokenVersion } from "../../core/refresh/types.ts"
 import type { LogParts } from "../raft/replicated-log.ts"
@@ -79,8 +79,15 @@ export class PeerCheck {
     if (inquiry?.sleeps === this.#sleeps && !hasNewer && this.#isSentByPeer(pair))
       return "open-request"
     if (inquiry?.sleeps === this.#sleeps) return hasNewer ? "newer-pair" : "nothing-newer"
-    const isCovered = hasLock && !this.#options.runner.decidesAlone && !hasNewer
+    const isCovered = hasLock && this.#hasOtherVoter() && !hasNewer
     return isCovered || this.#fullPeers().length === 0 ? "nothing-newer" : "unasked"
+  }
+
+  /** A removed member still votes for a moment, while it hands its vote over. */
+  #hasOtherVoter(): boolean {
+    const { runner, self, stateMachine } = this.#options
+    const { voters } = runner.status.config
+    return voters.some((id) => id !== self && !wasRemoved(stateMachine.state, id))
   }
 
   /**
