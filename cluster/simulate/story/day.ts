@@ -36,7 +36,13 @@ const SETTLED_MS = 5_000
 export interface DayOptions extends Partial<
   Pick<
     WorldOptions,
-    "clocks" | "courierSurvives" | "fallback" | "lastResort" | "lifetimeSeconds" | "policy"
+    | "clocks"
+    | "courierSurvives"
+    | "fallback"
+    | "lastResort"
+    | "lifetimeSeconds"
+    | "policy"
+    | "programs"
   >
 > {
   readonly observer?: Observer | undefined
@@ -75,6 +81,7 @@ export class Day {
       courierSurvives: options.courierSurvives ?? random() < 0.5,
       real: false,
       clocks,
+      programs: options.programs,
       watch: this.record,
     })
     this.record.world = this.world

@@ -109,8 +109,13 @@ export class Exceptions {
 
   /** Before 0.6.0, `eager` didn't look for the member's own earlier requests in the journal. */
   #isOldEager(now: Sent): boolean {
-    const isAffected = /^0\.[1-5]\./.test(now.member.program?.version ?? "")
-    return isAffected && isAlone(now) && this.#rules.fallback === "eager"
+    return isBefore060(now.member) && isAlone(now) && this.#rules.fallback === "eager"
+  }
+
+  /** Before 0.6.0, a member whose removal wasn't complete could restart with an older token. */
+  forgetsWhileLeaving(member: SimulatedMember): boolean {
+    if (isBefore060(member)) this.use("old version")
+    return isBefore060(member)
   }
 
   /**
@@ -182,6 +187,10 @@ export class Exceptions {
     this.#givenUp.set(id, isGone)
     return isGone
   }
+}
+
+function isBefore060({ program }: SimulatedMember): boolean {
+  return /^0\.[1-5]\./.test(program?.version ?? "")
 }
 
 const OLD_VERSION: Pick<Sent, "hasConsent" | "risk"> = { hasConsent: true, risk: "old version" }

@@ -5,7 +5,7 @@ import { isDeepStrictEqual } from "node:util"
 import { TODAY } from "../world/member-release.ts"
 import type { Sending, SendingEnd, SimulatedMember } from "../world/watch.ts"
 import type { World } from "../world/world.ts"
-import type { Exceptions } from "./exceptions.ts"
+import type { Exceptions, Risk } from "./exceptions.ts"
 import {
   claimedFirst,
   currentEpoch,
@@ -85,7 +85,9 @@ export class Requests {
     this.#options.complain(exceptions.unless(differs, () => exceptions.forOtherApi(now, before)))
     this.#options.complain(claimedFirst(sending))
     const early = this.#options.pace.leaves(sending, atMs)
-    this.#options.complain(exceptions.unless(early, () => exceptions.riskAmong([now, ...before])))
+    const risk = (): Risk | null =>
+      exceptions.riskAmong([now, ...before]) ?? (exceptions.useTakeover(now) ? "takeover" : null)
+    this.#options.complain(exceptions.unless(early, risk))
   }
 
   #reasonOf(now: Sent, before: readonly Sent[]): SendReason {
