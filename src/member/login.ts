@@ -9,7 +9,7 @@ import type { RefreshParameters, ProviderSettings } from "../core/oauth/types.ts
 import { isFullMember, wasRemoved } from "../core/refresh/state/members.ts"
 import { throwIfForbiddenHere } from "../core/refresh/status/permissions.ts"
 import { previewTakeOver, type TakeOverPreview } from "../core/refresh/status/takeover-risk.ts"
-import type { ClusterState, Epoch, Lineage, MemberId } from "../core/refresh/types.ts"
+import type { ClusterState, Epoch, Lineage, MemberId, TokenPair } from "../core/refresh/types.ts"
 import type { LoginTokens } from "../core/ports/commands.ts"
 import type { CurrentToken, MemberStatus } from "../core/ports/coordinator.ts"
 import type { Crypto, Identity } from "../core/ports/crypto.ts"
@@ -124,37 +124,7 @@ export class LoginCommands {
     if (this.isLoggedOut()) await this.#proposals.until(() => !this.isLoggedOut())
     if (isCancelled()) throw loggedOutMeanwhile()
     const epoch = (login.after ?? this.#stateMachine.state.epoch) + 1
-    const secret = {
-      refreshToken,
-      terms: this.#refreshParametersOf(login.terms ?? null, refreshToken),
-    }
-    const text = serializeRefreshSecret(secret)
-    const { state } = this.#stateMachine
-    const given = lineagesToRemember(state, this.#box(), lineage, login)
-    const finding = this.#options.notes?.known(epoch).finding
-    const facts = { ...newFacts(login, this.#options.programs?.known()), given, finding }
-    const { tokens } = trimTokensToFit(this.#stateMachine.state, text, {
-      tokens: login.tokens,
-      facts,
-    })
-    if (!fitsInLogEntry(text)) throw tokenTooLong("refresh token")
-    if (tokens.accessToken !== login.tokens.accessToken) throw tokenTooLong("access token")
-    const pair = encryptTokenPair(
-      this.#stateMachine.state.clusterId,
-      this.#stateMachine.keyring,
-      this.#options.crypto,
-      {
-        epoch,
-        generation: 1,
-        parent: null,
-        ...secret,
-        tokens,
-        facts,
-        issuedAtMs: login.issuedAtMs,
-        resent: false,
-        by: this.#options.self,
-      },
-    )
+    const pair = this.#firstPair(login, refreshToken, lineage, epoch)
     const verdict = await this.#proposals.submit({ type: "login", pair })
     if (verdict.type === "ignored" && verdict.refusal === "not-a-member") throw deviceRemovedError()
     // If a logout has taken this epoch, the login has never been in effect, and follows it.
@@ -178,6 +148,40 @@ export class LoginCommands {
       )
     }
     return token
+  }
+
+  #firstPair(login: LoginTokens, refreshToken: string, lineage: Lineage, epoch: Epoch): TokenPair {
+    const secret = {
+      refreshToken,
+      terms: this.#refreshParametersOf(login.terms ?? null, refreshToken),
+    }
+    const text = serializeRefreshSecret(secret)
+    const { state } = this.#stateMachine
+    const given = lineagesToRemember(state, this.#box(), lineage, login)
+    const finding = this.#options.notes?.known(epoch).finding
+    const facts = { ...newFacts(login, this.#options.programs?.known()), given, finding }
+    const { tokens } = trimTokensToFit(this.#stateMachine.state, text, {
+      tokens: login.tokens,
+      facts,
+    })
+    if (!fitsInLogEntry(text)) throw tokenTooLong("refresh token")
+    if (tokens.accessToken !== login.tokens.accessToken) throw tokenTooLong("access token")
+    return encryptTokenPair(
+      this.#stateMachine.state.clusterId,
+      this.#stateMachine.keyring,
+      this.#options.crypto,
+      {
+        epoch,
+        generation: 1,
+        parent: null,
+        ...secret,
+        tokens,
+        facts,
+        issuedAtMs: login.issuedAtMs,
+        resent: false,
+        by: this.#options.self,
+      },
+    )
   }
 
   #box(): AccessBox | null {
