@@ -151,8 +151,12 @@ export class ClusterLogin {
 
   restored(): void {
     const { state } = this.#options.replicatedLog.parts.stateMachine
-    this.runner.targets.stateChanged()
+    this.runner.targets.restored()
     this.runner.decide({ type: "restored", state })
+  }
+
+  needsEntries(): boolean {
+    return this.runner.targets.needsEntries
   }
 
   compacted(): void {

@@ -115,6 +115,7 @@ export class Member {
         const { voters } = this.replicatedLog.parts.runner.status.config
         this.membership.versionAnnouncer.announceToAll(voters)
       },
+      needsEntries: () => this.login.needsEntries(),
       compacted: () => this.login.compacted(),
       replacementFound: (result) =>
         this.login.runner.decide({ type: "found-pairs", results: [result] }),

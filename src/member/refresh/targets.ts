@@ -19,7 +19,6 @@ import type { SignedEntry } from "../../core/refresh/state/apply-signed.ts"
 import {
   isSameVersion,
   NO_LOCK,
-  type Generation,
   type LogEntry,
   type MemberId,
   type TokenPair,
@@ -40,8 +39,6 @@ import type { RefreshWorker } from "../../core/ports/refresh-worker.ts"
 import type { Transport } from "../../core/ports/transport.ts"
 import type { Peers } from "../raft/peers.ts"
 import type { StateMachine } from "../state/state-machine.ts"
-import { type QueueRank, refreshLifetimeFraction } from "../../core/refresh/planner/schedule.ts"
-import type { MemberContext } from "../types.ts"
 import { attemptKey } from "./result.ts"
 
 export interface TargetsOptions {
@@ -68,6 +65,8 @@ interface WantedToken extends TokenVersion {
   readonly target: TokenTarget | null
 }
 
+type LostLock = Pick<RefreshLock, "epoch" | "generation" | "proposal">
+
 /** Eight bytes in base64url. */
 const HASH_CHARACTERS = 11
 const TARGET_IN_PROPOSAL = new RegExp(`\\.\\d+\\.([\\w-]{${HASH_CHARACTERS}})$`)
@@ -78,6 +77,10 @@ const LOCKS_MAX = 64
  * another target, because older versions of quorate know only the first one.
  */
 const FIRST_SHARE = 0.4
+
+function targetHashIn(proposal: string): string | undefined {
+  return TARGET_IN_PROPOSAL.exec(proposal)?.[1]
+}
 
 export class Targets {
   readonly #options: TargetsOptions
@@ -94,7 +97,7 @@ export class Targets {
    * A refresh lock that was released before its holder reported whether it had sent the refresh
    * token.
    */
-  #lostLock: RefreshLock | null = null
+  #lostLock: LostLock | null = null
   #epoch = 0
 
   constructor(options: TargetsOptions) {
@@ -151,7 +154,7 @@ export class Targets {
     const targets = (pair && this.#options.stateMachine.accessBox(pair)?.targets) ?? []
     if (targets.length === 0) return null
     if (proposal === undefined || proposal === "") return undefined
-    const hash = TARGET_IN_PROPOSAL.exec(proposal)?.[1]
+    const hash = targetHashIn(proposal)
     return hash === undefined ? null : targets.find((one) => this.#hash(one) === hash)
   }
 
@@ -212,17 +215,35 @@ export class Targets {
    * sent. The member that sends it next repeats the same request.
    */
   stateChanged(): void {
-    const { spenders, turn: lock } = this.#options.stateMachine.state
+    const { pair, spenders, turn: lock } = this.#options.stateMachine.state
     const before = this.#openLock
     this.#openLock = lock
     if (lock !== null) this.#opened(lock.number, lock.proposal, lock)
-    if (this.#lostLockOfPair() !== null || before?.number === lock?.number || spenders.length === 0)
-      return
-    this.#lostLock = before
+    if (this.#lostLockOfPair() !== null || pair === null || spenders.length === 0) return
+    const lost = before !== null && isSameVersion(before, pair) ? before : lock
+    this.#lostLock = lost ?? { epoch: pair.epoch, generation: pair.generation, proposal: "" }
+  }
+
+  /** Called when a snapshot has replaced the state. Any number of locks may have been skipped. */
+  restored(): void {
+    this.#openLock = null
+    this.stateChanged()
+  }
+
+  /**
+   * True if only the log's entries tell the target of a lost request that has to be repeated. From
+   * a snapshot, members take the target of the current lock, or the first target if there is none.
+   */
+  get needsEntries(): boolean {
+    const { dead, provider, turn: lock } = this.#options.stateMachine.state
+    const lost = this.#lostLockOfPair()
+    if (lost === null || dead !== null) return false
+    const isIdempotent = provider?.settings.replayPolicy.type === "idempotent"
+    return isIdempotent && targetHashIn(lost.proposal) !== targetHashIn(lock?.proposal ?? "")
   }
 
   /** Returns the lost refresh lock of the current pair. */
-  #lostLockOfPair(): RefreshLock | null {
+  #lostLockOfPair(): LostLock | null {
     const { pair } = this.#options.stateMachine.state
     const lost = this.#lostLock
     return lost?.epoch === pair?.epoch && lost?.generation === pair?.generation ? lost : null
@@ -235,9 +256,8 @@ export class Targets {
   maySend(target: TokenTarget | null): boolean {
     const lost = this.#lostLockOfPair()
     if (lost !== null) return isSameTarget(this.#named(lost.proposal) ?? null, target)
-    const { spenders, turn: lock } = this.#options.stateMachine.state
-    const isRepeated = spenders.length > 0 || lock?.doubt != null
-    return target === null || isRepeated || !this.#wasTriedWithoutLock()
+    const { turn: lock } = this.#options.stateMachine.state
+    return target === null || lock?.doubt != null || !this.#wasTriedWithoutLock()
   }
 
   /** True if a holder may send or have sent the pair's token for any but the first target. */
@@ -338,88 +358,5 @@ export class Targets {
     const { member, stateMachine } = this.#options
     const { uncommittedPair } = member.planner
     return uncommittedPair === null ? stateMachine.token : stateMachine.open(uncommittedPair)
-  }
-}
-
-// Refreshes the tokens of a login's targets before they expire: those that a caller has used since
-// they came, after 60 to 75 % of their own life. The others are left to expire. The login's first
-// token is refreshed by the planner (`core/refresh/planner/schedule.ts`).
-
-export interface TargetRenewalOptions extends Pick<MemberContext, "clock" | "random"> {
-  readonly stateMachine: StateMachine
-  /**
-   * The order in which members refresh a token. Usually the first one does it, and the others find
-   * the new token.
-   */
-  readonly rank: () => QueueRank
-  readonly demand: (demand: Demand) => void
-}
-
-interface Used {
-  readonly target: TokenTarget
-  /** The generation that brought the token in use. */
-  readonly since: Generation
-  /** On the machine's uptime clock. */
-  readonly dueMs: number
-}
-
-/** The shortest wait for a refresh, in ms: the two clocks may differ on when one is due. */
-const RENEWAL_WAIT_MS_MIN = 1_000
-
-export class TargetRenewals {
-  readonly #options: TargetRenewalOptions
-  readonly #used = new Map<string, Used>()
-  #cancel: () => void = () => {}
-
-  constructor(options: TargetRenewalOptions) {
-    this.#options = options
-  }
-
-  /** A caller has used the token of this target. */
-  used(target: TokenTarget): void {
-    const token = this.#tokenOf(target)
-    const key = keyOfTarget(target)
-    if (token === undefined || this.#used.get(key)?.since === token.since) return
-    this.#used.set(key, { target, since: token.since, dueMs: this.#dueMs(token) })
-    this.#wait()
-  }
-
-  stop(): void {
-    this.#cancel()
-    this.#used.clear()
-  }
-
-  #tokenOf(target: TokenTarget): OtherTargetToken | undefined {
-    const { others = [] } = this.#options.stateMachine.token ?? {}
-    return others.find((token) => isSameTarget(token.target, target))
-  }
-
-  #dueMs({ endsAtUptimeMs, lifetimeMs }: OtherTargetToken): number {
-    const { random, rank: rankOf } = this.#options
-    const share = refreshLifetimeFraction(rankOf(), random)
-    return endsAtUptimeMs - lifetimeMs * (1 - share)
-  }
-
-  /** Without a token in use there is no timer. */
-  #wait(): void {
-    const { clock } = this.#options
-    this.#cancel()
-    const nextMs = Math.min(...[...this.#used.values()].map(({ dueMs }) => dueMs))
-    if (nextMs === Infinity) return
-    const atMs = clock.nowMs() + Math.max(RENEWAL_WAIT_MS_MIN, nextMs - clock.uptimeMs())
-    this.#cancel = clock.timer(atMs, () => this.#renew())
-  }
-
-  #renew(): void {
-    const { clock, demand, stateMachine } = this.#options
-    for (const [key, { dueMs, since, target }] of this.#used) {
-      if (dueMs > clock.uptimeMs()) continue
-      this.#used.delete(key)
-      const { epoch } = stateMachine.state
-      // Another member may have refreshed it.
-      if (this.#tokenOf(target)?.since === since)
-        demand({ epoch, generation: since, force: false, target })
-    }
-    this.#wait()
   }
 }

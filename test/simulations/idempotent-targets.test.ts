@@ -1,11 +1,12 @@
-// A request without the lock is for the login's first API, and the log knows nothing of it. An
-// idempotent server revokes the grant if it gets one refresh token for two APIs.
+// An idempotent server revokes the grant if it gets one refresh token for two APIs. A request
+// without the lock is for the login's first API, and the log knows nothing of it.
 
 import { expect, test } from "vitest"
 
 import { Cluster } from "../helpers/simulated-cluster.ts"
 
 const notes = { resource: "https://notes.example" }
+const FOR_FIRST = { epoch: 2, generation: 1, force: true }
 const FOR_NOTES = { epoch: 2, generation: 0, force: false, target: notes }
 
 async function withTwoApis(): Promise<Cluster> {
@@ -89,4 +90,37 @@ test("a lock for another API that was released doesn't prevent the fallback", as
   await cluster.runFor(60_000)
 
   expect(cluster.heads()).toEqual(["2.2"])
+})
+
+test.each([
+  ["another", FOR_NOTES, FOR_FIRST],
+  ["the first", FOR_FIRST, FOR_NOTES],
+])("snapshots keep that a lost request was for %s API", async (_, lost, later) => {
+  const cluster = await afterLostResponse((one) => one.at(0).demand(lost))
+  const { server } = cluster.world
+  server.setFaults({ throttled: true, retryAfterSeconds: 300 })
+  for (const member of cluster.members) member.start()
+  await cluster.runFor(10_000)
+  cluster.at(1).demand(lost)
+  await cluster.runFor(30_000)
+  expect(cluster.state(1)).toMatchObject({ turn: null, spenders: [cluster.member(0).id] })
+  for (let entries = 0; entries < 40; entries += 1)
+    await cluster.finish(
+      cluster
+        .at(1)
+        .configure(
+          { ...cluster.settings(), clientAuthentication: "client_secret_post" },
+          `secret ${entries}`,
+        ),
+    )
+  for (const member of cluster.members) member.crash()
+  server.setFaults({ throttled: false })
+
+  for (const member of cluster.members) member.start()
+  await cluster.runFor(300_000)
+  cluster.at(2).demand(later)
+  await cluster.runFor(60_000)
+
+  expect(server.counts.revoked).toBe(0)
+  expect(cluster.heads()).toEqual(["2.3", "2.3", "2.3"])
 })
