@@ -155,6 +155,13 @@ export class ClusterLogin {
     this.runner.decide({ type: "restored", state })
   }
 
+  /** A pair that this member has received for the current one is better than any replacement. */
+  replacementFound(result: ResultEntry): void {
+    const { pair } = this.#options.replicatedLog.parts.stateMachine.state
+    if (!this.runner.planner.hasSuccessorOf(pair))
+      this.runner.decide({ type: "found-pairs", results: [result] })
+  }
+
   needsEntries(): boolean {
     return this.runner.targets.needsEntries
   }

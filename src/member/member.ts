@@ -117,8 +117,7 @@ export class Member {
       },
       needsEntries: () => this.login.needsEntries(),
       compacted: () => this.login.compacted(),
-      replacementFound: (result) =>
-        this.login.runner.decide({ type: "found-pairs", results: [result] }),
+      replacementFound: (result) => this.login.replacementFound(result),
       removed: () => this.membership.end(),
       batchDone: () => {
         this.membership.batchDone()

@@ -417,3 +417,27 @@ test("a member that inherits the only vote from a removed holder asks its peers 
 
   expect(server.counts).toMatchObject({ sentTwice: 0, revoked: 0 })
 })
+
+test("a member that has refreshed alone answers a rejection with its own pairs, not with the previous one", async () => {
+  const cluster = await Cluster.loggedIn({
+    members: 1,
+    learners: 1,
+    policy: { type: "idempotent" },
+    fallback: "eager",
+  })
+  const { network } = cluster.world
+  cluster.demand(0, true)
+  await cluster.runFor(MINUTE_MS)
+  network.partition(cluster.members.map(({ id }) => [id]))
+  for (const at of [1, 1, 0]) {
+    cluster.demand(at, true)
+    await cluster.runFor(MINUTE_MS)
+  }
+  expect(cluster.status(0).stage).toBe("relogin")
+
+  network.heal()
+  await cluster.runFor(2 * MINUTE_MS)
+
+  expect(cluster.heads()).toEqual(["1.4", "1.4"])
+  expect(cluster.stages()).toEqual(["ready", "ready"])
+})

@@ -149,6 +149,11 @@ export class RefreshPlanner {
     return byLog === null ? alone : Math.max(byLog, alone ?? byLog)
   }
 
+  /** True if this member has a pair that follows this one, and that the log lacks. */
+  hasSuccessorOf(pair: TokenPair | null): boolean {
+    return this.#parts.uncommitted.successorOf(pair) !== null
+  }
+
   /**
    * The log's state, with the dates of the pair and the refresh lock corrected by this member's
    * time. See `retry-times.ts`.
