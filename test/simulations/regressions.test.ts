@@ -441,3 +441,35 @@ test("a member that has refreshed alone answers a rejection with its own pairs, 
   expect(cluster.heads()).toEqual(["1.4", "1.4"])
   expect(cluster.stages()).toEqual(["ready", "ready"])
 })
+
+test("a late admission doesn't replace a device that has joined through another member", async () => {
+  const cluster = await Cluster.loggedIn({ members: 1, learners: 2 })
+  const late = cluster.members.find((_, at) => cluster.status(at).role === "learner")!
+  const { network } = cluster.world
+  const device = cluster.world.arrive()
+  network.partition([
+    [...cluster.members, device].filter((one) => one !== late).map(({ id }) => id),
+  ])
+  const newcomer = { ...device.newcomer, capability: "full" } as const
+  const admission = cluster.at(0).admit(newcomer)
+  await cluster.finish(admission)
+  device.enter(await admission)
+  device.start()
+  await cluster.until(
+    "it votes",
+    () => cluster.status(device.at).role === "follower",
+    10 * MINUTE_MS,
+  )
+  await cluster.runFor(MINUTE_MS)
+
+  const second = cluster
+    .at(late.at)
+    .admit(newcomer)
+    .catch((error) => error)
+  await cluster.runFor(1_000)
+  network.heal()
+  await cluster.runFor(MINUTE_MS)
+
+  expect(cluster.status(0).members.map(({ id }) => id)).toContain(device.id)
+  expect(await second).toMatchObject({ code: "DECLINED" })
+})
