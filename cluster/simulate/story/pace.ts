@@ -28,10 +28,10 @@ interface RequestedPause {
 export class Pace {
   readonly #policy: ReplayPolicy
   /**
-   * When requests began, by the member that sent them without a refresh lock. Null stands for all
-   * requests with a refresh lock.
+   * When requests began, by their login and by the member that sent them without a refresh lock.
+   * A new login begins without a backoff, and needs a token for each of its APIs.
    */
-  readonly #begun = new Map<SimulatedMember | null, readonly number[]>()
+  readonly #begun = new Map<string, readonly number[]>()
   readonly #asked = new Map<string, RequestedPause>()
   /**
    * The largest difference ever seen between two clocks, including the server's, when a process
@@ -51,7 +51,7 @@ export class Pace {
 
   /** Called when a refresh worker is told to send a request, whether or not that works. */
   carries({ key, member }: Sending, nowMs: number): string | null {
-    const by = key.turn === NO_LOCK ? member : null
+    const by = `${key.epoch} ${key.turn === NO_LOCK ? nameOf(member) : "locked"}`
     const before = (this.#begun.get(by) ?? []).filter((atMs) => nowMs - atMs < MINUTE_MS)
     const begun = [...before, nowMs]
     this.#begun.set(by, begun)
