@@ -109,7 +109,7 @@ function byPolicy(now: Sent, before: readonly Sent[], rules: Rules): SendReason 
     case "reject":
       // The holder itself may send it once more, and so may one other member. If there was no
       // response then, it is sent again and again, but not after a rejection.
-      return open.length <= 2 || open.every((one) => isUnknownTo(now.member, one, first))
+      return open.length <= 2 || open.every((one) => isUnknownTo(now, one, first))
         ? "takeover"
         : "not-allowed"
     case "multi-use":
@@ -123,10 +123,16 @@ function byPolicy(now: Sent, before: readonly Sent[], rules: Rules): SendReason 
 /**
  * A new pair is known only to the member that has recorded it, until the log has it. So is a
  * rejection under the first lock: another member may replace that lock before its holder reports.
+ * A restored member's log may end before the lock of a rejection.
  */
-function isUnknownTo(sender: SimulatedMember, one: Sent, first: Sent): boolean {
+function isUnknownTo(now: Sent, one: Sent, first: Sent): boolean {
+  const sender = now.member
   const { fate, isForgotten, key, member } = one
-  if (fate === "refused") return member !== sender && key.turn === first.key.turn
+  if (fate === "refused")
+    return (
+      member !== sender &&
+      (key.turn === first.key.turn || (!isAlone(now) && now.key.turn <= key.turn))
+    )
   return fate === "unknown" || (fate === "granted" && (member !== sender || isForgotten))
 }
 
