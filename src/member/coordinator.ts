@@ -57,8 +57,7 @@ export function clusterCoordinator(options: ClusterCoordinatorOptions): Coordina
     return login.planner.needsRefresh && nextAttemptAt === null && stage !== "relogin"
   }
   const close = async (): Promise<void> => {
-    if (isRefreshingAtStorage()) await gracefulLeave.finishAtStorage(isRefreshingAtStorage)
-    await gracefulLeave.stepDown()
+    await gracefulLeave.prepareFor("exit", isRefreshingAtStorage)
     await member.close()
   }
   return {
@@ -79,8 +78,7 @@ export function clusterCoordinator(options: ClusterCoordinatorOptions): Coordina
     subscribe: (listener) => login.subscribe(listener),
     suspend: async () => {
       member.pauseForSleep()
-      await gracefulLeave.finishRefresh()
-      await gracefulLeave.stepDown()
+      await gracefulLeave.prepareFor("sleep", isRefreshingAtStorage)
     },
     resume: () => member.woke(),
     close: () => (closing ??= close()),
