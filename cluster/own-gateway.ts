@@ -7,7 +7,7 @@ import { spawn } from "node:child_process"
 import { createInterface } from "node:readline"
 
 import { keyedSecret } from "../packages/gateway/src/keyed-clients.ts"
-import { readFleetKeys } from "../src/io/machine/keys/fleet-secret.ts"
+import { readFleetKeys } from "../packages/fleet/src/secret.ts"
 import type { GatewaySessionOptions } from "../src/session/types.ts"
 
 /** @param spool the directory in which the gateway keeps its requests */

@@ -38,7 +38,7 @@ export type {
   FleetKey,
   FleetSessionOptions,
   FleetStoreOptions,
-} from "./fleet/types.ts"
+} from "../packages/fleet/src/types.ts"
 export type { Joining, JoinOptions } from "./session/invite/prepare-join.ts"
 export type {
   AttemptEvent,

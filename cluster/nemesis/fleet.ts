@@ -5,7 +5,7 @@ import { rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 
-import { fleetKeys } from "../../src/io/crypto/fleet-key.ts"
+import { fleetKeys } from "../../packages/fleet/src/member/fleet-key.ts"
 import { profileDirectory } from "../../src/io/machine/profile.ts"
 import { type Pooler, pooler } from "../stores/pooler.ts"
 import { SENTINEL_NAME } from "../stores/sentinel-server.ts"

@@ -8,7 +8,7 @@
 import { writeFileSync } from "node:fs"
 import { getAssetKeys, getRawAsset } from "node:sea"
 
-import { type Exports, runScript } from "../../src/io/machine/compiled-code.ts"
+import { type Exports, runScript } from "../../packages/cli/src/compiled-code.ts"
 import type { programs } from "./main.ts"
 
 /**

@@ -3,7 +3,7 @@
 import { build, type BuildOptions, type Metafile, type Plugin } from "esbuild"
 
 import packageJson from "../../package.json" with { type: "json" }
-import { WRAPPER } from "../../src/io/machine/compiled-code.ts"
+import { WRAPPER } from "../../packages/cli/src/compiled-code.ts"
 import { late } from "../bundle.ts"
 import { withSenderProgram } from "../sender-program.ts"
 import { ROOT } from "../../cluster/programs.ts"

@@ -2,7 +2,7 @@
  * Runs one login: feeds the refresh planner its inputs, executes its decisions, and serves the
  * callers. Devices and fleets share this code. They differ in the log on which all of them agree
  * ({@link SharedLog}), and in who runs the login ({@link LoginOwner}): `cluster-login.ts` or
- * `fleet/login.ts`.
+ * `packages/fleet/src/member/login.ts`.
  */
 
 import { Announcer } from "../core/base/announcer.ts"

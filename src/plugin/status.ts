@@ -3,7 +3,6 @@
 export { describeLogin, describeOutlook } from "../core/refresh/status/if-closed-texts.ts"
 export { devicesThatCanLogIn } from "../core/refresh/status/permissions.ts"
 export { ASK_USER_AFTER_MS } from "../core/standby/switch.ts"
-export { etagOf } from "../io/wire/gateway.ts"
 export { statusJson, tokenJson } from "../session/json.ts"
 export {
   describeStorageFailure,

@@ -2,7 +2,12 @@
  * For packages: token versions and requirements. Needs no module of Node, so browsers can load it.
  */
 
-export type { TokenRequirement } from "../core/refresh/token-request.ts"
+export {
+  CATCH_UP_MS,
+  findUnmetOption,
+  findUnmetOptionAfterWait,
+} from "../core/refresh/token-request.ts"
+export type { Candidate, TokenRequirement } from "../core/refresh/token-request.ts"
 export { needsLoginFirst } from "../core/refresh/status/fail-fast.ts"
 export { isOlder } from "../core/refresh/types.ts"
 export type { Demand, TokenVersion } from "../core/refresh/types.ts"

@@ -3,7 +3,7 @@
 import { beforeAll, expect, onTestFinished, test, vi } from "vitest"
 
 import { openAccounts, openSession } from "../../src/index.ts"
-import type { FleetKey } from "../../src/fleet/types.ts"
+import type { FleetKey } from "../../packages/fleet/src/types.ts"
 import { type RedisServer, redisServer } from "../../cluster/stores/redis-server.ts"
 import { startServer } from "../process/session/programs.ts"
 

@@ -9,15 +9,15 @@ import { join } from "node:path"
 
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest"
 
-import { etcdFleetStore } from "../../src/fleet/stores/etcd.ts"
-import type { FleetStore } from "../../src/core/ports/fleet-store.ts"
+import { etcdFleetStore } from "../../packages/fleet/src/stores/etcd.ts"
+import type { FleetStore } from "../../packages/fleet/src/stores/fleet-store.ts"
 import { freePort } from "../../cluster/free-port.ts"
 import {
   type EtcdServer,
   etcdServer,
   type EtcdServerOptions,
 } from "../../cluster/stores/etcd-server.ts"
-import { realStoreSuite } from "../fleet/stores/subject.ts"
+import { realStoreSuite } from "../../packages/fleet/test/stores/subject.ts"
 import { selfSigned } from "../../packages/gateway/test/certificate.ts"
 
 const ONE = Uint8Array.of(1)

@@ -7,7 +7,7 @@ import { expect, test } from "vitest"
 
 import { programOf } from "../../cluster/programs.ts"
 import { randomBetween, seededRandom } from "../../src/core/base/random.ts"
-import type { FleetSessionOptions } from "../../src/fleet/types.ts"
+import type { FleetSessionOptions } from "../../packages/fleet/src/types.ts"
 import { redisServer } from "../../cluster/stores/redis-server.ts"
 import { application, type Program, startServer } from "../process/session/programs.ts"
 

@@ -5,8 +5,8 @@ import { beforeAll, expect, onTestFinished, test, vi } from "vitest"
 import {
   postgresFleetStore,
   type PostgresFleetStoreOptions,
-} from "../../src/fleet/stores/postgres.ts"
-import type { FleetStore } from "../../src/core/ports/fleet-store.ts"
+} from "../../packages/fleet/src/stores/postgres.ts"
+import type { FleetStore } from "../../packages/fleet/src/stores/fleet-store.ts"
 import { pooler, type Pooler } from "../../cluster/stores/pooler.ts"
 import { type PostgresServer, postgresServer } from "../../cluster/stores/postgres-server.ts"
 

@@ -8,8 +8,8 @@ import { setTimeout as pause } from "node:timers/promises"
 
 import { beforeAll, describe, expect, onTestFinished, test, vi } from "vitest"
 
-import { postgresFleetStore } from "../../src/fleet/stores/postgres.ts"
-import type { FleetStore } from "../../src/core/ports/fleet-store.ts"
+import { postgresFleetStore } from "../../packages/fleet/src/stores/postgres.ts"
+import type { FleetStore } from "../../packages/fleet/src/stores/fleet-store.ts"
 import { ownDirectory } from "../../cluster/stores/own-directory.ts"
 import {
   type PostgresServer,
@@ -17,7 +17,7 @@ import {
   type PostgresServerOptions,
 } from "../../cluster/stores/postgres-server.ts"
 import { startProxy } from "../../cluster/proxy.ts"
-import { realStoreSuite } from "../fleet/stores/subject.ts"
+import { realStoreSuite } from "../../packages/fleet/test/stores/subject.ts"
 import { selfSigned } from "../../packages/gateway/test/certificate.ts"
 
 const ONE = Uint8Array.of(1)

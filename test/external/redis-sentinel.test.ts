@@ -8,7 +8,7 @@ import { promisify } from "node:util"
 import { Redis } from "ioredis"
 import { expect, onTestFinished, test, vi } from "vitest"
 
-import { redisFleetStore } from "../../src/fleet/stores/redis.ts"
+import { redisFleetStore } from "../../packages/fleet/src/stores/redis.ts"
 import { freePort } from "../../cluster/free-port.ts"
 import { type RedisServer, redisServer } from "../../cluster/stores/redis-server.ts"
 import { SENTINEL_NAME, sentinelServer } from "../../cluster/stores/sentinel-server.ts"
@@ -102,7 +102,7 @@ test("if a Sentinel does not know the primary, the error says what to do", async
 })
 
 test("a closed engine no longer looks for Sentinels, so its process can end", async () => {
-  const source = new URL("../../src/fleet/stores/redis.ts", import.meta.url).href
+  const source = new URL("../../packages/fleet/src/stores/redis.ts", import.meta.url).href
   const program = `
     const { Redis } = await import("ioredis")
     const { redisFleetStore } = await import("${source}")

@@ -9,11 +9,14 @@ import { join } from "node:path"
 import { Cluster, Redis } from "ioredis"
 import { beforeAll, describe, expect, onTestFinished, test, vi } from "vitest"
 
-import { redisFleetStore, type RedisFleetStoreOptions } from "../../src/fleet/stores/redis.ts"
-import type { FleetStore } from "../../src/core/ports/fleet-store.ts"
+import {
+  redisFleetStore,
+  type RedisFleetStoreOptions,
+} from "../../packages/fleet/src/stores/redis.ts"
+import type { FleetStore } from "../../packages/fleet/src/stores/fleet-store.ts"
 import { type RedisServer, redisServer } from "../../cluster/stores/redis-server.ts"
 import { startProxy } from "../../cluster/proxy.ts"
-import { realStoreSuite } from "../fleet/stores/subject.ts"
+import { realStoreSuite } from "../../packages/fleet/test/stores/subject.ts"
 import { freePort } from "../../cluster/free-port.ts"
 import { selfSigned } from "../../packages/gateway/test/certificate.ts"
 

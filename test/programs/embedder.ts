@@ -7,7 +7,7 @@ import { createInterface } from "node:readline"
 
 import { isQuorateError } from "../../src/core/base/errors.ts"
 import { openSession } from "../../src/session/process/open-profile.ts"
-import type { FleetSessionOptions } from "../../src/fleet/types.ts"
+import type { FleetSessionOptions } from "../../packages/fleet/src/types.ts"
 import type { GetTokenOptions, Session, SessionOptions } from "../../src/session/types.ts"
 
 export type Order =
@@ -35,7 +35,7 @@ async function obey(order: Order): Promise<unknown> {
     return null
   }
   if (order.type === "open-fleet") {
-    const { openFleetSession } = await import("../../src/fleet/open.ts")
+    const { openFleetSession } = await import("../../packages/fleet/src/open.ts")
     session = await openFleetSession(order.options)
     return null
   }

@@ -36,7 +36,7 @@ import {
 } from "../../src/io/wire/messages.ts"
 import { parseCodeMessage, parseJoinReply, parseJoinRequest } from "../../src/io/wire/pairing.ts"
 import { decodeSigned, encodeSigned } from "../../src/io/wire/signed.ts"
-import { decodeFleetRecord, encodeFleetRecord } from "../../src/io/wire/fleet-record.ts"
+import { decodeFleetRecord, encodeFleetRecord } from "../../packages/fleet/src/wire/record.ts"
 
 // The member itself. It takes part in simulated clusters together with members of other releases.
 export { simulatedCoordinator as clusterCoordinator } from "../../cluster/simulate/world/coordinator.ts"

@@ -17,7 +17,7 @@ import type { ClusterStatus, CurrentToken } from "../../src/core/ports/coordinat
 import { encodeEntry } from "../../src/io/wire/entries.ts"
 import type { MembersFile } from "../../src/io/wire/members.ts"
 import { type Control, type Hello, WIRE_VERSION } from "../../src/io/wire/messages.ts"
-import type { FleetRecord } from "../../src/io/wire/fleet-record.ts"
+import type { FleetRecord } from "../../packages/fleet/src/wire/record.ts"
 import type { JoinReply, JoinRequest } from "../../src/io/wire/pairing.ts"
 import { ENTRIES, ENTRIES_2, EXCHANGE, MESSAGES, PAIR, SIGNED, STATE } from "../io/wire/samples.ts"
 

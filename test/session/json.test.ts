@@ -1,6 +1,6 @@
 import { expect, test } from "vitest"
 
-import { statusFromGateway } from "../../src/member/remote/gateway-connection.ts"
+import { statusFromGateway } from "../../packages/remote/src/gateway/connection.ts"
 import { statusJson, tokenJson, unixSeconds } from "../../src/session/json.ts"
 import { SETTLED, TOKEN } from "../../packages/cli/test/samples.ts"
 

@@ -4,10 +4,10 @@
 import { expect, onTestFinished, test } from "vitest"
 
 import { memoryEngine } from "../../cluster/simulate/world/fleet-store.ts"
-import { OpenAccounts } from "../../src/fleet/accounts.ts"
-import { Fleet } from "../../src/fleet/fleet.ts"
+import { OpenAccounts } from "../../packages/fleet/src/accounts.ts"
+import { Fleet } from "../../packages/fleet/src/fleet.ts"
 import type { Session } from "../../src/session/types.ts"
-import { parseFleetOptions } from "../../src/io/wire/options/fleet.ts"
+import { parseFleetOptions } from "../../packages/fleet/src/wire/options.ts"
 import {
   type ReceivedRequest,
   mockedServer,

@@ -6,7 +6,7 @@
 import type { Clock } from "../../../src/core/ports/clock.ts"
 import type { RefreshWorker } from "../../../src/core/ports/refresh-worker.ts"
 import type { Crypto, Identity } from "../../../src/core/ports/crypto.ts"
-import { NO_ATTEMPT, type WorkerSlot } from "../../../src/fleet/member/worker-slots.ts"
+import { NO_ATTEMPT, type WorkerSlot } from "../../../packages/fleet/src/member/worker-slots.ts"
 import { SimulatedRefreshWorker } from "../world/refresh-worker.ts"
 import { type MemoryDisk, memoryDisk } from "../world/storage.ts"
 import type { FleetProcess, FleetWorld } from "./world.ts"

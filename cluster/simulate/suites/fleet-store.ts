@@ -4,7 +4,7 @@
  * implementation.
  */
 
-import type { FleetStore, StoreRecord } from "../../../src/core/ports/fleet-store.ts"
+import type { FleetStore, StoreRecord } from "../../../packages/fleet/src/stores/fleet-store.ts"
 import type { TestRunner } from "./runner.ts"
 
 /** An empty store under test. */

@@ -9,7 +9,7 @@ import type {
   RecordChangeListener,
   FleetStore,
   StoreRecord,
-} from "../../../src/core/ports/fleet-store.ts"
+} from "../../../packages/fleet/src/stores/fleet-store.ts"
 
 /** The kind of message between a process and the store: a request, a response or a notification. */
 export type EngineLeg = "request" | "answer" | "notice"

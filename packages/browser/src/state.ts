@@ -4,7 +4,7 @@
  */
 
 import type { StageStatus } from "#api/describe"
-import { tokenFromJson } from "#plugin/gateway-client"
+import { tokenFromJson } from "../../remote/src/index.ts"
 import { isOlder, type TokenVersion } from "#plugin/tokens"
 import {
   checkIsObject,

@@ -7,7 +7,7 @@ import { accessSync, closeSync, constants, fstatSync, openSync } from "node:fs"
 import { addAbortSignal } from "node:stream"
 
 import { tryOrNull, errorCodeOrNull, QuorateError } from "#base/errors"
-import { parseClientSecret } from "#oauth/client-secret"
+import { parseClientSecret } from "./client-secret.ts"
 import { decodeText } from "#oauth/text"
 import { permissionsHint } from "#internal/io/machine/disk-modes"
 import { resolveUserPath } from "#internal/io/machine/profile"

@@ -7,7 +7,7 @@
 import { existsSync } from "node:fs"
 import { fileURLToPath } from "node:url"
 
-import { runPackageScript } from "#internal/io/machine/compiled-code"
+import { runPackageScript } from "./compiled-code.ts"
 import { profileDirectory } from "#internal/io/machine/profile"
 import type * as FastPath from "./fast-path.ts"
 

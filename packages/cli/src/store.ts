@@ -4,9 +4,9 @@
  * from an argument.
  */
 
-import { isFleetKey } from "#internal/io/machine/keys/fleet-secret"
-import { storeKindOf } from "#internal/fleet/stores/store-url"
-import type { FleetSessionOptions } from "#internal/fleet/types"
+import { isFleetKey } from "../../fleet/src/secret.ts"
+import { storeKindOf } from "../../fleet/src/stores/store-url.ts"
+import type { FleetSessionOptions } from "../../fleet/src/types.ts"
 import { cliUsageError } from "./failure.ts"
 import { readFile } from "./input.ts"
 

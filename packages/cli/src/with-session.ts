@@ -103,7 +103,7 @@ export async function withSessionUntilDone<T>(
       stored?.key,
     )
   } else {
-    const { openFleetSession } = await import("#internal/fleet/open")
+    const { openFleetSession } = await import("../../fleet/src/open.ts")
     session = await raceWithAbort(openFleetSession(store), signal)
   }
   try {

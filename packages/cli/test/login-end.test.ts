@@ -1,7 +1,7 @@
 import { expect, test } from "vitest"
 
 import { lastLoginEnd, loginEndReason } from "../src/commands/repair/login-end.ts"
-import type { AuditLine } from "../../../src/session/profile/audit.ts"
+import type { AuditLine } from "../../../src/admin/audit.ts"
 
 const HOUR_MS = 3_600_000
 

@@ -8,7 +8,7 @@ import type { AddressInfo } from "node:net"
 import { expect, onTestFinished, test, vi } from "vitest"
 
 import { systemClock } from "../../../src/io/machine/clock.ts"
-import { GatewayCoordinator } from "../../../src/member/remote/gateway.ts"
+import { GatewayCoordinator } from "../../remote/src/gateway/coordinator.ts"
 import { selfSigned } from "./certificate.ts"
 import { served } from "./gateways.ts"
 

@@ -9,7 +9,7 @@ import {
   protectedResource,
   type ProtectedResource,
   readChallenge,
-} from "#internal/io/oauth/protected-resource"
+} from "./protected-resource.ts"
 import type { ProviderOptions } from "#api/types"
 import { type TokenSource, HttpClient, type HttpRequest } from "./http-client.ts"
 import { createBridgeMessage, RemoteError } from "./message.ts"

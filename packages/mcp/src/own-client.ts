@@ -4,7 +4,7 @@
  * longer accepts that client, another one is registered.
  */
 
-import { isRegistered, registerClient } from "#internal/io/oauth/registration"
+import { isRegistered, registerClient } from "./registration.ts"
 import { canShowBrowser } from "#internal/io/machine/browser"
 import { hostName } from "#internal/io/machine/system-names"
 import type { FoundLogin } from "./find-login.ts"

@@ -147,7 +147,7 @@ export class SharedLogin implements TokenSource {
     header: string,
     asking: TokenRequestContext,
   ): Promise<Token | null> {
-    const { readChallenge } = await import("#internal/io/oauth/protected-resource")
+    const { readChallenge } = await import("./protected-resource.ts")
     const { scope } = await readChallenge(header)
     if (refused === null || scope === null || asking.method !== "POST") return null
     const askedAt = this.#requestedAt.get(scope) ?? -Infinity

@@ -6,7 +6,7 @@ import { describe, expect, test } from "vitest"
 import { randomIntBelow, seededRandom } from "../../../src/core/base/random.ts"
 import { nodeCrypto } from "../../../src/io/crypto/node-crypto.ts"
 import type { RecoverPreview } from "../../../src/core/ports/commands.ts"
-import { verifyAuditLog } from "../../../src/session/profile/audit.ts"
+import { verifyAuditLog } from "../../../src/admin/audit.ts"
 import { CLUSTER } from "../../../cluster/simulate/world/world.ts"
 import { Cluster, type ClusterOptions } from "../../helpers/simulated-cluster.ts"
 

@@ -129,7 +129,7 @@ test("a program that uses a gateway loads no package", { tags: "long" }, async (
     if (session.status().cause !== "gateway_lost") throw new Error("not lost")
   `)
 
-  expect(urls.some((url) => url.endsWith("/member/remote/gateway.ts"))).toBe(true)
+  expect(urls.some((url) => url.endsWith("/remote/src/gateway/coordinator.ts"))).toBe(true)
   expect(packagesOf(urls)).toEqual([])
 })
 

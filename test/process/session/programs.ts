@@ -16,7 +16,7 @@ import { onTestFinished } from "vitest"
 
 import { stateOfProcess } from "../../../cluster/processes.ts"
 import { programOf } from "../../../cluster/programs.ts"
-import type { FleetSessionOptions } from "../../../src/fleet/types.ts"
+import type { FleetSessionOptions } from "../../../packages/fleet/src/types.ts"
 import type { ProviderOptions } from "../../../src/io/wire/options/session.ts"
 import type { ClusterStatus, GetTokenOptions, Token } from "../../../src/session/types.ts"
 import type {

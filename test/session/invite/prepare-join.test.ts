@@ -6,7 +6,7 @@ import { expect, test, vi } from "vitest"
 
 import { openSession, prepareJoin, type Session } from "../../../src/index.ts"
 import { openProfileDirectory } from "../../../src/io/machine/profile.ts"
-import { moveUnusedStoreAside } from "../../../src/session/profile/unused-profile.ts"
+import { moveUnusedStoreAside } from "../../../src/admin/unused-profile.ts"
 import { directory, loggedIn, open, server } from "../profiles.ts"
 
 /** Lets a new profile join and opens it. */

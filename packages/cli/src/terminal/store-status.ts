@@ -2,8 +2,8 @@
 
 import { describeStage } from "#api/describe"
 import { describeLogin } from "#internal/core/refresh/status/if-closed-texts"
-import { inspectStore } from "#internal/fleet/inspect"
-import type { FleetSessionOptions } from "#internal/fleet/types"
+import { inspectStore } from "../../../fleet/src/inspect.ts"
+import type { FleetSessionOptions } from "../../../fleet/src/types.ts"
 import type { ClusterStatus } from "#api/types"
 import { type Check, check, failedCheckFromError } from "../doctor/check.ts"
 import { checkServer } from "../doctor/server.ts"
@@ -43,7 +43,7 @@ export async function storeWarnings(options: FleetSessionOptions): Promise<strin
  */
 export async function checkStore(options: FleetSessionOptions): Promise<readonly Check[]> {
   try {
-    const { inspectFleetLogin } = await import("#internal/fleet/open")
+    const { inspectFleetLogin } = await import("../../../fleet/src/open.ts")
     const { settings: client, status } = await inspectFleetLogin(options)
     if (!status.quorum)
       return [check("fault", "store", "does not respond", "check its URL, and the network")]

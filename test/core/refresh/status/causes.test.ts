@@ -33,11 +33,18 @@ const MADE = [
 
 /** Returns every cause that is written as a string in the source code. */
 function spokenCauses(): readonly string[] {
-  const folders = ["member", "core/refresh", "core/oauth", "session", "fleet/member"]
+  const folders = [
+    "member",
+    "core/refresh",
+    "core/oauth",
+    "session",
+    "../packages/fleet/src/member",
+  ]
   const files = globSync(
     [
       ...folders.map((folder) => `${folder}/**/*.ts`),
-      "fleet/*.ts",
+      "../packages/fleet/src/*.ts",
+      "../packages/remote/src/**/*.ts",
       "io/{oauth/exchange,http/target}.ts",
     ],
     {

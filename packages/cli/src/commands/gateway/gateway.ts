@@ -27,10 +27,10 @@ import {
   gatewayClientsFolder,
   userLogins,
 } from "../../../../gateway/src/user-logins.ts"
-import { readFleetKeys } from "#internal/io/machine/keys/fleet-secret"
+import { readFleetKeys } from "../../../../fleet/src/secret.ts"
 import { openProfileDirectory, profileDirectory } from "#internal/io/machine/profile"
 import { openAccounts } from "#api/open"
-import type { FleetSessionOptions } from "#internal/fleet/types"
+import type { FleetSessionOptions } from "../../../../fleet/src/types.ts"
 import type { Session } from "#api/types"
 import type { Context } from "../../context.ts"
 import { cliUsageError } from "../../failure.ts"

@@ -10,7 +10,7 @@ import { shellWord, withoutPasteMarks } from "#base/typed"
 import { type InferredSetting, inferredServerSettings } from "#oauth/servers/taken-facts"
 import { keyLocation } from "#internal/io/machine/keys/profile-key"
 import { openProfileDirectory, type ProfileDirectory } from "#internal/io/machine/profile"
-import { recreateCluster, isUntouched } from "#internal/session/profile/unused-profile"
+import { recreateCluster, isUntouched } from "#internal/admin/unused-profile"
 import { hostLock, type Profile, setUp, savedProfile } from "#internal/session/profile/profile"
 import {
   differsOnlyInSecret,

@@ -1,13 +1,13 @@
 /**
  * `audit`: prints who did what, from this profile's files. Whether the entries can be trusted is
- * decided in `session/profile/audit.ts`.
+ * decided in `src/admin/audit.ts`.
  */
 
 import { publicKeyFromMemberId } from "#internal/core/refresh/state/member-id"
 import { fingerprint } from "#internal/io/crypto/member-key"
 import { openProfileDirectory } from "#internal/io/machine/profile"
 import { type JsonObject, unixSeconds } from "#internal/session/json"
-import { type Audit, type AuditLine, auditProfile } from "#internal/session/profile/audit"
+import { type Audit, type AuditLine, auditProfile } from "#internal/admin/audit"
 import { openKey } from "#internal/session/profile/settings"
 import type { Context } from "../../context.ts"
 import { dateTimeText, type Painter, tableText } from "../../terminal/text.ts"

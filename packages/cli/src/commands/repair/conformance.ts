@@ -4,7 +4,7 @@
  */
 
 import { parseTokenImport } from "#oauth/import"
-import { NOT_TRIED, tryRefreshConcurrency } from "#internal/io/oauth/conformance"
+import { NOT_TRIED, tryRefreshConcurrency } from "../../conformance.ts"
 import { tokenEndpoint } from "#internal/io/oauth/token-endpoint"
 import type { Context } from "../../context.ts"
 import { raceWithAbort } from "#internal/session/keep-alive"

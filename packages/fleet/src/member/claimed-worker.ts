@@ -1,0 +1,207 @@
+/**
+ * The refresh worker of one login of a fleet. Any process of the fleet may send the next refresh,
+ * so each request is claimed in the login's record first. The record also shows what other
+ * processes have sent.
+ *
+ * The refresh worker sends from one of the process's slots (`worker-slots.ts`). The journal of a
+ * slot holds requests of other logins too.
+ */
+
+import type { Exchange, PreparedRequest } from "#oauth/types"
+import {
+  NO_LOCK,
+  type AttemptKey,
+  type Lineage,
+  type TokenKey,
+  type TokenPair,
+  type LockKey,
+} from "#internal/core/refresh/types"
+import type {
+  RefreshWorker,
+  AttemptVerdict,
+  RecordedAnswer,
+  SendResult,
+} from "#internal/core/ports/refresh-worker"
+import type { OtherSenders } from "./other-senders.ts"
+import type { RecordLog } from "./record-log.ts"
+import type { WorkerSlot, WorkerSlots } from "./worker-slots.ts"
+
+/** Returns the login that a key in a slot's journal belongs to. */
+export function loginNameFromAttemptKey({ parent }: AttemptKey): string {
+  return parent.slice(0, parent.indexOf(" "))
+}
+
+export class ClaimedRefreshWorker implements RefreshWorker {
+  readonly #slots: WorkerSlots
+  readonly #prefix: string
+  readonly #log: RecordLog
+  readonly #elsewhere: OtherSenders
+  #slot: WorkerSlot | null = null
+  /** The slot from which this login's last request was sent. */
+  #last: WorkerSlot | null = null
+  #urlToDial: string | null = null
+  #intent: { readonly parent: Lineage; readonly proposal: string } | null = null
+  #isSending = false
+  #isLeaving = false
+  /** True if the last request was a further one of its refresh lock, and couldn't be sent. */
+  isUnsent = false
+  readonly #keptAt = new WeakMap<AttemptKey, WorkerSlot>()
+
+  /**
+   * @param login names the login in the journals.
+   * @param log says what the login's record contains about its refresh locks.
+   */
+  constructor(slots: WorkerSlots, login: string, log: RecordLog, elsewhere: OtherSenders) {
+    this.#slots = slots
+    this.#prefix = `${login} `
+    this.#log = log
+    this.#elsewhere = elsewhere
+  }
+
+  get kind(): RefreshWorker["kind"] {
+    return this.#slots.kind
+  }
+
+  /** The name of the slot that this login has taken, if it has a directory. */
+  get spool(): string | null {
+    return this.#slot?.spool ?? null
+  }
+
+  /**
+   * Waits for a slot to send from, before a refresh lock is asked for. With null, a further request
+   * follows. It has to leave from the slot whose journal has the earlier ones.
+   */
+  async takeSlot(pair: TokenPair | null): Promise<void> {
+    if (this.#slot !== null) return
+    const slot = await this.#slots.take(pair, pair === null ? this.#slotOfNewest() : null)
+    if (this.#slot !== null) return this.#slots.leave(slot)
+    this.#slot = this.#last = slot
+    if (this.#intent !== null)
+      slot.courier.intend(this.#prefix + this.#intent.parent, this.#intent.proposal)
+    if (this.#urlToDial !== null) slot.courier.dial(this.#urlToDial)
+    this.#urlToDial = null
+  }
+
+  /** Lets another login have the slot as soon as this login's request is over. */
+  leave(): void {
+    this.#isLeaving = this.#isSending
+    if (this.#isSending) return
+    const slot = this.#slot
+    this.#slot = null
+    if (slot !== null) this.#slots.leave(slot)
+  }
+
+  standBy(): void {
+    if (this.#slot === null) this.#slots.standBy()
+  }
+
+  dial(url: string): void {
+    if (this.#slot === null) this.#urlToDial = url
+    else this.#slot.courier.dial(url)
+  }
+
+  async send(
+    key: AttemptKey,
+    request: PreparedRequest,
+    received?: (exchange: Exchange) => void,
+  ): Promise<SendResult> {
+    // A slot is taken before the refresh lock, but only for the refresh lock's first request.
+    const isFirst = this.#slot !== null
+    await this.takeSlot(null)
+    const slot = this.#slot
+    if (slot === null) return { type: "unsent", cause: "not_claimed" }
+    this.#isSending = true
+    this.isUnsent = false
+    try {
+      const refusal = key.turn === NO_LOCK ? null : await this.#log.secure(key.turn, key.attempt)
+      const result: SendResult =
+        refusal === null
+          ? await slot.courier.send(this.#inJournal(key), request, received)
+          : { type: "unsent", cause: refusal }
+      this.isUnsent = result.type === "unsent" && key.attempt > 1
+      return result
+    } finally {
+      this.#isSending = false
+      if (this.#isLeaving || !isFirst) this.leave()
+    }
+  }
+
+  /**
+   * Notes the proposal in the journal of the slot that is taken for the refresh lock, now or as
+   * soon as there is one.
+   */
+  intend(parent: Lineage, proposal: string): void {
+    this.#intent = { parent, proposal }
+    this.#slot?.courier.intend(this.#prefix + parent, proposal)
+  }
+
+  judge(key: AttemptKey, proposal: string): AttemptVerdict {
+    const slot = this.#elsewhere.has(key.turn) ? null : this.#slotOfNewest()
+    // Never report the attempt as unsent, because no journal here shows what another process did.
+    if (slot === null) return { type: "judged", record: { type: "sending" } }
+    return slot.courier.judge(this.#inJournal(key), proposal)
+  }
+
+  sends(token: TokenKey): number | null {
+    const slot = this.#slotOfNewest()
+    return slot === null ? 0 : slot.courier.sends(this.#inJournal(token))
+  }
+
+  fence(key: AttemptKey): void {
+    this.#slot?.courier.fence?.(this.#inJournal(key))
+  }
+
+  latest(lock: LockKey): number {
+    const claim = this.#log.claim
+    // If the journal is here, it shows whether the claimed attempt was sent.
+    const unsure = this.#elsewhere.has(lock.turn) ? 0 : 1
+    const claimed = claim?.turn === lock.turn ? claim.attempt - unsure : 0
+    return Math.max(this.#slotOfNewest()?.courier.latest(this.#inJournal(lock)) ?? 0, claimed)
+  }
+
+  sentAgoMs(lock: LockKey): number | null {
+    if (this.#elsewhere.has(lock.turn)) return null
+    return this.#slotOfNewest()?.courier.sentAgoMs?.(this.#inJournal(lock)) ?? null
+  }
+
+  kept(isWanted: (key: AttemptKey) => boolean = () => true): readonly RecordedAnswer[] {
+    return this.#slots.opened.flatMap((slot) =>
+      slot.courier
+        .kept(({ parent }) => parent.startsWith(this.#prefix))
+        .map(({ key: inJournal, exchange }) => {
+          const key = { ...inJournal, parent: inJournal.parent.slice(this.#prefix.length) }
+          this.#keptAt.set(key, slot)
+          return { key, exchange }
+        })
+        .filter(({ key }) => isWanted(key)),
+    )
+  }
+
+  forgetAnswer(key: AttemptKey): void {
+    this.#keptAt.get(key)?.courier.forgetAnswer(this.#inJournal(key))
+  }
+
+  /** The slots stay open for other logins. */
+  close(): void {
+    this.leave()
+  }
+
+  /**
+   * Returns the slot whose journal knows the newest request. A process that waits for its own
+   * refresh lock has taken a slot too, but the request may have left from the slot of a process
+   * that was killed.
+   */
+  #slotOfNewest(): WorkerSlot | null {
+    const { spool = null } = this.#log.claim ?? {}
+    // This opens the slot again if this process has given it up since.
+    const isHere = spool !== null && this.#slots.has(spool)
+    const { opened } = this.#slots
+    const named = isHere ? opened.find((slot) => slot.spool === spool) : undefined
+    const last = opened.find((slot) => slot === this.#last)
+    return named ?? this.#slot ?? last ?? null
+  }
+
+  #inJournal<K extends TokenKey>(key: K): K {
+    return { ...key, parent: this.#prefix + key.parent }
+  }
+}

@@ -1,0 +1,469 @@
+/**
+ * One login of a fleet, as a session sees it (`Coordinator`). The whole fleet is one member, and
+ * this is one of its processes. This file connects the parts: the log is in `record-log.ts`, and
+ * the refresh rules are the same as for every member.
+ */
+
+import { tryOrNull, isQuorateError, QuorateError } from "#base/errors"
+import { RESPONSE_TIMEOUT_MS } from "#internal/core/refresh/timings"
+import type { TokenTarget } from "#oauth/targets"
+import type { ProviderSettings } from "#oauth/types"
+import type { QueueRank } from "#internal/core/refresh/planner/schedule"
+import type { ClockReadings, LogEntry, RefreshLock, Demand } from "#internal/core/refresh/types"
+import type {
+  CommandReturnValue,
+  CommandArgument,
+  CommandName,
+} from "#internal/core/ports/commands"
+import type {
+  ClusterStatus,
+  Coordinator,
+  CoordinatorEvent,
+  CurrentToken,
+} from "#internal/core/ports/coordinator"
+import type { StoreRecord } from "../stores/fleet-store.ts"
+import type { TokenEndpoint } from "#internal/core/ports/token-endpoint"
+import { type LoginOwner, LoginRunner } from "#internal/member/login-runner"
+import { Proposals, type SharedLog } from "#internal/member/raft/proposals"
+import { createRefreshPlanner } from "#internal/member/refresh/earliest"
+import { endpointOfCluster } from "#internal/member/refresh/send"
+import { StateMachine } from "#internal/member/state/state-machine"
+import type { StageInput } from "#internal/member/status-changes"
+import { ClaimedRefreshWorker } from "./claimed-worker.ts"
+import { fleetCommands } from "./commands.ts"
+import { OtherSenders } from "./other-senders.ts"
+import { FLEET_MEMBER } from "./compare-records.ts"
+import { RecordRereadTimer } from "./read-again.ts"
+import { isClaimOutcomeUnknown, RecordLog, type RecordLogHandlers } from "./record-log.ts"
+import { fleetStatus, stageInputOf } from "./status.ts"
+import { pause, withTimeoutOrNull } from "#base/wait"
+import { LoginLockRank } from "./lock-order.ts"
+import type { FleetLoginOptions } from "./types.ts"
+
+/**
+ * Read a changed record this many times while the store fails. After that, wait until the store
+ * reports that it is back.
+ */
+const READS_WHILE_FAILING = 6
+/** How long the start waits for the store, in ms. After that, each caller waits by itself. */
+const START_MS = 5_000
+/**
+ * How long a closing process waits for the response to its refresh, in ms. Without the response,
+ * the other processes would take the login for lost.
+ */
+const LAST_ANSWER_MS = RESPONSE_TIMEOUT_MS
+/** How long a closing process checks whether the store still has the login, in ms. */
+const LAST_READ_MS = 2_000
+
+export class FleetLogin implements Coordinator, LoginOwner {
+  readonly #options: FleetLoginOptions
+  readonly #stateMachine: StateMachine
+  readonly #log: RecordLog
+  readonly #login: LoginRunner
+  readonly #proposals: Proposals
+  readonly #worker: ClaimedRefreshWorker
+  readonly #elsewhere: OtherSenders
+  readonly #order: LoginLockRank
+  readonly #commands: ReturnType<typeof fleetCommands>
+  readonly #readAgain: RecordRereadTimer
+  #sequence = 0
+  #isAskingForLock = false
+  #isReached = false
+  #readsLeft = 0
+  #trouble: unknown = null
+  #hasStopped = false
+  #closing: Promise<void> | null = null
+
+  constructor(options: FleetLoginOptions) {
+    this.#options = options
+    const { clock, name } = options
+    const parts = { ...options, self: FLEET_MEMBER }
+    const stateMachine = (this.#stateMachine = new StateMachine(parts, name, []))
+    const record = (this.#log = this.#recordLog())
+    const elsewhere = (this.#elsewhere = new OtherSenders({
+      ...options,
+      log: record,
+      stateMachine,
+    }))
+    const read = (): Promise<void> => this.#read()
+    const order = (this.#order = new LoginLockRank({ ...options, log: record, read }))
+    this.#worker = new ClaimedRefreshWorker(options.slots, name, record, elsewhere)
+    this.#readAgain = new RecordRereadTimer(clock, (why) => {
+      // Another process gives notice of its refresh, and the notice is rarely lost. So this read
+      // can wait until those of other logins are done.
+      const look = async (): Promise<void> => void (this.#waitsForOther() && (await this.#read()))
+      const isUrgent = why === "now" || why === "away"
+      const done = isUrgent ? this.#read() : options.lockOrder.oneAfterTheOther(look)
+      void done.then(() => this.#login.decide({ type: "wake" }))
+    })
+    const rank = (): QueueRank => order.rank(stateMachine.state.pair)
+    const planning = {
+      ...parts,
+      lastResort: options.lastResort ?? (() => this.hasEachRequest),
+      fallback: "proof",
+      elsewhereUntil: (lock: RefreshLock) => elsewhere.until(lock),
+      queueRank: rank,
+    } as const
+    const endpoint = endpointOfCluster(stateMachine, options.endpoint)
+    const proposer = this.#sharedLog()
+    const proposals = (this.#proposals = new Proposals(clock, proposer, storeUnreachable))
+    this.#login = new LoginRunner({
+      ...parts,
+      carryOver: { isPending: false },
+      courier: this.#worker,
+      endpoint,
+      owner: this,
+      planner: createRefreshPlanner(planning, stateMachine),
+      proposals,
+      proposer,
+      rank,
+      stateMachine,
+      // A logout is written to the record. It never ends the login in this process alone.
+      storage: { readBlob: () => null, writeBlob: () => {} },
+      // A fleet is a single member, so there is no other member to write to.
+      transport: { send: () => {} },
+    })
+    this.#commands = this.#commandsTable(endpoint)
+  }
+
+  #sharedLog(): SharedLog {
+    const { run } = this.#options.claimant
+    return {
+      name: () => `${run}.${(this.#sequence += 1)}`,
+      propose: (id, entry) => void this.#propose(id, entry),
+      check: () => this.#readAgain.now(),
+    }
+  }
+
+  #recordLog(): RecordLog {
+    const options = {
+      ...this.#options,
+      stateMachine: this.#stateMachine,
+      readyToSend: () => this.#readyToSend(),
+      spool: () => this.#worker.spool,
+    }
+    return new RecordLog(options, this.#recordHandlers())
+  }
+
+  #recordHandlers(): RecordLogHandlers {
+    const { log, lockOrder } = this.#options
+    return {
+      followed: (state, ours) => this.#login.followed(state, ours),
+      applied: (id, entry, verdict) => {
+        if (entry.type === "turn") lockOrder.lockRequested(verdict.type === "ignored")
+        if (verdict.type === "applied") this.#stateMachine.noteLogout(id, entry)
+        this.#login.applied({ entry, verdict }, true)
+        this.#proposals.applied(id, verdict)
+      },
+      ended: (id, result) => {
+        this.#login.proposalEnded(id, result)
+        this.#proposals.proposalEnded(id, result)
+        this.#changed()
+      },
+      reached: () => this.#reached(),
+      failed: (error) => this.#failed(error),
+      putBack: () => log?.info("restored a login that the store had lost"),
+    }
+  }
+
+  #commandsTable(endpoint: () => TokenEndpoint | null): ReturnType<typeof fleetCommands> {
+    const { clock, send, server } = this.#options
+    return fleetCommands({
+      endpoint,
+      isElsewhere: () => {
+        const { turn: lock } = this.#stateMachine.state
+        return lock !== null && this.#elsewhere.until(lock) > clock.nowMs()
+      },
+      isReached: () => this.#isReached,
+      login: this.#login,
+      send,
+      server,
+      stateMachine: this.#stateMachine,
+    })
+  }
+
+  /**
+   * Resolves when the record was read, or when the store can't be reached.
+   *
+   * @throws QuorateError `KEY_UNUSABLE`, and other errors that waiting can't fix, such as a wrong
+   *   password for the store.
+   */
+  async start(): Promise<void> {
+    await withTimeoutOrNull(this.#options.clock, START_MS, this.#read())
+    if (this.#log.isMissing) void this.#log.askOthers().then(() => this.#changed())
+    if (isQuorateError(this.#trouble) && this.#trouble.kind !== "retryable") throw this.#trouble
+    await this.#login.effectRunner.offerFoundPairs()
+  }
+
+  /**
+   * Hands in the response that a killed process left in a slot that this process has taken over.
+   */
+  async handIn(): Promise<void> {
+    await this.#read()
+    this.#login.decide({ type: "wake" })
+    await this.#login.effectRunner.offerFoundPairs()
+  }
+
+  /** Resolves when it is known whether there is a login. */
+  async whenKnown(): Promise<void> {
+    while (this.#log.isAskingOthers) await pause(this.#options.clock, 20)
+  }
+
+  token(): CurrentToken | null {
+    return this.#login.token()
+  }
+
+  demand(demand: Demand): void {
+    this.#order.isAwaited = true
+    this.#login.targets.demand(demand)
+  }
+
+  used(target?: TokenTarget): void {
+    this.#login.used(target)
+  }
+
+  provider(): ProviderSettings | null {
+    return this.#login.commands.provider()
+  }
+
+  /** Returns null if the client has no secret. */
+  clientSecret(): string | null {
+    return this.#stateMachine.clientSecret()
+  }
+
+  run<C extends CommandName>(
+    command: C,
+    argument: CommandArgument<C>,
+  ): Promise<CommandReturnValue<C>> {
+    return this.#commands[command](argument)
+  }
+
+  suspend(): Promise<void> {
+    return Promise.resolve()
+  }
+
+  resume(): void {
+    this.recordChanged()
+  }
+
+  status(): ClusterStatus {
+    return fleetStatus(this.#view(), this.#login.stage(), this.token())
+  }
+
+  confirm(): Promise<void> {
+    return this.#read()
+  }
+
+  stageInput(): StageInput {
+    return stageInputOf(this.#view())
+  }
+
+  subscribe(listener: (event: CoordinatorEvent) => void): () => void {
+    return this.#login.subscribe(listener)
+  }
+
+  /**
+   * Waits for the response to a refresh that this process has started, because no other process
+   * could hand it in.
+   */
+  close(): Promise<void> {
+    return (this.#closing ??= this.#close())
+  }
+
+  /**
+   * Called when a process has changed the record, or when notices from the store were interrupted.
+   */
+  recordChanged(record: StoreRecord | null = null): void {
+    this.#readsLeft = READS_WHILE_FAILING
+    if (record === null) this.#readAgain.now()
+    else void this.#log.receiveRecord(record).catch(() => this.#readAgain.now())
+  }
+
+  /**
+   * True while a refresh is in progress, or while its response is missing in the record. The
+   * refresh belongs to this process, or to an ended one whose journal this process has.
+   */
+  get isBusy(): boolean {
+    const { claim } = this.#log
+    const { state } = this.#stateMachine
+    const isUnderWay = claim !== null && isClaimOutcomeUnknown(claim, state)
+    const isOver = this.#hasStopped || this.#worker.isUnsent
+    return isUnderWay && !isOver && !this.#elsewhere.has(claim.turn)
+  }
+
+  /**
+   * True if the journals of this process have each request of the open refresh lock. Then no other
+   * process can have a response, so this one may send again by itself.
+   */
+  get hasEachRequest(): boolean {
+    const { turn: lock } = this.#stateMachine.state
+    const isKnown = lock?.replaces === null && !this.#log.isPutBack
+    return isKnown && this.#login.sender.sentAgoMs(lock) !== null
+  }
+
+  /**
+   * True if the request in progress left from this process, and not from one whose journal it has
+   * taken over.
+   */
+  get #isSending(): boolean {
+    return this.isBusy && this.#order.refreshedLast
+  }
+
+  async #close(): Promise<void> {
+    const { clock } = this.#options
+    const untilMs = clock.nowMs() + LAST_ANSWER_MS
+    while (this.isBusy && clock.nowMs() < untilMs) await pause(clock, 20)
+    // If the store has forgotten the login, this process may be the last one that knows it.
+    const knowsLogin = !this.#hasStopped && this.#stateMachine.state.pair !== null
+    if (knowsLogin) await withTimeoutOrNull(clock, LAST_READ_MS, this.#read())
+    this.#stop()
+    this.#login.close()
+  }
+
+  #stop(): void {
+    this.#hasStopped = true
+    this.#log.close()
+    this.#readAgain.stop()
+    this.#worker.leave()
+  }
+
+  async #propose(id: string, entry: LogEntry): Promise<void> {
+    if (entry.type !== "turn") return this.#log.propose(id, entry)
+    this.#isAskingForLock = true
+    const isFree = entry.consent || (await this.#order.letOthersAsk(entry))
+    if (isFree) await this.#log.propose(id, entry)
+    else this.#recordHandlers().ended(id, "refused")
+    this.#isAskingForLock = false
+    this.#changed()
+  }
+
+  /**
+   * Prepares the request and waits for a slot before it asks for a refresh lock, because a refresh
+   * lock has to be used at once.
+   */
+  async #readyToSend(): Promise<void> {
+    await this.#login.sender.prepared()
+    await this.#worker.takeSlot(this.#stateMachine.state.pair)
+    if (this.#hasStopped) this.#worker.leave()
+  }
+
+  now(): ClockReadings {
+    return this.#options.server.instant(false)
+  }
+
+  get isOver(): boolean {
+    return this.#hasStopped
+  }
+
+  /**
+   * Stops the login in this process. Without its journal, the process doesn't know what it has
+   * sent. The other processes go on.
+   */
+  stop(error: unknown): void {
+    if (this.#hasStopped) return
+    this.#options.log?.info("a login of the fleet has stopped", { error })
+    this.#trouble = error
+    this.#stop()
+    this.#login.end(isQuorateError(error) ? error : undefined)
+  }
+
+  mayDecide(): boolean {
+    return !this.#hasStopped
+  }
+
+  decided(): void {
+    if (this.#login.planner.needsLeader) this.#readAgain.later("away")
+    else if (this.#waitsForOther()) {
+      const isDoubtful = this.#stateMachine.state.turn?.doubt != null
+      this.#readAgain.later(isDoubtful ? "doubtful" : "waiting")
+    }
+    this.#changed()
+  }
+
+  /**
+   * The store sends the new token to every process. Only look for it as well if a caller waits:
+   * on a busy machine, the questions of all processes would delay the refresh that they ask for.
+   */
+  #waitsForOther(): boolean {
+    const { turn: lock } = this.#stateMachine.state
+    const { needsRefresh } = this.#login.planner
+    const { isAwaited } = this.#order
+    return isAwaited && needsRefresh && lock !== null && !this.isBusy
+  }
+
+  /** Called after each change of the state, no matter which process made it. */
+  #changed(): void {
+    const { targets } = this.#login
+    this.#proposals.progress()
+    targets.stateChanged()
+    if (this.#login.pairChanged()) {
+      this.#order.isAwaited = false
+      this.#readAgain.somethingChanged()
+      this.#login.forgetHistory()
+    }
+    if (!this.#isSending && !this.#isAskingForLock) this.#worker.leave()
+    this.#login.updateStage()
+  }
+
+  async #read(): Promise<void> {
+    try {
+      await this.#log.read()
+      this.#readsLeft = 0
+    } catch (error) {
+      this.#failed(error)
+      // Try again, because this process may be the only one that knows what the store has
+      // forgotten.
+      if (this.#readsLeft > 0) this.#readAgain.later("away")
+      this.#readsLeft -= 1
+    }
+  }
+
+  #reached(): void {
+    if (this.#isReached) return
+    this.#isReached = true
+    this.#trouble = null
+    this.#readAgain.somethingChanged()
+    this.#login.decide({ type: "leader", leader: FLEET_MEMBER })
+    this.#login.decide({ type: "caught-up" })
+  }
+
+  #failed(error: unknown): void {
+    if (this.#trouble === null) this.#options.log?.info("the store is unreachable", { error })
+    this.#trouble = error
+    // Waiting can't fix this error.
+    if (isQuorateError(error) && error.kind !== "retryable") this.#proposals.fail(error)
+    if (!this.#isReached) return this.#changed()
+    this.#isReached = false
+    this.#login.decide({ type: "leader", leader: null })
+  }
+
+  #view(): Parameters<typeof stageInputOf>[0] {
+    const { claimant, lastResort, server } = this.#options
+    const isInDoubt = this.#stateMachine.state.turn?.doubt != null
+    // This reads the journal, which may be closed or broken. A status must not fail.
+    const isHolder = isInDoubt && this.#isReached && tryOrNull(() => this.hasEachRequest) === true
+    return {
+      at: this.now(),
+      courier: this.#worker.kind,
+      holderResends: isHolder ? lastResort !== "ask" : undefined,
+      hasStopped: this.#hasStopped && this.#closing === null,
+      host: claimant.host,
+      isReached: this.#isReached,
+      isRead: this.#log.isRead && !this.#log.isAskingOthers,
+      // If the request was another process's, that process goes on.
+      lastResort: lastResort ?? (({ replaces }) => replaces === null),
+      planner: this.#login.planner,
+      server,
+      stateMachine: this.#stateMachine,
+      trouble: this.#trouble,
+    }
+  }
+}
+
+function storeUnreachable(): QuorateError {
+  const message = "the store that keeps the login did not respond within 30 s"
+  return new QuorateError("STORE_UNREACHABLE", "retryable", message, {
+    hint: "check the store and the network",
+    statusCause: "store_unreachable",
+  })
+}

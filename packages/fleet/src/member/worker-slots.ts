@@ -1,0 +1,136 @@
+/**
+ * The slots from which a process of a fleet sends, one request at a time from each. They limit how
+ * many requests reach the authorization server at once. After an outage thousands of logins may be
+ * due together. Then the login whose access token expires first goes first.
+ */
+
+import { expiresAtMs } from "#internal/core/refresh/status/status"
+import type { TokenKey, TokenPair } from "#internal/core/refresh/types"
+import type { RefreshWorker } from "#internal/core/ports/refresh-worker"
+
+export interface WorkerSlot {
+  readonly courier: RefreshWorker
+  /**
+   * Names the directory with the journal, for the process that opens it next. Null if the journal
+   * ends with the process.
+   */
+  readonly spool: string | null
+}
+
+export interface WorkerSlots {
+  readonly kind: RefreshWorker["kind"]
+  readonly opened: readonly WorkerSlot[]
+  /** Waits for a free slot, or for a certain one. */
+  take(pair: TokenPair | null, wanted: WorkerSlot | null): Promise<WorkerSlot>
+  leave(slot: WorkerSlot): void
+  /**
+   * A refresh will probably follow soon. This starts a refresh worker, but takes no slot away from
+   * other processes.
+   */
+  standBy(): void
+  /**
+   * Returns true if this process has the slot of that name, or has just taken it over because no
+   * process used it.
+   */
+  has(spool: string): boolean
+  /** Gives the slot up for other processes. Returns false if a request uses it or waits for it. */
+  drop(slot: WorkerSlot): boolean
+}
+
+interface SlotsOptions {
+  /** The kind of a slot that isn't open yet. */
+  readonly kind: RefreshWorker["kind"]
+  /** How many requests this process sends at once, at most. */
+  readonly most: number
+  /**
+   * Opens a new slot, or one that no process uses and that holds no response. Returns null if this
+   * machine sends enough already.
+   */
+  readonly open: () => WorkerSlot | null
+  /**
+   * Called when {@link SlotsOptions.open} returned null and a login is waiting. Calls `again` when
+   * there may be a slot.
+   */
+  readonly later?: ((again: () => void) => void) | undefined
+  /** Called when no login uses the slot any more. */
+  readonly unused?: ((slot: WorkerSlot) => void) | undefined
+  /**
+   * Takes over the slot of that name if its process has ended. Returns null if it hasn't, or if
+   * there is no such slot here.
+   */
+  readonly takeOver: (spool: string) => WorkerSlot | null
+}
+
+interface WaitingLogin {
+  readonly endsMs: number
+  readonly wanted: WorkerSlot | null
+  readonly take: (slot: WorkerSlot) => void
+}
+
+/** A key that belongs to no attempt. With it a slot is asked whether its refresh worker is busy. */
+export const NO_ATTEMPT: TokenKey = { epoch: 0, generation: 0, parent: "" }
+
+export function createSlots(options: SlotsOptions): WorkerSlots {
+  const { takeOver, kind, most, open } = options
+  let isWaiting = false
+  const opened: WorkerSlot[] = []
+  const taken = new Set<WorkerSlot>()
+  const waiting: WaitingLogin[] = []
+  /** The refresh worker of an earlier process may still be waiting for its response. */
+  const isFree = (slot: WorkerSlot): boolean =>
+    !taken.has(slot) && slot.courier.sends(NO_ATTEMPT) !== null
+  const free = (): WorkerSlot | null => {
+    const freeSlot = opened.find(isFree)
+    if (freeSlot !== undefined || taken.size >= most) return freeSlot ?? null
+    const slot = open()
+    if (slot !== null) opened.push(slot)
+    return slot
+  }
+  const waitForMachine = (): void => {
+    if (isWaiting || options.later === undefined) return
+    isWaiting = true
+    options.later(() => {
+      isWaiting = false
+      next()
+    })
+  }
+  const next = (): void => {
+    if (waiting.length === 0 || taken.size >= most) return
+    const [mostUrgent] = waiting
+      .filter(({ wanted }) => wanted === null || isFree(wanted))
+      .toSorted((one, other) => one.endsMs - other.endsMs)
+    const slot = mostUrgent && (mostUrgent.wanted ?? free())
+    if (!slot) return waitForMachine()
+    waiting.splice(waiting.indexOf(mostUrgent), 1)
+    taken.add(slot)
+    mostUrgent.take(slot)
+  }
+  return {
+    get kind() {
+      return opened[0]?.courier.kind ?? kind
+    },
+    opened,
+    take: (pair, wanted) =>
+      new Promise((resolve) => {
+        waiting.push({ endsMs: pair === null ? 0 : expiresAtMs(pair), wanted, take: resolve })
+        next()
+      }),
+    leave: (slot) => {
+      taken.delete(slot)
+      next()
+      if (!taken.has(slot)) options.unused?.(slot)
+    },
+    standBy: () => opened.find(isFree)?.courier.standBy(),
+    has: (spool) => {
+      if (opened.some((slot) => slot.spool === spool)) return true
+      const slot = takeOver(spool)
+      if (slot !== null) opened.push(slot)
+      return slot !== null
+    },
+    drop: (slot) => {
+      if (taken.has(slot) || waiting.some(({ wanted }) => wanted === slot)) return false
+      opened.splice(opened.indexOf(slot), 1)
+      return true
+    },
+  }
+}

@@ -1,0 +1,101 @@
+/**
+ * Opens a session for a login in a store. Decides what is checked first, and what is released when
+ * the session closes.
+ */
+
+import { QuorateError } from "#base/errors"
+import type { ProviderSettings } from "#oauth/types"
+import { systemClock } from "#internal/io/machine/clock"
+import { openLog } from "#internal/io/machine/log"
+import { rejectDeviceCommand } from "./member/commands.ts"
+import { parseFleetOptions } from "./wire/options.ts"
+import { parseLogOption } from "#internal/session/check-options"
+import { keepAliveDuring } from "#internal/session/keep-alive"
+import { logEvents } from "#internal/session/log-events"
+import { isSameClient } from "#internal/session/login/provider"
+import { offerSecret } from "#internal/session/process/client-secret"
+import { ClusterSession } from "#internal/session/session"
+import type { ClusterStatus, Session } from "#api/types"
+import { type Fleet, openFleet } from "./fleet.ts"
+
+/**
+ * @throws QuorateError `INVALID_OPTIONS`, `KEY_UNUSABLE`, `PROVIDER_MISMATCH`, and errors of the
+ *   store that waiting can't fix.
+ */
+export async function openFleetSession(options: object): Promise<Session> {
+  const settings = parseFleetOptions(options, false)
+  const log = openLog(parseLogOption(options))
+  const fleet = await keepAliveDuring(openFleet(settings, log))
+  const session = await sessionOf(fleet, settings.account, () => fleet.close())
+  fleet.commitOrphanedResponses()
+  return session
+}
+
+/**
+ * Returns the status and the settings of a login, for `doctor`.
+ *
+ * @throws the same errors as {@link openFleetSession}.
+ */
+export async function inspectFleetLogin(
+  options: object,
+): Promise<{ readonly status: ClusterStatus; readonly settings: ProviderSettings | null }> {
+  const settings = parseFleetOptions(options, false)
+  const fleet = await openFleet(settings, openLog(parseLogOption(options)))
+  const login = fleet.login(settings.account)
+  try {
+    await login.start()
+    await login.whenKnown()
+    return { status: login.status(), settings: login.provider() }
+  } finally {
+    await login.close()
+    await fleet.close()
+  }
+}
+
+/**
+ * @param released called once, when the session was closed or could not be opened.
+ * @param closes called once, when the session starts to close.
+ */
+export async function sessionOf(
+  fleet: Fleet,
+  account: string,
+  released: () => Promise<void> | void,
+  closes: () => void = () => {},
+): Promise<Session> {
+  const { provider } = fleet.settings
+  const coordinator = fleet.login(account)
+  const release = async (): Promise<void> => {
+    fleet.forget(account)
+    await released()
+  }
+  logEvents(coordinator, fleet.logFor(account))
+  try {
+    await keepAliveDuring(coordinator.start())
+    const stored = coordinator.provider()
+    if (provider !== null && stored !== null && !isSameClient(stored, provider.settings))
+      throw otherClient()
+  } catch (error) {
+    await coordinator.close()
+    await release()
+    throw error
+  }
+  const canRecoverFrom = provider === null ? undefined : offerSecret(coordinator, provider)
+  return new ClusterSession({
+    coordinator,
+    clock: systemClock,
+    origins: fleet.origins,
+    provider,
+    sharedSecret: () => coordinator.clientSecret(),
+    ...(canRecoverFrom && { canRecoverFrom }),
+    invite: rejectDeviceCommand,
+    closes,
+    release,
+  })
+}
+
+function otherClient(): QuorateError {
+  const message = "the account has logged in to another authorization server or client"
+  return new QuorateError("PROVIDER_MISMATCH", "usage", message, {
+    hint: "use the same settings, or another `account`",
+  })
+}

@@ -1,0 +1,283 @@
+/**
+ * The slots from which a process sends refreshes for a fleet. A slot is a directory in the `spool`,
+ * with a refresh worker that outlives the process. Without a spool, slots exist only in memory.
+ * Decides which directory a process uses, and when it takes over the directory of a process that
+ * has ended.
+ */
+
+import { existsSync, readdirSync } from "node:fs"
+import { join } from "node:path"
+import { setTimeout as pause } from "node:timers/promises"
+
+import { tryOrNull } from "#base/errors"
+import { DetachedRefreshWorker } from "#internal/member/refresh-worker/detached"
+import { InlineRefreshWorker } from "#internal/member/refresh-worker/inline"
+import { nodeCrypto } from "#internal/io/crypto/node-crypto"
+import { connectEarly } from "#internal/io/oauth/early-connection"
+import { sendExchange } from "#internal/io/oauth/exchange"
+import { systemClock } from "#internal/io/machine/clock"
+import { removeGroupAccess } from "#files/close-to-group"
+import { createKeyFile, readKeyFile } from "#internal/io/machine/keys/key-file"
+import { machineLock } from "#internal/io/machine/lock"
+import { openProfileDirectory } from "#internal/io/machine/profile"
+import { loginNameFromAttemptKey } from "./member/claimed-worker.ts"
+import {
+  NO_ATTEMPT,
+  type WorkerSlot,
+  createSlots,
+  type WorkerSlots,
+} from "./member/worker-slots.ts"
+import type { Identity } from "#internal/core/ports/crypto"
+import type { Log } from "#internal/core/ports/log"
+import type { MachineLock } from "#internal/core/ports/machine-lock"
+import { memoryJournal, sqliteJournal } from "#internal/io/storage/sqlite-journal"
+
+/** One process sends this many requests at once, at most. */
+const SENDING_MAX = 8
+/**
+ * The processes that share a spool run this many refresh workers together, at most. Each takes
+ * about 15 MB.
+ */
+const REFRESH_WORKERS_MAX = 16
+/** Keep a slot and its refresh worker this long for the next refresh, in ms. */
+const KEEP_MS = 2_000
+/** How often to check a refresh worker that has outlived its process, in ms. */
+const BUSY_CHECK_MS = 250
+
+export interface SpoolSlots extends WorkerSlots {
+  /**
+   * Takes over the slots of ended processes, one after the other, and hands in the responses in
+   * them.
+   */
+  takeOverLeft(): Promise<void>
+  /** Releases everything. A refresh worker that waits for its response goes on. */
+  close(): void
+}
+
+interface SpoolOptions {
+  /** Null if nothing is written to the disk. Then a response is lost with its process. */
+  readonly path: string | null
+  readonly identity: Identity
+  readonly log: Log | null
+  /**
+   * Called with the name of a login whose response a killed process has left. Resolves when the
+   * response was handed in.
+   */
+  readonly handIn: (login: string) => Promise<void>
+}
+
+export function openSpoolSlots(options: SpoolOptions): SpoolSlots {
+  const { identity, path } = options
+  return path === null ? inMemory(identity) : new Spool({ ...options, path }).slots
+}
+
+const PARTS = { send: sendExchange, dial: connectEarly, crypto: nodeCrypto, clock: systemClock }
+/** The journal is in memory, so no other process can use it. */
+const NO_LOCK: MachineLock = { tryAcquire: () => true, release: () => {}, close: () => {} }
+
+function inMemory(identity: Identity): SpoolSlots {
+  const journal = memoryJournal()
+  const open = (): WorkerSlot => {
+    const worker = new InlineRefreshWorker({ ...PARTS, identity, journal, lock: NO_LOCK })
+    return { courier: worker, spool: null }
+  }
+  const slots = createSlots({ kind: "inline", most: SENDING_MAX, open, takeOver: () => null })
+  return Object.assign(slots, { close: () => {}, takeOverLeft: () => Promise.resolve() })
+}
+
+class Spool {
+  readonly slots: SpoolSlots
+  readonly #path: string
+  readonly #options: SpoolOptions
+  /** The locks of this process's slots. */
+  readonly #locks = new Map<WorkerSlot, MachineLock>()
+  /** Each promise settles when a slot that was taken over is empty. By the name of the slot. */
+  readonly #emptying = new Map<string, Promise<void>>()
+  #isClosed = false
+  /** The names of slots, by directory. A directory keeps its name. Null if it can't be read. */
+  readonly #names = new Map<string, string | null>()
+
+  constructor(options: SpoolOptions & { readonly path: string }) {
+    // The spool itself may be a mount that belongs to the system, so only its directories are
+    // closed to other users.
+    this.#path = options.path
+    this.#options = options
+    const slots = createSlots({
+      kind: "process",
+      most: SENDING_MAX,
+      open: () => this.#open(),
+      takeOver: (name) => this.#adopt(name),
+      later: (again) => void setTimeout(again, BUSY_CHECK_MS).unref(),
+      unused: (slot) => this.#releaseSoon(slot),
+    })
+    this.slots = Object.assign(slots, {
+      close: () => this.#close(),
+      takeOverLeft: () => this.#takeOverLeft(),
+    })
+  }
+
+  /**
+   * Opens a free slot. A slot that holds a response is left to the login that the response belongs
+   * to.
+   *
+   * @returns null if this machine already runs enough refresh workers.
+   */
+  #open(): WorkerSlot | null {
+    for (let at = 0, workers = 0; workers < REFRESH_WORKERS_MAX; at += 1) {
+      const directory = String(at)
+      if (this.#nameOf(directory) === null && this.#names.has(directory)) continue
+      const slot = this.#take(directory)
+      const isIdle = slot !== null && slot.courier.sends(NO_ATTEMPT) !== null
+      if (slot !== null && isIdle && isEmpty(slot)) return slot
+      if (slot !== null) this.#release(slot)
+      if (!isIdle) workers += 1
+    }
+    return null
+  }
+
+  /** Other processes of this machine may be waiting for the slot. */
+  #releaseSoon(slot: WorkerSlot): void {
+    setTimeout(() => {
+      // A journal that can't be read keeps its slot. Throwing here would end the application.
+      if (this.#locks.has(slot) && tryOrNull(() => isEmpty(slot)) === true) this.#drop(slot)
+    }, KEEP_MS).unref()
+  }
+
+  #drop(slot: WorkerSlot): void {
+    if (this.slots.drop(slot)) this.#release(slot)
+  }
+
+  #release(slot: WorkerSlot): void {
+    slot.courier.close()
+    this.#locks.get(slot)?.close()
+    this.#locks.delete(slot)
+  }
+
+  #adopt(name: string): WorkerSlot | null {
+    const directory = this.#directories().find((each) => this.#nameOf(each) === name)
+    if (directory === undefined) return null
+    const slot = this.#take(directory)
+    if (slot === null) return null
+    // This must not start before the caller knows the slot.
+    const emptied = Promise.resolve()
+      .then(() => this.#empty(slot))
+      .catch((error: unknown) => this.#passOver(directory, error))
+      .finally(() => this.#emptying.delete(name))
+    this.#emptying.set(name, emptied)
+    return slot
+  }
+
+  async #takeOverLeft(): Promise<void> {
+    for (const directory of this.#directories()) {
+      const name = this.#nameOf(directory)
+      if (this.#isClosed) return
+      // Skip directories that can't be read, and those that another process uses.
+      if (name !== null && this.#has(directory, name)) await this.#emptying.get(name)
+    }
+  }
+
+  #has(directory: string, name: string): boolean {
+    try {
+      return this.slots.has(name)
+    } catch (error) {
+      this.#passOver(directory, error)
+      return false
+    }
+  }
+
+  /**
+   * Hands in the responses in a slot that was taken over. Then gives the slot up, so that other
+   * processes can read its journal.
+   *
+   * An example of what would go wrong if this process kept the slot: this process takes it over
+   * because of one login. Another process waits for the response to a second login, which is in the
+   * same slot. This process has no reason to look for that answer.
+   */
+  async #empty(slot: WorkerSlot): Promise<void> {
+    // The refresh worker of this slot may still be waiting for the response.
+    while (slot.courier.sends(NO_ATTEMPT) === null) {
+      await pause(BUSY_CHECK_MS, undefined, { ref: false })
+      if (this.#isClosed) return
+    }
+    const logins = new Set(slot.courier.kept().map(({ key }) => loginNameFromAttemptKey(key)))
+    await Promise.all([...logins].map((login) => this.#options.handIn(login)))
+    this.#releaseSoon(slot)
+  }
+
+  /**
+   * The directories of slots have numbers as names. A volume may contain other directories too.
+   */
+  #directories(): readonly string[] {
+    const names = existsSync(this.#path) ? readdirSync(this.#path) : []
+    return names.filter((name) => /^\d+$/.test(name))
+  }
+
+  /**
+   * Returns the name of the slot in a directory, or null if it has no name yet or can't be read.
+   */
+  #nameOf(directory: string): string | null {
+    const cached = this.#names.get(directory)
+    const path = join(this.#path, directory)
+    if (cached !== undefined || !existsSync(path)) return cached ?? null
+    try {
+      removeGroupAccess(path)
+      const name = readKeyFile(nameFile(path))
+      if (name !== null) this.#names.set(directory, base64Url(name))
+    } catch (error) {
+      this.#names.set(directory, null)
+      this.#passOver(directory, error)
+    }
+    return this.#names.get(directory) ?? null
+  }
+
+  #passOver(directory: string, error: unknown): void {
+    this.#options.log?.info("skipped a directory of the spool", { directory, error })
+  }
+
+  /** Returns null if another process uses the directory. */
+  #take(name: string): WorkerSlot | null {
+    const directory = openProfileDirectory(join(this.#path, name))
+    const lock = machineLock(directory.hostLock)
+    if (!lock.tryAcquire()) {
+      lock.close()
+      return null
+    }
+    const file = nameFile(directory.path)
+    const spool = base64Url(readKeyFile(file) ?? createKeyFile(file))
+    const worker = new DetachedRefreshWorker({
+      ...PARTS,
+      files: {
+        journal: directory.courierDb,
+        lock: directory.courierLock,
+        hostLock: directory.hostLock,
+      },
+      // A refresh worker doesn't have the fleet's key, so it can't write to the store. The next
+      // process does that.
+      committer: [],
+      identity: this.#options.identity,
+      journal: sqliteJournal(directory.courierDb),
+      lock: machineLock(directory.courierLock),
+      log: this.#options.log,
+    })
+    const slot = { courier: worker, spool }
+    this.#locks.set(slot, lock)
+    return slot
+  }
+
+  #close(): void {
+    this.#isClosed = true
+    for (const slot of this.#locks.keys()) this.#release(slot)
+  }
+}
+
+function isEmpty({ courier: worker }: WorkerSlot): boolean {
+  return worker.kept().length === 0
+}
+
+function nameFile(directory: string): string {
+  return join(directory, "name")
+}
+
+function base64Url(name: Uint8Array): string {
+  return Buffer.from(name).toString("base64url")
+}

@@ -1,0 +1,85 @@
+/**
+ * The errors that callers get when a store can't be used. None of them contains a password, because
+ * they only repeat the message of the store's own error.
+ */
+
+import {
+  errorCodeOrNull,
+  sanitizeLine,
+  QuorateError,
+  quote,
+  storeError,
+  usageError,
+} from "#base/errors"
+
+const MESSAGE_MAX = 300
+
+/**
+ * Makes the error for a store that doesn't answer. It is then unknown whether the last write has
+ * happened.
+ */
+export function unreachableError(label: string, error: unknown): QuorateError {
+  const message = `can't reach ${label}: ${messageOf(error)}`
+  return new QuorateError("STORE_UNREACHABLE", "retryable", message, {
+    hint: "check that the store is running and that this machine can connect to it",
+    statusCause: "store_unreachable",
+  })
+}
+
+/**
+ * Returns true if the store's certificate isn't trusted. Another attempt would meet the same
+ * certificate.
+ */
+export function isUntrustedCertificateError(error: unknown): boolean {
+  return /^(?:CERT_|DEPTH_ZERO_|ERR_TLS_|SELF_SIGNED_|UNABLE_TO_)/.test(
+    errorCodeOrNull(error) ?? "",
+  )
+}
+
+/** Makes the error for a store that answers, but rejects the request. */
+export function refusalError(label: string, error: unknown, hint?: string): QuorateError {
+  return storeError("STORE_UNUSABLE", `${label} rejected the request: ${messageOf(error)}`, hint)
+}
+
+export function invalidOption(message: string, hint?: string): QuorateError {
+  return usageError("INVALID_OPTIONS", message, hint)
+}
+
+export function closedError(): QuorateError {
+  return usageError("CLOSED", "the connection to the store is closed")
+}
+
+/**
+ * Returns the error for an optional package that could not be loaded. Only users of one kind of
+ * store need it.
+ */
+export function missingPackageError(name: string, store: string, error: unknown): unknown {
+  // The error code of `import` and `require`, and the text that Vite puts in place of a missing
+  // package.
+  const isMissing =
+    errorCodeOrNull(error)?.endsWith("MODULE_NOT_FOUND") ||
+    messageOf(error).startsWith("Could not resolve ")
+  if (!isMissing) return error
+  return invalidOption(`${store} needs the package ${name}`, `run: npm install ${name}`)
+}
+
+/** Returns null if the store answers, but doesn't reveal this to anyone or to this user. */
+export function nullIfWithheld<T>(asking: Promise<T>): Promise<T | null> {
+  return asking.catch((error: unknown) => {
+    if (errorCodeOrNull(error) === "STORE_UNUSABLE") return null
+    throw error
+  })
+}
+
+/**
+ * Returns the message of an error in one line of limited length. If several addresses failed, it is
+ * the message of the first one.
+ */
+export function messageOf(error: unknown): string {
+  const first: unknown = error instanceof AggregateError ? error.errors[0] : error
+  const text =
+    first instanceof Error
+      ? first.message || (errorCodeOrNull(first) ?? first.name)
+      : quote(String(first))
+  return sanitizeLine(text.slice(0, MESSAGE_MAX))
+}

@@ -1,0 +1,67 @@
+/**
+ * Opens the session of a program that uses another tool's login. Checks the options, and reads the
+ * file in which the tool saves its tokens. `coordinator.ts` decides when to read it.
+ */
+
+import { isAbsolute } from "node:path"
+
+import { parseJson, resolveJsonPointer } from "#oauth/json"
+import { systemClock } from "#internal/io/machine/clock"
+import { openLog } from "#internal/io/machine/log"
+import { readFollowedFile, watchFollowedFile } from "#files/followed-file"
+import { OtherToolCoordinator, type ToolToken } from "./coordinator.ts"
+import { containsAccessToken, readBorrowedToken } from "./token.ts"
+import { parseLogOption, parseOriginsOption, wrongOptions } from "#internal/session/check-options"
+import { logEvents } from "#internal/session/log-events"
+import { ClusterSession } from "#internal/session/session"
+import type { FollowedTool, Session } from "#api/types"
+
+const POINTER = /^(?:\/(?:[^~/]|~[01])*)*$/
+
+/** @throws QuorateError `INVALID_OPTIONS`. */
+export async function followTool(options: object): Promise<Session> {
+  const { path, read = "" } = toolOf(options)
+  const origins = parseOriginsOption(options)
+  const coordinator = new OtherToolCoordinator({
+    clock: systemClock,
+    read: () => tokenIn(path, read),
+    watch: (changed) => watchFollowedFile(path, changed),
+  })
+  logEvents(coordinator, openLog(parseLogOption(options)))
+  await coordinator.start()
+  const release = (): void => {}
+  return new ClusterSession({ coordinator, clock: systemClock, origins, provider: null, release })
+}
+
+function tokenIn(path: string, read: NonNullable<FollowedTool["read"]>): ToolToken {
+  const file = readFollowedFile(path)
+  if (file === null || file === "unreadable") return file
+  try {
+    if (typeof read === "function") {
+      const document = read(file.text)
+      return document === undefined ? "unreadable" : readBorrowedToken(document, file.modifiedAtMs)
+    }
+    const document = parseJson(file.text)
+    if (document === undefined) return "unreadable"
+    const token = readBorrowedToken(resolveJsonPointer(document, read), file.modifiedAtMs)
+    return token === null && containsAccessToken(document) ? "elsewhere" : token
+  } catch {
+    // The application's `read` function threw, perhaps because the file is half written. Its error
+    // isn't reported, because it may contain the token.
+    return "unreadable"
+  }
+}
+
+function toolOf(options: object): FollowedTool {
+  const { follow, log: _, origins: __, ...others } = options as Readonly<Record<string, unknown>>
+  const { path, read, ...more } = follow as Readonly<Record<string, unknown>>
+  const unknown = [...Object.keys(others), ...Object.keys(more).map((key) => `follow.${key}`)]
+  if (unknown.length > 0)
+    throw wrongOptions(`${unknown.join(", ")}: not supported for another tool's login`)
+  if (typeof path !== "string" || !isAbsolute(path) || path.includes("\0")) {
+    throw wrongOptions("follow.path: must be the absolute path of the tool's file")
+  }
+  if (read === undefined || typeof read === "function") return { path, read } as FollowedTool
+  if (typeof read === "string" && POINTER.test(read)) return { path, read }
+  throw wrongOptions("follow.read: must be a JSON Pointer such as /tokens, or a function")
+}

@@ -1,0 +1,45 @@
+/**
+ * Opens the session of a program that isn't a member. It gets access tokens from a gateway and
+ * nothing else. Checks its options by hand, so that such a program loads neither the schemas nor
+ * the network, and needs no files.
+ */
+
+import { systemClock } from "#internal/io/machine/clock"
+import { openLog } from "#internal/io/machine/log"
+import { gatewayAddressProblem, type GatewayAddress } from "./connection.ts"
+import { GatewayCoordinator } from "./coordinator.ts"
+import { parseLogOption, parseOriginsOption, wrongOptions } from "#internal/session/check-options"
+import { keepAliveDuring } from "#internal/session/keep-alive"
+import { logEvents } from "#internal/session/log-events"
+import { ClusterSession } from "#internal/session/session"
+import type { Session } from "#api/types"
+
+/** @throws QuorateError `INVALID_OPTIONS`, `GATEWAY_REFUSED`. */
+export async function openThroughGateway(options: object): Promise<Session> {
+  const address = addressOf(options)
+  const origins = parseOriginsOption(options)
+  const coordinator = new GatewayCoordinator({ address, clock: systemClock })
+  logEvents(coordinator, openLog(parseLogOption(options)))
+  await keepAliveDuring(coordinator.start())
+  return new ClusterSession({
+    coordinator,
+    clock: systemClock,
+    origins,
+    provider: null,
+    via: "gateway",
+    release: () => {},
+  })
+}
+
+function addressOf(options: object): GatewayAddress {
+  const { cluster, log: _, origins: __, ...others } = options as Readonly<Record<string, unknown>>
+  const { gateway: url, secret, ...more } = cluster as Readonly<Record<string, unknown>>
+  const unknown = [...Object.keys(others), ...Object.keys(more).map((key) => `cluster.${key}`)]
+  if (unknown.length > 0)
+    throw wrongOptions(`${unknown.join(", ")}: not supported for a session through a gateway`)
+  if (typeof url !== "string") throw wrongOptions("cluster.gateway: must be a URL")
+  const problem = gatewayAddressProblem(url)
+  if (problem !== null) throw wrongOptions(`cluster.gateway: ${problem}`)
+  if (typeof secret === "string" && /^[\w.~+/=-]+$/.test(secret)) return { url, secret }
+  throw wrongOptions("cluster.secret: must be a secret that the gateway knows")
+}

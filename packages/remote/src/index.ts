@@ -1,0 +1,7 @@
+/**
+ * The part of the gateway's client that also runs in browsers, and the form of a token that it
+ * shares with the gateway.
+ */
+
+export { GatewayClient } from "./gateway/client.ts"
+export { etagOf, tokenFromJson } from "./gateway/wire.ts"
