@@ -162,8 +162,19 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
     this.alive(options)
     checkLoginOptions(options)
     options.signal?.throwIfAborted()
-    if (!(await this.#hasLogin(options))) return void (await this.login(options))
-    // `takeFromFile` has to know whether its tokens are the login that is kept here.
+    const wantsStandby = options.standby === true
+    const hasLogin = await this.#hasLogin(options)
+    // Without a quorum, a device that is logged out can only log in for itself.
+    const { standby } = this.status()
+    const isAlone = wantsStandby && (standby === "possible" || standby === "needed")
+    if (hasLogin) this.#reportKeptLogin(options)
+    else if (!isAlone) await this.login({ ...options, standby: false })
+    if (wantsStandby && (isAlone || this.status().fallbackAdvice === "standby-login"))
+      await this.login({ ...options, tokens: undefined })
+  }
+
+  /** `takeFromFile` has to know whether its tokens are the login that is kept here. */
+  #reportKeptLogin(options: EnsureLoginOptions): void {
     const { coordinator } = this.#parts
     const given = parseGivenTokens(options, Date.now(), coordinator.provider())?.tokens
     reportHandover(given?.refreshToken, given?.accessToken === coordinator.token()?.accessToken)
@@ -182,8 +193,7 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
       signal.throwIfAborted(),
     )
     this.#refuseRemoved()
-    const { standby } = this.status()
-    return options.standby === true ? standby === "ready" || standby === "active" : isStored
+    return isStored
   }
 
   takeRedirect(url: string): boolean {

@@ -166,8 +166,9 @@ export interface Session {
   /**
    * Calls {@link login} unless a usable login is stored. With a stored login it uses no network, so
    * call it at each start. A revoked grant is noticed only at the next refresh: call it again when
-   * `getToken` throws `LOGIN_REQUIRED`. With `standby`, it makes sure that there is a standby
-   * login.
+   * `getToken` throws `LOGIN_REQUIRED`. With `standby`, it then also prompts for a standby login,
+   * but only where the status advises one: never on a single device, beside a witness, or at a
+   * server that allows one grant.
    *
    * @throws the errors of {@link login}; QuorateError `NO_VALID_TOKEN` or `TIMEOUT` if this device
    *   has never received the login and can't reach its cluster; `LOGIN_REQUIRED` through a gateway.

@@ -111,3 +111,24 @@ test(
     })
   },
 )
+
+test("with `standby`, a single device is prompted for the shared login only", async () => {
+  const as = await server()
+  const provider = { issuer: as.issuer, clientId: as.clientId }
+  const session = await open({ profile: directory(), provider })
+
+  expect([await prompts(session, true), await prompts(session, true)]).toEqual([1, 0])
+  expect(session.status().standby).toBeUndefined()
+})
+
+test("with `standby`, a server that allows one grant is asked for a second one only once", async () => {
+  const { desk, laptop } = await twoDevices({ secondLogin: "single-grant" })
+  expect(await prompts(laptop.session, true)).toBe(1)
+  await expect.poll(() => desk.session.status().stage).toBe("relogin")
+  expect(await prompts(desk.session)).toBe(1)
+  await expect.poll(() => laptop.session.status().epoch).toBe(2)
+  await expect.poll(() => laptop.session.status().standby).toBeUndefined()
+
+  expect(await prompts(laptop.session, true)).toBe(0)
+  await desk.session.getToken({ mode: "force" })
+})
