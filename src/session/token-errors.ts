@@ -103,7 +103,12 @@ export function timedOut(status: ClusterStatus): QuorateError {
   const now = stage === "ready" ? "refreshing" : stage
   const because = cause === null ? now : `${now}, ${cause}`
   const message = `no valid token was available in time (${because})`
-  const { action, detail } = describeStage({ ...status, stage: "connecting", standby: undefined })
+  const { action, detail } = describeStage({
+    ...status,
+    stage: "connecting",
+    standby: undefined,
+    storageWitness: undefined,
+  })
   const leftMs = (status.nextAttemptAt ?? 0) - Date.now()
   const next = leftMs < 1_000 ? null : `The next attempt begins in ${Math.ceil(leftMs / 1_000)} s.`
   // If the login is about to stop, no later attempt brings a token either.

@@ -27,8 +27,13 @@ test("a timeout names the problem of the storage witness, if that costs the quor
   expect(timedOut({ ...WITHOUT_STORAGE, quorum: true, cause: null }).hint).not.toContain("storage")
 })
 
-test("the user isn't asked to open the storage witness", () => {
-  expect(describeStage({ ...WITHOUT_STORAGE, standby: "needed" }).title).toMatch(/open desk$/)
+test("the banner names the problem of the storage witness, and has no button", () => {
+  expect(describeStage({ ...WITHOUT_STORAGE, storageWitness: "unreachable" })).toEqual({
+    silent: false,
+    title: "This device can't use the storage witness",
+    detail: "the storage doesn't respond",
+    action: "To continue, check the network and the URL.",
+  })
 })
 
 test("the committer soon leaves the primary role to a program that has the credentials", () => {

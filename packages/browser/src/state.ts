@@ -136,6 +136,7 @@ const status = shape<Status>({
   standby: maybe(text),
   standbyRisk: maybe(text),
   fallbackAdvice: maybe(text),
+  storageWitness: maybe(text),
   epoch: finite,
   generation: finite,
   suspects: listOf(text),
@@ -157,7 +158,11 @@ function statusInEvent(value: unknown): Status {
   const [since, expiresAt, stopsAt] = [from["since"], from["expires_at"], from["stops_at"]].map(
     (seconds) => (typeof seconds === "number" ? seconds * 1_000 : seconds),
   )
-  const advice = { standbyRisk: from["standby_risk"], fallbackAdvice: from["fallback_advice"] }
+  const advice = {
+    standbyRisk: from["standby_risk"],
+    storageWitness: from["storage_witness"],
+    fallbackAdvice: from["fallback_advice"],
+  }
   const times = { since, expiresAt, stopsAt }
   return status({ suspects: [], members: [], ...from, ...times, ...advice }, "status")
 }

@@ -51,7 +51,9 @@ export class Observer {
     const { demands, selector } = this.#parts
     const cluster = clusterFacts(status)
     const waitedMs = demands.waitedMs()
-    const isPossible = isEnabled && status.epoch > 0 && this.#verdict(status).singleGrant !== true
+    // The user may have chosen the storage witness because a second login would revoke the first.
+    const isSafe = status.storageWitness === undefined && this.#verdict(status).singleGrant !== true
+    const isPossible = isEnabled && status.epoch > 0 && isSafe
     return decideLoginSwitch(selection?.standby == null ? "shared" : "standby", {
       cluster,
       noQuorumMs: this.#noQuorumSince && clock.nowMs() - this.#noQuorumSince.nowMs,

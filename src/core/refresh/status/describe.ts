@@ -14,6 +14,7 @@ import { isStorageWitness } from "../state/member-id.ts"
 import type { Capability, MemberId } from "../types.ts"
 import { devicesThatCanLogIn } from "./permissions.ts"
 import type { Stage } from "./status.ts"
+import { describeStorageProblem } from "./storage-texts.ts"
 import { type AllStageTexts, type OwnTexts, type Reason, stageTexts } from "./texts.ts"
 
 /** The parts of a status that describe its stage. Any `ClusterStatus` fits. */
@@ -36,6 +37,8 @@ export interface StageStatus {
   readonly standbyRisk?: string | undefined
   /** See `ClusterStatus`. */
   readonly fallbackAdvice?: string | undefined
+  /** See `ClusterStatus`. */
+  readonly storageWitness?: string | undefined
   /** @defaultValue none */
   readonly outdated?: readonly MemberId[] | undefined
   /** All members of the cluster, including this one. */
@@ -96,6 +99,13 @@ export function describeStage(status: StageStatus, own: OwnTexts = {}): StageDes
   const reason = cause === null ? null : reasonOf(stage, cause)
   const isCopied = status.copied === true && (reason ?? "removed") === "removed"
   const why = isCopied ? "copied" : reason
+  const { storageWitness = "ok" } = status
+  const lacksStorage = storageWitness !== "ok" && storageWitness !== "pending"
+  if (lacksStorage && cause === "no_quorum" && (!silent || isEnding)) {
+    const [detail, fix] = describeStorageProblem(storageWitness, texts.storageProblems)
+    const action = texts.storageAction.replaceAll("{fix}", () => fix)
+    return { silent, title: texts.titles.storage, detail, action }
+  }
   if (status.standby === "needed") return describeLastStage(status, texts, reason)
   const toOpen = reason !== null && WAITS_FOR_DEVICE.has(reason) ? devicesToOpen(status) : []
   const toLogIn =

@@ -19,9 +19,9 @@ export type StorageProblem =
   | "outdated"
   | "device_behind"
 
-type Texts = Readonly<Record<StorageProblem, readonly [cause: string, fix: string]>>
+export type StorageTexts = Readonly<Record<StorageProblem, readonly [cause: string, fix: string]>>
 
-const EN: Texts = {
+export const STORAGE_EN: StorageTexts = {
   not_configured: [
     "this device doesn't have its URL",
     "give this device the same URL as the other",
@@ -66,7 +66,7 @@ const EN: Texts = {
   ],
 }
 
-const ZH: Texts = {
+export const STORAGE_ZH: StorageTexts = {
   not_configured: ["此设备没有它的 URL", "请为此设备设置与另一台设备相同的 URL"],
   pending: ["它仍在加载或设置中", "请稍候。如果一直如此，请启动另一台设备"],
   update_needed: ["有设备的版本低于 0.7.0", "请在每台设备上更新 quorate"],
@@ -102,9 +102,8 @@ const ZH: Texts = {
 /** @param problem may come from a newer release, through the status. */
 export function describeStorageProblem(
   problem: string,
-  language: Language = "en",
+  texts: StorageTexts = STORAGE_EN,
 ): readonly [cause: string, fix: string] {
-  const texts = language === "en" ? EN : ZH
   return Object.hasOwn(texts, problem)
     ? texts[problem as StorageProblem]
     : [problem, texts.outdated[1]]
@@ -116,7 +115,10 @@ export function describeStorageFailure(
   language: Language = "en",
 ): string | null {
   if (storageWitness === "ok" || storageWitness === "pending") return null
-  const [cause, fix] = describeStorageProblem(storageWitness, language)
+  const [cause, fix] = describeStorageProblem(
+    storageWitness,
+    language === "en" ? STORAGE_EN : STORAGE_ZH,
+  )
   return language === "en"
     ? `This device can't use the storage witness: ${cause}. ${fix.charAt(0).toUpperCase()}${fix.slice(1)}.`
     : `此设备无法使用存储见证节点：${cause}。${fix}。`

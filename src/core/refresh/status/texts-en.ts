@@ -1,5 +1,7 @@
 /** The English texts for stages and causes. */
 
+import { STORAGE_EN, type StorageTexts } from "./storage-texts.ts"
+
 /** The other languages have the same fields. An application may replace each text. */
 export const EN = {
   titles: {
@@ -12,6 +14,7 @@ export const EN = {
     relogin: "Log in again to restore the service",
     stuck: "Log in again to restore the service, or open {device}",
     standby: "Log in on this device to continue, or open {device}",
+    storage: "This device can't use the storage witness",
     removed: "This device was removed",
     failed: "That did not work",
   },
@@ -195,6 +198,8 @@ export const EN = {
     "This device gets no new tokens while it can't reach your other devices. A standby login prevents that.",
   witnessAdvice:
     "This device gets no new tokens while it can't reach your other devices. A witness, in your own storage or on an always-on machine, prevents that; a standby login could log them out.",
+  storageProblems: STORAGE_EN as StorageTexts,
+  storageAction: "To continue, {fix}.",
   or: " or ",
   and: " and ",
 }

@@ -1,5 +1,6 @@
 /** The Chinese texts for stages and causes. */
 
+import { STORAGE_ZH } from "./storage-texts.ts"
 import type { EN } from "./texts-en.ts"
 
 export const ZH_HANS: typeof EN = {
@@ -13,6 +14,7 @@ export const ZH_HANS: typeof EN = {
     relogin: "请重新登录以恢复服务",
     stuck: "请重新登录以恢复服务，或打开 {device}",
     standby: "请在此设备上登录以继续，或打开 {device}",
+    storage: "此设备无法使用存储见证节点",
     removed: "此设备已被移除",
     failed: "操作未成功",
   },
@@ -175,6 +177,8 @@ export const ZH_HANS: typeof EN = {
   standbyAdvice: "此设备无法连接其他设备时将得不到新令牌。备用登录可以避免这种情况。",
   witnessAdvice:
     "此设备无法连接其他设备时将得不到新令牌。见证节点（位于你自己的存储中或始终在线的设备上）可以避免这种情况；备用登录可能使其他设备退出登录。",
+  storageProblems: STORAGE_ZH,
+  storageAction: "{fix}。",
   or: " 或 ",
   and: " 和 ",
 }

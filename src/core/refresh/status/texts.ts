@@ -4,6 +4,7 @@
  */
 
 import type { Stage } from "./status.ts"
+import type { StorageTexts } from "./storage-texts.ts"
 import { EN } from "./texts-en.ts"
 import { ZH_HANS } from "./texts-zh.ts"
 
@@ -19,6 +20,7 @@ export interface StageTexts {
   readonly titles: Readonly<
     Record<Stage | "ending" | "login" | "removed" | "stuck" | "failed", string> & {
       standby?: string
+      storage?: string
     }
   >
   /** The explanation for each reason. */
@@ -41,6 +43,10 @@ export interface StageTexts {
   readonly standbyAdvice?: string
   /** Advises a witness, because a standby login would or might revoke the shared one. */
   readonly witnessAdvice?: string
+  /** The cause and the fix of each problem of the storage witness. */
+  readonly storageProblems?: StorageTexts
+  /** Replaces the action if the storage witness can't be used. `{fix}` is from `storageProblems`. */
+  readonly storageAction?: string
   /** The word between the names of two devices. */
   readonly or: string
   /** Stands between the names of devices that are all needed. */
@@ -72,6 +78,7 @@ export function stageTexts(language: Language = "en", own: OwnTexts = {}): AllSt
     ...texts,
     ...own,
     titles: { ...texts.titles, ...own.titles },
+    storageProblems: { ...texts.storageProblems, ...own.storageProblems },
     details: { ...texts.details, ...own.details },
     actions: { ...Object.fromEntries(noActions), ...texts.actions, ...own.actions },
   }
