@@ -45,7 +45,7 @@ export class ServedToken {
 
   #newest(): CurrentToken | null {
     const { loginCommands, planner, isRemoved, stateMachine } = this.#options
-    if (isRemoved() || loginCommands.isLoggedOut()) return null
+    if (isRemoved() || loginCommands.isLoggedOut() || loginCommands.isWithheld()) return null
     const { uncommittedPair } = planner
     if (uncommittedPair === null) return stateMachine.token
     if (this.#uncommitted?.of !== uncommittedPair)

@@ -3,7 +3,7 @@
  * that a quorum commits. If two of them compete, core/refresh/state/apply.ts decides.
  */
 
-import { QuorateError, deviceRemovedError } from "../core/base/errors.ts"
+import { QuorateError, deviceRemovedError, tryOrNull } from "../core/base/errors.ts"
 import { fitsInLogEntry } from "../core/oauth/answers/tokens.ts"
 import type { RefreshParameters, ProviderSettings } from "../core/oauth/types.ts"
 import { isFullMember, wasRemoved } from "../core/refresh/state/members.ts"
@@ -15,7 +15,7 @@ import type { CurrentToken, MemberStatus } from "../core/ports/coordinator.ts"
 import type { Crypto, Identity } from "../core/ports/crypto.ts"
 import type { LoginNotesStore } from "../core/ports/login-notes.ts"
 import type { SharedPrograms } from "../core/ports/shared-programs.ts"
-import type { Storage } from "../core/ports/storage.ts"
+import type { BlobName, Storage } from "../core/ports/storage.ts"
 import { differingSetting } from "../io/wire/options/settings.ts"
 import type { Proposals } from "./raft/proposals.ts"
 import { type AccessBox, trimTokensToFit, newFacts } from "./state/access-box.ts"
@@ -53,6 +53,11 @@ export class LoginCommands {
    * 0 if there is none.
    */
   #loggedOutEpoch: Epoch
+  /**
+   * The newest epoch that may have begun before this device's user logged out. Clocks can't tell,
+   * so it is infinite until an entry proposed after that logout is applied. 0 if there is none.
+   */
+  #withheldEpoch: Epoch
   #isProposingLogout = false
   /** How often this member's user has asked for a logout in this run. */
   #logoutRequests = 0
@@ -61,9 +66,8 @@ export class LoginCommands {
 
   constructor(options: LoginCommandsOptions, stateMachine: StateMachine, proposals: Proposals) {
     this.#options = options
-    this.#loggedOutEpoch = Number(
-      Buffer.from(options.storage.readBlob("logout") ?? []).toString("utf8"),
-    )
+    this.#loggedOutEpoch = readEpoch(options.storage, "logout")
+    this.#withheldEpoch = readEpoch(options.storage, "withheld")
     this.#stateMachine = stateMachine
     this.#proposals = proposals
   }
@@ -121,7 +125,7 @@ export class LoginCommands {
     const knownToken = this.#tokenOfKnownLogin(login, lineage)
     if (knownToken !== null) return knownToken
     // This member may have heard of a logout before it has the log up to there.
-    if (this.isLoggedOut()) await this.#proposals.until(() => !this.isLoggedOut())
+    if (this.#isLogoutPending()) await this.#proposals.until(() => !this.#isLogoutPending())
     if (isCancelled()) throw loggedOutMeanwhile()
     const epoch = (login.after ?? this.#stateMachine.state.epoch) + 1
     const pair = this.#firstPair(login, refreshToken, lineage, epoch)
@@ -194,12 +198,16 @@ export class LoginCommands {
    * they are new.
    *
    * @throws QuorateError `LOGIN_REQUIRED` if the login has become invalid since then, because a
-   *   used refresh token can't bring it back.
+   *   used refresh token can't bring it back, or if this device's user has logged out since.
    */
   #tokenOfKnownLogin(login: LoginTokens, lineage: Lineage): CurrentToken | null {
     const { state, token } = this.#stateMachine
     if (login.after !== undefined || this.isLoggedOut()) return null
     if (!isKnownLogin(state, this.#box(), lineage, login)) return null
+    if (this.isWithheld()) {
+      const message = "this device was logged out after these tokens were issued"
+      throw new QuorateError("LOGIN_REQUIRED", "login", message, { hint: "call `login()`" })
+    }
     if (state.dead === null) return token
     if (lineage === state.pair?.lineage) return null
     const message = "these tokens were replaced by newer ones, and that login is no longer valid"
@@ -229,12 +237,30 @@ export class LoginCommands {
     return pair !== null && this.#loggedOutEpoch >= epoch
   }
 
+  /**
+   * Returns true if this device's user has logged out, and the cluster's login may be older than
+   * that. The login may go on elsewhere, but callers here get none of its tokens.
+   */
+  isWithheld(): boolean {
+    const { epoch, pair } = this.#stateMachine.state
+    return pair !== null && this.#withheldEpoch >= epoch
+  }
+
+  /** False until the log has shown which logins came before the logout of this device's user. */
+  get isLogoutOrdered(): boolean {
+    return this.#withheldEpoch !== Infinity
+  }
+
+  #isLogoutPending(): boolean {
+    return this.isLoggedOut() || !this.isLogoutOrdered
+  }
+
   get loggedOutEpoch(): Epoch {
     return this.#loggedOutEpoch
   }
 
   previewTakeOver(quorum: boolean, hasPrevious: boolean): TakeOverPreview {
-    if (this.isLoggedOut()) return { type: "hopeless" }
+    if (this.isLoggedOut() || this.isWithheld()) return { type: "hopeless" }
     return previewTakeOver(this.#stateMachine.state, this.#options.self, quorum, hasPrevious)
   }
 
@@ -260,6 +286,20 @@ export class LoginCommands {
   }
 
   /**
+   * Withholds every login that was committed before now, including those that this member hasn't
+   * heard of. {@link LoginCommands.progress} finds out which these are.
+   */
+  withholdEarlierLogins(): void {
+    this.#withholdUpTo(Infinity)
+  }
+
+  #withholdUpTo(epoch: Epoch): void {
+    this.#withheldEpoch = epoch
+    // If the disk is full, this holds until the process exits.
+    tryOrNull(() => this.#options.storage.writeBlob("withheld", Buffer.from(String(epoch), "utf8")))
+  }
+
+  /**
    * Stops using the logins up to this epoch, also after a restart. {@link LoginCommands.progress}
    * proposes the logout.
    *
@@ -280,10 +320,11 @@ export class LoginCommands {
 
   /**
    * Called after each batch of inputs. As soon as there is a quorum, proposes a logout that the
-   * others don't know yet.
+   * others don't know yet. If the login that it names is over, the entry changes nothing, but its
+   * place in the log still orders the logout.
    */
   progress(quorum: boolean): void {
-    if (!quorum || this.#isProposingLogout || !this.isLoggedOut()) return
+    if (!quorum || this.#isProposingLogout || !this.#isLogoutPending()) return
     // This member may have become a witness meanwhile, and witnesses may not log out.
     if (!isFullMember(this.#stateMachine.state, this.#options.self)) return
     this.#isProposingLogout = true
@@ -292,7 +333,15 @@ export class LoginCommands {
 
   async #proposeLogout(): Promise<void> {
     try {
-      await this.#submitLogout(this.#stateMachine.state.epoch)
+      // Only an entry that was proposed after the user's last logout can order it.
+      let logoutRequests: number
+      do {
+        logoutRequests = this.#logoutRequests
+        await this.#submitLogout(Math.min(this.#stateMachine.state.epoch, this.#loggedOutEpoch))
+      } while (logoutRequests !== this.#logoutRequests)
+      const { epoch, pair } = this.#stateMachine.state
+      if (!this.isLogoutOrdered) this.#withholdUpTo(pair === null ? 0 : epoch)
+      this.#proposals.progress()
     } catch {
       // The next `progress` with a quorum proposes it again.
     } finally {
@@ -304,6 +353,10 @@ export class LoginCommands {
     const suffix = this.#hasRevoked ? REVOKED_LOGOUT_SUFFIX : ""
     await this.#proposals.submit({ type: "logout", epoch }, undefined, suffix)
   }
+}
+
+function readEpoch(storage: LoginCommandsOptions["storage"], name: BlobName): Epoch {
+  return Number(Buffer.from(storage.readBlob(name) ?? []).toString("utf8"))
 }
 
 function loggedOutMeanwhile(): QuorateError {

@@ -9,6 +9,9 @@
  * Devices that are apart may log out of the same epoch, so the notice also has a time, and ends
  * such a login if it is older. A device that keeps its login doesn't count as logged out.
  *
+ * A notice never ends a newer login, since that may have followed it. But the user may also have
+ * made that login before the logout, so this device withholds it (`LoginCommands.isWithheld`).
+ *
  * A notice only makes a member stop using a login, so no state of the log depends on it.
  */
 
@@ -84,8 +87,11 @@ export class ClusterLogout {
     const newest = this.#newestLogin(this.#options.carryOver.readDisk().state)
     const epoch = newest ?? state.epoch
     const mayOthersHaveOwn = epoch > 0 && state.members.length > 1 && isFullMember(state, self)
-    if (newest === null && !mayOthersHaveOwn) return
-    throwIfForbiddenHere("log out", stateMachine.devices())
+    if (newest !== null) throwIfForbiddenHere("log out", stateMachine.devices())
+    if (state.members.length > 1 && isFullMember(state, self))
+      login.commands.withholdEarlierLogins()
+    if (newest === null && !mayOthersHaveOwn)
+      return login.commands.progress(replicatedLog.hasQuorum)
     // A peer may have logged in for itself since it last confirmed.
     this.#confirmed.clear()
     const hadQuorum = replicatedLog.hasQuorum
@@ -96,7 +102,8 @@ export class ClusterLogout {
     this.#spread({ ...fields, signature: identity.sign(this.#statement(fields)) })
     // An idle connection may lead to a machine that is asleep or has moved.
     transport.kick()
-    const isDecided = (): boolean => newest === null || stateMachine.state.epoch > epoch
+    const isDecided = (): boolean =>
+      login.commands.isLogoutOrdered && (newest === null || stateMachine.state.epoch > epoch)
     const isConfirmed = (): boolean => this.#awaited().every((id) => this.#hasConfirmed(id, epoch))
     const ignore = (): void => {}
     await proposals

@@ -270,7 +270,8 @@ export class StatusReport {
   #stateInUse(): ClusterState {
     const { commands, planner } = this.#options.login.runner
     const { state } = this.#options.stateMachine
-    const pair = commands.isLoggedOut() ? null : (planner.uncommittedPair ?? state.pair)
+    const isLoggedOut = commands.isLoggedOut() || commands.isWithheld()
+    const pair = isLoggedOut ? null : (planner.uncommittedPair ?? state.pair)
     const members = this.#knownMembers()
     return pair === state.pair && members === state.members ? state : { ...state, members, pair }
   }

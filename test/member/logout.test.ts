@@ -1,6 +1,6 @@
 // How a logout spreads without a quorum. The members are real, and their world is simulated.
 
-import { expect, test, vi } from "vitest"
+import { describe, expect, test, vi } from "vitest"
 
 import { TODAY } from "../../cluster/simulate/world/member-release.ts"
 import type { LogoutNotice, Transport } from "../../src/core/ports/transport.ts"
@@ -59,7 +59,89 @@ test("a device passes a logout on after a restart, and commits it while its auth
   await cluster.login(0)
   cluster.member(1).start()
   await cluster.runFor(60_000)
-  expect(cluster.heads()).toEqual(["3.1", "3.1", "3.1", "3.1"])
+  // The author can't tell that this login followed its logout.
+  expect(cluster.heads()).toEqual(["3.1", "-", "3.1", "3.1"])
+})
+
+/** m1 is cut off from the only voter, m0. */
+async function apart(): Promise<Cluster> {
+  const cluster = await Cluster.loggedIn({ members: 1, learners: 1 })
+  cluster.world.network.partition([])
+  await cluster.runFor(60_000)
+  return cluster
+}
+
+async function meet(cluster: Cluster): Promise<void> {
+  cluster.world.network.heal()
+  cluster.member(1).crash()
+  cluster.member(1).start()
+  await cluster.runFor(60_000)
+}
+
+describe.each([
+  ["before", ["login", "logout"]],
+  ["after", ["logout", "login"]],
+] as const)("a login that another device made %s a logout that it didn't hear of", (_, steps) => {
+  async function met(): Promise<Cluster> {
+    const cluster = await apart()
+    for (const step of steps)
+      await (step === "login" ? cluster.login(0) : cluster.finish(cluster.at(1).logout()))
+    await meet(cluster)
+    return cluster
+  }
+
+  test("goes on there, and doesn't log this device in, even after a refresh and a restart", async () => {
+    const cluster = await met()
+    expect(cluster.heads()).toEqual(["2.1", "-"])
+
+    cluster.demand(0, true)
+    await cluster.runFor(5_000)
+    await meet(cluster)
+
+    expect(cluster.heads()).toEqual(["2.2", "-"])
+    expect(cluster.stages()).toEqual(["ready", "relogin logged_out"])
+  })
+
+  test.each([0, 1])("is followed by a login on m%i that serves both", async (at) => {
+    const cluster = await met()
+
+    await cluster.login(at)
+    await cluster.runFor(5_000)
+
+    expect(cluster.heads()).toEqual(["3.1", "3.1"])
+  })
+
+  test("ends with a second logout", async () => {
+    const cluster = await met()
+
+    await cluster.finish(cluster.at(1).logout())
+
+    expect(cluster.heads()).toEqual(["-", "-"])
+  })
+})
+
+test("a logout on a device that is logged out already withholds a login that it has missed", async () => {
+  const cluster = await Cluster.loggedIn({ members: 1, learners: 1 })
+  await cluster.finish(cluster.at(0).logout())
+  cluster.world.network.partition([])
+  await cluster.login(0)
+
+  await cluster.finish(cluster.at(1).logout())
+  await meet(cluster)
+
+  expect(cluster.heads()).toEqual(["3.1", "-"])
+})
+
+test("a device that logged out with a quorum gets the next login, although it was off meanwhile", async () => {
+  const cluster = await Cluster.loggedIn({ members: 1, learners: 1 })
+  await cluster.finish(cluster.at(1).logout())
+  cluster.member(1).crash()
+
+  await cluster.login(0)
+  cluster.member(1).start()
+  await cluster.runFor(60_000)
+
+  expect(cluster.heads()).toEqual(["3.1", "3.1"])
 })
 
 test.each([0, 1])(

@@ -95,13 +95,27 @@ describe.each(["before", "after"])("after a logout %s the device was cut off", (
     const grant = await home.logInStandby(laptop)
     await home.runFor(5_000)
 
-    if (name === "a removal") await comeBack()
+    if (name === "a removal" || name === "a login for another account") await comeBack()
     await end(devices)
     await comeBack()
 
     expect(laptop.store.profiles.size).toBe(0)
     expect(await grantInUse().catch(() => null)).not.toBe(grant)
   })
+})
+
+test("a device keeps its own login beside a shared one that may be older than its logout", async () => {
+  const devices = await twoDevices()
+  const { home, desk, laptop, leave, comeBack, grantInUse } = devices
+  await leave()
+  await home.logIn(desk)
+  await logOut(devices, laptop)
+  const grant = await home.logInStandby(laptop, { subject: "grace" })
+
+  await comeBack()
+  await home.runFor(2 * HOUR_MS)
+
+  expect(await grantInUse()).toBe(grant)
 })
 
 describe("a device is reported as logged out", () => {

@@ -86,7 +86,7 @@ export function newestPair({ state, entries }: SavedLog): TokenPair | null {
   let pair = state?.pair ?? null
   for (const entry of entries) {
     if (entry?.type === "login" || entry?.type === "result") pair = newerOf(pair, entry.pair)
-    if (entry?.type === "logout") pair = null
+    if (entry?.type === "logout" && entry.epoch === pair?.epoch) pair = null
   }
   return pair
 }

@@ -79,7 +79,8 @@ export async function readSavedLogin(disk: MemberDisk): Promise<SavedLogin | nul
     isRejected: dead !== null,
     history: loginHistory(machine.state),
   }
-  return loggedOutEpoch >= epoch ? { ...login, ...loggedOut } : login
+  const withheldEpoch = Number(blobText(storage, "withheld"))
+  return Math.max(loggedOutEpoch, withheldEpoch) >= epoch ? { ...login, ...loggedOut } : login
 }
 
 /** True if the member was removed or lost its log. The log doesn't show these. */

@@ -11,7 +11,6 @@ import { cliUsageError } from "../../failure.ts"
 import { finishEarlierMoves } from "../gateway/program.ts"
 import { pendingRevocationText } from "../../terminal/status-text.ts"
 import { FIND_DEVICES_MS, waitForClusterState, withSession } from "../../with-session.ts"
-import { STANDBY_NOT_REVOKED } from "./standby.ts"
 
 export interface LogoutOptions {
   readonly keepGrant?: boolean
@@ -50,8 +49,9 @@ export async function logout(context: Context, options: LogoutOptions): Promise<
     },
     resultText(wasLoggedIn, unconfirmed),
   )
+  if (!after.quorum && members.length > 1) output.note(STAYS_LOGGED_OUT)
   if (revoked === true) output.note("the server has revoked the login")
-  if (revoked === true && members.length > 1) output.note(STANDBY_NOT_REVOKED)
+  if (revoked === true && members.some(mayHaveStandby)) output.note(OTHER_STANDBY_NOT_REVOKED)
   if (keepGrant || revoked === true) return
   if (wasLoggedIn)
     output.note(
@@ -67,13 +67,21 @@ function mayStillBeLoggedIn({ capability, generation, loggedOut, self }: MemberS
   return !self && capability !== "witness" && !(loggedOut ?? generation === 0)
 }
 
+/** No device knows whether another one has a standby login. */
+function mayHaveStandby({ capability, self }: MemberStatus): boolean {
+  return !self && capability === "full"
+}
+
 function resultText(wasLoggedIn: boolean, unconfirmed: readonly MemberStatus[]): string {
   const here = wasLoggedIn ? "Logged out on this device." : "This device is not logged in."
   if (unconfirmed.length === 0) return wasLoggedIn ? "Logged out on every device." : here
   return `${here} Not confirmed by ${quotedNames(unconfirmed)}: a device keeps working until it hears of the logout from another one. If it has logged in for itself, log out there too.`
 }
 
+const STAYS_LOGGED_OUT =
+  "this device stays logged out until you log in here, or on another device after the two have been connected"
 const AT_PROVIDER = "revoke it in your account settings at the provider"
+const OTHER_STANDBY_NOT_REVOKED = `if you made a standby login on another device, the server still accepts that one: ${AT_PROVIDER}`
 const NOT_REVOKED_AT_SERVER = `the server still accepts the login, because it was imported and another tool may use it. If none does, ${AT_PROVIDER}`
 const NOTHING_TO_REVOKE = `nothing was revoked, because the tokens are already deleted. If the server still accepts an earlier login, ${AT_PROVIDER}`
 export const REVOCATION_FAILED: string = `the server did not confirm that the login is revoked: ${AT_PROVIDER}`

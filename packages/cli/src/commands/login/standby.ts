@@ -116,7 +116,3 @@ export function notesAfterStandby(
     `instead of a standby login, add a witness: ${WITNESS_COMMANDS}`,
   ]
 }
-
-/** No device knows whether another one has a standby login, so none can revoke it. */
-export const STANDBY_NOT_REVOKED =
-  "a standby login on another device stays valid at the server: revoke it in your account settings at the provider"
