@@ -1,3 +1,5 @@
+// @module-tag smoke
+
 /** Checks the shape of the import graph. Imports of types count like all others. */
 
 import { globSync, readFileSync } from "node:fs"

@@ -6,15 +6,14 @@ concurrency: { group: "${{ github.ref }}", cancel-in-progress: true }
 jobs:
   linux:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 20
     steps:
-      # The tests against older releases build them from the history.
+      # The tests against the previous release build it from the history.
       - uses: actions/checkout@v6
         with: { fetch-depth: 0 }
       - uses: actions/setup-node@v6
         with: { node-version: 24 }
-      # As root: it installs a desktop's programs, and makes networks and disks.
-      - run: sudo env "PATH=$PATH" .ci/run
+      - run: .ci/run
 
   others:
     strategy:
@@ -31,7 +30,7 @@ jobs:
       - run: npm ci
       - run: npm run check
       - run: npx vitest run test/process/every-system.test.ts
-      - run: npx vitest run --project core --project unit --project alone --project process --tags-filter "!long"
+      - run: npx vitest run --project core --project unit --project alone --project process --tags-filter "!long && !full"
       # What people install.
       - run: npm pack && npm install --global (Get-Item quorate-*.tgz).FullName && quorate --version
         shell: pwsh

@@ -1,3 +1,5 @@
+// @module-tag long
+
 // How many messages a refresh costs as the cluster grows. The benchmark `scale` has the figures for
 // a hundred members.
 

@@ -4,9 +4,9 @@
  */
 
 import { execFileSync } from "node:child_process"
-import { mkdtempSync } from "node:fs"
-import { tmpdir } from "node:os"
 import { join, resolve } from "node:path"
+
+import { builtOnce } from "../helpers/built-once.ts"
 
 const ROOT = join(import.meta.dirname, "../..")
 
@@ -14,9 +14,9 @@ const ROOT = join(import.meta.dirname, "../..")
 export function builtExecutable(): string {
   const named = process.env["QUORATE_EXECUTABLE"]
   if (named !== undefined) return resolve(named)
-  // Test files run at the same time, so each one builds in a directory of its own.
-  const out = mkdtempSync(join(tmpdir(), "executable-"))
-  const build = ["scripts/executable.ts", "--only-file", "--out", out]
-  execFileSync(process.execPath, build, { cwd: ROOT, stdio: "pipe" })
+  const out = builtOnce("executable", (empty) => {
+    const build = ["scripts/executable.ts", "--only-file", "--out", empty]
+    execFileSync(process.execPath, build, { cwd: ROOT, stdio: "pipe" })
+  })
   return join(out, "quorate")
 }

@@ -237,7 +237,7 @@ test("an Electron application whose main file is CommonJS reports that it cannot
   expect(windows()).toHaveLength(1)
 })
 
-describe("with tools of the registry", () => {
+describe("with tools of the registry", { tags: "full" }, () => {
   const tools = place("tools")
   let isInstalled = false
   beforeAll(() => void (isInstalled = installed(tools, ...TOOLS)))

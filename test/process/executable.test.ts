@@ -1,4 +1,4 @@
-// @module-tag long
+// @module-tag full
 
 // The `quorate` executable, which contains Node. `QUORATE_EXECUTABLE=FILE npx vitest run
 // test/process/cli` runs all tests of the command with it, as the release workflow does.

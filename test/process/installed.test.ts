@@ -1,4 +1,4 @@
-// @module-tag long
+// @module-tag full
 
 // Applications install the package from a tarball, with each package manager, and from a git URL.
 // Then they log in and refresh.

@@ -4,11 +4,11 @@
  */
 
 import { execFileSync } from "node:child_process"
-import { copyFileSync, cpSync, existsSync, mkdirSync, renameSync, symlinkSync } from "node:fs"
-import { tmpdir } from "node:os"
+import { copyFileSync, cpSync, mkdirSync, renameSync, symlinkSync } from "node:fs"
 import { basename, dirname, join } from "node:path"
 
 import packageJson from "../../package.json" with { type: "json" }
+import { builtOnce } from "../helpers/built-once.ts"
 
 const ROOT = join(import.meta.dirname, "../..")
 const PARTS = [
@@ -35,30 +35,24 @@ function npm(cwd: string, ...args: readonly string[]): string {
   return execFileSync("npm", args, { cwd, encoding: "utf8", shell: process.platform === "win32" })
 }
 
-/**
- * All tests of a run share this directory, which is removed afterwards (`test/setup/global.ts`).
- */
-const SHARED = join(tmpdir(), `quorate-${packageJson.version}.tgz`)
-
-/**
- * Packs the package in `directory`, or copies the tarball that `QUORATE_PACKED` names, or that
- * another test of this run has made. @returns the path of the tarball.
- */
-export function packed(directory: string): string {
-  const { QUORATE_PACKED: made = existsSync(SHARED) ? SHARED : undefined } = process.env
-  if (made !== undefined) {
-    copyFileSync(made, join(directory, basename(made)))
-    return join(directory, basename(made))
-  }
+function pack(directory: string): void {
   const copy = join(directory, "copy")
   for (const part of PARTS) cpSync(join(ROOT, part), join(copy, part), { recursive: true })
   symlinkSync(join(ROOT, "node_modules"), join(copy, "node_modules"), "junction")
   npm(copy, "run", "--silent", "prepack")
-  const name = npm(copy, "pack", "--silent", "--ignore-scripts", "--pack-destination", "..").trim()
-  const path = join(directory, name)
-  copyFileSync(path, `${path}.copy`)
-  renameSync(`${path}.copy`, SHARED)
-  return path
+  npm(copy, "pack", "--silent", "--ignore-scripts", "--pack-destination", "..")
+}
+
+/**
+ * Copies the package's tarball to `directory`: the one that `QUORATE_PACKED` names, or one that is
+ * packed once per run. @returns the path of the copy.
+ */
+export function packed(directory: string): string {
+  const made =
+    process.env["QUORATE_PACKED"] ??
+    join(builtOnce("package", pack), `quorate-${packageJson.version}.tgz`)
+  copyFileSync(made, join(directory, basename(made)))
+  return join(directory, basename(made))
 }
 
 const { dependencies, optionalDependencies, peerDependencies } = packageJson

@@ -28,7 +28,9 @@ export function installed(directory: string, ...packages: readonly string[]): bo
  * false if the registry cannot be reached.
  */
 export function installOthers(): boolean {
-  process.stderr.write("Installing what only long tests need: about a minute, the first time.\n")
+  process.stderr.write(
+    "Installing what only the full tier needs: about a minute, the first time.\n",
+  )
   return install(OTHERS)
 }
 

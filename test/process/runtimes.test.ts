@@ -1,4 +1,4 @@
-// @module-tag long
+// @module-tag full
 
 // Runs the packed package on the oldest Node that it allows, on newer ones, on Bun, and with
 // only the algorithms of Electron. The runtimes come from the npm registry.

@@ -1,3 +1,5 @@
+// @module-tag smoke
+
 // Three devices that join one after the other, as real processes. The simulator tries the same with
 // every order and pause, in test/simulations/second-device.test.ts and
 // test/simulations/joining.test.ts.

@@ -1,4 +1,4 @@
-// @module-tag long
+// @module-tag full
 
 // Releases before 0.7.0 don't know the mark that `refreshOnce` stores for a suspected logout, but
 // share their records with it during an update.
@@ -7,10 +7,10 @@ import { randomUUID } from "node:crypto"
 import { createRequire } from "node:module"
 import { join } from "node:path"
 
-import { beforeAll, beforeEach, describe, expect, test } from "vitest"
+import { beforeEach, describe, expect, test } from "vitest"
 
 import * as current from "../../packages/refresh-once/src/index.ts"
-import { releasedPackage } from "../process/released-package.ts"
+import { needsHistory, releasedPackage } from "../process/released-package.ts"
 import { directory } from "../session/profiles.ts"
 
 type Library = typeof current
@@ -44,24 +44,14 @@ function sharedLogin(released: Library, options: current.RefreshOnceOptions) {
 }
 
 describe.each(["0.5.0", "0.6.0"] as const)("a suspected logout beside %s", (version) => {
-  let released: Library | undefined
-  beforeAll(() => {
-    const built = releasedPackage(version)
-    if (built)
-      released = createRequire(import.meta.url)(
-        join(built.directory, "dist/lib/fetch.js"),
-      ) as Library
-    return () => built?.remove()
-  })
-  beforeEach(({ skip }) =>
-    skip(!released, "this checkout has no history of releases: git fetch --unshallow"),
-  )
+  beforeEach(needsHistory)
 
   describe.each(version === "0.5.0" ? ["folder"] : ["folder", "store"])("in a %s", (backEnd) => {
     /** A login whose first token the old release has rotated. */
     async function rotatedLogin() {
+      const library = join(releasedPackage(version).directory, "dist/lib/fetch.js")
       const login = sharedLogin(
-        released!,
+        createRequire(import.meta.url)(library) as Library,
         backEnd === "folder" ? { folder: directory(), sender: false } : { store: "memory" },
       )
       await login.old.refresh(login.first)

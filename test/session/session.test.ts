@@ -1,3 +1,5 @@
+// @module-tag smoke
+
 import { describe, expect, test, vi } from "vitest"
 
 import { callerTests, codeOf } from "./calls.ts"

@@ -1,3 +1,5 @@
+// @module-tag smoke
+
 // A few seeds of the simulator, for `npm test`. `simulation.test.ts` runs more of them.
 
 import { expect, test } from "vitest"

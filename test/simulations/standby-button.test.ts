@@ -1,3 +1,5 @@
+// @module-tag smoke
+
 // When the user is asked for a standby login, in virtual time.
 
 import { describe, expect, test } from "vitest"

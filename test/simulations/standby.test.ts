@@ -1,3 +1,5 @@
+// @module-tag smoke
+
 // The rules of the standby login, in virtual time. Real files and keys are tested in
 // test/session/standby.
 

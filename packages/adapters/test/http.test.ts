@@ -1,3 +1,5 @@
+// @module-tag smoke
+
 import { Readable } from "node:stream"
 
 import axios from "axios"

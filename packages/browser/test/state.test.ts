@@ -1,3 +1,5 @@
+// @module-tag smoke
+
 import { expect, onTestFinished, test, vi } from "vitest"
 
 import { FIRST_STATE, applyGatewayEvent } from "../src/state.ts"

@@ -1,3 +1,5 @@
+// @module-tag smoke
+
 // The library gets its tokens from a gateway. The session works as usual, although the program is
 // no member and has no files.
 

@@ -1,3 +1,5 @@
+// @module-tag smoke
+
 import type { IncomingMessage } from "node:http"
 
 import { expect, test } from "vitest"

@@ -1,3 +1,5 @@
+// @module-tag smoke
+
 import { readFileSync } from "node:fs"
 
 import { expect, test, vi } from "vitest"

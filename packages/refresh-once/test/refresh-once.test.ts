@@ -1,3 +1,5 @@
+// @module-tag smoke
+
 // What must hold for every login that goes through `refreshOnce`. The server ends a login if one of
 // its refresh tokens comes twice.
 

@@ -1,3 +1,5 @@
+// @module-tag smoke
+
 // The plugin for oidc-provider: how it answers each second use of a refresh token.
 
 import { join } from "node:path"

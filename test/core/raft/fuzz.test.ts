@@ -1,3 +1,5 @@
+// @module-tag long
+
 // Runs random histories and checks every step. A failure prints the command that runs the same
 // history again and shows its last steps.
 import { expect, test } from "vitest"

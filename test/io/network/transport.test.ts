@@ -1,3 +1,5 @@
+// @module-tag smoke
+
 import { expect, onTestFinished, test } from "vitest"
 import { startProxy } from "../../../cluster/proxy.ts"
 import { optionsOf, startMember, testMember, until } from "./members.ts"

@@ -1,3 +1,5 @@
+// @module-tag long
+
 // Members that come back with an older disk, or to a changed cluster. The login must survive, and
 // one member must be able to refresh it.
 

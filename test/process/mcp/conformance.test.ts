@@ -1,4 +1,4 @@
-// @module-tag long
+// @module-tag full
 
 // `quorate mcp` has to pass the authorization scenarios of the MCP project's own conformance suite.
 // They run without access to other machines.

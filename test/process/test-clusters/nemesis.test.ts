@@ -1,4 +1,4 @@
-// @module-tag long
+// @module-tag full
 
 /**
  * The nemesis as `npm run nemesis` runs it: a short run that must find nothing, one that is
@@ -78,44 +78,51 @@ test("the nemesis finds no broken rule in a short run", async () => {
   expect(filesLeft(temporary)).toEqual([])
 })
 
-test.each([
+test.for([
   ["redis", "redis-server"],
   ["postgres", "postgres"],
   ["etcd", "etcd"],
-])("the nemesis finds no broken rule in a fleet on %s", async (store, program) => {
-  if (!isThere(program)) return
-  const args = ["--store", store, "--minutes", "1", "--seed", String(SEED)]
-  const { exit, stderr, stdout, temporary } = nemesis(...args)
+] as const)(
+  "the nemesis finds no broken rule in a fleet on %s",
+  async ([store, program], { skip }) => {
+    skip(!isThere(program), `needs ${program}`)
+    const args = ["--store", store, "--minutes", "1", "--seed", String(SEED)]
+    const { exit, stderr, stdout, temporary } = nemesis(...args)
 
-  const [[code], out, err] = await Promise.all([exit, stdout, stderr])
+    const [[code], out, err] = await Promise.all([exit, stdout, stderr])
 
-  expect(out).toContain("0 tokens spent twice, 0 logins revoked")
-  expect(out).toContain("no violation")
-  expect(err).toBe("")
-  // 3: on a slow machine so few refreshes do not count.
-  expect([0, 3]).toContain(code)
-  await expect.poll(() => leftIn(temporary)).toEqual([])
-  expect(filesLeft(temporary)).toEqual([])
-})
+    expect(out).toContain("0 tokens spent twice, 0 logins revoked")
+    expect(out).toContain("no violation")
+    expect(err).toBe("")
+    // 3: on a slow machine so few refreshes do not count.
+    expect([0, 3]).toContain(code)
+    await expect.poll(() => leftIn(temporary)).toEqual([])
+    expect(filesLeft(temporary)).toEqual([])
+  },
+)
 
-test.each([
+test.for([
   ["devices", []],
-  ["a fleet", isThere("redis-server") ? ["--store", "redis"] : []],
-])("an interrupted nemesis of %s leaves nothing behind", async (_, args) => {
-  const { child, exit, temporary } = nemesis("--minutes", "5", "--seed", String(SEED), ...args)
-  await new Promise<void>((resolve) => {
-    child.stdout?.on("data", (chunk: Buffer) => {
-      if (chunk.includes("round")) resolve()
+  ["a fleet", ["--store", "redis"]],
+] as const)(
+  "an interrupted nemesis of %s leaves nothing behind",
+  async ([kind, args], { skip }) => {
+    skip(kind === "a fleet" && !isThere("redis-server"), "needs redis-server")
+    const { child, exit, temporary } = nemesis("--minutes", "5", "--seed", String(SEED), ...args)
+    await new Promise<void>((resolve) => {
+      child.stdout?.on("data", (chunk: Buffer) => {
+        if (chunk.includes("round")) resolve()
+      })
     })
-  })
 
-  child.kill("SIGINT")
+    child.kill("SIGINT")
 
-  expect(await exit).toEqual([130, null])
-  // A refresh worker that had just begun ends by itself when it finds nobody.
-  await expect.poll(() => leftIn(temporary)).toEqual([])
-  expect(filesLeft(temporary)).toEqual([])
-})
+    expect(await exit).toEqual([130, null])
+    // A refresh worker that had just begun ends by itself when it finds nobody.
+    await expect.poll(() => leftIn(temporary)).toEqual([])
+    expect(filesLeft(temporary)).toEqual([])
+  },
+)
 
 test.runIf(isThere("redis-server"))(
   "a store that does not start again ends the nemesis",

@@ -1,0 +1,21 @@
+# All tests, with outside programs, all releases and fresh seeds. It must pass before a release.
+name: nightly
+on: { schedule: [{ cron: "23 2 * * *" }], workflow_dispatch: {} }
+permissions: { contents: read }
+
+jobs:
+  full:
+    runs-on: ubuntu-24.04
+    # Ubuntu has no real packages of the browsers. The tests make networks and disks, which needs the privileges.
+    container: { image: "node:24-bookworm", options: --privileged --init }
+    timeout-minutes: 180
+    steps:
+      # The tests against older releases build them from the history.
+      - uses: actions/checkout@v6
+        with: { fetch-depth: 0 }
+      # The checkout belongs to another user than the container's. The tests have their own home, so the setting is system-wide.
+      - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
+      - run: .ci/install-programs
+      # A missing program fails the run, instead of skipping its tests.
+      - run: npm run test:full
+        env: { QUORATE_DESKTOP: required }
