@@ -148,16 +148,25 @@ test("two invalid pairs in a row do not displace the last good pair", async () =
 
 const asIs = (pair: TokenPair): TokenPair => pair
 
-test("a false pair that the server rejects is replaced by the previous one where a second use is harmless", async () => {
-  const cluster = await lied({ type: "multi-use" }, asIs)
-  await cluster.until("all have the junk", () => cluster.all("1.2"))
-
+test("a rejection doesn't bring the previous pair back, because an absent member may have newer ones", async () => {
+  const cluster = await Cluster.loggedIn({ policy: { type: "idempotent" }, fallback: "eager" })
+  const [a = "", b = "", absent = ""] = cluster.members.map(({ id }) => id)
+  cluster.demand(2, true)
+  await cluster.until("the others keep the previous pair", () => cluster.all("1.2"))
+  cluster.world.network.partition([[a, b], [absent]])
+  for (const head of ["1.3", "1.4"]) {
+    cluster.demand(2, true)
+    await cluster.until("it has refreshed alone", () => cluster.heads()[2] === head, 60_000)
+  }
+  const working = cluster.at(2).token()?.accessToken
   cluster.demand(0, true)
-  await cluster.until("the former pair is back", () => cluster.all("1.3"))
-  cluster.demand(0)
-  await cluster.until("it is refreshed", () => cluster.all("1.4"))
+  await cluster.until("the others are rejected", () => cluster.state(0).dead !== null)
+  await cluster.runFor(5_000)
 
-  expect(cluster.world.server.counts).toMatchObject({ refreshes: 1 })
+  cluster.world.network.heal()
+
+  await cluster.until("all have the newest pair", () => cluster.all("1.4"), 120_000)
+  expect(cluster.at(0).token()?.accessToken).toBe(working)
 })
 
 test("two false pairs in a row that look like tokens do not displace the last good pair", async () => {
@@ -171,9 +180,9 @@ test("two false pairs in a row that look like tokens do not displace the last go
   await cluster.until("all have the second", () => cluster.all("1.3"))
 
   cluster.demand(0, true)
-  await cluster.until("the good pair is back", () => cluster.all("1.4"))
-  cluster.demand(0)
-  await cluster.until("it is refreshed", () => cluster.all("1.5"))
+  await cluster.until("the server rejects it", () => cluster.status(0).stage === "relogin")
+  await cluster.finish(cluster.at(0).takeOver(false))
+  await cluster.until("the good pair was refreshed", () => cluster.all("1.5"))
 
   expect(cluster.world.server.counts).toMatchObject({ refreshes: 1 })
 })
