@@ -157,8 +157,8 @@ export class SimulatedRefreshWorker<M extends Carried = SimulatedMember> {
   }
 
   /**
-   * The refresh worker writes through a journal handle of its own, so that only the refresh worker
-   * fails if it dies or its disk fails.
+   * A worker process writes through a journal handle of its own, so that only the worker fails if
+   * it dies or its disk fails. An inline worker shares the handle of the primary process.
    */
   #journal(lose: () => void): Journal {
     const { courierSurvives, dying, journal, member } = this.#options
@@ -173,7 +173,7 @@ export class SimulatedRefreshWorker<M extends Carried = SimulatedMember> {
         if (!this.carrying) return asPrimary(() => hosts.claim(key, at))
         return dying(
           () => {
-            workers = journal()
+            workers = courierSurvives ? journal() : hosts
             return workers.claim(key, at)
           },
           () => this.crash(),
@@ -182,10 +182,8 @@ export class SimulatedRefreshWorker<M extends Carried = SimulatedMember> {
       answer: (key: AttemptKey, sealed) => {
         const trip = this.#trips.get(key.attempt)
         if (trip === undefined || trip.died) throw new SimulatedCrash("the courier died")
-        dying(
-          () => workers.answer(key, sealed),
-          () => (courierSurvives ? lose() : member.crash()),
-        )
+        if (courierSurvives) dying(() => recordWithRetry(workers, journal, key, sealed), lose)
+        else asPrimary(() => hosts.answer(key, sealed))
         this.#world.watch.recorded(trip.sending, trip.answer ?? { type: "no-answer" })
       },
       intend: (parent, proposal) => asPrimary(() => hosts.intend(parent, proposal)),
@@ -250,6 +248,28 @@ export class SimulatedRefreshWorker<M extends Carried = SimulatedMember> {
           if (this.#underWay.has(trip)) die()
         })
       })
+  }
+}
+
+/**
+ * A worker process repeats a failed write with a new handle, and reports nothing until that works
+ * (`recordAnswer` in `worker.ts`). If the disk goes on failing, this one is killed while it waits.
+ */
+function recordWithRetry(
+  journal: Journal,
+  reopen: () => Journal,
+  key: AttemptKey,
+  sealed: Uint8Array,
+): void {
+  try {
+    return journal.answer(key, sealed)
+  } catch (error) {
+    if (error instanceof SimulatedCrash) throw error
+  }
+  try {
+    reopen().answer(key, sealed)
+  } catch {
+    throw new SimulatedCrash("killed while it waited for the disk")
   }
 }
 

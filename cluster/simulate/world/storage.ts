@@ -32,6 +32,8 @@ export type DiskFault =
   | { readonly type: "io-error"; readonly written: boolean }
   /** The operation fails, and nothing is written. */
   | { readonly type: "disk-full" }
+  /** Another process has locked the file. Nothing is written, and the handle stays usable. */
+  | { readonly type: "locked" }
   /**
    * The process crashes: after the operation if `written` is true, otherwise before it. Throws
    * {@link SimulatedCrash}.
@@ -192,8 +194,9 @@ class Disk implements MemoryDisk, DiskPort {
       const frames = framesOf(operation)
       this.#tails.set(handle.file, frames.slice(0, Math.floor(frames.length * fault.share)))
     }
-    handle.failure = failureOf(fault)
-    throw handle.failure
+    const failure = failureOf(fault)
+    if (fault.type !== "locked") handle.failure = failure
+    throw failure
   }
 
   /**
@@ -226,6 +229,8 @@ function failureOf(fault: DiskFault): Error {
       return new SimulatedCrash("the process died")
     case "io-error":
       return unusable("met an input/output error of the disk")
+    case "locked":
+      return unusable("is locked by another process")
     case "disk-full":
       return new QuorateError("STORE_FULL", "store", "the disk in memory is full")
     default:

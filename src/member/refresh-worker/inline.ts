@@ -9,6 +9,7 @@
  * therefore sent no byte, and a row `answered` survives whatever happens to the process afterwards.
  */
 
+import { InvariantError } from "../../core/base/assert.ts"
 import { tryOrNull } from "../../core/base/errors.ts"
 import type { Exchange } from "../../core/oauth/types.ts"
 import type { AttemptKey, Lineage, TokenKey, LockKey } from "../../core/refresh/types.ts"
@@ -52,6 +53,8 @@ export interface InlineRefreshWorkerOptions {
 export class InlineRefreshWorker implements RefreshWorker {
   readonly #options: InlineRefreshWorkerOptions
   #isSending = false
+  /** The responses that the journal hasn't taken yet. */
+  #unrecorded: readonly AnsweredRequest[] = []
   #ahead: PreopenedConnection | undefined
 
   constructor(options: InlineRefreshWorkerOptions) {
@@ -146,13 +149,25 @@ export class InlineRefreshWorker implements RefreshWorker {
   }
 
   close(): void {
+    this.#record()
     this.#ahead?.close()
     this.#options.journal.close()
     this.#options.lock.close()
   }
 
+  /**
+   * Like a worker process, this one is busy until its responses are recorded. Otherwise a later
+   * pair could be in the journal without its parent, and no later run would find it.
+   */
   #acquire(): boolean {
-    return !this.#isSending && this.#options.lock.tryAcquire()
+    const { journal, lock } = this.#options
+    if (this.#isSending) return false
+    this.#record()
+    const [waiting] = this.#unrecorded
+    if (waiting === undefined) return lock.tryAcquire()
+    // Waiting helps only if another process has locked the journal. A failed one throws here.
+    journal.read(waiting.key)
+    return false
   }
 
   async #sendLocked(
@@ -167,19 +182,24 @@ export class InlineRefreshWorker implements RefreshWorker {
     const sent = await sendRequest(options, { key, request, atMs: clock.uptimeMs() }, ahead)
     if (sent.type === "unsent") return sent
     for await (const answer of iterateResponses(sent)) {
-      this.#record(answer)
+      this.#unrecorded = [...this.#unrecorded, answer]
+      this.#record()
       if (sent.others !== undefined) received(sent.exchange)
     }
     return { type: "answered", exchange: sent.exchange }
   }
 
-  #record(sent: AnsweredRequest): void {
-    try {
-      sent.record(this.#options.journal)
-    } catch {
-      // The record can't be written to the disk. A pair that was received is never thrown away,
-      // because the log may still accept it.
-    }
+  /** Never throws, because the log may still accept a pair that can't be written to the disk. */
+  #record(): void {
+    this.#unrecorded = this.#unrecorded.filter((sent) => {
+      try {
+        sent.record(this.#options.journal)
+        return false
+      } catch (error) {
+        // A row that is gone can never take its response.
+        return !(error instanceof InvariantError)
+      }
+    })
   }
 
   /**

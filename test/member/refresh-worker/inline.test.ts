@@ -169,6 +169,29 @@ test("a pair is returned although the refresh worker's record of it could not be
   disk.plan(2, { type: "disk-full" })
 
   expect(await one.send(KEY, REQUEST)).toEqual({ type: "answered", exchange: ANSWER })
+  // Every request begins with this question, so none follows.
+  expect(() => one.sends(KEY)).toThrow("full")
+})
+
+test("the refresh worker is busy until a locked journal has taken its response", async () => {
+  const disk = memoryDisk()
+  const one = courier(answers, disk)
+  for (const nth of [2, 3]) disk.plan(nth, { type: "locked" })
+  await one.send(KEY, REQUEST)
+
+  expect([one.sends(KEY), one.sends(KEY)]).toEqual([null, 1])
+  expect(one.kept()).toEqual([{ key: KEY, exchange: ANSWER }])
+})
+
+test("the refresh worker records a waiting response before it closes", async () => {
+  const disk = memoryDisk()
+  const one = courier(answers, disk)
+  disk.plan(2, { type: "locked" })
+  await one.send(KEY, REQUEST)
+
+  one.close()
+
+  expect(courier(answers, disk).kept()).toEqual([{ key: KEY, exchange: ANSWER }])
 })
 
 test("the refresh worker decrypts only the responses that are wanted", async () => {

@@ -160,6 +160,33 @@ test("a member without a quorum takes the newer pair that a peer shows it, and d
   expect(cluster.world.server.counts.posts).toBe(1)
 })
 
+test.each([
+  ["a worker process after a disk error", true, { type: "io-error", written: false }],
+  ["a worker process with a locked journal", true, { type: "locked" }],
+  ["an inline worker with a locked journal", false, { type: "locked" }],
+] as const)("%s leaves no gap between the pairs in the journal", async (_, isProcess, fault) => {
+  const options = { policy: { type: "reject" }, fallback: "eager" } as const
+  const cluster = await Cluster.loggedIn({ ...options, courierSurvives: isProcess })
+  await cluster.runFor(1_000)
+  isolate(cluster)
+  cluster.member(0).crash()
+  cluster.member(0).start()
+  await cluster.runFor(10_000)
+  // The first write is the claim, and the second one the response.
+  cluster.member(0).disk.plan(2, fault)
+  for (const head of ["1.2", "1.3"]) {
+    cluster.demand(0, true)
+    await cluster.until("it has refreshed alone", () => cluster.heads()[0] === head)
+  }
+
+  cluster.member(0).crash()
+  cluster.member(0).start()
+  cluster.world.network.heal()
+
+  await cluster.until("all have the newest pair", () => cluster.all("1.3"), 2 * MINUTE_MS)
+  expect(cluster.world.server.counts).toMatchObject({ refreshes: 2, sentTwice: 0 })
+})
+
 describe("a rejected refresh token", () => {
   const REJECT = { type: "reject" } as const
 

@@ -354,6 +354,25 @@ test(
   },
 )
 
+test(
+  "a primary process that sends itself records the response once its journal is unlocked",
+  { tags: "long" },
+  async () => {
+    const [at, server] = [newProfile(), await tokenEndpoint()]
+    const primary = courier(at, null)
+    const writer = new DatabaseSync(at.courierDb)
+    onTestFinished(() => writer.close())
+    server.arrived = () => writer.exec("BEGIN IMMEDIATE")
+
+    expect(await primary.send(KEY, orderTo(server).request)).toMatchObject({ type: "answered" })
+    expect(primary.kept()).toEqual([])
+    writer.exec("ROLLBACK")
+
+    expect(primary.sends(KEY)).toBe(1)
+    expect(primary.kept().length).toBe(1)
+  },
+)
+
 test("a primary process does not judge an attempt while a refresh worker works on it", async () => {
   const [at, server] = [newProfile(), await tokenEndpoint()]
   const primary = courier(at, PROGRAM)
