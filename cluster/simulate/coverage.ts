@@ -22,6 +22,7 @@ export interface Coverage {
   readonly doubts: Counts
   readonly reached: Counts
   readonly exceptions: Counts
+  readonly judged: Counts
   /** How many stories used each level of the log. */
   readonly levels: Counts
   /** The longest time from the last fault until the cluster had recovered. */
@@ -42,6 +43,7 @@ export function noCoverage(): Coverage {
     doubts: {},
     reached: {},
     exceptions: {},
+    judged: {},
     levels: {},
     healedMs: 0,
   }
@@ -66,6 +68,7 @@ export function withReport(before: Coverage, report: SimulationReport): Coverage
     doubts: sum(before.doubts, report.doubts),
     reached: sum(before.reached, report.reached),
     exceptions: sum(before.exceptions, report.exceptions),
+    judged: sum(before.judged, report.judged),
     levels: sum(before.levels, { [report.level]: 1 }),
     healedMs: Math.max(before.healedMs, report.healedMs),
   }
@@ -95,6 +98,7 @@ export function coverageLines(coverage: Coverage): readonly string[] {
     `rules reached: ${list(reached)}`,
     `rules not reached: ${unreached(reached).join(", ") || "none"}`,
     `exceptions used: ${list(exceptions) || "none"}`,
+    `judged with the default options: ${list(coverage.judged) || "none"}`,
     `levels of the log: ${list(levels)}`,
     `longest recovery: ${(healedMs / 1_000).toFixed(0)} s`,
   ]

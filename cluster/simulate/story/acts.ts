@@ -206,7 +206,7 @@ const SERVER: readonly Act[] = [
     const family = story.people.family()
     if (family === null) return false
     story.note(`the provider revokes family ${family}`)
-    story.world.server.revoke(family)
+    story.people.providerRevokes(family)
     return true
   }),
   repair("server-heals", 9, (story) => {
@@ -257,6 +257,19 @@ const PEOPLE: readonly Act[] = [
   }),
   fault("logout", 0.7, (story) => story.people.logout(story.member())),
 ]
+
+/** The acts in which the user accepts a risk, or restores a disk. */
+const RISKY = ["takeover", "rollback", "rollback-in-turn"]
+
+/** Leaves out those acts. A user who removes a member then never declares it lost. */
+export function withoutRisks(acts: readonly Act[]): readonly Act[] {
+  const remove: Act["act"] = (story) =>
+    story.people.circle.remove(story.member(), story.member(), false)
+  return acts.flatMap((one) => {
+    if (one.name === "removal") return [{ ...one, act: remove }]
+    return RISKY.includes(one.name) ? [] : [one]
+  })
+}
 
 export const ACTS: readonly Act[] = [
   ...PEOPLE,

@@ -162,7 +162,7 @@ export class Machines {
 
   /** The machines go to sleep one after the other. The last one must still be able to refresh. */
   async #closeAllButOne(): Promise<string | null> {
-    const { people, record, world } = this.#story
+    const { people, world } = this.#story
     const { circle } = people
     const refreshes = (member: SimulatedMember): boolean =>
       circle.counts(member) && circle.isFull(member) && mayBeLast(member)
@@ -182,12 +182,18 @@ export class Machines {
       await this.#run(SOON_MS)
     }
     const member = this.#on(last).find(refreshes)
-    const before = member?.coordinator?.status()
-    if (member === undefined || before === undefined) return null
+    const wrong = member === undefined ? null : await this.#refreshAlone(member, last)
+    for (const one of world.members) one.wake()
+    return wrong
+  }
+
+  async #refreshAlone(member: SimulatedMember, last: string): Promise<string | null> {
+    const { people, record } = this.#story
+    const before = member.coordinator?.status()
+    if (before === undefined) return null
     this.#now(() => people.use(member, true))
     await this.#run(REFRESH_MS)
     const now = member.coordinator?.status()
-    for (const one of world.members) one.wake()
     if (now !== undefined && isOlder(before, now)) return null
     // The provider may have ended the login earlier, or a response was lost, and the token is only
     // rejected now. If a sleeping member has used it, the status waits for that member before it

@@ -85,7 +85,10 @@ export class SimulatedRefreshWorker<M extends Carried = SimulatedMember> {
     this.#run = {}
     // When a process dies, the machine's lock is released.
     if (!applicationLives) this.#lock.holder = null
-    for (const trip of this.#trips.values()) trip.died = true
+    for (const trip of this.#trips.values()) {
+      trip.died = true
+      if (!trip.isRecorded) this.#world.watch.destroyed?.(trip.sending)
+    }
     for (const trip of this.#underWay) trip.die(applicationLives)
     this.#underWay.clear()
     this.#trips.clear()
@@ -182,8 +185,14 @@ export class SimulatedRefreshWorker<M extends Carried = SimulatedMember> {
       answer: (key: AttemptKey, sealed) => {
         const trip = this.#trips.get(key.attempt)
         if (trip === undefined || trip.died) throw new SimulatedCrash("the courier died")
-        if (courierSurvives) dying(() => recordWithRetry(workers, journal, key, sealed), lose)
-        else asPrimary(() => hosts.answer(key, sealed))
+        try {
+          if (courierSurvives) dying(() => recordWithRetry(workers, journal, key, sealed), lose)
+          else asPrimary(() => hosts.answer(key, sealed))
+        } catch (error) {
+          this.#world.watch.destroyed?.(trip.sending)
+          throw error
+        }
+        trip.isRecorded = true
         this.#world.watch.recorded(trip.sending, trip.answer ?? { type: "no-answer" })
       },
       intend: (parent, proposal) => asPrimary(() => hosts.intend(parent, proposal)),

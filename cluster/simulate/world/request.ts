@@ -81,6 +81,8 @@ export class SimulatedRequest<M = SimulatedMember> {
   answer: Extract<SendingEnd, { type: "answered" }> | null = null
   /** The refresh worker died, so nothing more is recorded. */
   died = false
+  /** The journal has the outcome. */
+  isRecorded = false
   readonly #world: RequestWorld<M>
   readonly #worker: RequestRefreshWorker<M>
   readonly #startedAtMs: number

@@ -126,6 +126,8 @@ export interface SendingWatch<M = SimulatedMember> {
   recorded(sending: Sending<M>, end: SendingEnd): void
   /** Called when a refresh worker dies while it records a response. */
   diedRecording?(): void
+  /** Called when a fault takes a response from the refresh worker before the disk has it. */
+  destroyed?(sending: Sending<M>): void
 }
 
 export interface WorldWatch extends SendingWatch {
@@ -180,6 +182,7 @@ export function watchWithBoth(a: WorldWatch, b: WorldWatch): WorldWatch {
     started: (member) => (a.started(member), b.started(member)),
     died: (member) => (a.died(member), b.died(member)),
     diedRecording: () => (a.diedRecording?.(), b.diedRecording?.()),
+    destroyed: (sending) => (a.destroyed?.(sending), b.destroyed?.(sending)),
     ...((a.logged ?? b.logged) && {
       logged: (...record) => (a.logged?.(...record), b.logged?.(...record)),
     }),

@@ -1,0 +1,93 @@
+/**
+ * Tells the judge (`judge.ts`) what happens at the authorization server, what the story does, and
+ * what callers get. Like the judge, it uses nothing from `src`, and reads no disk, message or log
+ * line of a member.
+ */
+
+import { refreshTokenOf } from "../world/server.ts"
+import { IGNORE_ALL, type Sending, type SimulatedMember, type WorldWatch } from "../world/watch.ts"
+import type { World } from "../world/world.ts"
+import { Judge, type Use } from "./judge.ts"
+
+/** The statuses with which the server turns a request away before it looks at the token. */
+const BUSY = [429, 503]
+
+export class Hearing {
+  readonly violations: string[] = []
+  readonly judge: Judge = new Judge()
+  readonly #world: () => World
+  readonly #uses = new Map<Sending, Use>()
+  /** The requests whose response the story has destroyed, perhaps before the server made it. */
+  readonly #destroyed = new Set<Sending>()
+
+  constructor(world: () => World) {
+    this.#world = world
+  }
+
+  readonly watch: WorldWatch = {
+    ...IGNORE_ALL,
+    judged: (sending, status, isKept) => this.#arrived(sending, status, isKept),
+    ends: (sending, end) => {
+      const successor = this.#uses.get(sending)?.successor
+      if (end.type !== "answered" || end.refreshToken !== successor) this.#destroy(sending)
+    },
+    destroyed: (sending) => this.#destroy(sending),
+    revoked: (_, current) => this.judge.revoked(current),
+    started: (member) => this.#listen(member),
+  }
+
+  /** Returns what one of the devices still lacks by rule 2, or null. */
+  lacking(devices: readonly SimulatedMember[]): string | null {
+    const lacks = devices.map((one) => this.judge.lacks(nameOf(one), servedBy(one)))
+    return lacks.find((what) => what !== null) ?? null
+  }
+
+  #arrived(sending: Sending, status: number, isKept: boolean): void {
+    const { server } = this.#world()
+    const { refreshToken } = sending
+    const device = nameOf(sending.member)
+    this.report(this.judge.received(device, refreshToken))
+    if (isKept || BUSY.includes(status) || server.isCurrent(refreshToken)) return
+    const successor = status === 400 ? null : server.currentOf(server.familyOf(refreshToken) ?? 0)
+    const use = { device, refreshToken, successor, isDestroyed: this.#destroyed.has(sending) }
+    this.#uses.set(sending, use)
+    this.judge.processed(use)
+  }
+
+  #destroy(sending: Sending): void {
+    this.#destroyed.add(sending)
+    const use = this.#uses.get(sending)
+    if (use !== undefined) use.isDestroyed = true
+  }
+
+  /** A caller asks as soon as the member has started, and again after each of its events. */
+  #listen(member: SimulatedMember): void {
+    const { coordinator } = member
+    const { scheduler } = this.#world()
+    const ask = (): void => {
+      if (coordinator === null || member.coordinator !== coordinator) return
+      const [device, token] = [nameOf(member), servedBy(member)]
+      if (token !== null) return this.report(this.judge.served(device, token))
+      const { cause } = coordinator.status()
+      if (cause === "logged_out") this.judge.reached(device, "logout")
+      if (cause === "removed") this.judge.reached(device, "removal")
+    }
+    // The start continues in promises, and the story may run the next event before they settle.
+    queueMicrotask(() => scheduler.schedule(scheduler.nowMs + 1, ask))
+    coordinator?.subscribe(({ type }) => void ((type === "token" || type === "status") && ask()))
+  }
+
+  report(wrong: string | null): void {
+    if (wrong !== null) this.violations.push(`the judge's ${wrong}`)
+  }
+}
+
+function nameOf({ at }: SimulatedMember): string {
+  return `m${at}`
+}
+
+/** Returns the refresh token that was issued with the access token that callers get. */
+function servedBy({ coordinator }: SimulatedMember): string | null {
+  const accessToken = coordinator?.token()?.accessToken ?? ""
+  return accessToken === "" ? null : refreshTokenOf(accessToken)
+}
