@@ -41,7 +41,7 @@ export function makeTypes(): void {
 /** The subpath imports lead to the source, which the package doesn't contain. */
 function makeImportsRelative(): void {
   const cwd = join(ROOT, "dist/types")
-  for (const found of globSync("packages/**/*.d.ts", { cwd })) {
+  for (const found of globSync("{src,packages}/**/*.d.ts", { cwd })) {
     const path = found.replaceAll("\\", "/")
     const text = readFileSync(join(cwd, path), "utf8").replaceAll(
       /(?<=\bfrom "|\bimport\(")#[^"]+/g,

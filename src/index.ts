@@ -38,7 +38,7 @@ export type {
   FleetKey,
   FleetSessionOptions,
   FleetStoreOptions,
-} from "../packages/fleet/src/types.ts"
+} from "#fleet"
 export type { Joining, JoinOptions } from "./session/invite/prepare-join.ts"
 export type {
   AttemptEvent,

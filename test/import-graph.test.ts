@@ -13,8 +13,9 @@ type Graph = ReadonlyMap<string, readonly string[]>
 
 const ROOT = join(import.meta.dirname, "..")
 const CYCLE_FILES_MAX = 5
-/** Lower this number when the CLI needs fewer. Never raise it. */
-const CLI_INTERNALS_MAX = 55
+/** The entries that applications can't import. The `index.ts` of `refresh-once` is public. */
+const ENTRY =
+  /^(?:src\/admin\/|packages\/(?:\w+\/src\/(?:index\.ts|entries\/)|[^/]+\/src\/cli\.ts))/
 
 /** The files that a file imports: statically, for their types, or with `import()`. */
 function importsOf(path: string, text: string): readonly string[] {
@@ -48,6 +49,32 @@ function graphOf(folder: string): Graph {
   )
 }
 
+interface Import {
+  /** The importing file. */
+  readonly path: string
+  readonly specifier: string
+  readonly file: string
+  readonly names: readonly string[]
+}
+
+const read = (path: string): string => readFileSync(join(ROOT, path), "utf8")
+const namesIn = (list = ""): readonly string[] => list.match(/\b(?!type\b|as\b)\w+/g) ?? []
+/** The package that a file belongs to. Undefined for the library. */
+const ownerOf = (path: string): string | undefined => /^packages\/([^/]+)/.exec(path)?.[1]
+
+function namedImportsOf(path: string, text: string): readonly Import[] {
+  const found = text.matchAll(/(?:\{([^{}]*)\} )?\b(?:from|import\(?)\s*"([.#][^"]+)"/g)
+  return [...found].map(([, list, specifier = ""]) => {
+    return { path, specifier, file: importedFile(path, specifier) ?? "", names: namesIn(list) }
+  })
+}
+
+function crossesBoundary({ file, path, specifier }: Import): boolean {
+  const [from, to] = [ownerOf(path), ownerOf(file)]
+  if (file.startsWith("src/admin/")) return from !== "cli" && !path.startsWith("src/admin/")
+  return to !== undefined && to !== from && !/^#[\w/-]+$/.test(specifier)
+}
+
 const LIBRARY = graphOf("src")
 
 test("a cycle is found through imports of every kind", () => {
@@ -68,19 +95,51 @@ test("no import cycle has more than five files", () => {
   expect(cyclesOf(LIBRARY).filter((cycle) => cycle.length > CYCLE_FILES_MAX)).toEqual([])
 })
 
-// The linter rejects the imports that `.oxlintrc.json` doesn't list.
-test("the list of the internals that the CLI may import only shrinks", () => {
-  const config = readFileSync(join(ROOT, ".oxlintrc.json"), "utf8")
-  const [, list = ""] = /This list may only shrink\.([^\]]+)/.exec(config) ?? []
-  const allowed = [...list.matchAll(/"!#internal\/(.+)"/g)].map(([, path = ""]) => `src/${path}.ts`)
-  const imported = new Set([...graphOf("packages/cli/src").values()].flat())
+describe("the boundaries", () => {
+  const sources = [...LIBRARY.keys(), ...graphOf("packages/*/src").keys()]
+  const imports = sources.flatMap((path) => namedImportsOf(path, read(path)))
 
-  expect(allowed).not.toEqual([])
-  expect(allowed.length).toBeLessThanOrEqual(CLI_INTERNALS_MAX)
-  expect(
-    allowed.filter((path) => !imported.has(path)),
-    "unused entries",
-  ).toEqual([])
+  test.each([
+    ["packages/cli/src/x.ts", 'import { a } from "../../gateway/src/server.ts"', true],
+    ["packages/cli/src/x.ts", 'await import("../../fleet/src/open.ts")', true],
+    ["packages/cli/src/x.ts", 'import { a } from "#gateway/../server"', true],
+    ["src/index.ts", 'export type { A } from "../packages/fleet/src/types.ts"', true],
+    ["packages/mcp/src/x.ts", 'import { a } from "#admin/profile"', true],
+    ["packages/cli/src/x.ts", 'import { a } from "#admin/profile"', false],
+    ["packages/cli/src/x.ts", 'import { a } from "#gateway/clients"', false],
+    ["packages/cli/src/terminal/x.ts", 'import { a } from "../input.ts"', false],
+  ])("in %s, %s crosses one: %s", (path, text, expected) => {
+    expect(namedImportsOf(path, text).some(crossesBoundary)).toBe(expected)
+  })
+
+  test("a package is imported only through its entries, and `#admin` only by the CLI", () => {
+    expect(imports.length).toBeGreaterThan(1_000)
+    expect(imports.filter(crossesBoundary)).toEqual([])
+  })
+
+  test("an entry re-exports only names that are imported from it", () => {
+    const entries = sources.filter((path) => ENTRY.test(path))
+    const used = new Set(imports.flatMap(({ file, names }) => names.map((n) => `${file}: ${n}`)))
+    const exported = entries.flatMap((path) =>
+      [...read(path).matchAll(/^export (?:type )?\{([^}]*)\}/gm)].flatMap(([, list]) =>
+        namesIn(list).map((name) => `${path}: ${name}`),
+      ),
+    )
+
+    expect(entries).toContain("packages/gateway/src/entries/clients.ts")
+    expect(exported.filter((name) => !used.has(name))).toEqual([])
+  })
+
+  // The linter rejects the internals that `.oxlintrc.json` doesn't list.
+  test.each(["fleet", "remote"])("%s uses every internal that is listed for it", (name) => {
+    const [, rule = ""] = read(".oxlintrc.json").split(`"packages/${name}/src/**"`)
+    const listed = [...(rule.split('"files"')[0] ?? "").matchAll(/"!(#internal[^"]+)"/g)]
+    const own = imports.filter(({ path }) => ownerOf(path) === name)
+    const used = new Set(own.map(({ specifier }) => specifier))
+
+    expect(listed).not.toEqual([])
+    expect(listed.map(([, each = ""]) => each).filter((each) => !used.has(each))).toEqual([])
+  })
 })
 
 describe("the units of a member", () => {

@@ -5,7 +5,7 @@ import { sqliteView } from "../io/storage/sqlite.ts"
 import { decodeEntry, decodeState } from "../io/wire/entries.ts"
 import { decodeSigned, readAuditLine } from "../io/wire/signed.ts"
 
-export { inspectProfile, onDisk, wasAdmitted } from "../session/profile/inspect.ts"
+export { inspectProfile, isInClusterOf, onDisk, wasAdmitted } from "../session/profile/inspect.ts"
 
 export type AuditEvent = EntrySummary & EntryOrigin
 
@@ -34,3 +34,4 @@ function auditTextOf(data: Uint8Array): readonly string[] {
     return []
   }
 }
+export type { ProfileFacts } from "../session/profile/inspect.ts"

@@ -1,8 +1,9 @@
 /** For packages: waiting until the status of a session meets a condition. */
 
 export {
-  isAnotherConnected,
   hasLoadedSavedState,
+  isAnotherConnected,
   isReady,
   waitUntil,
+  waitUntilCaughtUp,
 } from "../session/wait-for-status.ts"

@@ -4,7 +4,7 @@
  */
 
 import type { StageStatus } from "#api/describe"
-import { tokenFromJson } from "../../remote/src/index.ts"
+import { tokenFromJson } from "#remote"
 import { isOlder, type TokenVersion } from "#plugin/tokens"
 import {
   checkIsObject,

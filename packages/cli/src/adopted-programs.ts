@@ -1,14 +1,19 @@
 /** Finds out whether adopted programs reach their gateway, for `status` and `doctor`. */
 
 import { shellWord } from "#base/typed"
-import { adoptedPrograms, readLoginReleaseNote } from "../../gateway/src/adopted.ts"
-import type { GatewayIdentity } from "../../gateway/src/gateway-proof.ts"
-import { gatewayUrlsInFiles } from "../../gateway/src/other-ports.ts"
-import { identifyGateway, currentAddress, portTakenText } from "../../gateway/src/user-gateway.ts"
-import { cliPrefixForProfile } from "../../gateway/src/user-logins.ts"
+import {
+  adoptedPrograms,
+  currentAddress,
+  type GatewayIdentity,
+  gatewayUrlsInFiles,
+  identifyGateway,
+  portTakenText,
+  readLoginReleaseNote,
+} from "#gateway/programs"
+import { cliPrefixForProfile } from "#gateway/clients"
 import { openProfileDirectory } from "#internal/io/machine/profile"
 import type { ClusterStatus } from "#api/types"
-import type { JsonObject } from "#internal/session/json"
+import type { JsonObject } from "#plugin/json"
 import { type Check, check } from "./doctor/check.ts"
 
 interface ProgramState {

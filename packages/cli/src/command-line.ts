@@ -6,7 +6,7 @@
 
 import { Command, CommanderError, Option } from "commander"
 
-import { remoteLogins } from "../../mcp/src/login-folder.ts"
+import { remoteLogins } from "#mcp/folders"
 import {
   defaultProfileDirectory,
   loginDirectory,

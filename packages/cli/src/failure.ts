@@ -15,7 +15,7 @@ import {
   usageError,
 } from "#base/errors"
 import { shellWord } from "#base/typed"
-import { rewriteHintForCli } from "../../gateway/src/command-words.ts"
+import { rewriteHintForCli } from "#gateway/hints"
 import { Interrupted } from "./exit.ts"
 import { findProfileSubfolder } from "./nearby-login.ts"
 

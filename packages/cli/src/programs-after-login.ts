@@ -12,14 +12,14 @@ import {
   adoptedPrograms,
   expireProgramTokens,
   finishMovesInBackground,
-  readLoginReleaseNote,
+  hasPrograms,
   publishPlaceholders,
-} from "../../gateway/src/adopted.ts"
-import { hasPrograms } from "../../gateway/src/user-gateway.ts"
-import { userLogins } from "../../gateway/src/user-logins.ts"
+  readLoginReleaseNote,
+} from "#gateway/programs"
+import { userLogins } from "#gateway/clients"
 import { writeDurably } from "#files/change-file"
 import { openProfileDirectory } from "#internal/io/machine/profile"
-import { onDisk } from "#internal/session/profile/inspect"
+import { onDisk } from "#plugin/inspect"
 import type { Session } from "#api/types"
 import type { Context } from "./context.ts"
 import { describeFailure } from "./failure.ts"

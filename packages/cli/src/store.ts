@@ -4,9 +4,7 @@
  * from an argument.
  */
 
-import { isFleetKey } from "../../fleet/src/secret.ts"
-import { storeKindOf } from "../../fleet/src/stores/store-url.ts"
-import type { FleetSessionOptions } from "../../fleet/src/types.ts"
+import { type FleetSessionOptions, isFleetKey, storeKindOf } from "#fleet"
 import { cliUsageError } from "./failure.ts"
 import { readFile } from "./input.ts"
 

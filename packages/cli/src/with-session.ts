@@ -6,6 +6,7 @@
 import { statSync } from "node:fs"
 import { basename, dirname } from "node:path"
 
+import { openForCommand, readSavedState } from "#admin/session"
 import { tryOrNull, loginError } from "#base/errors"
 import {
   loginsDirectory,
@@ -13,10 +14,9 @@ import {
   refuseWindowsShare,
 } from "#internal/io/machine/profile"
 import { sharedFolder } from "#internal/io/machine/shared-folder"
-import { notInitialized } from "#internal/session/profile/settings"
-import type { ClusterStatus, Session } from "#api/types"
-import { hasLoadedSavedState, isReady, waitUntil } from "#internal/session/wait-for-status"
-import type { ClusterOptions } from "#internal/io/wire/options/session"
+import { notInitialized } from "#admin/settings"
+import type { ClusterOptions, ClusterStatus, Session } from "#api/types"
+import { hasLoadedSavedState, isReady, waitUntil } from "#plugin/wait"
 import type { Context } from "./context.ts"
 import { raceWithAbort } from "#internal/session/keep-alive"
 import { closeAfterPendingRefresh, printWaitReasons } from "./terminal/waiting.ts"
@@ -93,17 +93,17 @@ export async function withSessionUntilDone<T>(
     requireProfile(profile)
     // The warning is for users at a terminal, and for the log of a service.
     if (stays || process.stderr.isTTY) warnOfCopies(output, openProfileDirectory(profile).path)
-    const { openSession } = await import("#internal/session/process/open-profile")
-    session = await openSession(
+    session = await openForCommand(
       { profile, cluster, signal },
-      !stays,
-      patienceMs,
-      true,
-      refreshes ?? (stays ? null : false),
-      stored?.key,
+      {
+        isShortLived: !stays,
+        patienceMs,
+        refreshes: refreshes ?? (stays ? null : false),
+        key: stored?.key ?? null,
+      },
     )
   } else {
-    const { openFleetSession } = await import("../../fleet/src/open.ts")
+    const { openFleetSession } = await import("#fleet/open")
     session = await raceWithAbort(openFleetSession(store), signal)
   }
   try {
@@ -148,8 +148,7 @@ export async function waitForFullyLoadedState(
   { profile, signal }: Context,
   patienceMs: number,
 ): Promise<boolean> {
-  const { onDisk } = await import("#internal/session/profile/inspect")
-  const saved = onDisk(openProfileDirectory(profile))
+  const saved = await readSavedState(openProfileDirectory(profile))
   await waitForClusterState(session, signal, patienceMs)
   return waitUntil(session, signal, patienceMs, (now) => hasLoadedSavedState(now, saved))
 }

@@ -18,6 +18,8 @@ import { ClusterSession } from "#internal/session/session"
 import type { ClusterStatus, Session } from "#api/types"
 import { type Fleet, openFleet } from "./fleet.ts"
 
+export { inspectStore } from "./inspect.ts"
+
 /**
  * @throws QuorateError `INVALID_OPTIONS`, `KEY_UNUSABLE`, `PROVIDER_MISMATCH`, and errors of the
  *   store that waiting can't fix.

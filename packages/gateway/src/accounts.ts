@@ -5,8 +5,7 @@
  */
 
 import { systemClock } from "#internal/io/machine/clock"
-import { accountMetrics } from "../../metrics/src/accounts.ts"
-import type { SessionMetrics } from "../../metrics/src/prometheus.ts"
+import { accountMetrics, type SessionMetrics } from "#metrics"
 import type { Session } from "#api/types"
 import type { Permit } from "./access.ts"
 import type { CloseEmitter } from "./client-limits.ts"

@@ -7,7 +7,7 @@
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:http"
 
 import { tryOrNull } from "#base/errors"
-import { etagOf } from "../../remote/src/index.ts"
+import { etagOf } from "#remote"
 import type { Token } from "#api/types"
 import { admit, type AccessControlContext, isProblem } from "./access.ts"
 import type { AccountServices } from "./accounts.ts"

@@ -18,7 +18,7 @@ import { createServer as createTlsServer } from "node:https"
 import { getRequestListener } from "@hono/node-server"
 
 import { openLog } from "#internal/io/machine/log"
-import { sessionMetrics } from "../../metrics/src/prometheus.ts"
+import { sessionMetrics } from "#metrics"
 import type { Session } from "#api/types"
 import { AccountServices, type AccountSource, createAccountService } from "./accounts.ts"
 import { type AccessControlContext, opensWebSocket } from "./access.ts"

@@ -12,8 +12,8 @@ import type { Clock } from "#internal/core/ports/clock"
 import { raceWithAbort } from "#internal/session/keep-alive"
 import type { Session, Token } from "#api/types"
 import type { JsonObject } from "#oauth/json"
-import { tokenJson } from "#plugin/status"
-import { etagOf } from "../../remote/src/index.ts"
+import { tokenJson } from "#plugin/json"
+import { etagOf } from "#remote"
 import { isOlder } from "#plugin/tokens"
 
 /** True if `If-None-Match` names the token. A proxy may have turned the tag into a weak one. */

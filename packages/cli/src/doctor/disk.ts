@@ -8,8 +8,8 @@ import { closeSync, fsyncSync, openSync, realpathSync, unlinkSync, writeSync } f
 import { join } from "node:path"
 
 import { errorCodeOrNull, storeError } from "#base/errors"
-import { keychainAsks } from "#internal/io/machine/keys/keychain"
-import { keyLocation } from "#internal/io/machine/keys/profile-key"
+import { keychainAsks } from "#admin/probes"
+import { keyLocation } from "#admin/key"
 import {
   openProfileDirectory,
   type ProfileDirectory,
@@ -17,8 +17,8 @@ import {
 } from "#internal/io/machine/profile"
 import { fileSystemType, sharedFolder } from "#internal/io/machine/shared-folder"
 import { otherReaders } from "#internal/io/machine/windows/access"
-import { type ProfileFacts, inspectProfile } from "#internal/session/profile/inspect"
-import { notInitialized, openKey } from "#internal/session/profile/settings"
+import { inspectProfile, type ProfileFacts } from "#plugin/inspect"
+import { notInitialized, openKey } from "#admin/settings"
 import { describeKeyLocation } from "../terminal/key-text.ts"
 import { isProfile } from "../with-session.ts"
 import { type Check, check, failedCheckFromError } from "./check.ts"

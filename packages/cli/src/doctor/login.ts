@@ -3,10 +3,9 @@
  * generation that each device has.
  */
 
-import { isStorageWitness } from "#internal/core/refresh/state/member-id"
-import { HYBRID_MEMBERS_MAX } from "#internal/core/refresh/state/token-keys"
+import { HYBRID_MEMBERS_MAX, isStorageWitness } from "#admin/members"
 import { describeStage } from "#api/describe"
-import type { ProfileFacts } from "#internal/session/profile/inspect"
+import type { ProfileFacts } from "#plugin/inspect"
 import type { ClusterStatus, MemberStatus } from "#api/types"
 import { releasedLoginText } from "../adopted-programs.ts"
 import type { Context } from "../context.ts"

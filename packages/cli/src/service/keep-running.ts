@@ -7,8 +7,8 @@
 import { setTimeout as sleep } from "node:timers/promises"
 
 import { shellWord } from "#base/typed"
-import { cliPrefixForProfile } from "../../../gateway/src/user-logins.ts"
-import { connectToPrimary } from "#internal/io/machine/ipc/client-socket"
+import { cliPrefixForProfile } from "#gateway/clients"
+import { connectToPrimary } from "#admin/primary"
 import { waitUntilLockIsFree } from "#internal/io/machine/lock"
 import { openProfileDirectory } from "#internal/io/machine/profile"
 import { endBackground, hasBackgroundProcess, startBackground } from "./background.ts"

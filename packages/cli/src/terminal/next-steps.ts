@@ -5,8 +5,8 @@
 
 import { quote } from "#base/errors"
 import { shellWord } from "#base/typed"
-import { isStorageWitness } from "#internal/core/refresh/state/member-id"
-import { devicesThatCanLogIn } from "#internal/core/refresh/status/permissions"
+import { isStorageWitness } from "#admin/members"
+import { devicesThatCanLogIn } from "#plugin/status"
 import { describeStage, reasonOf } from "#api/describe"
 import type { Reason } from "#api/texts"
 import type { ClusterStatus, MemberStatus } from "#api/types"

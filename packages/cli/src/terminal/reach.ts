@@ -1,12 +1,10 @@
 /** Where other devices reach this one, as `HOST:PORT`. */
 
-import { isLoopbackAddress } from "#internal/io/crypto/ticket"
+import { type ProfileRecord, readChosenPort, readSettings } from "#admin/settings"
+import { isLoopbackAddress } from "#admin/tickets"
 import { dialableAddresses, type Interfaces } from "#internal/io/machine/interfaces"
 import { openProfileDirectory } from "#internal/io/machine/profile"
-import type { JsonObject } from "#internal/session/json"
-import { openKey, type ProfileRecord, readRecord } from "#internal/session/profile/settings"
-import { sqliteView } from "#internal/io/storage/sqlite"
-import { blobText } from "#internal/session/profile/blob-text"
+import type { JsonObject } from "#plugin/json"
 
 export interface MemberAddresses {
   /** The addresses at which the member listens, as multiaddrs. */
@@ -21,7 +19,7 @@ const ANYWHERE = /^\/ip4\/0\.0\.0\.0\/|^\/ip6\/::\//
 export async function readMemberAddresses(profile: string): Promise<MemberAddresses> {
   const configured = await readListenAddresses(profile)
   // The member chooses a free port once, as soon as there is another device.
-  const chosen = blobText(sqliteView(openProfileDirectory(profile).stateDb), "port")
+  const chosen = readChosenPort(openProfileDirectory(profile))
   const listen = configured.map((address) =>
     chosen === null ? address : address.replace(/\/tcp\/0$/, `/tcp/${chosen}`),
   )
@@ -36,7 +34,7 @@ export async function readListenAddresses(profile: string): Promise<readonly str
 /** Returns the profile's settings, or null if it has none yet. */
 export async function readProfileSettings(profile: string): Promise<ProfileRecord | null> {
   const directory = openProfileDirectory(profile)
-  return readRecord(sqliteView(directory.stateDb), await openKey(directory))
+  return readSettings(directory)
 }
 
 export function reachableAddresses(

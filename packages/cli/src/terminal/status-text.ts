@@ -5,14 +5,14 @@
  */
 
 import { sanitizeLine } from "#base/errors"
-import { describeStorageProblem } from "#plugin/status"
-import { describeStage } from "#api/describe"
-import { loginExpiresSoon } from "#internal/core/refresh/status/status"
 import {
   describeLogin,
   describeOutlook,
+  describeStorageProblem,
+  loginExpiresSoon,
   type OutlookDescription,
-} from "#internal/core/refresh/status/if-closed-texts"
+} from "#plugin/status"
+import { describeStage } from "#api/describe"
 import type { ClusterStatus, MemberStatus, Stage } from "#api/types"
 import type { TextStyle } from "./output.ts"
 import { fallbackLines } from "./fallback-advice.ts"

@@ -1,9 +1,8 @@
 /** What `status` and `doctor` say about a login in a store. */
 
 import { describeStage } from "#api/describe"
-import { describeLogin } from "#internal/core/refresh/status/if-closed-texts"
-import { inspectStore } from "../../../fleet/src/inspect.ts"
-import type { FleetSessionOptions } from "../../../fleet/src/types.ts"
+import { describeLogin } from "#plugin/status"
+import type { FleetSessionOptions } from "#fleet"
 import type { ClusterStatus } from "#api/types"
 import { type Check, check, failedCheckFromError } from "../doctor/check.ts"
 import { checkServer } from "../doctor/server.ts"
@@ -30,6 +29,7 @@ export function storeStatusText(status: ClusterStatus): string {
  * doesn't answer.
  */
 export async function storeWarnings(options: FleetSessionOptions): Promise<string> {
+  const { inspectStore } = await import("#fleet/open")
   const findings = await inspectStore(options).catch(() => [])
   return findings
     .filter(({ isSound }) => !isSound)
@@ -43,7 +43,7 @@ export async function storeWarnings(options: FleetSessionOptions): Promise<strin
  */
 export async function checkStore(options: FleetSessionOptions): Promise<readonly Check[]> {
   try {
-    const { inspectFleetLogin } = await import("../../../fleet/src/open.ts")
+    const { inspectFleetLogin, inspectStore } = await import("#fleet/open")
     const { settings: client, status } = await inspectFleetLogin(options)
     if (!status.quorum)
       return [check("fault", "store", "does not respond", "check its URL, and the network")]

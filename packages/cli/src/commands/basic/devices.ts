@@ -3,9 +3,8 @@
  * them.
  */
 
-import { publicKeyFromMemberId } from "#internal/core/refresh/state/member-id"
-import { fingerprint } from "#internal/io/crypto/member-key"
-import { memberJson } from "#internal/session/json"
+import { fingerprint, publicKeyFromMemberId } from "#admin/members"
+import { memberJson } from "#plugin/json"
 import type { Context } from "../../context.ts"
 import { devicesText } from "../../terminal/status-text.ts"
 import { waitForClusterState, withSession } from "../../with-session.ts"

@@ -12,7 +12,7 @@ import {
   programsText,
 } from "../../adopted-programs.ts"
 import { waitForAbort, type Context } from "../../context.ts"
-import { statusJson } from "#internal/session/json"
+import { statusJson } from "#plugin/json"
 import { describeKeyLocation } from "../../terminal/key-text.ts"
 import type { Output } from "../../terminal/output.ts"
 import { statusLine, type StatusTextOptions, statusText } from "../../terminal/status-text.ts"

@@ -2,9 +2,9 @@
 
 import { QuorateError, quotedNames } from "#base/errors"
 import { describeStorageProblem } from "#plugin/status"
-import { isStorageWitness } from "#internal/core/refresh/state/member-id"
+import { isStorageWitness } from "#admin/members"
 import type { ClusterStatus } from "#api/types"
-import { waitUntil } from "#internal/session/wait-for-status"
+import { waitUntil } from "#plugin/wait"
 import type { Context } from "../../context.ts"
 import { waitForClusterState, withSession } from "../../with-session.ts"
 

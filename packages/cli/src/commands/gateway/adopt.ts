@@ -7,20 +7,23 @@
 import { tryOrNull, quote } from "#base/errors"
 import { shellWord } from "#base/typed"
 import { readTokenImport } from "#oauth/import"
-import type { ExportTarget } from "#internal/core/ports/commands"
+import type { ExportTarget } from "#plugin/handover"
 import {
   clientForFile,
-  removeProgram,
+  devicesWithOldPlaceholders,
   publishPlaceholders,
+  removeProgram,
   writeNote,
-} from "../../../../gateway/src/adopted.ts"
-import { placeholderFor } from "../../../../gateway/src/clients.ts"
-import { readProgramFile } from "../../../../gateway/src/moves/files.ts"
-import { type FileChange, whileNoneMoves } from "../../../../gateway/src/moves/mover.ts"
-import { type FileLogin, ownTokenUrl } from "../../../../gateway/src/program-file.ts"
-import { devicesWithOldPlaceholders } from "../../../../gateway/src/user-gateway.ts"
-import { addUserLogin, userLogins } from "../../../../gateway/src/user-logins.ts"
-import { isPlaceholder } from "#internal/io/machine/keys/placeholders"
+} from "#gateway/programs"
+import { addUserLogin, placeholderFor, userLogins } from "#gateway/clients"
+import {
+  type FileChange,
+  type FileLogin,
+  ownTokenUrl,
+  readProgramFile,
+  whileNoneMoves,
+} from "#gateway/adoption"
+import { isPlaceholder } from "#plugin/placeholders"
 import { openProfileDirectory } from "#internal/io/machine/profile"
 import type { ClusterStatus } from "#api/types"
 import type { Context } from "../../context.ts"

@@ -6,12 +6,8 @@
 import { setTimeout as sleep } from "node:timers/promises"
 
 import { type QuorateError, retryableError } from "#base/errors"
-import { TOKEN_PATH } from "../../../../gateway/src/token-endpoint.ts"
-import {
-  identifyGateway,
-  gatewayAddress,
-  portTakenText,
-} from "../../../../gateway/src/user-gateway.ts"
+import { TOKEN_PATH } from "#gateway/adoption"
+import { gatewayAddress, identifyGateway, portTakenText } from "#gateway/programs"
 import { parseTarget } from "#http/target"
 import { cliUsageError } from "../../failure.ts"
 

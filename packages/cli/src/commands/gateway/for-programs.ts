@@ -9,14 +9,14 @@ import { setTimeout as sleep } from "node:timers/promises"
 
 import { isQuorateError } from "#base/errors"
 import { retryPauseMs } from "#base/random"
-import { followGateway } from "../../../../gateway/src/gateway-proof.ts"
 import {
+  followGateway,
   gatewayAddress,
+  gatewayIdentityKey,
   hasPrograms,
   portTakenText,
-  gatewayIdentityKey,
-} from "../../../../gateway/src/user-gateway.ts"
-import { userLogins } from "../../../../gateway/src/user-logins.ts"
+} from "#gateway/programs"
+import { userLogins } from "#gateway/clients"
 import { openProfileDirectory } from "#internal/io/machine/profile"
 import type { Session } from "#api/types"
 import { waitForAbort, type Context } from "../../context.ts"

@@ -4,33 +4,36 @@
  */
 
 import { errorCodeOrNull } from "#base/errors"
-import { DEFAULT_CLIENT, readOrCreateClientSecret } from "../../../../gateway/src/clients.ts"
-import {
-  parseListenAddress,
-  readTls,
-  refuseClearText,
-} from "../../../../gateway/src/listen-address.ts"
-import { adoptedPrograms } from "../../../../gateway/src/adopted.ts"
-import { followGateway } from "../../../../gateway/src/gateway-proof.ts"
-import { KeyedClients } from "../../../../gateway/src/keyed-clients.ts"
-import { localGatewayPortsInFiles } from "../../../../gateway/src/other-ports.ts"
-import { parseUpstream } from "../../../../gateway/src/proxy.ts"
-import { type Gateway, type GatewayOptions, startGateway } from "../../../../gateway/src/server.ts"
-import { UserClients } from "../../../../gateway/src/user-clients.ts"
-import {
-  identifyGateway,
-  currentAddress,
-  gatewayIdentityKey,
-} from "../../../../gateway/src/user-gateway.ts"
 import {
   addUserLogin,
+  DEFAULT_CLIENT,
   gatewayClientsFolder,
+  KeyedClients,
+  parseListenAddress,
+  readOrCreateClientSecret,
+  readTls,
+  refuseClearText,
   userLogins,
-} from "../../../../gateway/src/user-logins.ts"
-import { readFleetKeys } from "../../../../fleet/src/secret.ts"
+} from "#gateway/clients"
+import {
+  adoptedPrograms,
+  currentAddress,
+  followGateway,
+  gatewayIdentityKey,
+  identifyGateway,
+  localGatewayPortsInFiles,
+} from "#gateway/programs"
+import {
+  type Gateway,
+  type GatewayOptions,
+  parseUpstream,
+  startGateway,
+  UserClients,
+} from "#gateway"
+import { type FleetSessionOptions, readFleetKeys } from "#fleet"
 import { openProfileDirectory, profileDirectory } from "#internal/io/machine/profile"
 import { openAccounts } from "#api/open"
-import type { FleetSessionOptions } from "../../../../fleet/src/types.ts"
+import { openSession } from "#api/open"
 import type { Session } from "#api/types"
 import type { Context } from "../../context.ts"
 import { cliUsageError } from "../../failure.ts"
@@ -146,10 +149,7 @@ function userGatewayOptions(profile: string): LoginSource {
   const { path, stateDb } = openProfileDirectory(profile)
   addUserLogin(path)
   const clients = new UserClients(path)
-  const open = async (login: string): Promise<Session> => {
-    const { openSession } = await import("#internal/session/process/open-profile")
-    return openSession({ profile: login })
-  }
+  const open = (login: string): Promise<Session> => openSession({ profile: login })
   return {
     clients,
     stateDb,

@@ -4,8 +4,7 @@
  */
 
 import type { JsonObject } from "#oauth/json"
-import { type FileLogin, ownTokenUrl } from "../../../../gateway/src/program-file.ts"
-import { documentOf } from "../../../../gateway/src/moves/documents.ts"
+import { documentOf, type FileLogin, ownTokenUrl } from "#gateway/adoption"
 
 const GOOGLE = /^https:\/\/(?:[\w-]+\.)*google(?:apis)?\.com\//
 

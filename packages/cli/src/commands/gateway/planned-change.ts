@@ -3,20 +3,20 @@
  * before anything starts.
  */
 
-import { syntaxErrorOf } from "../../../../gateway/src/moves/documents.ts"
-import { readProgramFile } from "../../../../gateway/src/moves/files.ts"
-import type { FileChange } from "../../../../gateway/src/moves/mover.ts"
-import { isPlaceholder } from "#internal/io/machine/keys/placeholders"
 import {
   edited,
   editsTo,
+  type FileChange,
   type FileLogin,
   loginInFileAt,
   ownTokenUrl,
   problemOfToken,
+  readProgramFile,
   remotesIn,
+  syntaxErrorOf,
   urlWithFormer,
-} from "../../../../gateway/src/program-file.ts"
+} from "#gateway/adoption"
+import { isPlaceholder } from "#plugin/placeholders"
 import { cliUsageError } from "../../failure.ts"
 import { ignoresTokenUrl } from "./known-programs.ts"
 

@@ -11,22 +11,23 @@ import { quote, retryableError } from "#base/errors"
 import {
   adoptedPrograms,
   clientForFile,
-  removeProgram,
   publishPlaceholders,
+  removeProgram,
   writeLoginReleaseNote,
-} from "../../../../gateway/src/adopted.ts"
-import { ClientFiles, DEFAULT_CLIENT, listClientNames } from "../../../../gateway/src/clients.ts"
-import { textAt, listStringValues } from "../../../../gateway/src/moves/documents.ts"
-import { readProgramFile } from "../../../../gateway/src/moves/files.ts"
-import type { Mover } from "../../../../gateway/src/moves/mover.ts"
+} from "#gateway/programs"
+import { ClientFiles, DEFAULT_CLIENT, listClientNames } from "#gateway/clients"
 import {
   type FileLogin,
   formerUrl,
+  listStringValues,
   loginInFileAt,
+  type Mover,
   ownTokenUrl,
+  readProgramFile,
   remotesIn,
-} from "../../../../gateway/src/program-file.ts"
-import { isPlaceholder } from "#internal/io/machine/keys/placeholders"
+  textAt,
+} from "#gateway/adoption"
+import { isPlaceholder } from "#plugin/placeholders"
 import { openProfileDirectory } from "#internal/io/machine/profile"
 import type { ClusterStatus, Session } from "#api/types"
 import type { Context } from "../../context.ts"

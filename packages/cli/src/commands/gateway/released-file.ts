@@ -1,17 +1,20 @@
 /** Works out how `release` changes a program's file. */
 
-import { listScalarValues, listStringValues } from "../../../../gateway/src/moves/documents.ts"
-import { type ProgramText, readProgramFile } from "../../../../gateway/src/moves/files.ts"
-import type { FileChange } from "../../../../gateway/src/moves/mover.ts"
-import { isPlaceholder } from "#internal/io/machine/keys/placeholders"
 import {
   type Edit,
   edited,
   expiryEdits,
+  type FileChange,
   formerUrl,
+  listScalarValues,
+  listStringValues,
+  PLACEHOLDER_EXPIRY_FIELDS,
+  type ProgramText,
+  readProgramFile,
   remotesIn,
-} from "../../../../gateway/src/program-file.ts"
-import { PLACEHOLDER_EXPIRY_FIELDS, TOKEN_PATH } from "../../../../gateway/src/token-endpoint.ts"
+  TOKEN_PATH,
+} from "#gateway/adoption"
+import { isPlaceholder } from "#plugin/placeholders"
 import { cliUsageError } from "../../failure.ts"
 
 const isGateway = ([, value]: readonly [string, string]): boolean =>

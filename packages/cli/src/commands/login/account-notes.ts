@@ -6,8 +6,8 @@
 import { realpathSync } from "node:fs"
 
 import { sanitizeLine } from "#base/errors"
-import { readStoredLogin } from "#internal/session/profile/cached-token"
-import { cliPrefixForProfile, userLogins } from "../../../../gateway/src/user-logins.ts"
+import { readStoredLogin } from "#admin/cached-token"
+import { cliPrefixForProfile, userLogins } from "#gateway/clients"
 import type { Context } from "../../context.ts"
 import { readProfileIssuer } from "./redirect.ts"
 

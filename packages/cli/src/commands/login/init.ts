@@ -8,20 +8,19 @@ import { isDeepStrictEqual } from "node:util"
 import { type QuorateError, isQuorateError, usageError, withErrorMessage } from "#base/errors"
 import { shellWord, withoutPasteMarks } from "#base/typed"
 import { type InferredSetting, inferredServerSettings } from "#oauth/servers/taken-facts"
-import { keyLocation } from "#internal/io/machine/keys/profile-key"
+import { keyLocation } from "#admin/key"
 import { openProfileDirectory, type ProfileDirectory } from "#internal/io/machine/profile"
-import { recreateCluster, isUntouched } from "#internal/admin/unused-profile"
-import { hostLock, type Profile, setUp, savedProfile } from "#internal/session/profile/profile"
+import { isUntouched, recreateCluster } from "#admin/unused-profile"
 import {
-  differsOnlyInSecret,
-  firstDifferingProviderField,
-  openKey,
-} from "#internal/session/profile/settings"
-import {
+  hostLock,
   parseSessionOptions,
-  type ProviderOptions,
+  type Profile,
+  savedProfile,
   type SessionSettings,
-} from "#internal/io/wire/options/session"
+  setUp,
+} from "#admin/profile"
+import { differsOnlyInSecret, firstDifferingProviderField, openKey } from "#admin/settings"
+import type { ProviderOptions } from "#api/types"
 import type { Context } from "../../context.ts"
 import { cliUsageError } from "../../failure.ts"
 import { readSecret } from "../../input.ts"

@@ -7,12 +7,8 @@ import { isDeepStrictEqual } from "node:util"
 
 import { errorCodeOrNull, isQuorateError, QuorateError } from "#base/errors"
 import { openProfileDirectory } from "#internal/io/machine/profile"
-import { setUp } from "#internal/session/profile/profile"
-import {
-  parseSessionOptions,
-  type ProviderOptions,
-  type SessionSettings,
-} from "#internal/io/wire/options/session"
+import { parseSessionOptions, type SessionSettings, setUp } from "#admin/profile"
+import type { ProviderOptions } from "#api/types"
 import type { Context } from "../../context.ts"
 import { cliUsageError } from "../../failure.ts"
 import { whileStopped } from "../../service/keep-running.ts"

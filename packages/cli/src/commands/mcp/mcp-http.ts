@@ -7,18 +7,14 @@ import { basename, join } from "node:path"
 
 import {
   DEFAULT_CLIENT,
-  revokeClient,
+  parseListenAddress,
   readOrCreateClientSecret,
-} from "../../../../gateway/src/clients.ts"
-import { parseListenAddress, refuseClearText } from "../../../../gateway/src/listen-address.ts"
-import { type RemoteMcpServer, serveMcpServers } from "../../../../gateway/src/mcp-servers.ts"
-import { HttpBridge } from "../../../../mcp/src/http-bridge.ts"
-import { HttpClient } from "../../../../mcp/src/http-client.ts"
-import {
-  type RemoteLogin,
-  remoteLogins,
-  remotesDirectory,
-} from "../../../../mcp/src/login-folder.ts"
+  refuseClearText,
+  revokeClient,
+} from "#gateway/clients"
+import { type RemoteMcpServer, serveMcpServers } from "#gateway/mcp"
+import { HttpBridge, HttpClient } from "#mcp"
+import { type RemoteLogin, remoteLogins, remotesDirectory } from "#mcp/folders"
 import { waitForAbort, type Context } from "../../context.ts"
 import { cliUsageError } from "../../failure.ts"
 import {

@@ -4,22 +4,17 @@
 
 import { refusedError, loginError } from "#base/errors"
 import {
+  endUnusedLogins,
   logIn,
-  logInStandby,
   type LoginResult,
+  logInStandby,
   type RemoteLoginOptions,
-} from "../../../../mcp/src/log-in.ts"
-import {
-  type RemoteLogin,
-  remoteLogins,
-  loginFolderFor,
-  LoginFolder,
-} from "../../../../mcp/src/login-folder.ts"
-import { readAccessOnlyLogin } from "../../../../mcp/src/short-login.ts"
-import { endUnusedLogins } from "../../../../mcp/src/unused-logins.ts"
+} from "#mcp/log-in"
+import { LoginFolder, loginFolderFor, type RemoteLogin, remoteLogins } from "#mcp/folders"
+import { readAccessOnlyLogin } from "#mcp/access-only"
 import { canShowBrowser, openBrowser } from "#internal/io/machine/browser"
 import { waitUntilLockIsFree, machineLock } from "#internal/io/machine/lock"
-import { unixSeconds } from "#internal/session/json"
+import { unixSeconds } from "#plugin/json"
 import type { LoginStep } from "#api/types"
 import type { Context } from "../../context.ts"
 import { readLine } from "../../input.ts"

@@ -7,23 +7,22 @@ import { rmSync } from "node:fs"
 
 import { tryOrNull, isQuorateError, retryableError, withErrorMessage } from "#base/errors"
 import { shellWord } from "#base/typed"
-import { findLogin } from "../../../../mcp/src/find-login.ts"
 import {
-  finishJoin,
   assertLoginMatchesServer,
+  endUnusedLogins,
+  findLogin,
+  finishJoin,
+  type RemoteLoginOptions,
   useJoinedLogin,
   type WantedLogin,
-} from "../../../../mcp/src/finish-join.ts"
-import type { RemoteLoginOptions } from "../../../../mcp/src/log-in.ts"
-import { loginFolderFor, type LoginFolder } from "../../../../mcp/src/login-folder.ts"
-import { endUnusedLogins } from "../../../../mcp/src/unused-logins.ts"
-import { looksLikeCode } from "#internal/io/crypto/short-code"
-import { parseTicket } from "#internal/io/crypto/ticket"
-import { keyLocation } from "#internal/io/machine/keys/profile-key"
+} from "#mcp/log-in"
+import { type LoginFolder, loginFolderFor } from "#mcp/folders"
+import { looksLikeCode, parseTicket } from "#admin/tickets"
+import { keyLocation } from "#admin/key"
 import { machineLock } from "#internal/io/machine/lock"
 import { openProfileDirectory, type ProfileDirectory } from "#internal/io/machine/profile"
-import { isInClusterOf } from "#internal/session/profile/inspect"
-import { hasRecord } from "#internal/session/profile/settings"
+import { isInClusterOf } from "#plugin/inspect"
+import { hasRecord } from "#admin/settings"
 import type { ClusterStatus, Session, Token } from "#api/types"
 import type { Context } from "../../context.ts"
 import { cliUsageError } from "../../failure.ts"

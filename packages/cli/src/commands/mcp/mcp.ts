@@ -4,11 +4,9 @@
  */
 
 import { isQuorateError, withErrorMessage } from "#base/errors"
-import { bridge } from "../../../../mcp/src/bridge.ts"
-import { type TokenSource, HttpClient } from "../../../../mcp/src/http-client.ts"
-import type { RemoteLoginOptions } from "../../../../mcp/src/log-in.ts"
-import { loginFolderFor, type LoginFolder } from "../../../../mcp/src/login-folder.ts"
-import { SharedLogin } from "../../../../mcp/src/shared-login.ts"
+import { bridge, HttpClient, SharedLogin, type TokenSource } from "#mcp"
+import type { RemoteLoginOptions } from "#mcp/log-in"
+import { type LoginFolder, loginFolderFor } from "#mcp/folders"
 import type { Context } from "../../context.ts"
 import {
   mcpLoginCommandText,

@@ -3,12 +3,11 @@
  * decided in `src/admin/audit.ts`.
  */
 
-import { publicKeyFromMemberId } from "#internal/core/refresh/state/member-id"
-import { fingerprint } from "#internal/io/crypto/member-key"
+import { fingerprint, publicKeyFromMemberId } from "#admin/members"
 import { openProfileDirectory } from "#internal/io/machine/profile"
-import { type JsonObject, unixSeconds } from "#internal/session/json"
-import { type Audit, type AuditLine, auditProfile } from "#internal/admin/audit"
-import { openKey } from "#internal/session/profile/settings"
+import { type JsonObject, unixSeconds } from "#plugin/json"
+import { type Audit, type AuditLine, auditProfile } from "#admin/audit"
+import { openKey } from "#admin/settings"
 import type { Context } from "../../context.ts"
 import { dateTimeText, type Painter, tableText } from "../../terminal/text.ts"
 import { requireProfile } from "../../with-session.ts"

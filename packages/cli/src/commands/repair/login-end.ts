@@ -1,6 +1,6 @@
 /** Says why the last login ended, as far as the record of who did what can tell. */
 
-import type { AuditLine } from "#internal/admin/audit"
+import type { AuditLine } from "#admin/audit"
 import { durationText } from "../../terminal/text.ts"
 
 /** Two logins that the server ended after nearly the same time show a rule of the server. */

@@ -5,12 +5,12 @@
  */
 
 import { quote, retryableError, refusedError } from "#base/errors"
-import { publicKeyFromMemberId } from "#internal/core/refresh/state/member-id"
+import { publicKeyFromMemberId } from "#admin/members"
 import type { ClusterStatus, RecoverOptions, RecoverPreview, Session } from "#api/types"
 import type { Context } from "../../context.ts"
 import { waitForClusterState } from "../../with-session.ts"
 import { logInHere } from "../login/login.ts"
-import { waitUntil } from "#internal/session/wait-for-status"
+import { waitUntil } from "#plugin/wait"
 
 /**
  * How long to wait for devices that joined while this one was offline, in ms. They try to reach it

@@ -13,11 +13,10 @@ import {
   withErrorMessage,
 } from "#base/errors"
 import { openProfileDirectory } from "#internal/io/machine/profile"
-import { probeServer } from "#internal/io/oauth/probe"
-import { inspectProfile } from "#internal/session/profile/inspect"
-import { openKey } from "#internal/session/profile/settings"
-import { transitiveInvitees } from "#internal/core/refresh/state/inviters"
-import { publicKeyFromMemberId } from "#internal/core/refresh/state/member-id"
+import { probeServer } from "#admin/probes"
+import { inspectProfile } from "#plugin/inspect"
+import { openKey } from "#admin/settings"
+import { publicKeyFromMemberId, transitiveInvitees } from "#admin/members"
 import type { MemberStatus, Removal, Session } from "#api/types"
 import {
   type RequireConfirmation,
@@ -28,7 +27,7 @@ import {
 import type { Context } from "../../context.ts"
 import { pendingRevocationText } from "../../terminal/status-text.ts"
 import { FIND_DEVICES_MS } from "../../with-session.ts"
-import { waitUntil } from "#internal/session/wait-for-status"
+import { waitUntil } from "#plugin/wait"
 import {
   recoverOnThisDevice,
   logInAgain,

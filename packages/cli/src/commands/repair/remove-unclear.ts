@@ -6,9 +6,7 @@
  */
 
 import { quote } from "#base/errors"
-import { publicKeyFromMemberId } from "#internal/core/refresh/state/member-id"
-import { fingerprint } from "#internal/io/crypto/member-key"
-import { membersWithUnknownInviter } from "#internal/session/remove-invited"
+import { fingerprint, membersWithUnknownInviter, publicKeyFromMemberId } from "#admin/members"
 import { canAsk, confirmed } from "../../terminal/confirm.ts"
 import type { Context } from "../../context.ts"
 import { FIND_DEVICES_MS, waitForClusterState, withSession } from "../../with-session.ts"

@@ -5,8 +5,7 @@
 
 import { quote, type QuorateError, retryableError, usageError, quotedNames } from "#base/errors"
 import { shellWord } from "#base/typed"
-import { isStorageWitness, publicKeyFromMemberId } from "#internal/core/refresh/state/member-id"
-import { fingerprint } from "#internal/io/crypto/member-key"
+import { fingerprint, isStorageWitness, publicKeyFromMemberId } from "#admin/members"
 import type { ClusterStatus, InvitedMember, MemberStatus, Session } from "#api/types"
 import type { Context } from "../../context.ts"
 import { cliUsageError } from "../../failure.ts"
@@ -20,7 +19,7 @@ import {
   waitForClusterState,
   withSession,
 } from "../../with-session.ts"
-import { waitUntil } from "#internal/session/wait-for-status"
+import { waitUntil } from "#plugin/wait"
 import { agreeToLeave } from "./leave.ts"
 import { removeStolen } from "./remove-stolen.ts"
 

@@ -7,23 +7,23 @@
  * addresses through files that the members on one machine leave for each other.
  */
 
-import { publicKeyFromMemberId } from "#internal/core/refresh/state/member-id"
-import { isLoopbackAddress, type Ticket } from "#internal/io/crypto/ticket"
+import { openKey, readSavedAddresses } from "#admin/settings"
+import { isStorageWitness, publicKeyFromMemberId } from "#admin/members"
+import { isLoopbackAddress, type Ticket } from "#admin/tickets"
 import { openProfileDirectory } from "#internal/io/machine/profile"
-import { createMdnsResponder, queryMdns } from "#internal/io/network/mdns"
-import type { ReportedAddresses } from "#internal/io/network/peer-addresses"
-import { sqliteView } from "#internal/io/storage/sqlite"
-import { localDiscovery } from "#internal/session/discovery"
-import { blobText } from "#internal/session/profile/blob-text"
-import { savedProfile } from "#internal/session/profile/profile"
-import { openKey } from "#internal/session/profile/settings"
+import {
+  createMdnsResponder,
+  localDiscovery,
+  queryMdns,
+  type ReportedAddresses,
+} from "#admin/discovery"
+import { savedProfile } from "#admin/profile"
 import type { ClusterStatus, MemberStatus, Session } from "#api/types"
 import type { Context } from "../../context.ts"
 import { spawnDetached } from "../../own-process.ts"
 import { reachableAddresses, readMemberAddresses } from "../../terminal/reach.ts"
 import { FIND_DEVICES_MS, waitForClusterState, withSession } from "../../with-session.ts"
-import { isStorageWitness } from "#internal/core/refresh/state/member-id"
-import { isAnotherConnected, waitUntil } from "#internal/session/wait-for-status"
+import { isAnotherConnected, waitUntil } from "#plugin/wait"
 import { quotedNames } from "#base/errors"
 
 /** How long to look, in ms. This is long enough to type the command on the other device. */
@@ -61,10 +61,7 @@ export async function findDevices(
   await withSession(context, async (session) => {
     await waitForClusterState(session, signal)
     if (ticket !== null) {
-      near.keep(
-        ticket.inviter,
-        addressesOf(ticket, blobText(sqliteView(directory.stateDb), "whereabouts")),
-      )
+      near.keep(ticket.inviter, addressesOf(ticket, readSavedAddresses(directory)))
       session.resume()
     }
     if (!(await waitUntil(session, signal, FIND_DEVICES_MS, isEnough))) {

@@ -7,7 +7,7 @@
 import { isQuorateError, quote, withErrorMessage } from "#base/errors"
 import { reasonOf } from "#api/describe"
 import { openProfileDirectory } from "#internal/io/machine/profile"
-import { isUntouched } from "#internal/admin/unused-profile"
+import { isUntouched } from "#admin/unused-profile"
 import type { Context } from "../../context.ts"
 import { askSecret, answered, canAsk } from "../../terminal/confirm.ts"
 import { setUpClient } from "../login/init.ts"

@@ -1,0 +1,3 @@
+/** The library's hints, reworded for users of the command. Every command loads this module. */
+
+export { rewriteHintForCli } from "../command-words.ts"

@@ -1,0 +1,9 @@
+/** Creates, shares and ends the login of a remote server. */
+
+export { findLogin } from "../find-login.ts"
+export { assertLoginMatchesServer, finishJoin, useJoinedLogin } from "../finish-join.ts"
+export type { WantedLogin } from "../finish-join.ts"
+export { logIn, logInStandby } from "../log-in.ts"
+export type { LoginResult, RemoteLoginOptions } from "../log-in.ts"
+export type { RedirectChoice } from "../redirect-ports.ts"
+export { endUnusedLogins } from "../unused-logins.ts"
