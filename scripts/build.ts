@@ -50,6 +50,17 @@ async function make(): Promise<void> {
   } catch {
     return // Another process is building.
   }
+  try {
+    await makeFiles()
+  } catch (error) {
+    // The next attempt must not take this one for a build that is still running.
+    rmSync(`${STAMP}.next`, { force: true })
+    throw error
+  }
+  renameSync(`${STAMP}.next`, STAMP)
+}
+
+async function makeFiles(): Promise<void> {
   // From here until the end, programs start from their sources, because only some of the new files
   // exist.
   rmSync(STAMP, { force: true })
@@ -70,7 +81,6 @@ async function make(): Promise<void> {
   // An application in this checkout imports the package by its name.
   await import("./package.ts")
   copyFileSync(join(ROOT, "package-lock.json"), join(BUILT, "package-lock.json"))
-  renameSync(`${STAMP}.next`, STAMP)
 }
 
 function removeOlderThan(ms: number, paths: readonly string[]): void {

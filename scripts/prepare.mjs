@@ -1,0 +1,25 @@
+/**
+ * The `prepare` script: builds the checkout at the end of `npm install`, and fails if the build
+ * does. It is JavaScript, because an installation without the development packages lacks the
+ * checkout's own Node, and the user's may be too old for TypeScript.
+ */
+
+import { existsSync } from "node:fs"
+
+const { NODE_ENV, npm_config_dry_run, npm_config_package_lock_only } = process.env
+// npm sets NODE_ENV for `--omit=dev`.
+const isOmitted =
+  NODE_ENV === "production" || [npm_config_dry_run, npm_config_package_lock_only].includes("true")
+
+if (!existsSync("node_modules/esbuild")) {
+  if (isOmitted) process.stderr.write("quorate isn't built without its development packages.\n")
+  else fail("its development packages are missing")
+} else if (process.features.typescript) await import("./build.ts")
+else fail(`Node ${process.versions.node} is too old, and the package \`node\` isn't installed`)
+
+function fail(cause) {
+  process.stderr.write(
+    `quorate can't be built: ${cause}. Run \`npm install\` in ${process.cwd()}\n`,
+  )
+  process.exitCode = 1
+}

@@ -1,0 +1,45 @@
+import { spawnSync } from "node:child_process"
+import { copyFileSync, mkdirSync, writeFileSync } from "node:fs"
+import { join } from "node:path"
+
+import { expect, test } from "vitest"
+
+import packageJson from "../../package.json" with { type: "json" }
+import { testDirectory } from "../io/storage/directory.ts"
+
+/** Runs the `prepare` script in a checkout whose build has this source. */
+function prepare(build: string, hasTools: boolean, NODE_ENV = "") {
+  const cwd = testDirectory()
+  mkdirSync(join(cwd, "scripts"))
+  if (hasTools) mkdirSync(join(cwd, "node_modules/esbuild"), { recursive: true })
+  const script = "scripts/prepare.mjs"
+  copyFileSync(join(import.meta.dirname, "../..", script), join(cwd, script))
+  writeFileSync(join(cwd, "scripts/build.ts"), build)
+  const command = packageJson.scripts.prepare.replace("node", () => `"${process.execPath}"`)
+  const env = { ...process.env, NODE_ENV }
+  return spawnSync(command, { cwd, env, shell: true, encoding: "utf8" })
+}
+
+const FAILS = `throw new Error("the build failed")`
+
+test("an installation builds the checkout", () => {
+  expect(prepare(`console.log(process.argv[2])`, true)).toMatchObject({
+    status: 0,
+    stdout: "--installed\n",
+  })
+})
+
+test.each(["", "production"])("a failed build fails the installation (NODE_ENV=%s)", (mode) => {
+  expect(prepare(FAILS, true, mode)).toMatchObject({
+    status: 1,
+    stderr: expect.stringContaining("the build failed"),
+  })
+})
+
+test("missing tools fail the installation, unless the user has omitted them", () => {
+  expect(prepare(FAILS, false)).toMatchObject({
+    status: 1,
+    stderr: expect.stringContaining("Run `npm install` in"),
+  })
+  expect(prepare(FAILS, false, "production").status).toBe(0)
+})
