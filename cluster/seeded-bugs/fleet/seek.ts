@@ -2,9 +2,10 @@
 
 import { runFleetSeed } from "../../simulate/fleet/story.ts"
 
-const seeds = Number(process.argv[2] ?? 2_000)
+const last = Number(process.argv[2] ?? 2_000)
+const first = Number(process.argv[3] ?? 1)
 let found: { readonly seed: number | null; readonly rule: string } = { seed: null, rule: "" }
-for (let seed = 1; seed <= seeds && found.seed === null; seed += 1) {
+for (let seed = first; seed <= last && found.seed === null; seed += 1) {
   const { violations } = await runFleetSeed(seed)
   const [rule] = violations
   if (rule !== undefined) found = { seed, rule }

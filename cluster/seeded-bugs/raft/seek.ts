@@ -5,10 +5,11 @@
 
 import { fuzz } from "../../../test/helpers/raft/fuzz.ts"
 
-const seeds = Number(process.argv[2] ?? 200)
+const last = Number(process.argv[2] ?? 200)
+const first = Number(process.argv[3] ?? 1)
 
 function seek(): { seed: number | null; rule: string } {
-  for (let seed = 1; seed <= seeds; seed += 1) {
+  for (let seed = first; seed <= last; seed += 1) {
     try {
       fuzz(seed)
     } catch (error) {

@@ -5,8 +5,9 @@
 
 import { runSeeds } from "../../simulate/pool.ts"
 
-const seeds = Number(process.argv[2] ?? 2_000)
-const { violations } = await runSeeds({ from: 1, seeds, workers: 2 })
+const last = Number(process.argv[2] ?? 2_000)
+const first = Number(process.argv[3] ?? 1)
+const { violations } = await runSeeds({ from: first, seeds: last - first + 1, workers: 2 })
 const found = violations[0]
 const rule = found?.violations[0]?.split("\n")[0] ?? ""
 process.stdout.write(`${JSON.stringify({ seed: found?.seed ?? null, rule })}\n`)

@@ -5,9 +5,10 @@
 
 import { liveStandbyFaults } from "../../simulate/availability/standby-faults.ts"
 
-const seeds = Number(process.argv[2] ?? 200)
+const last = Number(process.argv[2] ?? 200)
+const first = Number(process.argv[3] ?? 1)
 let found: { seed: number | null; rule: string } = { seed: null, rule: "" }
-for (let seed = 1; seed <= seeds && found.seed === null; seed += 1) {
+for (let seed = first; seed <= last && found.seed === null; seed += 1) {
   const rule = await liveStandbyFaults(seed)
   if (rule !== null) found = { seed, rule }
 }
