@@ -57,23 +57,17 @@ function extensions(): readonly string[] {
   return Object.values(files)
 }
 
-test(
-  "in VS Code a login survives a window that is reloaded and an extension host that crashes during a refresh, and all windows share it",
-  {
-    // VS Code doesn't restart an extension host that has ended three times within five minutes.
-    // That happens on a very busy machine.
-    retry: 3,
-  },
-  async ({ skip }) => {
-    skip(!hasServer(), "needs the npm registry")
-    const server = join(CACHE, "node_modules/code-server/out/node/entry.js")
-    const story = [join(import.meta.dirname, "editor/main.ts"), server, ...extensions()]
-    const program = [process.execPath, "--conditions=quorate-source", ...story]
-    const all = ["--pid", "--fork", "--kill-child", "--mount-proc", ...LOOPBACK_ONLY, ...program]
+test("in VS Code a login survives a window that is reloaded and an extension host that crashes during a refresh, and all windows share it", async ({
+  skip,
+}) => {
+  skip(!hasServer(), "needs the npm registry")
+  const server = join(CACHE, "node_modules/code-server/out/node/entry.js")
+  const story = [join(import.meta.dirname, "editor/main.ts"), server, ...extensions()]
+  const program = [process.execPath, "--conditions=quorate-source", ...story]
+  const all = ["--pid", "--fork", "--kill-child", "--mount-proc", ...LOOPBACK_ONLY, ...program]
 
-    const { stdout } = await promisify(execFile)("unshare", all)
+  const { stdout } = await promisify(execFile)("unshare", all)
 
-    expect(stdout).not.toContain("✗")
-    expect(stdout.match(/✓/g)).toHaveLength(6)
-  },
-)
+  expect(stdout).not.toContain("✗")
+  expect(stdout.match(/✓/g)).toHaveLength(6)
+})

@@ -19,6 +19,8 @@ import { visit } from "../../process/cli/person.ts"
 const PROFILE = "User/globalStorage/example.example-login/login"
 const ADDRESS = "http://127.0.0.1:8080/"
 const QUESTION = "'reader' wants to sign in using Example"
+/** VS Code offers this once an extension host has ended three times within five minutes. */
+const RESTART = "Restart Remote Extension Host"
 const [, , editor = "", ...extensions] = process.argv
 
 interface Shown {
@@ -68,12 +70,18 @@ class Window {
 
   /** Returns what the extension `reader` shows, once it has another token than `before`. */
   async shows(before = "none"): Promise<Shown> {
-    const either = `reader (\\d+) (?!none|${before})(\\w+)|${QUESTION}`
-    const [, pid, token] = await this.reads(new RegExp(either))
+    const either = `reader (\\d+) (?!none|${before})(\\w+)|${QUESTION}|${RESTART}`
+    const [shown, pid, token] = await this.reads(new RegExp(either))
     if (token !== undefined) return { pid: Number(pid), token }
-    // On a busy machine, a reloaded window may have lost what the user allowed.
-    await this.allow()
+    // On a busy machine, the extension host may not have started in time, or a reloaded window may
+    // have lost what the user allowed.
+    await (shown === RESTART ? this.#restart() : this.allow())
     return this.shows(before)
+  }
+
+  async #restart(): Promise<void> {
+    await this.press(RESTART)
+    await this.#browser.page.until(`!document.body.innerText.includes("${RESTART}")`)
   }
 
   async reload(): Promise<void> {

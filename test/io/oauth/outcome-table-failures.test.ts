@@ -50,15 +50,19 @@ test("a refresh whose connection is refused leaves the token unspent", async () 
   expect(await refreshAt(server.url)).toEqual({ type: "unspent", cause: "ECONNREFUSED" })
 })
 
+const https = (url: string): string => url.replace("http:", "https:")
+
 test("a refresh whose TLS handshake fails leaves the token unspent, and names the fault", async () => {
   const plain = await closeLater(acceptingServer((socket) => socket.end("HTTP/1.1 400 X\r\n\r\n")))
-  const https = (url: string): string => url.replace("http:", "https:")
 
   expect(await refreshAt(https(plain.url))).toEqual({
     type: "unspent",
     cause: expect.stringMatching(/^ERR_SSL_/),
   })
-  if (certificate === null) return
+})
+
+test("a refresh is not sent to a server with a self-signed certificate", async ({ skip }) => {
+  if (certificate === null) return skip("needs openssl")
   const stranger = await closeLater(
     secureServer(certificate, (socket) => socket.end(reply(200, PAIR))),
   )

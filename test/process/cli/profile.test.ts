@@ -5,7 +5,6 @@ import {
   lstatSync,
   mkdirSync,
   readFileSync,
-  rmSync,
   symlinkSync,
   writeFileSync,
 } from "node:fs"
@@ -233,8 +232,11 @@ test("a command exits with 5 if the profile's directory holds files that are not
   const endless = join(one.directory, "endless")
   symlinkSync(endless, endless)
   expect(await one.run("token", "--profile", endless)).toMatchObject({ code: 5 })
+})
 
-  if (process.getuid?.() !== 0) return
+test("a profile of another user is rejected", async ({ skip }) => {
+  skip(process.getuid?.() !== 0, "needs root")
+  const one = await lab()
   const foreign = join(one.directory, "foreign")
   mkdirSync(foreign, { mode: 0o700 })
   chownSync(foreign, 12_345, 12_345)
@@ -243,35 +245,34 @@ test("a command exits with 5 if the profile's directory holds files that are not
   expect(ran.stderr).toContain("another user")
 })
 
-test("a profile whose socket belongs to another user is rejected, and the socket is not changed", async () => {
-  const one = await lab()
-  await one.loggedIn()
-  const socket = join(one.profile, "socket")
-  const listening = createServer()
-  onTestFinished(() => void listening.close())
-  const refused = async (message: RegExp): Promise<void> => {
+test.for([
+  ["is a file", /is not a socket/],
+  ["is open to others", /accessible to other users/],
+  ["belongs to another user", /another user/],
+] as const)(
+  "a profile whose socket %s is rejected, and the socket is not changed",
+  async ([fault, message], { skip }) => {
+    skip(fault === "belongs to another user" && process.getuid?.() !== 0, "needs root")
+    const one = await lab()
+    await one.loggedIn()
+    const socket = join(one.profile, "socket")
+    const listening = createServer()
+    onTestFinished(() => void listening.close())
+    if (fault === "is a file") writeFileSync(socket, "not a socket")
+    else await new Promise<void>((resolve) => listening.listen(socket, resolve))
+    chmodSync(socket, fault === "is open to others" ? 0o666 : 0o600)
+    if (fault === "belongs to another user") chownSync(socket, 12_345, 12_345)
     const before = lstatSync(socket)
+
     expect(await one.json("token", "--force")).toMatchObject({
       code: 5,
       value: { error: { code: "STORE_UNUSABLE", message: expect.stringMatching(message) } },
     })
     expect((await one.run("doctor")).stdout).toMatch(/fault +host/)
     expect(lstatSync(socket).ino).toBe(before.ino)
-  }
-
-  writeFileSync(socket, "not a socket", { mode: 0o600 })
-  await refused(/is not a socket/)
-  rmSync(socket)
-  await new Promise<void>((resolve) => listening.listen(socket, resolve))
-  chmodSync(socket, 0o666)
-  await refused(/accessible to other users/)
-  chmodSync(socket, 0o600)
-  if (process.getuid?.() === 0) {
-    chownSync(socket, 12_345, 12_345)
-    await refused(/another user/)
-  }
-  expect(one.server.counters().posts).toBe(0)
-})
+    expect(one.server.counters().posts).toBe(0)
+  },
+)
 
 test("a store of a newer version exits with 5, asks for an update, and is not changed", async () => {
   const one = await lab()
