@@ -4,13 +4,21 @@
  * Never change the stored files, because devices with that release are in use.
  */
 
-import { createHash } from "node:crypto"
-import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
+import {
+  appendFileSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs"
 import { join, relative } from "node:path"
 import { brotliCompressSync } from "node:zlib"
 
 import { build } from "esbuild"
 
+import { COMPRESSED, RELEASED, sumOf } from "../test/released/frozen-files.ts"
 import * as program from "../test/released/program.ts"
 import { SAMPLES } from "../test/released/samples.ts"
 import { freezeProfile } from "./freeze/profile.ts"
@@ -18,7 +26,6 @@ import { storyOf } from "./freeze/stories.ts"
 import { licencesOf } from "./licences.ts"
 import { ROOT } from "../cluster/programs.ts"
 
-const RELEASED = join(ROOT, "test/released")
 /** How many seeds of the simulator are run to store their logs. */
 const SEEDS = 150
 
@@ -70,17 +77,19 @@ async function freezeStories(directory: string): Promise<void> {
   writeFileSync(join(directory, "stories.json.br"), brotliCompressSync(JSON.stringify(written)))
 }
 
-/** Stores the digest of every file, so that a test notices a change. */
-function freezeSums(): void {
-  const files = readdirSync(RELEASED, { recursive: true, withFileTypes: true })
-    .filter((entry) => entry.isFile() && relative(RELEASED, entry.parentPath) !== "")
+/** Adds the digest of each new file to `sums.txt`, so that a test notices a change. */
+function freezeSums(directory: string): void {
+  const lines = readdirSync(directory, { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile())
     .map((entry) => join(entry.parentPath, entry.name))
     .toSorted()
-  const lines = files.map((path) => {
-    const sum = createHash("sha256").update(readFileSync(path)).digest("hex")
-    return `${sum}  ${relative(RELEASED, path)}\n`
-  })
-  writeFileSync(join(RELEASED, "sums.txt"), lines.join(""))
+    .map((path) => `${sumOf(readFileSync(path))}  ${relative(RELEASED, path)}\n`)
+  appendFileSync(join(RELEASED, "sums.txt"), lines.join(""))
+}
+
+function compress(path: string): void {
+  writeFileSync(`${path}.br`, brotliCompressSync(readFileSync(path)))
+  rmSync(path)
 }
 
 const { version } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8")) as {
@@ -96,5 +105,6 @@ if (existsSync(directory)) {
   freezeSamples(directory)
   await freezeStories(directory)
   await freezeProfile(join(directory, "profile"))
-  freezeSums()
+  freezeSums(directory)
+  for (const name of COMPRESSED) compress(join(directory, name))
 }

@@ -1,6 +1,6 @@
 /**
  * What a quorate program reads and writes, and what it computes from a log. `scripts/freeze.ts`
- * bundles this file at each release into `test/released/<version>/program.js`, which is never
+ * bundles this file at each release into `test/released/<version>/program.js.br`, which is never
  * changed afterwards. Tests compare today's source with these files.
  */
 
