@@ -5,7 +5,6 @@
 
 import { spawn } from "node:child_process"
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs"
-import { rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { delimiter, join } from "node:path"
 import { setTimeout as pause } from "node:timers/promises"
@@ -13,6 +12,7 @@ import { setTimeout as pause } from "node:timers/promises"
 import { onTestFinished } from "vitest"
 
 import { CHROMIUM_FLAGS, connect, type Page } from "../../cluster/browser.ts"
+import { removeFolder } from "../helpers/folders.ts"
 
 const PATIENCE_MS = 30_000
 const LOADED = "document.readyState === 'complete' && location.href"
@@ -184,7 +184,7 @@ export function chromium(): Chromium {
   const made = new Chromium(directory)
   onTestFinished(async () => {
     await made.close()
-    await rm(directory, { recursive: true, force: true, maxRetries: 20, retryDelay: 100 })
+    await removeFolder(directory)
   })
   return made
 }

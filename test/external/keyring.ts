@@ -6,7 +6,6 @@
 import { type ChildProcess, execFileSync, spawn } from "node:child_process"
 import { once } from "node:events"
 import { mkdirSync, mkdtempSync } from "node:fs"
-import { rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { setTimeout as pause } from "node:timers/promises"
@@ -14,6 +13,7 @@ import { setTimeout as pause } from "node:timers/promises"
 import { onTestFinished } from "vitest"
 
 import { messageBus } from "./bus.ts"
+import { removeFolder } from "../helpers/folders.ts"
 
 const PASSWORD = "the person's own"
 
@@ -83,7 +83,7 @@ export async function desktop(): Promise<Desktop> {
     DISPLAY: "",
   }
   // Register this before the bus is made, because the last registered function runs first.
-  onTestFinished(() => rm(home, { recursive: true, force: true, maxRetries: 5 }))
+  onTestFinished(() => removeFolder(home))
   const address = await messageBus(own)
   const made = new Desktop({ ...own, DBUS_SESSION_BUS_ADDRESS: address })
   onTestFinished(() => made.end())

@@ -2,12 +2,13 @@
 
 import { spawn } from "node:child_process"
 import { once } from "node:events"
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
+import { mkdtempSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 
 import { onTestFinished, vi } from "vitest"
 import { freePort } from "../../cluster/free-port.ts"
+import { removeFolder } from "../helpers/folders.ts"
 
 export interface Sample {
   readonly metric: Readonly<Record<string, string>>
@@ -22,7 +23,7 @@ export interface Prometheus {
 /** @param config the configuration without the paths of its files: the scrapes and rules. */
 export async function startPrometheus(config: object, rules: string): Promise<Prometheus> {
   const directory = mkdtempSync(join(tmpdir(), "quorate-prometheus-"))
-  onTestFinished(() => rmSync(directory, { recursive: true, force: true }))
+  onTestFinished(() => removeFolder(directory))
   writeFileSync(join(directory, "rules.yml"), rules)
   // Every JSON text is also YAML.
   const text = JSON.stringify({ ...config, rule_files: ["rules.yml"] })

@@ -8,9 +8,12 @@ import { expect } from "vitest"
 
 import { processesRunning } from "../../cluster/processes.ts"
 import { findProcessesWithFileOpen } from "../../src/io/machine/lock-holder.ts"
+import { endUsersOf } from "./folder-users.ts"
 
-/** Removes a folder, even if a process that is about to exit still creates files in it. */
+/** Ends the processes that use a folder, and removes it. */
 export function removeFolder(path: string): Promise<void> {
+  endUsersOf(path)
+  // Some systems don't show every such process, and one that is about to exit may create files.
   return rm(path, { recursive: true, force: true, maxRetries: 10 })
 }
 

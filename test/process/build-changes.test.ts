@@ -3,7 +3,7 @@
 // Tests what only the packed package does: it has its own cache of compiled code, and small
 // versions of `Headers` and `Response` (see `scripts/bundle.ts`).
 
-import { globSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs"
+import { globSync, mkdtempSync, readFileSync, statSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 
@@ -11,12 +11,13 @@ import { beforeAll, expect, test } from "vitest"
 
 import { type Lab, lab } from "./cli/quorate.ts"
 import { application } from "./packed.ts"
+import { removeFolder } from "../helpers/folders.ts"
 
 const directory = mkdtempSync(join(tmpdir(), "quorate-build-changes-"))
 const command = join(directory, "application/node_modules/quorate/dist/lib/entry.cjs")
 beforeAll(() => {
   application(directory)
-  return () => rmSync(directory, { recursive: true, force: true })
+  return () => removeFolder(directory)
 })
 
 async function loggedIn(): Promise<Lab> {

@@ -16,6 +16,7 @@ import { archived, packaged } from "./refresh-worker/electron.ts"
 import { application } from "./packed.ts"
 import { installed } from "./registry.ts"
 import { letAnswer, HOLD_ANSWERS } from "./session/programs.ts"
+import { removeFolder } from "../helpers/folders.ts"
 
 /** Node finds the program inside its own executable by this text. */
 const FUSE = "NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2"
@@ -92,7 +93,7 @@ beforeAll(() => {
     const run = `process.getBuiltinModule("node:fs").writeFileSync(${JSON.stringify(trap)}, "")`
     writeFileSync(join(source, "node_modules/quorate/dist/lib", name), run)
   }
-  return () => rmSync(directory, { recursive: true, force: true })
+  return () => removeFolder(directory)
 })
 
 function run(...[command, ...args]: readonly [string, ...string[]]): void {

@@ -13,7 +13,6 @@ import {
   mkdirSync,
   mkdtempSync,
   readFileSync,
-  rmSync,
   symlinkSync,
   writeFileSync,
 } from "node:fs"
@@ -33,6 +32,7 @@ import { type Lab, lab } from "./cli/quorate.ts"
 import { freePort } from "../../cluster/free-port.ts"
 import { type LoopbackRegistry, loopbackRegistry } from "./loopback-registry.ts"
 import { packed } from "./packed.ts"
+import { removeFolder } from "../helpers/folders.ts"
 
 const NAMES = ["docker", "kubectl", "node", "npm", "npx", "quorate"]
 
@@ -81,7 +81,7 @@ beforeAll(async () => {
   registry = await loopbackRegistry()
   return () => {
     registry.close()
-    rmSync(packages, { recursive: true, force: true })
+    return removeFolder(packages)
   }
 })
 

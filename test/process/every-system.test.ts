@@ -4,7 +4,6 @@
 // Windows, so it uses no shell and no signal except to kill a process.
 
 import { mkdtempSync } from "node:fs"
-import { rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 
@@ -12,10 +11,11 @@ import { expect, onTestFinished, test } from "vitest"
 
 import { lab } from "./cli/quorate.ts"
 import { application } from "./packed.ts"
+import { removeFolder } from "../helpers/folders.ts"
 
 test("the packed package keeps a login on every system, even if its host is killed during a refresh", async () => {
   const directory = mkdtempSync(join(tmpdir(), "quorate-package-"))
-  onTestFinished(() => rm(directory, { recursive: true, force: true, maxRetries: 10 }))
+  onTestFinished(() => removeFolder(directory))
   const one = await lab()
   const entry = join(application(directory), "node_modules/quorate/dist/lib/entry.cjs")
   one.command = [process.execPath, entry]

@@ -5,7 +5,6 @@
 
 import { execFileSync } from "node:child_process"
 import { mkdirSync, mkdtempSync, writeFileSync } from "node:fs"
-import { rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 
@@ -13,6 +12,7 @@ import { beforeAll, beforeEach, describe, expect, test } from "vitest"
 
 import { packed } from "./packed.ts"
 import { installed } from "./registry.ts"
+import { removeFolder } from "../helpers/folders.ts"
 
 const ROOT = join(import.meta.dirname, "../..")
 const directory = mkdtempSync(join(tmpdir(), "quorate-installed-"))
@@ -25,7 +25,7 @@ beforeAll(() => {
   mkdirSync(tools)
   const managers = ["pnpm@latest", "yarn@1", "yarn4@npm:@yarnpkg/cli-dist@4", "typescript@5.9"]
   isReached = installed(tools, ...managers)
-  return () => rm(directory, { recursive: true, force: true, maxRetries: 10 })
+  return () => removeFolder(directory)
 })
 beforeEach(({ skip }) => skip(!isReached, "the npm registry is not reached"))
 

@@ -12,7 +12,6 @@ import {
   mkdtempSync,
   readdirSync,
   readFileSync,
-  rmSync,
   symlinkSync,
   writeFileSync,
 } from "node:fs"
@@ -25,6 +24,7 @@ import { WebSocket } from "ws"
 import { lab } from "./cli/quorate.ts"
 import { application } from "./packed.ts"
 import { installed } from "./registry.ts"
+import { removeFolder } from "../helpers/folders.ts"
 
 const ROOT = join(import.meta.dirname, "../..")
 const directory = mkdtempSync(join(tmpdir(), "quorate-package-"))
@@ -32,7 +32,7 @@ const modules = join(directory, "application/node_modules")
 
 beforeAll(() => {
   application(directory)
-  return () => rmSync(directory, { recursive: true, force: true })
+  return () => removeFolder(directory)
 })
 
 test("the packed package's command logs in, refreshes with a refresh worker, and reads the token from the store", async () => {

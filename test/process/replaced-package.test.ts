@@ -21,6 +21,7 @@ import { createInterface } from "node:readline"
 import { beforeAll, expect, onTestFinished, test } from "vitest"
 
 import { directory, open } from "../session/profiles.ts"
+import { removeFolder } from "../helpers/folders.ts"
 
 const ROOT = join(import.meta.dirname, "../..")
 const packages = mkdtempSync(join(tmpdir(), "quorate-replaced-"))
@@ -45,7 +46,7 @@ const lib = join(packages, "installed/dist/lib")
 beforeAll(() => {
   make("installed", (source) => source)
   make("next", (source) => source.replace("a refresh is pending", "a refresh has begun"))
-  return () => rmSync(packages, { recursive: true, force: true })
+  return () => removeFolder(packages)
 })
 
 /**

@@ -4,7 +4,7 @@
 // only the algorithms of Electron. The runtimes come from the npm registry.
 
 import { execFileSync, spawnSync } from "node:child_process"
-import { globSync, mkdtempSync, readFileSync, rmSync } from "node:fs"
+import { globSync, mkdtempSync, readFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 
@@ -15,6 +15,7 @@ import { type Lab, lab } from "./cli/quorate.ts"
 import { application } from "./packed.ts"
 import { installed } from "./registry.ts"
 import { letAnswer, HOLD_ANSWERS } from "./session/programs.ts"
+import { removeFolder } from "../helpers/folders.ts"
 
 const ROOT = join(import.meta.dirname, "../..")
 const OLDEST = `${packageJson.engines.node.replace(">=", "")}.0`
@@ -23,7 +24,7 @@ const directory = mkdtempSync(join(tmpdir(), "quorate-runtimes-"))
 const command = join(directory, "application/node_modules/quorate/dist/lib/entry.cjs")
 beforeAll(() => {
   application(directory)
-  return () => rmSync(directory, { recursive: true, force: true })
+  return () => removeFolder(directory)
 })
 
 const RUNTIMES = [`node@${OLDEST}`, "node@22", "node@24.11.1", "bun@1.5.0"]
@@ -143,8 +144,7 @@ describe.each(RUNTIMES)("%s", (runtime) => {
     expect(one.server.counters()).toMatchObject({ tokensSentTwice: 0 })
   })
 
-  if (runtime !== RUNTIMES[0]) return
-  test("every check of the demonstration passes", () => {
+  test.runIf(runtime === RUNTIMES[0])("every check of the demonstration passes", () => {
     const args = [join(ROOT, "cluster/demo.ts"), "--json"]
     const said = execFileSync(executable ?? "", args, { encoding: "utf8", stdio: "pipe" })
 

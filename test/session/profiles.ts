@@ -1,7 +1,6 @@
 /** For tests: sessions with real files, logged in at a real authorization server. */
 
 import { mkdtempSync } from "node:fs"
-import { rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 
@@ -14,12 +13,12 @@ import type {
   AuthorizationServerOptions,
 } from "../../cluster/authorization-server/start.ts"
 import { startAtOwnPort } from "../helpers/authorization-server.ts"
+import { removeFolder } from "../helpers/folders.ts"
 
 /** A new directory that is removed after the test. */
 export function directory(): string {
   const path = mkdtempSync(join(tmpdir(), "quorate-test-"))
-  // A refresh worker runs for a moment longer than its session, and may still write here.
-  onTestFinished(() => rm(path, { recursive: true, force: true, maxRetries: 10 }))
+  onTestFinished(() => removeFolder(path))
   return path
 }
 

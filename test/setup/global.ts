@@ -11,10 +11,10 @@ import { rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 
+import { endUsersOf, RUN_PREFIX } from "../helpers/folder-users.ts"
 import { useOwnHome } from "./own-home.ts"
 
 const VARIABLE = process.platform === "win32" ? "TEMP" : "TMPDIR"
-const NAME = "quorate-tests-"
 /**
  * With these variables, a test could find the settings or programs of the person who runs it, or
  * send its requests to a proxy instead of its own server.
@@ -39,14 +39,17 @@ function needsBuild(): boolean {
 export function setup(): (() => Promise<void>) | undefined {
   if (needsBuild())
     execFileSync(process.execPath, [join(import.meta.dirname, "../../scripts/build.ts")])
-  if (tmpdir().includes(NAME)) return undefined
+  if (tmpdir().includes(RUN_PREFIX)) return undefined
   // On macOS a socket's path must be short, but the directory for temporary files has a long one.
   // The path must not contain links or shortened names, because programs of the system would see
   // another path then.
   const above = realpathSync.native(process.platform === "darwin" ? "/tmp" : tmpdir())
-  const temporary = mkdtempSync(join(above, NAME))
+  const temporary = mkdtempSync(join(above, RUN_PREFIX))
   for (const name of Object.keys(process.env)) if (NOT_PASSED.test(name)) delete process.env[name]
   Object.assign(process.env, { ...AT_HOME, [VARIABLE]: temporary })
   useOwnHome()
-  return () => rm(temporary, { recursive: true, force: true, maxRetries: 10 })
+  return () => {
+    endUsersOf(temporary)
+    return rm(temporary, { recursive: true, force: true, maxRetries: 10 })
+  }
 }

@@ -1,6 +1,6 @@
 /**
- * Test files share a process. So each file restores the environment variables that it has changed,
- * such as a proxy.
+ * Test files share a process. So each file gets a new home, and restores the environment variables
+ * that it has changed, such as a proxy.
  */
 
 import { afterAll, vi } from "vitest"

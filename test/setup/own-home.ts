@@ -1,18 +1,17 @@
 /**
- * Each test process is a user of its own. quorate keeps records about all of a user's logins in the
+ * Each test file is a user of its own. quorate keeps records about all of a user's logins in the
  * home directory, and acts on them. With one home for tests that run at the same time, `quorate
  * run` in one test would serve the programs that another test has adopted, and take their port.
  */
 
-import { mkdirSync } from "node:fs"
+import { mkdtempSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 
-/** Gives this process, and the programs that it starts, a home among the run's temporary files. */
+/** Gives this process, and the programs that it starts, a new home among the run's temporary files. */
 export function useOwnHome(): void {
   // The name is short, because the paths of sockets begin with it.
-  const home = join(tmpdir(), `h${process.pid}`)
-  mkdirSync(home, { recursive: true })
+  const home = mkdtempSync(join(tmpdir(), "h"))
   const ofWindows = { USERPROFILE: home, APPDATA: home, LOCALAPPDATA: home }
   Object.assign(process.env, {
     HOME: home,

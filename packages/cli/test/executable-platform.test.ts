@@ -1,14 +1,15 @@
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
+import { mkdtempSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 
 import { expect, onTestFinished, test } from "vitest"
 
 import { readExecutablePlatform } from "../src/commands/devices/executable-platform.ts"
+import { removeFolder } from "../../../test/helpers/folders.ts"
 
 test("the system and processor of an executable file are read from the file and named as `uname` does", () => {
   const directory = mkdtempSync(join(tmpdir(), "quorate-platform-"))
-  onTestFinished(() => rmSync(directory, { recursive: true }))
+  onTestFinished(() => removeFolder(directory))
   const platform = (...bytes: readonly number[]): string | null => {
     const file = join(directory, "program")
     writeFileSync(file, Buffer.concat([Buffer.from(bytes)], 64))

@@ -1,14 +1,15 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs"
+import { mkdirSync, mkdtempSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 
 import { expect, onTestFinished, test } from "vitest"
 
 import { findProfileSubfolder } from "../src/nearby-login.ts"
+import { removeFolder } from "../../../test/helpers/folders.ts"
 
 test("a command without a login finds the one that an application keeps in a subfolder, and ignores subfolders without a whole profile", () => {
   const directory = mkdtempSync(join(tmpdir(), "quorate-nearby-"))
-  onTestFinished(() => rmSync(directory, { recursive: true }))
+  onTestFinished(() => removeFolder(directory))
   const add = (folder: string, ...files: readonly string[]): void => {
     mkdirSync(join(directory, folder))
     for (const file of files) writeFileSync(join(directory, folder, file), "")

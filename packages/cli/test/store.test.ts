@@ -1,10 +1,11 @@
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
+import { mkdtempSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 
 import { expect, onTestFinished, test, vi } from "vitest"
 
 import { resolveFleetOptions } from "../src/store.ts"
+import { removeFolder } from "../../../test/helpers/folders.ts"
 
 function withVariables(variables: Readonly<Record<string, string>>): void {
   for (const name of ["QUORATE_STORE", "QUORATE_KEY"]) vi.stubEnv(name, variables[name] ?? "")
@@ -31,7 +32,7 @@ test.each([
 test("the command reads the store's URL from a file, and the key from the place that QUORATE_KEY names", () => {
   withVariables({ QUORATE_KEY: "file:/run/secrets/key" })
   const directory = mkdtempSync(join(tmpdir(), "quorate-store-"))
-  onTestFinished(() => rmSync(directory, { recursive: true }))
+  onTestFinished(() => removeFolder(directory))
   const storeFile = join(directory, "url")
   writeFileSync(storeFile, "postgres://u:p@db/app\n", { mode: 0o600 })
 

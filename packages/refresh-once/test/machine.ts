@@ -1,7 +1,6 @@
 /** A server, a folder for its responses, and programs that share a login by them. */
 
 import { mkdtempSync, readdirSync, statSync, utimesSync } from "node:fs"
-import { rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 
@@ -10,6 +9,7 @@ import { type Mock, onTestFinished, vi } from "vitest"
 import type { AuthorizationServerOptions } from "../../../cluster/authorization-server/start.ts"
 import type { RefreshOnceOptions } from "../src/types.ts"
 import { type WatchedServer, watchedServer } from "./watched-server.ts"
+import { removeFolder } from "../../../test/helpers/folders.ts"
 
 const DAY_SECONDS = 86_400
 
@@ -45,7 +45,7 @@ export async function machine(knobs: AuthorizationServerOptions = {}): Promise<M
     vi.useRealTimers()
     warn.mockRestore()
     await as.close()
-    await rm(folder, { recursive: true, force: true, maxRetries: 10 })
+    await removeFolder(folder)
   })
   const { access_token, refresh_token: first } = await as.mint()
   const start: Machine["start"] = async (options = {}, own) => {

@@ -6,7 +6,6 @@
 import { spawn } from "node:child_process"
 import { once } from "node:events"
 import { mkdtempSync, readdirSync, readFileSync } from "node:fs"
-import { rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
@@ -16,6 +15,7 @@ import { vi } from "vitest"
 import { freePort } from "../../../cluster/free-port.ts"
 import type { JsonObject } from "../../process/cli/quorate.ts"
 import { Front, type OtherServer, passed } from "../../process/others/front.ts"
+import { removeFolder } from "../../helpers/folders.ts"
 
 type Setup = Pick<OtherServer, "init" | "login" | "person"> & {
   readonly run: readonly [program: string, script: string]
@@ -103,7 +103,7 @@ export async function startDebianServer(name: keyof typeof SETUPS): Promise<Debi
     close: async () => {
       child.kill()
       await failed.catch(() => undefined)
-      await rm(folder, { recursive: true, force: true, maxRetries: 10 })
+      await removeFolder(folder)
     },
   }
 }

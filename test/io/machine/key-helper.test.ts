@@ -1,7 +1,7 @@
 // A profile's key that the application's own helper program stores: what happens if the helper
 // rejects, hangs, or prints too much.
 
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { mkdtempSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { dirname, join } from "node:path"
 
@@ -10,6 +10,7 @@ import { expect, onTestFinished, test, vi } from "vitest"
 import { createKey, readKey } from "../../../src/io/machine/keys/profile-key.ts"
 import { openProfileDirectory, type ProfileDirectory } from "../../../src/io/machine/profile.ts"
 import { isPosix } from "../../helpers/portable.ts"
+import { removeFolder } from "../../helpers/folders.ts"
 
 /**
  * Creates a new profile and a credential helper, which is a shell script that runs the line `get`
@@ -17,7 +18,7 @@ import { isPosix } from "../../helpers/portable.ts"
  */
 function stage(get: string): { directory: ProfileDirectory; helper: string } {
   const path = mkdtempSync(join(tmpdir(), "quorate-test-"))
-  onTestFinished(() => rmSync(path, { recursive: true }))
+  onTestFinished(() => removeFolder(path))
   const helper = join(path, "helper")
   const lines = ["#!/bin/sh", `cd ${path}`, `[ "$1" = store ] && exec cat > entry`, get]
   writeFileSync(helper, lines.join("\n"), { mode: 0o700 })

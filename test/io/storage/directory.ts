@@ -1,15 +1,17 @@
 /** Temporary directories for tests. */
 
-import { mkdtempSync, rmSync } from "node:fs"
+import { mkdtempSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 
 import { onTestFinished } from "vitest"
 
+import { removeFolder } from "../../helpers/folders.ts"
+
 /** Creates a directory that is removed at the end of the current test. */
 export function testDirectory(): string {
   const path = makeDirectory()
-  onTestFinished(() => rmSync(path, { recursive: true, force: true }))
+  onTestFinished(() => removeFolder(path))
   return path
 }
 

@@ -12,7 +12,6 @@
 import { type ChildProcess, spawn } from "node:child_process"
 import { once } from "node:events"
 import { mkdtempSync, writeFileSync } from "node:fs"
-import { rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join, resolve } from "node:path"
 
@@ -30,6 +29,7 @@ import type {
 import { startAtOwnPort } from "../../helpers/authorization-server.ts"
 import { parseSessionOptions } from "../../../src/io/wire/options/session.ts"
 import { type CommandResult, type Input, runHere } from "./run-here.ts"
+import { removeFolder } from "../../helpers/folders.ts"
 
 /**
  * With `QUORATE_EXECUTABLE=dist/executable/quorate`, the tests run that file instead of the
@@ -269,7 +269,7 @@ export async function lab(options: AuthorizationServerOptions = {}): Promise<Lab
   const made = new Lab(server)
   onTestFinished(async () => {
     await server.close()
-    await rm(made.directory, { recursive: true, force: true, maxRetries: 10 })
+    await removeFolder(made.directory)
   })
   return made
 }

@@ -4,7 +4,6 @@
 // They run without access to other machines.
 
 import { spawnSync } from "node:child_process"
-import { rmSync } from "node:fs"
 import { join } from "node:path"
 
 import { beforeAll, beforeEach, expect, test } from "vitest"
@@ -12,6 +11,7 @@ import { beforeAll, beforeEach, expect, test } from "vitest"
 import { LOOPBACK_ONLY } from "../../../cluster/machines.ts"
 import { makeDirectory } from "../../io/storage/directory.ts"
 import { installed } from "../registry.ts"
+import { removeFolder } from "../../helpers/folders.ts"
 
 const CLIENT = join(import.meta.dirname, "conformance-client.ts")
 /**
@@ -47,7 +47,7 @@ beforeAll(() => {
   const directory = makeDirectory()
   if (hasNamespaces && installed(directory, "@modelcontextprotocol/conformance@0.1.16"))
     suite = join(directory, "node_modules/@modelcontextprotocol/conformance/dist/index.js")
-  return () => rmSync(directory, { recursive: true, force: true })
+  return () => removeFolder(directory)
 })
 beforeEach(({ skip }) => skip(suite === null, "needs root, iproute2 and the npm registry"))
 

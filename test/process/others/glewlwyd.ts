@@ -6,7 +6,6 @@
 import { type ChildProcess, spawn } from "node:child_process"
 import { once } from "node:events"
 import { existsSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs"
-import { rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
@@ -16,6 +15,7 @@ import { vi } from "vitest"
 
 import { Front, type OtherServer, passed } from "./front.ts"
 import { freePort } from "../../../cluster/free-port.ts"
+import { removeFolder } from "../../helpers/folders.ts"
 
 /** The folder with the package's files, if it isn't installed. */
 const ROOT = process.env["GLEWLWYD_ROOT"] ?? "/"
@@ -134,7 +134,7 @@ export async function startGlewlwyd(): Promise<OtherServer> {
     close: async () => {
       database.close()
       await ended(child)
-      await rm(directory, { recursive: true, force: true })
+      await removeFolder(directory)
     },
   }
 }

@@ -6,7 +6,6 @@
 import { type ChildProcess, spawn } from "node:child_process"
 import { once } from "node:events"
 import { mkdtempSync } from "node:fs"
-import { rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { createInterface } from "node:readline"
@@ -25,6 +24,7 @@ import type {
 } from "../../../cluster/authorization-server/start.ts"
 import { startAtOwnPort } from "../../helpers/authorization-server.ts"
 import type { Order } from "../../programs/embedder.ts"
+import { removeFolder } from "../../helpers/folders.ts"
 
 interface Failure {
   readonly code: string
@@ -161,7 +161,7 @@ export async function startServer(
   const directory = mkdtempSync(join(tmpdir(), "quorate-machine-"))
   onTestFinished(async () => {
     await server.close()
-    await rm(directory, { recursive: true, force: true, maxRetries: 10 })
+    await removeFolder(directory)
   })
   const provider = { issuer: server.issuer, clientId: server.clientId }
   return { server, profile: join(directory, "profile"), provider }

@@ -7,7 +7,7 @@
 
 import { spawn } from "node:child_process"
 import { once } from "node:events"
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs"
+import { mkdirSync, mkdtempSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { delimiter, join } from "node:path"
 import { text } from "node:stream/consumers"
@@ -128,7 +128,7 @@ test.runIf(isThere("redis-server"))(
   "a store that does not start again ends the nemesis",
   async () => {
     const programs = mkdtempSync(join(tmpdir(), "programs-"))
-    onTestFinished(() => rmSync(programs, { recursive: true }))
+    onTestFinished(() => removeFolder(programs))
     const starts = join(programs, "starts")
     mkdirSync(starts)
     // Five starts make the store: three nodes, and the two that follow the first.

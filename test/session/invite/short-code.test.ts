@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from "node:fs"
+import { mkdtempSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 
@@ -16,6 +16,7 @@ import {
   type ShortCodeInvitation,
   fetchTicketForCode,
 } from "../../../src/session/invite/short-code.ts"
+import { removeFolder } from "../../helpers/folders.ts"
 
 const TICKET: Ticket = {
   inviter: memberKeyOf(new Uint8Array(32).fill(7)),
@@ -26,7 +27,7 @@ const TICKET: Ticket = {
 
 function guessLog(wallMs: () => number = Date.now): PairingGuessLimiter {
   const directory = mkdtempSync(join(tmpdir(), "quorate-guesses-"))
-  onTestFinished(() => rmSync(directory, { recursive: true }))
+  onTestFinished(() => removeFolder(directory))
   return createPairingGuessLimiter(join(directory, "guesses"), wallMs)
 }
 

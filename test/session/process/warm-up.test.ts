@@ -1,11 +1,12 @@
 // An IPC client that may be the next primary process prepares for that: it loads what a primary
 // process needs and runs it once.
 
-import { existsSync, mkdtempSync, readdirSync, rmSync, utimesSync } from "node:fs"
+import { existsSync, mkdtempSync, readdirSync, utimesSync } from "node:fs"
 
 import { expect, onTestFinished, test, vi } from "vitest"
 
 import { warmUp } from "../../../src/session/process/warm-up.ts"
+import { removeFolder } from "../../helpers/folders.ts"
 
 test.runIf(process.platform === "linux")(
   "a warm-up leaves no files behind, and removes only those of a warm-up that was killed",
@@ -13,7 +14,7 @@ test.runIf(process.platform === "linux")(
     // No process here has this number.
     const killed = mkdtempSync("/dev/shm/quorate-rehearsal-99999999-")
     const inContainer = mkdtempSync("/dev/shm/quorate-rehearsal-99999999-")
-    onTestFinished(() => rmSync(inContainer, { recursive: true, force: true }))
+    onTestFinished(() => removeFolder(inContainer))
     utimesSync(killed, 0, 0)
     const stages = (): readonly string[] =>
       readdirSync("/dev/shm").filter((name) => name.startsWith(`quorate-rehearsal-${process.pid}-`))

@@ -9,7 +9,6 @@ import {
   readlinkSync,
   writeFileSync,
 } from "node:fs"
-import { rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 
@@ -17,6 +16,7 @@ import { onTestFinished } from "vitest"
 
 import type { AuthorizationServerOptions } from "../../../../cluster/authorization-server/start.ts"
 import { type WatchedServer, watchedServer } from "../watched-server.ts"
+import { removeFolder } from "../../../../test/helpers/folders.ts"
 
 const LIBRARY = join(import.meta.dirname, "../../src/token-file/index.ts")
 const PROGRAM = `
@@ -47,7 +47,7 @@ export async function tool(serverOptions: AuthorizationServerOptions = {}): Prom
   const directory = mkdtempSync(join(tmpdir(), "quorate-tool-"))
   onTestFinished(async () => {
     await as.close()
-    await rm(directory, { recursive: true, force: true, maxRetries: 10 })
+    await removeFolder(directory)
   })
   const file = join(directory, "credentials.json")
   const options = { issuer: as.issuer, clientId: as.clientId }
