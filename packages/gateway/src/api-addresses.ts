@@ -9,7 +9,10 @@ import { TLSSocket } from "node:tls"
 
 /** All of the API's paths can be reached below this one, even those that the gateway has too. */
 const UPSTREAM_PATH = "/upstream"
-/** Replaces addresses at the API's host that `--upstream` doesn't cover. The gateway rejects it. */
+/**
+ * Precedes the paths at the API's host that `--upstream` doesn't cover. The gateway rejects them,
+ * but a client can still read them, for example to get the ID of a resource that it has created.
+ */
 export const OUTSIDE_PATH = "/upstream-outside/"
 /** Paths that the gateway may answer itself. `//name` would even mean another server. */
 const NEEDS_PREFIX =
@@ -41,26 +44,26 @@ export function headerRewriter(
   const requested = `${api.origin}${base}${asked.slice(upstreamPathPrefix(asked).length)}`
 
   /** Returns the gateway's path for a reference. Null if the reference needs no change. */
-  const pathFor = (reference: string, outside: string | null): string | null => {
+  const pathFor = (reference: string, keepsOutside = false): string | null => {
     const target = URL.parse(reference, requested)
     // An API behind a load balancer may name itself with the wrong scheme.
     if (target?.host !== api.host) return null
     const { hash, pathname, search } = target
-    if (pathname !== base && !pathname.startsWith(`${base}/`)) return outside
+    if (pathname !== base && !pathname.startsWith(`${base}/`))
+      return keepsOutside ? null : `${OUTSIDE_PATH}${pathname.slice(1)}${search}${hash}`
     const path = pathname.slice(base.length) || "/"
     return `${NEEDS_PREFIX.test(path) ? UPSTREAM_PATH : upstreamPathPrefix(asked)}${path}${search}${hash}`
   }
   // Many clients request a link as it is, so an absolute one has to stay absolute.
   const linkFor = (reference: string): string => {
-    const path = pathFor(reference, OUTSIDE_PATH)
+    const path = pathFor(reference)
     return path === null ? reference : `${URL.canParse(reference) ? origin : ""}${path}`
   }
 
   return (name, value) => {
     // Clients drop `Authorization` when a redirect leads to another origin, so one that names its
     // host may leave the gateway. Any other would mean a different resource here.
-    if (name === "location")
-      return pathFor(value, NAMES_HOST.test(value) ? null : OUTSIDE_PATH) ?? value
+    if (name === "location") return pathFor(value, NAMES_HOST.test(value)) ?? value
     if (name === "link") return value.replaceAll(/(?<=<)[^<>]*(?=>)/g, linkFor)
     if (NOT_FOLLOWED.test(name)) return value
     const isOneReference = name === "content-location" || /^https?:\S+$/i.test(value)

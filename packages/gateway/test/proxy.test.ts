@@ -189,9 +189,9 @@ test("the gateway's proxy rewrites a redirect within the API to itself, whatever
 })
 
 test.each([
-  ["/items/7", "/upstream-outside/"],
-  ["/v1/token", "/upstream-outside/"],
-  ["../../v1/token", "/upstream-outside/"],
+  ["/items/7", "/upstream-outside/items/7"],
+  ["/v1/token", "/upstream-outside/v1/token"],
+  ["../../v1/token", "/upstream-outside/v1/token"],
   ["../v1/token", "/upstream/v1/token"],
   ["?page=2", "/items/7?page=2"],
   ["https://elsewhere.example/x", "https://elsewhere.example/x"],
@@ -202,6 +202,24 @@ test.each([
 
   expect(headers.get("location")).toBe(expected)
 })
+
+test.each([
+  [201, "location", "/jobs/42"],
+  [202, "location", "/queue?job=42#state"],
+  [200, "content-location", "/jobs/a%2Fb"],
+])(
+  "a client can read but not follow a %i's %s %s outside --upstream",
+  async (status, name, path) => {
+    const one = await behind(
+      (_, outgoing) => void outgoing.writeHead(status, { [name]: path }).end(),
+    )
+
+    const { headers } = await one.ask("/jobs", { method: "POST" })
+
+    expect(headers.get(name)).toBe(`/upstream-outside${path}`)
+    expect(await one.ask(`/upstream-outside${path}`)).toMatchObject({ status: 404 })
+  },
+)
 
 test("the gateway's proxy rewrites the API's address in every header that a client may follow", async () => {
   const one = await behind(({ headers }, outgoing) => {
@@ -219,7 +237,7 @@ test("the gateway's proxy rewrites the API's address in every header that a clie
   const { headers } = await one.ask("/items")
 
   expect(Object.fromEntries(headers)).toMatchObject({
-    link: `<${url}/items?page=2,3>; rel="next", </upstream/v1/token>; rel="last", <https://docs.example/base/x>; rel="help", <${url}/upstream-outside/>; rel="up"`,
+    link: `<${url}/items?page=2,3>; rel="next", </upstream/v1/token>; rel="last", <https://docs.example/base/x>; rel="help", <${url}/upstream-outside/other>; rel="up"`,
     "operation-location": `${url}/jobs/1`,
     refresh: `5; url=${url}/jobs/1`,
     "content-location": "/items/1",
