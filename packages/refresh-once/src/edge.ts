@@ -16,7 +16,7 @@ export function refreshOnce(...args: Arguments): typeof globalThis.fetch {
 }
 
 export async function forget(token: string, options?: RefreshOnceOptions): Promise<void> {
-  await edgePlatform([options]).logOut({ token })
+  await edgePlatform([options]).logOut({ token, isExplicit: true })
 }
 
 function edgePlatform(args: Arguments): Platform {

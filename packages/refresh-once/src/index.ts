@@ -6,7 +6,7 @@
 import { nodeCipher } from "./encrypted/node-cipher.ts"
 import { folderPlatform } from "./folder/platform.ts"
 import { logOutInFolder } from "./folder/storage.ts"
-import { globalFetch } from "./global-fetch.ts"
+import { globalFetch, SELF } from "./global-fetch.ts"
 import { wrapFetch } from "./shared/wrap-fetch.ts"
 import { allSettled } from "./store/in-flight.ts"
 import { storePlatform } from "./store/platform.ts"
@@ -41,9 +41,10 @@ export function refreshOnce(
     )
   if (typeof first === "function") return wrap(first as typeof globalThis.fetch, () => first)
 
-  const { afterLoop, current, send } = globalFetch(() => own)
+  const { current, enter, send } = globalFetch(() => own)
   const wrapped = wrap(send, current)
-  const own: typeof globalThis.fetch = (...call) => (afterLoop() ?? wrapped)(...call)
+  const own: typeof globalThis.fetch = (...call) => (enter() ?? wrapped)(...call)
+  Object.defineProperty(own, SELF, { value: own })
   // Notices `globalThis.fetch = refreshOnce()`, unless a wrapper replaces it in the same task.
   void Promise.resolve().then(current)
   return own
@@ -51,15 +52,15 @@ export function refreshOnce(
 
 /**
  * Reports a logout that `refreshOnce` can't observe, and erases the stored responses of that login.
- * `token` is a refresh or access token. Rotated refresh tokens then get `invalid_grant`. The newest
- * one still goes to the server, which decides whether it is valid.
+ * `token` is a refresh or access token. A refresh token is never sent again, unless a later login
+ * through `refreshOnce` returns it. It and the rotated ones before it get `invalid_grant`.
  *
  * @param options the options that were passed to `refreshOnce`.
  */
 export async function forget(token: string, options: RefreshOnceOptions = {}): Promise<void> {
   if (typeof token !== "string" || token === "") throw new TypeError("forget needs a token")
-  if (options.store === undefined) await logOutInFolder({ token }, options.folder)
-  else await storePlatform(fetch, options, IN_NODE).logOut({ token })
+  if (options.store === undefined) await logOutInFolder({ token, isExplicit: true }, options.folder)
+  else await storePlatform(fetch, options, IN_NODE).logOut({ token, isExplicit: true })
 }
 
 /**

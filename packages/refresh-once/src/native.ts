@@ -17,7 +17,8 @@ const noCipher: Cipher = {
 
 export const refreshOnce = (...args: Arguments): typeof fetch => wrapFetch(nativePlatform(args))
 
-export const forget = (token: string): Promise<void> => nativePlatform([]).logOut({ token })
+export const forget = (token: string): Promise<void> =>
+  nativePlatform([]).logOut({ token, isExplicit: true })
 
 function nativePlatform(args: Arguments): Platform {
   const { fetch, options } = parseArguments(args)

@@ -233,17 +233,25 @@ export function backEndContract(connect: () => Client | Promise<Client>): void {
     },
   )
 
-  test("after `forget`, the server decides about the newest token, and no older one gets tokens", async () => {
+  test("a refresh token is never sent after `forget`, although the server would accept it", async () => {
     const { refresh, server } = await startGrant()
     const [a, b, c] = await three()
     const { refresh_token: newest = "" } = await refresh(a)
     await b.forget(newest)
 
-    // Some servers issue the same refresh token at the next login.
-    expect((await refresh(b, newest)).status).toBe(200)
-
+    expect(await refresh(a, newest)).toMatchObject({ status: 400, error: "invalid_grant" })
     expect(await refresh(c)).toMatchObject({ status: 400, error: "invalid_grant" })
-    expect(server.counters().tokensSentTwice).toBe(0)
+    expect(server.counters().posts).toBe(1)
+  })
+
+  test("`forget` also stops a refresh token that was never refreshed", async () => {
+    const { refresh, server, token } = await startGrant()
+    const [a, b] = await three()
+
+    await a.forget(token)
+
+    expect(await refresh(b)).toMatchObject({ status: 400, error: "invalid_grant" })
+    expect(server.counters().posts).toBe(0)
   })
 
   test("after `forget`, an old refresh token gets no tokens", async () => {

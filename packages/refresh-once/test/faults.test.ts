@@ -11,6 +11,7 @@ import { setTimeout as pause } from "node:timers/promises"
 import { expect, onTestFinished, test, vi } from "vitest"
 
 import { freePort } from "../../../cluster/free-port.ts"
+import { readRecord, recordName } from "../src/folder/record.ts"
 import { lockBySocket } from "../src/folder/socket-lock.ts"
 import { forget, refreshOnce, type RefreshReport } from "../src/index.ts"
 import { findProgram } from "../src/sender/start-sender.ts"
@@ -127,9 +128,59 @@ test.each(["access_token", "refresh_token"])(
     expect(lines.filter(Boolean)).toHaveLength(1)
     expect(await refresh(await start())).toMatchObject({ error: "invalid_grant" })
     expect(await refresh(await start(), other)).toMatchObject({ status: 200 })
-    // The server has not revoked it.
-    expect(await refresh(await start(), newest["refresh_token"])).toMatchObject({ status: 200 })
+    // The server has revoked nothing, so only a forgotten refresh token is stopped.
+    expect(await refresh(await start(), newest["refresh_token"])).toMatchObject({
+      status: name === "refresh_token" ? 400 : 200,
+    })
     expect(as.counters().tokensSentTwice).toBe(0)
+  },
+)
+
+test.each([
+  ["form", new URLSearchParams({ grant_type: "authorization_code", code: "c" })],
+  ["JSON", JSON.stringify({ grantType: "password" })],
+])("a forgotten refresh token is sent after a login by %s has returned it", async (_, body) => {
+  const { as, folder, refresh, start } = await machine()
+  const own = ownFetch({ refresh_token: "lasting" })
+  await forget("lasting", { folder })
+  await forget("other", { folder })
+
+  const login = await (await start({}, own))(as.tokenEndpoint, { method: "POST", body })
+
+  expect(await login.json()).toMatchObject({ refresh_token: "lasting" })
+  expect(await refresh(await start({}, own), "lasting")).toMatchObject({ status: 200 })
+  expect(await refresh(await start({}, own), "other")).toMatchObject({ error: "invalid_grant" })
+})
+
+test.each([
+  ["/logout?scope=global", "access_token", {}],
+  ["/v1/auth/token/revoke", "refresh_token", {}],
+  ["/admin/users/42/logout", "access_token", { refresh_token: "refresh-0" }],
+])(
+  "a request to %s with the %s as its bearer token erases the responses, but not the login",
+  async (path, name, more) => {
+    const { as, folder, refresh, start } = await machine()
+    const own = ownFetch(more)
+    const second = await refresh(await start({}, own), "refresh-0")
+    const newest = await refresh(await start({}, own), second["refresh_token"])
+    const stored = (): string[] =>
+      ["refresh-0", "refresh-1"].map(
+        (token) =>
+          readRecord([{ path: join(folder, recordName(token)) }], token).response?.body ?? "",
+      )
+    expect(stored().join()).toContain(newest["access_token"])
+
+    const headers = { authorization: `Bearer ${newest[name]}` }
+    await (
+      await start({}, async () => new Response())
+    )(as.issuer + path, { method: "POST", headers })
+
+    expect(stored()).toEqual(["", ""])
+    expect(await refresh(await start({}, own), "refresh-0")).toMatchObject({
+      access_token: "access-3",
+    })
+    const sent = new URLSearchParams(own.mock.lastCall?.[1]?.body as string)
+    expect(sent.get("refresh_token")).toBe(newest["refresh_token"])
   },
 )
 
@@ -290,45 +341,60 @@ test.each([true, false])(
   },
 )
 
-test.each(["at once", "later"])(
-  "a tracer around a global fetch that was replaced %s does not loop",
-  async (when) => {
-    const usual = globalThis.fetch
-    onTestFinished(() => void (globalThis.fetch = usual))
-    globalThis.fetch = async () => new Response("served")
-    const own = refreshOnce()
-    if (when === "later") await Promise.resolve()
-    globalThis.fetch = own
-    const tracer = vi.fn<typeof fetch>(async (input) => own(new Request(input)))
-    globalThis.fetch = tracer
-
-    expect(await (await fetch("https://api.example")).text()).toBe("served")
-    await fetch("https://api.example")
-
-    expect(tracer).toHaveBeenCalledTimes(3)
+type Tracer = (inner: typeof fetch, see: () => void) => typeof fetch
+const plainTracer: Tracer = (inner, see) => (input) => {
+  see()
+  return inner(new Request(input))
+}
+const TRACERS: Record<string, Tracer> = {
+  "a function": plainTracer,
+  "a function that waits first": (inner, see) => async (input) => {
+    await pause(1).then(see)
+    return inner(input)
   },
-)
+  "a function within another": (inner, see) => plainTracer(plainTracer(inner, see), () => {}),
+  "a Proxy": (inner, see) =>
+    new Proxy(inner, { apply: (target, _, [input]) => plainTracer(target, see)(input) }),
+}
 
-test("a tracer that is added in a later task sees each request once", async () => {
+/** Replaces the global `fetch` as the README says, and returns how often a tracer sees two GETs. */
+async function traced(tracer: Tracer, isAddedLater: boolean): Promise<number> {
   const usual = globalThis.fetch
   onTestFinished(() => void (globalThis.fetch = usual))
+  const see = vi.fn<() => void>()
   globalThis.fetch = async () => new Response("served")
   globalThis.fetch = refreshOnce()
-  await Promise.resolve()
-  const tracer = vi.fn<typeof fetch>(globalThis.fetch)
-  globalThis.fetch = tracer
+  if (isAddedLater) await Promise.resolve()
+  globalThis.fetch = tracer(globalThis.fetch, see)
+  for (const path of ["a", "b"])
+    expect(await (await fetch(`https://api.example/${path}`)).text()).toBe("served")
+  return see.mock.calls.length
+}
 
-  expect(await (await fetch("https://api.example")).text()).toBe("served")
-  expect(tracer).toHaveBeenCalledTimes(1)
+test.each(Object.entries(TRACERS))("a tracer that is %s sees each request once", async (_, one) => {
+  expect(await traced(one, false)).toBe(2)
 })
 
-test("a mock that replaces the global fetch later gets the requests", async () => {
+test("a bound tracer repeats only its first request, and none if it is added later", async () => {
+  const bound: Tracer = (inner, see) => plainTracer(inner, see).bind(null)
+
+  expect(await traced(bound, false)).toBe(3)
+  expect(await traced(bound, true)).toBe(2)
+})
+
+const mocked: typeof fetch = async () => new Response("mocked")
+
+test.each<[string, (usual: typeof fetch) => typeof fetch]>([
+  ["a function", () => mocked],
+  ["a bound function", () => mocked.bind(null)],
+  ["a Proxy, as in node:test,", (usual) => new Proxy(usual, { apply: () => mocked("") })],
+])("a mock that is %s and replaces the global fetch later gets the requests", async (_, mock) => {
   const usual = globalThis.fetch
   onTestFinished(() => void (globalThis.fetch = usual))
   const own = refreshOnce()
   // `mock.method` of `node:test` needs a data property.
   expect(Object.getOwnPropertyDescriptor(globalThis, "fetch")).toHaveProperty("value", usual)
-  globalThis.fetch = async () => new Response("mocked")
+  globalThis.fetch = mock(usual)
 
   expect(await (await own("http://127.0.0.1:1")).text()).toBe("mocked")
 })

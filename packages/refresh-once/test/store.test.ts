@@ -158,7 +158,8 @@ test("a logout holds between this release and 0.6.0, which knows only `spent`", 
   const one = instance()
   const [ours, theirs] = [await nodeCipher.forToken("r"), await nodeCipher.forToken("s")]
 
-  await settle(forget("r", { store: one.store }))
+  const revoke = refreshOnce(async () => new Response(), { store: one.store })
+  await settle(revoke("https://auth.example/revoke", { method: "POST", body: "token=r" }))
   await one.store.compareAndSet(theirs.key, null, await theirs.encrypt('{"spent":true}'), 60_000)
 
   const stored = await ours.decrypt((await one.store.get(ours.key)) ?? "")

@@ -5,7 +5,13 @@ import type { Outcome, Refresh } from "../shared/types.ts"
 import { wrapFetch } from "../shared/wrap-fetch.ts"
 import { type Arguments, parseArguments, warnOnce } from "../web-entry.ts"
 import { keepWorkersAlive } from "./keep-alive.ts"
-import { isOutdated, logOutInBrowser, refreshInBrowser, unlockedOutcomeFields } from "./storage.ts"
+import {
+  isOutdated,
+  logInInBrowser,
+  logOutInBrowser,
+  refreshInBrowser,
+  unlockedOutcomeFields,
+} from "./storage.ts"
 import { runInWorker } from "./workers.ts"
 
 export { allSettled as refreshesSettled } from "../store/in-flight.ts"
@@ -49,6 +55,7 @@ export function refreshOnce(...args: Arguments): typeof globalThis.fetch {
       const { error } = outcome.response
       return { ...outcome, thrown: error && new TypeError(error.message) }
     },
+    logIn: logInInBrowser,
     logOut: logOutInBrowser,
     warn: warnOnce,
     onRefresh,
@@ -56,5 +63,5 @@ export function refreshOnce(...args: Arguments): typeof globalThis.fetch {
 }
 
 export function forget(token: string): Promise<void> {
-  return logOutInBrowser({ token })
+  return logOutInBrowser({ token, isExplicit: true })
 }

@@ -2,7 +2,7 @@
 
 import { webCipher } from "../encrypted/cipher.ts"
 import { encryptedStorage, type Records } from "../encrypted/records.ts"
-import { logOut, refreshOrReuseResponse } from "../shared/algorithm.ts"
+import { logIn, logOut, refreshOrReuseResponse } from "../shared/algorithm.ts"
 import { exchange, type SendOptions } from "../shared/exchange.ts"
 import { trustedNow } from "../shared/trusted-now.ts"
 import type { Fetch, KeptResponse, Logout, Outcome, Refresh } from "../shared/types.ts"
@@ -80,4 +80,8 @@ export async function isOutdated({ locked, response }: Outcome): Promise<boolean
 export async function logOutInBrowser(logout: Logout): Promise<void> {
   await writeRecord(LOGOUT, crypto.randomUUID())
   await logOut(logout, encryptedStorage(browserRecords(), webCipher))
+}
+
+export function logInInBrowser(token: string): Promise<void> {
+  return logIn(token, encryptedStorage(browserRecords(), webCipher))
 }

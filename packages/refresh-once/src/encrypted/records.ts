@@ -63,7 +63,7 @@ export function encryptedStorage(records: Records, ciphers: Cipher): Storage<Rea
 function merged(late: TokenRecord, found: TokenRecord): TokenRecord | null {
   if (!late.spent && !late.revoked) return null
   if (late.revoked === "suspected" && (found.spent || found.revoked)) return null
-  if (found.spent) return late.revoked && found.response ? { spent: true } : null
+  if (found.spent) return !late.response && found.response ? { spent: true } : null
   return late.spent && found.revoked === true ? { spent: true } : late
 }
 

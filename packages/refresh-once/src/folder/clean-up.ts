@@ -6,7 +6,7 @@ import { dirname, join } from "node:path"
 import { tryOrNull } from "../../../../src/core/base/errors.ts"
 import { lockFile } from "./file-lock.ts"
 import { type Folder, isTrusted } from "./folders.ts"
-import { readFileText, recordName, parseTokenState } from "./record.ts"
+import { linkOnlyText, parseTokenState, readFileText, recordName, writeLocked } from "./record.ts"
 import { SOCKET_NAME } from "./socket-lock.ts"
 
 const DAY_MS = 86_400_000
@@ -47,10 +47,10 @@ export async function cleanUp(folder: string, now: number): Promise<void> {
       else truncateSync(path, text.indexOf("\n") + 1)
     })
   }
-  for (const path of inUse.slice(0, LOCKS_MAX)) await changeUnspent(path, () => stepFor(path, now))
+  for (const path of inUse.slice(0, LOCKS_MAX)) await changeLocked(path, () => stepFor(path, now))
 }
 
-type Step = "remove" | "erase" | null
+type Step = "remove" | "erase" | "keep link" | null
 
 function stepFor(path: string, now: number): Step {
   const stats = lstatSync(path)
@@ -61,13 +61,15 @@ function stepFor(path: string, now: number): Step {
 }
 
 /** @param decide is asked under the lock, because another process may have used the record. */
-async function changeUnspent(path: string, decide: (text: string) => Step): Promise<void> {
+async function changeLocked(path: string, decide: (text: string) => Step): Promise<void> {
   const lock = await lockFile(path, dirname(path), AbortSignal.timeout(LOCK_MS)).catch(() => null)
   if (lock === null) return
   const { descriptor } = lock
   const text = readFileText({ path, descriptor })
   const step = tryOrNull(() => decide(text))
   if (step === "erase") tryOrNull(() => ftruncateSync(descriptor, text.indexOf("\n") + 1))
+  const linkOnly = step === "keep link" ? linkOnlyText(text) : null
+  if (linkOnly !== null) tryOrNull(() => writeLocked(descriptor, linkOnly))
   // Windows removes no file that is locked, by this process or by another.
   const isWindows = process.platform === "win32"
   if (isWindows) lock.release()
@@ -75,8 +77,17 @@ async function changeUnspent(path: string, decide: (text: string) => Step): Prom
   if (!isWindows) lock.release()
 }
 
-/** Erases the response that issued a token, and all earlier responses of its chain. */
-export async function eraseChain(folders: readonly Folder[], token: string): Promise<void> {
+/**
+ * Erases the response that issued a token, and all earlier responses of its chain.
+ *
+ * @param keepsLinks true if rotated tokens must still lead to their successors. A response that
+ *   0.7.0 or older has stored is then kept, because it has no separate link.
+ */
+export async function eraseChain(
+  folders: readonly Folder[],
+  token: string,
+  keepsLinks: boolean,
+): Promise<void> {
   const records = folders.filter(isTrusted).flatMap((folder) =>
     readdirSync(folder.path).flatMap((name) => {
       const path = join(folder.path, name)
@@ -93,7 +104,8 @@ export async function eraseChain(folders: readonly Folder[], token: string): Pro
     for (const { at, issued, length, name, path, spent } of records) {
       if (!issued?.includes(later)) continue
       chain.add(name)
-      if (spent) tryOrNull(() => truncateSync(path, length))
-      else await changeUnspent(path, (text) => (parseTokenState(text)?.at === at ? "erase" : null))
+      if (spent && keepsLinks) await changeLocked(path, () => "keep link")
+      else if (spent) tryOrNull(() => truncateSync(path, length))
+      else await changeLocked(path, (text) => (parseTokenState(text)?.at === at ? "erase" : null))
     }
 }

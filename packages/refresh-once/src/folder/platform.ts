@@ -13,7 +13,7 @@ import {
   watchRejections,
 } from "./access-tokens.ts"
 import { refreshInFolder } from "./refresh.ts"
-import { logOutInFolder } from "./storage.ts"
+import { logInInFolder, logOutInFolder } from "./storage.ts"
 
 /** @param current returns the function that `fetch` calls. */
 export function folderPlatform(
@@ -53,6 +53,7 @@ export function folderPlatform(
       if (!signal?.aborted) noteTokenReturned(outcome.response)
       return { ...outcome, thrown }
     },
+    logIn: (token) => logInInFolder(token, folder),
     logOut: (logout) => logOutInFolder(logout, folder),
     warn: warnOnce,
     onRefresh,

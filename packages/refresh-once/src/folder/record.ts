@@ -3,9 +3,11 @@
  *
  * 1. The first line is the token's state, as JSON. It has no secret.
  * 2. The second line is the response, encrypted with a key derived from the token that was sent.
- * 3. The third line has a dot for each late use of the response.
+ * 3. The third line has a dot for each late use of the response. If the token was rotated, the line
+ *    begins with a link: the response without its content, which only names the new refresh token.
  *
- * After a logout, or when the response is too old, only the first line stays.
+ * After a logout, or when the response is too old, only the first line stays. After a suspected
+ * logout the link replaces the response. That needs no key, which a logout doesn't have.
  */
 
 import { createCipheriv, createDecipheriv, createHash, hkdfSync, randomBytes } from "node:crypto"
@@ -33,6 +35,7 @@ export interface TokenState {
 
 export interface FolderRecord extends TokenState, TokenRecord {
   readonly path?: string
+  /** Only the remainder by {@link LATE_USES_MAX} counts. A link is padded to a multiple of that. */
   readonly lateUses?: number
 }
 
@@ -42,6 +45,8 @@ export interface RecordFile {
   readonly descriptor?: number
 }
 
+/** A response that is used late this often has a caller that doesn't save its token. */
+export const LATE_USES_MAX = 10
 const STATE_FIELD = /^(?:ends|access|sent|at|spent|revoked|issued)$/
 /** `node --permission` and some file systems have no `fsync`. */
 const NO_SYNC = /^(?:ERR_ACCESS_DENIED|EINVAL|ENOSYS|ENOTSUP)$/
@@ -61,11 +66,26 @@ function keyOf(token: string): Uint8Array {
 
 export function recordText(state: TokenState, token?: string, response?: KeptResponse): string {
   const first = `${JSON.stringify(state)}\n`
-  if (token === undefined) return first
+  if (token === undefined || response === undefined) return first
+  const text = `${first}${encrypt(response, token)}\n`
+  if (response.next === undefined) return text
+  // No request has an empty kind, so no version hands a link out as a response.
+  const link = encrypt({ ...response, kind: "", headers: [], body: "" }, token)
+  return text + link.padEnd(Math.ceil(link.length / LATE_USES_MAX) * LATE_USES_MAX)
+}
+
+/** Returns a record's text with its link in place of its response. Null if it has no link. */
+export function linkOnlyText(text: string): string | null {
+  const [first, , third = ""] = text.split("\n")
+  const link = /^[^. ]+/.exec(third)?.[0]
+  return link === undefined ? null : `${first}\n${link}\n`
+}
+
+function encrypt(response: KeptResponse, token: string): string {
   const nonce = randomBytes(12)
   const box = createCipheriv("aes-256-gcm", keyOf(token), nonce)
   const sealed = [nonce, box.update(JSON.stringify(response)), box.final(), box.getAuthTag()]
-  return `${first}${Buffer.concat(sealed).toString("base64")}\n`
+  return Buffer.concat(sealed).toString("base64")
 }
 
 function decrypt(line: string, token: string): KeptResponse | undefined {

@@ -5,7 +5,7 @@ import { join } from "node:path"
 
 import { tryOrNull, errorCodeOrNull } from "../../../../src/core/base/errors.ts"
 import { fsyncParentDirectory } from "../../../../src/io/files/name-draft.ts"
-import { logOut } from "../shared/algorithm.ts"
+import { logIn, logOut } from "../shared/algorithm.ts"
 import type { Claim, Logout, Storage } from "../shared/types.ts"
 import { warnOnce } from "../warn.ts"
 import { eraseChain } from "./clean-up.ts"
@@ -18,6 +18,7 @@ import {
 } from "./lock-records.ts"
 import {
   type FolderRecord,
+  LATE_USES_MAX,
   readLocked,
   readRecord,
   recordName,
@@ -31,9 +32,8 @@ import {
 const ROOM = 65_536
 /** How long a logout waits for a refresh of the same token. */
 const LOGOUT_MS = 10_000
-/** A response that is used this late, this often, has a caller that doesn't save its token. */
+/** A use of a response that is older than this is late. */
 const LATE_MS = 60_000
-const LATE_USES_MAX = 10
 /**
  * Stands for a token, whose record has the time of the last logout. A logout may name only an old
  * access token, which can't be traced to its grant. So no earlier response is handed out.
@@ -94,7 +94,7 @@ export function folderStorage(order: FolderStorageOptions): Storage<FolderRecord
     }
   }
 
-  return { digest: sha256, read, claim, erase: (token) => eraseChain(folders, token) }
+  return { digest: sha256, read, claim, erase: (...chain) => eraseChain(folders, ...chain) }
 }
 
 const versionOf = ({ at, response, revoked, sent, spent }: FolderRecord): string =>
@@ -153,20 +153,31 @@ export function noteUse({ lateUses = 0, path, response }: FolderRecord, isCaller
 
 /** Marks a token as revoked, and erases the responses of its chain. */
 export function logOutInFolder(logout: Logout, folder: string | undefined): Promise<void> {
+  return logOut(logout, markingStorage(folder))
+}
+
+export function logInInFolder(token: string, folder: string | undefined): Promise<void> {
+  return logIn(token, markingStorage(folder))
+}
+
+/** Sets and clears the marks of a logout. Neither lets an earlier response be handed out. */
+function markingStorage(folder: string | undefined): Storage<FolderRecord> {
   const claim = ({ release, writable }: HeldRecords): Claim => ({
     async finish(state = {}) {
       for (const {
         descriptor,
         folder: { path },
       } of writable) {
-        tryOrNull(() => writeLocked(descriptor, recordText(state)))
+        // The clean-up would not recognize a record without any field.
+        const text = recordText(state.spent || state.revoked ? state : { issued: [] })
+        tryOrNull(() => writeLocked(descriptor, text))
         const last = join(path, recordName(LAST_LOGOUT))
         tryOrNull(() => writeFileSync(last, recordText({ at: Date.now() }), { mode: 0o600 }))
       }
       release()
     },
   })
-  return logOut(logout, folderStorage({ folders: recordFolders(folder), waitMs: LOGOUT_MS, claim }))
+  return folderStorage({ folders: recordFolders(folder), waitMs: LOGOUT_MS, claim })
 }
 
 /** True if the record's token was sent before the last logout. */

@@ -5,7 +5,8 @@
  * which a caller follows to the newest token. The invariants:
  *
  * 1. A refresh token is sent only under its claim, and only if its record is unchanged.
- * 2. A spent token is never sent again, except to a server on another port of the same host.
+ * 2. A spent token is never sent again, except to a server on another port of the same host, or
+ *    after a login has returned it.
  * 3. A response is stored before its claim is released.
  * 4. A kept response goes only to an equal request, and a newer token only to the same origin.
  * 5. A caller that waited for an attempt shares its failure. Only a later call sends again.
@@ -165,22 +166,32 @@ async function isUsable<R extends TokenRecord>(
 
 /**
  * Marks an access or refresh token as revoked, and erases the responses of its chain. Spent tokens
- * stay spent. A suspected logout erases nothing, so older refresh tokens still lead to the newest.
+ * stay spent, and an explicit logout makes its token spent. After a suspected logout, older refresh
+ * tokens still lead to the newest.
  */
 export async function logOut<R extends TokenRecord>(
-  { isSuspected = false, token: named }: Logout,
+  { isExplicit = false, isSuspected = false, token: named }: Logout,
   storage: Storage<R>,
 ): Promise<void> {
   let token: string | undefined = named
   while (token !== undefined) {
     const record: R = await storage.read(token)
     const next = record.response?.next
-    const isSpent = record.spent === true || next !== undefined
+    const isSpent = isExplicit || record.spent === true || next !== undefined
     if (token === named ? isSuspected && (isSpent || record.revoked) : next === undefined) break
     const claim = await storage.claim(token, record)
     if (claim === null) continue
     await claim.finish(isSpent ? { spent: true } : { revoked: isSuspected ? "suspected" : true })
     token = next
   }
-  if (!isSuspected) await storage.erase?.(named)
+  await storage.erase?.(named, isSuspected)
+}
+
+/** Lets a refresh token be sent that a login has returned. Some servers issue the same one again. */
+export async function logIn<R extends TokenRecord>(
+  token: string,
+  storage: Storage<R>,
+): Promise<void> {
+  const record = await storage.read(token)
+  if (record.spent && !record.response) await (await storage.claim(token, record))?.finish({})
 }

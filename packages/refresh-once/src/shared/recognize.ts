@@ -34,6 +34,8 @@ export interface Recognized {
   readonly refresh?: Refresh
   /** The tokens that the request revokes if it succeeds. */
   readonly revoked?: readonly Logout[]
+  /** True for a token request with another grant, whose response may start a login. */
+  readonly isLogin?: boolean
   /** Present if the request looks like a refresh. `problem` is what it lacks to be protected. */
   readonly missed?: { readonly place: string; readonly problem: string }
 }
@@ -59,7 +61,7 @@ export function recognize(request: HttpRequest): Recognized {
     place,
     problem: body === null ? "refresh_token in a readable body or in its URL" : field,
   }
-  if (grant !== undefined) return isRefresh ? { missed } : {}
+  if (grant !== undefined) return isRefresh ? { missed } : { isLogin: true }
 
   const bearer = bearerToken(Object.fromEntries(headers)["authorization"])
   if (LOGOUT.test(pathname) || (method === "DELETE" && DELETED.test(pathname))) {

@@ -65,7 +65,7 @@ export interface KeptResponse extends HttpResponse, Pick<Refresh, "kind" | "plac
 
 /** What is known about one token. */
 export interface TokenRecord {
-  /** True if the token was rotated. It is never sent again. 0.6.0 also set this at a logout. */
+  /** True if the token was rotated or passed to `forget`. It is never sent again. */
   readonly spent?: boolean
   /**
    * True after a logout with this token. It is no longer handed out or sent for an older token. A
@@ -101,8 +101,12 @@ export interface Storage<R extends TokenRecord = TokenRecord> {
   claim(token: string, seen: R): Promise<Claim | null>
   /** If this returns false, the response only leads to the newest refresh token. */
   accepts?(response: KeptResponse): boolean
-  /** Removes the response that issued this access or refresh token, and all earlier ones. */
-  erase?(token: string): Promise<void>
+  /**
+   * Removes the response that issued this access or refresh token, and all earlier ones.
+   *
+   * @param keepsLinks true if each rotated refresh token must still lead to its successor.
+   */
+  erase?(token: string, keepsLinks: boolean): Promise<void>
 }
 
 /** A token that a logout has named, or has only carried as its bearer token. */
@@ -110,6 +114,8 @@ export interface Logout {
   readonly token: string
   /** True for a bearer token. The request may have ended the sessions of another user. */
   readonly isSuspected?: boolean
+  /** True if the application itself has reported the logout, with `forget`. */
+  readonly isExplicit?: boolean
 }
 
 export interface Outcome {

@@ -3,7 +3,8 @@
 import type { RefreshReport } from "../types.ts"
 import { isShareableWithWaiter } from "./algorithm.ts"
 import { OWN_REQUEST_MARKER } from "./exchange.ts"
-import { type Call, readCall } from "./read-request.ts"
+import { asTokenString, tokenFields } from "./fields.ts"
+import { type Call, peek, readCall, TOKEN_STREAM_MS } from "./read-request.ts"
 import { TOKEN_REQUEST_PREFILTER, recognize, type Recognized } from "./recognize.ts"
 import { toResponse } from "./to-response.ts"
 import type { Logout, Outcome, Refresh } from "./types.ts"
@@ -15,13 +16,15 @@ export interface Platform {
   /** A request that has left must go on after the caller's signal is aborted. */
   readonly refresh: (refresh: Refresh, call: Pick<Call, "init" | "signal">) => Promise<Outcome>
   readonly logOut: (logout: Logout) => Promise<void>
+  /** Gets the refresh token of a login. A store doesn't need it, because its records expire soon. */
+  readonly logIn?: (token: string) => Promise<void>
   /** Called at most once for each cause. */
   readonly warn: (message: string, code: string) => void
   readonly onRefresh?: ((report: RefreshReport) => void) | undefined
 }
 
 export function wrapFetch(platform: Platform): typeof globalThis.fetch {
-  const { fetch, onRefresh } = platform
+  const { fetch, logIn, onRefresh } = platform
   const running = new Map<string, Promise<Outcome>>()
   const warned = new Set<string>()
 
@@ -51,7 +54,7 @@ export function wrapFetch(platform: Platform): typeof globalThis.fetch {
     if (init && OWN_REQUEST_MARKER in init) return fetch(input, init)
     const call = readCall(input, init)
     const body = call.body instanceof Promise ? await call.body : call.body
-    const { missed, refresh, revoked = [] } = recognizeCall(call, body)
+    const { isLogin, missed, refresh, revoked = [] } = recognizeCall(call, body)
     if (refresh) {
       const outcome = await run(refresh, call)
       const { crashSafe = false, locked, reason, shared } = outcome
@@ -72,8 +75,18 @@ export function wrapFetch(platform: Platform): typeof globalThis.fetch {
     const response = await fetch(input, call.init)
     // The logout has succeeded at the server, whatever happens to the records.
     for (const logout of revoked) if (response.ok) await platform.logOut(logout).catch(() => {})
+    if (isLogin && logIn && response.ok) await reportLogin(response, logIn).catch(() => {})
     return response
   }
+}
+
+async function reportLogin(
+  response: Response,
+  logIn: (token: string) => Promise<void>,
+): Promise<void> {
+  const body = await peek(response.clone(), TOKEN_STREAM_MS)
+  const token = asTokenString(tokenFields(body ?? "")["refreshtoken"])
+  if (token) await logIn(token)
 }
 
 function recognizeCall({ request, url }: Call, body: string | null): Recognized {
