@@ -18,9 +18,10 @@ function client(answer: (count: number) => Response = standard) {
     digest: (text) => text,
     read: async (token) => records.get(token) ?? {},
     claim: async (token) => ({ finish: async (record = {}) => void records.set(token, record) }),
-    async erase(token) {
+    async erase(token, keepsLinks) {
       for (const [sent, { response }] of records)
-        if (response?.body.includes(token)) records.set(sent, { spent: true })
+        if (response?.body.includes(token))
+          records.set(sent, keepsLinks ? { response: { ...response, kind: "", body: "" } } : { spent: true })
     },
   }
   /** Each request that reached the server, as one text. */

@@ -284,7 +284,7 @@ test("a program that never saves its new token is told so", async () => {
     records()
       .map((name) => readFileSync(join(folder, name), "utf8"))
       .join(),
-  ).toContain("\n....")
+  ).toContain("....")
 })
 
 test("the clean-up leaves the application's own files alone", async () => {

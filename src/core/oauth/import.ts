@@ -9,7 +9,8 @@ import { type Parsed, parseLooseJson } from "../base/loose-json.ts"
 import { readNameValueLines } from "../base/name-value-lines.ts"
 import { findError, isErrorBody } from "./answers/dialects.ts"
 import { fieldFinder, isJsonObject, type JsonObject, parseForm } from "./json.ts"
-import { ASSUMED_LIFETIME_SECONDS, expiryOfSavedToken, secondsLeft } from "./answers/lifetime.ts"
+import { ASSUMED_LIFETIME_SECONDS, secondsLeft } from "./answers/lifetime.ts"
+import { readSavedTokens, type SavedTokens } from "./saved-expiry.ts"
 import { prefixedRefreshNames, savedNames, withStandardNames } from "./saved-tokens.ts"
 import { tokenProblem } from "./token-problem.ts"
 import { fitsInLogEntry, PAIR_BYTES_MAX, type ParsedTokens, readTokens } from "./answers/tokens.ts"
@@ -24,6 +25,8 @@ type ImportedExpiry =
 interface TokenImport {
   readonly tokens: TokenResponse & { readonly refreshToken: string }
   readonly expiry: ImportedExpiry
+  /** True if the response has a lifetime but no expiry, so the time of its file matters. */
+  readonly isRelative: boolean
   /** Messages for the user that say what was assumed or left out. */
   readonly notes: readonly string[]
   /** The object that contains the tokens. */
@@ -37,27 +40,36 @@ interface TokenImport {
  * If there is no access token, the login starts with one that has already expired. The messages
  * never quote a value, because it may be a token.
  */
-export function parseTokenImport(text: string): Parsed<TokenImport> {
+export function parseTokenImport(text: string, savedAtMs?: number): Parsed<TokenImport> {
   const parsed = objectIn(text)
-  return parsed.ok ? readTokenImport(parsed.value) : parsed
+  return parsed.ok ? readTokenImport(parsed.value, false, savedAtMs) : parsed
 }
 
 /**
  * @param isFresh true if the response has just come from the server. Then `expires_in` counts from
  *   now, whatever this machine's clock says.
+ * @param savedAtMs the latest time at which the tokens may have been issued, epoch ms.
  */
-export function readTokenImport(given: JsonObject, isFresh = false): Parsed<TokenImport> {
+export function readTokenImport(
+  given: JsonObject,
+  isFresh = false,
+  savedAtMs: number = Infinity,
+): Parsed<TokenImport> {
   const plain = withoutSpaces(given)
   const { names, response: saved } = pathTo(plain) ?? { names: [], response: plain }
   const response = isFresh ? saved : withStandardNames(saved)
   if (!names.every((name) => WRAPPERS.has(name))) return refuseOtherTool(names)
-  const read = readTokens(response)
+  const read = isFresh
+    ? { ...readTokens(saved), endsAtMs: null, lacksZone: false }
+    : readSavedTokens(saved, { savedAtMs, canRefresh: true })
   const problem = problemOfImport(response, read, isFresh)
   const { refreshToken } = read.tokens
   if (problem !== null || refreshToken === null) return { ok: false, problem: problem ?? MISSING }
-  const expiry = expiryOf(read, isFresh)
+  const expiry = expiryOf(read)
   const tokens = { ...read.tokens, refreshToken }
-  return { ok: true, value: { tokens, expiry, notes: notesAbout(expiry, read), response } }
+  const isRelative = read.lifetime.endsAtMs === null && read.lifetime.seconds !== null
+  const notes = notesAbout(expiry, read)
+  return { ok: true, value: { tokens, expiry, isRelative, notes, response } }
 }
 
 /**
@@ -191,20 +203,19 @@ function problemOfImport(
     : "expires_at must be Unix seconds, or a date such as 2030-01-31T12:00:00Z"
 }
 
-function expiryOf({ hasAccessToken, lifetime }: ParsedTokens, isFresh: boolean): ImportedExpiry {
+function expiryOf({ endsAtMs, hasAccessToken, lifetime }: SavedTokens): ImportedExpiry {
   if (!hasAccessToken) return { type: "in", seconds: 0, assumed: false }
-  const endMs = isFresh ? null : expiryOfSavedToken(lifetime)
-  if (endMs !== null) return { type: "at", unixSeconds: endMs / 1_000 }
+  if (endsAtMs !== null) return { type: "at", unixSeconds: endsAtMs / 1_000 }
   const seconds = secondsLeft(lifetime, 0)
   return { type: "in", seconds: seconds ?? ASSUMED_LIFETIME_SECONDS, assumed: seconds === null }
 }
 
 function notesAbout(
   expiry: ImportedExpiry,
-  { faults, hasAccessToken, lifetime }: ParsedTokens,
+  { faults, hasAccessToken, lacksZone }: SavedTokens,
 ): readonly string[] {
   const notes: string[] = []
-  if (expiry.type === "at" && lifetime.lacksZone) {
+  if (expiry.type === "at" && lacksZone) {
     notes.push("the expiry has no time zone, so it was read as UTC")
   }
   if (expiry.type === "in" && expiry.assumed) {

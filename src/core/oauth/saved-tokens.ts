@@ -6,12 +6,7 @@
  * may belong to another service, and must not reach this login's authorization server.
  */
 
-import {
-  EXPIRY_FIELDS,
-  ISSUE_TIME_FIELDS,
-  LIFETIME_FIELDS,
-  TIME_SECONDS_MIN,
-} from "./answers/lifetime.ts"
+import { EXPIRY_FIELDS, LIFETIME_FIELDS, TIME_SECONDS_MIN } from "./answers/lifetime.ts"
 import { type JsonObject, normalizeFieldName } from "./json.ts"
 
 /** Names that the user has given, for a file whose names are not recognized. */
@@ -30,14 +25,29 @@ export interface SavedNames {
   readonly lifetime: readonly string[]
   /** The fields that hold the time at which it was issued. */
   readonly issued: readonly string[]
+  /** The fields with a time that may be the issue time, but may also be about the account. */
+  readonly dated: readonly string[]
 }
 
 const ACCESS_NAMES = ["accesstoken", "token", "oauthaccesstoken", "oauthtoken", "bearertoken"]
-const OTHER_EXPIRY =
-  /^(?:access)?(?:token)?(?:expir(?:y|es?|ed|ation)|valid(?:until|to)|notafter)(?:at|on|date|time|stamp|ts|utc|iso|ms|millis|epoch|unix|seconds){0,3}$/
-/** `created` and `updated` count only after `token`, because they may be about the account. */
-const OTHER_ISSUE_TIME =
-  /^(?:iat|timestamp|(?:(?:access)?(?:token)?(?:issued?|obtained|acquired|fetched|retrieved|received|granted|generated|saved|refreshed)|last(?:token)?refresh(?:ed)?|(?:access)?token(?:created|creation|updated|timestamp))(?:at|on|date|time|stamp|ts|utc|iso|ms|millis|epoch|unix|seconds){0,3})$/
+/** Words that follow the name of a time, as in `expires_at_utc`. */
+const SUFFIX = "(?:at|on|date|time|stamp|ts|utc|iso|ms|millis|epoch|unix|seconds){0,3}"
+const OTHER_EXPIRY = new RegExp(
+  `^(?:access)?(?:token)?(?:expir(?:y|es?|ed|ation)|valid(?:until|to)|notafter)${SUFFIX}$`,
+)
+const OBTAINED =
+  "issued?|obtain(?:ed|ment)|acquired|fetched|retrieved|received|requested|granted|generated|saved|refreshed|renewed"
+const CHANGED = "created?|creation|updated?|modified|stored|cached|date|time|ts"
+/** Words that precede the name of a time, as in `date_created`, or ASP.NET's `.issued`. */
+const PREFIX = String.raw`(?:\.|date|time|last)?`
+const ISSUE_TIME = new RegExp(
+  `^${PREFIX}(?:iat|timestamp|(?:access)?(?:token)?(?:${OBTAINED})|(?:access)?token(?:${CHANGED})|last(?:token)?refresh)${SUFFIX}$`,
+)
+const DATE = new RegExp(`^${PREFIX}(?:${CHANGED})${SUFFIX}$`)
+/** These names are times whatever their value is, so a refresh also fills an empty one. */
+const USUAL_TIME = /^(?:(?:created|issued|obtained|received|saved)at|obtainmenttimestamp|lastrefresh)$/
+/** The fields of a token response (RFC 6749 §5.1, OIDC Core §3.1.3.3), and their relatives. */
+const RESPONSE_FIELD = /token|expir|^scopes?$/
 /** A refresh token with such a prefix is not worth suggesting. */
 const UNUSABLE_PREFIX = /old|prev|last|backup|crypt|hash/
 
@@ -71,6 +81,12 @@ export function savedNames(
     const isShort = find("refreshtoken") === undefined && find("accesstoken") === undefined
     return isShort && typeof object[find("access") ?? ""] === "string" ? find(wanted) : undefined
   }
+  // A `token` that is an object or a flag is something else.
+  const isAccess = (name: string | undefined): boolean =>
+    name !== undefined &&
+    (plain(name) === "accesstoken" || typeof (object[name] ?? "") === "string")
+  const access = given.accessToken ?? ACCESS_NAMES.map(find).find(isAccess) ?? short("access")
+  const refresh = given.refreshToken ?? find("refreshtoken") ?? short("refresh")
   const expiry: string[] = []
   const lifetime: string[] = []
   for (const name of keys) {
@@ -86,26 +102,34 @@ export function savedNames(
     else if (hasValue && /\d/.test(String(value)) && OTHER_EXPIRY.test(plain(name)))
       (isDuration && seconds > 0 ? lifetime : expiry).push(name)
   }
-  const isIssueTime = (name: string): boolean =>
-    isOneOf(plain(name), ISSUE_TIME_FIELDS) ||
-    (OTHER_ISSUE_TIME.test(plain(name)) && isTime(object[name]) && !expiry.includes(name))
-  // Beside a time in UTC, the other one is local and may lack its zone.
-  const isUtc = (name: string): number => Number(plain(name).endsWith("utc"))
-  const issued = keys.filter(isIssueTime).sort((a, b) => isUtc(b) - isUtc(a))
+  const times = keys.filter((name) => (USUAL_TIME.test(plain(name)) || isTime(object[name])) && !expiry.includes(name))
+  const dates = times.filter((name) => DATE.test(plain(name)))
+  const isResponseField = (name: string): boolean =>
+    RESPONSE_FIELD.test(plain(name)) || [access, refresh, ...expiry].includes(name)
+  // A date is about the token if nothing else is in the object. Doorkeeper sends `created_at`.
+  const isAboutToken = (date: string): boolean => {
+    const isAlone = keys.every((name) => name === date || isResponseField(name))
+    const hasLifetime = lifetime.length > 0
+    return plain(date) === "createdat" ? isAlone || hasLifetime : isAlone && hasLifetime
+  }
+  const issued = times.filter(
+    (name) => ISSUE_TIME.test(plain(name)) || (dates.includes(name) && isAboutToken(name)),
+  )
   return {
-    access: given.accessToken ?? ACCESS_NAMES.map(find).find(Boolean) ?? short("access"),
-    refresh: given.refreshToken ?? find("refreshtoken") ?? short("refresh"),
+    access,
+    refresh,
     expiry,
     lifetime,
     issued,
+    dated: dates.filter((name) => !issued.includes(name)),
   }
 }
 
-/** True for a Unix time or a text with a year. False for a flag, a counter or a name. */
-function isTime(value: unknown): boolean {
-  if (typeof value !== "number" && typeof value !== "string") return false
-  const number = Number(value)
-  return Number.isNaN(number) ? /\d{4}/.test(String(value)) : number >= TIME_SECONDS_MIN
+/** True for a Unix time or any value with a year in it. False for a flag, a counter or a name. */
+export function isTime(value: unknown): boolean {
+  if (value === 0) return true
+  const number = typeof value === "object" ? NaN : Number(value)
+  return Number.isNaN(number) ? /\d{4}/.test(JSON.stringify(value)) : number >= TIME_SECONDS_MIN
 }
 
 /**
@@ -126,7 +150,6 @@ export function withStandardNames(object: JsonObject, given: CustomFieldNames = 
   }
   putUnlessKnown("expires_at", names.expiry, [...EXPIRY_FIELDS, ...LIFETIME_FIELDS])
   putUnlessKnown("expires_in", names.lifetime, LIFETIME_FIELDS)
-  putUnlessKnown("issued_at", names.issued, ISSUE_TIME_FIELDS)
   for (const name of ["token_type", "scope", "id_token", "client_id"])
     putUnlessKnown(
       name,

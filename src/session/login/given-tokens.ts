@@ -56,7 +56,7 @@ function readGiven(
   if (isOwnForm && typeof given.accessToken !== "string") throw unusableTokens("no accessToken")
   // Only the type TokenResponse has this field.
   if ("expiresInSeconds" in given) return { tokens: given, issuedAtMs }
-  const parsed = readTokenImport({ ...given })
+  const parsed = readTokenImport({ ...given }, false, issuedAtMs)
   if (!parsed.ok) throw unusableTokens(parsed.problem, parsed.hint)
   const { expiry, response, tokens } = parsed.value
   refuseTokensOfOtherClient(fieldFinder(response)("client_id")[0], clientId)

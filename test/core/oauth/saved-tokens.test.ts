@@ -22,9 +22,9 @@ test.each(["IssuedUtc", "iat", "issue_time", "fetchedAt", "token_created_at", "l
   },
 )
 
-test("an issue time in UTC comes before a local one, and the account's dates are left alone", () => {
-  const time = "2026-03-14T09:26:53"
-  const saved = { Issued: time, IssuedUtc: time, created: time, updated_at: time }
+test("the dates of an account are not taken for certain issue times", () => {
+  const time = "2026-03-14T09:26:53Z"
+  const saved = { expires_in: 60, Issued: time, created: time, updated_at: time }
 
-  expect(savedNames(saved).issued).toEqual(["IssuedUtc", "Issued"])
+  expect(savedNames(saved)).toMatchObject({ issued: ["Issued"], dated: ["created", "updated_at"] })
 })

@@ -281,6 +281,18 @@ test("`login --import` counts a lifetime from when the file was written", async 
   expect(await one.json("token")).toMatchObject({ code: 0, value: { generation: 2 } })
 })
 
+test("`login --import` says when it has to assume the issue time", async () => {
+  const one = await lab()
+  await one.setUp()
+  const imported = async (more: object): Promise<string> => {
+    const text = JSON.stringify({ ...(await one.server.mint()), ...more })
+    return (await one.runWithInput(text, "login", "--import", "-")).stdout
+  }
+
+  expect(await imported({})).toContain("if it was issued just now")
+  expect(await imported({ created: Date.now() - 86_400_000 })).toContain("expired; the first use")
+})
+
 test("`login` names the account, and says if it replaces another or is there twice", async () => {
   const one = await lab()
   one.environment = stateIn(one.directory).environment

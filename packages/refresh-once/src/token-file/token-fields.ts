@@ -1,17 +1,16 @@
 /**
  * Finds the tokens in a tool's own file, and writes new ones in the form that the file has: the
- * same names, the same kind of time. Everything else in the file stays.
+ * same names, the same kind of time. Everything else in the file stays, and so does a time in an
+ * unknown form, because the tool could not read another JSON type there.
  */
 
 import { quote, usageError } from "../../../../src/core/base/errors.ts"
 import { parseJsonFile } from "../../../../src/core/base/loose-json.ts"
 import {
   ASSUMED_LIFETIME_SECONDS,
-  expiryOfSavedToken,
   secondsLeft,
   TIME_SECONDS_MIN,
 } from "../../../../src/core/oauth/answers/lifetime.ts"
-import { readTokens } from "../../../../src/core/oauth/answers/tokens.ts"
 import {
   isJsonObject,
   type JsonObject,
@@ -19,11 +18,11 @@ import {
   normalizeFieldName,
   resolveJsonPointer,
 } from "../../../../src/core/oauth/json.ts"
+import { readSavedTokens } from "../../../../src/core/oauth/saved-expiry.ts"
 import {
   prefixedRefreshNames,
   type SavedNames,
   savedNames,
-  withStandardNames,
 } from "../../../../src/core/oauth/saved-tokens.ts"
 import type { TokenResponse } from "../../../../src/core/oauth/types.ts"
 import { editJsonProperties } from "./json-text.ts"
@@ -42,6 +41,8 @@ export interface FileTokens {
   readonly endsAtMs: number | null
   /** True if the expiry has no time zone and was read as UTC. */
   readonly lacksZone: boolean
+  /** True if a lifetime counts from the file's modification time, which a copy has reset. */
+  readonly lacksIssueTime: boolean
   /** A field that can't be interpreted, and how to correct that. The field is ignored. */
   readonly problem: string | null
 }
@@ -92,18 +93,19 @@ export function readFileTokens(
     throw usageError("INVALID_OPTIONS", message, misplacedLoginHint(text) ?? "check `fields.at`")
   }
   const names = savedNames(object, fields)
-  const times = [...names.expiry, ...names.issued].map((name) => [
+  const times = [...names.expiry, ...names.issued, ...names.dated].map((name) => [
     name,
     resolveLocalTime(object[name], fields.time, modifiedAtMs),
   ])
-  const standard = withStandardNames({ ...object, ...Object.fromEntries(times) }, fields)
   const access = names.access === undefined ? undefined : object[names.access]
   const refresh = names.refresh === undefined ? undefined : object[names.refresh]
-  const trimmed = typeof access === "string" ? access.trim() : ""
-  const { lifetime, tokens } = readTokens({ ...standard, access_token: trimmed })
+  const saved = readSavedTokens(
+    { ...object, ...Object.fromEntries(times) },
+    { savedAtMs: modifiedAtMs, names: fields, canRefresh: true },
+  )
+  const { lacksZone, lifetime, tokens } = saved
   const seconds = secondsLeft(lifetime, modifiedAtMs)
-  const endsAtMs =
-    expiryOfSavedToken(lifetime) ?? (seconds === null ? null : modifiedAtMs + seconds * 1_000)
+  const endsAtMs = saved.endsAtMs ?? (seconds === null ? null : modifiedAtMs + seconds * 1_000)
   const hasBadExpiry = lifetime.fault !== null && endsAtMs === null
   const badExpiry =
     hasBadExpiry && fields.time === undefined
@@ -115,14 +117,17 @@ export function readFileTokens(
     badExpiry === undefined && (hasBadExpiry || Object.keys(object).some(mayNameExpiry))
   return {
     object,
-    accessToken: tokens.accessToken,
+    accessToken: typeof access === "string" ? tokens.accessToken : "",
     tokenType: tokens.tokenType,
-    refreshToken: (typeof refresh === "string" && refresh.trim()) || null,
+    refreshToken: (typeof refresh === "string" && !isStructure(access) && refresh.trim()) || null,
     endsAtMs: endsAtMs ?? (mayHaveExpired && refresh && !isUnset(object, names) ? 0 : null),
-    lacksZone: lifetime.lacksZone,
+    lacksZone,
+    lacksIssueTime: saved.endsAtMs === null && seconds !== null,
     problem: problemOf(object, names, badExpiry),
   }
 }
+
+const isStructure = (value: unknown): boolean => typeof value === "object" && value !== null
 
 const mayNameExpiry = (name: string): boolean => /expir/i.test(name) && !/refresh/i.test(name)
 
@@ -134,8 +139,10 @@ function isUnset(object: JsonObject, { expiry, lifetime }: SavedNames): boolean 
 
 function problemOf(object: JsonObject, names: SavedNames, badExpiry?: string): string | null {
   if (names.refresh === undefined) return null
-  if (typeof (object[names.refresh] ?? "") !== "string")
-    return `${quote(names.refresh, 64)} is not a string, so the login can't be refreshed`
+  const { access = "", refresh } = names
+  const isRefreshText = typeof (object[refresh] ?? "") === "string"
+  if (!isRefreshText || isStructure(object[access]))
+    return `${quote(isRefreshText ? access : refresh, 64)} is not a string, so the login can't be refreshed`
   if (badExpiry !== undefined)
     return `${quote(badExpiry, 64)} is neither Unix time nor a date such as 2030-01-31T12:00:00Z, so the token is used until it is rejected. To let a refresh replace the field, set \`fields.time\``
   // A refresh renews the expiry, and leaves the expired token under its unknown name.
@@ -179,6 +186,9 @@ export function withNewTokens(
   if (refreshToken !== null) changes[names.refresh ?? "refresh_token"] = refreshToken
   for (const [name, value] of Object.entries(object)) {
     const plain = normalizeFieldName(name)
+    const isUnknown = isStructure(value) || typeof value === "boolean"
+    const isTime = names.expiry.includes(name) || names.issued.includes(name)
+    if (isUnknown && !(isTime && fields.time !== undefined)) continue
     const time = (atMs: number): unknown =>
       formatTimeLikeOriginal(value, atMs, fields.time, modifiedAtMs)
     const duration = (length: number): unknown => (typeof value === "string" ? `${length}` : length)

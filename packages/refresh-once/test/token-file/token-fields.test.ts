@@ -110,3 +110,54 @@ test("a login in a list is read and written at its place", () => {
     accounts: [{ id: 1 }, { tokens: { access_token: "at2", refresh_token: "rt2" } }],
   })
 })
+
+const TOKENS = { access_token: "at", refresh_token: "rt" }
+const refreshed = (saved: object, fields = {}): object =>
+  JSON.parse(withNewTokens(JSON.stringify({ ...TOKENS, ...saved }), fields, NEW) ?? "")
+
+test.each([
+  ["created", 1_700_000_000, ISSUED / 1_000],
+  ["updatedAt", 1_700_000_000_000, ISSUED],
+  ["creation_time", "2023-01-01T00:00:00Z", "2030-01-01T00:00:00Z"],
+])("`%s` is renewed in a token response, but not in an account", (name, old, renewed) => {
+  const response = { token_type: "Bearer", scope: "a", expires_in: 60, [name]: old }
+
+  expect(refreshed(response)).toHaveProperty(name, renewed)
+  expect(refreshed({ ...response, expires_at: 1 })).toHaveProperty(name, renewed)
+  expect(refreshed({ ...response, email: "ada@example.com" })).toHaveProperty(name, old)
+})
+
+test("an account's `created_at` stays if no lifetime counts from it", () => {
+  const account = { email: "ada@example.com", created_at: 1_600_000_000, expires_at: 1 }
+
+  expect(refreshed(account)).toHaveProperty("created_at", account.created_at)
+})
+
+test.each([
+  { expires_at: [2026, 73, 9, 26, 53, 0, 0, 0, 0] },
+  { expiry: { seconds: 1_700_000_000, nanos: 0 } },
+  { expires: true, expires_in: { secs: 3_600, nanos: 0 } },
+  { expires_in: 600, issued_at: { $date: 1_700_000_000_000 } },
+  { expires_in: 600, issued_at: [2026, 73], expires_at: false },
+  { refresh_token_expires_at: [2026, 73], token: { kind: "user" } },
+])("a refresh leaves the unknown forms in %j, and its token counts as valid", (saved) => {
+  const after = refreshed(saved)
+
+  expect(after).toMatchObject({ access_token: "at2", refresh_token: "rt2", ...saved })
+  expect(readFileTokens(JSON.stringify(after), ISSUED, {})?.endsAtMs ?? Infinity).toBeGreaterThan(ISSUED)
+})
+
+test("`fields.time` lets a refresh replace an expiry in an unknown form", () => {
+  const after = refreshed({ expires_at: [2026, 73] }, { time: "milliseconds" })
+
+  expect(after).toHaveProperty("expires_at", ISSUED + 600_000)
+})
+
+test("a login whose access token is an object is not refreshed, because that would replace it", () => {
+  const text = JSON.stringify({ ...TOKENS, access_token: { value: "at" } })
+
+  expect(readFileTokens(text, ISSUED, {})).toMatchObject({
+    refreshToken: null,
+    problem: expect.stringContaining('"access_token" is not a string'),
+  })
+})

@@ -7,9 +7,9 @@ import { isJsonObject } from "#oauth/json"
 import {
   ASSUMED_LIFETIME_SECONDS,
   unverifiedJwtClaims,
-  expiryOfSavedToken,
 } from "#oauth/answers/lifetime"
 import { readTokens } from "#oauth/answers/tokens"
+import { readSavedTokens } from "#oauth/saved-expiry"
 
 export interface BorrowedToken {
   readonly accessToken: string
@@ -25,18 +25,20 @@ export interface BorrowedToken {
 
 /**
  * @param value the object with the token: a token response, or a tool's variant of one.
- * @param savedAtMs when the tool wrote the file. A lifetime begins then.
+ * @param savedAtMs when the tool wrote the file. A lifetime begins then at the latest.
  * @returns null if there is no usable token.
  */
 export function readBorrowedToken(value: unknown, savedAtMs: number): BorrowedToken | null {
   if (!isJsonObject(value)) return null
-  const { hasAccessToken, lifetime, tokens } = readTokens(value)
+  const { endsAtMs, hasAccessToken, lifetime, tokens } = readSavedTokens(value, {
+    savedAtMs,
+    canRefresh: false,
+  })
   if (!hasAccessToken) return null
   const { accessToken, tokenType } = tokens
   const { sub } = unverifiedJwtClaims(accessToken)
   const { seconds } = lifetime
-  const expiresAtMs =
-    expiryOfSavedToken(lifetime) ?? savedAtMs + (seconds ?? ASSUMED_LIFETIME_SECONDS) * 1_000
+  const expiresAtMs = endsAtMs ?? savedAtMs + (seconds ?? ASSUMED_LIFETIME_SECONDS) * 1_000
   const subject = tokens.subject ?? (typeof sub === "string" ? sub : null)
   return { accessToken, tokenType, expiresAtMs, subject }
 }

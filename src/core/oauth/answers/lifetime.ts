@@ -23,8 +23,6 @@ export interface Lifetime {
   readonly endsAtMs: number | null
   /** True if the time had no time zone and was read as UTC. */
   readonly lacksZone: boolean
-  /** When `seconds` began, if a file says so, epoch ms. */
-  readonly beganAtMs: number | null
   /** What the token itself says, if it is a JWT. */
   readonly jwt: { readonly seconds: number | null; readonly endsAtMs: number } | null
   /** The field that exists but doesn't contain a time or a number. */
@@ -38,10 +36,6 @@ export const EXPIRY_FIELDS: readonly string[] =
   )
 export const LIFETIME_FIELDS: readonly string[] =
   "expires_in expires_in_seconds access_token_expires_in expires".split(" ")
-export const ISSUE_TIME_FIELDS: readonly string[] =
-  "created_at issued_at obtained_at received_at saved_at obtainment_timestamp last_refresh".split(
-    " ",
-  )
 
 /** A hundred years. A larger number isn't a lifetime. */
 const LIFETIME_SECONDS_MAX = 3_153_600_000
@@ -67,7 +61,6 @@ export function readLifetime(fields: FieldFinder, accessToken: string): Lifetime
     seconds,
     endsAtMs: end?.ms ?? null,
     lacksZone: end?.hasZone === false,
-    beganAtMs: earliestTime(fields(...ISSUE_TIME_FIELDS))?.ms ?? null,
     jwt: lifeOfJwt(accessToken),
     fault:
       end === null && named.length > 0
@@ -89,16 +82,6 @@ export function secondsLeft({ endsAtMs, jwt, seconds }: Lifetime, nowMs: number)
   const stated = seconds ?? (endsAtMs === null ? null : Math.max(0, (endsAtMs - nowMs) / 1_000))
   const byJwt = jwt?.seconds ?? null
   return stated === null || byJwt === null ? (stated ?? byJwt) : Math.min(stated, byJwt)
-}
-
-/**
- * Returns when a saved token expires, epoch ms. Returns null if only `seconds` is known, but not
- * when they began.
- */
-export function expiryOfSavedToken({ beganAtMs, endsAtMs, jwt, seconds }: Lifetime): number | null {
-  if (endsAtMs !== null) return endsAtMs
-  if (beganAtMs !== null && seconds !== null) return beganAtMs + seconds * 1_000
-  return jwt?.endsAtMs ?? null
 }
 
 /**
@@ -135,6 +118,11 @@ export function parseLifetimeSeconds(value: unknown): number | null {
   const seconds = digits ? Number(value) : value
   if (typeof seconds !== "number" || !Number.isFinite(seconds)) return null
   return seconds >= 0 && seconds <= LIFETIME_SECONDS_MAX ? seconds : null
+}
+
+/** Reads a number or a date. Returns null for any other value. */
+export function readTime(value: unknown): ParsedDate | null {
+  return earliestTime([value])
 }
 
 /**

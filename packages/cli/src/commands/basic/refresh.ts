@@ -66,6 +66,8 @@ export async function refresh(
     output.note(
       "the file has no expiry time, so its token is only refreshed with --rejected or --force",
     )
+  if (read?.lacksIssueTime === true)
+    output.note("the file has no issue time, so expires_in counts from its modification time")
   if (lacksZone === true && fields.time === undefined && new Date().getTimezoneOffset() !== 0)
     output.note(
       "the file's expiry has no time zone and was read as UTC; for local time, add --field time=local",

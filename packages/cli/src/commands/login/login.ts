@@ -3,7 +3,7 @@
  * the rest.
  */
 
-import { statSync } from "node:fs"
+import { fstatSync, statSync } from "node:fs"
 
 import { omitUndefined } from "#base/defined"
 import { tryOrNull, errorCodeOrNull, sanitizeLine, isQuorateError } from "#base/errors"
@@ -57,16 +57,18 @@ export interface LoggedIn {
   /** Undefined if the server doesn't name the account. */
   readonly account?: string | undefined
   readonly notes: readonly string[]
+  /** What the token's expiry depends on, if it is only an upper bound. */
+  readonly assumption?: string
 }
 
 export async function login(context: Context, options: LoginOptions): Promise<void> {
-  const { account, isStandby, notes, token } = await logInOrStandBy(context, options)
+  const { account, assumption, isStandby, notes, token } = await logInOrStandBy(context, options)
   notes.forEach((note) => context.output.note(note))
   const { epoch, expiresAt, generation } = token
   const left = expiresAt - Date.now()
   const life =
     left > 0
-      ? `valid for ${durationText(left)}, until ${untilText(expiresAt)}`
+      ? `valid for ${durationText(left)}, until ${untilText(expiresAt)}${assumption ? `, if ${assumption}` : ""}`
       : "expired; the first use refreshes"
   const answer = { epoch, generation, expires_at: unixSeconds(expiresAt), notes }
   if (isStandby) context.output.answer({ ...answer, standby: true }, STANDBY_CREATED)
@@ -275,21 +277,24 @@ async function importLogin(
   asked: LoginRequest,
 ): Promise<LoggedIn> {
   const text = await readInput("--import", source, context.signal)
-  const parsed = parseTokenImport(text)
+  const savedAtMs = modifiedAtMs(source)
+  const parsed = parseTokenImport(text, savedAtMs ?? Date.now())
   if (!parsed.ok) {
     const hint = parsed.hint ?? "pass the token endpoint's response unchanged"
     throw cliUsageError(`--import: ${parsed.problem}`, hint)
   }
   const tokens = parsed.value.response as unknown as ServerTokens
-  const { expiry, notes } = parsed.value
-  const isRelative = expiry.type === "in" && !expiry.assumed && source !== "-"
-  const issuedAtMs = isRelative ? modifiedAtMs(source) : undefined
-  return logIn(context, { ...asked, tokens, issuedAtMs }, notes)
+  const { expiry, isRelative, notes } = parsed.value
+  const issuedAtMs = isRelative ? savedAtMs : undefined
+  const loggedIn = await logIn(context, { ...asked, tokens, issuedAtMs }, notes)
+  if (!isRelative || expiry.type === "at") return loggedIn
+  const when = savedAtMs === undefined ? "just now" : "when the file was last modified"
+  return { ...loggedIn, assumption: `it was issued ${when} (there is no issue time)` }
 }
 
 /** A token can't be newer than its file. Undefined for a pipe. */
-function modifiedAtMs(path: string): number | undefined {
-  const stat = tryOrNull(() => statSync(resolveUserPath(path)))
+function modifiedAtMs(source: string): number | undefined {
+  const stat = tryOrNull(() => (source === "-" ? fstatSync(0) : statSync(resolveUserPath(source))))
   return stat?.isFile() === true ? Math.min(Math.floor(stat.mtimeMs), Date.now()) : undefined
 }
 
