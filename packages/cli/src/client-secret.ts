@@ -28,8 +28,12 @@ const OTHER_PURPOSE = /session|cookie|jwt|webhook|signing/
 const OF_CLIENT = /(?:client|consumer|oauth2?)secret$/
 const ID_SUFFIX = /(?:client)?id$|(?:client|consumer)key$/
 const SECRET_SUFFIX = /(?:client|consumer)?secret$/
+/** Web frameworks expose the variables with these prefixes, so only the ID has one. */
+const PUBLIC_PREFIX = /^(?:(?:next|nuxt|expo)?public|vite|(?:react|vue|ng)app|gatsby)/
 /** A prefix that names no service. */
 const NEUTRAL_PREFIX = /^(?:o?auth2?|oidc|openid)?$/
+/** A value that stands for another: `${NAME}`, `$NAME`, `%NAME%`, `{{ name }}`, `<name>`, a YAML tag. */
+const REFERENCE = /^[$%{<!*]|\$[({]/
 const HINT = "write the secret alone in the file, or as client_secret=..."
 
 /** @param clientId decides between the secrets of several clients. */
@@ -66,15 +70,23 @@ function secretAmong(fields: readonly Field[], clientId: string): Parsed<string>
   const names = new Set(fields.map(({ name }) => plain(name)))
   const filled = fields.filter(({ value }) => value !== "")
   const secrets = filled.filter(({ name }) => plain(name).endsWith("secret"))
-  const { own, unclaimed } = byClient(secrets, filled, clientId)
+  const { distant, own, unclaimed } = byClient(secrets, filled, clientId)
+  // If the client's own secret is empty, one that stands elsewhere is no substitute for it.
+  const empty = fields.filter(({ name, value }) => value === "" && plain(name).endsWith("secret"))
+  const isOwnEmpty = byClient(empty, filled, clientId).own.length > 0
   const matching = (among: readonly Field[], test: (name: string) => boolean): readonly Field[] =>
     among.filter(({ name }) => test(plain(name)))
+  // The ID beside `GITHUB_SECRET` may be empty, or a variable.
+  const hasIdField = (name: string): boolean =>
+    name !== "secret" && ["id", "clientid"].some((id) => names.has(name.replace(/secret$/, id)))
   const found = [
     matching(own, (name) => OF_CLIENT.test(name)),
     matching(own, (name) => !OTHER_PURPOSE.test(name)),
     matching(unclaimed, (name) => name === "clientsecret"),
     matching(unclaimed, (name) => OF_CLIENT.test(name)),
+    matching(unclaimed, (name) => !OTHER_PURPOSE.test(name) && hasIdField(name)),
     matching(unclaimed, (name) => name === "secret" && names.size === 1),
+    matching(distant, (name) => OF_CLIENT.test(name) && !isOwnEmpty),
   ]
   const [first, ...rest] = found.find((matches) => matches.length > 0) ?? []
   if (first === undefined) {
@@ -93,36 +105,49 @@ const plain = (name: string): string => normalizeFieldName(name).replaceAll(/[\s
  * Pairs each secret with the ID that has the same parent and prefix, such as `GITHUB_SECRET` with
  * `GITHUB_ID`. Omits the secrets of other clients.
  *
- * @returns the secrets beside `clientId`, and those without an ID that may still be this client's.
+ * @returns the secrets beside `clientId`, and those without an ID. Of these, the distant ones have
+ *   another prefix or parent than `clientId`, so they are more likely another service's.
  */
 function byClient(
   secrets: readonly Field[],
   fields: readonly Field[],
   clientId: string,
-): Readonly<Record<"own" | "unclaimed", readonly Field[]>> {
-  const prefixOf = ({ name }: Field, suffix: RegExp): string => plain(name).replace(suffix, "")
+): Readonly<Record<"own" | "unclaimed" | "distant", readonly Field[]>> {
+  const unexposed = ({ name }: Field): string => plain(name).replace(PUBLIC_PREFIX, "")
+  const prefixOf = (field: Field, suffix: RegExp): string => unexposed(field).replace(suffix, "")
   const groupOf = (field: Field, suffix: RegExp): string =>
     `${field.parent}\n${prefixOf(field, suffix)}`
   const ids = fields.filter(({ name }) => ID_SUFFIX.test(plain(name)))
-  const ownIds = ids.filter(({ value }) => String(value) === clientId)
+  const ownIds = ids.filter(({ value }) => isSameId(value, clientId))
   // Some providers export the key of their database as `id`.
   const otherIds = ids.filter(
-    ({ name, value }) => String(value) !== clientId && plain(name) !== "id",
+    (id) => !ownIds.includes(id) && unexposed(id) !== "id" && isLiteral(id.value),
   )
   const ownGroups = new Set(ownIds.map((id) => groupOf(id, ID_SUFFIX)))
   const otherGroups = new Set(otherIds.map((id) => groupOf(id, ID_SUFFIX)))
   const ownParents = new Set(ownIds.map(({ parent }) => parent))
-  const possible = secrets.filter((secret) => !otherGroups.has(groupOf(secret, SECRET_SUFFIX)))
+  const isIn = (groups: ReadonlySet<string>, secret: Field): boolean =>
+    groups.has(groupOf(secret, SECRET_SUFFIX))
+  const isNear = (secret: Field): boolean =>
+    ownGroups.size === 0 ||
+    (NEUTRAL_PREFIX.test(prefixOf(secret, SECRET_SUFFIX)) && ownParents.has(secret.parent))
+  const withoutId = secrets.filter((one) => !isIn(ownGroups, one) && !isIn(otherGroups, one))
   return {
-    own: possible.filter((secret) => ownGroups.has(groupOf(secret, SECRET_SUFFIX))),
-    // If the file names this client, a secret elsewhere or with another prefix is another
-    // service's.
-    unclaimed: possible.filter(
-      (secret) =>
-        ownGroups.size === 0 ||
-        (NEUTRAL_PREFIX.test(prefixOf(secret, SECRET_SUFFIX)) && ownParents.has(secret.parent)),
-    ),
+    own: secrets.filter((secret) => isIn(ownGroups, secret)),
+    unclaimed: withoutId.filter(isNear),
+    distant: withoutId.filter((secret) => !isNear(secret)),
   }
+}
+
+/** A GUID may be in either case, and a long JSON number has lost its last digits. */
+function isSameId(value: unknown, clientId: string): boolean {
+  return typeof value === "number"
+    ? value === Number(clientId)
+    : String(value).trim().toLowerCase() === clientId.toLowerCase()
+}
+
+function isLiteral(value: unknown): boolean {
+  return typeof value === "number" || (typeof value === "string" && !REFERENCE.test(value))
 }
 
 function checked(value: unknown, place: string): Parsed<string> {

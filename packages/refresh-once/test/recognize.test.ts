@@ -21,7 +21,10 @@ function client(answer: (count: number) => Response = standard) {
     async erase(token, keepsLinks) {
       for (const [sent, { response }] of records)
         if (response?.body.includes(token))
-          records.set(sent, keepsLinks ? { response: { ...response, kind: "", body: "" } } : { spent: true })
+          records.set(
+            sent,
+            keepsLinks ? { response: { ...response, kind: "", body: "" } } : { spent: true },
+          )
     },
   }
   /** Each request that reached the server, as one text. */

@@ -45,7 +45,8 @@ const ISSUE_TIME = new RegExp(
 )
 const DATE = new RegExp(`^${PREFIX}(?:${CHANGED})${SUFFIX}$`)
 /** These names are times whatever their value is, so a refresh also fills an empty one. */
-const USUAL_TIME = /^(?:(?:created|issued|obtained|received|saved)at|obtainmenttimestamp|lastrefresh)$/
+const USUAL_TIME =
+  /^(?:(?:created|issued|obtained|received|saved)at|obtainmenttimestamp|lastrefresh)$/
 /** The fields of a token response (RFC 6749 §5.1, OIDC Core §3.1.3.3), and their relatives. */
 const RESPONSE_FIELD = /token|expir|^scopes?$/
 /** A refresh token with such a prefix is not worth suggesting. */
@@ -102,7 +103,9 @@ export function savedNames(
     else if (hasValue && /\d/.test(String(value)) && OTHER_EXPIRY.test(plain(name)))
       (isDuration && seconds > 0 ? lifetime : expiry).push(name)
   }
-  const times = keys.filter((name) => (USUAL_TIME.test(plain(name)) || isTime(object[name])) && !expiry.includes(name))
+  const times = keys.filter(
+    (name) => (USUAL_TIME.test(plain(name)) || isTime(object[name])) && !expiry.includes(name),
+  )
   const dates = times.filter((name) => DATE.test(plain(name)))
   const isResponseField = (name: string): boolean =>
     RESPONSE_FIELD.test(plain(name)) || [access, refresh, ...expiry].includes(name)

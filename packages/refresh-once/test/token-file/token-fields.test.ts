@@ -144,7 +144,9 @@ test.each([
   const after = refreshed(saved)
 
   expect(after).toMatchObject({ access_token: "at2", refresh_token: "rt2", ...saved })
-  expect(readFileTokens(JSON.stringify(after), ISSUED, {})?.endsAtMs ?? Infinity).toBeGreaterThan(ISSUED)
+  expect(readFileTokens(JSON.stringify(after), ISSUED, {})?.endsAtMs ?? Infinity).toBeGreaterThan(
+    ISSUED,
+  )
 })
 
 test("`fields.time` lets a refresh replace an expiry in an unknown form", () => {

@@ -4,10 +4,7 @@
  */
 
 import { isJsonObject } from "#oauth/json"
-import {
-  ASSUMED_LIFETIME_SECONDS,
-  unverifiedJwtClaims,
-} from "#oauth/answers/lifetime"
+import { ASSUMED_LIFETIME_SECONDS, unverifiedJwtClaims } from "#oauth/answers/lifetime"
 import { readTokens } from "#oauth/answers/tokens"
 import { readSavedTokens } from "#oauth/saved-expiry"
 
