@@ -18,7 +18,8 @@ const jwt = (expMs: number): string =>
 function starts(fields: object): { refreshFile: number; import: number; follow: number } {
   const saved = { access_token: "at-0", refresh_token: "rt-0", expires_in: 3_600, ...fields }
   const imported = parseTokenImport(JSON.stringify(saved), SAVED)
-  const expiry = imported.ok ? imported.value.expiry : expect.unreachable(imported.problem)
+  if (!imported.ok) throw new Error(imported.problem)
+  const { expiry } = imported.value
   return {
     refreshFile: readFileTokens(JSON.stringify(saved), SAVED, {})!.endsAtMs! - HOUR,
     import: expiry.type === "at" ? expiry.unixSeconds * 1_000 - HOUR : SAVED,
