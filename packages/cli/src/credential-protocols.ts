@@ -136,10 +136,6 @@ function execCredential({ accessToken, expiresAt }: Credential): CredentialRespo
 
 async function awsProcess(roleArn: string, token: Credential): Promise<CredentialResponse | null> {
   const { assumeRole } = await import("#internal/io/oauth/sts")
-  const { followProxyVariables } = await import("#http/proxy")
-  // The script that started the command may have its own copy of `proxy.ts`. The copy that is
-  // loaded here has to read the variables too.
-  followProxyVariables()
   const endpoint = process.env["AWS_ENDPOINT_URL_STS"]
   const credentials = await assumeRole({ roleArn, endpoint }, token.accessToken)
   if (credentials === null) return null

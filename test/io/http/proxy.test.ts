@@ -9,10 +9,11 @@ import { buffer } from "node:stream/consumers"
 import { setTimeout } from "node:timers/promises"
 import { getCACertificates, setDefaultCACertificates } from "node:tls"
 
-import { afterEach, expect, onTestFinished, test, vi } from "vitest"
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest"
 
 import { reasonOf } from "../../../src/core/refresh/status/describe.ts"
 import { sendExchange } from "../../../src/io/oauth/exchange.ts"
+import { proxyOf as ask } from "../../../src/io/http/proxy.ts"
 import { tunnelThrough } from "../../../src/io/http/tunnel.ts"
 import { selfSigned } from "../../../packages/gateway/test/certificate.ts"
 import { type RawServer, reply, secureServer } from "../oauth/misbehaving.ts"
@@ -20,19 +21,22 @@ import { replaceIn, setVariables } from "../machine/imitated.ts"
 import { BODY, closeAll, PAIR, post, closeLater } from "../oauth/sending.ts"
 
 // Another test in this process may have run a command, which follows the proxy variables from then
-// on. A new copy of the module knows nothing of that.
+// on.
+const forgetCommand = (): void =>
+  void Reflect.deleteProperty(globalThis, Symbol.for("quorate.is-command"))
+beforeEach(() => (forgetCommand(), forgetCommand))
+
+// The command's script is bundled with its own copy of the module.
 vi.resetModules()
-const library = await import("../../../src/io/http/proxy.ts")
-vi.resetModules()
-const command = await import("../../../src/io/http/proxy.ts")
-command.followProxyVariables()
+const { followProxyVariables } = await import("../../../src/io/http/proxy.ts")
 
 /** Returns the proxy of the command, or of a library in a program whose Node uses proxies. */
 function proxyOf(
   url: string,
   variables: Readonly<Record<string, string>>,
-  { proxyOf: ask }: typeof library = library,
+  isCommand = false,
 ): string | null {
+  if (isCommand) followProxyVariables()
   const names = ["ALL_PROXY", "HTTPS_PROXY", "NO_PROXY", "NODE_USE_ENV_PROXY"]
   const unset = names.flatMap((name) => [name, name.toLowerCase()]).map((name) => [name, undefined])
   setVariables({ ...Object.fromEntries(unset), NODE_USE_ENV_PROXY: "1", ...variables })
@@ -72,7 +76,7 @@ test.each([
 ])(
   "for the command a request to %s with NO_PROXY=%j goes through %j",
   (url, NO_PROXY, expected) => {
-    expect(proxyOf(url, { HTTPS_PROXY: "proxy:1", NO_PROXY }, command)).toBe(expected)
+    expect(proxyOf(url, { HTTPS_PROXY: "proxy:1", NO_PROXY }, true)).toBe(expected)
   },
 )
 
@@ -83,7 +87,7 @@ test.each([
   [{ ALL_PROXY: "socks5://proxy:1" }, true, null],
   [{ ALL_PROXY: "proxy:1" }, false, null],
 ])("with %j, and the command: %j, a request goes through %j", (env, isCommand, expected) => {
-  expect(proxyOf("https://as.example", env, isCommand ? command : library)).toBe(expected)
+  expect(proxyOf("https://as.example", env, isCommand)).toBe(expected)
 })
 
 test.each(["https://localhost:7867", "https://127.0.0.1", "https://[::1]:8443"])(

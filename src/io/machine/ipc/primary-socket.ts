@@ -141,13 +141,17 @@ async function listenAsPrimary(server: Server, directory: PrimaryPlace): Promise
   }
 }
 
-/** One for all profiles of this process, because they share its environment. */
-let callerSettings: CallerSettings | null = null
+/**
+ * One for all profiles of this process, because they share its environment. The command's script
+ * opens a standby login with another copy of this module.
+ */
+const CALLER_SETTINGS: unique symbol = Symbol.for("quorate.caller-settings")
+const shared = globalThis as { [CALLER_SETTINGS]?: CallerSettings }
 
 class PrimaryServer {
   /** Null in an application, whose environment is its own. */
   readonly #settings = isCommandProcess()
-    ? (callerSettings ??= new CallerSettings(process.env))
+    ? (shared[CALLER_SETTINGS] ??= new CallerSettings(process.env))
     : null
   readonly #coordinator: Coordinator
   readonly #onOldIpcClient: () => void
