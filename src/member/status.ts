@@ -183,6 +183,8 @@ export class StatusReport {
         distrusted: unlessEmpty(trust.distrusted),
         outdated: unlessEmpty(peers.outdated(state)),
         storageWitness: this.#storageState(),
+        storageWitnessDetail: this.#options.storageWitness?.detail,
+        storageWitnessWarning: this.#options.storageWitness?.warning,
         hardened: isHardened || undefined,
         withoutHybridKey:
           isHardened && !hasHybridTokens(state)

@@ -6,6 +6,7 @@
 import { isQuorateError, sessionClosed, usageError } from "../core/base/errors.ts"
 import { reportHandover } from "../io/files/handover.ts"
 import type { Origins } from "../io/http/origins.ts"
+import { witnessRequest } from "../io/witness-storage/bucket-environment.ts"
 import { awaitLazyImport } from "../core/base/late.ts"
 import type { ReplayPolicy, TokenResponse } from "../core/oauth/types.ts"
 import { publicKeyFromMemberId } from "../core/refresh/state/member-id.ts"
@@ -336,7 +337,7 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
   }
 
   setWitnessStorage(url: string): Promise<void> {
-    return this.#run("witness-storage", { url })
+    return this.#run("witness-storage", witnessRequest(url))
   }
 
   async invite(options: InviteOptions = {}): Promise<OpenInvitation> {

@@ -21,6 +21,7 @@ import type { WitnessImage } from "../../../src/io/wire/witness-object.ts"
 import type { ClusterCoordinatorOptions } from "../../../src/member/coordinator.ts"
 import { openObject } from "../../../src/member/storage-witness/object.ts"
 import { withStorageWitness } from "../../../src/member/storage-witness/storage-witness.ts"
+import { TODAY } from "./member-release.ts"
 import { termOf } from "./persisted.ts"
 import type { SimulatedMember } from "./watch.ts"
 import type { ProfileWorld } from "./member.ts"
@@ -62,7 +63,10 @@ export class SimulatedStorage {
   extend(member: SimulatedMember, options: ClusterCoordinatorOptions): ClusterCoordinatorOptions {
     if (!this.isConfigured(member)) return options
     const place = this.haveOtherUrl.has(member) ? "elsewhere" : "object"
-    const extended = withStorageWitness(options, this.#storageOf(options, place))
+    const extended = withStorageWitness(
+      { ...options, release: TODAY.version },
+      this.#storageOf(options, place),
+    )
     return { ...extended, transport: this.#watched(member, extended.transport) }
   }
 

@@ -1,8 +1,8 @@
 /** The storage of a storage witness: one object, such as a git ref or a key in a bucket. */
 
-import type { StorageProblem } from "../refresh/status/storage-texts.ts"
+import type { StorageProblem, StorageWarning } from "../refresh/status/storage-texts.ts"
 
-export type { StorageProblem }
+export type { StorageProblem, StorageWarning }
 
 /** The largest object that is read or written, in bytes. */
 export const OBJECT_BYTES_MAX: number = 4 * 1_024 * 1_024
@@ -13,8 +13,17 @@ export interface ObjectVersion {
   readonly bytes: Uint8Array
 }
 
+/** The credentials for an S3 bucket. */
+export interface BucketKeys {
+  readonly accessKeyId: string
+  readonly secretAccessKey: string
+  readonly sessionToken?: string | undefined
+}
+
 /** Each call ends within a bounded time. If it fails, it rejects with a {@link StorageError}. */
 export interface WitnessStorage {
+  /** Why the storage may cost the login although it works. It may be known only after a read. */
+  readonly warning?: StorageWarning | undefined
   /** Resolves with null only if the storage has responded that there is no such object. */
   read(): Promise<ObjectVersion | null>
   /**
@@ -29,10 +38,12 @@ export interface WitnessStorage {
 export class StorageError extends Error {
   override readonly name: string = "StorageError"
   readonly problem: StorageProblem
+  readonly detail: string | undefined
 
   /** @param detail what the storage reported. It must not contain a credential. */
-  constructor(problem: StorageProblem, detail: string = problem) {
-    super(detail)
+  constructor(problem: StorageProblem, detail?: string) {
+    super(detail ?? problem)
+    this.detail = detail
     this.problem = problem
   }
 }

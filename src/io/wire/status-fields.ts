@@ -87,6 +87,8 @@ const STATUS: Table<ClusterStatus> = {
   distrusted: maybe(ids),
   outdated: maybe(ids),
   storageWitness: maybe(text),
+  storageWitnessDetail: maybe(text),
+  storageWitnessWarning: maybe(text),
   hardened: maybe(flag),
   withoutHybridKey: maybe(ids),
   ifClosed: maybe(shape<IfClosed>(IF_CLOSED)),

@@ -4,60 +4,84 @@
  * compare-and-swap, which the server repeats while it has locked the ref.
  */
 
-import {
-  StorageError,
-  type StorageProblem,
-  type WitnessStorage,
-} from "../../core/ports/witness-storage.ts"
+import { StorageError, type WitnessStorage } from "../../core/ports/witness-storage.ts"
+import { gitError } from "./git-error.ts"
+import { GitRemote } from "./git-remote.ts"
 import { type GitResult, runGit } from "./run-git.ts"
 import { inScratchRepository, removeAbandonedRepositories } from "./scratch-repository.ts"
+import { SshConnection } from "./ssh-connection.ts"
+import { storageWords } from "./words.ts"
 
 const FILE = "witness"
 const LOCAL_REF = "refs/witness"
 const CONFLICT = /stale info|but expected|incorrect old value|reference already exists/
-const PROBLEMS: readonly (readonly [RegExp, StorageProblem])[] = [
-  [/Host key verification failed/, "unknown_host"],
-  [
-    /does not appear to be a git repository|repository .*(?:not found|does not exist)/i,
-    "not_found",
-  ],
-  [
-    /denied|declined|Authentication failed|could not read (?:Username|Password)|error: 40[13]|read.only/i,
-    "denied",
-  ],
-]
+
+export interface GitStorageOptions {
+  /** Aborted when the storage is no longer needed. */
+  readonly closing?: AbortSignal | undefined
+  /** @defaultValue this process's environment */
+  readonly env?: NodeJS.ProcessEnv | undefined
+}
+
+/** Runs git in the temporary repository of one call. */
+interface Git {
+  local(args: readonly string[], input?: Uint8Array): Promise<GitResult>
+  /** For a command that contacts the remote repository. */
+  remote(args: readonly string[], refspec: string): Promise<GitResult>
+}
 
 /** @param deadline returns the signal that ends a call. */
-export function gitStorage(url: string, name: string, deadline: () => AbortSignal): WitnessStorage {
+export function gitStorage(
+  url: string,
+  name: string,
+  deadline: () => AbortSignal,
+  { closing, env = process.env }: GitStorageOptions = {},
+): WitnessStorage {
   const ref = `refs/quorate/${name}`
+  const remote = new GitRemote(url)
+  const ssh = new SshConnection()
+  closing?.addEventListener("abort", () => ssh.abandon())
   let cleanUp: Promise<void> | undefined
+
   async function withGit<T>(work: (git: Git) => Promise<T>): Promise<T> {
     await (cleanUp ??= removeAbandonedRepositories())
     const signal = deadline()
-    return inScratchRepository((path) => work((args, input) => runGit(path, args, signal, input)))
+    return inScratchRepository(async (path) => {
+      const local: Git["local"] = (args, input) => runGit(path, args, { env, input, signal })
+      const configured = String((await local(["config", "--get", "core.sshCommand"])).stdout).trim()
+      return ssh.use(env, configured, (sshEnv) =>
+        work({
+          local,
+          remote: (args, refspec) =>
+            remote.contact(sshEnv, (address, remoteEnv) =>
+              runGit(path, [...args, "--", address, refspec], { env: remoteEnv, signal }),
+            ),
+        }),
+      )
+    })
   }
   return {
     read: () =>
       withGit(async (git) => {
         const options = ["-c", "gc.auto=0", "-c", "maintenance.auto=false"]
         const flags = ["--quiet", "--no-tags", "--no-recurse-submodules"]
-        const fetched = await git([...options, "fetch", ...flags, "--", url, `${ref}:${LOCAL_REF}`])
+        const fetched = await git.remote([...options, "fetch", ...flags], `${ref}:${LOCAL_REF}`)
         if (!fetched.isOk && fetched.stderr.includes(`couldn't find remote ref ${ref}`)) return null
-        outputOf(fetched)
-        const revision = String(outputOf(await git(["rev-parse", LOCAL_REF]))).trim()
-        return { revision, bytes: outputOf(await git(["cat-file", "blob", `${revision}:${FILE}`])) }
+        if (!fetched.isOk) throw gitError(fetched, remote.secrets)
+        const revision = textOf(await git.local(["rev-parse", LOCAL_REF]))
+        const file = await git.local(["cat-file", "blob", `${revision}:${FILE}`])
+        // Something else has written to the ref. It is replaced like any object that is damaged.
+        return { revision, bytes: file.isOk ? file.stdout : Buffer.alloc(0) }
       }),
     swap: (from, bytes) =>
       withGit(async (git) => {
-        const revision = String(
-          outputOf(await git(["fast-import", "--quiet"], commitOf(bytes))),
-        ).trim()
+        const revision = textOf(await git.local(["fast-import", "--quiet"], commitOf(bytes)))
         const flags = ["--porcelain", "--no-verify", "--no-signed", "--recurse-submodules=no"]
         const lease = `--force-with-lease=${ref}:${from ?? ""}`
-        const pushed = await git(["push", ...flags, lease, "--", url, `${LOCAL_REF}:${ref}`])
-        if (!pushed.isOk && CONFLICT.test(String(pushed.stdout) + pushed.stderr)) return null
-        outputOf(pushed)
-        return revision
+        const pushed = await git.remote(["push", ...flags, lease], `${LOCAL_REF}:${ref}`)
+        if (pushed.isOk) return revision
+        if (CONFLICT.test(String(pushed.stdout) + pushed.stderr)) return null
+        throw gitError(pushed, remote.secrets)
       }),
   }
 }
@@ -75,20 +99,8 @@ function commitOf(bytes: Uint8Array): Buffer {
   return Buffer.concat([Buffer.from(head.join("\n")), bytes, Buffer.from("\n\nget-mark :1\n")])
 }
 
-type Git = (args: readonly string[], input?: Uint8Array) => Promise<GitResult>
-
-/** @throws StorageError if git has failed. */
-function outputOf({ isOk, stderr, stdout }: GitResult): Buffer {
-  if (isOk) return stdout
-  const text = `${stderr}\n${String(stdout.subarray(0, 1_000))}`
-  const [pattern = /\S/, problem = "unreachable"] = PROBLEMS.find(([one]) => one.test(text)) ?? []
-  const line = text.split("\n").find((one) => pattern.test(one)) ?? "git has failed"
-  // A rule in the user's configuration may have added credentials to the URL.
-  throw new StorageError(
-    problem,
-    line
-      .replaceAll(/\/\/\S*@/g, "//")
-      .trim()
-      .slice(0, 200),
-  )
+/** Returns the output of a local command. @throws StorageError if it has failed. */
+function textOf({ isOk, stderr, stdout }: GitResult): string {
+  if (isOk) return String(stdout).trim()
+  throw new StorageError("unreachable", storageWords(stderr.split("\n")) || "git has failed")
 }

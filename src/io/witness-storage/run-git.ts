@@ -12,6 +12,13 @@ export interface GitResult {
   readonly stderr: string
 }
 
+export interface GitOptions {
+  readonly signal: AbortSignal
+  readonly input?: Uint8Array | undefined
+  /** @defaultValue this process's environment */
+  readonly env?: NodeJS.ProcessEnv | undefined
+}
+
 /** These would point git at the repository of a program that runs quorate, such as a git hook. */
 const REPOSITORY_VARIABLES =
   /^GIT_(?:WORK_TREE|INDEX_FILE|COMMON_DIR|NAMESPACE|SHALLOW_FILE|QUARANTINE_PATH|\w*OBJECT_DIRECTOR\w+|TRACE\w*)$/i
@@ -24,14 +31,19 @@ const NO_PROMPTS = {
 }
 const OUTPUT_BYTES_MAX = 2 * OBJECT_BYTES_MAX
 
-/** @throws StorageError if git can't be started, prints too much, or `signal` is aborted. */
+export const GIT_TIMEOUT = "git didn't finish in time"
+
+/**
+ * A git that prints too much is ended, and counts as failed.
+ *
+ * @throws StorageError if git can't be started, or `signal` is aborted.
+ */
 export function runGit(
   repository: string,
   args: readonly string[],
-  signal: AbortSignal,
-  input: Uint8Array | string = "",
+  { env: given = process.env, input, signal }: GitOptions,
 ): Promise<GitResult> {
-  const inherited = Object.entries(process.env).filter(([name]) => !REPOSITORY_VARIABLES.test(name))
+  const inherited = Object.entries(given).filter(([name]) => !REPOSITORY_VARIABLES.test(name))
   const env = {
     ...Object.fromEntries(inherited),
     ...NO_PROMPTS,
@@ -42,15 +54,17 @@ export function runGit(
   // In a session of its own, ssh has no terminal on which it could ask for a passphrase.
   const detached = process.platform !== "win32"
   return new Promise((resolve, reject) => {
-    if (signal.aborted) return reject(new StorageError("unreachable", "git didn't finish in time"))
+    if (signal.aborted) return reject(new StorageError("unreachable", GIT_TIMEOUT))
     const child = spawn("git", args, { cwd: repository, detached, env, windowsHide: true })
-    const stop = (detail: string): void => {
+    const stop = (): void => {
       const { pid } = child
       if (pid !== undefined) tryOrNull(() => process.kill(detached ? -pid : pid, "SIGTERM"))
       for (const stream of child.stdio) stream?.destroy()
-      reject(new StorageError("unreachable", detail))
     }
-    const aborted = (): void => stop("git didn't finish in time")
+    const aborted = (): void => {
+      stop()
+      reject(new StorageError("unreachable", GIT_TIMEOUT))
+    }
     signal.addEventListener("abort", aborted)
     child.on("error", (error) =>
       reject(
@@ -66,14 +80,18 @@ export function runGit(
       const chunks: Buffer[] = []
       stream.on("data", (chunk: Buffer) => {
         chunks.push(chunk)
-        if ((bytes += chunk.length) > OUTPUT_BYTES_MAX) stop("the object is too large")
+        if ((bytes += chunk.length) > OUTPUT_BYTES_MAX) stop()
       })
       return chunks
     })
     child.on("close", (code) => {
       signal.removeEventListener("abort", aborted)
       const [out, problems] = [Buffer.concat(stdout), Buffer.concat(stderr)]
-      resolve({ isOk: code === 0, stdout: out, stderr: problems.toString() })
+      resolve({
+        isOk: code === 0 && bytes <= OUTPUT_BYTES_MAX,
+        stdout: out,
+        stderr: problems.toString(),
+      })
     })
     child.stdin.on("error", () => {}).end(input)
   })

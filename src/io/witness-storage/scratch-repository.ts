@@ -1,16 +1,16 @@
-/** The temporary repositories in which git runs. */
+/** The temporary repositories in which git runs, and the removal of abandoned temporary folders. */
 
 import { lstat, mkdir, mkdtemp, readdir, rm, writeFile } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 
-const PREFIX = "quorate-git-scratch-"
+export const SCRATCH_PREFIX = "quorate-git-scratch-"
 /** Far longer than the deadline of a call. */
 const ABANDONED_MS = 3_600_000
 
 /** Each call has its own repository, so nothing piles up, and a killed git blocks no later one. */
 export async function inScratchRepository<T>(work: (path: string) => Promise<T>): Promise<T> {
-  const path = await mkdtemp(join(tmpdir(), PREFIX))
+  const path = await mkdtemp(join(tmpdir(), SCRATCH_PREFIX))
   try {
     await Promise.all([
       mkdir(join(path, "objects", "pack"), { recursive: true }),
@@ -32,7 +32,7 @@ export async function inScratchRepository<T>(work: (path: string) => Promise<T>)
 export async function removeAbandonedRepositories(): Promise<void> {
   const parent = tmpdir()
   for (const name of await readdir(parent).catch(() => [])) {
-    if (!name.startsWith(PREFIX)) continue
+    if (!name.startsWith(SCRATCH_PREFIX)) continue
     const path = join(parent, name)
     const found = await lstat(path).catch(() => null)
     if (!found?.isDirectory() || found.uid !== (process.geteuid?.() ?? found.uid)) continue

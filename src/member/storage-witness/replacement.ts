@@ -3,7 +3,7 @@
  * a witness whose object is lost.
  */
 
-import type { StorageProblem } from "../../core/ports/witness-storage.ts"
+import type { StorageError, StorageProblem } from "../../core/ports/witness-storage.ts"
 import { incarnationOf } from "../../core/refresh/state/members.ts"
 import type { WitnessNote } from "../../io/wire/witness-object.ts"
 import type { WitnessRunnerView } from "./device-view.ts"
@@ -21,6 +21,15 @@ export const REPLACEABLE: readonly StorageProblem[] = [
   "unreadable",
   "device_behind",
 ]
+
+/** The version of an object isn't signed. If no device can have written a newer one, it's foreign. */
+export function problemOf(
+  failure: StorageError | null,
+  device: WitnessRunnerView | undefined,
+): StorageProblem | null {
+  const problem = failure?.problem ?? null
+  return problem === "outdated" && device?.hasNewestRelease === true ? "unreadable" : problem
+}
 
 export function mayReplace(
   problem: StorageProblem | null,

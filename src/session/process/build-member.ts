@@ -265,8 +265,8 @@ function withStorage(
   const url = settings.cluster.witnessStorage ?? null
   return {
     ...(witness?.useWitnessStorage(member, atRest, url) ?? member),
-    setUpStorage: async (self, given) =>
-      (await loadWitnessStorage()).setUpWitnessStorage(self, atRest, given),
+    setUpStorage: async (self, given, keys) =>
+      (await loadWitnessStorage()).setUpWitnessStorage(self, atRest, given, keys),
   }
 }
 

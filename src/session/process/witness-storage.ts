@@ -3,14 +3,28 @@
  * a profile that uses one loads this file.
  */
 
-import { sanitizeLine, QuorateError, usageError } from "../../core/base/errors.ts"
+import { isDeepStrictEqual } from "node:util"
+
+import { QuorateError, usageError } from "../../core/base/errors.ts"
 import type { AtRestCipher } from "../../core/ports/crypto.ts"
-import { StorageError, type WitnessStorage } from "../../core/ports/witness-storage.ts"
+import {
+  type BucketKeys,
+  StorageError,
+  type StorageWarning,
+  type WitnessStorage,
+} from "../../core/ports/witness-storage.ts"
 import { publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
 import { describeStorageProblem } from "../../core/refresh/status/storage-texts.ts"
 import { isWitnessUrl, WITNESS_URL_RULE } from "../../io/wire/options/witness-url.ts"
+import {
+  environmentKeys,
+  isBucket,
+  withEnvironment,
+} from "../../io/witness-storage/bucket-environment.ts"
 import { verifyCompareAndSwap } from "../../io/witness-storage/check-swap.ts"
 import { gitStorage } from "../../io/witness-storage/git.ts"
+import { pathWarning, throwIfSynced } from "../../io/witness-storage/local-path.ts"
+import { withRateLimitRetries } from "../../io/witness-storage/rate-limit.ts"
 import { s3Storage } from "../../io/witness-storage/s3.ts"
 import type { Member } from "../../member/member.ts"
 import { WitnessRunnerView } from "../../member/storage-witness/device-view.ts"
@@ -20,7 +34,13 @@ import type { MemberOptions } from "../../member/types.ts"
 
 type Device = Pick<MemberOptions, "crypto" | "founders" | "self" | "storage">
 
-const BLOB = "witness-url"
+interface SavedKeys {
+  readonly url: string
+  readonly keys?: BucketKeys | undefined
+}
+
+const URL_BLOB = "witness-url"
+const KEYS_BLOB = "witness-keys"
 /** The longest time for one read or write, in ms. */
 const CALL_MS = 20_000
 
@@ -35,97 +55,135 @@ export function useWitnessStorage<T extends MemberOptions>(
   given: string | null,
 ): T {
   const saved = savedUrl(options, atRest)
-  const url = given === null ? saved : withEnvironment(given)
+  const url = given === null ? saved : completeUrl(given)
   if (url === null) return options
   const closing = new AbortController()
-  const { object, probe } = objectsAt(url, options, closing.signal)
+  const keys = knownKeys(url, options, atRest)
+  const { object, probe } = objectsAt(url, keys, options, closing.signal)
   let isChecked = url === saved
+  let warning: StorageWarning | undefined
   if (!isChecked) writeNote(options.storage, { isNewUrl: true, mayAdd: true })
-  // Every write follows a read, so the storage is never used before it has passed the check.
-  const read: WitnessStorage["read"] = async () => {
-    if (!isChecked) {
-      await verifyCompareAndSwap(probe)
-      saveUrl(url, options, atRest)
-      isChecked = true
-    }
-    return object.read()
+  const storage: WitnessStorage = {
+    ...object,
+    get warning() {
+      return warning
+    },
+    // Every write follows a read, so the storage is never used before it has passed the check.
+    async read() {
+      if (!isChecked) {
+        throwIfSynced(url)
+        await verifyCompareAndSwap(probe)
+        saveUrl(url, options, atRest)
+        isChecked = true
+      }
+      const found = await object.read()
+      // Not earlier, because a network drive that doesn't respond would block this process.
+      warning ??= pathWarning(url)
+      return found
+    },
   }
-  return withStorageWitness(options, { ...object, read }, () => closing.abort())
+  return withStorageWitness(options, storage, () => closing.abort())
 }
 
 /**
- * Checks the storage and saves its URL. The member uses it once it has been built again.
+ * Checks the storage, and saves its URL and keys. The member uses them once it has been built again.
  *
+ * @param keys those of the process that has asked for the setup.
  * @throws QuorateError as the command `witness-storage` describes.
  */
 export async function setUpWitnessStorage(
   member: Member,
   atRest: AtRestCipher,
   given: string,
+  keys?: BucketKeys,
 ): Promise<void> {
   const { context } = member
-  const url = withEnvironment(given)
+  const url = completeUrl(given)
   const device = new WitnessRunnerView(member)
   device.throwUnlessReady()
-  const { object, probe } = objectsAt(url, context)
+  const isNewUrl = url !== savedUrl(context, atRest)
+  const closing = new AbortController()
+  // New keys replace the saved ones only if they work by themselves.
+  const candidates = keys === undefined ? knownKeys(url, context, atRest) : () => [keys]
+  const { object, probe } = objectsAt(url, candidates, context, closing.signal)
   try {
+    if (isNewUrl) throwIfSynced(url)
     await verifyCompareAndSwap(probe)
-    const isElsewhere = device.hasVotingWitness && url !== savedUrl(context, atRest)
-    if (isElsewhere && (await object.read()) === null) throw elsewhere()
+    if (isNewUrl && device.hasVotingWitness && (await object.read()) === null) throw elsewhere()
   } catch (error) {
     throw error instanceof StorageError ? publicError(error) : error
+  } finally {
+    closing.abort()
   }
-  const isNewUrl = url !== savedUrl(context, atRest)
   writeNote(context.storage, { mayAdd: true, ...(isNewUrl && { isNewUrl }) })
+  if (isNewUrl || keys !== undefined) saveKeys({ url, keys }, context, atRest)
   saveUrl(url, context, atRest)
 }
 
-/**
- * Adds the endpoint and the region from the environment. They are saved with the URL, so that all
- * processes of the profile use the same bucket.
- */
-function withEnvironment(given: string): string {
-  const url = given.startsWith("s3://") && URL.canParse(given) ? new URL(given) : null
-  const { AWS_DEFAULT_REGION, AWS_ENDPOINT_URL, AWS_ENDPOINT_URL_S3, AWS_REGION } = process.env
-  const defaults = {
-    endpoint: AWS_ENDPOINT_URL_S3 || AWS_ENDPOINT_URL,
-    region: AWS_REGION || AWS_DEFAULT_REGION,
-  }
-  for (const [name, value] of Object.entries(defaults))
-    if (value && url?.searchParams.has(name) === false) url.searchParams.set(name, value)
-  const complete = url?.href ?? given
-  if (isWitnessUrl(complete)) return complete
-  const hint = url === null ? undefined : "an endpoint needs https, unless it is on this machine"
+function completeUrl(given: string): string {
+  const url = withEnvironment(given)
+  if (isWitnessUrl(url)) return url
+  const hint = isBucket(url) ? "an endpoint needs https, unless it is on this machine" : undefined
   throw usageError("INVALID_OPTIONS", `the URL of a storage witness ${WITNESS_URL_RULE}`, hint)
 }
 
 /** The names are hashes, so several logins can share a storage, which learns no ID from them. */
 function objectsAt(
   url: string,
+  keys: () => readonly BucketKeys[],
   { crypto, founders: { clusterId }, self }: Device,
-  closing?: AbortSignal,
+  closing: AbortSignal,
 ): Readonly<Record<"object" | "probe", WitnessStorage>> {
-  const open = url.startsWith("s3://") ? s3Storage : gitStorage
   const nameOf = (what: string): string =>
     Buffer.from(crypto.digest(`storage witness ${what}`), "base64url").toString("hex")
   const deadline = (): AbortSignal => {
     const call = new AbortController()
     setTimeout(() => call.abort(), CALL_MS).unref()
-    return AbortSignal.any(closing === undefined ? [call.signal] : [call.signal, closing])
+    return AbortSignal.any([call.signal, closing])
   }
+  const open = (name: string): WitnessStorage =>
+    withRateLimitRetries(
+      isBucket(url)
+        ? s3Storage(url, name, deadline, keys)
+        : gitStorage(url, name, deadline, { closing }),
+      closing,
+    )
   return {
-    object: open(url, nameOf(clusterId), deadline),
-    probe: open(url, `check-${nameOf(`${clusterId} ${publicKeyFromMemberId(self)}`)}`, deadline),
+    object: open(nameOf(clusterId)),
+    probe: open(`check-${nameOf(`${clusterId} ${publicKeyFromMemberId(self)}`)}`),
   }
+}
+
+/**
+ * The saved keys come first, because those in the environment are often for another account. They
+ * count only for the URL that they were saved with, which 0.7.0 changes without them.
+ */
+function knownKeys(
+  url: string,
+  { storage }: Device,
+  atRest: AtRestCipher,
+): () => readonly BucketKeys[] {
+  const sealed = storage.readBlob(KEYS_BLOB)
+  const text = sealed === null ? "null" : Buffer.from(atRest.open(sealed, KEYS_BLOB)).toString()
+  const saved = JSON.parse(text) as SavedKeys | null
+  const own = saved?.url === url ? saved.keys : undefined
+  return () => {
+    const other = environmentKeys()
+    return [own ?? null, isDeepStrictEqual(other, own) ? null : other].filter((one) => one !== null)
+  }
+}
+
+function saveKeys(saved: SavedKeys, { storage }: Device, atRest: AtRestCipher): void {
+  storage.writeBlob(KEYS_BLOB, atRest.seal(Buffer.from(JSON.stringify(saved)), KEYS_BLOB))
 }
 
 function savedUrl({ storage }: Device, atRest: AtRestCipher): string | null {
-  const sealed = storage.readBlob(BLOB)
-  return sealed === null ? null : Buffer.from(atRest.open(sealed, BLOB)).toString()
+  const sealed = storage.readBlob(URL_BLOB)
+  return sealed === null ? null : Buffer.from(atRest.open(sealed, URL_BLOB)).toString()
 }
 
 function saveUrl(url: string, { storage }: Device, atRest: AtRestCipher): void {
-  storage.writeBlob(BLOB, atRest.seal(Buffer.from(url), BLOB))
+  storage.writeBlob(URL_BLOB, atRest.seal(Buffer.from(url), URL_BLOB))
 }
 
 function elsewhere(): QuorateError {
@@ -137,11 +195,11 @@ function elsewhere(): QuorateError {
   )
 }
 
-function publicError({ message, problem }: StorageError): QuorateError {
+function publicError({ detail, problem }: StorageError): QuorateError {
   const [cause, hint] = describeStorageProblem(problem)
-  const detail = message === problem ? "" : ` (${sanitizeLine(message)})`
-  const text = `the storage can't be a witness: ${cause}${detail}`
-  return problem === "unreachable"
+  const words = detail === undefined ? "" : ` (${detail})`
+  const text = `the storage can't be a witness: ${cause}${words}`
+  return problem === "unreachable" || problem === "unavailable"
     ? new QuorateError("STORE_UNREACHABLE", "retryable", text, { hint })
     : usageError("INVALID_OPTIONS", text, hint)
 }

@@ -71,7 +71,13 @@ export const EXAMPLES: Examples = {
   admit: { argument: { newcomer }, answer: new Uint8Array(5) },
   "leave-ticket": { argument: { lifetimeMs: 1_000 }, answer: "QUORATE1" },
   harden: { argument: { preview: true }, answer: undefined },
-  "witness-storage": { argument: { url: "git@example.com:me/private.git" }, answer: undefined },
+  "witness-storage": {
+    argument: {
+      url: "s3://bucket/key",
+      keys: { accessKeyId: "a", secretAccessKey: "b", sessionToken: "c" },
+    },
+    answer: undefined,
+  },
   renounce: { argument: {}, answer: undefined },
   leave: { argument: {}, answer: undefined },
   remove: { argument: { member: "m.2", holderIsGone: true }, answer: undefined },

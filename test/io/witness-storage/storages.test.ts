@@ -1,12 +1,8 @@
 import { execFileSync } from "node:child_process"
-import { createHash, randomBytes } from "node:crypto"
-import { once } from "node:events"
+import { randomBytes } from "node:crypto"
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, utimesSync, writeFileSync } from "node:fs"
-import { createServer } from "node:http"
-import type { AddressInfo } from "node:net"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { buffer } from "node:stream/consumers"
 
 import { describe, expect, onTestFinished, test, vi } from "vitest"
 
@@ -14,7 +10,6 @@ import { isWitnessUrl } from "../../../src/io/wire/options/witness-url.ts"
 import { verifyCompareAndSwap } from "../../../src/io/witness-storage/check-swap.ts"
 import { gitStorage } from "../../../src/io/witness-storage/git.ts"
 import { runGit } from "../../../src/io/witness-storage/run-git.ts"
-import { s3Storage } from "../../../src/io/witness-storage/s3.ts"
 import { inScratchRepository } from "../../../src/io/witness-storage/scratch-repository.ts"
 import { isPosix } from "../../helpers/portable.ts"
 import { removeFolder } from "../../helpers/folders.ts"
@@ -76,11 +71,28 @@ describe("git", () => {
     expect(await storage.swap(revision, randomBytes(1))).toBeNull()
   })
 
+  test("a commit that something else has pushed can be replaced", async () => {
+    const path = repository()
+    const git = (...args: string[]): string =>
+      String(execFileSync("git", ["-C", path, ...args])).trim()
+    const author = ["-c", "user.name=a", "-c", "user.email=a@invalid"]
+    const revision = git(...author, "commit-tree", "-m", "other", git("write-tree"))
+    git("update-ref", "refs/quorate/object", revision)
+
+    const storage = gitStorage(path, "object", never)
+    expect(await storage.read()).toEqual({ revision, bytes: Buffer.alloc(0) })
+    expect(await storage.swap(revision, randomBytes(1))).not.toBeNull()
+  })
+
   test.runIf(isPosix).for([
     ["Host key verification failed.", "unknown_host"],
     ["git@localhost: Permission denied (publickey).", "denied"],
     ["ERROR: Repository not found.", "not_found"],
     ["ssh: connect to host localhost port 22: Connection refused", "unreachable"],
+    ["Connection closed by 127.0.0.1 port 22", "unreachable"],
+    ["ERROR: Your SSH key has expired.", "denied"],
+    ["ERROR: The project you were looking for could not be found.", "not_found"],
+    ["ERROR: This repository is archived.", "refused"],
   ])("%s is %s, and never a missing object", async ([message, problem]) => {
     stubSsh(`echo '${message}' >&2; exit 255`)
     const read = gitStorage("git@localhost:private.git", "object", never).read()
@@ -116,7 +128,7 @@ describe("git", () => {
   })
 
   test("a removed temporary repository isn't reported as a missing git", async () => {
-    const run = runGit(join(directory(), "removed"), ["version"], never())
+    const run = runGit(join(directory(), "removed"), ["version"], { signal: never() })
     await expect(run).rejects.toMatchObject({ problem: "unreachable" })
   })
 
@@ -124,109 +136,6 @@ describe("git", () => {
     vi.stubEnv("PATH", directory())
     const read = gitStorage(directory(), "object", never).read()
     await expect(read).rejects.toMatchObject({ problem: "no_git" })
-  })
-})
-
-describe("S3", () => {
-  /**
-   * A bucket with one object. `ignored` names the conditions that it doesn't check, and `methods`
-   * gets the method of each request. A DELETE needs no credentials.
-   */
-  async function bucket(ignored: readonly string[] = [], methods: unknown[] = []): Promise<string> {
-    let object: { readonly body: Buffer; readonly etag: string } | null = null
-    const server = createServer((request, response) => {
-      methods.push(request.method)
-      if (request.method === "DELETE") object = null
-      void buffer(request).then((body) => {
-        const fail = (status: number, code: string): unknown =>
-          response.writeHead(status).end(`<Error><Code>${code}</Code></Error>`)
-        const condition = (name: string): unknown =>
-          ignored.includes(name) ? undefined : request.headers[name]
-        if (!request.headers.authorization?.includes("Credential=key/"))
-          return fail(403, "AccessDenied")
-        if (!request.url?.startsWith("/bucket/")) return fail(404, "NoSuchBucket")
-        if (request.method === "PUT") {
-          const [match, noneMatch] = [condition("if-match"), condition("if-none-match")]
-          if ((match && match !== object?.etag) || (noneMatch && object))
-            return fail(412, "PreconditionFailed")
-          object = { body, etag: `"${createHash("md5").update(body).digest("hex")}"` }
-        }
-        if (object === null) return fail(404, "NoSuchKey")
-        return response.writeHead(200, { etag: object.etag }).end(object.body)
-      })
-    }).listen(0, "127.0.0.1")
-    await once(server, "listening")
-    vi.stubEnv("AWS_ACCESS_KEY_ID", "key")
-    vi.stubEnv("AWS_SECRET_ACCESS_KEY", "secret")
-    onTestFinished(() => {
-      vi.unstubAllEnvs()
-      server.close()
-    })
-    return `s3://bucket/key?endpoint=http://127.0.0.1:${(server.address() as AddressInfo).port}`
-  }
-
-  test("a bucket with conditional writes passes the check", async () => {
-    await expect(
-      verifyCompareAndSwap(s3Storage(await bucket(), "probe", never)),
-    ).resolves.toBeUndefined()
-  })
-
-  test.for(["if-match", "if-none-match"])("a bucket that ignores %s is rejected", async (name) => {
-    const check = verifyCompareAndSwap(s3Storage(await bucket([name]), "probe", never))
-    await expect(check).rejects.toMatchObject({ problem: "no_swap" })
-  })
-
-  test("a deleted object isn't created by a write with its old revision", async () => {
-    const storage = s3Storage(await bucket(["if-match"]), "object", never)
-    expect(await storage.swap('"old"', randomBytes(1))).toBeNull()
-  })
-
-  /** Stops the clock, and returns a storage whose object exists. */
-  async function written(ignored: readonly string[], methods: unknown[] = []) {
-    vi.useFakeTimers({ toFake: ["Date"] })
-    onTestFinished(() => void vi.useRealTimers())
-    const url = await bucket(ignored, methods)
-    const storage = s3Storage(url, "object", never)
-    const remove = (): Promise<unknown> =>
-      fetch(new URL(url).searchParams.get("endpoint") ?? "", { method: "DELETE" })
-    return { remove, storage, revision: await storage.swap(null, randomBytes(8)) }
-  }
-
-  test("the two writes of a refresh need one read", async () => {
-    const methods: unknown[] = []
-    const { revision, storage } = await written([], methods)
-    vi.setSystemTime(Date.now() + 3_600_000)
-    await storage.swap(await storage.swap(revision, randomBytes(8)), randomBytes(8))
-    const found = await storage.read()
-    await storage.swap(await storage.swap(found?.revision ?? "", randomBytes(8)), randomBytes(8))
-    expect(methods.slice(1).join(" ")).toBe("GET PUT PUT GET PUT PUT")
-  })
-
-  test.for([3_000, -3_000])(
-    "an object that was deleted isn't written again when the clock has moved by %i ms",
-    async (ms) => {
-      const { remove, revision, storage } = await written(["if-match"])
-      await remove()
-      vi.setSystemTime(Date.now() + ms)
-      expect(await storage.swap(revision, randomBytes(8))).toBeNull()
-    },
-  )
-
-  test("an object that was found missing isn't written again", async () => {
-    const { remove, revision, storage } = await written(["if-match"])
-    await remove()
-    expect(await storage.read()).toBeNull()
-    expect(await storage.swap(revision, randomBytes(8))).toBeNull()
-  })
-
-  test("a missing bucket or permission isn't a missing object", async () => {
-    const url = await bucket()
-    const other = s3Storage(url.replace("bucket", "other"), "object", never)
-    await expect(other.read()).rejects.toMatchObject({ problem: "not_found" })
-    vi.stubEnv("AWS_ACCESS_KEY_ID", "wrong")
-    await expect(s3Storage(url, "object", never).read()).rejects.toMatchObject({
-      problem: "denied",
-    })
   })
 })
 

@@ -4,6 +4,7 @@
  */
 
 import { HYBRID_MEMBERS_MAX, isStorageWitness } from "#admin/members"
+import { describeStorageWarning } from "#plugin/status"
 import { describeStage } from "#api/describe"
 import type { ProfileFacts } from "#plugin/inspect"
 import type { ClusterStatus, MemberStatus } from "#api/types"
@@ -119,6 +120,8 @@ export function membersCheck(status: ClusterStatus): Check {
 export function storageCheck(status: ClusterStatus): readonly Check[] {
   if (status.storageWitness === undefined) return []
   const problem = storageWitnessProblemText(status)
+  const warning = problem === null ? describeStorageWarning(status) : null
+  if (warning !== null) return [check("warn", "storage_witness", ...warning)]
   return problem === null
     ? [check("ok", "storage_witness", "this device can use it")]
     : [check("warn", "storage_witness", "this device can't use it", problem)]

@@ -63,7 +63,7 @@ const VARIABLES = [
  * Returns the variables of this process that a service needs too. Leaves out a proxy's address that
  * contains a password, because other users may be able to read the service's file.
  */
-function serviceVariables(): readonly (readonly [name: string, value: string])[] {
+export function serviceVariables(): readonly (readonly [name: string, value: string])[] {
   return VARIABLES.flatMap((name) => {
     // A value from a file with Windows' line ends has a carriage return.
     const value = (process.env[name] ?? process.env[name.toLowerCase()] ?? "").trim()

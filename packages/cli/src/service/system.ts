@@ -16,6 +16,7 @@ import {
   parseServiceCommand,
   type Service,
   buildServiceDefinition,
+  serviceVariables,
 } from "./files.ts"
 import { lastingCommand } from "./lasting-command.ts"
 import { makePrivateNodeCopy, removeUnusedCopies } from "./private-copy.ts"
@@ -43,6 +44,47 @@ export type ServiceInstallResult =
  */
 export function hasServiceManager(): boolean {
   return process.platform !== "linux" || run(["systemctl", "--user", "show-environment"]) === null
+}
+
+/**
+ * Returns the environment that the service gets. Without a service manager, it is what `cron` or a
+ * start script would give. Null on Windows, where a task gets the user's own variables.
+ */
+export function serviceEnvironment(): NodeJS.ProcessEnv | null {
+  if (process.platform === "win32") return null
+  const { HOME, LOGNAME, PATH, TMPDIR, USER } = process.env
+  const managed = process.platform === "darwin" ? launchdEnvironment() : systemdEnvironment()
+  return {
+    HOME,
+    LOGNAME,
+    PATH,
+    TMPDIR,
+    USER,
+    ...managed,
+    ...Object.fromEntries(serviceVariables()),
+  }
+}
+
+function systemdEnvironment(): NodeJS.ProcessEnv {
+  const { output } = call(["systemctl", "--user", "show-environment"])
+  // A value with special characters is printed as `$'VALUE'`.
+  const assignments = [...output.matchAll(/^(\w+)=(?:\$'(.*)'|(.*))$/gm)]
+  return Object.fromEntries(
+    assignments.map(([, name = "", quoted, plain]) => [
+      name,
+      plain ?? quoted?.replaceAll(/\\(['\\])/g, "$1"),
+    ]),
+  )
+}
+
+/** launchd gives an agent the socket of macOS's own SSH agent, unless the user has set another. */
+function launchdEnvironment(): NodeJS.ProcessEnv {
+  const own = process.env["SSH_AUTH_SOCK"] ?? ""
+  const set = call(["launchctl", "getenv", "SSH_AUTH_SOCK"]).output.trim()
+  return {
+    PATH: "/usr/bin:/bin:/usr/sbin:/sbin",
+    SSH_AUTH_SOCK: set || (own.includes("/com.apple.launchd.") ? own : undefined),
+  }
 }
 
 export function profileServiceDefinition(

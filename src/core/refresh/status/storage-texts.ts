@@ -7,6 +7,9 @@ export type StorageProblem =
   | "pending"
   | "update_needed"
   | "unreachable"
+  | "unavailable"
+  | "refused"
+  | "synced_folder"
   | "no_git"
   | "unknown_host"
   | "no_credentials"
@@ -18,6 +21,9 @@ export type StorageProblem =
   | "unreadable"
   | "outdated"
   | "device_behind"
+
+/** Why a storage that works may cost the login. */
+export type StorageWarning = "local_path" | "synced_folder"
 
 export type StorageTexts = Readonly<Record<StorageProblem, readonly [cause: string, fix: string]>>
 
@@ -32,6 +38,12 @@ export const STORAGE_EN: StorageTexts = {
   ],
   update_needed: ["a device runs a version before 0.7.0", "update quorate on every device"],
   unreachable: ["the storage doesn't respond", "check the network and the URL"],
+  unavailable: ["the storage has failed, or limits its requests", "try again later"],
+  refused: ["the storage refuses the request", "correct the URL, or the storage's settings"],
+  synced_folder: [
+    "the repository is in a synchronized folder, so each device would vote in its own copy, and both could use the same refresh token",
+    "use a repository on a git host, or a bucket",
+  ],
   no_git: ["git isn't installed", "install git, and put it in the PATH of this program"],
   unknown_host: [
     "SSH doesn't know the host's key, or the key has changed",
@@ -39,11 +51,11 @@ export const STORAGE_EN: StorageTexts = {
   ],
   no_credentials: [
     "there are no credentials for the bucket",
-    "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY for the program that has the profile open",
+    "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and set up the storage witness again with the same URL, which saves them",
   ],
   denied: [
     "the storage denies access",
-    "check that the credentials allow writing, and work without a prompt. For git, an SSH key with a passphrase needs an agent (SSH_AUTH_SOCK), which a service may lack",
+    "check that the credentials allow writing. For SSH, use a key without a passphrase, because a background process may lack your agent (SSH_AUTH_SOCK). To replace a bucket's keys, repeat the setup with the new ones",
   ],
   not_found: ["the repository or bucket doesn't exist", "create it, or correct the URL"],
   no_swap: [
@@ -59,7 +71,10 @@ export const STORAGE_EN: StorageTexts = {
     "its object is damaged, or wasn't written for this device by a member that it knows",
     "connect the devices once, and check that this device is still a member",
   ],
-  outdated: ["a newer version of quorate wrote its object", "update quorate on this device"],
+  outdated: [
+    "its object claims to be from a newer version of quorate",
+    "update quorate on this device. If no device has a newer version, connect all devices once",
+  ],
   device_behind: [
     "this profile was restored from a backup, or has missed a recovery",
     "connect the devices once",
@@ -71,15 +86,21 @@ export const STORAGE_ZH: StorageTexts = {
   pending: ["它仍在加载或设置中", "请稍候。如果一直如此，请启动另一台设备"],
   update_needed: ["有设备的版本低于 0.7.0", "请在每台设备上更新 quorate"],
   unreachable: ["存储没有响应", "请检查网络和 URL"],
+  unavailable: ["存储出现故障，或限制了请求", "请稍后重试"],
+  refused: ["存储拒绝了请求", "请更正 URL 或存储的设置"],
+  synced_folder: [
+    "仓库位于同步文件夹中，每台设备会在各自的副本中投票，两台设备可能使用同一个刷新令牌",
+    "请使用 git 托管服务上的仓库，或存储桶",
+  ],
   no_git: ["未安装 git", "请安装 git，并将其加入此程序的 PATH"],
   unknown_host: ["SSH 不认识主机密钥，或密钥已更改", "请以此用户身份用 `ssh` 连接一次，并核对密钥"],
   no_credentials: [
     "没有存储桶的凭据",
-    "请为打开此配置的程序设置 AWS_ACCESS_KEY_ID 和 AWS_SECRET_ACCESS_KEY",
+    "请设置 AWS_ACCESS_KEY_ID 和 AWS_SECRET_ACCESS_KEY，然后用相同的 URL 重新设置存储见证节点以保存它们",
   ],
   denied: [
     "存储拒绝访问",
-    "请确认凭据有写入权限且无需交互。使用 git 时，带密码的 SSH 密钥需要代理（SSH_AUTH_SOCK），而后台服务可能没有代理",
+    "请确认凭据有写入权限。使用 SSH 时请用不带密码的密钥，因为后台进程可能没有你的代理（SSH_AUTH_SOCK）。如需更换存储桶的密钥，请用新密钥重新设置",
   ],
   not_found: ["仓库或存储桶不存在", "请创建它，或更正 URL"],
   no_swap: [
@@ -95,8 +116,31 @@ export const STORAGE_ZH: StorageTexts = {
     "它的对象已损坏，或不是由已知成员为此设备写入的",
     "请让设备互相连接一次，并确认此设备仍是成员",
   ],
-  outdated: ["它的对象由较新版本的 quorate 写入", "请在此设备上更新 quorate"],
+  outdated: [
+    "它的对象声称来自较新版本的 quorate",
+    "请在此设备上更新 quorate。如果没有设备使用更新的版本，请让所有设备互相连接一次",
+  ],
   device_behind: ["此配置是从备份恢复的，或错过了一次恢复操作", "请让设备互相连接一次"],
+}
+
+const WARNINGS: Readonly<Record<StorageWarning, readonly [cause: string, fix: string]>> = {
+  local_path: [
+    "the storage witness is a path, which is safe only if both devices reach the same files, as on a network drive",
+    "never copy or synchronize that folder: a late copy can cost the login",
+  ],
+  synced_folder: [
+    "the storage witness is in a synchronized folder, and a late copy can cost the login",
+    "remove the member `storage`, and set up a repository on a git host, or a bucket",
+  ],
+}
+
+/** Returns null if the status has no warning that this release knows. */
+export function describeStorageWarning({
+  storageWitnessWarning: warning = "",
+}: {
+  readonly storageWitnessWarning?: string | undefined
+}): readonly [cause: string, fix: string] | null {
+  return Object.hasOwn(WARNINGS, warning) ? WARNINGS[warning as StorageWarning] : null
 }
 
 /** @param problem may come from a newer release, through the status. */

@@ -29,6 +29,7 @@ import type {
   CoordinatorEvent,
   CurrentToken,
 } from "../../../core/ports/coordinator.ts"
+import type { BucketKeys } from "../../../core/ports/witness-storage.ts"
 import { NETWORK_VARIABLES, type NetworkSettings } from "../caller-settings.ts"
 import { FrameError } from "../../wire/errors.ts"
 import {
@@ -312,6 +313,11 @@ interface CommandFormat<C extends CommandName> {
 }
 
 const nothing = shape<object>({})
+const bucketKeys = shape<BucketKeys>({
+  accessKeyId: text,
+  secretAccessKey: text,
+  sessionToken: maybe(longText),
+})
 const preview = shape<{ readonly preview: boolean }>({ preview: flag })
 
 const COMMANDS: { readonly [C in CommandName]: CommandFormat<C> } = {
@@ -340,7 +346,11 @@ const COMMANDS: { readonly [C in CommandName]: CommandFormat<C> } = {
   admit: { level: 0, argument: shape({ newcomer }), answer: "admission" },
   "leave-ticket": { level: 0, argument: shape({ lifetimeMs: finite }), answer: "ticket" },
   harden: { level: 3, argument: preview, answer: null },
-  "witness-storage": { level: 9, argument: shape({ url: longText }), answer: null },
+  "witness-storage": {
+    level: 9,
+    argument: shape({ url: longText, keys: maybe(bucketKeys) }),
+    answer: null,
+  },
   renounce: { level: 0, argument: nothing, answer: null },
   leave: { level: 0, argument: nothing, answer: null },
   remove: { level: 0, argument: shape({ member: text, holderIsGone: flag }), answer: null },

@@ -85,7 +85,8 @@ Example:
 
 const WITNESS_EXAMPLE = `
 Run it once on each device, with the same URL. The storage holds one encrypted object and never sees a token. git must work without a prompt.
-A bucket needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. \`quorate remove storage\` removes the witness.
+A bucket needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, which are saved encrypted. Run it again to replace them.
+\`quorate remove storage\` removes the witness.
 
 Example:
   quorate witness git@example.com:me/private.git

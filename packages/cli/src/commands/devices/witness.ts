@@ -7,6 +7,7 @@ import type { ClusterStatus } from "#api/types"
 import { waitUntil } from "#plugin/wait"
 import type { Context } from "../../context.ts"
 import { waitForClusterState, withSession } from "../../with-session.ts"
+import { setUpStorage } from "./storage-setup.ts"
 
 /** The admission and the changes of the voters take several writes to the storage. */
 const SETUP_MS = 60_000
@@ -18,7 +19,7 @@ export async function witness(context: Context, url: string): Promise<void> {
   const { output, signal } = context
   await withSession(context, async (session) => {
     await waitForClusterState(session, signal)
-    await session.setWitnessStorage(url)
+    await setUpStorage(context, url, () => session.setWitnessStorage(url))
     if (!(await waitUntil(session, signal, SETUP_MS, isSetUp))) throw unfinished(session.status())
     const status = session.status()
     const voters = status.members.filter(({ role }) => role === "voter").map(({ name }) => name)

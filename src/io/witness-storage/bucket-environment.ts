@@ -1,0 +1,38 @@
+/** What the setup of a bucket takes from the environment of the process that asks for it. */
+
+import type { BucketKeys } from "../../core/ports/witness-storage.ts"
+
+/** Returns the argument of the command `witness-storage`. The member has another environment. */
+export function witnessRequest(url: string): { url: string; keys?: BucketKeys } {
+  const keys = isBucket(url) ? environmentKeys() : null
+  return { url: withEnvironment(url), ...(keys && { keys }) }
+}
+
+export function isBucket(url: string): boolean {
+  return url.startsWith("s3://")
+}
+
+export function environmentKeys(): BucketKeys | null {
+  const { AWS_ACCESS_KEY_ID: accessKeyId, AWS_SECRET_ACCESS_KEY: secretAccessKey } = process.env
+  const { AWS_SESSION_TOKEN: sessionToken } = process.env
+  if (!accessKeyId || !secretAccessKey) return null
+  const keys = { accessKeyId, secretAccessKey, ...(sessionToken ? { sessionToken } : {}) }
+  // An error about an invalid header would quote its value.
+  return /^[!-~]+$/.test(accessKeyId + (sessionToken ?? "")) ? keys : null
+}
+
+/**
+ * Adds the endpoint and the region from the environment. They are saved with the URL, so that all
+ * processes of the profile use the same bucket.
+ */
+export function withEnvironment(given: string): string {
+  const url = isBucket(given) ? URL.parse(given) : null
+  const { AWS_DEFAULT_REGION, AWS_ENDPOINT_URL, AWS_ENDPOINT_URL_S3, AWS_REGION } = process.env
+  const defaults = {
+    endpoint: AWS_ENDPOINT_URL_S3 || AWS_ENDPOINT_URL,
+    region: AWS_REGION || AWS_DEFAULT_REGION,
+  }
+  for (const [name, value] of Object.entries(defaults))
+    if (value && url?.searchParams.has(name) === false) url.searchParams.set(name, value)
+  return url?.href ?? given
+}

@@ -1,0 +1,95 @@
+/**
+ * Gives the calls of one refresh an SSH connection of their own (`ControlMaster` in ssh_config(5)).
+ * That saves all handshakes but the first. A connection that the user's configuration shares is
+ * never used: after a sleep it is dead, and every retry would wait for it again.
+ */
+
+import { mkdtempSync, readdirSync, rmSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
+
+import { tryOrNull } from "../../core/base/errors.ts"
+import { StorageError } from "../../core/ports/witness-storage.ts"
+import { shellWord } from "./git-remote.ts"
+import { GIT_TIMEOUT } from "./run-git.ts"
+import { SCRATCH_PREFIX } from "./scratch-repository.ts"
+
+/** How long the connection stays open after a call, in seconds. */
+const PERSIST_S = 5
+/** The first word of a command that starts OpenSSH. git recognizes it by that name too. */
+const OPENSSH = /^\s*(?:(?:[^\s'"=]*\/)?ssh|'(?:[^']*\/)?ssh'|"(?:[^"]*\/)?ssh")(?=\s|$)/
+/**
+ * A temporary folder that needs no quoting, and leaves room for the socket. Its path may have 103
+ * bytes on macOS, of which this file takes 27, and ssh 58.
+ */
+const SHORT_PATH = /^[\w./-]{1,18}$/
+
+export class SshConnection {
+  /** The private folder of the connection's socket. */
+  #folder: string | null = null
+  /** By the wall clock, because the monotonic one stops while the machine sleeps. */
+  #usedAtMs = -Infinity
+
+  /**
+   * Makes one call. The user's own SSH command keeps its options. If it doesn't start OpenSSH, it
+   * stays as it is.
+   *
+   * @param configured git's setting `core.sshCommand`, or an empty string.
+   * @param call gets the environment for git.
+   */
+  async use<T>(
+    env: NodeJS.ProcessEnv,
+    configured: string,
+    call: (env: NodeJS.ProcessEnv) => Promise<T>,
+  ): Promise<T> {
+    // OpenSSH for Windows can't share a connection.
+    if (process.platform === "win32") return call(env)
+    // The order is git's own.
+    const command = env["GIT_SSH_COMMAND"] || configured || shellWord(env["GIT_SSH"] || "ssh")
+    if (!OPENSSH.test(command)) return call(env).catch(mentionSharing)
+    if (Math.abs(Date.now() - this.#usedAtMs) >= 1_000 * PERSIST_S) this.abandon()
+    try {
+      // Of two values for an option, ssh takes the first.
+      const shared = command.replace(OPENSSH, (program) => `${program} ${this.#options()}`)
+      const result = await call({ ...env, GIT_SSH_COMMAND: shared })
+      this.#usedAtMs = Date.now()
+      if (!this.#hasSocket) this.abandon()
+      return result
+    } catch (error) {
+      this.abandon()
+      throw error
+    }
+  }
+
+  /** The next call opens a new connection. The old one closes by itself. */
+  abandon(): void {
+    const folder = this.#folder
+    this.#folder = null
+    if (folder !== null) tryOrNull(() => rmSync(folder, { force: true, recursive: true }))
+  }
+
+  /** False if git didn't use SSH. */
+  get #hasSocket(): boolean {
+    const folder = this.#folder
+    return folder !== null && tryOrNull(() => readdirSync(folder).length > 0) === true
+  }
+
+  #options(): string {
+    const parent = SHORT_PATH.test(tmpdir()) ? tmpdir() : "/tmp"
+    this.#folder ??= tryOrNull(() => mkdtempSync(join(parent, SCRATCH_PREFIX)))
+    if (this.#folder === null) return "-o ControlPath=none"
+    return [
+      "-o ControlMaster=auto",
+      `-o ControlPath=${this.#folder}/%C`,
+      `-o ControlPersist=${PERSIST_S}`,
+      // Without this, a connection that has died during a call would never close.
+      `-o ServerAliveInterval=${PERSIST_S}`,
+    ].join(" ")
+  }
+}
+
+function mentionSharing(error: unknown): never {
+  if (!(error instanceof StorageError) || error.detail !== GIT_TIMEOUT) throw error
+  const detail = `${GIT_TIMEOUT}. If your SSH command shares connections (ControlMaster), turn that off for this host`
+  throw new StorageError(error.problem, detail)
+}

@@ -1,0 +1,25 @@
+/** Makes what a storage has said fit for a status, a log or an error. */
+
+import { sanitizeLine } from "../../core/base/errors.ts"
+
+const LENGTH_MAX = 300
+/** Anything shorter is a name rather than a secret, and may be part of an ordinary word. */
+const SECRET_LENGTH_MIN = 8
+
+/** Returns one line of limited length, without the `secrets` and the credentials in any URL. */
+export function storageWords(
+  parts: readonly string[],
+  secrets: readonly (string | undefined)[] = [],
+): string {
+  let text = parts.join(" ")
+  for (const secret of secrets)
+    if (secret !== undefined && secret.length >= SECRET_LENGTH_MIN)
+      text = text.replaceAll(secret, "***")
+  const words = text
+    .split(/\s+/)
+    .filter(Boolean)
+    .slice(0, LENGTH_MAX)
+    // A rule in the user's configuration of git may have added credentials to the URL.
+    .map((word) => word.slice(0, 4_096).replace(/\/\/.*@/, "//"))
+  return sanitizeLine(words.join(" ")).slice(0, LENGTH_MAX)
+}

@@ -1,0 +1,158 @@
+// The git storage with real SSH and HTTPS connections.
+
+import { execFileSync } from "node:child_process"
+import { randomBytes } from "node:crypto"
+import { once } from "node:events"
+import { appendFileSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs"
+import { createServer } from "node:https"
+import type { AddressInfo } from "node:net"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
+
+import { describe, expect, onTestFinished, test } from "vitest"
+
+import { gitOverSsh, hasSshServer } from "../../../cluster/git-over-ssh.ts"
+import { selfSigned } from "../../../packages/gateway/test/certificate.ts"
+import { gitStorage } from "../../../src/io/witness-storage/git.ts"
+import { RateLimitError } from "../../../src/io/witness-storage/rate-limit.ts"
+import { removeFolder } from "../../helpers/folders.ts"
+import { isPosix } from "../../helpers/portable.ts"
+
+function home(): string {
+  const path = mkdtempSync(join(tmpdir(), "quorate-git-"))
+  onTestFinished(() => removeFolder(path))
+  return path
+}
+
+function open(url: string, HOME: string, env: NodeJS.ProcessEnv = {}) {
+  const closing = new AbortController()
+  onTestFinished(() => closing.abort())
+  const limit = { ms: 60_000 }
+  const storage = gitStorage(url, "object", () => AbortSignal.timeout(limit.ms), {
+    closing: closing.signal,
+    env: { HOME, PATH: process.env["PATH"], GIT_CONFIG_NOSYSTEM: "1", ...env },
+  })
+  return { limit, storage }
+}
+
+function program(folder: string, name: string, script: string): string {
+  writeFileSync(join(folder, name), `#!/bin/sh\n${script}\n`, { mode: 0o700 })
+  return join(folder, name)
+}
+
+describe.runIf(hasSshServer)("over SSH", () => {
+  async function host() {
+    const folder = home()
+    const server = await gitOverSsh(folder)
+    onTestFinished(() => server.close())
+    return { folder, server }
+  }
+
+  test.for(["GIT_SSH_COMMAND", "core.sshCommand", "GIT_SSH"])(
+    "the calls of a refresh share one connection, made with the user's %s",
+    async (setting) => {
+      const { folder, server } = await host()
+      if (setting === "core.sshCommand")
+        writeFileSync(join(folder, ".gitconfig"), `[core]\nsshCommand = ${server.command}\n`)
+      const GIT_SSH = program(folder, "ssh", setting === "GIT_SSH" ? `${server.command} "$@"` : "")
+      const env = { GIT_SSH, ...(setting === "GIT_SSH_COMMAND" && { [setting]: server.command }) }
+      const { storage } = open(server.url, folder, env)
+
+      expect(await storage.read()).toBeNull()
+      const first = await storage.swap(null, randomBytes(8))
+      expect(await storage.swap(first, randomBytes(8))).not.toBeNull()
+      expect(server.connections).toBe(1)
+    },
+  )
+
+  test("a dead connection blocks one call, even if the user's configuration shares it", async () => {
+    const { folder, server } = await host()
+    const shared = `ControlMaster auto\nControlPath ${folder}/shared\nControlPersist yes\n`
+    appendFileSync(server.config, shared)
+    const { limit, storage } = open(server.url, folder, { GIT_SSH_COMMAND: server.command })
+    await storage.read()
+
+    server.freeze()
+    limit.ms = 300
+    await expect(storage.read()).rejects.toMatchObject({ problem: "unreachable" })
+    limit.ms = 10_000
+    expect(await storage.read()).toBeNull()
+  })
+
+  test("a hook's refusal is reported in its words", async () => {
+    const { folder, server } = await host()
+    program(join(server.path, "hooks"), "pre-receive", "echo 'The quota is used up.'; exit 1")
+    const { storage } = open(server.url, folder, { GIT_SSH_COMMAND: server.command })
+    await expect(storage.swap(null, randomBytes(8))).rejects.toMatchObject({
+      problem: "refused",
+      detail: "The quota is used up. [remote rejected] (pre-receive hook declined)",
+    })
+  })
+})
+
+test.runIf(isPosix)("an SSH command that isn't OpenSSH gets no options of OpenSSH", async () => {
+  const folder = home()
+  const GIT_SSH = program(folder, "plink", `echo "$@" >&2; exit 1`)
+  const read = open("git@localhost:private.git", folder, { GIT_SSH }).storage.read()
+  await expect(read).rejects.toMatchObject({
+    detail: "git@localhost git-upload-pack 'private.git'",
+  })
+})
+
+describe.runIf(isPosix)("over HTTPS", () => {
+  const TOKEN = "glpat-0123456789abcdef"
+  const basic = (text: string): string => `Basic ${btoa(text)}`
+
+  /** A host with an empty repository, which responds with `status` to the right `credentials`. */
+  async function host(user: string, credentials: string, status = 200, body = "") {
+    const [folder, certificate] = [home(), selfSigned()]
+    const server = createServer(certificate, ({ headers }, response) => {
+      const isKnown = headers.authorization === basic(credentials)
+      const sent = { "content-type": "text/plain", "www-authenticate": "Basic" }
+      response.writeHead(isKnown ? status : 401, sent).end(isKnown ? body : "")
+    })
+    await once(server.listen(0, "127.0.0.1"), "listening")
+    onTestFinished(() => void server.close())
+    const [authority, calls] = [join(folder, "authority.pem"), join(folder, "calls")]
+    writeFileSync(authority, certificate.cert)
+    const git = String(execFileSync("sh", ["-c", "command -v git"])).trim()
+    // The trace has the arguments of git, and of every program that it starts.
+    program(folder, "git", `GIT_TRACE=${calls} exec ${git} "$@"`)
+    const url = `https://${user}@127.0.0.1:${(server.address() as AddressInfo).port}/private.git`
+    const env = { GIT_SSL_CAINFO: authority, PATH: `${folder}:${process.env["PATH"]}` }
+    return { calls, folder, ...open(url, folder, env) }
+  }
+
+  test("a token in the URL reaches the host, but no argument", async () => {
+    const { calls, storage } = await host(TOKEN, `${TOKEN}:`)
+    expect(await storage.read()).toBeNull()
+    const trace = readFileSync(calls, "utf8")
+    expect(trace).toContain("git-remote-https")
+    for (const secret of [TOKEN, btoa(`${TOKEN}:`)]) expect(trace).not.toContain(secret)
+  })
+
+  test("a user name in the URL gets its password from the credential helper", async () => {
+    const { folder, storage } = await host("ada", "ada:password")
+    const helper = program(folder, "helper", "grep -q username=ada && echo password=password")
+    writeFileSync(join(folder, ".gitconfig"), `[credential]\nhelper = ${helper}\n`)
+    expect(await storage.read()).toBeNull()
+  })
+
+  test("a refusal has the host's words without the token", async () => {
+    const { storage } = await host(TOKEN, `${TOKEN}:`, 403, `${TOKEN} lacks a scope.`)
+    await expect(storage.read()).rejects.toMatchObject({
+      problem: "denied",
+      detail: expect.stringMatching(/^\*\*\* lacks a scope\. .* 403$/),
+    })
+  })
+
+  test("a wrong token is denied", async () => {
+    const { storage } = await host(TOKEN, "other:")
+    await expect(storage.read()).rejects.toMatchObject({ problem: "denied" })
+  })
+
+  test("HTTP 429 may be retried", async () => {
+    const { storage } = await host(TOKEN, `${TOKEN}:`, 429)
+    await expect(storage.read()).rejects.toBeInstanceOf(RateLimitError)
+  })
+})
