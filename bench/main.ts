@@ -26,6 +26,7 @@ import { report } from "./report.ts"
 import { rss } from "./rss.ts"
 import { stampedes } from "./stampede.ts"
 import { starts } from "./starts.ts"
+import { storageWitness } from "./storage.ts"
 import { intoPage, type Line, print, tableOf } from "./table.ts"
 import { trace } from "./trace.ts"
 import { webServers } from "./web-servers.ts"
@@ -68,6 +69,7 @@ const ROWS: Readonly<Record<string, () => Promise<readonly Line[]> | readonly Li
     stampedes(fewer, values.processes === undefined ? null : Number(values.processes)),
   trace: () => trace(fewer),
   killed: kills,
+  storage: () => storageWitness(Number(values.rounds ?? 10)),
   once: () => refreshesOnce(fewer),
   web: () => webServers(100 * rounds),
   start: () => starts(fewer),
