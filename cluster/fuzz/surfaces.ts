@@ -21,14 +21,15 @@ import { decodeEntry, decodeState, encodeEntry, encodeState } from "../../src/io
 import { FrameError } from "../../src/io/wire/errors.ts"
 import { decodeExchange } from "../../src/io/wire/exchange.ts"
 import { FrameDecoder, framePackedBytes } from "../../src/io/wire/frame.ts"
-import { parseHello, parseLinkMessage } from "../../src/io/wire/messages.ts"
-import { pack } from "../../src/io/wire/pack.ts"
+import { encodeMessage, parseHello, parseLinkMessage } from "../../src/io/wire/messages.ts"
+import { pack, unpack } from "../../src/io/wire/pack.ts"
 import {
   parseCodeMessage,
   parseJoinReply,
   parseJoinRequest,
   REQUEST_BYTES_MAX,
 } from "../../src/io/wire/pairing.ts"
+import { toReleasedEntry, toReleasedState } from "../../src/io/wire/released-names.ts"
 import {
   decodeSigned,
   encodeSigned,
@@ -209,14 +210,16 @@ export const SURFACES: readonly Surface[] = [
     parseJoinReply,
     parseCodeMessage,
   ]),
-  framed("member frames", [HELLO, { type: "welcome" }, SEEN, ...MESSAGES], undefined, [
-    parseHello,
-    parseLinkMessage,
-  ]),
+  framed(
+    "member frames",
+    [HELLO, { type: "welcome" }, SEEN, ...MESSAGES.map((one) => unpack(encodeMessage(one)))],
+    undefined,
+    [parseHello, parseLinkMessage],
+  ),
   framed("local socket", LOCAL, undefined, [parseIpcClientFrame, parsePrimaryFrame]),
   {
     name: "log and snapshots",
-    values: [...ENTRIES, STATE],
+    values: [...ENTRIES.map(toReleasedEntry), toReleasedState(STATE)],
     bytes: [...ENTRIES.map((entry) => encodeEntry(entry)), encodeState(STATE)],
     pack,
     feed: (bytes) =>
@@ -227,7 +230,7 @@ export const SURFACES: readonly Surface[] = [
   },
   {
     name: "log of level 2",
-    values: [...ENTRIES, ...ENTRIES_2],
+    values: [...ENTRIES, ...ENTRIES_2].map(toReleasedEntry),
     bytes: ENTRIES_2.map((entry) => encodeEntry(entry, 2)),
     pack,
     feed: (bytes) =>

@@ -33,7 +33,7 @@ export function attempts(courierDb: string): readonly Attempt[] {
         epoch: Number(row["epoch"]),
         generation: Number(row["generation"]),
         parent: String(row["parent"]),
-        turn: Number(row["turn"]),
+        lock: Number(row["turn"]),
         attempt: Number(row["attempt"]),
         phase: String(row["phase"]),
         sealed: row["sealed"] instanceof Uint8Array ? row["sealed"] : null,

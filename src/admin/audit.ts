@@ -90,8 +90,8 @@ export function auditProfile(directory: ProfileDirectory, atRest: AtRestCipher):
 
 /** Checks every line's signature, and that it follows from the lines before it. */
 export function verifyAuditLog(state: ClusterState, clusterId: string, crypto: Crypto): Audit {
-  const { ledger, members } = state
-  const { start } = ledger
+  const { auditLog, members } = state
+  const { start } = auditLog
   const lines: AuditLine[] = []
   const audit = (last: AuditPosition, broken: string | null): Audit => {
     const admitted = lines.filter(({ what }) => what === "admit")
@@ -101,15 +101,16 @@ export function verifyAuditLog(state: ClusterState, clusterId: string, crypto: C
   }
   const isSigned = ({ signature, text }: AuditLogLine, by: MemberId): boolean =>
     crypto.verify(publicKeyFromMemberId(by), auditLineBytesToSign(clusterId, text), signature)
-  for (const one of ledger.older) {
+  for (const one of auditLog.older) {
     const line = readAuditLine(one.text)
     if (line === null || !isSigned(one, line.by)) return audit(start, NOT_SIGNED)
     lines.push({ ...line, number: null })
   }
-  const isWhole = start.number === 0 ? start.hash === clusterId : ledger.lines.length === LINES_MAX
+  const isWhole =
+    start.number === 0 ? start.hash === clusterId : auditLog.lines.length === LINES_MAX
   if (!isWhole) return audit(start, "lines are missing before the next one")
-  for (const [at, one] of ledger.lines.entries()) {
-    const before = { ...ledger, lines: ledger.lines.slice(0, at) }
+  for (const [at, one] of auditLog.lines.entries()) {
+    const before = { ...auditLog, lines: auditLog.lines.slice(0, at) }
     const last = newestPosition(before)
     const line = readAuditLine(one.text)
     if (line === null || !isSigned(one, line.by)) return audit(last, NOT_SIGNED)
@@ -124,7 +125,7 @@ export function verifyAuditLog(state: ClusterState, clusterId: string, crypto: C
     lines.push({ ...line, number: last.number + 1 })
   }
   return audit(
-    newestPosition(ledger),
+    newestPosition(auditLog),
     hasNewestPair(state, lines, crypto)
       ? null
       : "the current tokens are not those that were signed last",
@@ -138,12 +139,12 @@ const NOT_SIGNED = "a line is not signed by the member that it names"
  * lines go.
  */
 function hasNewestPair(
-  { ledger, pair, proof }: ClusterState,
+  { auditLog, pair, proof }: ClusterState,
   lines: readonly AuditLine[],
   crypto: Crypto,
 ): boolean {
   const newest = lines.findLast(({ number, what }) => number !== null && PAIR_CHANGES.has(what))
-  if (newest === undefined) return ledger.start.number > 0 || pair === null
+  if (newest === undefined) return auditLog.start.number > 0 || pair === null
   if (pair === null) return newest.what === "logout"
   const entry =
     proof === null

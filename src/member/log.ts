@@ -1,12 +1,14 @@
 /**
  * Writes the diagnostic log: Raft's events, applied entries, and why and when the planner acts.
  * Decides which of them are logged, and at which level. Nothing depends on it, and each function
- * returns immediately if logging is off.
+ * returns immediately if logging is off. Applications receive the fields, so the number of a
+ * refresh lock keeps its released name, `turn`.
  */
 
 import type { Config, RaftEvent } from "../core/raft/types.ts"
 import type { RefreshPlanner } from "../core/refresh/planner/planner.ts"
 import type { PlannerEffect, PlannerInput } from "../core/refresh/planner/types.ts"
+import { releasedTypeName } from "../core/refresh/state/audit-log.ts"
 import type { ApplyResult, ClockReadings, LogEntry, MemberId } from "../core/refresh/types.ts"
 import { type Log, type LogFields, shortId } from "../core/ports/log.ts"
 
@@ -59,7 +61,7 @@ const NOTABLE: ReadonlySet<LogEntry["type"]> = new Set([
 export function logApplied(log: MaybeLog, entry: LogEntry, result: ApplyResult): void {
   const tell = NOTABLE.has(entry.type) ? log?.info : log?.debug
   const ignored = result.type === "ignored" ? result.refusal : null
-  tell?.(`log entry ${entry.type}`, { ...aboutEntry(entry), ignored })
+  tell?.(`log entry ${releasedTypeName(entry.type)}`, { ...aboutEntry(entry), ignored })
 }
 
 function aboutEntry(entry: LogEntry): LogFields {
@@ -73,20 +75,20 @@ function aboutEntry(entry: LogEntry): LogFields {
       const { by, epoch, generation } = entry.result.pair
       return { epoch, generation, by: shortId(by), holder: short(entry.holder) }
     }
-    case "turn": {
+    case "lock": {
       const { consent, epoch, generation, holder, replaces } = entry
       return { holder: shortId(holder), epoch, generation, replaces, consent: consent || null }
     }
     case "report": {
       const { cause, type } = entry.report
-      return { holder: shortId(entry.holder), turn: entry.turn, outcome: type, cause }
+      return { holder: shortId(entry.holder), turn: entry.lock, outcome: type, cause }
     }
     case "admit":
       return { member: shortId(entry.member.id), replaces: short(entry.replaces) }
     case "hybrid-key":
     case "remove":
     case "renounce":
-    case "vouch":
+    case "declare-unused":
       return { member: shortId(entry.member) }
     case "logout":
       return { epoch: entry.epoch }
@@ -113,11 +115,11 @@ export function logPlannerInput(log: MaybeLog, input: PlannerInput): void {
       })
     case "unsent":
       return log.debug("the refresh request was not sent", {
-        turn: input.turn.number,
+        turn: input.lock.number,
         cause: input.cause,
       })
     case "busy":
-      return log.debug("an earlier request is still in flight", { turn: input.turn })
+      return log.debug("an earlier request is still in flight", { turn: input.lock })
     case "refused":
       return log.debug("the journal has a rejected token", { cause: input.cause })
     case "found-pairs":
@@ -151,15 +153,15 @@ export function logPlannerEffect(log: MaybeLog, effect: PlannerEffect): void {
   if (!log?.debug) return
   switch (effect.type) {
     case "propose":
-      return log.debug(`proposes ${effect.entry.type}`, aboutEntry(effect.entry))
-    case "vouch":
+      return log.debug(`proposes ${releasedTypeName(effect.entry.type)}`, aboutEntry(effect.entry))
+    case "declare-unused":
       return log.debug("proposing a vouch", aboutEntry(effect.entry))
     case "make-keys":
       return log.debug("proposing new token keys")
     case "say-hybrid-key":
       return log.debug("publishing this member's hybrid key")
     case "spend": {
-      const { consent, turn: lock } = effect
+      const { consent, lock } = effect
       const { epoch, generation, number } = lock
       return log.debug(SEND_LOG_EVENT, {
         turn: number,
@@ -178,7 +180,7 @@ export function logPlannerEffect(log: MaybeLog, effect: PlannerEffect): void {
       })
     }
     case "judge": {
-      const { cause, turn: lock } = effect
+      const { cause, lock } = effect
       return log.debug("looking up the outcome of a request", { turn: lock.number, cause })
     }
     case "send":

@@ -207,7 +207,7 @@ export class Member {
     this.#cancelReopen()
     this.login.runner.close()
     await this.#options.transport.close()
-    this.#options.courier.close()
+    this.#options.worker.close()
     this.#options.storage.close()
   }
 

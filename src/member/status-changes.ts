@@ -76,7 +76,7 @@ export class StatusChanges {
    * time may be corrected later.
    */
   rememberLock({ state }: Pick<StageInput, "state">): void {
-    const number = state.turn?.number ?? null
+    const number = state.lock?.number ?? null
     if (number === null) this.#lock = null
     else if (this.#lock?.number !== number) this.#lock = { number, sinceMs: this.#clock.nowMs() }
   }

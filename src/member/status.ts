@@ -40,7 +40,7 @@ export interface StatusReportOptions
   extends
     Pick<
       MemberContext,
-      "clock" | "courier" | "fallback" | "lastResort" | "self" | "server" | "storageWitness"
+      "clock" | "worker" | "fallback" | "lastResort" | "self" | "server" | "storageWitness"
     >,
     Pick<LogParts, "addressBook" | "peers" | "runner" | "stateMachine" | "voting"> {
   readonly login: ClusterLogin
@@ -81,7 +81,7 @@ export function loginStatus(
   const { uptimeMs, wallMs } = server.read()
   const clocks = { wallMs: () => wallMs, uptimeMs: () => uptimeMs }
   const dated = token && { expiresAtMs: expiryDateMs(token, clocks) }
-  const doubt = planner.stateWithOwnDates(at).turn?.doubt ?? null
+  const doubt = planner.stateWithOwnDates(at).lock?.doubt ?? null
   const address = settings?.issuer ?? settings?.tokenEndpoint ?? undefined
   const isOver = stage === "relogin" || nextMs === null
   return {
@@ -96,7 +96,7 @@ export function loginStatus(
     expiresAt: dated?.expiresAtMs ?? null,
     ...(isEnding && dated !== null ? { stopsAt: dated.expiresAtMs } : {}),
     ...loginExpiryFields(state, dated),
-    holder: state.turn?.holder ?? null,
+    holder: state.lock?.holder ?? null,
     inDoubtSince: doubt === null ? null : Math.round(wallMs - (at.wall - doubt.sinceMs)),
     clockOffsetMs: server.offsetMs,
   }
@@ -154,7 +154,7 @@ export class StatusReport {
   }
 
   status(since: StageSince, token: CurrentToken | null): ClusterStatus {
-    const { courier: worker, login, membership, replicatedLog, run, self, server } = this.#options
+    const { worker, login, membership, replicatedLog, run, self, server } = this.#options
     const { peers, runner, stateMachine, voting } = this.#options
     const { oldDisk, trust } = membership
     const { state } = stateMachine
@@ -241,7 +241,7 @@ export class StatusReport {
   #view(): LoginView {
     const { lastResort, login, peers, runner, self, server, stateMachine } = this.#options
     const { planner } = login.runner
-    const holder = stateMachine.state.turn?.holder ?? self
+    const holder = stateMachine.state.lock?.holder ?? self
     const resends = holder === self ? lastResort === "resend" : peers.programOf(holder).resends
     // Without a quorum the holder sends nothing, whatever it has said.
     const holderResends = runner.status.quorum ? resends : undefined
@@ -290,7 +290,7 @@ export class StatusReport {
     if (!wanted || run.hasStopped) return null
     // Without a leader, the next attempt is an election.
     const electionMs = runner.status.leader === null ? runner.wakeAt : null
-    if (stateMachine.state.turn?.doubt == null)
+    if (stateMachine.state.lock?.doubt == null)
       return planner.heldUntil(view.at) ?? electionMs ?? nextWakeAt
     return electionMs ?? inDoubtResendAtMs(view, this.#isThere, lastResort)
   }

@@ -19,8 +19,8 @@ export function readAuditEvents(stateDb: string): readonly AuditEvent[] | null {
   const persisted = sqliteView(stateDb).load()
   if (persisted === null) return null
   const { entries, snapshot } = persisted
-  const ledger = snapshot.data.length === 0 ? null : decodeState(snapshot.data).ledger
-  const texts = [...(ledger?.older ?? []), ...(ledger?.lines ?? [])].map(({ text }) => text)
+  const auditLog = snapshot.data.length === 0 ? null : decodeState(snapshot.data).auditLog
+  const texts = [...(auditLog?.older ?? []), ...(auditLog?.lines ?? [])].map(({ text }) => text)
   const later = entries.flatMap((stored) => (stored.type === "app" ? auditTextOf(stored.data) : []))
   return [...texts, ...later].map(readAuditLine).filter((line) => line !== null)
 }

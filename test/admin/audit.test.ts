@@ -45,7 +45,7 @@ function withEntry(
   state: ClusterState,
   name: string,
   entry: LogEntry,
-  after: AuditPosition = newestPosition(state.ledger),
+  after: AuditPosition = newestPosition(state.auditLog),
 ): ClusterState {
   const mark = { by: idOf(name), atMs: 1_000 * (after.number + 1), after }
   const parts = { crypto: nodeCrypto, identity: identityOf(name) }
@@ -60,10 +60,10 @@ const pairOf = (name: string, generation: number): LogEntry => {
   const parent = generation === 1 ? null : `lineage-${generation - 1}`
   const pair = { ...PAIR, generation, parent, lineage: `lineage-${generation}`, by: idOf(name) }
   if (generation === 1) return { type: "login", pair }
-  return { type: "result", pair, turn: 1, signature: new Uint8Array(64) }
+  return { type: "result", pair, lock: 1, signature: new Uint8Array(64) }
 }
 const lockOf = (name: string, generation: number): LogEntry => ({
-  type: "turn",
+  type: "lock",
   epoch: 1,
   generation,
   holder: idOf(name),
@@ -86,7 +86,7 @@ beforeAll(() => {
   told = withEntry(told, "laptop", lockOf("laptop", 1))
   told = withEntry(told, "laptop", pairOf("laptop", 2))
   told = withEntry(told, "desktop", lockOf("desktop", 2))
-  const known = newestPosition(told.ledger)
+  const known = newestPosition(told.auditLog)
   told = withEntry(told, "desktop", pairOf("desktop", 3))
   const remove = { type: "remove", member: idOf("phone"), holderIsGone: false } as const
   told = withEntry(told, "laptop", remove, known)
@@ -115,12 +115,12 @@ test("the audit of an unchanged record finds no fault, and says who did what", (
 
 /** The record as a forger would write it, with all hashes computed again. */
 function rewritten(change: (lines: AuditLogLine[]) => AuditLogLine[]): ClusterState {
-  let { hash } = told.ledger.start
-  const lines = change([...told.ledger.lines]).map((line) => {
+  let { hash } = told.auditLog.start
+  const lines = change([...told.auditLog.lines]).map((line) => {
     hash = nodeCrypto.digest(`${hash} ${line.text}`)
     return { ...line, hash }
   })
-  return { ...told, ledger: { ...told.ledger, lines } }
+  return { ...told, auditLog: { ...told.auditLog, lines } }
 }
 
 const SIGNATURE = "a line is not signed by the member that it names"
@@ -159,12 +159,12 @@ test.each<[string, string, (lines: AuditLogLine[]) => AuditLogLine[]]>([
 })
 
 test("the audit detects an entry that a member inserted later", () => {
-  const forged = withEntry({ ...told, ledger: START.ledger }, "laptop", {
+  const forged = withEntry({ ...told, auditLog: START.auditLog }, "laptop", {
     type: "logout",
     epoch: 1,
   })
 
-  const state = rewritten((lines) => lines.toSpliced(1, 0, ...forged.ledger.lines))
+  const state = rewritten((lines) => lines.toSpliced(1, 0, ...forged.auditLog.lines))
 
   expect(verdictOf(state)).toMatch(/^\d+: the next line was written after/)
 })
@@ -182,9 +182,9 @@ test("an entry that is submitted a second time has no effect on the record", () 
       replayPolicy: { type: "strict" },
     },
   } as const
-  const state = withEntry(START, "laptop", provider, START.ledger.start)
+  const state = withEntry(START, "laptop", provider, START.auditLog.start)
 
-  expect(() => withEntry(state, "laptop", provider, START.ledger.start)).toThrow("said-before")
+  expect(() => withEntry(state, "laptop", provider, START.auditLog.start)).toThrow("said-before")
   expect(() => withEntry(START, "phone", provider)).toThrow("not-a-member")
 })
 
@@ -198,12 +198,12 @@ test("the audit detects a pair that its holder did not sign", () => {
 })
 
 test("the audit detects that the beginning of the record is missing", () => {
-  const { ledger } = told
-  const start = { number: 1, hash: ledger.lines[0]?.hash ?? "" }
+  const { auditLog } = told
+  const start = { number: 1, hash: auditLog.lines[0]?.hash ?? "" }
 
-  expect(verdictOf({ ...told, ledger: { ...ledger, start, lines: ledger.lines.slice(1) } })).toBe(
-    "1: lines are missing before the next one",
-  )
+  expect(
+    verdictOf({ ...told, auditLog: { ...auditLog, start, lines: auditLog.lines.slice(1) } }),
+  ).toBe("1: lines are missing before the next one")
 })
 
 test("the audit does not claim that the record is complete before its hash chain begins", () => {
@@ -212,8 +212,8 @@ test("the audit does not claim that the record is complete before its hash chain
     state = withEntry(state, "laptop", lockOf("laptop", generation - 1))
     state = withEntry(state, "laptop", pairOf("laptop", generation))
   }
-  const { older } = state.ledger
-  const gap = { ...state, ledger: { ...state.ledger, older: older.toSpliced(1, 2) } }
+  const { older } = state.auditLog
+  const gap = { ...state, auditLog: { ...state.auditLog, older: older.toSpliced(1, 2) } }
   const audit = verifyAuditLog(gap, CLUSTER, nodeCrypto)
   const { number: last } = audit.last
 
@@ -251,8 +251,8 @@ test("`audit` works while the primary process is running, shows no secret, and f
   const persisted = storage.load()
   if (persisted === null) throw new Error("no log")
   const state = decodeState(persisted.snapshot.data)
-  const lines = state.ledger.lines.toSpliced(2, 1)
-  const data = encodeState({ ...state, ledger: { ...state.ledger, lines } })
+  const lines = state.auditLog.lines.toSpliced(2, 1)
+  const data = encodeState({ ...state, auditLog: { ...state.auditLog, lines } })
   storage.replace({ ...persisted, snapshot: { ...persisted.snapshot, data } }, null)
   storage.close()
   const [altered, isStillFine] = await printed("audit", "--profile", profile, "--json")

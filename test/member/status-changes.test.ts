@@ -8,7 +8,7 @@ import {
   type Scheduler,
   virtualScheduler,
 } from "../../cluster/simulate/world/clock.ts"
-import { DOUBT, LOGIN, pair, report, state, turn } from "../core/refresh/fixtures.ts"
+import { DOUBT, LOGIN, pair, report, state, lock } from "../core/refresh/fixtures.ts"
 
 const ENDS = expiresAtMs(pair(1))
 const EMPTY = state()
@@ -58,7 +58,7 @@ function setting(leftMs: number, of: ClusterState): Setting {
 }
 
 test("listeners are notified when the token ends and when a wait has become too long", () => {
-  const { scheduler, told, watch } = setting(1_000, state(LOGIN, turn(), report(2, DOUBT)))
+  const { scheduler, told, watch } = setting(1_000, state(LOGIN, lock(), report(2, DOUBT)))
   watch.reportChanges()
 
   scheduler.runFor(700_000)
@@ -71,7 +71,7 @@ test("an attempt that takes too long is reported, counted from when this member 
   const { scheduler, see, told } = setting(-60_000, state(LOGIN))
   see({ needsRefresh: true })
   scheduler.runFor(5_000)
-  see({ state: state(LOGIN, turn()) })
+  see({ state: state(LOGIN, lock()) })
 
   scheduler.runFor(20_000)
 
@@ -79,7 +79,7 @@ test("an attempt that takes too long is reported, counted from when this member 
 })
 
 test("a member whose clock is put forward by four hours does not ask for a login because of a refresh lock that has just begun", () => {
-  const { clock, scheduler, see, told } = setting(1_000, state(LOGIN, turn()))
+  const { clock, scheduler, see, told } = setting(1_000, state(LOGIN, lock()))
   see({ reachable: () => false })
 
   clock.jumpWall(4 * 3_600_000)
@@ -94,7 +94,7 @@ test("a stage that passes within a moment, as after a wake-up, is not reported",
   see({ needsRefresh: true })
   see({ quorum: false })
   scheduler.runFor(100)
-  see({ quorum: true, state: state(LOGIN, turn(), report(2, DOUBT)) })
+  see({ quorum: true, state: state(LOGIN, lock(), report(2, DOUBT)) })
   scheduler.runFor(100)
   see({ state: state(LOGIN), quorum: true })
   scheduler.runFor(1_000)

@@ -19,7 +19,7 @@ export function giveOrder(
     also?.(to)
     const member = at(to.members, index)
     member.asked = member.asked.filter((each) => each !== lock)
-    member.courier = { ...idle(), phase: PHASE.ready, token, key, turn: lock || -1 }
+    member.courier = { ...idle(), phase: PHASE.ready, token, key, lock: lock || -1 }
   }
   moment.addStep(label, change, also !== null)
 }
@@ -29,8 +29,8 @@ export function giveOrder(
  * was open.
  */
 function isOwnLock(moment: Moment, index: number): boolean {
-  const { holder, turn: lock } = moment.viewOf(index)
-  const recorded = moment.journalOf(index).turn
+  const { holder, lock } = moment.viewOf(index)
+  const recorded = moment.journalOf(index).lock
   if (recorded > 0) return holder === index && recorded === lock
   return recorded === -1 && (moment.rules.machine !== "own" || lock === 0)
 }
@@ -53,7 +53,7 @@ export function resend(moment: Moment, index: number): void {
   // A member doesn't send again before it has met the others, because its disk may have been
   // restored and the doubt may have ended long ago.
   if (moment.member(index).stale !== null && waitsForOthers(moment.rules)) return
-  const { token, turn: lock } = moment.journalOf(index)
+  const { token, lock } = moment.journalOf(index)
   moment.addStep(`m${index} has token ${token} sent again`, (to) => {
     dropRefreshWorker(to, index)
     const key = moment.keyOf(index, token, Math.max(lock, 0))
@@ -62,7 +62,7 @@ export function resend(moment: Moment, index: number): void {
       phase: PHASE.ready,
       token,
       key,
-      turn: lock,
+      lock,
       again: 1,
     }
   })
@@ -87,8 +87,8 @@ export function refreshAlone(moment: Moment, index: number): void {
     giveOrder(moment, index, `m${index}, alone, has token ${token} sent`, token, 0)
   }
   if (moment.remaining("override") === 0) return
-  const usesLock = holder && token === view.head && moment.journalOf(index).fenced !== view.turn
-  const lock = usesLock ? view.turn : 0
+  const usesLock = holder && token === view.head && moment.journalOf(index).fenced !== view.lock
+  const lock = usesLock ? view.lock : 0
   giveOrder(moment, index, `the user lets m${index} spend token ${token}`, token, lock, (to) => {
     useUpBudget(to, "override")
     if (!rules.checksAfterRisk) to.riskTaken = 1

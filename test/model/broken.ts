@@ -125,7 +125,7 @@ export const BROKEN_CASES: readonly BrokenCase[] = [
     "the idempotency key belongs to the turn",
     ["S1b", 11],
     { takeover: 1 },
-    { ...IDEMPOTENT_FOREVER, key: "turn" },
+    { ...IDEMPOTENT_FOREVER, key: "lock" },
   ),
   broken(
     "a refusal is final although an earlier holder may have used the token",
@@ -212,7 +212,7 @@ export const BROKEN_CASES: readonly BrokenCase[] = [
     "idempotent, removal, login and takeover: the key belongs to the turn",
     ["S1b", 11],
     { remove: 1, login: 1, takeover: 1 },
-    { ...IDEMPOTENT_FOREVER, key: "turn" },
+    { ...IDEMPOTENT_FOREVER, key: "lock" },
   ),
   broken(
     "idempotent, each turn asks for the API that its holder needs",

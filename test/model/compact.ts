@@ -42,7 +42,7 @@ export function compact(state: State, rules: Rules): void {
       if (forgets) member.saved--
     }
   }
-  const { head, turn: lock } = state.base
+  const { head, lock } = state.base
   let settled = state.log.length === 0 && state.delayed.length === 0
   members.forEach((member) => {
     const journal = rules.machine === "own" ? member.journal : at(members, 0).journal
@@ -55,7 +55,7 @@ export function compact(state: State, rules: Rules): void {
       member.asked = member.asked.filter((lock) => !isOver(state, member, lock, rules))
     }
     const recalled = member.image !== null || member.stale !== null
-    if (journal.turn > 0 || journal.fenced !== 0 || ready || member.asked.length > 0 || recalled) {
+    if (journal.lock > 0 || journal.fenced !== 0 || ready || member.asked.length > 0 || recalled) {
       settled = false
     }
   })
@@ -73,13 +73,13 @@ export function compact(state: State, rules: Rules): void {
  * knows that.
  */
 function isOver(state: State, { applied, stale }: Member, asked: number, rules: Rules): boolean {
-  const opens = (entry: Entry): boolean => entry.type === "turn" && entry.turn === asked
-  if (stale !== null || foldTo(state, applied, rules).turn === asked) return false
+  const opens = (entry: Entry): boolean => entry.type === "lock" && entry.lock === asked
+  if (stale !== null || foldTo(state, applied, rules).lock === asked) return false
   return !state.log.slice(applied).some(opens) && !state.delayed.some(opens)
 }
 
 function forget(journal: Journal): void {
-  journal.turn = 0
+  journal.lock = 0
   journal.token = 0
   journal.answer = 0
   journal.resends = 0

@@ -23,7 +23,7 @@ export class Dictionary {
    * The model's number of each committed refresh lock and the token that it uses, by the index of
    * the entry.
    */
-  readonly #locks = new Map<number, { readonly turn: number; readonly token: Token }>()
+  readonly #locks = new Map<number, { readonly lock: number; readonly token: Token }>()
   /** The model's number of each refresh lock, by the ID of its proposal. */
   readonly #asked = new Map<string, number>()
 
@@ -55,8 +55,8 @@ export class Dictionary {
     return this.#names.get(lineage) ?? ""
   }
 
-  turn(index: number): number {
-    return this.#locks.get(index)?.turn ?? UNKNOWN
+  lock(index: number): number {
+    return this.#locks.get(index)?.lock ?? UNKNOWN
   }
 
   /** Called when a member proposes this refresh lock. */
@@ -66,7 +66,7 @@ export class Dictionary {
 
   /** Called when an entry took effect. */
   commit(index: number, entry: LogEntry, named: Entry): void {
-    if (named.type === "turn") this.#locks.set(index, named)
+    if (named.type === "lock") this.#locks.set(index, named)
     if (entry.type !== "result" && entry.type !== "login") return
     const { epoch, generation, lineage } = entry.pair
     this.#heads.set(`${epoch}.${generation}`, this.token(this.nameOf(lineage)))
@@ -83,20 +83,20 @@ export class Dictionary {
       case "renounce":
       case "inherit":
         return null
-      case "turn":
+      case "lock":
         return {
-          type: "turn",
-          turn: this.#asked.get(id) ?? 0,
+          type: "lock",
+          lock: this.#asked.get(id) ?? 0,
           token: this.#heads.get(`${entry.epoch}.${entry.generation}`) ?? UNKNOWN,
           holder: this.#members.indexOf(publicKeyFromMemberId(entry.holder)),
-          replaces: entry.replaces === null ? 0 : this.turn(entry.replaces),
+          replaces: entry.replaces === null ? 0 : this.lock(entry.replaces),
         }
       case "report": {
-        const lock = this.turn(entry.turn)
-        const token = this.#locks.get(entry.turn)?.token ?? UNKNOWN
-        if (entry.report.type === "in-doubt") return { type: "doubt", turn: lock }
-        if (entry.report.type === "rejected") return { type: "rejected", turn: lock, token }
-        return { type: "unspent", turn: lock }
+        const lock = this.lock(entry.lock)
+        const token = this.#locks.get(entry.lock)?.token ?? UNKNOWN
+        if (entry.report.type === "in-doubt") return { type: "doubt", lock }
+        if (entry.report.type === "rejected") return { type: "rejected", lock, token }
+        return { type: "unspent", lock }
       }
       case "result":
         return { type: "result", token: this.token(this.nameOf(entry.pair.lineage)) }
@@ -106,9 +106,9 @@ export class Dictionary {
       }
       case "logout":
         return { type: "logout", epoch: entry.epoch }
-      case "vouch":
+      case "declare-unused":
         return {
-          type: "vouch",
+          type: "declare-unused",
           member: this.#members.indexOf(publicKeyFromMemberId(entry.member)),
           token: this.#heads.get(`${entry.epoch}.${entry.generation}`) ?? UNKNOWN,
         }

@@ -3,7 +3,7 @@
 import type { AttemptKey } from "../../src/core/refresh/types.ts"
 import type { TraceEvent } from "./events.ts"
 
-const attempt = ({ epoch, generation, turn: lock, attempt: nth }: AttemptKey): string =>
+const attempt = ({ epoch, generation, lock, attempt: nth }: AttemptKey): string =>
   `turn ${lock} (${epoch}.${generation}, attempt ${nth})`
 
 export function describeEvent(event: TraceEvent): string {

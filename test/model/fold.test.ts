@@ -56,22 +56,22 @@ function entriesOf({ view, lineages }: Found, members: number): readonly Entry[]
       .flatMap((token) =>
         everyone.flatMap((holder) =>
           [0, ...locks].map((replaces): Entry => ({
-            type: "turn",
-            turn: view.lastLock + 1,
+            type: "lock",
+            lock: view.lastLock + 1,
             token,
             holder,
             replaces,
           })),
         ),
       ),
-    ...locks.map((lock): Entry => ({ type: "unspent", turn: lock })),
-    ...locks.map((lock): Entry => ({ type: "doubt", turn: lock })),
-    ...locks.map((lock): Entry => ({ type: "rejected", turn: lock, token: view.head })),
+    ...locks.map((lock): Entry => ({ type: "unspent", lock })),
+    ...locks.map((lock): Entry => ({ type: "doubt", lock })),
+    ...locks.map((lock): Entry => ({ type: "rejected", lock, token: view.head })),
     ...tokens
       .filter((token) => lineages.parent[token] !== 0)
       .map((token): Entry => ({ type: "result", token })),
     ...everyone.map((member): Entry => ({ type: "remove", member })),
-    ...everyone.map((member): Entry => ({ type: "vouch", member, token: view.head })),
+    ...everyone.map((member): Entry => ({ type: "declare-unused", member, token: view.head })),
     ...tokens
       .filter((token) => lineages.parent[token] === 0 && token !== view.head)
       .flatMap((token) => epochs.map((epoch): Entry => ({ type: "login", token, epoch }))),
@@ -84,7 +84,7 @@ function entriesOf({ view, lineages }: Found, members: number): readonly Entry[]
  * otherwise the epochs before and after it.
  */
 function epochsOf(entry: Entry, { view, lineages }: Found): readonly number[] {
-  if (entry.type !== "turn" && entry.type !== "result") return [view.epoch]
+  if (entry.type !== "lock" && entry.type !== "result") return [view.epoch]
   const current = at(lineages.family, entry.token) === view.family
   return current ? [view.epoch] : [view.epoch - 1, view.epoch + 1]
 }

@@ -14,8 +14,8 @@ export type Token = number
 
 export type Entry =
   | {
-      readonly type: "turn"
-      readonly turn: number
+      readonly type: "lock"
+      readonly lock: number
       readonly token: Token
       readonly holder: number
       /** The open refresh lock that this one replaces in a takeover, or 0. */
@@ -23,19 +23,19 @@ export type Entry =
       /** The API for which the refresh lock asks for a token. Absent if there is only one API. */
       readonly api?: number
     }
-  | { readonly type: "unspent"; readonly turn: number }
+  | { readonly type: "unspent"; readonly lock: number }
   /**
    * The holder has got no response. The refresh lock stays open, and from now on only a response of
    * the server ends it.
    */
-  | { readonly type: "doubt"; readonly turn: number }
+  | { readonly type: "doubt"; readonly lock: number }
   /** The server rejected the token. `turn` is 0 if the token was sent without a refresh lock. */
-  | { readonly type: "rejected"; readonly turn: number; readonly token: Token }
+  | { readonly type: "rejected"; readonly lock: number; readonly token: Token }
   /**
    * A suspect declares that it isn't sending the rejected head, and has no token that descends from
    * it.
    */
-  | { readonly type: "vouch"; readonly member: number; readonly token: Token }
+  | { readonly type: "declare-unused"; readonly member: number; readonly token: Token }
   | { readonly type: "result"; readonly token: Token }
   | { readonly type: "remove"; readonly member: number }
   /** `epoch` is the one that ends. */
@@ -47,7 +47,7 @@ export interface View {
   /** The newest committed pair. 0 after a logout. */
   readonly head: Token
   /** The open refresh lock, or 0. */
-  readonly turn: number
+  readonly lock: number
   /** The holder of the open refresh lock, or -1. */
   readonly holder: number
   /** True if the open refresh lock replaced another one. */
@@ -95,7 +95,7 @@ export interface Lineages {
 
 export const has = (bits: number, member: number): boolean => ((bits >> member) & 1) === 1
 
-const CLOSED = { turn: 0, holder: -1, tookOver: false, doubt: false } as const
+const CLOSED = { lock: 0, holder: -1, tookOver: false, doubt: false } as const
 const FRESH = { ...CLOSED, dead: false, refused: false, suspects: 0, spenders: 0 } as const
 
 /** Resets what is known about the head, because there is a new one. */
@@ -115,18 +115,18 @@ const maySent = ({ api, sentFor = 0 }: View): Pick<View, "sentFor"> =>
  */
 export function accept(view: View, entry: Entry, lineages: Lineages, rules: Rules): View {
   switch (entry.type) {
-    case "turn":
+    case "lock":
       return acceptLock(view, entry, rules)
     case "unspent":
       // If a second request wasn't sent, that says nothing about the first one.
       if (view.doubt) return view
-      return view.turn !== 0 && view.turn === entry.turn ? { ...view, ...CLOSED } : view
+      return view.lock !== 0 && view.lock === entry.lock ? { ...view, ...CLOSED } : view
     case "doubt":
-      if (view.turn === 0 || view.turn !== entry.turn || view.doubt) return view
+      if (view.lock === 0 || view.lock !== entry.lock || view.doubt) return view
       return { ...view, doubt: true }
     case "rejected":
       return acceptRejected(view, entry, rules)
-    case "vouch":
+    case "declare-unused":
       if (!view.refused || view.head !== entry.token || !has(view.suspects, entry.member))
         return view
       return refusedBy(view, view.suspects & ~(1 << entry.member))
@@ -162,14 +162,14 @@ export function accept(view: View, entry: Entry, lineages: Lineages, rules: Rule
 const generation = (lineages: Lineages, token: Token): number =>
   lineages.generation[token] as number
 
-function acceptLock(view: View, entry: Extract<Entry, { type: "turn" }>, rules: Rules): View {
-  const { token, holder, replaces, turn: lock } = entry
+function acceptLock(view: View, entry: Extract<Entry, { type: "lock" }>, rules: Rules): View {
+  const { token, holder, replaces, lock } = entry
   if (view.head !== token || view.dead || has(view.removed, holder)) return view
-  if (view.turn !== replaces || (rules.refusalCloses && view.refused)) return view
+  if (view.lock !== replaces || (rules.refusalCloses && view.refused)) return view
   if (replaces !== 0 && rules.takeover === "never") return view
   return {
     ...view,
-    turn: lock,
+    lock,
     holder,
     tookOver: replaces !== 0,
     doubt: false,
@@ -186,7 +186,7 @@ function acceptRejected(
   rules: Rules,
 ): View {
   if (view.dead || view.head !== entry.token) return view
-  if (entry.turn !== 0 && view.turn !== entry.turn) return view
+  if (entry.lock !== 0 && view.lock !== entry.lock) return view
   return refusedBy({ ...view, ...CLOSED }, suspectsOf(view, rules))
 }
 
@@ -226,18 +226,18 @@ function acceptRemove(view: View, member: number): View {
 /** Describes an entry in words. */
 export function words(entry: Entry): string {
   switch (entry.type) {
-    case "turn": {
+    case "lock": {
       const instead = entry.replaces === 0 ? "" : ` instead of turn ${entry.replaces}`
-      return `turn ${entry.turn} on token ${entry.token} for m${entry.holder}${instead}`
+      return `turn ${entry.lock} on token ${entry.token} for m${entry.holder}${instead}`
     }
     case "unspent":
-      return `turn ${entry.turn} unspent`
+      return `turn ${entry.lock} unspent`
     case "doubt":
-      return `turn ${entry.turn} in doubt`
-    case "vouch":
+      return `turn ${entry.lock} in doubt`
+    case "declare-unused":
       return `m${entry.member} did not spend token ${entry.token}`
     case "rejected":
-      return `token ${entry.token} refused${entry.turn === 0 ? "" : ` in turn ${entry.turn}`}`
+      return `token ${entry.token} refused${entry.lock === 0 ? "" : ` in turn ${entry.lock}`}`
     case "result":
       return `the pair ${entry.token}`
     case "remove":

@@ -60,7 +60,7 @@ function meetOthers(moment: Moment, index: number): void {
     if (end.holder !== index || rules.rollback === "unspent" || isIntentKept(rules)) return
     const record = moment.journalOf(index, to)
     const resends = UNKNOWN_RESENDS
-    Object.assign(record, { turn: end.turn, token: end.head, answer: 0, resends, fenced: 0 })
+    Object.assign(record, { lock: end.lock, token: end.head, answer: 0, resends, fenced: 0 })
   })
 }
 
@@ -94,7 +94,7 @@ function hasDescendant(moment: Moment, index: number): boolean {
  * result.
  */
 function hasSentAlone(moment: Moment, index: number): boolean {
-  const { turn: lock } = moment.journalOf(index)
+  const { lock } = moment.journalOf(index)
   return lock < 0 && moment.hasSent(index, moment.viewOf(index).head)
 }
 
@@ -114,7 +114,7 @@ function isClean(moment: Moment, index: number): boolean {
  */
 function apisOf(moment: Moment, index: number): readonly (number | undefined)[] {
   const { apis, asks } = moment.rules
-  const { api = 0, sentFor = 0, turn: lock } = moment.viewOf(index)
+  const { api = 0, sentFor = 0, lock } = moment.viewOf(index)
   if (apis === 1) return [undefined]
   const before = asks !== "in-takeovers" && sentFor !== 0 ? sentFor : lock === 0 ? 0 : api
   return asks === "anything" || before === 0 ? [1, 2] : [before]
@@ -126,22 +126,22 @@ function askForLock(moment: Moment, index: number): void {
 
 function askForLockFor(moment: Moment, index: number, api: number | undefined): void {
   const { rules, state } = moment
-  const { head, turn: lock, holder, doubt, refused } = moment.viewOf(index)
+  const { head, lock, holder, doubt, refused } = moment.viewOf(index)
   if (!moment.isConnected(index) || !moment.isMember(index) || refused) return
   if (!mayUseHead(moment, index) || hasDescendant(moment, index)) return
   if (rules.takeover !== "policy" && hasSentAlone(moment, index)) return
-  const waiting = state.delayed.map((entry) => (entry.type === "turn" ? entry.turn : 0))
+  const waiting = state.delayed.map((entry) => (entry.type === "lock" ? entry.lock : 0))
   const entry = {
-    type: "turn",
-    turn: Math.max(moment.end.lastLock, ...waiting) + 1,
+    type: "lock",
+    lock: Math.max(moment.end.lastLock, ...waiting) + 1,
     token: head,
     holder: index,
     replaces: lock,
     ...(api === undefined ? {} : { api }),
   } as const
   const ask = (to: State): void => {
-    if (isIntentKept(rules)) moment.journalOf(index, to).intent = entry.turn
-    at(to.members, index).asked = [...moment.member(index).asked, entry.turn]
+    if (isIntentKept(rules)) moment.journalOf(index, to).intent = entry.lock
+    at(to.members, index).asked = [...moment.member(index).asked, entry.lock]
   }
   if (lock === 0) return moment.propose(`m${index}`, entry, ask)
   const may =
@@ -170,18 +170,18 @@ function orderToSend(moment: Moment, index: number): void {
   if (view.tookOver && !moment.isInWindow(view.head)) return
   const label = `m${index} has token ${view.head} sent`
   if (rules.foundLock === "spent" && journal.answer <= 0 && !moment.isBusy(index)) {
-    return giveOrder(moment, index, label, view.head, view.turn)
+    return giveOrder(moment, index, label, view.head, view.lock)
   }
-  if (!asked.includes(view.turn) || journal.fenced === view.turn || !isClean(moment, index)) return
-  giveOrder(moment, index, label, view.head, view.turn)
+  if (!asked.includes(view.lock) || journal.fenced === view.lock || !isClean(moment, index)) return
+  giveOrder(moment, index, label, view.head, view.lock)
 }
 
 /** The member's own refresh lock has no record. It is first fenced off, and then never used. */
 function judge(moment: Moment, index: number): void {
   const { asked, courier: worker } = moment.member(index)
-  const { holder, turn: lock } = moment.viewOf(index)
+  const { holder, lock } = moment.viewOf(index)
   const journal = moment.journalOf(index)
-  if (holder !== index || journal.turn === lock || journal.fenced === lock) return
+  if (holder !== index || journal.lock === lock || journal.fenced === lock) return
   if (moment.isSending(index)) return
   // A member whose own order is still being carried out may judge it too early only as often as the
   // bounds allow.
@@ -195,7 +195,7 @@ function judge(moment: Moment, index: number): void {
     return moment.addStep(`m${index} finds no intent of turn ${lock}`, (to) => {
       const { head: token } = moment.viewOf(index)
       Object.assign(moment.journalOf(index, to), {
-        turn: lock,
+        lock,
         token,
         answer: 0,
         resends: UNKNOWN_RESENDS,
@@ -208,23 +208,23 @@ function judge(moment: Moment, index: number): void {
 }
 
 function report(moment: Moment, index: number): void {
-  const { holder, turn: lock, head, dead, doubt } = moment.viewOf(index)
+  const { holder, lock, head, dead, doubt } = moment.viewOf(index)
   if (!moment.isConnected(index) || !moment.isMember(index)) return
   const journal = moment.journalOf(index)
-  const recorded = lock !== 0 && journal.turn === lock
+  const recorded = lock !== 0 && journal.lock === lock
   const unspent = recorded ? journal.answer === REPLY.later : journal.fenced === lock
   if (holder === index && lock !== 0 && unspent) {
-    moment.propose(`m${index}`, { type: "unspent", turn: lock })
+    moment.propose(`m${index}`, { type: "unspent", lock })
   }
   if (holder === index && recorded && !doubt && moment.isInDoubt(index, head)) {
-    moment.propose(`m${index}`, { type: "doubt", turn: lock })
+    moment.propose(`m${index}`, { type: "doubt", lock })
   }
   // A rejection that the member got without a refresh lock is only remembered here. The token isn't
   // sent again.
-  const told = journal.turn > 0 || (journal.turn < 0 && moment.rules.machine !== "own")
+  const told = journal.lock > 0 || (journal.lock < 0 && moment.rules.machine !== "own")
   const refused = told && journal.answer === REPLY.refused && journal.token === head
   if (!refused || dead) return
-  moment.propose(`m${index}`, { type: "rejected", turn: Math.max(journal.turn, 0), token: head })
+  moment.propose(`m${index}`, { type: "rejected", lock: Math.max(journal.lock, 0), token: head })
 }
 
 /** Declares that this member didn't use the rejected head, if it can know that. */
@@ -233,7 +233,7 @@ function vouch(moment: Moment, index: number): void {
   if (!refused || !has(suspects, index) || !moment.isConnected(index)) return
   const clean = !moment.isBusy(index) && !hasDescendant(moment, index)
   if (!moment.isMember(index) || (moment.rules.vouches === "when-clean" && !clean)) return
-  moment.propose(`m${index}`, { type: "vouch", member: index, token: head })
+  moment.propose(`m${index}`, { type: "declare-unused", member: index, token: head })
 }
 
 /** Proposes the next pair that the log lacks. */

@@ -198,7 +198,7 @@ export class Moment {
 
   /** True if the token may have been used, and no record here can tell. */
   isInDoubt(index: number, token: Token): boolean {
-    const { turn: lock, token: recorded, answer } = this.journalOf(index)
+    const { lock, token: recorded, answer } = this.journalOf(index)
     return lock !== 0 && recorded === token && answer === 0 && !this.isSending(index)
   }
 
@@ -207,7 +207,7 @@ export class Moment {
    * ignored it.
    */
   hasSent(index: number, token: Token): boolean {
-    const { turn: lock, token: recorded, answer } = this.journalOf(index)
+    const { lock, token: recorded, answer } = this.journalOf(index)
     return lock !== 0 && recorded === token && answer !== REPLY.later
   }
 
@@ -260,7 +260,7 @@ export class Moment {
    */
   keyOf(index: number, token: Token, lock: number): number {
     const view = this.viewOf(index)
-    const api = lock > 0 && view.turn === lock ? (view.api ?? 0) : 0
+    const api = lock > 0 && view.lock === lock ? (view.api ?? 0) : 0
     return (this.rules.key === "generation" ? token : 100 + lock) + 1_000 * api
   }
 

@@ -47,11 +47,11 @@ const POLICIES: Readonly<Record<Policy, ReplayPolicy>> = {
 
 /** Returns the fields that both have, always in the same order. */
 export function comparable(view: Comparable): Comparable {
-  const { head, turn: lock, holder, tookOver, doubt, dead, refused } = view
+  const { head, lock, holder, tookOver, doubt, dead, refused } = view
   const { epoch, family, removed, spenders, suspects } = view
   return {
     head,
-    turn: lock,
+    lock,
     holder,
     tookOver,
     doubt,
@@ -86,7 +86,7 @@ export class Production {
    * entry, if it names one.
    */
   fold(view: View, entry: Entry, epoch: number): RuleResult {
-    const index = entry.type === "turn" ? entry.turn : 1_000
+    const index = entry.type === "lock" ? entry.lock : 1_000
     const { state, verdict } = apply(this.#state(view), this.#entry(view, entry, epoch), {
       index,
       signed: true,
@@ -116,16 +116,16 @@ export class Production {
       },
       epoch,
       pair: head === 0 ? null : this.#pair(head, epoch, nameOf(0)),
-      turn:
-        view.turn === 0
+      lock:
+        view.lock === 0
           ? null
           : {
-              number: view.turn,
+              number: view.lock,
               proposal: "",
               epoch,
               generation,
               holder: nameOf(view.holder),
-              replaces: view.tookOver ? view.turn - 1 : null,
+              replaces: view.tookOver ? view.lock - 1 : null,
               doubt: view.doubt ? DOUBT : null,
             },
       dead: view.dead ? { ...ENDED, epoch, generation } : null,
@@ -159,14 +159,14 @@ export class Production {
     const report = (lock: number, told: Report): LogEntry => {
       // Only holders report. If the report is about a refresh lock that isn't open, it doesn't
       // matter who held it.
-      return { type: "report", turn: lock, holder: nameOf(Math.max(view.holder, 0)), report: told }
+      return { type: "report", lock, holder: nameOf(Math.max(view.holder, 0)), report: told }
     }
     switch (entry.type) {
-      case "turn": {
+      case "lock": {
         const generation = at(this.#lineages.generation, entry.token)
         const replaces = entry.replaces === 0 ? null : entry.replaces
         return {
-          type: "turn",
+          type: "lock",
           epoch,
           generation,
           holder: nameOf(entry.holder),
@@ -177,20 +177,20 @@ export class Production {
         }
       }
       case "unspent":
-        return report(entry.turn, { type: "unspent", cause: "model" })
+        return report(entry.lock, { type: "unspent", cause: "model" })
       case "doubt":
-        return report(entry.turn, { type: "in-doubt", ...DOUBT, atMs: 1 })
+        return report(entry.lock, { type: "in-doubt", ...DOUBT, atMs: 1 })
       case "rejected":
-        return report(entry.turn, { type: "rejected", ...ENDED })
+        return report(entry.lock, { type: "rejected", ...ENDED })
       case "result": {
         // The member that received the pair may have been removed since. So name the first member,
         // which some views have.
         const pair = this.#pair(entry.token, epoch, nameOf(0))
-        return { type: "result", pair, turn: null, signature: BYTES }
+        return { type: "result", pair, lock: null, signature: BYTES }
       }
-      case "vouch": {
+      case "declare-unused": {
         const generation = at(this.#lineages.generation, entry.token)
-        return { type: "vouch", member: nameOf(entry.member), epoch, generation }
+        return { type: "declare-unused", member: nameOf(entry.member), epoch, generation }
       }
       case "remove":
         return { type: "remove", member: nameOf(entry.member), holderIsGone: true }
@@ -204,7 +204,7 @@ export class Production {
   }
 
   #view(state: ClusterState): Comparable {
-    const { pair, turn: lock } = state
+    const { pair, lock } = state
     const bits = (ids: readonly string[]): number =>
       this.#members.reduce(
         (sum, { id }, member) => (ids.includes(id) ? sum | (1 << member) : sum),
@@ -213,7 +213,7 @@ export class Production {
     const head = pair === null ? 0 : Number(pair.lineage.slice("token ".length))
     return {
       head,
-      turn: lock?.number ?? 0,
+      lock: lock?.number ?? 0,
       holder: lock === null ? -1 : this.#members.findIndex(({ id }) => id === lock.holder),
       tookOver: (lock?.replaces ?? null) !== null,
       doubt: (lock?.doubt ?? null) !== null,

@@ -127,7 +127,7 @@ function isGoodEnd(moment: Moment): boolean {
   const family = at(server.family, end.head)
   const current = at(server.current, family)
   const alive = server.revoked[family] === 0
-  if (alive && current === end.head && !end.dead && !end.refused && end.turn === 0) return true
+  if (alive && current === end.head && !end.dead && !end.refused && end.lock === 0) return true
   const kept = members.some((_, index) => moment.journalOf(index).pair === current)
   // A disk that can be reached has a pair that still works, even if its member was removed. The
   // cluster must adopt this pair first.

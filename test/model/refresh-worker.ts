@@ -32,12 +32,12 @@ function readySteps(moment: Moment, index: number): void {
   const { rules } = moment
   const { courier: worker } = moment.member(index)
   const journal = moment.journalOf(index)
-  const { turn: lock, token, slept, again } = worker
+  const { lock, token, slept, again } = worker
   const name = `the courier of m${index}`
   const fenced = rules.fences && lock > 0 && journal.fenced === lock
   // There is one record for each attempt. A holder that uses its refresh lock again makes a second
   // attempt.
-  const taken = rules.foundLock !== "spent" && journal.turn === lock && lock > 0 && again === 0
+  const taken = rules.foundLock !== "spent" && journal.lock === lock && lock > 0 && again === 0
   const old = rules.refusesOldGo && slept === 1
   if (fenced || taken || old) {
     const why = old ? "its order is too old" : "the attempt is fenced off"
@@ -50,10 +50,10 @@ function readySteps(moment: Moment, index: number): void {
       record.resends++
       to.twice[token] = 1
     } else {
-      if (rules.claims) Object.assign(record, { turn: lock, token, answer: 0, resends: 0 })
+      if (rules.claims) Object.assign(record, { lock, token, answer: 0, resends: 0 })
       to.posts[token] = (to.posts[token] ?? 0) + 1
     }
-    const ended = moment.end.turn !== lock && lock > 0
+    const ended = moment.end.lock !== lock && lock > 0
     if (slept === 1 && ended) to.problems |= PROBLEM.lateSend
   })
   moment.addLimitedStep("loss", `${name} cannot connect`, end(index))
@@ -96,7 +96,7 @@ function answeredSteps(moment: Moment, index: number): void {
   moment.addStep(`${name} records ${replyInWords(reply)}`, (to) => {
     const record = moment.journalOf(index, to)
     end(index)(to)
-    if (!rules.claims) Object.assign(record, { turn: -1, token })
+    if (!rules.claims) Object.assign(record, { lock: -1, token })
     // The reply to a second request says nothing about the first one, unless it answers both.
     const tells = reply !== REPLY.later || again === 0
     if (record.token === token && tells) record.answer = reply

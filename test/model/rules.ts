@@ -80,7 +80,7 @@ export interface Rules {
    */
   readonly margin: boolean
   /** Whether the idempotency key depends on the generation or on the refresh lock. */
-  readonly key: "generation" | "turn"
+  readonly key: "generation" | "lock"
   /**
    * For how many APIs the login has tokens. A request for another API is another request to the
    * server.

@@ -14,16 +14,16 @@ const bits = (value: number, to: Renaming): number =>
 
 function entryKey(entry: Entry, to: Renaming): string {
   switch (entry.type) {
-    case "turn":
-      return `T${entry.turn},${entry.token},${to[entry.holder]},${entry.replaces},${entry.api ?? ""}`
+    case "lock":
+      return `T${entry.lock},${entry.token},${to[entry.holder]},${entry.replaces},${entry.api ?? ""}`
     case "unspent":
-      return `U${entry.turn}`
+      return `U${entry.lock}`
     case "doubt":
-      return `D${entry.turn}`
-    case "vouch":
+      return `D${entry.lock}`
+    case "declare-unused":
       return `V${to[entry.member]},${entry.token}`
     case "rejected":
-      return `J${entry.turn},${entry.token}`
+      return `J${entry.lock},${entry.token}`
     case "result":
       return `R${entry.token}`
     case "remove":
@@ -42,17 +42,17 @@ function viewKey(view: View, to: Renaming): string {
     (view.tookOver ? 1 : 0) | (view.dead ? 2 : 0) | (view.refused ? 4 : 0) | (view.doubt ? 8 : 0)
   const told = view.api === undefined ? "" : `a${view.api}.${view.sentFor}`
   const holder = view.holder < 0 ? "" : to[view.holder]
-  return `${view.head}.${view.turn}.${holder}.${flags}.${view.epoch}.${view.family}.${bits(view.removed, to)}.${bits(view.spenders, to)}.${bits(view.suspects, to)}.${view.lastLock}${told}`
+  return `${view.head}.${view.lock}.${holder}.${flags}.${view.epoch}.${view.family}.${bits(view.removed, to)}.${bits(view.spenders, to)}.${bits(view.suspects, to)}.${view.lastLock}${told}`
 }
 
 const journalKey = (journal: Journal): string =>
-  `${journal.turn}.${journal.token}.${journal.answer}.${journal.resends}.${journal.pair}.${journal.fenced}.${journal.intent}.${journal.login}.${journal.loginEnds}`
+  `${journal.lock}.${journal.token}.${journal.answer}.${journal.resends}.${journal.pair}.${journal.fenced}.${journal.intent}.${journal.login}.${journal.loginEnds}`
 
 function memberKey(member: Member, to: Renaming): string {
   const { courier: worker, image, stale } = member
   const back = image === null ? "" : `i${journalKey(image.journal)}v${viewKey(image.view, to)}`
   const was = stale === null ? "" : `s${viewKey(stale, to)}`
-  return `${member.up}${member.isolated}${member.applied}.${member.saved}.${member.asked.join()}.${worker.phase}.${worker.token}.${worker.key}.${worker.turn}.${worker.answer}.${worker.slept}.${worker.again}.${journalKey(member.journal)}${back}${was}`
+  return `${member.up}${member.isolated}${member.applied}.${member.saved}.${member.asked.join()}.${worker.phase}.${worker.token}.${worker.key}.${worker.lock}.${worker.answer}.${worker.slept}.${worker.again}.${journalKey(member.journal)}${back}${was}`
 }
 
 function keyUnder(state: State, to: Renaming): string {

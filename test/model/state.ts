@@ -12,7 +12,7 @@ export interface Journal {
    * The refresh lock of the newest claimed attempt. 0 if there is none, and -1 if it was sent
    * without a refresh lock.
    */
-  turn: number
+  lock: number
   token: Token
   /** The recorded response: 0 for none, the number of the new pair, or a value of {@link REPLY}. */
   answer: number
@@ -56,7 +56,7 @@ export interface RefreshWorker {
   token: Token
   key: number
   /** The refresh lock in the refresh worker's order, or -1. */
-  turn: number
+  lock: number
   answer: number
   /** 1 if the machine slept after the order, so that the order is older than 5 s. */
   slept: number
@@ -148,11 +148,11 @@ export function at<T>(list: readonly T[], index: number): T {
   return list[index] as T
 }
 
-const IDLE: RefreshWorker = { phase: 0, token: 0, key: 0, turn: 0, answer: 0, slept: 0, again: 0 }
+const IDLE: RefreshWorker = { phase: 0, token: 0, key: 0, lock: 0, answer: 0, slept: 0, again: 0 }
 export const idle = (): RefreshWorker => ({ ...IDLE })
 
 const EMPTY: Journal = {
-  turn: 0,
+  lock: 0,
   token: 0,
   answer: 0,
   resends: 0,
@@ -168,7 +168,7 @@ export function start(bounds: Bounds, apis: number = 1): State {
   return {
     base: {
       head: 1,
-      turn: 0,
+      lock: 0,
       holder: -1,
       tookOver: false,
       doubt: false,

@@ -83,7 +83,7 @@ const FORGERIES: Readonly<
     const { at: lock } = find(
       events,
       "applied",
-      ({ member, index }) => member === event.member && index === event.key.turn,
+      ({ member, index }) => member === event.member && index === event.key.lock,
     )
     return inserted(events.toSpliced(at, 1), lock, event)
   },
@@ -93,10 +93,10 @@ const FORGERIES: Readonly<
   },
   "unspent, although it was sent": (events) => {
     const { at, event } = claimed(events)
-    const holder = find(events, "proposed", ({ entry }) => entry.type === "turn").event.entry
-    if (holder.type !== "turn") throw new Error("a turn that is none")
+    const holder = find(events, "proposed", ({ entry }) => entry.type === "lock").event.entry
+    if (holder.type !== "lock") throw new Error("a turn that is none")
     const report = { type: "unspent", cause: "found_unsent" } as const
-    const entry: LogEntry = { type: "report", turn: event.key.turn, holder: holder.holder, report }
+    const entry: LogEntry = { type: "report", lock: event.key.lock, holder: holder.holder, report }
     return inserted(events, at + 1, reported(event.member, entry))
   },
   "a second send by another member": (events) => {
@@ -123,24 +123,24 @@ const FORGERIES: Readonly<
   },
   "a turn is asked for although the journal holds the next pair": (events) => {
     const { at, event } = answered(events)
-    const lock = find(events, "proposed", ({ entry }) => entry.type === "turn").event.entry
+    const lock = find(events, "proposed", ({ entry }) => entry.type === "lock").event.entry
     return inserted(events, at + 1, reported(event.member, lock))
   },
   "a turn replaces an open one under strict": (events) => {
     const { at, event } = claimed(events)
-    const lock = find(events, "proposed", ({ entry }) => entry.type === "turn").event.entry
-    if (lock.type !== "turn") throw new Error("a turn that is none")
+    const lock = find(events, "proposed", ({ entry }) => entry.type === "lock").event.entry
+    if (lock.type !== "lock") throw new Error("a turn that is none")
     return inserted(
       events,
       at + 1,
-      reported(another(event.member), { ...lock, replaces: event.key.turn }),
+      reported(another(event.member), { ...lock, replaces: event.key.lock }),
     )
   },
   "an entry is left out by a member": (events) => {
     const { at } = find(
       events,
       "applied",
-      ({ entry, verdict }) => entry.type === "turn" && verdict.type === "applied",
+      ({ entry, verdict }) => entry.type === "lock" && verdict.type === "applied",
     )
     return events.toSpliced(at, 1)
   },
@@ -189,7 +189,7 @@ describe("the model rejects runs of code with a seeded bug", () => {
   test("the model finds a seeded bug: an attempt is reported as unspent without being fenced off", async () => {
     vi.spyOn(RefreshSender.prototype, "checkJournal").mockImplementation(({ number, holder }) => {
       const report = { type: "unspent", cause: "found_unsent" } as const
-      return Promise.resolve({ type: "report", turn: number, holder, report })
+      return Promise.resolve({ type: "report", lock: number, holder, report })
     })
 
     expect(await hunt(200)).toMatch(/unspent, delayed/)

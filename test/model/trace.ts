@@ -76,7 +76,7 @@ export class Follower {
       case "row":
         return this.#row(event)
       case "forgotten":
-        return this.#forget(event.member, event.row === "claimed" ? { turn: 0, token: 0 } : {})
+        return this.#forget(event.member, event.row === "claimed" ? { lock: 0, token: 0 } : {})
       case "gone":
         return this.#gone(event)
       case "arrived":
@@ -140,7 +140,7 @@ export class Follower {
     if (entry.type === "login") this.#login(member, entry.pair.lineage)
     const named = this.#words.entry(entry, id)
     if (named === null || named.type === "remove") return
-    if (named.type === "turn") return this.#asksFor(member, id, named)
+    if (named.type === "lock") return this.#asksFor(member, id, named)
     if (named.type === "doubt") this.#doubts(member, named)
     const who = named.type === "logout" ? `the user at m${member}` : `m${member}`
     const same = words(named)
@@ -182,7 +182,7 @@ export class Follower {
     if (accept(end, entry, state.server, this.#setting.rules) !== end) return false
     // The report is about a refresh lock that is over. Its holder doesn't know that yet, and the
     // record is gone.
-    if (entry.type === "doubt") return end.doubt || end.turn !== entry.turn
+    if (entry.type === "doubt") return end.doubt || end.lock !== entry.lock
     // The login was encrypted for an epoch that another member has ended in the meantime.
     if (entry.type === "login" && entry.epoch < end.epoch) return true
     if (entry.type !== "result" && entry.type !== "login") return false
@@ -198,23 +198,23 @@ export class Follower {
    * that it wanted to ask, because the token then counts as sent.
    */
   #doubts(member: number, named: Extract<Entry, { type: "doubt" }>): void {
-    const { turn: lock } = named
+    const { lock } = named
     const next = this.#ways.states.filter((state) => {
       // Decide by the log alone. The report may come from an earlier process, while the next one
       // already runs and knows less.
       const view = foldTo(state, state.log.length, this.#setting.rules)
       const { journal } = at(state.members, member)
-      if (view.turn !== lock || view.holder !== member) return true
-      if (journal.turn === lock && journal.answer !== 0 && journal.answer !== REPLY.later)
+      if (view.lock !== lock || view.holder !== member) return true
+      if (journal.lock === lock && journal.answer !== 0 && journal.answer !== REPLY.later)
         return false
-      Object.assign(journal, { turn: lock, token: view.head, answer: 0 })
+      Object.assign(journal, { lock, token: view.head, answer: 0 })
       if (!state.delayed.some((each) => words(each) === words(named))) state.delayed.push(named)
       return true
     })
     this.#ways.setStates(next, `m${member} has the answer of turn ${lock}, and calls it a doubt`)
   }
 
-  #asksFor(member: number, id: string, entry: Extract<Entry, { type: "turn" }>): void {
+  #asksFor(member: number, id: string, entry: Extract<Entry, { type: "lock" }>): void {
     const { token, replaces } = entry
     const over = replaces === 0 ? "" : " takes over:"
     const instead = replaces === 0 ? "" : ` instead of turn ${replaces}`
@@ -226,7 +226,7 @@ export class Follower {
     this.#ways.setStates(late, `no state has the step "${label.source}"`)
     const numbers = this.#ways.states.map(({ delayed }) => {
       const last = delayed.at(-1)
-      return last?.type === "turn" ? last.turn : 0
+      return last?.type === "lock" ? last.lock : 0
     })
     if (new Set(numbers).size !== 1)
       throw this.#ways.forbidden("the model numbers the turn in two ways")
@@ -296,11 +296,11 @@ export class Follower {
 
   #order({ member, key, token }: Event<"ordered">): void {
     const name = `m${member} has token ${this.#words.token(token)} sent`
-    const lock = this.#words.turn(key.turn)
+    const lock = this.#words.lock(key.lock)
     this.#replies.delete(member)
     const going = (state: State): boolean => {
       const { courier: worker } = at(state.members, member)
-      return worker.phase === PHASE.ready && worker.turn === lock
+      return worker.phase === PHASE.ready && worker.lock === lock
     }
     const label = key.attempt > 1 ? `${name} again` : name
     // If the application died right after it gave the order, the model may already have made this
@@ -334,13 +334,13 @@ export class Follower {
   }
 
   #voided({ member, key }: Event<"row">): void {
-    const lock = this.#words.turn(key.turn)
+    const lock = this.#words.lock(key.lock)
     const label = `m${member} finds no record of turn ${lock}`
     // Fencing off a second request, or a refresh lock that has ended, changes nothing that the
     // model knows.
     const idle = (state: State): boolean => {
       const view = new Moment(this.#setting, state).viewOf(member)
-      return key.attempt > 1 || view.turn !== lock || view.holder !== member
+      return key.attempt > 1 || view.lock !== lock || view.holder !== member
     }
     // The row was written by an application that died at the same moment.
     if (this.#ways.states.every(({ members }) => at(members, member).up === 0)) {

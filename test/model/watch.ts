@@ -205,8 +205,8 @@ export class Recorder {
     if (this.#seen.has(id)) return
     this.#seen.add(id)
     const entry = decodeEntryWithoutSignature(data)
-    if (entry.type === "turn" && entry.consent) this.#stop("the user's consent")
-    if (entry.type === "result" && entry.turn === null)
+    if (entry.type === "lock" && entry.consent) this.#stop("the user's consent")
+    if (entry.type === "result" && entry.lock === null)
       this.#stop("existing tokens are encrypted again")
     const who = this.#proposerOf(entry) ?? member
     this.#flush(who.at)
@@ -220,11 +220,11 @@ export class Recorder {
   /** Most entries name the member that proposed them. The leader's event may come first. */
   #proposerOf(entry: LogEntry): SimulatedMember | undefined {
     const id =
-      entry.type === "turn" || entry.type === "report"
+      entry.type === "lock" || entry.type === "report"
         ? entry.holder
         : entry.type === "result" || entry.type === "login"
           ? entry.pair.by
-          : entry.type === "vouch"
+          : entry.type === "declare-unused"
             ? entry.member
             : null
     return this.#world().members.find((member) => member.id === id)
@@ -238,11 +238,11 @@ export class Recorder {
     const { snapshot } = member.disk.content.persisted ?? {}
     const known = Math.max(this.#last.get(member.at) ?? 0, snapshot?.index ?? 0)
     for (const { key, record } of member.disk.content.attempts.values()) {
-      const name = `${member.at} ${key.turn}/${key.attempt}`
+      const name = `${member.at} ${key.lock}/${key.attempt}`
       if (record.type !== "void" || this.#voided.has(name)) continue
       // The attempt was ordered while its refresh lock was being written, and was then given up. It
       // has no effect until the member knows that it got the refresh lock.
-      if (key.turn > known) continue
+      if (key.lock > known) continue
       this.#voided.add(name)
       this.#tell({ type: "row", member: member.at, key: { ...key }, row: "voided" })
     }
@@ -268,7 +268,7 @@ export class Recorder {
       this.#stop("a second request beside the first")
     this.#flush(member.at)
     this.#voids(member)
-    if (key.turn === NO_LOCK) this.#stop("spent alone")
+    if (key.lock === NO_LOCK) this.#stop("spent alone")
     const order = this.events.length
     this.#trips.set(sending, {
       order,
@@ -374,7 +374,7 @@ export class Recorder {
 
   #rowOf({ member, key }: Sending): string {
     const rows = [...member.disk.content.attempts.values()]
-    const mine = rows.find((row) => row.key.turn === key.turn && row.key.attempt === key.attempt)
+    const mine = rows.find((row) => row.key.lock === key.lock && row.key.attempt === key.attempt)
     return mine?.record.type ?? "none"
   }
 }

@@ -47,7 +47,7 @@ class Author {
     this.#state = state
     const entry = this.#invent()
     const by = this.#mostly(authorOf(entry) ?? this.#member(), this.#member())
-    const mark = { by, atMs: index, after: newestPosition(state.ledger) }
+    const mark = { by, atMs: index, after: newestPosition(state.auditLog) }
     const data = signEntry(entry, mark, CLUSTER, { crypto, identity: signer(by) })
     return { type: "app", index, term: 1, id: `p.${index}`, data }
   }
@@ -98,7 +98,7 @@ class Author {
 
   #result(): ResultEntry {
     const pair = this.#pair(false)
-    const lock = this.#mostly(this.#state.turn?.number ?? null, 1, null)
+    const lock = this.#mostly(this.#state.lock?.number ?? null, 1, null)
     return signResult(pair, lock, CLUSTER, signer(this.#mostly(pair.by, this.#member())))
   }
 
@@ -173,7 +173,7 @@ class Author {
   }
 
   #invent(): LogEntry {
-    const { turn: lock, refused } = this.#state
+    const { lock, refused } = this.#state
     const random = this.#random
     switch (randomIntBelow(random, 16)) {
       case 0:
@@ -197,7 +197,7 @@ class Author {
       case 6:
       case 7:
         return {
-          type: "vouch",
+          type: "declare-unused",
           member: this.#one(...(refused?.suspects ?? []), "x.1"),
           ...this.#about(),
         }
@@ -216,13 +216,13 @@ class Author {
       case 13:
         return {
           type: "report",
-          turn: this.#mostly(lock?.number ?? 1, 1),
+          lock: this.#mostly(lock?.number ?? 1, 1),
           holder: this.#mostly(lock?.holder ?? this.#member(), this.#member()),
           report: this.#report(),
         }
       default:
         return {
-          type: "turn",
+          type: "lock",
           ...this.#about(),
           holder: this.#member(),
           replaces: this.#mostly(lock?.number ?? null, null, 1),
@@ -237,12 +237,12 @@ class Author {
 /** Returns who must sign the entry. Null if any member may. */
 function authorOf(entry: LogEntry): MemberId | null {
   switch (entry.type) {
-    case "turn":
+    case "lock":
     case "report":
       return entry.holder
     case "hybrid-key":
     case "renounce":
-    case "vouch":
+    case "declare-unused":
       return entry.member
     case "login":
     case "result":

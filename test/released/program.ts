@@ -14,6 +14,7 @@ import { parseTicket, type Ticket, ticketText } from "../../src/io/crypto/ticket
 import { parseIpcClientFrame, parsePrimaryFrame } from "../../src/io/machine/ipc/ipc-protocol.ts"
 import { readEntry } from "../../src/member/state/signed-entries.ts"
 import type { Crypto } from "../../src/core/ports/crypto.ts"
+import type { WireMessage } from "../../src/core/ports/transport.ts"
 import { seededCrypto } from "../../cluster/simulate/world/crypto.ts"
 import { type Admission, decodeAdmission, encodeAdmission } from "../../src/io/wire/admission.ts"
 import {
@@ -24,7 +25,7 @@ import {
 } from "../../src/io/wire/entries.ts"
 import { encodeExchange } from "../../src/io/wire/exchange-bytes.ts"
 import { decodeExchange } from "../../src/io/wire/exchange.ts"
-import { encodeFrame, FrameDecoder } from "../../src/io/wire/frame.ts"
+import { encodeFrame, FrameDecoder, framePackedBytes } from "../../src/io/wire/frame.ts"
 import { type MembersFile, parseMembers, printMembers } from "../../src/io/wire/members.ts"
 import {
   decodeMessage,
@@ -60,8 +61,11 @@ const format = <T>(read: (bytes: Uint8Array) => T, write: (value: T) => Uint8Arr
 })
 
 /** A value in a frame, as it is sent over a socket. */
-const framed = (parse: (value: unknown) => unknown): Format =>
-  format((bytes) => parse(new FrameDecoder().push(bytes)[0]), encodeFrame)
+const framed = (parse: (value: unknown) => unknown, write = encodeFrame): Format =>
+  format((bytes) => parse(new FrameDecoder().push(bytes)[0]), write)
+
+const sentOnLink = (value: unknown): Uint8Array =>
+  framePackedBytes(encodeMessage(value as WireMessage))
 
 const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString("utf8")
 
@@ -87,9 +91,9 @@ export const CONSENSUS: Readonly<Record<string, Format>> = {
 export const SHARED: Readonly<Record<string, Format>> = {
   message: format(decodeMessage, encodeMessage),
   hello: framed(parseHello),
-  "link message": framed(parseLinkMessage),
+  "link message": framed(parseLinkMessage, sentOnLink),
   "hello of /quorate/2": framed(readGreeting),
-  "link message of /quorate/2": framed(readLinkMessage),
+  "link message of /quorate/2": framed(readLinkMessage, sentOnLink),
   exchange: format(decodeExchange, encodeExchange),
   admission: format(decodeAdmission, (value: Admission) => encodeAdmission(value)),
   "join request": framed(parseJoinRequest),

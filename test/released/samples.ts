@@ -297,7 +297,7 @@ const WHOLE_ENTRIES: readonly LogEntry[] = [
   },
   {
     type: "report",
-    turn: 12,
+    lock: 12,
     holder: "a.0",
     report: { type: "in-doubt", cause: "x", spent: true, atMs: 1, sentAtMs: 2, sends: 1 },
   },
@@ -310,16 +310,16 @@ const STATE_2: ClusterState = {
   level: 2,
   members: [MEMBER_2],
   pair: WHOLE,
-  ledger: {
-    ...STATE.ledger,
-    lines: STATE.ledger.lines.map((line) => ({ ...line, roster: "r8" })),
+  auditLog: {
+    ...STATE.auditLog,
+    lines: STATE.auditLog.lines.map((line) => ({ ...line, roster: "r8" })),
   },
 }
 
 const RECORD: FleetRecord = {
   index: 12,
   life: "a life of the store",
-  claim: { turn: 12, attempt: 2, run: "r1", spool: "s1", host: "worker-3", atMs: NOW_MS },
+  claim: { lock: 12, attempt: 2, run: "r1", spool: "s1", host: "worker-3", atMs: NOW_MS },
   state: { ...STATE, pair: WHOLE },
 }
 
@@ -336,14 +336,14 @@ export const SAMPLES: Readonly<Record<string, readonly unknown[]>> = {
   ],
   snapshot: [
     { state: STATE, former: null },
-    { state: { ...STATE, pair: null, provider: null, turn: null }, former: PAIR },
+    { state: { ...STATE, pair: null, provider: null, lock: null }, former: PAIR },
     {
       state: {
         ...STATE,
         members: [MEMBER],
         pair: WHOLE,
         keys: [{ number: 1, wraps: [{ member: "b.1", access: new Uint8Array(9), refresh: null }] }],
-        ledger: { ...STATE.ledger, older: STATE.ledger.lines },
+        auditLog: { ...STATE.auditLog, older: STATE.auditLog.lines },
       },
       former: null,
     },

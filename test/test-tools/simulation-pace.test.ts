@@ -20,7 +20,7 @@ function sending(lock: number): Sending {
   return {
     member,
     refreshToken: "canary-rt-1",
-    key: { epoch: 1, generation: 2, parent: "p", turn: lock, attempt: 1 },
+    key: { epoch: 1, generation: 2, parent: "p", lock, attempt: 1 },
   }
 }
 

@@ -129,7 +129,7 @@ function contentOf(data: Uint8Array): Content {
       const { by: who, epoch, generation } = entry.result.pair
       return { kind: "result", who, epoch, generation }
     }
-    case "turn": {
+    case "lock": {
       const { consent, epoch, generation, holder: who, replaces } = entry
       // A refresh lock that replaces another one is never late.
       const cause = consent || replaces !== null ? "replaces" : null
@@ -139,7 +139,8 @@ function contentOf(data: Uint8Array): Content {
       return { kind: "report", who: entry.holder, cause: entry.report.type }
     case "admit":
       return { kind: "admit", who: entry.member.id }
-    case "vouch":
+    case "declare-unused":
+      return { kind: "vouch", who: entry.member }
     case "remove":
     case "renounce":
       return { kind: entry.type, who: entry.member }

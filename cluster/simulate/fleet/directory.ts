@@ -75,7 +75,7 @@ export class Directory {
     if (this.#opener !== null) return null
     this.#opener = opener
     const worker = this.#worker.of(opener.clock, opener.life)
-    return { courier: worker, spool: this.#options.isKept ? this.name : null }
+    return { worker, spool: this.#options.isKept ? this.name : null }
   }
 
   /**
@@ -84,7 +84,7 @@ export class Directory {
    */
   openEmpty(opener: Opener): WorkerSlot | null {
     const slot = this.open(opener)
-    if (slot === null || isEmpty(slot.courier)) return slot
+    if (slot === null || isEmpty(slot.worker)) return slot
     this.letGo()
     return null
   }

@@ -35,8 +35,8 @@ const ENTRIES: Readonly<Record<LogEntry["type"], true>> = {
   renounce: true,
   report: true,
   result: true,
-  turn: true,
-  vouch: true,
+  lock: true,
+  "declare-unused": true,
 }
 
 const REPORTS: Readonly<Record<EntryOf<"report">["report"]["type"], true>> = {

@@ -98,7 +98,7 @@ function endOf(entry: LogEntry): string | null {
       return "pair"
     case "report":
       return entry.report.type === "rejected" ? "refused" : null
-    case "turn":
+    case "lock":
       return entry.replaces === null ? null : "takeover"
     case "login":
     case "logout":
@@ -110,7 +110,7 @@ function endOf(entry: LogEntry): string | null {
     case "hybrid-key":
     case "remove":
     case "renounce":
-    case "vouch":
+    case "declare-unused":
       return null
     default:
       return entry satisfies never

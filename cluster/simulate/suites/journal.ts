@@ -16,7 +16,7 @@ export interface JournalSubject {
   destroy(): void
 }
 
-const KEY: AttemptKey = { epoch: 1, generation: 4, parent: "p", turn: 12, attempt: 2 }
+const KEY: AttemptKey = { epoch: 1, generation: 4, parent: "p", lock: 12, attempt: 2 }
 const EARLIER: AttemptKey = { ...KEY, attempt: 1 }
 const LATER: AttemptKey = { ...KEY, attempt: 3 }
 const SEALED: Uint8Array = Uint8Array.of(1, 0, 255)
@@ -72,7 +72,7 @@ function claimRules({ expect }: TestRunner, rule: Rule): void {
     journal.claim(LATER)
 
     const others = [
-      { ...KEY, turn: 13 },
+      { ...KEY, lock: 13 },
       { ...KEY, generation: 5 },
       { ...KEY, parent: "q" },
       { ...KEY, epoch: 2 },
@@ -126,7 +126,7 @@ function latestRules({ expect }: TestRunner, rule: Rule): void {
     const journal = open()
     journal.claim(EARLIER)
     journal.void(KEY)
-    journal.claim({ ...KEY, turn: KEY.turn + 1, attempt: 5 })
+    journal.claim({ ...KEY, lock: KEY.lock + 1, attempt: 5 })
 
     expect(journal.latest(KEY)).toBe(2)
     expect(journal.latest({ ...KEY, generation: KEY.generation + 1 })).toBe(0)
@@ -166,7 +166,7 @@ function intentRules({ expect }: TestRunner, rule: Rule): void {
     journal.claim({ ...KEY, generation: 5 })
     expect(journal.sends(KEY)).toBe(1)
     journal.answer(KEY, SEALED)
-    journal.claim({ ...KEY, turn: 13 })
+    journal.claim({ ...KEY, lock: 13 })
     journal.settle(KEY)
 
     expect(open().sends(KEY)).toBe(2)

@@ -66,7 +66,7 @@ function received(by: MemberId, generation: number): ResultEntry {
   const about = { lineage: "b", parent: "a", scope: null, subject: null, resent: false, by }
   const times = { issuedAtMs: 0, lifetimeMs: 1, refreshLifetimeMs: null }
   const pair = { epoch: 1, generation, accessBox: box, refreshBox: box, ...about, ...times }
-  return { type: "result", pair, turn: null, signature: new Uint8Array(64) }
+  return { type: "result", pair, lock: null, signature: new Uint8Array(64) }
 }
 
 /** Returns a message with a snapshot of this many bytes. */

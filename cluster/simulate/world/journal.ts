@@ -86,11 +86,11 @@ function isOf(key: AttemptKey, { epoch, generation, parent }: TokenKey): boolean
 
 /** True if `row` is this attempt, or a later one of the same refresh lock. */
 function isOrFollows(row: AttemptKey, key: AttemptKey): boolean {
-  return isOf(row, key) && row.turn === key.turn && row.attempt >= key.attempt
+  return isOf(row, key) && row.lock === key.lock && row.attempt >= key.attempt
 }
 
 function compare(a: AttemptKey, b: AttemptKey): number {
   return (
-    a.epoch - b.epoch || a.generation - b.generation || a.turn - b.turn || a.attempt - b.attempt
+    a.epoch - b.epoch || a.generation - b.generation || a.lock - b.lock || a.attempt - b.attempt
   )
 }

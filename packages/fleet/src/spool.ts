@@ -79,7 +79,7 @@ function inMemory(identity: Identity): SpoolSlots {
   const journal = memoryJournal()
   const open = (): WorkerSlot => {
     const worker = new InlineRefreshWorker({ ...PARTS, identity, journal, lock: NO_LOCK })
-    return { courier: worker, spool: null }
+    return { worker, spool: null }
   }
   const slots = createSlots({ kind: "inline", most: SENDING_MAX, open, takeOver: () => null })
   return Object.assign(slots, { close: () => {}, takeOverLeft: () => Promise.resolve() })
@@ -127,7 +127,7 @@ class Spool {
       const directory = String(at)
       if (this.#nameOf(directory) === null && this.#names.has(directory)) continue
       const slot = this.#take(directory)
-      const isIdle = slot !== null && slot.courier.sends(NO_ATTEMPT) !== null
+      const isIdle = slot !== null && slot.worker.sends(NO_ATTEMPT) !== null
       if (slot !== null && isIdle && isEmpty(slot)) return slot
       if (slot !== null) this.#release(slot)
       if (!isIdle) workers += 1
@@ -148,7 +148,7 @@ class Spool {
   }
 
   #release(slot: WorkerSlot): void {
-    slot.courier.close()
+    slot.worker.close()
     this.#locks.get(slot)?.close()
     this.#locks.delete(slot)
   }
@@ -195,11 +195,11 @@ class Spool {
    */
   async #empty(slot: WorkerSlot): Promise<void> {
     // The refresh worker of this slot may still be waiting for the response.
-    while (slot.courier.sends(NO_ATTEMPT) === null) {
+    while (slot.worker.sends(NO_ATTEMPT) === null) {
       await pause(BUSY_CHECK_MS, undefined, { ref: false })
       if (this.#isClosed) return
     }
-    const logins = new Set(slot.courier.kept().map(({ key }) => loginNameFromAttemptKey(key)))
+    const logins = new Set(slot.worker.kept().map(({ key }) => loginNameFromAttemptKey(key)))
     await Promise.all([...logins].map((login) => this.#options.handIn(login)))
     this.#releaseSoon(slot)
   }
@@ -259,7 +259,7 @@ class Spool {
       lock: machineLock(directory.courierLock),
       log: this.#options.log,
     })
-    const slot = { courier: worker, spool }
+    const slot = { worker, spool }
     this.#locks.set(slot, lock)
     return slot
   }
@@ -270,7 +270,7 @@ class Spool {
   }
 }
 
-function isEmpty({ courier: worker }: WorkerSlot): boolean {
+function isEmpty({ worker }: WorkerSlot): boolean {
   return worker.kept().length === 0
 }
 

@@ -17,7 +17,7 @@ export interface AttemptKey {
    */
   readonly parent: Lineage
   /** {@link NO_LOCK} if the request is sent without the refresh lock. */
-  readonly turn: LockNumber
+  readonly lock: LockNumber
   /** 1, or more if the replay policy or the user allows another request. */
   readonly attempt: number
 }

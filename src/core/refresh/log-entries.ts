@@ -64,7 +64,7 @@ export type LogEntry =
   | { readonly type: "logout"; readonly epoch: Epoch }
   /** A member gets the right to send the refresh token of this pair. */
   | {
-      readonly type: "turn"
+      readonly type: "lock"
       readonly epoch: Epoch
       readonly generation: Generation
       readonly holder: MemberId
@@ -87,13 +87,13 @@ export type LogEntry =
   | {
       readonly type: "result"
       readonly pair: TokenPair
-      readonly turn: LockNumber | null
+      readonly lock: LockNumber | null
       readonly signature: Uint8Array
     }
   /** The refresh lock was released without a new pair, or its refresh is in doubt. */
   | {
       readonly type: "report"
-      readonly turn: LockNumber
+      readonly lock: LockNumber
       readonly holder: MemberId
       readonly report: Report
     }
@@ -138,7 +138,7 @@ export type LogEntry =
    * has sent no request and received no newer pair.
    */
   | {
-      readonly type: "vouch"
+      readonly type: "declare-unused"
       readonly member: MemberId
       readonly epoch: Epoch
       readonly generation: Generation

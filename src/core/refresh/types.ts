@@ -137,7 +137,7 @@ export interface TokenPair {
 
 /** The refresh lock and the signature of a `result`, without its pair. */
 export interface ResultSignature {
-  readonly turn: LockNumber | null
+  readonly lock: LockNumber | null
   readonly signature: Uint8Array
 }
 
@@ -287,7 +287,7 @@ export interface ClusterState {
    * Proves the current pair to members that have no leader. Null for a login, which isn't signed.
    */
   readonly proof: ResultSignature | null
-  readonly turn: RefreshLock | null
+  readonly lock: RefreshLock | null
   /** The server has revoked the login of this version, so the user has to log in again. */
   readonly dead: {
     readonly epoch: Epoch
@@ -336,7 +336,7 @@ export interface ClusterState {
   readonly failures: number
   /** Why the last of these attempts failed. Null if none did. */
   readonly lastFailure: CauseCode | null
-  readonly ledger: AuditLog
+  readonly auditLog: AuditLog
 }
 
 /** Why an entry had no effect. */
@@ -346,8 +346,8 @@ export type IgnoredEntryReason =
   | "wrong-generation"
   | "wrong-parent"
   | "wrong-identity"
-  | "turn-open"
-  | "not-this-turn"
+  | "lock-held"
+  | "not-this-lock"
   | "not-the-holder"
   | "not-a-full-member"
   | "bad-signature"
@@ -367,7 +367,7 @@ export type IgnoredEntryReason =
    * The member may be using the refresh token, and the user hasn't confirmed that the device is
    * gone.
    */
-  | "holds-turn"
+  | "holds-lock"
   | "not-allowed"
 
 export type ApplyResult =

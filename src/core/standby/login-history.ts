@@ -17,12 +17,12 @@ export interface LoginSpan {
 
 /** Returns the logins that the audit log still shows, oldest first. */
 export function loginHistory({
-  ledger,
+  auditLog,
   pair,
-}: Pick<ClusterState, "ledger" | "pair">): readonly LoginSpan[] {
+}: Pick<ClusterState, "auditLog" | "pair">): readonly LoginSpan[] {
   const spans: LoginSpan[] = []
   let isInDoubt = false
-  for (const { text } of [...ledger.older, ...ledger.lines]) {
+  for (const { text } of [...auditLog.older, ...auditLog.lines]) {
     const [what, epoch, , , , , atMs] = JSON.parse(text) as readonly unknown[]
     if (typeof atMs !== "number") continue
     const last = spans.at(-1)

@@ -96,7 +96,7 @@ function journalIn(file: StoreFile, nowMs: () => number): Journal {
       }),
     intends: (parent, proposal) => count(INTENTS, parent, proposal) > 0,
     sends: ({ epoch, generation, parent }) => count(SENDS, epoch, generation, parent),
-    latest: ({ epoch, generation, parent, turn: lock }) =>
+    latest: ({ epoch, generation, parent, lock }) =>
       count(
         `SELECT COALESCE(MAX(attempt), 0) AS n FROM attempt
          WHERE epoch = ? AND generation = ? AND parent = ? AND turn = ?`,
@@ -163,7 +163,7 @@ const WHERE = "WHERE epoch = ? AND generation = ? AND parent = ? AND turn = ? AN
 const MOMENT = `UPDATE attempt SET boot = ?, uptime_ms = ? ${WHERE}`
 
 function columnsOf(key: AttemptKey): [number, number, string, number, number] {
-  return [key.epoch, key.generation, key.parent, key.turn, key.attempt]
+  return [key.epoch, key.generation, key.parent, key.lock, key.attempt]
 }
 
 function keyIn(row: Row): AttemptKey {
@@ -171,7 +171,7 @@ function keyIn(row: Row): AttemptKey {
     epoch: integerIn(row, "epoch"),
     generation: integerIn(row, "generation"),
     parent: textIn(row, "parent"),
-    turn: integerIn(row, "turn"),
+    lock: integerIn(row, "turn"),
     attempt: integerIn(row, "attempt"),
   }
 }

@@ -23,11 +23,19 @@ import type {
   LogEntry,
   MemberInfo,
   Report,
-  ResultEntry,
   TokenPair,
   RefreshLock,
 } from "../../core/refresh/types.ts"
 import { pack, unpack } from "./pack.ts"
+import {
+  fromReleasedEntry,
+  fromReleasedState,
+  type ReleasedEntry,
+  type ReleasedResult,
+  type ReleasedState,
+  toReleasedEntry,
+  toReleasedState,
+} from "./released-names.ts"
 import {
   bytes,
   cause,
@@ -137,7 +145,7 @@ const report = exhaustiveSchema<Report>()(
 export const signature: z.ZodType<Uint8Array> = bytes(128)
 
 /** Members also send this entry to each other directly, outside of the log. */
-export const resultEntrySchema: z.ZodType<ResultEntry> & z.core.$ZodTypeDiscriminable =
+export const resultEntrySchema: z.ZodType<ReleasedResult> & z.core.$ZodTypeDiscriminable =
   z.strictObject({
     type: z.literal("result"),
     pair,
@@ -194,10 +202,10 @@ const commonEntries = [
  * The schemas of the entries, one for each level of the log. An entry is checked with the schema of
  * the level at which it was signed. A released schema must never change.
  */
-const entry1 = exhaustiveSchema<Exclude<LogEntry, { readonly type: "hybrid-key" }>>()(
+const entry1 = exhaustiveSchema<Exclude<ReleasedEntry, { readonly type: "hybrid-key" }>>()(
   z.discriminatedUnion("type", [...commonEntries, admitOf(memberSchemaLevel1)]),
 )
-const entry2 = exhaustiveSchema<LogEntry>()(
+const entry2 = exhaustiveSchema<ReleasedEntry>()(
   z.discriminatedUnion("type", [
     ...commonEntries,
     admitOf(memberSchemaLevel2),
@@ -205,7 +213,7 @@ const entry2 = exhaustiveSchema<LogEntry>()(
   ]),
 )
 
-function entryAt(level: number): z.ZodType<LogEntry> {
+function entryAt(level: number): z.ZodType<ReleasedEntry> {
   return level < 2 ? entry1 : entry2
 }
 
@@ -231,7 +239,7 @@ export const auditPosition: z.ZodType<AuditPosition> = z.strictObject({ number: 
 
 const lineFields = { text: z.string().max(LINE_LENGTH_MAX), signature, hash: id }
 
-const ledgerOf = (line: z.ZodType<AuditLogLine>): z.ZodType<AuditLog> =>
+const auditLogOf = (line: z.ZodType<AuditLogLine>): z.ZodType<AuditLog> =>
   z.strictObject({
     start: auditPosition,
     lines: z.array(line).max(LINES_MAX),
@@ -270,14 +278,14 @@ const stateFields = {
 /**
  * The content of a snapshot: the state, and the previous token pair if this member still has it.
  */
-type SnapshotContent = ClusterState & { readonly former: TokenPair | null }
+type SnapshotContent = ReleasedState & { readonly former: TokenPair | null }
 
 /**
  * The schemas of the snapshots, one for each level of the log. A released schema must never change.
  */
 const image1: z.ZodType<SnapshotContent> = z.strictObject({
   ...stateFields,
-  ledger: ledgerOf(z.strictObject(lineFields)),
+  ledger: auditLogOf(z.strictObject(lineFields)),
   former: pair.nullable(),
 })
 const image2 = exhaustiveSchema<SnapshotContent>()(
@@ -285,7 +293,7 @@ const image2 = exhaustiveSchema<SnapshotContent>()(
     ...stateFields,
     level: z.literal(2),
     members: z.array(memberSchemaLevel2).max(MEMBERS_MAX * 2),
-    ledger: ledgerOf(z.strictObject({ ...lineFields, roster: id.optional() })),
+    ledger: auditLogOf(z.strictObject({ ...lineFields, roster: id.optional() })),
     former: pair.nullable(),
   }),
 )
@@ -301,7 +309,7 @@ function imageOf(value: unknown): z.ZodType<SnapshotContent> {
  * @throws FrameError if the entry is too long, or if {@link decodeEntry} would reject it.
  */
 export function encodeEntry(value: LogEntry, level = 1): Uint8Array {
-  return pack(check(entryAt(level), value), ENTRY_BYTES_MAX)
+  return pack(check(entryAt(level), toReleasedEntry(value)), ENTRY_BYTES_MAX)
 }
 
 /**
@@ -310,7 +318,7 @@ export function encodeEntry(value: LogEntry, level = 1): Uint8Array {
  * @throws only FrameError.
  */
 export function decodeEntry(packed: Uint8Array, level = 1): LogEntry {
-  return check(entryAt(level), unpack(packed, ENTRY_BYTES_MAX))
+  return fromReleasedEntry(check(entryAt(level), unpack(packed, ENTRY_BYTES_MAX)))
 }
 
 /**
@@ -321,7 +329,7 @@ export function decodeEntry(packed: Uint8Array, level = 1): LogEntry {
  * @throws FrameError if the state is too long, or if {@link decodeState} would reject it.
  */
 export function encodeState(value: ClusterState, former: TokenPair | null = null): Uint8Array {
-  const image = { ...value, former }
+  const image = { ...toReleasedState(value), former }
   return pack(check(imageOf(image), image), SNAPSHOT_BYTES_MAX)
 }
 
@@ -340,7 +348,7 @@ export function decodeSnapshotData(packed: Uint8Array): {
 } {
   const value = unpack(packed, SNAPSHOT_BYTES_MAX)
   const { former, ...rest } = check(imageOf(value), value)
-  return { state: rest, former }
+  return { state: fromReleasedState(rest), former }
 }
 
 /** Returns the level of a snapshot, even if this program can't read the rest of it. */

@@ -120,7 +120,7 @@ export class CarryOver {
     const { stateMachine, self, server } = this.#options
     if (!isFullMember(stateMachine.state, self)) return null
     const { epoch, pair: currentPair } = stateMachine.state
-    const { pair, turn: lock, epoch: oldEpoch } = oldCluster.state
+    const { pair, lock, epoch: oldEpoch } = oldCluster.state
     if (pair === null)
       return oldEpoch > epoch && currentPair !== null ? { type: "logout", epoch } : null
     const holder = lock === null ? null : this.#currentIdOf(lock.holder)

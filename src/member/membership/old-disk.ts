@@ -24,7 +24,7 @@ import { checkMovedMark, hasMovedMark, writeMovedMark } from "./moved-mark.ts"
 
 export interface StaleDiskGuardOptions
   extends
-    Pick<MemberContext, "courier" | "isRestored" | "journal" | "self" | "server" | "storage">,
+    Pick<MemberContext, "worker" | "isRestored" | "journal" | "self" | "server" | "storage">,
     Pick<LogParts, "peers" | "runner" | "stateMachine"> {
   readonly carryOver: Pick<CarryOver, "readDisk">
 }
@@ -168,7 +168,7 @@ export class StaleDiskGuard {
     // The mark comes last. If the process is killed before that, the next one finds the same signs.
     if (parent !== undefined)
       for (const attempt of [1, 2])
-        journal?.claim({ epoch, generation, parent, turn: NO_LOCK, attempt })
+        journal?.claim({ epoch, generation, parent, lock: NO_LOCK, attempt })
     const newest = this.#newestInJournal({ epoch, generation })
     writeMark(storage, { type: "restored", token: newest })
     this.#token = newest
@@ -185,7 +185,7 @@ export class StaleDiskGuard {
    * pair is as old as the rest of the disk.
    */
   #newestInJournal({ epoch, generation }: TokenVersion): TokenVersion {
-    const isGranted = this.#options.courier
+    const isGranted = this.#options.worker
       .kept((key) => key.epoch === epoch && key.generation === generation)
       .some(({ exchange }) => meaningOfStatus(exchange.response?.status ?? 0) === "success")
     return isGranted

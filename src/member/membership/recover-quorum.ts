@@ -54,7 +54,7 @@ async function previewOf(options: QuorumRecoveryOptions): Promise<RecoverPreview
   if (isRemoved()) throw deviceRemovedError()
   const { survey, waitsToRejoin } = rejoin
   const answers = await survey.ask()
-  const { turn: lock } = stateMachine.state
+  const { lock } = stateMachine.state
   // Without a quorum, the admissions after the last snapshot aren't applied.
   const { members } = carryOver.readDisk().state
   const { voters } = runner.status.config
@@ -133,8 +133,8 @@ function withAuditLine(
   state: ClusterState,
   by: MemberId,
 ): ClusterState {
-  const { clusterId, incarnation, ledger, level } = state
-  const origin = { by, atMs: server.nowMs(), after: newestPosition(ledger) }
+  const { clusterId, incarnation, auditLog, level } = state
+  const origin = { by, atMs: server.nowMs(), after: newestPosition(auditLog) }
   const mark = level === undefined ? origin : { ...origin, level }
   const text = recoveryLine(state, mark, crypto.digest(`recovery ${incarnation}`))
   const signature = identity.sign(auditLineBytesToSign(clusterId, text))

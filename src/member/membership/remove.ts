@@ -53,7 +53,7 @@ export async function remove(
     const verdict = await proposals.submit(entry)
     if (verdict.type === "applied") return
     // The member took the refresh lock while the removal was on its way.
-    if (verdict.refusal === "holds-turn") throw mayRefresh(toRemove.name)
+    if (verdict.refusal === "holds-lock") throw mayRefresh(toRemove.name)
     if (verdict.refusal === "last-member") throw lastVoterError(true)
   }
   throw changed("was removed")
@@ -88,7 +88,7 @@ export async function renounce({
     const verdict = await proposals.submit({ type: "renounce", member: self })
     if (verdict.type === "applied") return true
     if (verdict.refusal === "last-member") throw lastFullMember()
-    if (verdict.refusal === "holds-turn") throw refreshUnfinishedError(false)
+    if (verdict.refusal === "holds-lock") throw refreshUnfinishedError(false)
   }
   throw changed("became a witness")
 }

@@ -133,8 +133,8 @@ export class RemovedDevices {
 }
 
 /** True if the member removed itself. The line then names only its author. */
-function hasLeft({ ledger }: ClusterState, id: MemberId): boolean {
-  return ledger.lines.some(({ text }) => {
+function hasLeft({ auditLog }: ClusterState, id: MemberId): boolean {
+  return auditLog.lines.some(({ text }) => {
     const line = text.startsWith('["remove"') ? readAuditLine(text) : null
     return line?.by === id && line.member === null
   })

@@ -70,7 +70,7 @@ export class UnknownPeers implements Introductions {
   /** The audit lines that say who admitted this member, who admitted that member, and so on. */
   admissions(): readonly AdmissionLine[] {
     const { self, stateMachine } = this.#options
-    const { lines, older } = stateMachine.state.ledger
+    const { lines, older } = stateMachine.state.auditLog
     const admissions = [...older, ...lines].flatMap(({ signature, text }) => {
       const read = text.startsWith('["admit"') ? readAuditLine(text) : null
       return read?.member == null ? [] : [{ by: read.by, of: read.member, signature, text }]

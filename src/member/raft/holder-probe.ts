@@ -29,7 +29,7 @@ export class HolderProbe {
   /** Called after each batch of inputs. */
   update(): void {
     const { clock, peers, stateMachine, transport } = this.#options
-    const { turn: lock } = stateMachine.state
+    const { lock } = stateMachine.state
     // An in-doubt refresh can last for days, and an idle cluster sends nothing.
     if (lock === null || lock.doubt !== null || !peers.isConnected(lock.holder)) return this.stop()
     if (this.#probes >= PROBES_MAX) return

@@ -172,8 +172,8 @@ export class Peers {
    * Returns when the member joined, by the server's clock. 0 if it founded the cluster, or joined
    * so long ago that the log doesn't say any more.
    */
-  joinedAtMs(id: MemberId, { ledger }: ClusterState): number {
-    return this.#invitersOf(ledger).get(publicKeyFromMemberId(id))?.atMs ?? 0
+  joinedAtMs(id: MemberId, { auditLog }: ClusterState): number {
+    return this.#invitersOf(auditLog).get(publicKeyFromMemberId(id))?.atMs ?? 0
   }
 
   /**
@@ -318,7 +318,7 @@ export class Peers {
   }
 
   list(state: ClusterState, config: Config): readonly MemberStatus[] {
-    const inviters = this.#invitersOf(state.ledger)
+    const inviters = this.#invitersOf(state.auditLog)
     return state.members.map(({ capability, id, name }) => {
       const invitedBy = inviters.get(publicKeyFromMemberId(id))?.by
       const knowsOnly = this.#onlyMemberKnownTo(id, state) ?? undefined
@@ -365,8 +365,9 @@ export class Peers {
     return more.length === 0 ? (onlyOne?.id ?? null) : null
   }
 
-  #invitersOf(ledger: AuditLog): ReadonlyMap<string, Invitation> {
-    if (this.#inviters?.of !== ledger) this.#inviters = { of: ledger, value: invitersOf(ledger) }
+  #invitersOf(auditLog: AuditLog): ReadonlyMap<string, Invitation> {
+    if (this.#inviters?.of !== auditLog)
+      this.#inviters = { of: auditLog, value: invitersOf(auditLog) }
     return this.#inviters.value
   }
 

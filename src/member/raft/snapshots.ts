@@ -117,7 +117,7 @@ export class Snapshots {
     const { crypto, proposer, self, stateMachine } = this.#options
     const { state } = stateMachine
     this.#hasNewRoster = false
-    const author = readAuditLine(state.ledger.lines.at(-1)?.text ?? "")?.by
+    const author = readAuditLine(state.auditLog.lines.at(-1)?.text ?? "")?.by
     if (author !== self || isConfirmedBy(keysOfMembers(state).full, state, crypto)) return
     const entry = { type: "level", level: levelOf(state) } as const
     proposer.propose(proposer.name(entry), entry)

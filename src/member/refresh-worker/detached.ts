@@ -185,10 +185,10 @@ export class DetachedRefreshWorker extends InlineRefreshWorker {
   }
 
   #found(key: AttemptKey): SendResult {
-    const { parent, turn: refreshLock, attempt } = key
+    const { parent, lock: refreshLock, attempt } = key
     const keptAnswer = this.kept().find(
       ({ key: row }) =>
-        row.parent === parent && row.turn === refreshLock && row.attempt === attempt,
+        row.parent === parent && row.lock === refreshLock && row.attempt === attempt,
     )
     if (keptAnswer === undefined) return { type: "in-doubt", cause: "record_unreadable" }
     return { type: "answered", exchange: keptAnswer.exchange }

@@ -7,6 +7,7 @@ import type { Exchange } from "../../core/oauth/types.ts"
 import type { AttemptKey } from "../../core/refresh/types.ts"
 import type { RefreshRequest } from "../../core/ports/refresh-worker.ts"
 import { encodeFrame, FrameDecoder } from "../../io/wire/frame.ts"
+import { type WithTurn, withLock, withTurn } from "../../io/wire/released-names.ts"
 
 /** Tells the refresh worker where it works and for whom. Nothing in it is secret. */
 export interface RefreshWorkerSetup {
@@ -63,7 +64,7 @@ export type FromRefreshWorker =
   | { readonly type: "answered" }
 
 export function encodePipeMessage(message: ToRefreshWorker | FromRefreshWorker): Uint8Array {
-  return encodeFrame(message)
+  return encodeFrame(message.type === "go" ? { ...message, key: withTurn(message.key) } : message)
 }
 
 /**
@@ -76,6 +77,9 @@ export class PipeReader<T extends ToRefreshWorker | FromRefreshWorker> {
 
   /** @throws FrameError */
   push(chunk: Uint8Array): readonly T[] {
-    return this.#decoder.push(chunk) as T[]
+    return (this.#decoder.push(chunk) as T[]).map((message) => {
+      if (message.type !== "go") return message
+      return { ...message, key: withLock(message.key as unknown as WithTurn<AttemptKey>) }
+    })
   }
 }

@@ -67,7 +67,7 @@ export interface AnsweredRequest {
 
 /** Part of the encrypted record, so that it opens only as the response to this attempt. */
 export function responseEncryptionContext(key: AttemptKey): string {
-  return `quorate exchange ${key.epoch}.${key.generation}.${key.parent}.${key.turn}.${key.attempt}`
+  return `quorate exchange ${key.epoch}.${key.generation}.${key.parent}.${key.lock}.${key.attempt}`
 }
 
 /**

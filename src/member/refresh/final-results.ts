@@ -126,7 +126,7 @@ export class PostRemovalResults {
     // lock.
     if (
       !state.spenders.includes(by) &&
-      publicKeyFromMemberId(state.turn?.holder ?? "") !== publicKeyFromMemberId(by)
+      publicKeyFromMemberId(state.lock?.holder ?? "") !== publicKeyFromMemberId(by)
     )
       return false
     this.#accepted.set(by, heard + 1)

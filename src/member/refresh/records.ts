@@ -31,7 +31,7 @@ import {
 import type { StateMachine } from "../state/state-machine.ts"
 import type { CurrentEndpoint, MemberContext } from "../types.ts"
 
-export interface JournalCleanupOptions extends Pick<MemberContext, "courier" | "send"> {
+export interface JournalCleanupOptions extends Pick<MemberContext, "worker" | "send"> {
   readonly endpoint: CurrentEndpoint
   readonly stateMachine: StateMachine
 }
@@ -44,7 +44,7 @@ const REVOCATION_TIMEOUT_MS = 30_000
  * may not have the pair in that response yet.
  */
 export function journalCleanup(options: JournalCleanupOptions): () => boolean {
-  const { courier: worker, stateMachine } = options
+  const { worker, stateMachine } = options
   const revoking = new Set<string>()
   return () => {
     const { epoch, pair } = stateMachine.state
@@ -75,7 +75,7 @@ export function journalCleanup(options: JournalCleanupOptions): () => boolean {
 async function revokeUnused(
   { key, exchange }: RecordedAnswer,
   revoking: Set<string>,
-  { courier: worker, endpoint: current, send }: JournalCleanupOptions,
+  { worker, endpoint: current, send }: JournalCleanupOptions,
 ): Promise<void> {
   const endpoint = current()
   if (endpoint?.revoke === undefined || revoking.has(key.parent)) return
@@ -130,7 +130,7 @@ export class JournalReader {
    * response, it is in the journal.
    */
   isRefreshWorkerIdle(pair: TokenPair): boolean {
-    return this.#options.courier.sends(attemptKey(pair, NO_LOCK, 1)) !== null
+    return this.#options.worker.sends(attemptKey(pair, NO_LOCK, 1)) !== null
   }
 
   /**
@@ -138,7 +138,7 @@ export class JournalReader {
    * the rejections among them. The log may never have received them.
    */
   async read(): Promise<FoundInJournal> {
-    const { courier: worker, stateMachine } = this.#options
+    const { worker, stateMachine } = this.#options
     const { pair: currentPair, provider } = stateMachine.state
     const endpoint = this.#options.endpoint()
     const results: ResultEntry[] = []

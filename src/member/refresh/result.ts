@@ -61,7 +61,7 @@ export type AttemptResult =
 
 export interface SenderOptions extends Pick<
   MemberContext,
-  "self" | "server" | "courier" | "crypto" | "identity" | "log" | "network"
+  "self" | "server" | "worker" | "crypto" | "identity" | "log" | "network"
 > {
   readonly endpoint: CurrentEndpoint
   readonly stateMachine: StateMachine
@@ -88,7 +88,7 @@ export const attemptKey = (pair: TokenPair, lock: number, attempt: number): Atte
   epoch: pair.epoch,
   generation: pair.generation,
   parent: pair.lineage,
-  turn: lock,
+  lock,
   attempt,
 })
 
@@ -119,19 +119,19 @@ export class ResultBuilder {
    * The recorded responses to the requests under this refresh lock. The first one is the one that
    * counts.
    */
-  answersOf({ parent, turn: lock }: AttemptKey): readonly Exchange[] {
-    return this.#options.courier
+  answersOf({ parent, lock }: AttemptKey): readonly Exchange[] {
+    return this.#options.worker
       .kept()
-      .filter(({ key }) => key.parent === parent && key.turn === lock)
+      .filter(({ key }) => key.parent === parent && key.lock === lock)
       .toSorted(newestFirst)
       .map(({ exchange }) => exchange)
   }
 
   /** The recorded response to exactly this attempt. */
-  answerOf({ parent, turn: lock, attempt }: AttemptKey): Exchange | null {
-    const keptRecord = this.#options.courier
+  answerOf({ parent, lock, attempt }: AttemptKey): Exchange | null {
+    const keptRecord = this.#options.worker
       .kept()
-      .find(({ key }) => key.parent === parent && key.turn === lock && key.attempt === attempt)
+      .find(({ key }) => key.parent === parent && key.lock === lock && key.attempt === attempt)
     return keptRecord?.exchange ?? null
   }
 
@@ -165,8 +165,8 @@ export class ResultBuilder {
    * member may have sent the token.
    */
   sendsOf(attempt: number): number {
-    const { courier: worker, stateMachine } = this.#options
-    const { pair, spenders, turn: lock } = stateMachine.state
+    const { worker, stateMachine } = this.#options
+    const { pair, spenders, lock } = stateMachine.state
     const recorded = pair && worker.sends(attemptKey(pair, NO_LOCK, 1))
     const isKnown = spenders.length === 0 && lock?.doubt?.sends !== UNKNOWN_SENDS
     return isKnown && (recorded ?? attempt) >= attempt
@@ -257,7 +257,7 @@ export class ResultBuilder {
    * the rejection of the second request counts for both.
    */
   #isHarmlessRefusal(outcome: Outcome): boolean {
-    const { provider, turn: lock } = this.#options.stateMachine.state
+    const { provider, lock } = this.#options.stateMachine.state
     const isRefusal = outcome.type === "retry-later" && outcome.refusal !== undefined
     const isHarmless = allowsTakeover(provider)
     return isRefusal && isHarmless && lock?.doubt == null
@@ -275,7 +275,7 @@ export class ResultBuilder {
 
   report(lock: RefreshLock, reported: Report): ReportEntry {
     const report = toCompatibleReport(this.#withRefusals(reported))
-    return { type: "report", turn: lock.number, holder: this.#options.self, report }
+    return { type: "report", lock: lock.number, holder: this.#options.self, report }
   }
 
   /**
@@ -326,7 +326,7 @@ export class ResultBuilder {
       before: currentPair,
       box,
       tokens,
-      target: this.#options.targets.ofLock(key.turn),
+      target: this.#options.targets.ofLock(key.lock),
       issuedAtMs,
     })
     const pair = encryptTokenPair(clusterId, stateMachine.keyring, crypto, {
@@ -348,7 +348,7 @@ export class ResultBuilder {
       resent: key.attempt > 1 || replaced,
       by: self,
     })
-    const lock = key.turn === NO_LOCK ? null : key.turn
+    const lock = key.lock === NO_LOCK ? null : key.lock
     return signResult(pair, lock, clusterId, identity)
   }
 

@@ -83,28 +83,28 @@ export class EffectRunner {
     logPlannerEffect(this.#options.log, effect)
     switch (effect.type) {
       case "propose":
-        if (effect.entry.type === "turn") return this.#takeLock(effect.key, effect.entry)
+        if (effect.entry.type === "lock") return this.#takeLock(effect.key, effect.entry)
         return this.#propose(effect.key, effect.entry)
       case "send":
         if (effect.to !== self) transport.send(effect.to, effect.message)
         return
       case "spend": {
-        const { consent, turn: lock } = effect
+        const { consent, lock } = effect
         const work = (): Promise<AttemptResult> => sender.send(lock, this.#permission(consent))
         return void this.#attempt(lock, work, this.#events.attemptBegins(lock))
           .then(() => sender.wasSentTwice)
           .then((isTwice) => (isTwice ? this.offerFoundPairs() : undefined))
       }
       case "judge": {
-        const { cause, turn: lock } = effect
+        const { cause, lock } = effect
         // An attempt that was not sent was already reported.
         const ended = cause === null ? this.#events.earlierAttemptFound(lock) : () => {}
         return void this.#attempt(lock, () => sender.checkJournal(lock, cause ?? undefined), ended)
       }
       case "spend-offline":
         return void this.#sendOffline(effect.pair, effect.consent)
-      case "vouch":
-        return void this.#vouch(effect.key, effect.entry)
+      case "declare-unused":
+        return void this.#declareUnused(effect.key, effect.entry)
       case "make-keys": {
         const make = (): LogEntry => ({ type: "keys", keys: nextKeys(stateMachine.state, crypto) })
         if (!usesHybridWraps(stateMachine.state)) return this.#propose(effect.key, make())
@@ -156,7 +156,7 @@ export class EffectRunner {
   async offerFoundPairs(): Promise<void> {
     const { journalReader, sender, stateMachine } = this.#options
     try {
-      const { pair, turn: lock } = stateMachine.state
+      const { pair, lock } = stateMachine.state
       if (pair !== null && !journalReader.isRefreshWorkerIdle(pair))
         this.#waitForRefreshWorker(BUSY_CHECK_MS)
       // An earlier run stopped in the middle of a refresh: its caller will probably ask again in a
@@ -203,7 +203,7 @@ export class EffectRunner {
    * Proposes this member's statement that it didn't use the rejected token. The journal is checked
    * first, because after a restart it may hold the new pair. The statement would then be false.
    */
-  async #vouch(key: string, entry: LogEntry): Promise<void> {
+  async #declareUnused(key: string, entry: LogEntry): Promise<void> {
     const { journalReader, stateMachine } = this.#options
     try {
       const { pair } = stateMachine.state
@@ -232,7 +232,7 @@ export class EffectRunner {
     }
   }
 
-  #takeLock(key: string, entry: EntryOf<"turn">): void {
+  #takeLock(key: string, entry: EntryOf<"lock">): void {
     const { sender, stateMachine, targets } = this.#options
     if (this.#isPaused) return this.#decide({ type: "proposal-ended", key, result: "refused" })
     const target = targets.choose(entry.replaces)
@@ -240,7 +240,7 @@ export class EffectRunner {
     sender.connect()
     this.#propose(key, entry, (id) => sender.recordProposal(id), targets.suffix(target))
     // Prepares the request while the others persist the refresh lock.
-    if (stateMachine.state.turn === null) sender.prepareRequest(target)
+    if (stateMachine.state.lock === null) sender.prepareRequest(target)
   }
 
   /**
@@ -269,12 +269,12 @@ export class EffectRunner {
     try {
       const entry = await this.#whenNotBusy(work)
       const { number } = lock
-      if (entry === "busy") return this.#decide({ type: "busy", turn: number })
+      if (entry === "busy") return this.#decide({ type: "busy", lock: number })
       if (!isWithdrawn(entry)) ended(attemptEnd(entry))
-      if (entry.type === "unsent") return this.#decide({ ...entry, turn: lock })
+      if (entry.type === "unsent") return this.#decide({ ...entry, lock })
       const sentAgoMs = entry.type === "report" ? sender.sentAgoMs(lock) : null
       const { retryAfterMs } = sender
-      this.#decide({ type: "outcome", turn: number, entry, retryAfterMs, sentAgoMs })
+      this.#decide({ type: "outcome", lock: number, entry, retryAfterMs, sentAgoMs })
       // The response came after a logout, so its tokens may have to be revoked.
       if (stateMachine.state.pair === null) forgetHistory()
     } catch (error) {

@@ -33,7 +33,7 @@ export interface SendConditions {
 export interface Attempt<Result> extends SendConditions {
   readonly pair: TokenPair
   /** The refresh lock. Null for a local fallback. */
-  readonly turn: RefreshLock | null
+  readonly lock: RefreshLock | null
   readonly endpoint: TokenEndpoint
   readonly isSameRequest: boolean
   prepare(): Promise<RefreshRequest>
@@ -72,7 +72,7 @@ export async function sendIfAllowed<Result>(
   options: SenderOptions,
   attempt: Attempt<Result>,
 ): Promise<Result> {
-  const { courier: worker, member, peerCheck, server } = options
+  const { worker, member, peerCheck, server } = options
   const { pair } = attempt
   const deadlineMs = server.read().uptimeMs + allowedDelayMs(options, attempt)
   let history = NOTHING_SENT
@@ -111,8 +111,8 @@ export async function sendIfAllowed<Result>(
 }
 
 function allowedDelayMs(
-  { courier: worker, member, stateMachine }: SenderOptions,
-  { pair, turn: lock }: Pick<Attempt<unknown>, "pair" | "turn">,
+  { worker, member, stateMachine }: SenderOptions,
+  { pair, lock }: Pick<Attempt<unknown>, "pair" | "lock">,
 ): number {
   const policy = stateMachine.state.provider?.settings.replayPolicy
   if (lock?.doubt == null || policy?.type !== "grace" || member?.isOver === true) return Infinity
@@ -138,7 +138,7 @@ function stateOf<Result>(
 ): SendState {
   const { fallback = "proof", hasStandby, oldDisk, peerCheck, planner, stateMachine } = options
   const { dead, provider } = stateMachine.state
-  const { hasConsent, isSameRequest, pair, turn: refreshLock } = attempt
+  const { hasConsent, isSameRequest, pair, lock: refreshLock } = attempt
   return {
     policy: provider?.settings.replayPolicy.type ?? null,
     fallback,
@@ -158,9 +158,9 @@ function stateOf<Result>(
 /** Without the lock, the pair may be ahead of the log. */
 function isCurrent(
   { member, stateMachine }: SenderOptions,
-  { pair, turn: refreshLock }: Pick<Attempt<unknown>, "pair" | "turn">,
+  { pair, lock: refreshLock }: Pick<Attempt<unknown>, "pair" | "lock">,
 ): boolean {
-  const { pair: logged, turn: open } = stateMachine.state
+  const { pair: logged, lock: open } = stateMachine.state
   if (member?.isOver === true || logged?.epoch !== pair.epoch) return false
   if (member?.isLoggedOut?.() === true) return false
   if (refreshLock !== null) return logged === pair && open?.number === refreshLock.number
@@ -170,8 +170,8 @@ function isCurrent(
 }
 
 function journalState(
-  { courier: worker, oldDisk }: SenderOptions,
-  { pair, turn: refreshLock }: Pick<Attempt<unknown>, "pair" | "turn">,
+  { worker, oldDisk }: SenderOptions,
+  { pair, lock: refreshLock }: Pick<Attempt<unknown>, "pair" | "lock">,
   { granted, rejected, sends, unknownOutcomes }: SendHistory,
 ): JournalState {
   // A restored journal lacks requests that the log counts, or has the two placeholder attempts that
@@ -189,7 +189,7 @@ function journalState(
 }
 
 async function readHistory(
-  { courier: worker }: SenderOptions,
+  { worker }: SenderOptions,
   { endpoint, pair }: Pick<Attempt<unknown>, "endpoint" | "pair">,
   sends: number | null,
 ): Promise<SendHistory> {

@@ -65,7 +65,7 @@ export class OfflineSender {
       ...permission,
       endpoint,
       pair,
-      turn: null,
+      lock: null,
       isSameRequest: !this.#needsOtherTarget(pair),
       prepare: () => {
         const { refreshToken, terms: refreshParameters } =
@@ -102,9 +102,9 @@ export class OfflineSender {
 
   /** True if this member has sent the pair's refresh token without the lock, and has no result. */
   isSending(version: TokenVersion): boolean {
-    const { courier: worker, self, stateMachine } = this.#options
+    const { worker, self, stateMachine } = this.#options
     if (this.#sending !== null) return isSameVersion(this.#sending, version)
-    const { pair, turn: lock } = stateMachine.state
+    const { pair, lock } = stateMachine.state
     if (pair === null || !isSameVersion(pair, version) || lock?.holder === self) return false
     // A refresh worker of an earlier run may still wait for the response.
     return tryOrNull(() => worker.sends(attemptKey(pair, NO_LOCK, 1)) === null) === true
@@ -140,7 +140,7 @@ export class OfflineSender {
     request: RefreshRequest,
     isRepeated: boolean,
   ): Promise<OfflineResult> {
-    const { courier: worker, server } = this.#options
+    const { worker, server } = this.#options
     const key = attemptKey(pair, NO_LOCK, worker.latest(attemptKey(pair, NO_LOCK, 1)) + 1)
     const startedAt = server.read()
     const carried = await worker.send(key, request)

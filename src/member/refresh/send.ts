@@ -73,13 +73,13 @@ export class RefreshSender {
    */
   recordProposal(proposal: string): void {
     const { pair } = this.#options.stateMachine.state
-    if (pair !== null) this.#options.courier.intend(pair.lineage, proposal)
+    if (pair !== null) this.#options.worker.intend(pair.lineage, proposal)
   }
 
   /** Starts a refresh worker ahead of time. Sends nothing. */
   prepareRefreshWorker(): void {
-    const { courier: worker, stateMachine, self } = this.#options
-    const { pair, turn: lock } = stateMachine.state
+    const { worker, stateMachine, self } = this.#options
+    const { pair, lock } = stateMachine.state
     const isOpen = lock === null || lock.holder === self
     if (pair !== null && isOpen && isFullMember(stateMachine.state, self)) worker.standBy()
   }
@@ -89,7 +89,7 @@ export class RefreshSender {
    * connection is made while the disk is written.
    */
   connect(): void {
-    const { courier: worker, endpoint } = this.#options
+    const { worker, endpoint } = this.#options
     if (this.#lastRequest !== null && this.#lastRequest.of === endpoint())
       worker.dial(this.#lastRequest.url)
   }
@@ -115,7 +115,7 @@ export class RefreshSender {
    */
   entryWritten(index: number, entry: LogEntry | undefined): void {
     if (entry?.type === "login" || entry?.type === "result") this.#writtenPair = entry.pair
-    if (entry?.type !== "turn" || entry.holder !== this.#options.self) return
+    if (entry?.type !== "lock" || entry.holder !== this.#options.self) return
     const pair = [this.#writtenPair, this.#options.stateMachine.state.pair].find(
       (one) => one?.epoch === entry.epoch && one.generation === entry.generation,
     )
@@ -128,8 +128,8 @@ export class RefreshSender {
    * the request may be from an earlier run.
    */
   stateChanged(): void {
-    const { courier: worker, self, stateMachine } = this.#options
-    const { epoch, pair, turn: lock } = stateMachine.state
+    const { worker, self, stateMachine } = this.#options
+    const { epoch, pair, lock } = stateMachine.state
     if (pair !== null && lock?.holder === self)
       this.#newestRequest = attemptKey(pair, lock.number, 1)
     const request = this.#newestRequest
@@ -159,7 +159,7 @@ export class RefreshSender {
   sentAgoMs({ number, generation }: RefreshLock): number | null {
     const { pair } = this.#options.stateMachine.state
     if (pair === null || pair.generation !== generation) return null
-    return this.#options.courier.sentAgoMs?.(attemptKey(pair, number, 1)) ?? null
+    return this.#options.worker.sentAgoMs?.(attemptKey(pair, number, 1)) ?? null
   }
 
   /** Resolves when the request that is being prepared is ready or has failed. */
@@ -215,7 +215,7 @@ export class RefreshSender {
       ...permission,
       endpoint,
       pair,
-      turn: lock,
+      lock,
       isSameRequest: target !== undefined && targets.maySend(target),
       prepare: () => {
         const prepared = this.#preparedFor(pair, target ?? null)
@@ -283,7 +283,7 @@ export class RefreshSender {
     key: AttemptKey,
     request: RefreshRequest,
   ): Promise<AttemptResult> {
-    const { courier: worker, server } = this.#options
+    const { worker, server } = this.#options
     const startedAt = server.read()
     // The refresh worker may have sent the token a second time.
     const attempt = (): number =>
@@ -335,7 +335,7 @@ export class RefreshSender {
   }
 
   #newestAttempt(currentPair: TokenPair, lock: RefreshLock): number {
-    return this.#options.courier.latest(attemptKey(currentPair, lock.number, 1))
+    return this.#options.worker.latest(attemptKey(currentPair, lock.number, 1))
   }
 
   /**
@@ -346,7 +346,7 @@ export class RefreshSender {
     lock: RefreshLock,
     cause: CauseCode = UNUSED_LOCK_CAUSE,
   ): Promise<AttemptResult> {
-    const { courier: worker, stateMachine } = this.#options
+    const { worker, stateMachine } = this.#options
     const currentPair = stateMachine.state.pair
     if (currentPair === null || currentPair.generation !== lock.generation) {
       return { type: "unsent", cause: TOO_LATE }

@@ -42,7 +42,7 @@ import type { StateMachine } from "../state/state-machine.ts"
 import { attemptKey } from "./result.ts"
 
 export interface TargetsOptions {
-  readonly courier: Pick<RefreshWorker, "latest">
+  readonly worker: Pick<RefreshWorker, "latest">
   readonly crypto: Pick<Crypto, "digest">
   readonly stateMachine: StateMachine
   readonly self: MemberId
@@ -118,9 +118,9 @@ export class Targets {
   entryWritten(entry: Entry, read: SignedEntry | null): void {
     if (entry.type !== "app" || read === null) return
     const { entry: written } = read
-    if (written.type === "turn") this.#opened(entry.index, entry.id, written)
+    if (written.type === "lock") this.#opened(entry.index, entry.id, written)
     if (written.type === "report" && ["unspent", "retry-later"].includes(written.report.type))
-      this.#unresolved.delete(written.turn)
+      this.#unresolved.delete(written.lock)
   }
 
   #opened(number: LockNumber, proposal: string, pair: TokenVersion): void {
@@ -201,10 +201,10 @@ export class Targets {
     this.stateChanged()
     if (entry.type === "report") {
       const cause = serverCodeFromTargetCause(entry.report.cause)
-      const target = cause === null ? null : this.ofLock(entry.turn)
+      const target = cause === null ? null : this.ofLock(entry.lock)
       if (cause !== null && target != null) this.#refuse(target, cause)
     }
-    if (entry.type === "result" && entry.turn !== null) this.#checkForTarget(entry.pair, entry.turn)
+    if (entry.type === "result" && entry.lock !== null) this.#checkForTarget(entry.pair, entry.lock)
   }
 
   /**
@@ -215,7 +215,7 @@ export class Targets {
    * sent. The member that sends it next repeats the same request.
    */
   stateChanged(): void {
-    const { pair, spenders, turn: lock } = this.#options.stateMachine.state
+    const { pair, spenders, lock } = this.#options.stateMachine.state
     const before = this.#openLock
     this.#openLock = lock
     if (lock !== null) this.#opened(lock.number, lock.proposal, lock)
@@ -235,7 +235,7 @@ export class Targets {
    * a snapshot, members take the target of the current lock, or the first target if there is none.
    */
   get needsEntries(): boolean {
-    const { dead, provider, turn: lock } = this.#options.stateMachine.state
+    const { dead, provider, lock } = this.#options.stateMachine.state
     const lost = this.#lostLockOfPair()
     if (lost === null || dead !== null) return false
     const isIdempotent = provider?.settings.replayPolicy.type === "idempotent"
@@ -256,7 +256,7 @@ export class Targets {
   maySend(target: TokenTarget | null): boolean {
     const lost = this.#lostLockOfPair()
     if (lost !== null) return isSameTarget(this.#named(lost.proposal) ?? null, target)
-    const { turn: lock } = this.#options.stateMachine.state
+    const { lock } = this.#options.stateMachine.state
     return target === null || lock?.doubt != null || !this.#wasTriedWithoutLock()
   }
 
@@ -269,7 +269,7 @@ export class Targets {
 
   /** Such a request was for the first target, and the log knows nothing of it. */
   #wasTriedWithoutLock(): boolean {
-    const { courier: worker, stateMachine } = this.#options
+    const { worker, stateMachine } = this.#options
     const { pair } = stateMachine.state
     return pair !== null && worker.latest(attemptKey(pair, NO_LOCK, 1)) > 0
   }

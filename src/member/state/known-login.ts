@@ -20,7 +20,7 @@ const GIVEN_MAX = 8
  * @param box of the current pair.
  */
 export function isKnownLogin(
-  { pair, turn: lock }: ClusterState,
+  { pair, lock }: ClusterState,
   box: AccessBox | null,
   lineage: Lineage,
   { isOwn = false, target, targets, terms: refreshParameters, tokens }: LoginTokens,
@@ -45,7 +45,7 @@ export function isKnownLogin(
  * may be spent, and its own.
  */
 export function lineagesToRemember(
-  { pair, turn: lock }: ClusterState,
+  { pair, lock }: ClusterState,
   box: AccessBox | null,
   lineage: Lineage,
   { isOwn = false }: LoginTokens,

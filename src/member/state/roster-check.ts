@@ -40,8 +40,8 @@ export function isConfirmedBy(
   crypto: Crypto,
 ): boolean {
   if (levelOf(state) < 2) return true
-  const { clusterId, ledger } = state
-  const { lines, start } = ledger
+  const { clusterId, auditLog } = state
+  const { lines, start } = auditLog
   const roster = rosterDigest(state, crypto.digest)
   return lines.some((line) => {
     const read = readAuditLine(line.text)
@@ -69,7 +69,7 @@ export interface KnownKeys {
  * Does the same as {@link isConfirmedBy} for a reader that was away and may not know all members.
  */
 export function isRosterConfirmed(reader: KnownKeys, state: ClusterState, crypto: Crypto): boolean {
-  const { older, lines } = state.ledger
+  const { older, lines } = state.auditLog
   const keys = withAdmittedKeys(reader, [...older, ...lines], { crypto, isHardened: true, state })
   return isConfirmedBy(keys, state, crypto)
 }

@@ -77,17 +77,17 @@ export function readEntry(
 /** Signs a token pair, as the member that received it or hands it in again. */
 export function signResult(
   pair: ResultEntry["pair"],
-  lock: ResultEntry["turn"],
+  lock: ResultEntry["lock"],
   clusterId: string,
   identity: Identity,
 ): ResultEntry {
   const statement = Buffer.from(resultStatement(clusterId, pair, lock), "utf8")
-  return { type: "result", pair, turn: lock, signature: identity.sign(statement) }
+  return { type: "result", pair, lock, signature: identity.sign(statement) }
 }
 
 /** Returns true if the member that the pair names has signed it. */
 export function hasValidResultSignature(
-  { pair, signature, turn: lock }: ResultEntry,
+  { pair, signature, lock }: ResultEntry,
   clusterId: string,
   crypto: Crypto,
 ): boolean {

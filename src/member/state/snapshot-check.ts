@@ -115,7 +115,7 @@ function isInAuditLog(
   id: MemberId,
   { crypto, known, next }: StatesToCompare,
 ): boolean {
-  const { clusterId, ledger } = next
+  const { clusterId, auditLog } = next
   const keys = known.members
     .filter(
       (member) =>
@@ -123,7 +123,7 @@ function isInAuditLog(
         publicKeyFromMemberId(member.id) !== publicKeyFromMemberId(id),
     )
     .map((member) => publicKeyFromMemberId(member.id))
-  return [...ledger.older, ...ledger.lines].some(({ signature, text }) => {
+  return [...auditLog.older, ...auditLog.lines].some(({ signature, text }) => {
     const line = readAuditLine(text)
     if (line?.what !== what || line.member !== id || !keys.includes(publicKeyFromMemberId(line.by)))
       return false

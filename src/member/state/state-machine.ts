@@ -151,9 +151,9 @@ export class StateMachine {
    * @throws FrameError when the others would reject it.
    */
   sign(entry: LogEntry): Uint8Array {
-    const { clusterId, ledger, level } = this.#state
+    const { clusterId, auditLog, level } = this.#state
     const { self: by, server } = this.#options
-    const origin = { by, atMs: server.nowMs(), after: newestPosition(ledger) }
+    const origin = { by, atMs: server.nowMs(), after: newestPosition(auditLog) }
     const mark = level === undefined ? origin : { ...origin, level }
     return (this.#lastSigned = signEntry(entry, mark, clusterId, this.#options))
   }

@@ -230,7 +230,7 @@ export function buildMember(
     network: () => currentNetwork(founders.clusterId),
     random: Math.random,
     transport: network(profile, storage, genesis, options, notedPort),
-    courier: worker,
+    worker,
     ...aboutProvider(profile, storage),
     crypto: nodeCrypto,
     identity,

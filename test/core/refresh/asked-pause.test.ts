@@ -68,7 +68,7 @@ test("the log says an hour, as released programs require, and the cause has the 
   })
   if (retry === null) return
   const report = { type: "retry-later", ...retry } as const
-  const entry = { type: "report", turn: 1, holder: "a.1", report } as const
+  const entry = { type: "report", lock: 1, holder: "a.1", report } as const
   expect(decodeEntry(encodeEntry(entry))).toEqual(entry)
   expect(fullRetryDelayMs(retry)).toBe(24 * HOUR_MS)
   expect(causeForDisplay(lastFailure)).toBe("http_429")

@@ -81,24 +81,24 @@ export const ASKED_MS = 1_000_000
 
 export const LOGIN: LogEntry = { type: "login", pair: pair(1) }
 
-export function turn(
+export function lock(
   holder = "a",
   generation = 1,
   replaces: number | null = null,
   consent = false,
   waitedMs: number | null = null,
 ): LogEntry {
-  return { type: "turn", epoch: 1, generation, holder, replaces, atMs: ASKED_MS, waitedMs, consent }
+  return { type: "lock", epoch: 1, generation, holder, replaces, atMs: ASKED_MS, waitedMs, consent }
 }
 
 export function result(generation: number, changes: Partial<TokenPair> = {}): LogEntry {
-  return { type: "result", pair: pair(generation, changes), turn: null, signature: bytes }
+  return { type: "result", pair: pair(generation, changes), lock: null, signature: bytes }
 }
 
 export type ReportOf = Extract<LogEntry, { type: "report" }>["report"]
 
 export function report(number: number, told: ReportOf, holder = "a"): LogEntry {
-  return { type: "report", turn: number, holder, report: told }
+  return { type: "report", lock: number, holder, report: told }
 }
 
 export const UNSPENT: ReportOf = { type: "unspent", cause: "ECONNREFUSED" }

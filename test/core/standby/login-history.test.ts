@@ -9,7 +9,7 @@ import {
 } from "../../../src/core/refresh/state/audit-log.ts"
 import type { LogEntry, TokenPair } from "../../../src/core/refresh/types.ts"
 import { loginHistory, type LoginSpan } from "../../../src/core/standby/login-history.ts"
-import { DOUBT, LOGIN, pair, REJECTED, report, result, turn } from "../refresh/fixtures.ts"
+import { DOUBT, LOGIN, pair, REJECTED, report, result, lock } from "../refresh/fixtures.ts"
 
 const REJECTION = report(1, REJECTED)
 const LOST_RESPONSE = report(1, DOUBT)
@@ -20,22 +20,22 @@ function historyOf(
   entries: readonly LogEntry[],
   current: TokenPair | null = null,
 ): readonly LoginSpan[] {
-  const ledger = entries.reduce((log, entry, at) => {
+  const auditLog = entries.reduce((log, entry, at) => {
     const text = auditLine(entry, { by: "a", atMs: 10 * (at + 1), after: newestPosition(log) }, "")
     return withLine(log, { text, hash: String(at), signature: new Uint8Array() })
   }, emptyAuditLog("cluster"))
-  return loginHistory({ ledger, pair: current })
+  return loginHistory({ auditLog, pair: current })
 }
 
 test("each login is listed with when it was made and last got tokens, oldest first", () => {
-  expect(historyOf([LOGIN, result(2), turn("a", 2), REJECTION, SECOND_LOGIN])).toEqual([
+  expect(historyOf([LOGIN, result(2), lock("a", 2), REJECTION, SECOND_LOGIN])).toEqual([
     { epoch: 1, createdAtMs: 10, usedAtMs: 20, rejectedAtMs: 40 },
     { epoch: 2, createdAtMs: 50, usedAtMs: 50, rejectedAtMs: null },
   ])
 })
 
 test("a login is still listed after attempts have filled the audit log", () => {
-  const attempts = Array.from({ length: LINES_MAX }, () => turn())
+  const attempts = Array.from({ length: LINES_MAX }, () => lock())
 
   expect(historyOf([LOGIN, ...attempts])).toMatchObject([{ createdAtMs: 10 }])
 })

@@ -45,7 +45,7 @@ const HELLO = {
 }
 const SHOW = {
   type: "show",
-  result: { type: "result", pair: PAIR, turn: null, signature: new Uint8Array(64) },
+  result: { type: "result", pair: PAIR, lock: null, signature: new Uint8Array(64) },
 } as const
 const DEMAND = { type: "demand", epoch: 1, generation: 1 } as const
 

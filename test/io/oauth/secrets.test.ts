@@ -131,7 +131,7 @@ function reported(outcome: Exclude<Outcome, { type: "granted" }>): Uint8Array {
         : outcome.type === "in-doubt"
           ? { type: "in-doubt", ...at, spent: outcome.spent, sentAtMs: 1, sends: 1 }
           : { type: outcome.type, ...at }
-  return encodeEntry({ type: "report", turn: 1, holder: "a.0", report })
+  return encodeEntry({ type: "report", lock: 1, holder: "a.0", report })
 }
 
 test("the outcome of a rejected refresh contains no secret that the server repeated", async () => {

@@ -63,7 +63,7 @@ describe("the journal of a process without files", () => {
 
 test("the journal of a process without files forgets all but the newest settled attempts", () => {
   const journal = journalInMemory()
-  const keyOf = (generation: number) => ({ epoch: 1, generation, parent: "p", turn: 1, attempt: 1 })
+  const keyOf = (generation: number) => ({ epoch: 1, generation, parent: "p", lock: 1, attempt: 1 })
   for (let generation = 0; generation <= 1_001; generation += 1) {
     journal.claim(keyOf(generation))
     if (generation > 0) journal.settle(keyOf(generation))

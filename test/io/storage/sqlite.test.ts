@@ -149,7 +149,7 @@ test("data that a killed primary process left in the WAL is erased a moment afte
 test("a settled answer is erased from the refresh worker's journal and its WAL", () => {
   const directory = testDirectory()
   const journal = sqliteJournal(join(directory, "courier.db"))
-  const key = { epoch: 1, generation: 1, parent: "p", turn: 1, attempt: 1 }
+  const key = { epoch: 1, generation: 1, parent: "p", lock: 1, attempt: 1 }
   journal.claim(key)
   journal.answer(key, MARK)
   expect(marked(directory)).not.toEqual([])
@@ -196,7 +196,7 @@ test("attempts that never leave do not fill the disk while a server is away", ()
   const journal = sqliteJournal(path)
 
   for (let lock = 1; lock <= 400; lock += 1)
-    journal.void({ epoch: 1, generation: 1, parent: "p".repeat(64), turn: lock, attempt: 1 })
+    journal.void({ epoch: 1, generation: 1, parent: "p".repeat(64), lock, attempt: 1 })
 
   expect(statSync(`${path}-wal`).size).toBeLessThan(1_200_000)
   journal.close()
@@ -238,7 +238,7 @@ const DAY_MS = 24 * 60 * 60 * 1000
 
 test("the journal forgets settled attempts after a day, and never one that may have sent a token", () => {
   const path = join(testDirectory(), "courier.db")
-  const key = (lock: number) => ({ epoch: 1, generation: 1, parent: "p", turn: lock, attempt: 1 })
+  const key = (lock: number) => ({ epoch: 1, generation: 1, parent: "p", lock, attempt: 1 })
   const first = sqliteJournal(path, () => 1_000)
   for (const lock of [1, 2, 3]) first.claim(key(lock))
   first.answer(key(2), Uint8Array.of(2))

@@ -12,6 +12,7 @@ import {
 import { encodeExchange } from "../../../src/io/wire/exchange-bytes.ts"
 import { decodeExchange } from "../../../src/io/wire/exchange.ts"
 import { pack } from "../../../src/io/wire/pack.ts"
+import { toReleasedEntry, toReleasedState } from "../../../src/io/wire/released-names.ts"
 import {
   decodeSigned,
   encodeSigned,
@@ -78,7 +79,9 @@ test("a log entry of an unknown type is rejected", () => {
 test("a cause that is no identifier is rejected in a log entry and a snapshot, and the error does not quote it", () => {
   const token = "pT9-canary_wX3"
   for (const entry of ENTRIES.filter(({ type }) => type === "report")) {
-    const forged = JSON.parse(JSON.stringify(entry)) as { report: { cause: string } }
+    const forged = JSON.parse(JSON.stringify(toReleasedEntry(entry))) as {
+      report: { cause: string }
+    }
     forged.report.cause = token
 
     const { reason, where, message } = frameErrorOf(() => decodeEntry(pack(forged)))
@@ -87,7 +90,7 @@ test("a cause that is no identifier is rejected in a log entry and a snapshot, a
     expect(message).not.toContain(token)
   }
   for (const field of ["dead", "retry", "misconfigured", "refused"] as const) {
-    const forged = { ...STATE, [field]: { ...STATE[field], cause: token } }
+    const forged = { ...toReleasedState(STATE), [field]: { ...STATE[field], cause: token } }
     expect(frameErrorOf(() => decodeState(pack(forged))).where).toBe(`${field}.cause`)
   }
 })

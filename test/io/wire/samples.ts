@@ -34,7 +34,7 @@ export const MESSAGES: readonly WireMessage[] = [
   { type: "ask", epoch: 1, generation: 2 },
   { type: "newest", epoch: 1, generation: 2, serverMs: null },
   { type: "newest", epoch: 1, generation: 2, serverMs: 1_800_000_000_000 },
-  { type: "show", result: { type: "result", pair: PAIR, turn: 12, signature: bytes(8, 8) } },
+  { type: "show", result: { type: "result", pair: PAIR, lock: 12, signature: bytes(8, 8) } },
   { type: "stays", upMs: 12_345.678 },
   { type: "leaving" },
   { type: "survey" },
@@ -87,7 +87,7 @@ const settings = {
 
 const report = (value: Extract<LogEntry, { type: "report" }>["report"]): LogEntry => ({
   type: "report",
-  turn: 12,
+  lock: 12,
   holder: "a.0",
   report: value,
 })
@@ -110,7 +110,7 @@ export const ENTRIES: readonly LogEntry[] = [
   { type: "login", pair: { ...PAIR, generation: 1, parent: null } },
   { type: "logout", epoch: 1 },
   {
-    type: "turn",
+    type: "lock",
     epoch: 1,
     generation: 2,
     holder: "a.0",
@@ -120,7 +120,7 @@ export const ENTRIES: readonly LogEntry[] = [
     consent: false,
   },
   {
-    type: "turn",
+    type: "lock",
     epoch: 1,
     generation: 2,
     holder: "b.0",
@@ -129,7 +129,7 @@ export const ENTRIES: readonly LogEntry[] = [
     waitedMs: 4,
     consent: true,
   },
-  { type: "result", pair: PAIR, turn: 12, signature: new Uint8Array(64).fill(7) },
+  { type: "result", pair: PAIR, lock: 12, signature: new Uint8Array(64).fill(7) },
   report({ type: "unspent", cause: "ECONNREFUSED" }),
   report({
     type: "retry-later",
@@ -149,10 +149,10 @@ export const ENTRIES: readonly LogEntry[] = [
   report({ type: "misconfigured", cause: "invalid_client", atMs: 1 }),
   { type: "remove", member: "b.0", holderIsGone: true },
   { type: "renounce", member: "b.0" },
-  { type: "vouch", member: "b.0", epoch: 1, generation: 2 },
+  { type: "declare-unused", member: "b.0", epoch: 1, generation: 2 },
   {
     type: "inherit",
-    result: { type: "result", pair: PAIR, turn: null, signature: new Uint8Array(64).fill(7) },
+    result: { type: "result", pair: PAIR, lock: null, signature: new Uint8Array(64).fill(7) },
     holder: "b.0",
     atMs: 5,
   },
@@ -191,8 +191,8 @@ export const STATE: ClusterState = {
   hasStaleKeys: false,
   epoch: 1,
   pair: PAIR,
-  proof: { turn: 12, signature: new Uint8Array(64).fill(7) },
-  turn: {
+  proof: { lock: 12, signature: new Uint8Array(64).fill(7) },
+  lock: {
     number: 12,
     proposal: "run.1",
     epoch: 1,
@@ -210,7 +210,7 @@ export const STATE: ClusterState = {
   resentAtMs: 7.5,
   failures: 2,
   lastFailure: "ECONNREFUSED",
-  ledger: {
+  auditLog: {
     start: { number: 7, hash: "h7" },
     lines: [{ text: '["logout",1]', signature: new Uint8Array(64).fill(5), hash: "h8" }],
     older: [],

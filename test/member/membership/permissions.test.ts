@@ -17,7 +17,7 @@ import { Cluster } from "../../helpers/simulated-cluster.ts"
 /** Sends the leader an entry that this member signed, and waits for the result. */
 async function says(cluster: Cluster, at: number, entry: LogEntry): Promise<void> {
   const { id: by } = cluster.member(at)
-  const after = newestPosition(cluster.state(at).ledger)
+  const after = newestPosition(cluster.state(at).auditLog)
   const identity = identityFrom(createHash("sha512").update(`member ${at}`).digest())
   const mark = { by, atMs: 1_800_000_000_000, after }
   const data = signEntry(entry, mark, CLUSTER, { crypto: nodeCrypto, identity })
@@ -101,7 +101,7 @@ describe.each<Capability>(["witness", "owner-only"])("a member that is %s", (cap
       ({ pair }, by) => {
         const { lineage: parent } = pair!
         const forged = { ...pair!, generation: 2, parent, lineage: "junk", by }
-        return { type: "result", pair: forged, turn: null, signature: new Uint8Array(64) }
+        return { type: "result", pair: forged, lock: null, signature: new Uint8Array(64) }
       },
     ],
     [

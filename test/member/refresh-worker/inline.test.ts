@@ -12,7 +12,7 @@ import type { PreopenConnection, SendExchange } from "../../../src/core/ports/to
 import { memberClock, virtualScheduler } from "../../../cluster/simulate/world/clock.ts"
 import { type MemoryDisk, memoryDisk } from "../../../cluster/simulate/world/storage.ts"
 
-const KEY = { epoch: 1, generation: 3, parent: "p", turn: 9, attempt: 1 }
+const KEY = { epoch: 1, generation: 3, parent: "p", lock: 9, attempt: 1 }
 const REQUEST = { url: "https://as.example", headers: [], body: "secret" }
 const identity = identityFrom(createHash("sha512").update("courier").digest())
 const scheduler = virtualScheduler()
@@ -36,7 +36,7 @@ function freeLock(): MachineLock {
   }
 }
 
-function courier(
+function worker(
   send: SendExchange,
   disk: MemoryDisk = memoryDisk(),
   dial: PreopenConnection = () => ({ close: () => {} }),
@@ -59,19 +59,19 @@ const answers: SendExchange = async (_, { claim }) =>
 test("the refresh worker stores a response before it reports it, and the next run can read it", async () => {
   const disk = memoryDisk()
 
-  expect(await courier(answers, disk).send(KEY, REQUEST)).toEqual({
+  expect(await worker(answers, disk).send(KEY, REQUEST)).toEqual({
     type: "answered",
     exchange: ANSWER,
   })
 
-  expect(courier(answers, disk).kept()).toEqual([{ key: KEY, exchange: ANSWER }])
+  expect(worker(answers, disk).kept()).toEqual([{ key: KEY, exchange: ANSWER }])
 })
 
 test("a response that the refresh worker stores is encrypted", async () => {
   const disk = memoryDisk()
   const body = Buffer.from('{"refresh_token":"canary"}')
   const exchange = { ...ANSWER, response: { ...ANSWER.response, body } } as Exchange
-  await courier(async (_, { claim }) => (claim(), exchange), disk).send(KEY, REQUEST)
+  await worker(async (_, { claim }) => (claim(), exchange), disk).send(KEY, REQUEST)
 
   const rows = JSON.stringify([...disk.image().attempts.values()], (_, value: unknown) =>
     value instanceof Uint8Array ? Buffer.from(value).toString("latin1") : value,
@@ -81,7 +81,7 @@ test("a response that the refresh worker stores is encrypted", async () => {
 })
 
 test("the refresh worker sends the same attempt only once", async () => {
-  const one = courier(answers)
+  const one = worker(answers)
   await one.send(KEY, REQUEST)
 
   expect(await one.send(KEY, REQUEST)).toMatchObject({ type: "unsent" })
@@ -89,24 +89,24 @@ test("the refresh worker sends the same attempt only once", async () => {
 
 test("a voided attempt is never sent, however late its refresh worker wakes", async () => {
   const disk = memoryDisk()
-  courier(answers, disk).intend(KEY.parent, "run.1")
+  worker(answers, disk).intend(KEY.parent, "run.1")
 
-  expect(courier(answers, disk).judge(KEY, "run.1")).toEqual({
+  expect(worker(answers, disk).judge(KEY, "run.1")).toEqual({
     type: "judged",
     record: { type: "none" },
   })
 
-  expect(await courier(answers, disk).send(KEY, REQUEST)).toMatchObject({ type: "unsent" })
+  expect(await worker(answers, disk).send(KEY, REQUEST)).toMatchObject({ type: "unsent" })
 })
 
 test("an attempt that a restored disk does not know counts as sent, and is not sent again", async () => {
   const disk = memoryDisk()
   const backup = disk.image()
-  const one = courier(answers, disk)
+  const one = worker(answers, disk)
   one.intend(KEY.parent, "run.1")
   await one.send(KEY, REQUEST)
   disk.restore(backup)
-  const restored = courier(answers, disk)
+  const restored = worker(answers, disk)
 
   expect(restored.judge(KEY, "run.1")).toEqual({ type: "judged", record: { type: "sending" } })
   expect(await restored.send(KEY, REQUEST)).toMatchObject({ type: "unsent" })
@@ -114,7 +114,7 @@ test("an attempt that a restored disk does not know counts as sent, and is not s
 
 test("a token counts as sent once per claim, and the count is unknown while a refresh worker works", async () => {
   let arrive: (exchange: Exchange) => void = () => {}
-  const one = courier((_, { claim }) => {
+  const one = worker((_, { claim }) => {
     claim()
     return new Promise((resolve) => (arrive = resolve))
   })
@@ -130,7 +130,7 @@ test("a token counts as sent once per claim, and the count is unknown while a re
 
 test("an attempt is not judged while its response may still come", async () => {
   let arrive: (exchange: Exchange) => void = () => {}
-  const one = courier((_, { claim }) => {
+  const one = worker((_, { claim }) => {
     claim()
     return new Promise((resolve) => (arrive = resolve))
   })
@@ -144,7 +144,7 @@ test("an attempt is not judged while its response may still come", async () => {
 })
 
 test("a refresh worker whose machine slept while it connected does not send", async () => {
-  const one = courier(async (request, options) => {
+  const one = worker(async (request, options) => {
     clock.sleep()
     scheduler.runFor(16_000)
     clock.wake()
@@ -155,7 +155,7 @@ test("a refresh worker whose machine slept while it connected does not send", as
 })
 
 test("a refresh worker sends although the wall clock was set while it connected", async () => {
-  const one = courier(async (request, options) => {
+  const one = worker(async (request, options) => {
     clock.jumpWall(4 * 3_600_000)
     return answers(request, options)
   })
@@ -165,7 +165,7 @@ test("a refresh worker sends although the wall clock was set while it connected"
 
 test("a pair is returned although the refresh worker's record of it could not be written", async () => {
   const disk = memoryDisk()
-  const one = courier(answers, disk)
+  const one = worker(answers, disk)
   disk.plan(2, { type: "disk-full" })
 
   expect(await one.send(KEY, REQUEST)).toEqual({ type: "answered", exchange: ANSWER })
@@ -175,7 +175,7 @@ test("a pair is returned although the refresh worker's record of it could not be
 
 test("the refresh worker is busy until a locked journal has taken its response", async () => {
   const disk = memoryDisk()
-  const one = courier(answers, disk)
+  const one = worker(answers, disk)
   for (const nth of [2, 3]) disk.plan(nth, { type: "locked" })
   await one.send(KEY, REQUEST)
 
@@ -185,24 +185,24 @@ test("the refresh worker is busy until a locked journal has taken its response",
 
 test("the refresh worker records a waiting response before it closes", async () => {
   const disk = memoryDisk()
-  const one = courier(answers, disk)
+  const one = worker(answers, disk)
   disk.plan(2, { type: "locked" })
   await one.send(KEY, REQUEST)
 
   one.close()
 
-  expect(courier(answers, disk).kept()).toEqual([{ key: KEY, exchange: ANSWER }])
+  expect(worker(answers, disk).kept()).toEqual([{ key: KEY, exchange: ANSWER }])
 })
 
 test("the refresh worker decrypts only the responses that are wanted", async () => {
   const disk = memoryDisk()
   const other = { ...KEY, parent: "other" }
-  await courier(answers, disk).send(KEY, REQUEST)
-  await courier(answers, disk).send(other, REQUEST)
+  await worker(answers, disk).send(KEY, REQUEST)
+  await worker(answers, disk).send(other, REQUEST)
   const opened = vi.spyOn(identity, "open")
   onTestFinished(() => opened.mockRestore())
 
-  const kept = courier(answers, disk).kept(({ parent }) => parent === "other")
+  const kept = worker(answers, disk).kept(({ parent }) => parent === "other")
 
   expect(kept).toEqual([{ key: other, exchange: ANSWER }])
   expect(opened).toHaveBeenCalledTimes(1)
@@ -214,8 +214,8 @@ test("the refresh worker ignores a record that another identity encrypted, and s
   journal.claim(KEY)
   journal.answer(KEY, Uint8Array.of(1, 2, 3))
 
-  expect(courier(answers, disk).kept()).toEqual([])
-  expect(courier(answers, disk).latest(KEY)).toBe(1)
+  expect(worker(answers, disk).kept()).toEqual([])
+  expect(worker(answers, disk).latest(KEY)).toBe(1)
 })
 
 test("a connection made ahead serves only the newest request, and closes with the refresh worker", async () => {
@@ -226,7 +226,7 @@ test("a connection made ahead serves only the newest request, and closes with th
     used.push(options.ahead)
     return answers(request, options)
   }
-  const one = courier(send, memoryDisk(), dial)
+  const one = worker(send, memoryDisk(), dial)
   one.dial("first")
   one.dial("second")
   expect(closed).toEqual(["first"])

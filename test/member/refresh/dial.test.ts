@@ -15,7 +15,7 @@ function member(): {
 } {
   const events: string[] = []
   const endpointAt = (url: string): object => ({ prepare: () => Promise.resolve({ url }) })
-  const state = { pair: { epoch: 1, generation: 1 }, turn: null }
+  const state = { pair: { epoch: 1, generation: 1 }, lock: null }
   let endpoint = endpointAt("one")
   const shared = {
     clock: { nowMs: () => 0, uptimeMs: () => 0 },
@@ -23,7 +23,7 @@ function member(): {
     stateMachine: { state, refreshSecret: () => ({ refreshToken: "token", terms: null }) },
     endpoint: () => endpoint,
     targets: { choose: () => null, suffix: () => "" },
-    courier: { dial: (url: string) => events.push(`dial ${url}`), intend: () => {} },
+    worker: { dial: (url: string) => events.push(`dial ${url}`), intend: () => {} },
   }
   const sender = new RefreshSender(shared as unknown as SenderOptions, {} as ResultBuilder)
   const proposer = { name: () => "name", propose: () => void events.push("propose") }
@@ -35,8 +35,8 @@ function member(): {
   return {
     events,
     askForLock: async () => {
-      const entry = { type: "turn", epoch: 1, generation: 1 }
-      effectRunner.perform({ type: "propose", key: "turn", entry } as unknown as PlannerEffect)
+      const entry = { type: "lock", epoch: 1, generation: 1 }
+      effectRunner.perform({ type: "propose", key: "lock", entry } as unknown as PlannerEffect)
       // The request is prepared in the meantime.
       await new Promise(setImmediate)
       state.pair = { ...state.pair }

@@ -17,13 +17,13 @@ test("a refresh worker's response that cannot be read fails the attempt, and doe
   const pair = { epoch: 1, generation: 1, lineage: "parent" }
   const options = {
     stateMachine: {
-      state: { pair, turn: lock },
+      state: { pair, lock },
       refreshSecret: () => ({ refreshToken: "token", terms: null }),
     },
     endpoint: () => ({ prepare: () => Promise.resolve({}) }),
     server: { read: () => ({ uptimeMs: 0, wallMs: 0 }) },
     targets: { maySend: () => true, ofLock: () => null },
-    courier: {
+    worker: {
       dial: () => {},
       sends: () => 0,
       send: async (_key: unknown, _request: unknown, received: (exchange: unknown) => void) => {

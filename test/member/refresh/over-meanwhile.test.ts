@@ -12,7 +12,7 @@ test("a member that is closed, removed or restored while its request is being pr
   const options = {
     member,
     stateMachine: {
-      state: { pair, turn: lock, provider: null },
+      state: { pair, lock, provider: null },
       refreshSecret: () => ({ refreshToken: "token", terms: null }),
     },
     endpoint: () => ({
@@ -23,7 +23,7 @@ test("a member that is closed, removed or restored while its request is being pr
     }),
     server: { read: () => ({ uptimeMs: 0, wallMs: 0 }) },
     targets: { maySend: () => true, ofLock: () => null },
-    courier: {
+    worker: {
       dial: () => {},
       latest: () => 0,
       sends: () => 0,

@@ -10,17 +10,17 @@ import { RefreshSender } from "../../../src/member/refresh/send.ts"
 test("a refresh lock in doubt sends nothing more after a rejection of its token that came without a refresh lock", async () => {
   const pair = { epoch: 1, generation: 6, lineage: "parent" }
   const lock = { number: 26, epoch: 1, generation: 6, holder: "a.1", doubt: { sends: 1 } }
-  const key: AttemptKey = { epoch: 1, generation: 6, parent: "parent", turn: 26, attempt: 1 }
+  const key: AttemptKey = { epoch: 1, generation: 6, parent: "parent", lock: 26, attempt: 1 }
   // The server's response to the refresh lock's own request can't be read.
   const kept = [
-    { key: { ...key, turn: NO_LOCK }, exchange: "refusal" },
+    { key: { ...key, lock: NO_LOCK }, exchange: "refusal" },
     { key, exchange: "garbage" },
   ]
   const sent: unknown[] = []
   const options = {
     self: "a.1",
     stateMachine: {
-      state: { pair, turn: lock, provider: null, spenders: [] },
+      state: { pair, lock, provider: null, spenders: [] },
       refreshSecret: () => ({ refreshToken: "token", terms: null }),
     },
     endpoint: () => ({
@@ -34,7 +34,7 @@ test("a refresh lock in doubt sends nothing more after a rejection of its token 
     }),
     targets: { maySend: () => true, ofLock: () => null },
     server: { read: () => ({ uptimeMs: 0, wallMs: 0 }), nowMs: () => 7, fromWall: () => 7 },
-    courier: {
+    worker: {
       dial: () => {},
       sends: () => 1,
       latest: () => 1,

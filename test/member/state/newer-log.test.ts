@@ -19,8 +19,12 @@ import { Cluster } from "../../helpers/simulated-cluster.ts"
 
 /** Returns an entry that raises the level, signed by this member's newer program. */
 function levelEntry(cluster: Cluster, at: number, level: number, signer = at): Uint8Array {
-  const { ledger, level: known } = cluster.state(at)
-  const told = { by: cluster.member(at).id, atMs: 1_800_000_000_000, after: newestPosition(ledger) }
+  const { auditLog, level: known } = cluster.state(at)
+  const told = {
+    by: cluster.member(at).id,
+    atMs: 1_800_000_000_000,
+    after: newestPosition(auditLog),
+  }
   const mark = known === undefined ? told : { ...told, level: known }
   const identity = identityFrom(createHash("sha512").update(`member ${signer}`).digest())
   return signEntry({ type: "level", level }, mark, CLUSTER, { crypto: nodeCrypto, identity })

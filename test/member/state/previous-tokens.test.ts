@@ -67,7 +67,7 @@ class Liar {
     })
     const pair = change({ ...forged, by: this.#cluster.member(LIAR).id })
     const signature = this.#identity.sign(Buffer.from(resultStatement(CLUSTER, pair, null), "utf8"))
-    return { type: "result", pair, turn: null, signature }
+    return { type: "result", pair, lock: null, signature }
   }
 
   /** Sends the entry to the leader. */

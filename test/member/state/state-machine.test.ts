@@ -72,7 +72,7 @@ const TOKENS = { accessToken: "AT", tokenType: "Bearer" }
 
 function result(of: TokenPair): LogEntry {
   const statement = new TextEncoder().encode(resultStatement(CLUSTER, of, 4))
-  return { type: "result", pair: of, turn: 4, signature: identity.sign(statement) }
+  return { type: "result", pair: of, lock: 4, signature: identity.sign(statement) }
 }
 
 const settings = {
@@ -84,7 +84,7 @@ const settings = {
   replayPolicy: { type: "strict" },
 } as const
 const LOCK: LogEntry = {
-  type: "turn",
+  type: "lock",
   epoch: 1,
   generation: 1,
   holder: SELF,
@@ -95,7 +95,7 @@ const LOCK: LogEntry = {
 }
 const REPORT: LogEntry = {
   type: "report",
-  turn: 4,
+  lock: 4,
   holder: SELF,
   report: { type: "in-doubt", cause: "TIMEOUT", spent: false, atMs: 9, sentAtMs: 8, sends: 1 },
 }
@@ -117,7 +117,7 @@ const raw = (index: number, data: Uint8Array): Parameters<StateMachine["apply"]>
  * be anything.
  */
 function signed(entry: Uint8Array, { state }: StateMachine): Uint8Array {
-  const mark = { by: SELF, atMs: 1, after: newestPosition(state.ledger) }
+  const mark = { by: SELF, atMs: 1, after: newestPosition(state.auditLog) }
   let signature = new Uint8Array(64)
   try {
     const text = auditLine(decodeEntry(entry), mark, nodeCrypto.digest(entry))
@@ -148,7 +148,7 @@ test("applying a whole log yields the newest pair, which permitted members can o
   const { token, state } = stateMachine(...LOG)
 
   expect(token).toMatchObject({ accessToken: "AT", generation: 2, epoch: 1 })
-  expect(state).toMatchObject({ turn: null, provider: { settings } })
+  expect(state).toMatchObject({ lock: null, provider: { settings } })
 })
 
 const login = pair(1, TOKENS, { epoch: 2 })
@@ -163,7 +163,7 @@ test.each<[string, Uint8Array]>([
   ["a type that is no text", packed({ type: 7 })],
   ["an unknown field", packed({ ...RESULT, extra: null })],
   ["an unknown field further in", packed({ type: "login", pair: { ...login, extra: 1 } })],
-  ["a missing field", packed({ type: "turn", epoch: 1, generation: 1, holder: SELF })],
+  ["a missing field", packed({ type: "lock", epoch: 1, generation: 1, holder: SELF })],
   ["a number that is none", packed({ type: "logout", epoch: Number.NaN })],
   [
     "an entry that is too long",

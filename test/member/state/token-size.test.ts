@@ -147,12 +147,12 @@ test("a pair fits into the snapshot of a hardened cluster, also when that grows 
   const used = (key: number): EncryptedToken => ({ algorithm: "a", key, bytes: new Uint8Array() })
   const hash = "h".repeat(22)
   const line = { text: "x".repeat(250), signature: new Uint8Array(64), hash, roster: hash }
-  const ledger = {
+  const auditLog = {
     start: { number: 1, hash },
     lines: Array.from({ length: LINES_MAX }, () => line),
     older: Array.from({ length: OLDER_LINES_MAX }, () => line),
   }
-  let state: ClusterState = { ...stateMachine.state, level: 2, members, ledger }
+  let state: ClusterState = { ...stateMachine.state, level: 2, members, auditLog }
   // The client's secret and the login are encrypted with keys that are older than the newest two.
   const provider = { settings: SETTINGS, secretBox: used(1) }
   const pair = { accessBox: used(2), refreshBox: used(2) } as TokenPair

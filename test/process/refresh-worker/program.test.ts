@@ -41,7 +41,7 @@ import { sqliteJournal } from "../../../src/io/storage/sqlite-journal.ts"
 import { removeFolder } from "../../helpers/folders.ts"
 
 const PROGRAM = programOf("src/member/refresh-worker/program.ts")
-const KEY = { epoch: 1, generation: 3, parent: "p", turn: 9, attempt: 1 }
+const KEY = { epoch: 1, generation: 3, parent: "p", lock: 9, attempt: 1 }
 const identity = identityFrom(createHash("sha512").update("courier").digest())
 
 interface Endpoint {
@@ -164,7 +164,7 @@ test(
     await started.send(orderTo(server))
     expect(lock.tryAcquire()).toBe(true)
     lock.release()
-    const next = { ...orderTo(server), key: { ...KEY, turn: 11 } }
+    const next = { ...orderTo(server), key: { ...KEY, lock: 11 } }
     expect(await started.send(next)).toEqual({ type: "answered" })
 
     expect(started.isOver).toBe(false)
@@ -201,7 +201,7 @@ test("a refresh worker that could not send is replaced by another process", asyn
 
   const again = await primary.send(key, request)
   expect(again).toEqual({ type: "unsent", cause: "CLAIM_REFUSED" })
-  const next = await primary.send({ ...key, turn: 11 }, request)
+  const next = await primary.send({ ...key, lock: 11 }, request)
   expect(next).toMatchObject({ type: "answered" })
 
   const [second] = refreshWorkersOf(process.pid).slice(-1)
@@ -395,7 +395,7 @@ test("a primary process without a working refresh worker program sends the reque
 
   const broken = courier(at, "/dev/null")
   expect(broken.kind).toBe("process")
-  const next = { ...KEY, turn: KEY.turn + 1 }
+  const next = { ...KEY, lock: KEY.lock + 1 }
 
   expect(await broken.send(next, orderTo(server).request)).toMatchObject({ type: "answered" })
   expect(broken.kind).toBe("inline")

@@ -177,7 +177,7 @@ test("of several refresh workers that claim one attempt at once exactly one may 
   expect(claims.filter((claimed) => claimed === "true")).toHaveLength(1)
   expect(claims.filter((claimed) => claimed === "false")).toHaveLength(4)
   const journal = sqliteJournal(join(directory, "courier.db"))
-  expect(journal.read({ epoch: 1, generation: 1, parent: "p", turn: 1, attempt: 1 })).toEqual({
+  expect(journal.read({ epoch: 1, generation: 1, parent: "p", lock: 1, attempt: 1 })).toEqual({
     type: "sending",
   })
   journal.close()

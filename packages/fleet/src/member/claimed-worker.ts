@@ -77,8 +77,8 @@ export class ClaimedRefreshWorker implements RefreshWorker {
     if (this.#slot !== null) return this.#slots.leave(slot)
     this.#slot = this.#last = slot
     if (this.#intent !== null)
-      slot.courier.intend(this.#prefix + this.#intent.parent, this.#intent.proposal)
-    if (this.#urlToDial !== null) slot.courier.dial(this.#urlToDial)
+      slot.worker.intend(this.#prefix + this.#intent.parent, this.#intent.proposal)
+    if (this.#urlToDial !== null) slot.worker.dial(this.#urlToDial)
     this.#urlToDial = null
   }
 
@@ -97,7 +97,7 @@ export class ClaimedRefreshWorker implements RefreshWorker {
 
   dial(url: string): void {
     if (this.#slot === null) this.#urlToDial = url
-    else this.#slot.courier.dial(url)
+    else this.#slot.worker.dial(url)
   }
 
   async send(
@@ -113,10 +113,10 @@ export class ClaimedRefreshWorker implements RefreshWorker {
     this.#isSending = true
     this.isUnsent = false
     try {
-      const refusal = key.turn === NO_LOCK ? null : await this.#log.secure(key.turn, key.attempt)
+      const refusal = key.lock === NO_LOCK ? null : await this.#log.secure(key.lock, key.attempt)
       const result: SendResult =
         refusal === null
-          ? await slot.courier.send(this.#inJournal(key), request, received)
+          ? await slot.worker.send(this.#inJournal(key), request, received)
           : { type: "unsent", cause: refusal }
       this.isUnsent = result.type === "unsent" && key.attempt > 1
       return result
@@ -132,41 +132,41 @@ export class ClaimedRefreshWorker implements RefreshWorker {
    */
   intend(parent: Lineage, proposal: string): void {
     this.#intent = { parent, proposal }
-    this.#slot?.courier.intend(this.#prefix + parent, proposal)
+    this.#slot?.worker.intend(this.#prefix + parent, proposal)
   }
 
   judge(key: AttemptKey, proposal: string): AttemptVerdict {
-    const slot = this.#elsewhere.has(key.turn) ? null : this.#slotOfNewest()
+    const slot = this.#elsewhere.has(key.lock) ? null : this.#slotOfNewest()
     // Never report the attempt as unsent, because no journal here shows what another process did.
     if (slot === null) return { type: "judged", record: { type: "sending" } }
-    return slot.courier.judge(this.#inJournal(key), proposal)
+    return slot.worker.judge(this.#inJournal(key), proposal)
   }
 
   sends(token: TokenKey): number | null {
     const slot = this.#slotOfNewest()
-    return slot === null ? 0 : slot.courier.sends(this.#inJournal(token))
+    return slot === null ? 0 : slot.worker.sends(this.#inJournal(token))
   }
 
   fence(key: AttemptKey): void {
-    this.#slot?.courier.fence?.(this.#inJournal(key))
+    this.#slot?.worker.fence?.(this.#inJournal(key))
   }
 
   latest(lock: LockKey): number {
     const claim = this.#log.claim
     // If the journal is here, it shows whether the claimed attempt was sent.
-    const unsure = this.#elsewhere.has(lock.turn) ? 0 : 1
-    const claimed = claim?.turn === lock.turn ? claim.attempt - unsure : 0
-    return Math.max(this.#slotOfNewest()?.courier.latest(this.#inJournal(lock)) ?? 0, claimed)
+    const unsure = this.#elsewhere.has(lock.lock) ? 0 : 1
+    const claimed = claim?.lock === lock.lock ? claim.attempt - unsure : 0
+    return Math.max(this.#slotOfNewest()?.worker.latest(this.#inJournal(lock)) ?? 0, claimed)
   }
 
   sentAgoMs(lock: LockKey): number | null {
-    if (this.#elsewhere.has(lock.turn)) return null
-    return this.#slotOfNewest()?.courier.sentAgoMs?.(this.#inJournal(lock)) ?? null
+    if (this.#elsewhere.has(lock.lock)) return null
+    return this.#slotOfNewest()?.worker.sentAgoMs?.(this.#inJournal(lock)) ?? null
   }
 
   kept(isWanted: (key: AttemptKey) => boolean = () => true): readonly RecordedAnswer[] {
     return this.#slots.opened.flatMap((slot) =>
-      slot.courier
+      slot.worker
         .kept(({ parent }) => parent.startsWith(this.#prefix))
         .map(({ key: inJournal, exchange }) => {
           const key = { ...inJournal, parent: inJournal.parent.slice(this.#prefix.length) }
@@ -178,7 +178,7 @@ export class ClaimedRefreshWorker implements RefreshWorker {
   }
 
   forgetAnswer(key: AttemptKey): void {
-    this.#keptAt.get(key)?.courier.forgetAnswer(this.#inJournal(key))
+    this.#keptAt.get(key)?.worker.forgetAnswer(this.#inJournal(key))
   }
 
   /** The slots stay open for other logins. */

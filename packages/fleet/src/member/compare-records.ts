@@ -79,10 +79,10 @@ export function isRecordAhead(one: FleetRecord, other: FleetRecord): boolean {
 }
 
 function rankOf({ claim, state }: FleetRecord): readonly number[] {
-  const { epoch, pair, turn: lock } = state
+  const { epoch, pair, lock } = state
   const isOver = lock === null ? 1 : 0
   const sends = lock?.doubt?.sends ?? 0
-  return [epoch, pair?.generation ?? 0, claim?.turn ?? 0, isOver, claim?.attempt ?? 0, sends]
+  return [epoch, pair?.generation ?? 0, claim?.lock ?? 0, isOver, claim?.attempt ?? 0, sends]
 }
 
 /**
@@ -90,15 +90,15 @@ function rankOf({ claim, state }: FleetRecord): readonly number[] {
  * limit needs.
  */
 export function withTrimmedAuditLog(state: ClusterState): ClusterState {
-  const { lines, start } = state.ledger
+  const { lines, start } = state.auditLog
   const gone = lines.slice(0, -LINES_KEPT)
   const hash = gone.at(-1)?.hash ?? start.hash
-  const ledger = {
+  const auditLog = {
     start: { number: start.number + gone.length, hash },
     lines: lines.slice(-LINES_KEPT),
     older: [],
   }
-  return { ...state, ledger }
+  return { ...state, auditLog }
 }
 
 /**

@@ -126,7 +126,7 @@ export class LoginLockRank {
    *
    * @returns false if another process has the refresh lock now.
    */
-  async letOthersAsk(entry: EntryOf<"turn">): Promise<boolean> {
+  async letOthersAsk(entry: EntryOf<"lock">): Promise<boolean> {
     const { clock, log, read, lockOrder } = this.#options
     const pauseMs = this.refreshedLast ? 0 : lockOrder.pauseMs()
     if (this.refreshedLast || (this.isAwaited && pauseMs === 0)) return true

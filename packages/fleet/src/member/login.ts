@@ -110,7 +110,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
     this.#login = new LoginRunner({
       ...parts,
       carryOver: { isPending: false },
-      courier: this.#worker,
+      worker: this.#worker,
       endpoint,
       owner: this,
       planner: createRefreshPlanner(planning, stateMachine),
@@ -150,7 +150,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
     return {
       followed: (state, ours) => this.#login.followed(state, ours),
       applied: (id, entry, verdict) => {
-        if (entry.type === "turn") lockOrder.lockRequested(verdict.type === "ignored")
+        if (entry.type === "lock") lockOrder.lockRequested(verdict.type === "ignored")
         if (verdict.type === "applied") this.#stateMachine.noteLogout(id, entry)
         this.#login.applied({ entry, verdict }, true)
         this.#proposals.applied(id, verdict)
@@ -171,7 +171,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
     return fleetCommands({
       endpoint,
       isElsewhere: () => {
-        const { turn: lock } = this.#stateMachine.state
+        const { lock } = this.#stateMachine.state
         return lock !== null && this.#elsewhere.until(lock) > clock.nowMs()
       },
       isReached: () => this.#isReached,
@@ -288,7 +288,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
     const { state } = this.#stateMachine
     const isUnderWay = claim !== null && isClaimOutcomeUnknown(claim, state)
     const isOver = this.#hasStopped || this.#worker.isUnsent
-    return isUnderWay && !isOver && !this.#elsewhere.has(claim.turn)
+    return isUnderWay && !isOver && !this.#elsewhere.has(claim.lock)
   }
 
   /**
@@ -296,7 +296,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
    * process can have a response, so this one may send again by itself.
    */
   get hasEachRequest(): boolean {
-    const { turn: lock } = this.#stateMachine.state
+    const { lock } = this.#stateMachine.state
     const isKnown = lock?.replaces === null && !this.#log.isPutBack
     return isKnown && this.#login.sender.sentAgoMs(lock) !== null
   }
@@ -328,7 +328,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
   }
 
   async #propose(id: string, entry: LogEntry): Promise<void> {
-    if (entry.type !== "turn") return this.#log.propose(id, entry)
+    if (entry.type !== "lock") return this.#log.propose(id, entry)
     this.#isAskingForLock = true
     const isFree = entry.consent || (await this.#order.letOthersAsk(entry))
     if (isFree) await this.#log.propose(id, entry)
@@ -374,7 +374,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
   decided(): void {
     if (this.#login.planner.needsLeader) this.#readAgain.later("away")
     else if (this.#waitsForOther()) {
-      const isDoubtful = this.#stateMachine.state.turn?.doubt != null
+      const isDoubtful = this.#stateMachine.state.lock?.doubt != null
       this.#readAgain.later(isDoubtful ? "doubtful" : "waiting")
     }
     this.#changed()
@@ -385,7 +385,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
    * on a busy machine, the questions of all processes would delay the refresh that they ask for.
    */
   #waitsForOther(): boolean {
-    const { turn: lock } = this.#stateMachine.state
+    const { lock } = this.#stateMachine.state
     const { needsRefresh } = this.#login.planner
     const { isAwaited } = this.#order
     return isAwaited && needsRefresh && lock !== null && !this.isBusy
@@ -439,12 +439,12 @@ export class FleetLogin implements Coordinator, LoginOwner {
 
   #view(): Parameters<typeof stageInputOf>[0] {
     const { claimant, lastResort, server } = this.#options
-    const isInDoubt = this.#stateMachine.state.turn?.doubt != null
+    const isInDoubt = this.#stateMachine.state.lock?.doubt != null
     // This reads the journal, which may be closed or broken. A status must not fail.
     const isHolder = isInDoubt && this.#isReached && tryOrNull(() => this.hasEachRequest) === true
     return {
       at: this.now(),
-      courier: this.#worker.kind,
+      worker: this.#worker.kind,
       holderResends: isHolder ? lastResort !== "ask" : undefined,
       hasStopped: this.#hasStopped && this.#closing === null,
       host: claimant.host,

@@ -31,7 +31,7 @@ export class OtherSenders {
    */
   has(lock: LockNumber): boolean {
     const { claim } = this.#options.log
-    return claim?.turn === lock && !this.#isOurs(claim)
+    return claim?.lock === lock && !this.#isOurs(claim)
   }
 
   /**
@@ -43,11 +43,11 @@ export class OtherSenders {
     const { clock, log, server, stateMachine } = this.#options
     const { claim } = log
     if (claim === null || this.#isOurs(claim)) return -Infinity
-    if (claim.turn === lock.number && (lock.doubt?.sends ?? 0) > UNKNOWN_SENDS) return Infinity
-    if (!isClaimOutcomeUnknown(claim, { ...stateMachine.state, turn: lock })) return -Infinity
+    if (claim.lock === lock.number && (lock.doubt?.sends ?? 0) > UNKNOWN_SENDS) return Infinity
+    if (!isClaimOutcomeUnknown(claim, { ...stateMachine.state, lock })) return -Infinity
     // The process sends again, and its server may be out of reach for hours.
     if (lock.doubt !== null) return Infinity
-    const name = `${claim.turn}.${claim.attempt}`
+    const name = `${claim.lock}.${claim.attempt}`
     if (this.#attempt?.name !== name) {
       const ageMs = Math.max(server.nowMs() - claim.atMs, 0)
       this.#attempt = { name, sinceMs: clock.nowMs() - ageMs }

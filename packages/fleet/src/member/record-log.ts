@@ -153,7 +153,7 @@ export class RecordLog {
 
   async propose(id: string, entry: LogEntry): Promise<void> {
     try {
-      if (entry.type === "turn") {
+      if (entry.type === "lock") {
         await this.#options.readyToSend()
         // Another process was faster. The planner knows that, and asks again if necessary.
         if (!this.canBeTaken(entry)) return this.#handlers.ended(id, "refused")
@@ -161,13 +161,13 @@ export class RecordLog {
       for (let isFresh = false, isOver = false; !isOver; isFresh = true) {
         // Only logins and turns note the store's life (`store-life.ts`).
         let life: string | null = null
-        if (entry.type === "turn") life = await this.#lifeWhenLockAllowed()
+        if (entry.type === "lock") life = await this.#lifeWhenLockAllowed()
         if (entry.type === "login") life = await this.#options.engine.life()
         const from = this.#record.life
         isOver = await this.#afterLastWork(() => {
           // This process has put back what the store had forgotten, so it has to look at the
           // store's life again.
-          if (entry.type === "turn" && this.#record.life !== from) return Promise.resolve(false)
+          if (entry.type === "lock" && this.#record.life !== from) return Promise.resolve(false)
           return this.#commit(id, entry, life, isFresh)
         })
       }
@@ -178,8 +178,8 @@ export class RecordLog {
   }
 
   /** Returns true if the refresh lock can still be taken, as far as this process knows. */
-  canBeTaken({ epoch, generation, replaces }: EntryOf<"turn">): boolean {
-    const { pair, turn: lock } = this.#record.state
+  canBeTaken({ epoch, generation, replaces }: EntryOf<"lock">): boolean {
+    const { pair, lock } = this.#record.state
     const isCurrent = pair?.epoch === epoch && pair.generation === generation
     return isCurrent && (lock?.number ?? null) === replaces
   }
@@ -236,7 +236,7 @@ export class RecordLog {
     const { run } = this.#options.claimant
     for (;;) {
       const { claim, state } = this.#record
-      if (claim === null || claim.turn !== lock || state.turn?.number !== lock) return false
+      if (claim === null || claim.lock !== lock || state.lock?.number !== lock) return false
       if (claim.attempt === attempt && claim.run === run) return true
       // If the journal is here, it has shown that the claimed attempt is over, or wasn't sent.
       const { spool } = claim
@@ -255,7 +255,7 @@ export class RecordLog {
 
   #newClaim(lock: number, attempt: number): SenderClaim {
     const { claimant, server, spool } = this.#options
-    return { ...claimant, spool: spool(), turn: lock, attempt, atMs: server.nowMs() }
+    return { ...claimant, spool: spool(), lock, attempt, atMs: server.nowMs() }
   }
 
   /** Waits until a refresh lock may be taken, and returns the store's life at that time. */
@@ -280,7 +280,7 @@ export class RecordLog {
     life: string | null,
     isFresh: boolean,
   ): Promise<boolean> {
-    const isLock = entry.type === "turn"
+    const isLock = entry.type === "lock"
     if (isLock) this.#proposedLock = id
     if (!this.isRead) await this.#readStore()
     if (this.#closed) {
@@ -314,7 +314,7 @@ export class RecordLog {
       if (await this.#swap(next, tell)) return this.#reportApplied(id, entry, verdict)
     } catch {
       await this.#readStore()
-      const isDone = this.#record.state.ledger.lines.some((line) => line.text === text)
+      const isDone = this.#record.state.auditLog.lines.some((line) => line.text === text)
       return isDone && this.#reportApplied(id, entry, verdict)
     }
     return this.#readAgain()
@@ -360,7 +360,7 @@ export class RecordLog {
         this.#record = { ...theirs, state }
         stateMachine.replaceState(state)
         this.#handlers.reached()
-        const ours = this.#proposedLock !== null && state.turn?.proposal === this.#proposedLock
+        const ours = this.#proposedLock !== null && state.lock?.proposal === this.#proposedLock
         return this.#handlers.followed(state, ours)
       }
       // The notice is probably late, and the store has forgotten nothing.
@@ -371,7 +371,7 @@ export class RecordLog {
       // life. So all processes wait as after a failover. If this refresh lock is in doubt, only the
       // user decides.
       const lost =
-        stored === null || known.state.turn?.doubt != null
+        stored === null || known.state.lock?.doubt != null
           ? `${LOST_RECORD_RUN_ID_PREFIX} ${this.#options.claimant.run}.${index}`
           : theirs.life
       const life = lost?.startsWith(LOST_RECORD_RUN_ID_PREFIX) === true ? lost : known.life
@@ -409,8 +409,8 @@ export class RecordLog {
 }
 
 /** Returns true while the outcome of the newest attempt is unknown. */
-export function isClaimOutcomeUnknown(claim: SenderClaim, { turn: lock }: ClusterState): boolean {
-  if (lock === null || lock.number !== claim.turn) return false
+export function isClaimOutcomeUnknown(claim: SenderClaim, { lock }: ClusterState): boolean {
+  if (lock === null || lock.number !== claim.lock) return false
   if (lock.doubt === null) return true
   const { sends } = lock.doubt
   return sends !== UNKNOWN_SENDS && sends < encodeSendCount(claim.attempt)

@@ -19,7 +19,7 @@ const AWAY: Readonly<Record<string, string>> = {
 }
 
 interface FleetView extends LoginView {
-  readonly courier: RefreshWorker["kind"]
+  readonly worker: RefreshWorker["kind"]
   readonly hasStopped: boolean
   /** The name of the machine that this process runs on. */
   readonly host: string
@@ -54,8 +54,8 @@ export function fleetStatus(
   since: StageSince,
   token: CurrentToken | null,
 ): ClusterStatus {
-  const { at, courier: worker, host, isReached, lastResort, planner, stateMachine } = view
-  const { failures, provider, turn: lock } = stateMachine.state
+  const { at, worker, host, isReached, lastResort, planner, stateMachine } = view
+  const { failures, provider, lock } = stateMachine.state
   const isWanted = planner.needsRefresh || failures > 0
   const usualMs = isWanted ? (planner.heldUntil(at) ?? planner.nextWakeAt) : null
   const nextMs = lock?.doubt == null ? usualMs : inDoubtResendAtMs(view, () => true, lastResort)

@@ -9,7 +9,7 @@ import type { TokenKey, TokenPair } from "#internal/core/refresh/types"
 import type { RefreshWorker } from "#internal/core/ports/refresh-worker"
 
 export interface WorkerSlot {
-  readonly courier: RefreshWorker
+  readonly worker: RefreshWorker
   /**
    * Names the directory with the journal, for the process that opens it next. Null if the journal
    * ends with the process.
@@ -78,7 +78,7 @@ export function createSlots(options: SlotsOptions): WorkerSlots {
   const waiting: WaitingLogin[] = []
   /** The refresh worker of an earlier process may still be waiting for its response. */
   const isFree = (slot: WorkerSlot): boolean =>
-    !taken.has(slot) && slot.courier.sends(NO_ATTEMPT) !== null
+    !taken.has(slot) && slot.worker.sends(NO_ATTEMPT) !== null
   const free = (): WorkerSlot | null => {
     const freeSlot = opened.find(isFree)
     if (freeSlot !== undefined || taken.size >= most) return freeSlot ?? null
@@ -107,7 +107,7 @@ export function createSlots(options: SlotsOptions): WorkerSlots {
   }
   return {
     get kind() {
-      return opened[0]?.courier.kind ?? kind
+      return opened[0]?.worker.kind ?? kind
     },
     opened,
     take: (pair, wanted) =>
@@ -120,7 +120,7 @@ export function createSlots(options: SlotsOptions): WorkerSlots {
       next()
       if (!taken.has(slot)) options.unused?.(slot)
     },
-    standBy: () => opened.find(isFree)?.courier.standBy(),
+    standBy: () => opened.find(isFree)?.worker.standBy(),
     has: (spool) => {
       if (opened.some((slot) => slot.spool === spool)) return true
       const slot = takeOver(spool)

@@ -8,6 +8,7 @@ import * as z from "zod"
 import type { ClusterState, LockNumber } from "#internal/core/refresh/types"
 import { decodeState, encodeState } from "#internal/io/wire/entries"
 import { pack, unpack } from "#internal/io/wire/pack"
+import { withLock, withTurn } from "#internal/io/wire/released-names"
 import { bytes, check, count, id, millis, SNAPSHOT_BYTES_MAX } from "#internal/io/wire/schemas"
 
 /**
@@ -15,7 +16,7 @@ import { bytes, check, count, id, millis, SNAPSHOT_BYTES_MAX } from "#internal/i
  * The claim stays when the refresh lock has ended.
  */
 export interface SenderClaim {
-  readonly turn: LockNumber
+  readonly lock: LockNumber
   /** 1 for the first attempt. Higher if the token was sent again. */
   readonly attempt: number
   /** A random name, which a process chooses each time it starts. */
@@ -43,32 +44,36 @@ export interface FleetRecord {
   readonly state: ClusterState
 }
 
-const schema: z.ZodType<Omit<FleetRecord, "state"> & { readonly state: Uint8Array }> =
-  z.strictObject({
-    index: count,
-    life: id.nullable(),
-    claim: z
-      .strictObject({
-        turn: count,
-        attempt: count,
-        run: id,
-        spool: id.nullable(),
-        host: z.string().max(64),
-        atMs: millis,
-      })
-      .nullable(),
-    state: bytes(SNAPSHOT_BYTES_MAX),
-  })
+const schema = z.strictObject({
+  index: count,
+  life: id.nullable(),
+  claim: z
+    .strictObject({
+      turn: count,
+      attempt: count,
+      run: id,
+      spool: id.nullable(),
+      host: z.string().max(64),
+      atMs: millis,
+    })
+    .nullable(),
+  state: bytes(SNAPSHOT_BYTES_MAX),
+})
 
 /**
  * @throws FrameError if the record is too long, or if {@link decodeFleetRecord} would reject it.
  */
 export function encodeFleetRecord(record: FleetRecord): Uint8Array {
-  return pack(check(schema, { ...record, state: encodeState(record.state) }))
+  const claim = record.claim && withTurn(record.claim)
+  return pack(check(schema, { ...record, claim, state: encodeState(record.state) }))
 }
 
 /** @throws only FrameError. */
 export function decodeFleetRecord(packed: Uint8Array): FleetRecord {
   const record = check(schema, unpack(packed))
-  return { ...record, state: decodeState(record.state) }
+  return {
+    ...record,
+    claim: record.claim && withLock(record.claim),
+    state: decodeState(record.state),
+  }
 }

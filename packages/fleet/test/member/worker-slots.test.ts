@@ -5,7 +5,7 @@ import { createSlots, type WorkerSlot } from "../../src/member/worker-slots.ts"
 import { OtherSenders } from "../../src/member/other-senders.ts"
 
 function slot(spool: string): WorkerSlot {
-  return { spool, courier: { sends: () => 0 } as unknown as RefreshWorker }
+  return { spool, worker: { sends: () => 0 } as unknown as RefreshWorker }
 }
 
 test("a further request waits for the slot that has the journal of the earlier ones", async () => {
@@ -26,7 +26,7 @@ test("a further request waits for the slot that has the journal of the earlier o
 
 test("a slot is kept while a further request waits for its busy refresh worker", async () => {
   let sends: number | null = 0
-  const busy = { spool: "a", courier: { sends: () => sends } as unknown as RefreshWorker }
+  const busy = { spool: "a", worker: { sends: () => sends } as unknown as RefreshWorker }
   const options = { kind: "process", most: 2, open: () => busy, takeOver: () => null } as const
   const slots = createSlots(options)
   slots.leave(await slots.take(null, null))
@@ -38,7 +38,7 @@ test("a slot is kept while a further request waits for its busy refresh worker",
 })
 
 test("a claim isn't this process's own if another one has taken over its journal", () => {
-  const claim = { turn: 7, attempt: 1, run: "run", spool: "a", host: "host", atMs: 0 }
+  const claim = { lock: 7, attempt: 1, run: "run", spool: "a", host: "host", atMs: 0 }
   const parts = { log: { claim }, claimant: { run: "run", host: "host" } }
   const hasOf = (has: boolean): boolean =>
     new OtherSenders({ ...parts, slots: { has: () => has } } as unknown as ConstructorParameters<

@@ -33,7 +33,7 @@ interface RefreshLock {
 
 export class ActivityLog {
   #before: ClusterView | null = null
-  #turn: RefreshLock | null = null
+  #lock: RefreshLock | null = null
   #noQuorum: { readonly sinceMs: number; isTold: boolean } | null = null
   /** The state that the user was told last. */
   #state: "ready" | "revoked" | "stage" = "ready"
@@ -96,9 +96,9 @@ export class ActivityLog {
 
   #turns({ epoch, generation, holder: who }: ClusterView, atMs: number): void {
     if (who === null) return
-    const open = this.#turn
+    const open = this.#lock
     const isKnown = open?.who === who && open.epoch === epoch && open.generation === generation
-    if (!isKnown) this.#turn = { who, epoch, generation, sinceMs: atMs }
+    if (!isKnown) this.#lock = { who, epoch, generation, sinceMs: atMs }
   }
 
   #tokenChanged(before: ClusterView, { epoch, generation }: ClusterView, atMs: number): void {
@@ -107,9 +107,9 @@ export class ActivityLog {
       return
     }
     if (generation <= before.generation) return
-    const turn = this.#turn?.generation === generation - 1 ? this.#turn : null
-    const who = turn?.who ?? null
-    const ms = turn === null ? null : Math.max(1, Math.round(atMs - turn.sinceMs))
+    const lock = this.#lock?.generation === generation - 1 ? this.#lock : null
+    const who = lock?.who ?? null
+    const ms = lock === null ? null : Math.max(1, Math.round(atMs - lock.sinceMs))
     this.addNews("refreshed", atMs, { who, number: generation, ms })
     if (ms === null) return
     this.refreshMeasured({ atMs, epoch, generation, ms, who })

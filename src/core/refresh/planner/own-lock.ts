@@ -23,7 +23,7 @@ import type { PlannerEffect } from "./types.ts"
 export type OwnStep =
   | Extract<PlannerEffect, { type: "spend" | "judge" }>
   /** Propose this report until the log shows it. */
-  | { readonly type: "report"; readonly turn: RefreshLock; readonly entry: ReportEntry }
+  | { readonly type: "report"; readonly lock: RefreshLock; readonly entry: ReportEntry }
   | { readonly type: "wait"; readonly untilMs: number }
   | null
 
@@ -150,7 +150,7 @@ export class OwnLock {
           return { type: "wait", untilMs: phase.againMs }
         return context.wanted ? this.#send(lock) : null
       case "reporting":
-        if (!isInLog(phase.entry, lock)) return { type: "report", turn: lock, entry: phase.entry }
+        if (!isInLog(phase.entry, lock)) return { type: "report", lock, entry: phase.entry }
         this.#phase = { type: "reported" }
         return this.#resend(lock, context, at)
       case "reported":
@@ -164,12 +164,12 @@ export class OwnLock {
     const consent = this.#isAllowedOnce
     this.#isAllowedOnce = false
     this.#phase = { type: "working" }
-    return { type: "spend", turn: lock, consent }
+    return { type: "spend", lock, consent }
   }
 
   #judge(lock: RefreshLock, cause: CauseCode | null = null): OwnStep {
     this.#phase = { type: "working" }
-    return { type: "judge", turn: lock, cause }
+    return { type: "judge", lock, cause }
   }
 
   /**
@@ -178,9 +178,9 @@ export class OwnLock {
    */
   #refuse(lock: RefreshLock, cause: CauseCode, at: ClockReadings): OwnStep {
     const report = { type: "rejected", cause, atMs: at.wall } as const
-    const entry: ReportEntry = { type: "report", turn: lock.number, holder: lock.holder, report }
+    const entry: ReportEntry = { type: "report", lock: lock.number, holder: lock.holder, report }
     this.#phase = { type: "reporting", entry }
-    return { type: "report", turn: lock, entry }
+    return { type: "report", lock, entry }
   }
 
   #resend(lock: LockWithGiveUpTime, context: OwnContext, at: ClockReadings): OwnStep {

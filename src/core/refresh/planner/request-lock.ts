@@ -78,7 +78,7 @@ export class LockRequests {
     const { output } = this.#parts
     const { leader, state } = view
     if (leader === null || state.askedAtMs === this.#refusalPassedOnMs) return
-    if (state.turn !== null || !isRefusedHereOnly(state, this.#network())) return
+    if (state.lock !== null || !isRefusedHereOnly(state, this.#network())) return
     if (!this.#canBeRefreshed(wanted, state)) return
     this.#refusalPassedOnMs = state.askedAtMs
     if (leader === this.#self) return this.#offerToOthers(this.#self, wanted, view)
@@ -152,10 +152,7 @@ export class LockRequests {
    * Only the lock holder of an in-doubt refresh may send again, and it does so only if a caller
    * needs a token. It may have none of its own callers.
    */
-  #askHolder(
-    { epoch, generation }: TokenVersion,
-    { at, state: { turn: lock } }: PlannerView,
-  ): void {
+  #askHolder({ epoch, generation }: TokenVersion, { at, state: { lock } }: PlannerView): void {
     const { output } = this.#parts
     if (lock?.doubt == null || lock.holder === this.#self) return
     const due = this.#demandSentMs + HOLDER_DEMAND_MS
@@ -190,12 +187,12 @@ export class LockRequests {
     // the present ones. The planner runs again when there are new keys.
     if (state.hasStaleKeys) return
     const { epoch, generation } = wanted
-    const replaces = state.turn?.number ?? null
+    const replaces = state.lock?.number ?? null
     const holder = this.#self
     const waitedMs = state.retry?.notBeforeMs ?? null
     const request = { epoch, generation, holder, replaces, atMs: at.wall, waitedMs, consent }
     const key = `take ${epoch}.${generation}.${replaces ?? "-"}${consent ? "!" : ""}`
-    this.#parts.output.proposeEntry(key, { type: "turn", ...request }, view)
+    this.#parts.output.proposeEntry(key, { type: "lock", ...request }, view)
   }
 
   /** True if `wanted` is the current pair, and the server hasn't rejected it. */
@@ -212,12 +209,12 @@ export class LockRequests {
    */
   #isLockFree(wanted: TokenVersion, view: PlannerView): boolean {
     const { state } = view
-    return this.#canBeRefreshed(wanted, state) && (state.turn === null || this.#isReplaceable(view))
+    return this.#canBeRefreshed(wanted, state) && (state.lock === null || this.#isReplaceable(view))
   }
 
   #isReplaceable({ at, state }: PlannerView): boolean {
     const { output, retryTimes } = this.#parts
-    const { provider, turn: lock } = state
+    const { provider, lock } = state
     // This member's own refresh worker may still be sending. A new refresh lock would only wait for
     // it, and with the policy `reject` it would also use up the only second attempt. The worker
     // will report a response, or this member will report the refresh as in doubt.

@@ -256,7 +256,7 @@ function firstRequestGoneAtMs({ sinceMs, sentAtMs }: InDoubtRefresh): number {
  * @param openSinceMs when this member first saw the current refresh lock.
  */
 export function replaceableAtMs(state: ClusterState, openSinceMs: number): number | null {
-  const { provider, turn: lock } = state
+  const { provider, lock } = state
   if (lock === null || !allowsTakeover(provider)) return null
   const { doubt } = lock
   if (provider?.settings.replayPolicy.type !== "reject")
@@ -284,7 +284,7 @@ export function nextResendMs(
   wallMs: number,
   holderResends?: boolean,
 ): number | null {
-  const { pair, provider, turn: lock } = state
+  const { pair, provider, lock } = state
   if (pair === null || provider === null || lock === null) return null
   const takeoverMs = replaceableAtMs(state, wallMs)
   if (takeoverMs !== null || !isThere(lock.holder)) return takeoverMs

@@ -53,7 +53,7 @@ export class RetryTimes {
   #heard: HeardTimes
   #holdUntilMs = -Infinity
   /** When the first request under this member's own refresh lock left, by the machine's uptime. */
-  #sent: { readonly turn: LockNumber; readonly uptimeMs: number } | null = null
+  #sent: { readonly lock: LockNumber; readonly uptimeMs: number } | null = null
 
   constructor(
     self: MemberId,
@@ -75,10 +75,10 @@ export class RetryTimes {
   applied(before: ClusterState, after: ClusterState, at: ClockReadings): void {
     const { now } = at
     const openMs = now - this.#heard.lockMs
-    const wasInDoubt = before.turn?.doubt != null && before.turn.number === after.turn?.number
+    const wasInDoubt = before.lock?.doubt != null && before.lock.number === after.lock?.number
     this.#heard = {
       pairMs: before.pair === after.pair ? this.#heard.pairMs : now,
-      lockMs: before.turn?.number === after.turn?.number ? this.#heard.lockMs : now,
+      lockMs: before.lock?.number === after.lock?.number ? this.#heard.lockMs : now,
       doubtMs: wasInDoubt ? this.#heard.doubtMs : now,
       failureMs: after.failures > before.failures ? now : this.#heard.failureMs,
     }
@@ -169,7 +169,7 @@ export class RetryTimes {
   }
 
   sent(lock: LockNumber, agoMs: number, { now, uptime = now }: ClockReadings): void {
-    this.#sent = { turn: lock, uptimeMs: uptime - agoMs }
+    this.#sent = { lock, uptimeMs: uptime - agoMs }
   }
 
   /**
@@ -182,24 +182,24 @@ export class RetryTimes {
    * be open again. Or the time that it has guessed moves an hour ahead. Then a request that has
    * just left seems to be lost.
    */
-  turn({ ledger, turn: lock }: ClusterState, at: ClockReadings): LockWithGiveUpTime | null {
+  lock({ auditLog, lock }: ClusterState, at: ClockReadings): LockWithGiveUpTime | null {
     if (lock === null || lock.doubt === null) return lock
     const { doubtMs, failureMs } = this.#heard
     const { now, uptime = now, wall } = at
-    const sent = this.#sent?.turn === lock.number ? this.#sent : null
+    const sent = this.#sent?.lock === lock.number ? this.#sent : null
     const doubt = {
       ...lock.doubt,
       sinceMs: correctedTime(lock.doubt.sinceMs, doubtMs, at),
       sentAtMs: sent && wall - (uptime - sent.uptimeMs),
     }
-    const reportedMs = attemptEndTimes(ledger).at(-1) ?? lock.doubt.sinceMs
+    const reportedMs = attemptEndTimes(auditLog).at(-1) ?? lock.doubt.sinceMs
     return { ...lock, doubt, givenUpMs: correctedTime(reportedMs, failureMs, at) }
   }
 
   /** When the current refresh lock may be replaced. Infinity if it never may. */
   replaceableFrom(state: ClusterState, at: ClockReadings): number {
     const openSinceMs = at.wall - (at.now - this.#heard.lockMs)
-    const fromMs = replaceableAtMs({ ...state, turn: this.turn(state, at) }, openSinceMs)
+    const fromMs = replaceableAtMs({ ...state, lock: this.lock(state, at) }, openSinceMs)
     return fromMs === null ? Infinity : at.now + (fromMs - at.wall)
   }
 }

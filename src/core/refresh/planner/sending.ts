@@ -18,12 +18,12 @@ export function planOwnLock(parts: PlannerParts, view: PlannerView): void {
   // The next pair is on its way to the log and may hold the same refresh token under newer keys.
   // Sending the token now would use it twice.
   if (uncommitted.successorOf(state.pair) !== null) return
-  const elsewhereMs = handledElsewhereUntil(parts, state.turn)
+  const elsewhereMs = handledElsewhereUntil(parts, state.lock)
   if (elsewhereMs > at.now) return needs.isInUse ? output.wakeAt(elsewhereMs) : undefined
   // The process that had the refresh lock was silent for too long, or this process has taken over
   // its journal.
-  own.adopt(state.turn, false)
-  const lock = retryTimes.turn(state, at)
+  own.adopt(state.lock, false)
+  const lock = retryTimes.lock(state, at)
   const policy = provider?.settings.replayPolicy ?? null
   const { lastResort, fallback } = options
   const heard = isCaughtUp && leader !== null
@@ -37,12 +37,12 @@ export function planOwnLock(parts: PlannerParts, view: PlannerView): void {
     case undefined:
       return
     case "spend":
-      consent.attemptBegins(step.turn.number, step.consent)
+      consent.attemptBegins(step.lock.number, step.consent)
       return output.add(step)
     case "judge":
       return output.add(step)
     case "report":
-      return output.proposeEntry(`turn ${step.turn.number}`, step.entry, view)
+      return output.proposeEntry(`lock ${step.lock.number}`, step.entry, view)
     case "wait":
       return output.wakeAt(step.untilMs)
   }

@@ -69,7 +69,7 @@ export class Takeover {
    * Repeats a takeover that has not used the token. It never replaces another member's refresh
    * lock.
    */
-  planRetry({ at, leader, state: { turn: lock } }: PlannerView): void {
+  planRetry({ at, leader, state: { lock } }: PlannerView): void {
     const { consent, offline, options, output, own } = this.#parts
     const ownLock = lock?.holder === options.self ? lock.number : null
     const retryAtMs = consent.retryAtMs(ownLock, at)

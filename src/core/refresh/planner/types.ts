@@ -63,11 +63,11 @@ export type PlannerInput =
   /** A caller has used the token, so it is worth refreshing it before it expires. */
   | { readonly type: "used" }
   /** The refresh worker is still sending the request under this member's refresh lock. */
-  | { readonly type: "busy"; readonly turn: LockNumber }
+  | { readonly type: "busy"; readonly lock: LockNumber }
   /** This member's attempt to refresh has finished, and `entry` should be proposed. */
   | {
       readonly type: "outcome"
-      readonly turn: LockNumber
+      readonly lock: LockNumber
       readonly entry: ResultEntry | ReportEntry
       /**
        * How long ago the first request under the refresh lock may have been sent. Null if that is
@@ -84,7 +84,7 @@ export type PlannerInput =
    * A request under this member's refresh lock was not sent. It was the first one, or a resend for
    * an in-doubt refresh.
    */
-  | { readonly type: "unsent"; readonly turn: RefreshLock; readonly cause: CauseCode }
+  | { readonly type: "unsent"; readonly lock: RefreshLock; readonly cause: CauseCode }
   /** A local fallback attempt has finished. If `end` is null, it brought the pair in `result`. */
   | {
       readonly type: "offline-ended"
@@ -116,19 +116,23 @@ export type PlannerEffect =
    * Send the refresh token under this refresh lock, which this member holds. If the refresh is in
    * doubt, the token is sent again. `consent` is true if the user accepted what that may cost.
    */
-  | { readonly type: "spend"; readonly turn: RefreshLock; readonly consent: boolean }
+  | { readonly type: "spend"; readonly lock: RefreshLock; readonly consent: boolean }
   /**
    * Look this refresh lock up in the journal, because an earlier run of this profile may have used
    * it. `cause` says why no request was sent, if none was.
    */
-  | { readonly type: "judge"; readonly turn: RefreshLock; readonly cause: CauseCode | null }
+  | { readonly type: "judge"; readonly lock: RefreshLock; readonly cause: CauseCode | null }
   /** Send this pair's refresh token without the refresh lock. */
   | { readonly type: "spend-offline"; readonly pair: TokenPair; readonly consent: boolean }
   /**
    * Check whether this member can be sure that it didn't use the rejected token. If so, propose the
    * entry.
    */
-  | { readonly type: "vouch"; readonly key: string; readonly entry: EntryOf<"vouch"> }
+  | {
+      readonly type: "declare-unused"
+      readonly key: string
+      readonly entry: EntryOf<"declare-unused">
+    }
   /** Make the next numbered keys and propose them. */
   | { readonly type: "make-keys"; readonly key: string }
   /** Send this member's hybrid key to the other members (`state/token-keys.ts`). */

@@ -20,8 +20,8 @@ interface Consent {
   failures: number
   phase:
     | { readonly type: "given" }
-    | { readonly type: "in-use"; readonly turn: LockNumber }
-    | { readonly type: "kept"; readonly turn: LockNumber; readonly retryAtMs: number }
+    | { readonly type: "in-use"; readonly lock: LockNumber }
+    | { readonly type: "kept"; readonly lock: LockNumber; readonly retryAtMs: number }
 }
 
 export class PendingTakeoverConsent {
@@ -34,7 +34,7 @@ export class PendingTakeoverConsent {
 
   /** True if the last attempt was made without the refresh lock. */
   get wasLocal(): boolean {
-    return this.#consent?.phase.type === "kept" && this.#consent.phase.turn === NO_LOCK
+    return this.#consent?.phase.type === "kept" && this.#consent.phase.lock === NO_LOCK
   }
 
   given(at: ClockReadings): void {
@@ -49,7 +49,7 @@ export class PendingTakeoverConsent {
   /** An attempt without the consent cancels it, because that attempt may use the token. */
   attemptBegins(lock: LockNumber, hasConsent: boolean): void {
     if (!hasConsent) this.withdraw()
-    else if (this.#consent !== null) this.#consent.phase = { type: "in-use", turn: lock }
+    else if (this.#consent !== null) this.#consent.phase = { type: "in-use", lock }
   }
 
   /**
@@ -63,7 +63,7 @@ export class PendingTakeoverConsent {
     consent.failures += 1
     if (retryAfterMs !== null) consent.validForMs = SERVER_BUSY_MS
     const delayMs = Math.max(retryAfterMs ?? 0, backoffMs(consent.failures, this.#random))
-    consent.phase = { type: "kept", turn: consent.phase.turn, retryAtMs: at.now + delayMs }
+    consent.phase = { type: "kept", lock: consent.phase.lock, retryAtMs: at.now + delayMs }
   }
 
   /** The attempt may have used the token. */
@@ -78,7 +78,7 @@ export class PendingTakeoverConsent {
   retryAtMs(ownLock: LockNumber | null, at: ClockReadings): number | null {
     const consent = this.#consent
     if (consent?.phase.type !== "kept") return null
-    const { retryAtMs, turn: lock } = consent.phase
+    const { retryAtMs, lock } = consent.phase
     const delayMs = ownLock === null || ownLock === lock ? Math.max(retryAtMs - at.now, 0) : 0
     return at.wall + delayMs <= consent.givenMs + consent.validForMs ? at.now + delayMs : null
   }

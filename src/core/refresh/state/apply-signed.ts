@@ -33,12 +33,12 @@ export interface SignedEntry {
  */
 export function mayBeSignedBy(entry: LogEntry, by: MemberId): boolean {
   switch (entry.type) {
-    case "turn":
+    case "lock":
     case "report":
       return entry.holder === by
     case "hybrid-key":
     case "renounce":
-    case "vouch":
+    case "declare-unused":
       return entry.member === by
     case "inherit":
       return entry.result.pair.by === by
@@ -79,8 +79,8 @@ function mayDecide({ capability, id }: MemberInfo, entry: LogEntry): boolean {
     case "renounce":
     case "report":
     case "result":
-    case "turn":
-    case "vouch":
+    case "lock":
+    case "declare-unused":
       return true
   }
 }
@@ -97,8 +97,8 @@ export function applySigned(
   // have an effect on any member.
   if ((mark.level ?? 1) > levelOf(state))
     return { state, verdict: { type: "ignored", refusal: "not-allowed" } }
-  const { ledger } = state
-  const isSigned = signed.isSigned && containsAuditPosition(ledger, mark.after)
+  const { auditLog } = state
+  const isSigned = signed.isSigned && containsAuditPosition(auditLog, mark.after)
   const applied = apply(state, entry, { ...context, signed: isSigned })
   if (applied.verdict.type === "ignored") return applied
   const refusal = refusalOf(state, { ...signed, isSigned })
@@ -110,7 +110,7 @@ function refusalOf(
   state: ClusterState,
   { entry, isSigned, mark, text }: SignedEntry,
 ): IgnoredEntryReason | null {
-  const { lines, start } = state.ledger
+  const { lines, start } = state.auditLog
   if (!isSigned) return "bad-signature"
   if (text.length > LINE_LENGTH_MAX) return "too-many"
   // Reject a repeated entry. Otherwise a member could propose another member's old entry again, for

@@ -62,7 +62,7 @@ const APPLIED: ApplyResult = { type: "applied" }
 
 /** What is known about requests with a new token pair: none was sent yet. */
 const NOTHING_SENT = {
-  turn: null,
+  lock: null,
   dead: null,
   retry: null,
   misconfigured: null,
@@ -90,7 +90,7 @@ export function initialClusterState(
     pair: null,
     proof: null,
     ...NOTHING_SENT,
-    ledger: emptyAuditLog(clusterId),
+    auditLog: emptyAuditLog(clusterId),
   }
 }
 
@@ -119,7 +119,7 @@ function nextState(
       return applyLogin(state, entry.pair)
     case "logout":
       return applyLogout(state, entry.epoch)
-    case "turn":
+    case "lock":
       return applyLock(state, entry, context)
     case "result":
       return applyResult(state, entry, context.signed)
@@ -133,7 +133,7 @@ function nextState(
       return applyRenounce(state, entry)
     case "hybrid-key":
       return applyHybridKey(state, entry)
-    case "vouch":
+    case "declare-unused":
       return applyUnusedDeclaration(state, entry)
     case "inherit":
       return applyInherit(state, entry, context)
@@ -186,7 +186,7 @@ function applyLogout(state: ClusterState, epoch: Epoch): ClusterState | IgnoredE
 
 function applyLock(
   state: ClusterState,
-  entry: EntryOf<"turn">,
+  entry: EntryOf<"lock">,
   { index, proposal = "" }: ApplyContext,
 ): ClusterState | IgnoredEntryReason {
   if (state.pair === null) return "no-pair"
@@ -202,12 +202,12 @@ function applyLock(
   // about. Comparing times would not work, because clocks differ.
   const { retry } = state
   if (retry !== null && retry.notBeforeMs !== entry.waitedMs && !entry.consent) return "too-early"
-  const open = state.turn
+  const open = state.lock
   if (open !== null) {
-    if (entry.replaces !== open.number) return "turn-open"
+    if (entry.replaces !== open.number) return "lock-held"
     if (!entry.consent && !allowsTakeover(state.provider)) return "not-allowed"
   } else if (entry.replaces !== null) {
-    return "not-this-turn"
+    return "not-this-lock"
   }
   const lock: RefreshLock = {
     number: index,
@@ -221,7 +221,7 @@ function applyLock(
   const spenders =
     open === null ? state.spenders : withRefreshTokenSender(state.spenders, open.holder)
   const { atMs: askedAtMs } = entry
-  const next = { ...state, turn: lock, spenders, askedAtMs, retry: null }
+  const next = { ...state, lock, spenders, askedAtMs, retry: null }
   if (state.misconfigured === null) return next
   // The user insists on another attempt, so forget that the server has rejected the client.
   return { ...next, misconfigured: null, failures: 0, lastFailure: null }
@@ -252,7 +252,7 @@ function applyResult(
   // If the login names its account, every pair must name the same one. If the server didn't send a
   // subject, the holder repeats that of the current pair.
   if (currentPair.subject !== null && currentPair.subject !== pair.subject) return "wrong-identity"
-  const proof = { turn: entry.turn, signature: entry.signature }
+  const proof = { lock: entry.lock, signature: entry.signature }
   // The holder may not know that there was another refresh lock for this refresh token, but the log
   // does. Then another request may still be on its way. When it was sent isn't known, so take the
   // later of the two times that the log has.
@@ -265,8 +265,8 @@ function applyReport(
   state: ClusterState,
   entry: EntryOf<"report">,
 ): ClusterState | IgnoredEntryReason {
-  const { turn: lock } = state
-  if (lock === null || lock.number !== entry.turn) return "not-this-turn"
+  const { lock } = state
+  if (lock === null || lock.number !== entry.lock) return "not-this-lock"
   if (lock.holder !== entry.holder) return "not-the-holder"
   return applyReportToLock(state, lock, entry.report)
 }
@@ -278,7 +278,7 @@ function applyReportToLock(
 ): ClusterState | IgnoredEntryReason {
   const { cause } = report
   const failed: ClusterState = { ...state, failures: state.failures + 1, lastFailure: cause }
-  const closed: ClusterState = { ...failed, turn: null }
+  const closed: ClusterState = { ...failed, lock: null }
   // Only a response can change an in-doubt state. If a second request wasn't sent, that says
   // nothing about the first one.
   const isAnswer = report.type === "in-doubt" || report.type === "rejected"
@@ -298,7 +298,7 @@ function applyReportToLock(
       // refresh.
       return {
         ...failed,
-        turn: { ...lock, doubt: doubtOf(lock, report) },
+        lock: { ...lock, doubt: doubtOf(lock, report) },
       }
     case "rejected": {
       return withRefusal(closed, otherPossibleSpenders(state, lock), cause, report.atMs)
@@ -341,7 +341,7 @@ function withRefusal(
 
 function applyUnusedDeclaration(
   state: ClusterState,
-  entry: EntryOf<"vouch">,
+  entry: EntryOf<"declare-unused">,
 ): ClusterState | IgnoredEntryReason {
   const { refused, pair } = state
   if (refused === null || pair === null) return "not-allowed"
@@ -371,15 +371,15 @@ function applyInherit(
   if (!signed) return "bad-signature"
   const isNewer = isOlder(own, pair)
   // It is the same pair, but this log didn't know that a member may have used its refresh token.
-  const isSpent = pair.lineage === currentPair?.lineage && holder !== null && state.turn === null
+  const isSpent = pair.lineage === currentPair?.lineage && holder !== null && state.lock === null
   if (!isNewer && !isSpent) return "wrong-generation"
-  const next = isNewer ? withCurrentPair(state, pair, { turn: null, signature }, pair.epoch) : state
+  const next = isNewer ? withCurrentPair(state, pair, { lock: null, signature }, pair.epoch) : state
   const { generation } = pair
   const lock = { number: index, epoch: pair.epoch, generation, proposal: "", replaces: null }
   return {
     ...next,
     resumedFrom: { epoch: pair.epoch, generation },
-    turn:
+    lock:
       holder === null
         ? null
         : { ...lock, holder, doubt: inDoubtWithUnknownHistory("left_behind", atMs) },

@@ -123,9 +123,15 @@ function lineText(
   ])
 }
 
+/** Returns the name of an entry's type in the audit log. It is signed, so it never changes. */
+export function releasedTypeName(type: LogEntry["type"]): string {
+  if (type === "lock") return "turn"
+  return type === "declare-unused" ? "vouch" : type
+}
+
 function summaryOf(entry: LogEntry): EntrySummary {
   const summary: EntrySummary = {
-    what: entry.type,
+    what: releasedTypeName(entry.type),
     epoch: null,
     generation: null,
     member: null,
@@ -138,11 +144,11 @@ function summaryOf(entry: LogEntry): EntrySummary {
       const { pair } = entry.type === "inherit" ? entry.result : entry
       return { ...summary, epoch: pair.epoch, generation: pair.generation, member: pair.by }
     }
-    case "turn":
+    case "lock":
       return { ...summary, epoch: entry.epoch, generation: entry.generation, member: entry.holder }
     case "report":
       return { ...summary, what: entry.report.type, member: entry.holder }
-    case "vouch":
+    case "declare-unused":
       return { ...summary, epoch: entry.epoch, generation: entry.generation, member: entry.member }
     case "admit": {
       const { capability, id, name } = entry.member

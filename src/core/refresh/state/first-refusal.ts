@@ -5,6 +5,7 @@
  */
 
 import type { ClusterState } from "../types.ts"
+import { releasedTypeName } from "./audit-log.ts"
 
 const REPORTS: ReadonlySet<unknown> = new Set([
   "unspent",
@@ -21,16 +22,16 @@ const REPORTS: ReadonlySet<unknown> = new Set([
 export function isRejectedOnFirstUse(
   state: Pick<
     ClusterState,
-    "dead" | "epoch" | "ledger" | "misconfigured" | "pair" | "spenders" | "turn"
+    "dead" | "epoch" | "auditLog" | "misconfigured" | "pair" | "spenders" | "lock"
   >,
 ): boolean {
-  const { dead, epoch, ledger, misconfigured, pair, spenders, turn: lock } = state
+  const { dead, epoch, auditLog, misconfigured, pair, spenders, lock } = state
   if (dead === null && misconfigured === null) return false
   if (pair === null || pair.generation !== 1 || lock !== null || spenders.length > 0) return false
-  const lines = ledger.lines.map(({ text }) => JSON.parse(text) as readonly unknown[])
+  const lines = auditLog.lines.map(({ text }) => JSON.parse(text) as readonly unknown[])
   const login = lines.findLastIndex(([what, of]) => what === "login" && of === epoch)
   if (login === -1) return false
   const since = lines.slice(login + 1).map(([what]) => what)
-  const locks = since.filter((what) => what === "turn").length
+  const locks = since.filter((what) => what === releasedTypeName("lock")).length
   return !since.includes("in-doubt") && since.filter((what) => REPORTS.has(what)).length === locks
 }

@@ -129,7 +129,7 @@ function withNewId(
 ): ClusterState {
   const renamed = (ids: readonly MemberId[]): readonly MemberId[] =>
     ids.map((one) => (one === former ? id : one))
-  const { refused, turn: lock } = state
+  const { refused, lock } = state
   const doubt = inDoubtWithUnknownHistory("rolled_back", atMs)
   const held: RefreshLock | null =
     lock?.holder === former
@@ -137,7 +137,7 @@ function withNewId(
       : lock
   return {
     ...state,
-    turn: held,
+    lock: held,
     spenders: renamed(state.spenders),
     refused: refused === null ? null : { ...refused, suspects: renamed(refused.suspects) },
   }
@@ -155,7 +155,7 @@ export function inDoubtWithUnknownHistory(cause: CauseCode, atMs: number): InDou
  * True if removing this member is risky, because it holds the refresh lock. After the removal it
  * may send the same refresh token as another member.
  */
-export function isRemovalRisky({ turn: lock, provider }: ClusterState, id: MemberId): boolean {
+export function isRemovalRisky({ lock, provider }: ClusterState, id: MemberId): boolean {
   return lock?.holder === id && !allowsTakeover(provider)
 }
 
@@ -174,7 +174,7 @@ export function applyRemove(
   if (isLastFull(state, id)) return "last-member"
   // This also applies if the member took its refresh lock only after the user looked. The user has
   // to agree to the risk as it is now.
-  if (isRemovalRisky(state, id) && !holderIsGone) return "holds-turn"
+  if (isRemovalRisky(state, id) && !holderIsGone) return "holds-lock"
   const removed = withRemoved(state.removed, id)
   if (removed.length > REMOVED_MAX) return "too-many"
   const remaining: ClusterState = {
@@ -185,8 +185,8 @@ export function applyRemove(
     hasStaleKeys: state.hasStaleKeys || leaver.capability !== "witness",
   }
   const left = next === undefined ? remaining : withNextKeys(remaining, next)
-  if (typeof left === "string" || state.turn?.holder !== id) return left
-  return { ...left, turn: null, spenders: withRefreshTokenSender(state.spenders, id) }
+  if (typeof left === "string" || state.lock?.holder !== id) return left
+  return { ...left, lock: null, spenders: withRefreshTokenSender(state.spenders, id) }
 }
 
 /**
@@ -200,7 +200,7 @@ export function applyRenounce(
   const known = findMemberById(state, id)
   if (known === undefined) return "not-a-member"
   if (known.capability === "witness") return "not-allowed"
-  if (state.turn?.holder === id) return "holds-turn"
+  if (state.lock?.holder === id) return "holds-lock"
   if (isLastFull(state, id)) return "last-member"
   const witness = { ...known, capability: "witness" } as const
   return {

@@ -33,7 +33,7 @@ export function nextRecovery(before: number, random: Random): number {
 const AWAITS_LOGIN_PREFIX = "recovery "
 
 /** Returns true if the user chose a new login at a recovery and hasn't logged in yet. */
-export function awaitsLogin({ turn: lock }: Pick<ClusterState, "turn">): boolean {
+export function awaitsLogin({ lock }: Pick<ClusterState, "lock">): boolean {
   return lock?.proposal.startsWith(AWAITS_LOGIN_PREFIX) === true
 }
 
@@ -67,7 +67,7 @@ export interface RecoveringMember {
 /** Returns the state of the recovered cluster. It keeps the login and its tokens. */
 export function recovered(state: ClusterState, survivor: RecoveringMember): ClusterState {
   const { atMs, incarnation, isRestored, self, wraps } = survivor
-  const { epoch, members, pair, provider, refused, spenders, turn: lock } = state
+  const { epoch, members, pair, provider, refused, spenders, lock } = state
   const named = (id: MemberId): MemberId => idAfterRecovery(id, incarnation)
   // The other members may have used the refresh token. Unless a second use is harmless, they are
   // suspects, so a rejection doesn't prove that the login is no longer valid.
@@ -90,7 +90,7 @@ export function recovered(state: ClusterState, survivor: RecoveringMember): Clus
         number: key,
         wraps: [{ member: named(self), access, refresh }],
       })),
-    turn:
+    lock:
       isHeld && pair !== null && lostMember !== undefined
         ? {
             number: incarnation,

@@ -23,10 +23,10 @@ export function withSignedLine(
   line: Pick<AuditLogLine, "signature" | "text">,
   digest: Digest,
 ): ClusterState {
-  const { ledger } = next
+  const { auditLog } = next
   const whole = levelOf(next) < 2 ? line : { ...line, roster: rosterAfter(before, next, digest) }
-  const hash = lineHash(newestPosition(ledger).hash, whole, digest)
-  return { ...next, ledger: withLine(ledger, { ...whole, hash }) }
+  const hash = lineHash(newestPosition(auditLog).hash, whole, digest)
+  return { ...next, auditLog: withLine(auditLog, { ...whole, hash }) }
 }
 
 /**
@@ -34,7 +34,7 @@ export function withSignedLine(
  * still right.
  */
 function rosterAfter(before: ClusterState, next: ClusterState, digest: Digest): string {
-  const newest = before.ledger.lines.at(-1)?.roster
+  const newest = before.auditLog.lines.at(-1)?.roster
   return newest === undefined || hasNewRoster(before, next) ? rosterDigest(next, digest) : newest
 }
 

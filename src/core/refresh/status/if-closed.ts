@@ -137,7 +137,7 @@ function lockObstacle(
   { self, state }: OutlookView,
   there: readonly MemberPresence[],
 ): OutlookCause | null {
-  const { provider, refused, turn: lock } = state
+  const { provider, refused, lock } = state
   if (refused !== null) return "in_doubt"
   if (lock === null) return null
   if (lock.holder === self && lock.doubt === null) return "refreshing"

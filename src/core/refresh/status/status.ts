@@ -140,14 +140,14 @@ export function loginExpiresSoon(
  */
 export function possibleTokenSenders(state: ClusterState): readonly MemberId[] {
   if (state.refused !== null) return state.refused.suspects
-  return state.turn === null ? [] : [state.turn.holder]
+  return state.lock === null ? [] : [state.lock.holder]
 }
 
 export function deriveStage(given: StageView): DerivedStage {
   const lastFailure = causeForDisplay(given.state.lastFailure)
   const view = { ...given, state: { ...given.state, lastFailure } }
   const { state, wallMs } = view
-  const { pair, turn: lock } = state
+  const { pair, lock } = state
   if (view.removed === true) return stageNow("relogin", "removed")
   const ended = endedLogin(view)
   if (ended !== null) return ended
@@ -172,7 +172,7 @@ export function deriveStage(given: StageView): DerivedStage {
  */
 function canRenew({ mayResend, quorum, refreshesAlone, state, stopped }: StageView): boolean {
   if (stopped || state.refused !== null || state.misconfigured !== null) return false
-  if (state.turn?.doubt != null) return mayResend
+  if (state.lock?.doubt != null) return mayResend
   return quorum || refreshesAlone === true
 }
 
@@ -215,7 +215,7 @@ function hiddenProblem(view: StageView): StageCause {
   const { state, quorum, stopped } = view
   if (stopped) return stopCause(view)
   if (awaitsLogin(state)) return "login_awaited"
-  if (state.turn?.doubt != null) return doubtCause(state.turn.doubt)
+  if (state.lock?.doubt != null) return doubtCause(state.lock.doubt)
   if (state.refused !== null) return "spent_elsewhere"
   if (state.misconfigured !== null) return state.misconfigured.cause
   if (view.gotImpossibleState === true) return "false_state"
@@ -245,7 +245,7 @@ const ANSWERS: ReadonlySet<CauseCode> = new Set([
 
 function stageWithoutToken(view: StageView, endsMs: number): DerivedStage {
   const { state, stopped, quorum } = view
-  const { turn: lock } = state
+  const { lock } = state
   if (stopped) return stageNow("connecting", stopCause(view))
   if (state.refused !== null) return stageWhileWaiting(view, "spent_elsewhere", endsMs)
   if (awaitsLogin(state)) return stageNow("relogin", "login_awaited")

@@ -40,7 +40,7 @@ export function previewTakeOver(
   quorum: boolean,
   hasPrevious = false,
 ): TakeOverPreview {
-  const { pair, dead, turn: lock, provider } = state
+  const { pair, dead, lock, provider } = state
   if (pair === null) return { type: "hopeless" }
   if (dead !== null) {
     // Another attempt may help. A server may accept the token later, and older releases treated

@@ -65,7 +65,7 @@ export class Bench {
   }
 
   get open(): number {
-    return this.#state.turn?.number ?? 0
+    return this.#state.lock?.number ?? 0
   }
 
   demand(force = false): readonly PlannerEffect[] {

@@ -48,11 +48,11 @@ describe("a member's own refresh lock", () => {
 
     expect(proposed.next(OPEN, CONTEXT, at(0))).toEqual({
       type: "spend",
-      turn: OPEN,
+      lock: OPEN,
       consent: false,
     })
     expect(proposed.next(OPEN, CONTEXT, at(0))).toBeNull()
-    expect(found.next(OPEN, CONTEXT, at(0))).toEqual({ type: "judge", turn: OPEN, cause: null })
+    expect(found.next(OPEN, CONTEXT, at(0))).toEqual({ type: "judge", lock: OPEN, cause: null })
     expect(found.next(OPEN, CONTEXT, at(0))).toBeNull()
   })
 
@@ -90,7 +90,7 @@ describe("a member's own refresh lock", () => {
     mine.busy(7, at(100))
 
     expect(mine.next(OPEN, CONTEXT, at(349))).toEqual({ type: "wait", untilMs: 350 })
-    expect(mine.next(OPEN, CONTEXT, at(350))).toEqual({ type: "judge", turn: OPEN, cause: null })
+    expect(mine.next(OPEN, CONTEXT, at(350))).toEqual({ type: "judge", lock: OPEN, cause: null })
     expect(mine.next(OPEN, CONTEXT, at(350))).toBeNull()
   })
 
@@ -98,7 +98,7 @@ describe("a member's own refresh lock", () => {
     const mine = carried()
     const entry = report(7, UNSPENT) as ReportEntry
     mine.outcome(7, entry)
-    const told = { type: "report", turn: OPEN, entry }
+    const told = { type: "report", lock: OPEN, entry }
 
     expect(mine.next(OPEN, CONTEXT, at(0))).toEqual(told)
     expect(mine.next(OPEN, CONTEXT, at(1))).toEqual(told)
@@ -128,7 +128,7 @@ describe("a member's own refresh lock whose request did not leave", () => {
     expect(mine.next(OPEN, UNHEARD, at(999))).toEqual({ type: "wait", untilMs: 1_000 })
     expect(mine.next(OPEN, UNHEARD, at(1_000))).toEqual({
       type: "spend",
-      turn: OPEN,
+      lock: OPEN,
       consent: false,
     })
     mine.unsent(OPEN, "ECONNREFUSED", at(1_000))
@@ -138,7 +138,7 @@ describe("a member's own refresh lock whose request did not leave", () => {
   test("a refresh lock whose request did not leave is reported with its cause once a leader is heard", () => {
     expect(unsent().next(OPEN, CONTEXT, at(0))).toEqual({
       type: "judge",
-      turn: OPEN,
+      lock: OPEN,
       cause: "ECONNREFUSED",
     })
     expect(unsent().next(OPEN, { ...CONTEXT, mayRetry: true }, at(9_999))).toMatchObject({
@@ -160,7 +160,7 @@ describe("a member's own refresh lock whose request did not leave", () => {
     const mine = unsent()
 
     expect(mine.allow()).toBe(true)
-    expect(mine.next(OPEN, UNHEARD, at(0))).toEqual({ type: "spend", turn: OPEN, consent: true })
+    expect(mine.next(OPEN, UNHEARD, at(0))).toEqual({ type: "spend", lock: OPEN, consent: true })
   })
 })
 
@@ -179,7 +179,7 @@ describe("a member's own refresh lock in doubt", () => {
     expect(mine.next(lockInDoubt(), CONTEXT, at(1_000))).toEqual({ type: "wait", untilMs: GONE })
     expect(mine.next(lockInDoubt(), CONTEXT, at(GONE))).toEqual({
       type: "spend",
-      turn: lockInDoubt(),
+      lock: lockInDoubt(),
       consent: false,
     })
     expect(mine.next(lockInDoubt(), CONTEXT, at(GONE + 1_000))).toBeNull()
@@ -281,7 +281,7 @@ describe("a member's own refresh lock in doubt", () => {
 
     expect(mine.next(lockInDoubt(), context, at(GONE - 1))).toEqual({ type: "wait", untilMs: GONE })
     const step = mine.next(lockInDoubt(), context, at(GONE))
-    expect(step).toMatchObject({ type: "report", entry: { turn: 7, holder: "a", report: told } })
+    expect(step).toMatchObject({ type: "report", entry: { lock: 7, holder: "a", report: told } })
     expect(mine.next(lockInDoubt(), context, at(GONE + 500))).toEqual(step)
   })
 

@@ -4,7 +4,7 @@
 import { describe, expect, test } from "vitest"
 
 import type { LogEntry, ReportEntry, ResultEntry } from "../../../../src/core/refresh/types.ts"
-import { DOUBT, LOGIN, pair, provider, report, result, state, turn } from "../fixtures.ts"
+import { DOUBT, LOGIN, pair, provider, report, result, state, lock } from "../fixtures.ts"
 import { Bench, KEYS, LOGGED_IN, typesOf } from "./bench.ts"
 
 describe("a pair found in the journal", () => {
@@ -55,9 +55,9 @@ describe("a pair found in the journal", () => {
     const bench = new Bench("b", LOGGED_IN)
     bench.step({ type: "found-pairs", results: [kept] })
 
-    expect(bench.commit(turn("b"), true)).toEqual([])
+    expect(bench.commit(lock("b"), true)).toEqual([])
     bench.commit(kept)
-    expect(typesOf(bench.commit(turn("b", 2), true))).toEqual(["spend"])
+    expect(typesOf(bench.commit(lock("b", 2), true))).toEqual(["spend"])
   })
 
   // Found by the model: a member proposed a result again and again although the log rejected it.
@@ -119,9 +119,9 @@ test("an entry that was committed without effect is proposed again after a secon
 // login.
 test("an old doubt is not acted on before the restarted member has heard its cluster", () => {
   const strict: LogEntry = provider({ type: "confirm" })
-  const bench = new Bench("b", state(KEYS, strict, LOGIN, turn("b"), report(4, DOUBT, "b")), null)
+  const bench = new Bench("b", state(KEYS, strict, LOGIN, lock("b"), report(4, DOUBT, "b")), null)
   bench.step({ type: "wake" })
-  bench.step({ type: "outcome", turn: 4, entry: report(4, DOUBT, "b") as ReportEntry })
+  bench.step({ type: "outcome", lock: 4, entry: report(4, DOUBT, "b") as ReportEntry })
   bench.step({ type: "used" })
   bench.now = 60_000
 
@@ -132,9 +132,9 @@ test("an old doubt is not acted on before the restarted member has heard its clu
 
 test("an old doubt is not acted on after a sleep before the log was heard again", () => {
   const confirm: LogEntry = provider({ type: "confirm" })
-  const bench = new Bench("b", state(KEYS, confirm, LOGIN, turn("b"), report(4, DOUBT, "b")))
+  const bench = new Bench("b", state(KEYS, confirm, LOGIN, lock("b"), report(4, DOUBT, "b")))
   bench.step({ type: "caught-up" })
-  bench.step({ type: "outcome", turn: 4, entry: report(4, DOUBT, "b") as ReportEntry })
+  bench.step({ type: "outcome", lock: 4, entry: report(4, DOUBT, "b") as ReportEntry })
   bench.now = 60_000
 
   expect(bench.step({ type: "resumed" })).toEqual([])

@@ -12,7 +12,7 @@ import {
   report,
   result,
   state,
-  turn,
+  lock,
   UNSPENT,
 } from "../fixtures.ts"
 import {
@@ -35,31 +35,31 @@ describe("a member's own refresh lock", () => {
   test("a committed refresh lock is sent once by the process that proposed it", () => {
     const bench = new Bench("b", LOGGED_IN)
 
-    expect(typesOf(bench.commit(turn("b"), true))).toEqual(["spend"])
+    expect(typesOf(bench.commit(lock("b"), true))).toEqual(["spend"])
     expect(bench.step({ type: "wake" })).toEqual([])
   })
 
   test("a refresh lock that an earlier process proposed is judged, and never sent", () => {
     const applied = new Bench("b", LOGGED_IN)
     const restored = new Bench("b", initialClusterState("cluster", MEMBERS))
-    const opened = new Bench("b", state(KEYS, LOGIN, turn("b")), null)
+    const opened = new Bench("b", state(KEYS, LOGIN, lock("b")), null)
 
-    expect(typesOf(applied.commit(turn("b"), false))).toEqual(["judge"])
+    expect(typesOf(applied.commit(lock("b"), false))).toEqual(["judge"])
     expect(
-      typesOf(restored.step({ type: "restored", state: state(KEYS, LOGIN, turn("b")) })),
+      typesOf(restored.step({ type: "restored", state: state(KEYS, LOGIN, lock("b")) })),
     ).toEqual(["judge"])
     expect(typesOf(opened.step({ type: "wake" }))).toEqual(["judge"])
   })
 
   test("another member's refresh lock is neither sent nor judged", () => {
-    expect(new Bench("b", LOGGED_IN).commit(turn("c"))).toEqual([])
+    expect(new Bench("b", LOGGED_IN).commit(lock("c"))).toEqual([])
   })
 
   // The member's refresh worker may still be sending the request. Under `reject` a second refresh
   // lock would then use up the only resend that is allowed.
   test("a member replaces its own refresh lock if it is in doubt, and not because it is silent", () => {
     const bench = new Bench("b", MULTI)
-    bench.commit(turn("b"), true)
+    bench.commit(lock("b"), true)
     bench.demand()
     bench.now = 100_000
 
@@ -74,9 +74,9 @@ describe("a member's own refresh lock", () => {
 
   test("a refresh lock whose refresh worker is at work is judged again after a moment", () => {
     const bench = new Bench("b", LOGGED_IN)
-    bench.commit(turn("b"), false)
+    bench.commit(lock("b"), false)
 
-    expect(bench.step({ type: "busy", turn: bench.open })).toEqual([])
+    expect(bench.step({ type: "busy", lock: bench.open })).toEqual([])
     expect(bench.planner.nextWakeAt).toBe(250)
     bench.now = 250
     expect(typesOf(bench.step({ type: "wake" }))).toEqual(["judge"])
@@ -84,11 +84,11 @@ describe("a member's own refresh lock", () => {
 
   test("the outcome of a refresh lock is proposed again if the log rejected the proposal", () => {
     const bench = new Bench("b", LOGGED_IN)
-    bench.commit(turn("b"), true)
+    bench.commit(lock("b"), true)
     const entry = result(2, { by: "b" }) as ResultEntry
     const key = "kept 1.2"
 
-    expect(bench.step({ type: "outcome", turn: bench.open, entry })).toEqual([
+    expect(bench.step({ type: "outcome", lock: bench.open, entry })).toEqual([
       { type: "propose", key, entry },
     ])
     expect(bench.step({ type: "proposal-ended", key, result: "refused" })).toEqual([])
@@ -99,28 +99,28 @@ describe("a member's own refresh lock", () => {
 
   test("a refresh lock in doubt is reported once, and then waits for its record", () => {
     const bench = new Bench("b", LOGGED_IN)
-    bench.commit(turn("b"), true)
+    bench.commit(lock("b"), true)
     const entry = report(bench.open, DOUBT, "b") as
       | ResultEntry
       | Extract<LogEntry, { type: "report" }>
 
-    expect(typesOf(bench.step({ type: "outcome", turn: bench.open, entry }))).toEqual(["propose"])
+    expect(typesOf(bench.step({ type: "outcome", lock: bench.open, entry }))).toEqual(["propose"])
     bench.commit(entry)
-    bench.step({ type: "proposal-ended", key: `turn ${bench.open}`, result: "committed" })
+    bench.step({ type: "proposal-ended", key: `lock ${bench.open}`, result: "committed" })
     expect(bench.step({ type: "wake" })).toEqual([])
     expect(bench.demand(true)).toEqual([])
   })
 
   test("a refresh lock that ended before its pair arrived does not cost the pair", () => {
     const bench = new Bench("b", LOGGED_IN)
-    bench.commit(turn("b"), true)
+    bench.commit(lock("b"), true)
     const number = bench.open
     bench.commit({ type: "remove", member: "c", holderIsGone: true })
     bench.commit(report(number, UNSPENT, "b"))
 
     const entry = result(2, { by: "b" }) as ResultEntry
 
-    expect(bench.step({ type: "outcome", turn: number, entry }).map(({ type }) => type)).toEqual([
+    expect(bench.step({ type: "outcome", lock: number, entry }).map(({ type }) => type)).toEqual([
       "propose",
     ])
   })
@@ -131,10 +131,10 @@ describe("a member's own refresh lock whose request did not leave", () => {
     const bench = new Bench("b", state(KEYS, provider(policy), LOGIN), "a", { fallback })
     bench.step({ type: "caught-up" })
     bench.demand()
-    bench.commit(turn("b"), true)
+    bench.commit(lock("b"), true)
     bench.step({ type: "leader", leader: null })
     const own = { ...lockInDoubt(), number: bench.open, holder: "b", doubt: null }
-    bench.step({ type: "unsent", turn: own, cause: "ECONNREFUSED" })
+    bench.step({ type: "unsent", lock: own, cause: "ECONNREFUSED" })
     bench.now = 1_000
     return bench
   }
@@ -151,22 +151,22 @@ describe("a member's own refresh lock whose request did not leave", () => {
   test.each(["multi-use", "reject"] as const)(
     "an unsent refresh lock is judged, not sent again, under %s",
     (type) => {
-      const bench = new Bench("b", state(KEYS, provider({ type }), LOGIN, turn("b")))
+      const bench = new Bench("b", state(KEYS, provider({ type }), LOGIN, lock("b")))
       bench.step({ type: "caught-up" })
       bench.step({ type: "leader", leader: null })
       const own = { ...lockInDoubt(), number: 4, holder: "b", doubt: null }
 
-      expect(typesOf(bench.step({ type: "unsent", turn: own, cause: "x" }))).toEqual(["judge"])
+      expect(typesOf(bench.step({ type: "unsent", lock: own, cause: "x" }))).toEqual(["judge"])
     },
   )
 
   test("an unsent refresh lock is judged if the provider is unknown", () => {
-    const bench = new Bench("b", state(KEYS, LOGIN, turn("b")))
+    const bench = new Bench("b", state(KEYS, LOGIN, lock("b")))
     bench.step({ type: "caught-up" })
     bench.step({ type: "leader", leader: null })
     const own = { ...lockInDoubt(), number: 3, holder: "b", doubt: null }
 
-    expect(typesOf(bench.step({ type: "unsent", turn: own, cause: "x" }))).toEqual(["judge"])
+    expect(typesOf(bench.step({ type: "unsent", lock: own, cause: "x" }))).toEqual(["judge"])
   })
 
   test("an unsent refresh lock is reported with its number", () => {
@@ -174,8 +174,8 @@ describe("a member's own refresh lock whose request did not leave", () => {
     bench.step({ type: "leader", leader: "c" })
     const entry = report(bench.open, UNSPENT, "b") as ReportEntry
 
-    expect(bench.step({ type: "outcome", turn: bench.open, entry })).toEqual([
-      { type: "propose", key: `turn ${bench.open}`, entry },
+    expect(bench.step({ type: "outcome", lock: bench.open, entry })).toEqual([
+      { type: "propose", key: `lock ${bench.open}`, entry },
     ])
   })
 
@@ -205,12 +205,12 @@ describe("the user's consent", () => {
   })
 
   test("the user's consent replaces another member's open refresh lock, under any policy", () => {
-    const bench = new Bench("b", state(KEYS, provider({ type: "strict" }), LOGIN, turn("c")))
+    const bench = new Bench("b", state(KEYS, provider({ type: "strict" }), LOGIN, lock("c")))
 
     expect(bench.step({ type: "consent" })).toEqual([
-      { type: "propose", key: "take 1.1.4!", entry: turn("b", 1, 4, true) },
+      { type: "propose", key: "take 1.1.4!", entry: lock("b", 1, 4, true) },
     ])
-    expect(bench.commit(turn("b", 1, 4, true), true)).toMatchObject([
+    expect(bench.commit(lock("b", 1, 4, true), true)).toMatchObject([
       { type: "spend", consent: true },
     ])
   })
@@ -221,9 +221,9 @@ describe("the user's consent", () => {
     for (const consent of [true, false]) {
       const bench = new Bench("b", STRICT)
       bench.step({ type: "consent" })
-      bench.commit(turn("b", 1, null, consent), true)
+      bench.commit(lock("b", 1, null, consent), true)
       const told = report(bench.open, DOUBT, "b") as ReportEntry
-      bench.step({ type: "outcome", turn: bench.open, entry: told })
+      bench.step({ type: "outcome", lock: bench.open, entry: told })
 
       expect(bench.commit(told)).toEqual([])
       bench.now = 400_000
@@ -232,7 +232,7 @@ describe("the user's consent", () => {
   })
 
   test("the user's consent does not resend a rejected token, or one whose successor is in the journal", () => {
-    const bench = new Bench("b", state(KEYS, provider({ type: "strict" }), LOGIN, turn("c")))
+    const bench = new Bench("b", state(KEYS, provider({ type: "strict" }), LOGIN, lock("c")))
     bench.step({ type: "found-pairs", results: [resultOfB(2)] })
     const refused = { cause: "invalid_grant", atMs: 1, suspects: ["c"] }
 
@@ -247,24 +247,24 @@ describe("the user's consent", () => {
       notBeforeMs: WALL + 90_000,
       delayMs: 90_000,
     } as const
-    const bench = new Bench("b", state(KEYS, LOGIN, turn("c"), report(3, told, "c")))
+    const bench = new Bench("b", state(KEYS, LOGIN, lock("c"), report(3, told, "c")))
 
     expect(bench.demand()).toEqual([])
     expect(bench.step({ type: "consent" })).toEqual([
       {
         type: "propose",
         key: "take 1.1.-!",
-        entry: turn("b", 1, null, true, told.notBeforeMs),
+        entry: lock("b", 1, null, true, told.notBeforeMs),
       },
     ])
   })
 
   test("the user's consent resends the member's own refresh lock in doubt at once", () => {
     const bench = new Bench("b", STRICT)
-    bench.commit(turn("b"), true)
+    bench.commit(lock("b"), true)
     bench.commit(report(bench.open, DOUBT, "b"))
     const entry = report(bench.open, DOUBT, "b") as ReportEntry
-    bench.step({ type: "outcome", turn: bench.open, entry })
+    bench.step({ type: "outcome", lock: bench.open, entry })
 
     expect(bench.step({ type: "consent" })).toMatchObject([{ type: "spend", consent: true }])
     expect(bench.step({ type: "consent" })).toEqual([])
@@ -275,11 +275,11 @@ describe("the user's consent", () => {
     bench.step({ type: "consent" })
     bench.commit(result(2))
 
-    expect(bench.demand()).toEqual([{ type: "propose", key: "take 1.2.-", entry: turn("b", 2) }])
+    expect(bench.demand()).toEqual([{ type: "propose", key: "take 1.2.-", entry: lock("b", 2) }])
   })
 
   test("the user's consent after a final verdict sends the refresh token once, without a refresh lock", () => {
-    const dead = state(KEYS, LOGIN, turn(), report(3, REJECTED))
+    const dead = state(KEYS, LOGIN, lock(), report(3, REJECTED))
     const bench = new Bench("b", dead)
 
     const sent = [{ type: "spend-offline", pair: dead.pair, consent: true }]
@@ -295,19 +295,19 @@ describe("the user's consent", () => {
 
 describe("a rejected refresh token", () => {
   const refused = { ...MULTI, refused: { cause: "invalid_grant", atMs: 1, suspects: ["b"] } }
-  const vouch = { type: "vouch", member: "b", epoch: 1, generation: 1 } as const
+  const vouch = { type: "declare-unused", member: "b", epoch: 1, generation: 1 } as const
 
   test("a member that may have used a rejected token declares that it has no newer pair, once it has caught up", () => {
     const bench = new Bench("b", refused)
 
     expect(bench.step({ type: "wake" })).toEqual([])
     expect(bench.step({ type: "caught-up" })).toEqual([
-      { type: "vouch", key: "vouch 1.1", entry: vouch },
+      { type: "declare-unused", key: "unused 1.1", entry: vouch },
     ])
     expect(bench.step({ type: "wake" })).toEqual([])
-    bench.step({ type: "proposal-ended", key: "vouch 1.1", result: "refused" })
+    bench.step({ type: "proposal-ended", key: "unused 1.1", result: "refused" })
     bench.now = 300
-    expect(typesOf(bench.step({ type: "wake" }))).toEqual(["vouch"])
+    expect(typesOf(bench.step({ type: "wake" }))).toEqual(["declare-unused"])
   })
 
   test("a member that has the successor of a rejected token proposes it instead of denying it", () => {

@@ -10,7 +10,7 @@ import {
   report,
   result,
   state,
-  turn,
+  lock,
   UNSPENT,
 } from "../fixtures.ts"
 import {
@@ -67,7 +67,7 @@ describe("a member that hears no leader and needs a pair", () => {
   })
 
   test("a member that is alone sends a dead pair only if the user wants it to", () => {
-    const dead = state(KEYS, provider({ type: "multi-use" }), LOGIN, turn(), report(4, REJECTED))
+    const dead = state(KEYS, provider({ type: "multi-use" }), LOGIN, lock(), report(4, REJECTED))
     const bench = memberAlone(dead)
 
     expect(bench.demand(true)).toEqual([])
@@ -229,14 +229,14 @@ describe("a pair that was received without a quorum", () => {
       { type: "propose", key: "kept 1.2", entry: resultOfB(2) },
     ])
     expect(bench.commit(resultOfB(2))).toEqual([
-      { type: "propose", key: "take 1.2.-", entry: { ...turn("b", 2), atMs: WALL + bench.now } },
+      { type: "propose", key: "take 1.2.-", entry: { ...lock("b", 2), atMs: WALL + bench.now } },
     ])
   })
 
   test("a pair received without a quorum stays in use although the log ignores another entry", () => {
     const bench = new Bench("b", MULTI)
     bench.step({ type: "found-pairs", results: [resultOfB(2)] })
-    bench.commit(turn("b", 7))
+    bench.commit(lock("b", 7))
     bench.step({ type: "proposal-ended", key: "kept 1.2", result: "refused" })
     bench.now = 300
 
@@ -250,7 +250,7 @@ describe("a pair that was received without a quorum", () => {
     bench.step({ type: "leader", leader: "a" })
 
     expect(bench.commit(result(2, { lineage: "other", by: "c" }))).toEqual([
-      { type: "propose", key: "take 1.2.-", entry: { ...turn("b", 2), atMs: WALL + bench.now } },
+      { type: "propose", key: "take 1.2.-", entry: { ...lock("b", 2), atMs: WALL + bench.now } },
     ])
     expect(bench.planner.uncommittedPair).toBeNull()
   })
@@ -322,7 +322,7 @@ describe("between members without a leader", () => {
 
 test("another member's open refresh lock is looked at again when it may be replaced", () => {
   const bench = new Bench("b", MULTI)
-  bench.commit(turn("c"))
+  bench.commit(lock("c"))
   bench.demand()
 
   expect(bench.planner.nextWakeAt).toBe(15_000)
@@ -338,7 +338,7 @@ test("a restored snapshot restarts the waiting times of its refresh locks and de
   bench.now = 60_000
   bench.step({
     type: "restored",
-    state: state(KEYS, provider({ type: "multi-use" }), LOGIN, turn("c")),
+    state: state(KEYS, provider({ type: "multi-use" }), LOGIN, lock("c")),
   })
 
   expect(bench.planner.needsRefresh).toBe(true)
@@ -350,7 +350,7 @@ test("a restored snapshot restarts the waiting times of its refresh locks and de
 test("a failure of another member delays the next attempt, and keeps the demand", () => {
   const bench = new Bench("b", MULTI)
   bench.demand()
-  bench.commit(turn("c"))
+  bench.commit(lock("c"))
   bench.commit(report(bench.open, UNSPENT, "c"))
 
   expect(bench.planner.needsRefresh).toBe(true)

@@ -15,7 +15,7 @@ import {
   report,
   result,
   state,
-  turn,
+  lock,
   UNSPENT,
 } from "../fixtures.ts"
 import { Bench, KEYS, LOGGED_IN, typesOf, WALL } from "./bench.ts"
@@ -24,7 +24,7 @@ describe("pauses after failures", () => {
   test("the next attempt after a failure waits at most a second, and then twice that", () => {
     const bench = new Bench("a", LOGGED_IN)
     bench.demand()
-    bench.commit(turn("b"))
+    bench.commit(lock("b"))
     bench.step({ type: "proposal-ended", key: "take 1.1.-", result: "committed" })
     bench.commit(report(bench.open, UNSPENT, "b"))
 
@@ -39,7 +39,7 @@ describe("pauses after failures", () => {
 
   test("a server's Retry-After delays every member, by the server's time", () => {
     const bench = new Bench("a", LOGGED_IN)
-    bench.commit(turn("b"))
+    bench.commit(lock("b"))
     const told = {
       type: "retry-later",
       cause: "http_429",
@@ -81,7 +81,7 @@ describe("the schedule", () => {
 
   test("a scheduled refresh does not retry a rejected client, and does not cancel the user's retry", () => {
     const told = { type: "misconfigured", cause: "invalid_client", atMs: 1 } as const
-    const refused = state(KEYS, LOGIN, turn(), report(3, told))
+    const refused = state(KEYS, LOGIN, lock(), report(3, told))
     const idle = new Bench("a", refused)
     idle.step({ type: "used" })
     idle.now = 450_000
@@ -152,6 +152,6 @@ describe("encryption keys", () => {
     expect(bench.demand()).toEqual([])
 
     const next = { type: "keys", keys: keySet(2, ["a", "b"]) } as const
-    expect(bench.commit(next)).toMatchObject([{ type: "propose", entry: { type: "turn" } }])
+    expect(bench.commit(next)).toMatchObject([{ type: "propose", entry: { type: "lock" } }])
   })
 })

@@ -11,7 +11,7 @@ import {
   report,
   result,
   state,
-  turn,
+  lock,
   UNSPENT,
 } from "../fixtures.ts"
 import { Bench, KEYS, LOGGED_IN, OWNER_ONLY, typesOf, WALL } from "./bench.ts"
@@ -20,13 +20,13 @@ describe("a demand", () => {
   test("a demand on the leader makes it ask for a refresh lock", () => {
     const bench = new Bench("a", LOGGED_IN)
 
-    expect(bench.demand()).toEqual([{ type: "propose", key: "take 1.1.-", entry: turn("a") }])
+    expect(bench.demand()).toEqual([{ type: "propose", key: "take 1.1.-", entry: lock("a") }])
   })
 
   test("a demand on a follower makes it ask for a refresh lock as well", () => {
     const bench = new Bench("b", LOGGED_IN)
 
-    expect(bench.demand()).toEqual([{ type: "propose", key: "take 1.1.-", entry: turn("b") }])
+    expect(bench.demand()).toEqual([{ type: "propose", key: "take 1.1.-", entry: lock("b") }])
     expect(bench.demand()).toEqual([])
   })
 
@@ -40,7 +40,7 @@ describe("a demand", () => {
     expect(bench.planner.nextWakeAt).toBe(1_000)
     bench.now = 1_000
     expect(bench.step({ type: "wake" })).toEqual([{ type: "send", to: "a", message }])
-    bench.commit(turn("c"))
+    bench.commit(lock("c"))
     bench.now = 2_000
     expect(bench.step({ type: "wake" })).toEqual([])
   })
@@ -98,7 +98,7 @@ describe("a demand", () => {
 
   test("a forced demand stays forced when another caller does not force it", () => {
     const told = { type: "misconfigured", cause: "invalid_client", atMs: 1 } as const
-    const bench = new Bench("a", state(KEYS, LOGIN, turn(), report(3, told)))
+    const bench = new Bench("a", state(KEYS, LOGIN, lock(), report(3, told)))
     bench.demand(true)
     bench.step({ type: "proposal-ended", key: "take 1.1.-", result: "refused" })
     bench.demand()
@@ -121,12 +121,12 @@ describe("a demand", () => {
   })
 
   test("a demand has no effect after the login has ended", () => {
-    expect(new Bench("a", state(KEYS, LOGIN, turn(), report(3, REJECTED))).demand()).toEqual([])
+    expect(new Bench("a", state(KEYS, LOGIN, lock(), report(3, REJECTED))).demand()).toEqual([])
   })
 
   test("a demand has no effect while the client is rejected, unless it is forced", () => {
     const told = { type: "misconfigured", cause: "invalid_client", atMs: 1 } as const
-    const bench = new Bench("a", state(KEYS, LOGIN, turn(), report(3, told)))
+    const bench = new Bench("a", state(KEYS, LOGIN, lock(), report(3, told)))
 
     expect(bench.demand()).toEqual([])
     expect(typesOf(bench.demand(true))).toEqual(["propose"])
@@ -178,7 +178,7 @@ describe("an offer of the refresh lock", () => {
     bench.commit({ type: "remove", member: "c", holderIsGone: true })
     expect(bench.step(asked("b"))).toEqual([])
 
-    bench.commit(turn("b"))
+    bench.commit(lock("b"))
     const keys = keySet(2, ["a"])
     bench.commit({ type: "remove", member: "b", holderIsGone: true, keys })
     // The leader `a` is the only member left, so it proposes the refresh lock itself.
@@ -198,7 +198,7 @@ describe("an offer of the refresh lock", () => {
 
   test("an offer is not accepted while a pause or Retry-After lasts", () => {
     const bench = new Bench("b", LOGGED_IN)
-    bench.commit(turn("c"))
+    bench.commit(lock("c"))
     const told = {
       type: "retry-later",
       cause: "http_429",
@@ -221,14 +221,14 @@ describe("an offer of the refresh lock", () => {
 
     expect(bench.step({ type: "message", from: "c", message: offer })).toEqual([])
     expect(bench.step({ type: "message", from: "a", message: offer })).toEqual([
-      { type: "propose", key: "take 1.1.-", entry: turn("b") },
+      { type: "propose", key: "take 1.1.-", entry: lock("b") },
     ])
   })
 
   test("an offer lapses when a refresh lock opens, and is not accepted after that refresh lock has failed", () => {
     const bench = new Bench("b", LOGGED_IN)
     bench.step({ type: "message", from: "a", message: offer })
-    bench.commit(turn("c"))
+    bench.commit(lock("c"))
 
     expect(bench.commit(report(bench.open, UNSPENT, "c"))).toEqual([])
   })

@@ -24,7 +24,7 @@ import {
   REJECTED,
   report,
   state,
-  turn,
+  lock as lockEntry,
   UNSPENT,
 } from "../fixtures.ts"
 
@@ -147,7 +147,7 @@ describe("the holder of a refresh lock in doubt sends a second request", () => {
 
 describe("another member takes over an open refresh lock", () => {
   const open = (policy: ReplayPolicy, ...more: readonly LogEntry[]): number | null =>
-    replaceableAtMs(state(provider(policy), LOGIN, turn("a"), ...more), 2_000)
+    replaceableAtMs(state(provider(policy), LOGIN, lockEntry("a"), ...more), 2_000)
 
   test.each([{ type: "strict" }, { type: "confirm" }, GRACE] as const)(
     "no other member takes over an open refresh lock under $type",
@@ -164,19 +164,20 @@ describe("another member takes over an open refresh lock", () => {
 
   test("under reject a refresh lock can be taken over once, after the first request had time to arrive, and again if that answer is lost, too", () => {
     expect(open({ type: "reject" }, report(3, DOUBT))).toBe(10_005)
-    expect(open({ type: "reject" }, turn("b", 1, 3))).toBeNull()
-    const lost = [turn("b", 1, 3), { ...report(4, DOUBT), holder: "b" }] as const
+    expect(open({ type: "reject" }, lockEntry("b", 1, 3))).toBeNull()
+    const lost = [lockEntry("b", 1, 3), { ...report(4, DOUBT), holder: "b" }] as const
     expect(open({ type: "reject" }, ...lost)).toBe(5 + REQUEST_LIFE_MS)
   })
 
   test("nothing can be taken over without an open refresh lock and a known provider", () => {
     expect(replaceableAtMs(state(provider({ type: "multi-use" }), LOGIN), 0)).toBeNull()
-    expect(replaceableAtMs(state(LOGIN, turn("a")), 0)).toBeNull()
+    expect(replaceableAtMs(state(LOGIN, lockEntry("a")), 0)).toBeNull()
   })
 })
 
 describe("when the next request can end the doubt", () => {
-  const told = (policy: ReplayPolicy) => state(provider(policy), LOGIN, turn("a"), report(3, DOUBT))
+  const told = (policy: ReplayPolicy) =>
+    state(provider(policy), LOGIN, lockEntry("a"), report(3, DOUBT))
   const next = (
     policy: ReplayPolicy,
     wallMs: number,
@@ -201,7 +202,7 @@ describe("when the next request can end the doubt", () => {
 
   test("no request follows without a login, a known provider or a refresh lock", () => {
     const open = told({ type: "multi-use" })
-    const bare = [{ pair: null }, { provider: null }, { turn: null }]
+    const bare = [{ pair: null }, { provider: null }, { lock: null }]
 
     expect(
       bare.map((change) => nextResendMs({ ...open, ...change }, () => true, "ask", 0)),
@@ -220,7 +221,7 @@ test("a pair whose refresh token was sent twice is not refreshed while such a re
 })
 
 describe("turns in doubt in the log", () => {
-  const before = state(LOGIN, turn(), report(2, DOUBT))
+  const before = state(LOGIN, lockEntry(), report(2, DOUBT))
 
   test("a second request that did not leave does not end the doubt", () => {
     expect(refusal(before, report(2, UNSPENT))).toBe("not-allowed")
@@ -232,9 +233,9 @@ describe("turns in doubt in the log", () => {
     const again = { ...DOUBT, atMs: 99, sentAtMs: 98, sends: 2, spent: true }
     const after = apply(before, report(2, again), { index: 9, signed: true }).state
 
-    expect(after.turn?.doubt).toMatchObject({ sinceMs: 5, sentAtMs: 4, sends: 2, spent: true })
+    expect(after.lock?.doubt).toMatchObject({ sinceMs: 5, sentAtMs: 4, sends: 2, spent: true })
     const unseen = apply(before, report(2, { ...again, spent: false }), { index: 9, signed: true })
-    expect(unseen.state.turn?.doubt?.spent).toBe(false)
+    expect(unseen.state.lock?.doubt?.spent).toBe(false)
   })
 
   test("a rejection after a doubt ends the login, since only the holder can have used the token", () => {

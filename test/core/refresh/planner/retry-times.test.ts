@@ -16,7 +16,7 @@ import {
   report,
   result,
   state,
-  turn,
+  lock,
   UNSPENT,
 } from "../fixtures.ts"
 
@@ -50,8 +50,8 @@ const later = (notBeforeMs: number, delayMs: number): LogEntry =>
 
 describe("the time until the next attempt", () => {
   test("the pause after a failure doubles with each one in a row, and ends with a new pair", () => {
-    const once = state(LOGIN, turn(), report(2, UNSPENT))
-    const twice = state(LOGIN, turn(), report(2, UNSPENT), turn(), report(4, UNSPENT))
+    const once = state(LOGIN, lock(), report(2, UNSPENT))
+    const twice = state(LOGIN, lock(), report(2, UNSPENT), lock(), report(4, UNSPENT))
     const renewed = state(LOGIN, result(2))
 
     expect(retryTimesAfter([100, once]).heldUntil(once, at(100))).toBe(100 + pause(1))
@@ -63,8 +63,8 @@ describe("the time until the next attempt", () => {
   })
 
   test("a caller in a hurry ends the pause after a failure, but not what the server asked for", () => {
-    const once = state(LOGIN, turn(), report(2, UNSPENT))
-    const asked = state(LOGIN, turn(), later(WALL + 60_000, 60_000))
+    const once = state(LOGIN, lock(), report(2, UNSPENT))
+    const asked = state(LOGIN, lock(), later(WALL + 60_000, 60_000))
     const [own, byServer] = [retryTimesAfter([100, once]), retryTimesAfter([100, asked])]
 
     own.endPause()
@@ -75,12 +75,12 @@ describe("the time until the next attempt", () => {
   })
 
   test("the pause after a failure continues in the next process, which reads it from the log", () => {
-    const once = state(LOGIN, turn(), report(2, UNSPENT))
+    const once = state(LOGIN, lock(), report(2, UNSPENT))
     const many = { ...once, failures: 7 }
     const lateBy = (ms: number): ClockReadings => ({ now: 0, wall: ASKED_MS + ms })
     const read = (ms: number): number | null => {
       const waits = new RetryTimes("a", 0)
-      waits.applied(state(LOGIN, turn()), many, lateBy(ms))
+      waits.applied(state(LOGIN, lock()), many, lateBy(ms))
       return waits.heldUntil(many, lateBy(ms))
     }
 
@@ -93,8 +93,8 @@ describe("the time until the next attempt", () => {
 
   test("a holder that was killed before it sent anything causes no pause, unless it happens again", () => {
     const unsent = { type: "unspent", cause: UNUSED_LOCK_CAUSE } as const
-    const once = state(LOGIN, turn(), report(2, unsent))
-    const twice = state(LOGIN, turn(), report(2, unsent), turn(), report(4, unsent))
+    const once = state(LOGIN, lock(), report(2, unsent))
+    const twice = state(LOGIN, lock(), report(2, unsent), lock(), report(4, unsent))
 
     expect(retryTimesAfter([100, once]).heldUntil(once, at(100))).toBeNull()
     expect(retryTimesAfter([100, once], [110, twice]).heldUntil(twice, at(110))).toBe(
@@ -103,9 +103,9 @@ describe("the time until the next attempt", () => {
   })
 
   test("a log entry that is no failure starts no new pause", () => {
-    const once = state(LOGIN, turn(), report(2, UNSPENT))
-    const again = { ...once, turn: state(LOGIN, turn()).turn }
-    const soon = state(LOGIN, turn(), later(WALL + 4 * HOUR, HOUR))
+    const once = state(LOGIN, lock(), report(2, UNSPENT))
+    const again = { ...once, lock: state(LOGIN, lock()).lock }
+    const soon = state(LOGIN, lock(), later(WALL + 4 * HOUR, HOUR))
 
     expect(retryTimesAfter([100, once], [500, again]).heldUntil(again, at(110))).toBe(
       100 + pause(1),
@@ -116,8 +116,8 @@ describe("the time until the next attempt", () => {
   })
 
   test("a Retry-After lasts by the server's time, and no longer than asked for since it was heard", () => {
-    const soon = state(LOGIN, turn(), later(WALL + 30_000, 30_000))
-    const ahead = state(LOGIN, turn(), later(WALL + 4 * HOUR, 60_000))
+    const soon = state(LOGIN, lock(), later(WALL + 30_000, 30_000))
+    const ahead = state(LOGIN, lock(), later(WALL + 4 * HOUR, 60_000))
 
     expect(retryTimesAfter([100, soon]).heldUntil(soon, at(5_000))).toBe(30_000)
     expect(retryTimesAfter([100, soon]).heldUntil(soon, at(30_000))).toBeNull()
@@ -125,7 +125,7 @@ describe("the time until the next attempt", () => {
   })
 
   test("a Retry-After in a snapshot lasts no longer than asked for since the snapshot was read", () => {
-    const ahead = state(LOGIN, turn(), later(WALL + 4 * HOUR, 60_000))
+    const ahead = state(LOGIN, lock(), later(WALL + 4 * HOUR, 60_000))
     const waits = retryTimesAfter([100, ahead])
     waits.restored(200)
 
@@ -145,7 +145,7 @@ describe("a pair whose refresh token was sent twice", () => {
 
   test("the wait after a token was sent twice is limited, although the holder's clock was four hours ahead", () => {
     const twice = state(LOGIN, result(2, { resent: true, issuedAtMs: WALL + 4 * HOUR }))
-    const told = { ...twice, turn: state(LOGIN, result(2), turn("b", 2)).turn }
+    const told = { ...twice, lock: state(LOGIN, result(2), lock("b", 2)).lock }
 
     expect(retryTimesAfter([100, twice]).heldUntil(twice, at(200))).toBe(100 + REQUEST_LIFE_MS)
     expect(retryTimesAfter([100, twice], [150, told]).heldUntil(told, at(200))).toBe(
@@ -183,19 +183,19 @@ describe("the time of a doubt", () => {
     state(
       provider({ type: "multi-use" }),
       LOGIN,
-      turn("b"),
+      lock("b"),
       report(3, { ...DOUBT, atMs: sinceMs, sentAtMs }, "b"),
     )
-  const open = state(provider({ type: "multi-use" }), LOGIN, turn("b"))
+  const open = state(provider({ type: "multi-use" }), LOGIN, lock("b"))
 
   test("a doubt begins at the time that its holder states", () => {
     const past = told(WALL - 9_000, WALL - 10_000)
 
-    expect(retryTimesAfter([100, past]).turn(past, at(500))?.doubt).toMatchObject({
+    expect(retryTimesAfter([100, past]).lock(past, at(500))?.doubt).toMatchObject({
       sinceMs: WALL - 9_000,
     })
-    expect(retryTimesAfter([100, open]).turn(open, at(500))).toBe(open.turn)
-    expect(retryTimesAfter().turn(state(LOGIN), at(0))).toBeNull()
+    expect(retryTimesAfter([100, open]).lock(open, at(500))).toBe(open.lock)
+    expect(retryTimesAfter().lock(state(LOGIN), at(0))).toBeNull()
   })
 
   test("a doubt begins no later than it was heard of, whatever its holder's clock showed", () => {
@@ -203,11 +203,11 @@ describe("the time of a doubt", () => {
     const waits = retryTimesAfter([50, open], [100, ahead])
     const doubt = { sinceMs: WALL + 100 }
 
-    expect(waits.turn(ahead, at(100))?.doubt).toMatchObject(doubt)
-    expect(waits.turn(ahead, at(5_000))?.doubt).toMatchObject(doubt)
+    expect(waits.lock(ahead, at(100))?.doubt).toMatchObject(doubt)
+    expect(waits.lock(ahead, at(5_000))?.doubt).toMatchObject(doubt)
     // The clock was set back while the process ran. The doubt was heard of 4.9 s ago, so it counts
     // from 4.9 s before the new time.
-    expect(waits.turn(ahead, { now: 5_000, wall: WALL })?.doubt).toMatchObject({
+    expect(waits.lock(ahead, { now: 5_000, wall: WALL })?.doubt).toMatchObject({
       sinceMs: WALL - 4_900,
     })
   })
@@ -216,11 +216,11 @@ describe("the time of a doubt", () => {
     const past = told(WALL - 9_000, WALL - 10_000)
     const waits = retryTimesAfter([100, past])
 
-    expect(waits.turn(past, at(500))?.doubt?.sentAtMs).toBeNull()
+    expect(waits.lock(past, at(500))?.doubt?.sentAtMs).toBeNull()
     waits.sent(3, 10_000, at(500))
-    expect(waits.turn(past, at(900))?.doubt?.sentAtMs).toBe(WALL + 500 - 10_000)
+    expect(waits.lock(past, at(900))?.doubt?.sentAtMs).toBe(WALL + 500 - 10_000)
     waits.sent(4, 10_000, at(500))
-    expect(waits.turn(past, at(900))?.doubt?.sentAtMs).toBeNull()
+    expect(waits.lock(past, at(900))?.doubt?.sentAtMs).toBeNull()
   })
 
   // Found by the simulator, seed 2107: when the clock went back by four hours, an old request
@@ -233,7 +233,7 @@ describe("the time of a doubt", () => {
     const wall = WALL + 49_000 - 4 * HOUR
     const behind = { now: 49_000, wall, knownSinceMs: WALL - 4 * HOUR }
 
-    expect(waits.turn(past, behind)?.doubt?.sentAtMs).toBe(wall - 58_500)
+    expect(waits.lock(past, behind)?.doubt?.sentAtMs).toBe(wall - 58_500)
   })
 
   // Found by the simulator, seed 965: under `confirm` the token was sent again after 18 s, when the
@@ -244,19 +244,19 @@ describe("the time of a doubt", () => {
     waits.sent(3, 10_000, { ...at(500), knownSinceMs: Infinity })
 
     const hourAhead = { now: 8_500, wall: WALL + HOUR, knownSinceMs: Infinity }
-    expect(waits.turn(past, hourAhead)?.doubt?.sentAtMs).toBe(WALL + HOUR - 18_000)
+    expect(waits.lock(past, hourAhead)?.doubt?.sentAtMs).toBe(WALL + HOUR - 18_000)
     // The monotonic clock stops while the machine sleeps, but the uptime includes sleep.
     const slept = { ...hourAhead, uptime: 60_500 }
-    expect(waits.turn(past, slept)?.doubt?.sentAtMs).toBe(WALL + HOUR - 70_000)
+    expect(waits.lock(past, slept)?.doubt?.sentAtMs).toBe(WALL + HOUR - 70_000)
   })
 
   test("a doubt counts from when it was heard of if a reboot left the clock unsure, and has no grace window", () => {
     const past = told(WALL - 9_000, WALL - 10_000)
 
     expect(
-      retryTimesAfter([100, past]).turn(past, { ...at(500), knownSinceMs: Infinity })?.doubt,
+      retryTimesAfter([100, past]).lock(past, { ...at(500), knownSinceMs: Infinity })?.doubt,
     ).toEqual({
-      ...past.turn?.doubt,
+      ...past.lock?.doubt,
       sinceMs: WALL + 100,
       sentAtMs: null,
     })
@@ -266,16 +266,16 @@ describe("the time of a doubt", () => {
     const past = told(WALL - 9_000, WALL - 10_000)
     const moved = { ...at(60_000), knownSinceMs: WALL + 40 }
 
-    expect(retryTimesAfter([100, past]).turn(past, moved)?.doubt).toEqual({
-      ...past.turn?.doubt,
+    expect(retryTimesAfter([100, past]).lock(past, moved)?.doubt).toEqual({
+      ...past.lock?.doubt,
       sinceMs: WALL + 40,
       sentAtMs: null,
     })
-    expect(retryTimesAfter([20, past]).turn(past, moved)?.doubt?.sinceMs).toBe(WALL + 20)
+    expect(retryTimesAfter([20, past]).lock(past, moved)?.doubt?.sinceMs).toBe(WALL + 20)
     expect(
-      retryTimesAfter([100, past]).turn(past, { ...moved, knownSinceMs: WALL - 9_500 })?.doubt,
+      retryTimesAfter([100, past]).lock(past, { ...moved, knownSinceMs: WALL - 9_500 })?.doubt,
     ).toEqual({
-      ...past.turn?.doubt,
+      ...past.lock?.doubt,
       sentAtMs: null,
     })
   })
@@ -284,19 +284,19 @@ describe("the time of a doubt", () => {
     const ahead = told(WALL + 4 * HOUR, null)
     const other: ClusterState = {
       ...ahead,
-      turn: ahead.turn === null ? null : { ...ahead.turn, number: 9 },
+      lock: ahead.lock === null ? null : { ...ahead.lock, number: 9 },
     }
 
     expect(
-      retryTimesAfter([100, ahead], [200, open], [300, { ...open, turn: null }]).turn(
+      retryTimesAfter([100, ahead], [200, open], [300, { ...open, lock: null }]).lock(
         open,
         at(300),
       ),
-    ).toBe(open.turn)
+    ).toBe(open.lock)
     expect(
-      retryTimesAfter([100, ahead], [200, { ...ahead }]).turn(ahead, at(300))?.doubt?.sinceMs,
+      retryTimesAfter([100, ahead], [200, { ...ahead }]).lock(ahead, at(300))?.doubt?.sinceMs,
     ).toBe(WALL + 100)
-    expect(retryTimesAfter([100, ahead], [200, other]).turn(other, at(300))?.doubt?.sinceMs).toBe(
+    expect(retryTimesAfter([100, ahead], [200, other]).lock(other, at(300))?.doubt?.sinceMs).toBe(
       WALL + 200,
     )
   })
@@ -306,12 +306,12 @@ describe("the time of a doubt", () => {
     const waits = retryTimesAfter([100, ahead])
     waits.restored(200)
 
-    expect(waits.turn(ahead, at(300))?.doubt?.sinceMs).toBe(WALL + 200)
+    expect(waits.lock(ahead, at(300))?.doubt?.sinceMs).toBe(WALL + 200)
   })
 })
 
 describe("the time until an open refresh lock may be replaced", () => {
-  const open = state(provider({ type: "multi-use" }), LOGIN, turn("b"))
+  const open = state(provider({ type: "multi-use" }), LOGIN, lock("b"))
 
   test("an open refresh lock may be replaced fifteen seconds after it was heard of", () => {
     const waits = retryTimesAfter([100, open])
@@ -323,7 +323,7 @@ describe("the time until an open refresh lock may be replaced", () => {
   })
 
   test("each open refresh lock has its own time until it may be replaced", () => {
-    const next = state(provider({ type: "multi-use" }), LOGIN, turn("b"), turn("c", 1, 3))
+    const next = state(provider({ type: "multi-use" }), LOGIN, lock("b"), lock("c", 1, 3))
 
     expect(retryTimesAfter([100, open], [9_000, next]).replaceableFrom(next, at(9_000))).toBe(
       24_000,
@@ -332,13 +332,13 @@ describe("the time until an open refresh lock may be replaced", () => {
 
   test("an open refresh lock in doubt may be replaced as soon as the doubt was heard of", () => {
     const told = { ...DOUBT, atMs: WALL + 4 * HOUR }
-    const doubt = state(provider({ type: "multi-use" }), LOGIN, turn("b"), report(3, told, "b"))
+    const doubt = state(provider({ type: "multi-use" }), LOGIN, lock("b"), report(3, told, "b"))
 
     expect(retryTimesAfter([50, open], [100, doubt]).replaceableFrom(doubt, at(300))).toBe(100)
   })
 
   test("an open refresh lock may never be replaced where a second use can end the login", () => {
-    const strict = state(provider({ type: "strict" }), LOGIN, turn("b"))
+    const strict = state(provider({ type: "strict" }), LOGIN, lock("b"))
 
     expect(retryTimesAfter([100, strict]).replaceableFrom(strict, at(HOUR))).toBe(Infinity)
   })
@@ -375,9 +375,9 @@ describe("a member that does not know the time after a reboot", () => {
 
   test("a member that does not know the time counts a doubt from when it heard of it, without a grace window", () => {
     const waits = new RetryTimes("a", 0)
-    const open = state(LOGIN, turn(), report(2, DOUBT))
+    const open = state(LOGIN, lock(), report(2, DOUBT))
 
-    const { doubt } = waits.turn(open, unsure(7_000)) ?? {}
+    const { doubt } = waits.lock(open, unsure(7_000)) ?? {}
 
     expect(doubt).toMatchObject({ sinceMs: 1e12 - 7_000, sentAtMs: null })
   })

@@ -178,11 +178,11 @@ describe("a peer that asks for a newer pair", () => {
 
   test("a peer that asks is shown the committed pair with its holder's signature, if it is newer", () => {
     const ahead = new PairInUse()
-    const currentPair = state(LOGIN, { ...link(2), turn: 7 })
+    const currentPair = state(LOGIN, { ...link(2), lock: 7 })
 
     expect(ahead.answerTo(currentPair, asked(1), new UncommittedPairs())).toEqual({
       type: "show",
-      result: { ...link(2), turn: 7 },
+      result: { ...link(2), lock: 7 },
     })
     expect(ahead.answerTo(currentPair, asked(2), new UncommittedPairs())).toBeNull()
     expect(ahead.answerTo(currentPair, asked(1, 2), new UncommittedPairs())).toBeNull()

@@ -10,7 +10,7 @@ import { LOGIN, pair, result, state } from "../fixtures.ts"
 const link = (of: TokenPair): ResultEntry => ({
   type: "result",
   pair: of,
-  turn: null,
+  lock: null,
   signature: new Uint8Array(),
 })
 

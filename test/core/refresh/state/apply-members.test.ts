@@ -6,7 +6,7 @@ import { apply } from "../../../../src/core/refresh/state/apply.ts"
 import { REMOVED_MAX } from "../../../../src/core/refresh/state/members.ts"
 import { KEY_SETS_MAX } from "../../../../src/core/refresh/state/token-keys.ts"
 import type { LogEntry } from "../../../../src/core/refresh/types.ts"
-import { keySet, LOGIN, provider, refusal, state, turn } from "../fixtures.ts"
+import { keySet, LOGIN, provider, refusal, state, lock } from "../fixtures.ts"
 
 const STRICT = provider({ type: "strict" })
 
@@ -14,26 +14,26 @@ describe("members, keys and provider", () => {
   const removal = (member: string): LogEntry => ({ type: "remove", member, holderIsGone: true })
 
   test("removing the holder of a refresh lock ends the refresh lock, and records that it may have sent the token", () => {
-    const after = state(LOGIN, turn("b"), { type: "remove", member: "b", holderIsGone: true })
+    const after = state(LOGIN, lock("b"), { type: "remove", member: "b", holderIsGone: true })
 
-    expect(after).toMatchObject({ turn: null, spenders: ["b"], removed: ["b"] })
+    expect(after).toMatchObject({ lock: null, spenders: ["b"], removed: ["b"] })
     expect(after.members.map(({ id }) => id)).toEqual(["a", "c"])
   })
 
   test("the holder of a refresh lock is removed only if the user says that it is gone, or if a second use is harmless", () => {
     const unasked: LogEntry = { type: "remove", member: "b", holderIsGone: false }
 
-    expect(refusal(state(LOGIN, turn("b")), unasked)).toBe("holds-turn")
+    expect(refusal(state(LOGIN, lock("b")), unasked)).toBe("holds-lock")
     expect(state(LOGIN, unasked).removed).toEqual(["b"])
-    expect(state(provider({ type: "reject" }), LOGIN, turn("b"), unasked).removed).toEqual(["b"])
+    expect(state(provider({ type: "reject" }), LOGIN, lock("b"), unasked).removed).toEqual(["b"])
   })
 
   test("removing another member than the holder leaves the refresh lock open, and removing an unknown peer is rejected", () => {
     expect(
-      state(LOGIN, turn("b"), { type: "remove", member: "c", holderIsGone: true }).turn?.holder,
+      state(LOGIN, lock("b"), { type: "remove", member: "c", holderIsGone: true }).lock?.holder,
     ).toBe("b")
     expect(state(LOGIN, { type: "remove", member: "c", holderIsGone: true })).toMatchObject({
-      turn: null,
+      lock: null,
       spenders: [],
     })
     expect(refusal(state(LOGIN), { type: "remove", member: "z", holderIsGone: true })).toBe(

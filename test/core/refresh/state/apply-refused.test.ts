@@ -16,7 +16,7 @@ import {
   report,
   result,
   state,
-  turn,
+  lock,
 } from "../fixtures.ts"
 
 const STRICT = provider({ type: "strict" })
@@ -24,7 +24,7 @@ const STRICT = provider({ type: "strict" })
 describe("a rejected refresh token", () => {
   const REJECT = provider({ type: "reject" })
   const vouch = (by: string, epoch = 1, generation = 1): LogEntry => ({
-    type: "vouch",
+    type: "declare-unused",
     member: by,
     epoch,
     generation,
@@ -34,7 +34,7 @@ describe("a rejected refresh token", () => {
 
   test("a rejected token makes every other full member a suspect where the first of two uses succeeds", () => {
     const before = { ...state(REJECT, LOGIN), members: mixed }
-    const open = apply(before, turn("a"), { index: 3, signed: true }).state
+    const open = apply(before, lock("a"), { index: 3, signed: true }).state
 
     expect(apply(open, report(3, REJECTED), { index: 4, signed: true }).state).toMatchObject({
       dead: null,
@@ -46,32 +46,32 @@ describe("a rejected refresh token", () => {
     const removed = state(
       REJECT,
       LOGIN,
-      turn("b"),
-      turn("c", 1, 3),
-      turn("a", 1, 4),
+      lock("b"),
+      lock("c", 1, 3),
+      lock("a", 1, 4),
       { type: "remove", member: "b", holderIsGone: true },
       report(5, REJECTED),
     )
 
     expect(removed.refused?.suspects).toEqual(["c", "b"])
     expect(
-      state(REJECT, LOGIN, turn("a"), turn("b", 1, 3), turn("a", 1, 4), report(5, REJECTED)).refused
+      state(REJECT, LOGIN, lock("a"), lock("b", 1, 3), lock("a", 1, 4), report(5, REJECTED)).refused
         ?.suspects,
     ).toEqual(["b", "c"])
   })
 
   test("a rejected token makes only earlier holders suspects where a second use ends the login", () => {
-    const consent = state(STRICT, LOGIN, turn("b"), turn("a", 1, 3, true), report(4, REJECTED))
+    const consent = state(STRICT, LOGIN, lock("b"), lock("a", 1, 3, true), report(4, REJECTED))
 
     expect(consent).toMatchObject({ dead: null, refused: { ...told, suspects: ["b"] } })
-    expect(state(STRICT, LOGIN, turn("a"), report(3, REJECTED))).toMatchObject({
+    expect(state(STRICT, LOGIN, lock("a"), report(3, REJECTED))).toMatchObject({
       dead: { generation: 1, ...told },
       refused: null,
     })
   })
 
   test("a rejected token ends the login once the last suspect has declared that it has no newer pair", () => {
-    const first = state(REJECT, LOGIN, turn(), report(3, REJECTED), vouch("c"))
+    const first = state(REJECT, LOGIN, lock(), report(3, REJECTED), vouch("c"))
     const last = apply(first, vouch("b"), { index: 9, signed: true }).state
 
     expect(first).toMatchObject({ dead: null, refused: { ...told, suspects: ["b"] } })
@@ -79,7 +79,7 @@ describe("a rejected refresh token", () => {
   })
 
   test("a suspect's declaration about a rejected token counts once, and for that token only", () => {
-    const refused = state(REJECT, LOGIN, turn(), report(3, REJECTED), vouch("c"))
+    const refused = state(REJECT, LOGIN, lock(), report(3, REJECTED), vouch("c"))
 
     expect(refusal(refused, vouch("c"))).toBe("not-a-member")
     expect(refusal(refused, vouch("a"))).toBe("not-a-member")
@@ -90,23 +90,23 @@ describe("a rejected refresh token", () => {
   })
 
   test("a rejected token does not end the login if a suspect has its successor", () => {
-    const refused = state(REJECT, LOGIN, turn(), report(3, REJECTED), result(2, { by: "b" }))
+    const refused = state(REJECT, LOGIN, lock(), report(3, REJECTED), result(2, { by: "b" }))
 
     expect(refused).toMatchObject({ refused: null, dead: null, spenders: [] })
   })
 })
 
 test("the user's consent replaces an open refresh lock that it names, under any policy", () => {
-  const open = state(STRICT, LOGIN, turn("a"))
+  const open = state(STRICT, LOGIN, lock("a"))
 
-  expect(refusal(open, turn("b", 1, 3, true))).toBeNull()
-  expect(refusal(open, turn("b", 1, null, true))).toBe("turn-open")
-  expect(refusal(state(LOGIN, turn("a")), turn("b", 1, 2, true))).toBeNull()
+  expect(refusal(open, lock("b", 1, 3, true))).toBeNull()
+  expect(refusal(open, lock("b", 1, null, true))).toBe("lock-held")
+  expect(refusal(state(LOGIN, lock("a")), lock("b", 1, 2, true))).toBeNull()
 })
 
 test("a holder that was replaced twice is recorded once", () => {
   const policy = provider({ type: "multi-use" })
-  const after = state(policy, LOGIN, turn("a"), turn("a", 1, 3), turn("b", 1, 4), turn("c", 1, 5))
+  const after = state(policy, LOGIN, lock("a"), lock("a", 1, 3), lock("b", 1, 4), lock("c", 1, 5))
 
   expect(after.spenders).toEqual(["a", "b"])
 })

@@ -16,7 +16,7 @@ import type {
   LogEntry,
   IgnoredEntryReason,
 } from "../../../../src/core/refresh/types.ts"
-import { keySet, LOGIN, member, pair, provider, result, state, turn, UNSPENT } from "../fixtures.ts"
+import { keySet, LOGIN, member, pair, provider, result, state, lock, UNSPENT } from "../fixtures.ts"
 
 const signature = new Uint8Array([1])
 const digest = (text: string): string => String(text.length)
@@ -38,7 +38,7 @@ function signed(
   changes: { text?: string; isSigned?: boolean; origin?: Partial<EntryOrigin> } = {},
   before: ClusterState = cluster(),
 ): IgnoredEntryReason | null {
-  const mark = { by, atMs: 1_000, after: newestPosition(before.ledger), ...changes.origin }
+  const mark = { by, atMs: 1_000, after: newestPosition(before.auditLog), ...changes.origin }
   const text = changes.text ?? auditLine(entry, mark, "digest")
   const context = { index: 99, proposal: `${proposalPrefix(2)}x` }
   const { isSigned = true } = changes
@@ -48,22 +48,22 @@ function signed(
     context,
     digest,
   )
-  const newest = after.ledger.lines.at(-1)
+  const newest = after.auditLog.lines.at(-1)
   if (verdict.type === "applied" && newest?.text === text) return null
   if (verdict.type === "ignored" && after === before) return verdict.refusal
   throw new Error("an ignored entry left a trace, or an applied one left none")
 }
 
 const OWN: readonly LogEntry[] = [
-  turn("a"),
-  { type: "report", turn: 7, holder: "a", report: UNSPENT },
-  { type: "vouch", member: "a", epoch: 1, generation: 1 },
+  lock("a"),
+  { type: "report", lock: 7, holder: "a", report: UNSPENT },
+  { type: "declare-unused", member: "a", epoch: 1, generation: 1 },
   { type: "renounce", member: "a" },
   { type: "hybrid-key", member: "a", hybridKey: signature },
   LOGIN,
   {
     type: "inherit",
-    result: { type: "result", pair: pair(2), turn: null, signature },
+    result: { type: "result", pair: pair(2), lock: null, signature },
     holder: null,
     atMs: 5,
   },
@@ -104,7 +104,7 @@ describe("who decides", () => {
   })
 
   test("a removed member decides nothing, and its last pair still counts", () => {
-    const removed = state(LOGIN, turn("b"), { type: "remove", member: "b", holderIsGone: true })
+    const removed = state(LOGIN, lock("b"), { type: "remove", member: "b", holderIsGone: true })
 
     expect(signed({ type: "logout", epoch: 1 }, "b", {}, removed)).toBe("not-a-member")
     expect(signed(result(2, { by: "b" }), "b", {}, removed)).toBeNull()
@@ -116,12 +116,12 @@ test("an entry counts only as its author signed it, once, and at a level that al
   const before = cluster()
   const text = auditLine(
     logout,
-    { by: "a", atMs: 1, after: newestPosition(before.ledger) },
+    { by: "a", atMs: 1, after: newestPosition(before.auditLog) },
     "digest",
   )
   const line = { text, signature, hash: "h" }
-  const said = { ...before, ledger: { ...before.ledger, lines: [line] } }
-  const late = { ...before, ledger: { ...before.ledger, start: { number: 9, hash: "h" } } }
+  const said = { ...before, auditLog: { ...before.auditLog, lines: [line] } }
+  const late = { ...before, auditLog: { ...before.auditLog, start: { number: 9, hash: "h" } } }
 
   expect(signed(logout, "a", { isSigned: false })).toBe("bad-signature")
   expect(signed(logout, "a", { origin: { after: { number: 0, hash: "another" } } })).toBe(

@@ -15,7 +15,7 @@ import {
   report,
   result,
   state,
-  turn,
+  lock,
   UNSPENT,
 } from "../fixtures.ts"
 
@@ -25,7 +25,7 @@ describe("login and logout", () => {
   test("a login names the epoch that it replaces, and becomes generation 1", () => {
     const after = state(LOGIN)
 
-    expect(after).toMatchObject({ epoch: 1, pair: { generation: 1 }, turn: null, dead: null })
+    expect(after).toMatchObject({ epoch: 1, pair: { generation: 1 }, lock: null, dead: null })
   })
 
   test("the second of two concurrent logins is ignored", () => {
@@ -52,7 +52,7 @@ describe("login and logout", () => {
   })
 
   test("a login clears the failures of the one before", () => {
-    const dead = state(LOGIN, turn(), report(2, REJECTED))
+    const dead = state(LOGIN, lock(), report(2, REJECTED))
 
     const { state: after } = apply(
       dead,
@@ -61,15 +61,15 @@ describe("login and logout", () => {
     )
 
     expect(dead.dead).not.toBeNull()
-    expect(after).toMatchObject({ epoch: 2, dead: null, turn: null, failures: 0, retry: null })
+    expect(after).toMatchObject({ epoch: 2, dead: null, lock: null, failures: 0, retry: null })
   })
 
   test("a logout ends the epoch, and a later refresh result of it is rejected", () => {
-    const after = state(LOGIN, turn(), { type: "logout", epoch: 1 })
+    const after = state(LOGIN, lock(), { type: "logout", epoch: 1 })
 
-    expect(after).toMatchObject({ epoch: 2, pair: null, turn: null })
+    expect(after).toMatchObject({ epoch: 2, pair: null, lock: null })
     expect(refusal(after, result(2))).toBe("no-pair")
-    expect(refusal(after, turn())).toBe("no-pair")
+    expect(refusal(after, lock())).toBe("no-pair")
   })
 
   test("a logout of another epoch, or without a login, is rejected", () => {
@@ -80,7 +80,7 @@ describe("login and logout", () => {
   })
 
   test("a refresh result from before a new login is rejected", () => {
-    const after = state(LOGIN, turn(), { type: "login", pair: pair(1, { epoch: 2 }) })
+    const after = state(LOGIN, lock(), { type: "login", pair: pair(1, { epoch: 2 }) })
 
     expect(refusal(after, result(2))).toBe("wrong-epoch")
   })
@@ -88,9 +88,9 @@ describe("login and logout", () => {
 
 describe("turns", () => {
   test("a refresh lock's number is the index of its log entry", () => {
-    const after = state(STRICT, LOGIN, turn("b"))
+    const after = state(STRICT, LOGIN, lock("b"))
 
-    expect(after.turn).toEqual({
+    expect(after.lock).toEqual({
       number: 3,
       epoch: 1,
       generation: 1,
@@ -102,17 +102,17 @@ describe("turns", () => {
   })
 
   test("no second refresh lock opens while one is open", () => {
-    const open = state(STRICT, LOGIN, turn("b"))
+    const open = state(STRICT, LOGIN, lock("b"))
 
-    expect(refusal(open, turn("a"))).toBe("turn-open")
-    expect(refusal(open, turn("b"))).toBe("turn-open")
+    expect(refusal(open, lock("a"))).toBe("lock-held")
+    expect(refusal(open, lock("b"))).toBe("lock-held")
   })
 
   test.each<[string, LogEntry, string]>([
-    ["of another epoch", { ...turn(), epoch: 2 } as LogEntry, "wrong-epoch"],
-    ["of a generation that is not the head", turn("a", 2), "wrong-generation"],
-    ["by a stranger", turn("z"), "not-a-full-member"],
-    ["that replaces one which is not open", turn("a", 1, 7), "not-this-turn"],
+    ["of another epoch", { ...lock(), epoch: 2 } as LogEntry, "wrong-epoch"],
+    ["of a generation that is not the head", lock("a", 2), "wrong-generation"],
+    ["by a stranger", lock("z"), "not-a-full-member"],
+    ["that replaces one which is not open", lock("a", 1, 7), "not-this-lock"],
   ])("a refresh lock %s is rejected", (_, entry, why) => {
     expect(refusal(state(STRICT, LOGIN), entry)).toBe(why)
   })
@@ -126,14 +126,14 @@ describe("turns", () => {
         signed: true,
       }).state
 
-      expect(refusal(before, turn("d"))).toBe("not-a-full-member")
+      expect(refusal(before, lock("d"))).toBe("not-a-full-member")
     },
   )
 
   test.each(["strict", "confirm"] as const)(
     "under %s no open refresh lock is taken over",
     (type) => {
-      expect(refusal(state(provider({ type }), LOGIN, turn("a")), turn("b", 1, 3))).toBe(
+      expect(refusal(state(provider({ type }), LOGIN, lock("a")), lock("b", 1, 3))).toBe(
         "not-allowed",
       )
     },
@@ -142,50 +142,50 @@ describe("turns", () => {
   test("under grace no open refresh lock is taken over: the first request may still arrive", () => {
     const policy = provider({ type: "grace", windowSeconds: 30, answers: "same" })
 
-    expect(refusal(state(policy, LOGIN, turn("a")), turn("b", 1, 3))).toBe("not-allowed")
+    expect(refusal(state(policy, LOGIN, lock("a")), lock("b", 1, 3))).toBe("not-allowed")
   })
 
   test("without known provider settings no open refresh lock can be taken over", () => {
-    expect(refusal(state(LOGIN, turn("a")), turn("b", 1, 2))).toBe("not-allowed")
+    expect(refusal(state(LOGIN, lock("a")), lock("b", 1, 2))).toBe("not-allowed")
   })
 
   test.each(["reject", "multi-use", "idempotent"] as const)(
     "under %s an open refresh lock can be taken over, and its holder is recorded",
     (type) => {
-      const after = state(provider({ type }), LOGIN, turn("a"), turn("b", 1, 3))
+      const after = state(provider({ type }), LOGIN, lock("a"), lock("b", 1, 3))
 
       expect(after).toMatchObject({
-        turn: { number: 4, holder: "b", replaces: 3 },
+        lock: { number: 4, holder: "b", replaces: 3 },
         spenders: ["a"],
       })
     },
   )
 
   test("a takeover that names another refresh lock than the open one is rejected", () => {
-    const before = state(provider({ type: "reject" }), LOGIN, turn("a"))
+    const before = state(provider({ type: "reject" }), LOGIN, lock("a"))
 
-    expect(refusal(before, turn("b", 1, 2))).toBe("turn-open")
+    expect(refusal(before, lock("b", 1, 2))).toBe("lock-held")
   })
 
   test("no refresh lock opens after the login has ended", () => {
-    expect(refusal(state(LOGIN, turn(), report(2, REJECTED)), turn())).toBe("dead")
+    expect(refusal(state(LOGIN, lock(), report(2, REJECTED)), lock())).toBe("dead")
   })
 
   test("a new refresh lock clears an earlier Retry-After or rejected client", () => {
     const waiting = state(
       LOGIN,
-      turn(),
+      lock(),
       report(2, { type: "retry-later", cause: "http_429", notBeforeMs: 9, delayMs: 9 }),
-      turn("a", 1, null, false, 9),
+      lock("a", 1, null, false, 9),
     )
     const fixed = state(
       LOGIN,
-      turn(),
+      lock(),
       report(2, { type: "misconfigured", cause: "invalid_client", atMs: 9 }),
-      turn(),
+      lock(),
     )
 
-    expect(waiting).toMatchObject({ retry: null, turn: { number: 4 } })
+    expect(waiting).toMatchObject({ retry: null, lock: { number: 4 } })
     // A caller that waits for the new refresh lock must not get the error of the refresh lock
     // before it.
     expect(fixed).toMatchObject({ misconfigured: null, failures: 0, lastFailure: null })
@@ -194,12 +194,12 @@ describe("turns", () => {
 
 describe("refresh results", () => {
   test("a refresh result becomes the current pair, ends the refresh lock and clears all failures", () => {
-    const before = state(STRICT, LOGIN, turn(), report(3, UNSPENT), turn(), report(5, DOUBT))
+    const before = state(STRICT, LOGIN, lock(), report(3, UNSPENT), lock(), report(5, DOUBT))
 
     const { state: after, verdict } = apply(before, result(2), { index: 9, signed: true })
 
     expect(verdict).toEqual({ type: "applied" })
-    expect(after).toMatchObject({ pair: { generation: 2 }, turn: null, failures: 0, retry: null })
+    expect(after).toMatchObject({ pair: { generation: 2 }, lock: null, failures: 0, retry: null })
   })
 
   test("a refresh result is accepted without an open refresh lock, so that no pair is lost", () => {
@@ -207,7 +207,7 @@ describe("refresh results", () => {
   })
 
   test("a late refresh result revives a login that was taken for ended", () => {
-    const dead = state(LOGIN, turn(), report(2, REJECTED))
+    const dead = state(LOGIN, lock(), report(2, REJECTED))
 
     expect(apply(dead, result(2), { index: 9, signed: true }).state.dead).toBeNull()
   })
@@ -240,7 +240,7 @@ describe("refresh results", () => {
   })
 
   test("a refresh result of a removed member is accepted if it follows from the current pair", () => {
-    const after = state(LOGIN, turn("b"), { type: "remove", member: "b", holderIsGone: true })
+    const after = state(LOGIN, lock("b"), { type: "remove", member: "b", holderIsGone: true })
 
     expect(refusal(after, result(2, { by: "b" }))).toBeNull()
   })
@@ -248,77 +248,77 @@ describe("refresh results", () => {
 
 describe("reports of turns without a result", () => {
   test("a report of an unspent token ends the refresh lock and counts as a failure", () => {
-    expect(state(LOGIN, turn(), report(2, UNSPENT))).toMatchObject({ turn: null, failures: 1 })
+    expect(state(LOGIN, lock(), report(2, UNSPENT))).toMatchObject({ lock: null, failures: 1 })
   })
 
   test("a refresh lock that was asked for before the server was known to be busy is rejected", () => {
     const told = { type: "retry-later", cause: "http_429", notBeforeMs: 77, delayMs: 7 } as const
-    const busy = [LOGIN, turn(), report(2, told)]
+    const busy = [LOGIN, lock(), report(2, told)]
 
-    expect(refusal(state(...busy), turn("c"))).toBe("too-early")
-    expect(refusal(state(...busy), turn("c", 1, null, false, 76))).toBe("too-early")
-    expect(state(...busy, turn("c", 1, null, false, 77)).turn?.holder).toBe("c")
-    expect(state(...busy, turn("c", 1, null, true)).turn?.holder).toBe("c")
+    expect(refusal(state(...busy), lock("c"))).toBe("too-early")
+    expect(refusal(state(...busy), lock("c", 1, null, false, 76))).toBe("too-early")
+    expect(state(...busy, lock("c", 1, null, false, 77)).lock?.holder).toBe("c")
+    expect(state(...busy, lock("c", 1, null, true)).lock?.holder).toBe("c")
   })
 
   test("a report of a busy server delays the whole cluster until the same time", () => {
     const told = { type: "retry-later", cause: "http_429", notBeforeMs: 77, delayMs: 7 } as const
 
-    expect(state(LOGIN, turn(), report(2, told))).toMatchObject({
-      turn: null,
+    expect(state(LOGIN, lock(), report(2, told))).toMatchObject({
+      lock: null,
       failures: 1,
       retry: { notBeforeMs: 77, delayMs: 7, cause: "http_429" },
     })
   })
 
   test("a report of a doubt keeps the refresh lock open", () => {
-    const after = state(LOGIN, turn(), report(2, DOUBT))
+    const after = state(LOGIN, lock(), report(2, DOUBT))
 
-    expect(after.turn).toMatchObject({
+    expect(after.lock).toMatchObject({
       number: 2,
       doubt: { cause: "TIMEOUT", spent: false, sinceMs: 5 },
     })
-    expect(refusal(after, turn("b"))).toBe("turn-open")
+    expect(refusal(after, lock("b"))).toBe("lock-held")
   })
 
   test("a report of a rejected token ends the login if only the holder can have used it", () => {
-    expect(state(LOGIN, turn(), report(2, REJECTED))).toMatchObject({
-      turn: null,
+    expect(state(LOGIN, lock(), report(2, REJECTED))).toMatchObject({
+      lock: null,
       dead: { epoch: 1, generation: 1, cause: "invalid_grant", atMs: 5 },
     })
   })
 
   test("a report of a rejected token after a takeover does not end the login", () => {
-    const before = state(provider({ type: "reject" }), LOGIN, turn("a"), turn("b", 1, 3))
+    const before = state(provider({ type: "reject" }), LOGIN, lock("a"), lock("b", 1, 3))
 
     const after = apply(before, report(4, REJECTED, "b"), { index: 9, signed: true }).state
 
-    expect(after).toMatchObject({ dead: null, refused: { cause: "invalid_grant" }, turn: null })
+    expect(after).toMatchObject({ dead: null, refused: { cause: "invalid_grant" }, lock: null })
   })
 
   test("no refresh lock opens while another member may have used the rejected token", () => {
-    const before = state(provider({ type: "reject" }), LOGIN, turn("a"), turn("b", 1, 3))
+    const before = state(provider({ type: "reject" }), LOGIN, lock("a"), lock("b", 1, 3))
     const refused = apply(before, report(4, REJECTED, "b"), { index: 9, signed: true }).state
 
-    expect(refusal(refused, turn("a"))).toBe("not-allowed")
+    expect(refusal(refused, lock("a"))).toBe("not-allowed")
     expect(refusal(refused, result(2))).toBeNull()
   })
 
   test("a report of a rejected client stops refreshes without ending the login", () => {
     const told = { type: "misconfigured", cause: "invalid_client", atMs: 3 } as const
 
-    expect(state(LOGIN, turn(), report(2, told))).toMatchObject({
-      turn: null,
+    expect(state(LOGIN, lock(), report(2, told))).toMatchObject({
+      lock: null,
       dead: null,
       misconfigured: { cause: "invalid_client", atMs: 3 },
     })
   })
 
   test("a report about another refresh lock, or by another member than its holder, is rejected", () => {
-    const open = state(LOGIN, turn("a"))
+    const open = state(LOGIN, lock("a"))
 
-    expect(refusal(open, report(7, UNSPENT))).toBe("not-this-turn")
+    expect(refusal(open, report(7, UNSPENT))).toBe("not-this-lock")
     expect(refusal(open, report(2, UNSPENT, "b"))).toBe("not-the-holder")
-    expect(refusal(state(LOGIN), report(2, UNSPENT))).toBe("not-this-turn")
+    expect(refusal(state(LOGIN), report(2, UNSPENT))).toBe("not-this-lock")
   })
 })

@@ -13,7 +13,7 @@ import {
   report,
   result,
   state,
-  turn,
+  lock,
   UNSPENT,
 } from "../fixtures.ts"
 
@@ -30,16 +30,16 @@ function signedState(...entries: readonly LogEntry[]): ClusterState {
 }
 
 test("a login whose first refresh was rejected can go back to its program", () => {
-  expect(isRejectedOnFirstUse(signedState(STRICT, LOGIN, turn(), report(3, REJECTED)))).toBe(true)
+  expect(isRejectedOnFirstUse(signedState(STRICT, LOGIN, lock(), report(3, REJECTED)))).toBe(true)
 })
 
 test("requests that never reached the server don't keep a rejected login from going back", () => {
   const refused = signedState(
     STRICT,
     LOGIN,
-    turn(),
+    lock(),
     report(3, UNSPENT),
-    turn(),
+    lock(),
     report(5, REJECTED),
   )
 
@@ -47,15 +47,17 @@ test("requests that never reached the server don't keep a rejected login from go
 })
 
 test.each([
-  ["was not refused", [STRICT, LOGIN, turn()]],
-  ["was refreshed before", [STRICT, LOGIN, turn(), result(2), turn("a", 2), report(5, REJECTED)]],
-  ["may have been refreshed", [STRICT, LOGIN, turn(), report(3, DOUBT), report(3, REJECTED)]],
+  ["was not refused", [STRICT, LOGIN, lock()]],
+  ["was refreshed before", [STRICT, LOGIN, lock(), result(2), lock("a", 2), report(5, REJECTED)]],
+  ["may have been refreshed", [STRICT, LOGIN, lock(), report(3, DOUBT), report(3, REJECTED)]],
 ])("a login that %s stays with the cluster", (_, entries) => {
   expect(isRejectedOnFirstUse(signedState(...entries))).toBe(false)
 })
 
 test("a rejected login stays with the cluster if the audit log no longer tells how it began", () => {
-  const refused = signedState(STRICT, LOGIN, turn(), report(3, REJECTED))
+  const refused = signedState(STRICT, LOGIN, lock(), report(3, REJECTED))
 
-  expect(isRejectedOnFirstUse({ ...refused, ledger: { ...refused.ledger, lines: [] } })).toBe(false)
+  expect(isRejectedOnFirstUse({ ...refused, auditLog: { ...refused.auditLog, lines: [] } })).toBe(
+    false,
+  )
 })

@@ -6,21 +6,21 @@ import type { AuditLog, LogEntry, MemberId } from "../../../../src/core/refresh/
 type MemberChange = readonly [by: MemberId, what: "admit" | "remove", member: MemberId]
 
 function ledgerOf(...said: readonly MemberChange[]): AuditLog {
-  let ledger = emptyAuditLog("c")
+  let auditLog = emptyAuditLog("c")
   for (const [by, what, id] of said) {
     const member = { id, name: id, capability: "full", encryptionKey: new Uint8Array() } as const
     const entry: LogEntry =
       what === "admit"
         ? { type: what, member, wraps: [], replaces: null, atMs: 0 }
         : { type: what, member: id, holderIsGone: false }
-    const text = auditLine(entry, { by, atMs: 0, after: ledger.start }, "")
-    ledger = withLine(ledger, { text, signature: new Uint8Array(), hash: "" })
+    const text = auditLine(entry, { by, atMs: 0, after: auditLog.start }, "")
+    auditLog = withLine(auditLog, { text, signature: new Uint8Array(), hash: "" })
   }
-  return ledger
+  return auditLog
 }
 
-const listed = (ledger: AuditLog): readonly string[] =>
-  [...invitersOf(ledger)].map(([key, { by }]) => `${by} ${key}`)
+const listed = (auditLog: AuditLog): readonly string[] =>
+  [...invitersOf(auditLog)].map(([key, { by }]) => `${by} ${key}`)
 
 test("the audit log shows which member invited which", () => {
   expect(listed(ledgerOf(["a.1", "admit", "b.1"], ["b.1", "admit", "c.1"]))).toEqual([
@@ -48,14 +48,14 @@ test("a device that was removed or left counts as invited by the member that adm
 })
 
 test("a line of the audit log that cannot be read does not hide who invited whom", () => {
-  const ledger = ledgerOf(["a.1", "admit", "b.1"])
+  const auditLog = ledgerOf(["a.1", "admit", "b.1"])
   const lines = ['["admit"', '["admit",1,2,3,4,5]'].map((text) => ({
     text,
     signature: new Uint8Array(),
     hash: "",
   }))
 
-  expect(listed({ ...ledger, lines: [...lines, ...ledger.lines] })).toEqual(["a.1 b"])
+  expect(listed({ ...auditLog, lines: [...lines, ...auditLog.lines] })).toEqual(["a.1 b"])
 })
 
 test("the devices that a removed one had invited are found through all generations, up to those that stay", () => {

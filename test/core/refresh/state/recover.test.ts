@@ -22,7 +22,7 @@ import {
   report,
   result,
   state,
-  turn,
+  lock,
 } from "../fixtures.ts"
 
 const STRICT = provider({ type: "strict" })
@@ -42,7 +42,7 @@ function bequest(
   const signature = new Uint8Array(1)
   return {
     type: "inherit",
-    result: { type: "result", pair: brought, turn: null, signature },
+    result: { type: "result", pair: brought, lock: null, signature },
     holder,
     atMs: 60,
   } as const satisfies LogEntry
@@ -52,7 +52,7 @@ const folded = (before: ClusterState, entry: LogEntry): ClusterState =>
   apply(before, entry, { index: 99, signed: true }).state
 
 test("a recovery keeps the login and its pair, and gives every member a new id", () => {
-  const { epoch, members, pair: currentPair, resumedFrom, turn: open } = recoveredAfter(result(2))
+  const { epoch, members, pair: currentPair, resumedFrom, lock: open } = recoveredAfter(result(2))
 
   expect(currentPair).toEqual(pair(2))
   expect({ epoch, open, resumedFrom }).toEqual({
@@ -64,20 +64,20 @@ test("a recovery keeps the login and its pair, and gives every member a new id",
 })
 
 test("a recovery puts the open refresh lock of a lost member in doubt, as if its token had been sent twice", () => {
-  const held = recoveredAfter(turn("b")).turn
+  const held = recoveredAfter(lock("b")).lock
 
   expect(held).toMatchObject({ holder: "b.7", doubt: { spent: false, sends: 2, sinceMs: 50 } })
 })
 
 test("a recovery leaves the survivor's own turn to its record, unless its store was restored", () => {
-  const before = state(STRICT, LOGIN, turn("a"))
+  const before = state(STRICT, LOGIN, lock("a"))
 
-  expect(recovered(before, A).turn).toMatchObject({ holder: "a.7", doubt: null })
-  expect(recovered(before, { ...A, isRestored: true }).turn?.doubt).toMatchObject({ sends: 2 })
+  expect(recovered(before, A).lock).toMatchObject({ holder: "a.7", doubt: null })
+  expect(recovered(before, { ...A, isRestored: true }).lock?.doubt).toMatchObject({ sends: 2 })
 })
 
 test("a token rejected after a recovery does not end the login, since a lost member may have used it", () => {
-  const taken = folded(recoveredAfter(), turn("a.7"))
+  const taken = folded(recoveredAfter(), lock("a.7"))
   const refused = folded(taken, report(99, REJECTED, "a.7"))
 
   expect(refused.dead).toBeNull()
@@ -101,7 +101,7 @@ describe("a member that returns after a recovery", () => {
       folded(recoveredAfter(), bequest(5, {}, "c.7")),
       folded(recoveredAfter(), bequest(1, {}, "c.7")),
     ])
-      expect(next.turn).toMatchObject({ holder: "c.7", doubt: { sends: 2 } })
+      expect(next.lock).toMatchObject({ holder: "c.7", doubt: { sends: 2 } })
   })
 
   test("after one returning member another one with a newer pair is accepted", () => {
@@ -145,18 +145,18 @@ describe("a recovery after which the user will log in", () => {
     const login: LogEntry = { type: "login", pair: pair(1, { epoch: 2, by: "a.7" }) }
 
     expect(awaitsLogin(waiting)).toBe(true)
-    expect(refusal(waiting, turn("a.7"))).not.toBeNull()
+    expect(refusal(waiting, lock("a.7"))).not.toBeNull()
     expect(awaitsLogin(folded(waiting, login))).toBe(false)
   })
 
   test("neither locks a multi-use token nor suspects a member", () => {
     const before = state(provider({ type: "multi-use" }), LOGIN)
 
-    expect(recovered(before, survivor)).toMatchObject({ turn: null, spenders: [] })
+    expect(recovered(before, survivor)).toMatchObject({ lock: null, spenders: [] })
   })
 
   test("locks nothing if there was no login", () => {
-    expect(recovered(state(STRICT), survivor).turn).toBeNull()
+    expect(recovered(state(STRICT), survivor).lock).toBeNull()
   })
 
   test("locks the token of a lone member only if its disk was restored", () => {

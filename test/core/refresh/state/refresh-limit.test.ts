@@ -18,19 +18,19 @@ const pairOf = (generation: number): TokenPair => ({ generation, issuedAtMs: 5_0
 
 test("the fifth newest response of the server decides when a token is replaced on demand", () => {
   const answers = ["result", "misconfigured", "retry-later", "result", "in-doubt", "result"]
-  const ledger = logOf(...answers.map((what, at) => [what, at * 1_000] as const))
+  const auditLog = logOf(...answers.map((what, at) => [what, at * 1_000] as const))
   const pair = pairOf(4)
 
-  expect(earliestRefreshTimes(pair, { ledger, pair }, MAX).onDemandMs).toBe(61_000)
+  expect(earliestRefreshTimes(pair, { auditLog, pair }, MAX).onDemandMs).toBe(61_000)
 })
 
 test("what did not reach the server does not count, nor does what came before the login", () => {
   const before = Array.from({ length: 9 }, () => ["result", 0] as const)
   const unsent = Array.from({ length: 9 }, () => ["unspent", 2_000] as const)
-  const ledger = logOf(...before, ["login", 1_000], ...unsent, ["result", 3_000])
+  const auditLog = logOf(...before, ["login", 1_000], ...unsent, ["result", 3_000])
   const pair = pairOf(2)
 
-  expect(earliestRefreshTimes(pair, { ledger, pair }, MAX)).toEqual({
+  expect(earliestRefreshTimes(pair, { auditLog, pair }, MAX)).toEqual({
     forLifeMs: 65_000,
     onDemandMs: -Infinity,
   })
@@ -39,11 +39,11 @@ test("what did not reach the server does not count, nor does what came before th
 test("a login may be replaced for its life at once: its tokens may be older than they say", () => {
   const pair = pairOf(1)
 
-  expect(earliestRefreshTimes(pair, { ledger: logOf(), pair }, MAX).forLifeMs).toBe(-Infinity)
+  expect(earliestRefreshTimes(pair, { auditLog: logOf(), pair }, MAX).forLifeMs).toBe(-Infinity)
 })
 
 test("refreshes without the log are spread over the minute", () => {
-  const newest = { ledger: logOf(), pair: pairOf(3) }
+  const newest = { auditLog: logOf(), pair: pairOf(3) }
 
   expect(earliestRefreshTimes(pairOf(4), newest, MAX).onDemandMs).toBe(17_000)
 })

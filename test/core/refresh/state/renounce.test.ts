@@ -4,7 +4,7 @@
 import { expect, test } from "vitest"
 
 import type { LogEntry } from "../../../../src/core/refresh/types.ts"
-import { keySet, LOGIN, refusal, state, turn } from "../fixtures.ts"
+import { keySet, LOGIN, refusal, state, lock } from "../fixtures.ts"
 
 const FIRST: LogEntry = { type: "keys", keys: keySet(1) }
 const renounce = (member: string): LogEntry => ({ type: "renounce", member })
@@ -14,11 +14,11 @@ test("a member that becomes a witness loses its keys, and other members make new
 
   expect(after.members.map(({ capability }) => capability)).toEqual(["full", "witness", "full"])
   expect(after).toMatchObject({ keys: [keySet(1, ["a", "c"])], hasStaleKeys: true })
-  expect(refusal(after, turn("b"))).toBe("not-a-full-member")
+  expect(refusal(after, lock("b"))).toBe("not-a-full-member")
 })
 
 test.each([
-  ["while it may be spending the token", [LOGIN, turn("b")], renounce("b"), "holds-turn"],
+  ["while it may be spending the token", [LOGIN, lock("b")], renounce("b"), "holds-lock"],
   ["twice", [LOGIN, renounce("b")], renounce("b"), "not-allowed"],
   ["where nobody else may refresh", [renounce("a"), renounce("b")], renounce("c"), "last-member"],
   ["if it is unknown", [], renounce("z"), "not-a-member"],

@@ -11,7 +11,7 @@ import {
   type OutlookView,
 } from "../../../../src/core/refresh/status/if-closed.ts"
 import type { ClusterState } from "../../../../src/core/refresh/types.ts"
-import { DOUBT, LOGIN, member, provider, REJECTED, report, state, turn } from "../fixtures.ts"
+import { DOUBT, LOGIN, member, provider, REJECTED, report, state, lock } from "../fixtures.ts"
 
 /**
  * Reads how a device is described in the tables below: `b` is connected, `b-` is away, `b?` is a
@@ -61,16 +61,16 @@ test.each([
 )
 
 test.each<[string, ClusterState, string | null]>([
-  ["this one is refreshing", state(LOGIN, turn("a")), "refreshing"],
-  ["another one is refreshing", state(LOGIN, turn("b")), "b"],
-  ["one that is away has the turn", state(LOGIN, turn("c")), "in_doubt"],
-  ["the last answer was lost", state(LOGIN, turn("a"), report(2, DOUBT)), "in_doubt"],
+  ["this one is refreshing", state(LOGIN, lock("a")), "refreshing"],
+  ["another one is refreshing", state(LOGIN, lock("b")), "b"],
+  ["one that is away has the turn", state(LOGIN, lock("c")), "in_doubt"],
+  ["the last answer was lost", state(LOGIN, lock("a"), report(2, DOUBT)), "in_doubt"],
   [
     "it was lost, and the server takes a token twice",
-    state(provider({ type: "multi-use" }), LOGIN, turn("a"), report(3, DOUBT)),
+    state(provider({ type: "multi-use" }), LOGIN, lock("a"), report(3, DOUBT)),
     "b",
   ],
-  ["the login has ended", state(LOGIN, turn("a"), report(2, REJECTED)), null],
+  ["the login has ended", state(LOGIN, lock("a"), report(2, REJECTED)), null],
   ["nobody has logged in", state(), null],
 ])("what happens when a device closes while %s", (_, of, expected) => {
   expect(textOf(predictOutlookIfClosed(viewOf("a", "a b", of)))).toBe(expected)

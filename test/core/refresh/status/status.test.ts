@@ -19,7 +19,7 @@ import {
   report,
   result,
   state,
-  turn,
+  lock,
   UNSPENT,
 } from "../fixtures.ts"
 
@@ -59,7 +59,7 @@ const nobody = { reachable: (id: string) => id === "a" }
 describe("the stage while the token is valid", () => {
   test.each<[string, ClusterState, Partial<StageView>, string]>([
     ["at rest", state(LOGIN), {}, "ready"],
-    ["while a turn is open", state(LOGIN, turn()), {}, "refreshing"],
+    ["while a turn is open", state(LOGIN, lock()), {}, "refreshing"],
     ["without quorum", state(LOGIN), { quorum: false }, "ready no_quorum"],
     [
       "without quorum, and with a device that is too old",
@@ -67,10 +67,10 @@ describe("the stage while the token is valid", () => {
       { quorum: false, hasOutdated: true },
       "ready outdated_member",
     ],
-    ["in doubt", state(LOGIN, turn(), report(2, DOUBT)), {}, "ready in_doubt"],
+    ["in doubt", state(LOGIN, lock(), report(2, DOUBT)), {}, "ready in_doubt"],
     [
       "in doubt after an answer that says why",
-      state(LOGIN, turn(), report(2, { ...DOUBT, cause: "invalid_target", spent: true })),
+      state(LOGIN, lock(), report(2, { ...DOUBT, cause: "invalid_target", spent: true })),
       {},
       "ready invalid_target",
     ],
@@ -83,13 +83,13 @@ describe("the stage while the token is valid", () => {
     ],
     [
       "after the store failed in a turn",
-      state(LOGIN, turn()),
+      state(LOGIN, lock()),
       { stopped: true },
       "ready store_failed",
     ],
     [
       "with a refused client",
-      state(LOGIN, turn(), report(2, MISCONFIGURED)),
+      state(LOGIN, lock(), report(2, MISCONFIGURED)),
       {},
       "ready invalid_client",
     ],
@@ -101,20 +101,20 @@ describe("the stage while the token is valid", () => {
     ],
     [
       "after a failure, while somebody waits for the next attempt",
-      state(LOGIN, turn(), report(2, UNSPENT)),
+      state(LOGIN, lock(), report(2, UNSPENT)),
       { needsRefresh: true },
       "ready ECONNREFUSED",
     ],
-    ["after a failure that is history", state(LOGIN, turn(), report(2, UNSPENT)), {}, "ready"],
+    ["after a failure that is history", state(LOGIN, lock(), report(2, UNSPENT)), {}, "ready"],
     [
       "in the attempt after a failure",
-      state(LOGIN, turn(), report(2, UNSPENT), turn()),
+      state(LOGIN, lock(), report(2, UNSPENT), lock()),
       {},
       "refreshing ECONNREFUSED",
     ],
     [
       "after the login has ended, without a quorum to confirm it",
-      state(LOGIN, turn(), report(2, REJECTED)),
+      state(LOGIN, lock(), report(2, REJECTED)),
       { quorum: false },
       "ready no_quorum",
     ],
@@ -132,11 +132,11 @@ describe("the stage after the token has ended", () => {
 
   test.each<[string, ClusterState, Partial<StageView>, string]>([
     ["ready if no caller waits", state(LOGIN), {}, "ready"],
-    ["refreshing during the first attempt", state(LOGIN, turn()), {}, "refreshing"],
+    ["refreshing during the first attempt", state(LOGIN, lock()), {}, "refreshing"],
     ["refreshing if a caller waits", state(LOGIN), { needsRefresh: true }, "refreshing"],
     [
       "retrying after one failure",
-      state(LOGIN, turn(), report(2, UNSPENT)),
+      state(LOGIN, lock(), report(2, UNSPENT)),
       {},
       "retrying ECONNREFUSED",
     ],
@@ -159,7 +159,7 @@ describe("the stage after the token has ended", () => {
     ],
     [
       "connecting with the last cause during the next attempt",
-      { ...fail(1, "http_429"), turn: state(LOGIN, turn()).turn },
+      { ...fail(1, "http_429"), lock: state(LOGIN, lock()).lock },
       {},
       "connecting http_429",
     ],
@@ -178,19 +178,19 @@ describe("the stage after the token has ended", () => {
     ],
     [
       "connecting with a refused client",
-      state(LOGIN, turn(), report(2, MISCONFIGURED)),
+      state(LOGIN, lock(), report(2, MISCONFIGURED)),
       {},
       "connecting invalid_client",
     ],
     [
       "connecting if the first refresh of a login is an invalid request",
-      state(LOGIN, turn(), report(2, INVALID)),
+      state(LOGIN, lock(), report(2, INVALID)),
       {},
       "connecting invalid_request",
     ],
     [
       "ended if the server refuses a request that it has taken before",
-      state(LOGIN, turn(), result(2), turn("a", 2), report(4, INVALID)),
+      state(LOGIN, lock(), result(2), lock("a", 2), report(4, INVALID)),
       { wallMs: expiresAtMs(pair(2)) },
       "relogin invalid_request",
     ],
@@ -211,7 +211,7 @@ describe("the stage after the token has ended", () => {
   })
 
   test("a doubt is shown as connecting for ten minutes, and then the user is asked", () => {
-    const doubt = state(LOGIN, turn(), report(2, DOUBT))
+    const doubt = state(LOGIN, lock(), report(2, DOUBT))
 
     expect(stage(doubt, expired)).toBe("connecting in_doubt")
     expect(stage(doubt, { wallMs: ENDS + 599_999 })).toBe("connecting in_doubt")
@@ -219,7 +219,7 @@ describe("the stage after the token has ended", () => {
   })
 
   test("a doubt that a second request may still end asks for no login", () => {
-    const doubt = state(LOGIN, turn(), report(2, DOUBT))
+    const doubt = state(LOGIN, lock(), report(2, DOUBT))
 
     expect(stage(doubt, { wallMs: ENDS + 600_000, mayResend: true })).toBe("connecting in_doubt")
   })
@@ -230,7 +230,7 @@ describe("the stage after the token has ended", () => {
   })
 
   test("an attempt is silent for fifteen seconds, counted from its start", () => {
-    const open = state(LOGIN, turn())
+    const open = state(LOGIN, lock())
     const late = { lockSinceMs: ENDS + 3_600_000 }
 
     expect(stage(open, { wallMs: ENDS + 14_999 })).toBe("refreshing")
@@ -243,7 +243,7 @@ describe("the stage after the token has ended", () => {
   })
 
   test("an absent holder of the refresh lock is named after fifteen seconds", () => {
-    const open = state(LOGIN, turn("b"))
+    const open = state(LOGIN, lock("b"))
 
     expect(stage(open, { ...nobody, wallMs: ENDS + 14_999 })).toBe("refreshing")
     expect(stage(open, { ...nobody, wallMs: ENDS + 15_000 })).toBe("connecting holder_away")
@@ -255,7 +255,7 @@ describe("the stage after the token has ended", () => {
 })
 
 describe("the stage without a login", () => {
-  const dead = state(LOGIN, turn(), report(2, REJECTED))
+  const dead = state(LOGIN, lock(), report(2, REJECTED))
 
   test("a login that has ended asks for a new one, even while the access token is valid", () => {
     expect(stage(dead)).toBe("relogin invalid_grant")
@@ -275,7 +275,7 @@ describe("the stage without a login", () => {
     ["that nobody has logged in", initialClusterState("c", MEMBERS)],
     ["that somebody has logged out", state(LOGIN, { type: "logout", epoch: 1 })],
     ["that the grant is dead", dead],
-    ["that a doubt is stuck", state(LOGIN, turn(), report(2, DOUBT))],
+    ["that a doubt is stuck", state(LOGIN, lock(), report(2, DOUBT))],
   ])("a member that has heard nothing yet, or has stopped, does not claim %s", (_, of) => {
     const later = { wallMs: ENDS + 600_000 }
 
@@ -286,15 +286,15 @@ describe("the stage without a login", () => {
 })
 
 describe("the time at which a stage changes by itself", () => {
-  const doubt = state(LOGIN, turn(), report(2, DOUBT))
+  const doubt = state(LOGIN, lock(), report(2, DOUBT))
   const held = { needsRefresh: true, heldUntilMs: ENDS + 9 }
   const busy = { ...state(LOGIN), failures: 1, lastFailure: "http_429" }
 
   test.each<[string, ClusterState, Partial<StageView>, number | null]>([
     ["when a valid token ends", state(LOGIN), {}, ENDS],
-    ["when a token that is being refreshed ends", state(LOGIN, turn()), {}, ENDS],
-    ["fifteen seconds into a silent attempt", state(LOGIN, turn()), expired, ENDS + 15_000],
-    ["never while an answer is slow", state(LOGIN, turn()), { wallMs: ENDS + 15_000 }, null],
+    ["when a token that is being refreshed ends", state(LOGIN, lock()), {}, ENDS],
+    ["fifteen seconds into a silent attempt", state(LOGIN, lock()), expired, ENDS + 15_000],
+    ["never while an answer is slow", state(LOGIN, lock()), { wallMs: ENDS + 15_000 }, null],
     ["ten minutes into a doubt", doubt, expired, ENDS + 600_000],
     [
       "never in a doubt that a second request may end",
@@ -308,7 +308,7 @@ describe("the time at which a stage changes by itself", () => {
     ["never without a quorum", state(LOGIN), { ...expired, quorum: false }, null],
     [
       "ten minutes after the holder went away",
-      state(LOGIN, turn("b")),
+      state(LOGIN, lock("b")),
       { ...nobody, wallMs: ENDS + 15_000 },
       ENDS + 600_000,
     ],
@@ -318,8 +318,8 @@ describe("the time at which a stage changes by itself", () => {
 })
 
 test("the suspects are the members that may have used a rejected token, or else the holder of the open refresh lock", () => {
-  expect(possibleTokenSenders(refused(state(LOGIN, turn("a"))))).toEqual(["b"])
-  expect(possibleTokenSenders(state(LOGIN, turn("a")))).toEqual(["a"])
+  expect(possibleTokenSenders(refused(state(LOGIN, lock("a"))))).toEqual(["b"])
+  expect(possibleTokenSenders(state(LOGIN, lock("a")))).toEqual(["a"])
   expect(possibleTokenSenders(state(LOGIN))).toEqual([])
 })
 
@@ -327,9 +327,9 @@ test("a witness is ready whatever happens to the token, but reports a login that
   const witness = { ...expired, isWitness: true }
 
   expect(stage(state(LOGIN), { ...witness, needsRefresh: true })).toBe("ready")
-  expect(stage(state(LOGIN, turn("b")), { ...witness, ...nobody })).toBe("ready")
+  expect(stage(state(LOGIN, lock("b")), { ...witness, ...nobody })).toBe("ready")
   expect(stage(state(LOGIN), { ...witness, quorum: false })).toBe("ready no_quorum")
-  expect(stage(state(LOGIN, turn(), report(2, REJECTED)), witness)).toBe("relogin invalid_grant")
+  expect(stage(state(LOGIN, lock(), report(2, REJECTED)), witness)).toBe("relogin invalid_grant")
   expect(stage(state(LOGIN), { ...witness, stopped: true })).toBe("connecting store_failed")
 })
 
@@ -373,10 +373,10 @@ describe("the stage in any situation", () => {
         const failures = told.flatMap((one, n) => {
           const before = told[n - 1]
           const waitedMs = before?.type === "retry-later" ? before.notBeforeMs : null
-          return [turn("a", 1, null, false, waitedMs), report(3 + 2 * n, one)]
+          return [lock("a", 1, null, false, waitedMs), report(3 + 2 * n, one)]
         })
         const tried = state(provider({ type: "strict" }), LOGIN, ...failures)
-        const of = open ? { ...tried, turn: state(LOGIN, turn()).turn } : tried
+        const of = open ? { ...tried, lock: state(LOGIN, lock()).lock } : tried
 
         expect(deriveStage(viewOf(of, at)).stage).not.toBe("relogin")
       }),
@@ -397,7 +397,7 @@ describe("the stage in any situation", () => {
   test("the time at which a stage changes by itself is in the future", () => {
     fc.assert(
       fc.property(fc.boolean(), view, (doubtful, at) => {
-        const of = doubtful ? state(LOGIN, turn(), report(2, DOUBT)) : state(LOGIN, turn())
+        const of = doubtful ? state(LOGIN, lock(), report(2, DOUBT)) : state(LOGIN, lock())
         const seen = viewOf(of, { ...at, heldUntilMs: null })
         const { untilMs } = deriveStage(seen)
 

@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest"
 
 import { initialClusterState } from "../../../../src/core/refresh/state/apply.ts"
 import { previewTakeOver } from "../../../../src/core/refresh/status/takeover-risk.ts"
-import { DOUBT, LOGIN, MEMBERS, provider, REJECTED, report, state, turn } from "../fixtures.ts"
+import { DOUBT, LOGIN, MEMBERS, provider, REJECTED, report, state, lock } from "../fixtures.ts"
 
 const STRICT = provider({ type: "strict" })
 
@@ -11,14 +11,14 @@ describe("the preview of a takeover", () => {
     expect(previewTakeOver(initialClusterState("c", MEMBERS), "a", true)).toEqual({
       type: "hopeless",
     })
-    const dead = state(provider({ type: "multi-use" }), LOGIN, turn(), report(3, REJECTED))
+    const dead = state(provider({ type: "multi-use" }), LOGIN, lock(), report(3, REJECTED))
     expect(previewTakeOver(dead, "nobody", true)).toEqual({ type: "hopeless" })
   })
 
   test.each(["multi-use", "reject", "idempotent"] as const)(
     "a takeover under %s is called safe",
     (type) => {
-      const open = state(provider({ type }), LOGIN, turn("b"), report(3, DOUBT, "b"))
+      const open = state(provider({ type }), LOGIN, lock("b"), report(3, DOUBT, "b"))
 
       expect(previewTakeOver(open, "a", false)).toEqual({ type: "safe" })
     },
@@ -34,7 +34,7 @@ describe("the preview of a takeover", () => {
   })
 
   test("a takeover of a refresh lock in doubt is risky, also for its holder", () => {
-    const doubt = state(STRICT, LOGIN, turn("a"), report(3, DOUBT))
+    const doubt = state(STRICT, LOGIN, lock("a"), report(3, DOUBT))
     const risk = { type: "risky", because: "in_doubt", holder: "a" }
 
     expect(previewTakeOver(doubt, "a", true)).toEqual(risk)
@@ -42,7 +42,7 @@ describe("the preview of a takeover", () => {
   })
 
   test("a takeover of an open refresh lock is risky for all but its holder", () => {
-    const open = state(LOGIN, turn("b"))
+    const open = state(LOGIN, lock("b"))
 
     expect(previewTakeOver(open, "b", false)).toEqual({ type: "safe" })
     expect(previewTakeOver(open, "a", true)).toEqual({
