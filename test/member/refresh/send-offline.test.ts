@@ -187,6 +187,25 @@ test.each([
   expect(cluster.world.server.counts).toMatchObject({ refreshes: 2, sentTwice: 0 })
 })
 
+test.each([
+  ["without the lock", true],
+  ["under the lock, just before the crash", false],
+])("a restarted member at once serves the token that it fetched %s", async (_, isAlone) => {
+  const cluster = await Cluster.loggedIn({ fallback: "eager" })
+  await cluster.runFor(1_000)
+  if (isAlone) for (const at of [1, 2]) cluster.member(at).crash()
+  cluster.demand(0, true)
+  await cluster.until("it has a new token", () => cluster.heads()[0] === "1.2")
+  // Long enough for the journal, and too short for the snapshot.
+  await cluster.runFor(10)
+
+  cluster.member(0).crash()
+  cluster.member(0).start()
+  await cluster.runFor(0)
+
+  expect(cluster.heads()[0]).toBe("1.2")
+})
+
 describe("a rejected refresh token", () => {
   const REJECT = { type: "reject" } as const
 

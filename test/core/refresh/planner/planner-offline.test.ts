@@ -255,8 +255,16 @@ describe("a pair that was received without a quorum", () => {
     expect(bench.planner.uncommittedPair).toBeNull()
   })
 
-  test("a pair found in the journal is used only once its member is alone", () => {
+  test("a pair found in the journal after a start is used at once", () => {
     const bench = new Bench("b", MULTI, null)
+    bench.step({ type: "found-pairs", results: [resultOfB(2)] })
+
+    expect(bench.planner.uncommittedPair?.generation).toBe(2)
+  })
+
+  test("a pair that is found after a leader was lost is used only once its member is alone", () => {
+    const bench = new Bench("b", MULTI, "a")
+    bench.step({ type: "leader", leader: null })
     bench.step({ type: "found-pairs", results: [resultOfB(2)] })
 
     expect(bench.planner.uncommittedPair).toBeNull()
