@@ -148,7 +148,10 @@ test("two invalid pairs in a row do not displace the last good pair", async () =
 
 const asIs = (pair: TokenPair): TokenPair => pair
 
-test("a rejection doesn't bring the previous pair back, because an absent member may have newer ones", async () => {
+test.each([
+  ["a rejection", false],
+  ["a takeover that is rejected too", true],
+])("%s leaves room for the newer pairs of an absent member", async (_, takesOver) => {
   const cluster = await Cluster.loggedIn({ policy: { type: "idempotent" }, fallback: "eager" })
   const [a = "", b = "", absent = ""] = cluster.members.map(({ id }) => id)
   cluster.demand(2, true)
@@ -160,8 +163,10 @@ test("a rejection doesn't bring the previous pair back, because an absent member
   }
   const working = cluster.at(2).token()?.accessToken
   cluster.demand(0, true)
-  await cluster.until("the others are rejected", () => cluster.state(0).dead !== null)
+  await cluster.until("the others are rejected", () => cluster.status(0).stage === "relogin")
+  if (takesOver) await cluster.finish(cluster.at(0).takeOver(false))
   await cluster.runFor(5_000)
+  expect(cluster.world.server.counts.rejected).toBe(takesOver ? 2 : 1)
 
   cluster.world.network.heal()
 
@@ -203,6 +208,24 @@ test("under strict the user decides whether the previous pair is used again, and
   await cluster.until("the former pair was refreshed", () => cluster.all("1.4"))
 
   expect(cluster.world.server.counts).toMatchObject({ refreshes: 1, sentTwice: 0 })
+})
+
+test("once the previous token was rejected too, the next takeover sends the current one", async () => {
+  const cluster = await Cluster.loggedIn()
+  const { server } = cluster.world
+  cluster.demand(2, true)
+  await cluster.until("the others keep the previous pair", () => cluster.all("1.2"))
+  server.setFaults({ isWrong: true })
+  cluster.demand(0, true)
+  await cluster.until("the server rejects it", () => cluster.status(0).stage === "relogin")
+  await cluster.finish(cluster.at(0).takeOver(false))
+  await cluster.runFor(5_000)
+  server.setFaults({ isWrong: false })
+
+  await cluster.finish(cluster.at(0).takeOver(false))
+
+  await cluster.until("the current pair was refreshed", () => cluster.all("1.3"))
+  expect(server.counts).toMatchObject({ refreshes: 2, revoked: 0 })
 })
 
 const foreign = { ...junk, key: 7 }

@@ -5,7 +5,7 @@
  */
 
 import { isFullMember } from "../state/members.ts"
-import type { ClockReadings, Report } from "../types.ts"
+import type { ClockReadings, Report, ResultEntry } from "../types.ts"
 import type { LocalFallbackOutcome } from "./offline.ts"
 import type { PlannerParts } from "./parts.ts"
 import type { PlannerView } from "./step-output.ts"
@@ -13,6 +13,8 @@ import type { PlannerView } from "./step-output.ts"
 export class Takeover {
   readonly #parts: PlannerParts
   #isWaitingForLock = false
+  /** The previous tokens, as the successor of the rejected pair, if their refresh token was sent. */
+  #previous: ResultEntry | null = null
 
   constructor(parts: PlannerParts) {
     this.#parts = parts
@@ -23,7 +25,7 @@ export class Takeover {
     return this.#isWaitingForLock
   }
 
-  allow({ at, leader, state }: PlannerView): void {
+  allow({ at, leader, state }: PlannerView, previous: ResultEntry | null): void {
     const { consent, needs, offline, options, output, own, pairInUse } = this.#parts
     const pair = pairInUse.pair ?? state.pair
     if (pair === null) return
@@ -32,15 +34,25 @@ export class Takeover {
     // responds with a new pair, the log accepts it like any other, and the verdict is cleared on
     // every device.
     if (state.dead !== null) {
-      if (isFullMember(state, options.self))
-        output.add({ type: "spend-offline", pair, consent: true })
-      return
+      if (!isFullMember(state, options.self)) return
+      // A pair that follows the rejected one is better than the previous one.
+      const tried = pairInUse.pair === null ? previous : null
+      this.#previous = tried ?? this.#previous
+      return output.add({ type: "spend-offline", pair: tried?.pair ?? pair, consent: true })
     }
     needs.want(pair, true)
     consent.given(at)
     if (own.allow()) return
     if (leader === null) offline.allow()
     else this.#isWaitingForLock = true
+  }
+
+  /**
+   * The previous tokens reach the log only once the server has accepted them. Otherwise they would
+   * take the place of newer pairs that an absent member may have.
+   */
+  granted({ pair }: ResultEntry): void {
+    if (this.#previous?.pair.lineage === pair.parent) this.#parts.uncommitted.keep(this.#previous)
   }
 
   /** If this member holds the refresh lock now, the lock takes the consent over. */

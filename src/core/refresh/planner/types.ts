@@ -94,8 +94,11 @@ export type PlannerInput =
     }
   /** The journal says that the server has rejected this refresh token. */
   | { readonly type: "refused"; readonly lineage: Lineage; readonly cause: CauseCode }
-  /** The user accepts the risk of sending the refresh token once from this member. */
-  | { readonly type: "consent" }
+  /**
+   * The user accepts the risk of sending the refresh token once from this member. If the server has
+   * rejected it, the token of `previous` is sent instead. See `PreviousTokens`.
+   */
+  | { readonly type: "consent"; readonly previous?: ResultEntry | null }
   /** The machine has slept, so earlier messages may be out of date. */
   | { readonly type: "resumed" }
   /** The journal contains pairs that the log may not have. */
