@@ -140,7 +140,7 @@ describe("the log accepts the same entries as the model", () => {
   ]
   describe.each([
     ["quick", {}, quick],
-    ["long", { tags: "long" }, long],
+    ["long", { tags: "full" }, long],
   ] as const)("in %s searches", (_, options, walks) => {
     test.each(walks)(
       "the log accepts and rejects the same entries as the model, in every view: $name",

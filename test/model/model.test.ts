@@ -30,7 +30,7 @@ const QUICK_CASES = SAFE_CASES.filter(({ name }) => QUICK.includes(name))
 // and network can act.
 describe.each([
   ["quick", {}, QUICK_CASES],
-  ["long", { tags: "long" }, SAFE_CASES.filter((each) => !QUICK_CASES.includes(each))],
+  ["long", { tags: "full" }, SAFE_CASES.filter((each) => !QUICK_CASES.includes(each))],
 ] as const)("the rules of a refresh hold in every state (%s searches)", (_, options, cases) => {
   test.each(cases.map((each) => [each.name, boundsOf(each), each] as const))(
     "the model finds no broken rule: %s (%s)",
@@ -51,7 +51,7 @@ const FEW_STEPS = 10
 // This tests the model itself. With one rule less, it must find a way in which the account is lost.
 describe.each([
   ["few", {}, BROKEN_CASES.filter(({ steps }) => steps < FEW_STEPS)],
-  ["many", { tags: "long" }, BROKEN_CASES.filter(({ steps }) => steps >= FEW_STEPS)],
+  ["many", { tags: "full" }, BROKEN_CASES.filter(({ steps }) => steps >= FEW_STEPS)],
 ] as const)("without its rule the account is lost after %s steps", (_, options, cases) => {
   test.each(cases.map((each) => [each.name, each.fails, each.steps, each] as const))(
     "the model finds the missing rule: %s: %s fails in %i steps",

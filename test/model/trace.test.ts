@@ -31,7 +31,7 @@ describe("the model allows every run of the simulator", () => {
   // `node test/model/explore.ts trace N` checks more seeds.
   test.each([1, 21, 41, 61, 81])(
     "the model allows what simulated members do: 20 seeds from %i",
-    { tags: "long" },
+    { tags: "full" },
     async (first) => {
       expect(await followed(first, 20)).toBeGreaterThan(1)
     },
@@ -197,7 +197,7 @@ describe("the model rejects runs of code with a seeded bug", () => {
 
   test(
     "the model finds a seeded bug: a refresh lock that is found after a restart is used as if it were new",
-    { tags: "long" },
+    { tags: "full" },
     async () => {
       const adopt = Reflect.get(OwnLock.prototype, "adopt") as Adopt
       vi.spyOn(OwnLock.prototype, "adopt").mockImplementation(function (this: OwnLock, lock) {

@@ -1,4 +1,4 @@
-// @module-tag long
+// @module-tag full
 
 // The package is replaced, for example by `npm install`, while a program is running that has loaded
 // only a part of it.

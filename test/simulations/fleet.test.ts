@@ -16,6 +16,6 @@ test("a fleet whose store, processes and server fail never sends a refresh token
   expect(await violationsOf([2, 61, 361, 637])).toEqual([])
 })
 
-test("a fleet keeps its login in 150 simulated stories", { tags: ["long"] }, async () => {
+test("a fleet keeps its login in 150 simulated stories", { tags: "full" }, async () => {
   expect(await violationsOf(Array.from({ length: 150 }, (_, at) => at + 1))).toEqual([])
 })

@@ -76,7 +76,7 @@ async function restore({ after, areReplaced, before, login, policy, sign }: Case
 
 describe.each(["strict", "reject", "multi-use"] as const)(
   "under %s",
-  { tags: ["long"] },
+  { tags: "full" },
   (policy) => {
     describe.each(["detected", "moved"] as const)("a %s backup", (sign) => {
       describe.each(["none", "valid", "logged out"] as const)("whose login is %s", (login) => {

@@ -23,9 +23,9 @@ async function simulated(
   isMixed = false,
   from = 1,
 ): Promise<{ readonly coverage: Coverage; readonly broken: readonly string[] }> {
-  // In some seeds too little happens, so they do not count.
+  // In some seeds too little happens, so they do not count. The other processors run other tests.
   const seeds = Math.ceil(counting * 1.5)
-  const { coverage, violations } = await runSeeds({ from, seeds, counting, workers: 2, isMixed })
+  const { coverage, violations } = await runSeeds({ from, seeds, counting, workers: 1, isMixed })
   const broken = violations.map(({ seed, trace, violations: what }) =>
     [repeat(seed, isMixed), ...trace, ...what].join("\n"),
   )
@@ -34,7 +34,7 @@ async function simulated(
 
 test(
   "clusters with random faults never send a token twice and never lose a login: 30 seeds",
-  { tags: "long" },
+  { tags: "full" },
   async () => {
     const { broken, coverage } = await simulated(30, false, 4)
 
@@ -65,7 +65,7 @@ test("clusters whose members switch between today's program and released ones ke
 
 test(
   "clusters whose members switch between today's program and released ones keep every rule: 60 seeds",
-  { tags: "long" },
+  { tags: "full" },
   async () => {
     const { broken, coverage } = await simulated(60, true)
 
@@ -86,7 +86,7 @@ test("the simulator always tells the same story for a seed, in whatever order th
 
 test(
   "a failing seed is shrunk to a few steps, which replay its violation",
-  { tags: "long" },
+  { tags: "full" },
   async () => {
     // This program shows its access token in the log when it is told to log out.
     const leaky: typeof TODAY = {

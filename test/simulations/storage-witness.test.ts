@@ -453,7 +453,7 @@ describe("changes of the members", () => {
 
 test.for(Object.entries(HABITS))(
   "one login answers every request of a week (%s)",
-  { tags: ["long"] },
+  { tags: "full" },
   async ([, habit]) => {
     const setup = { third: null, standby: "never", hasStorageWitness: true } as const
     const week = await runWeek({ ...setup, habit, isToldOfSleep: false, seed: 1 })

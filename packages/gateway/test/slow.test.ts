@@ -36,7 +36,7 @@ async function logInOften(session: Session): Promise<void> {
 
 test(
   "the gateway answers a request immediately if its body doesn't arrive",
-  { tags: "long" },
+  { tags: "full" },
   async () => {
     const one = await served()
     const headers = { authorization: `Bearer ${one.secret}`, "content-length": "100" }

@@ -31,7 +31,7 @@ async function start(path: string, port: number): Promise<Started> {
 
 test(
   "a server that is killed at any moment of a refresh answers it after its restart",
-  { tags: "long" },
+  { tags: "full" },
   async () => {
     const path = join(directory(), "tokens.db")
     const port = await freePort()

@@ -29,7 +29,7 @@ test("Raft keeps its properties in chaos and serves again after it: 100 seeds, o
 
 test.for([1, 501, 1_001, 1_501])(
   "Raft keeps its properties in chaos and serves again after it: 500 seeds from %i",
-  { tags: "long" },
+  { tags: "full" },
   (first) => {
     expect(committedIn(first, 500)).toBeGreaterThan(10)
   },

@@ -12,7 +12,7 @@ import { frame, HELLO, stranger } from "./stranger.ts"
 
 test(
   "a removed device that keeps silent connections open has few of them, and not for long",
-  { tags: "long" },
+  { tags: "full" },
   async () => {
     const [a, b] = await Promise.all([testMember("a"), testMember("b")])
     await using victim = await startMember(optionsOf(a, [a, b]))

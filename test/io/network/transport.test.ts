@@ -52,7 +52,7 @@ test("a peer whose connection leads nowhere is called at its other address, befo
 
 test(
   "members connect over a link with 1.5 s of delay each way, and a probe doesn't end it",
-  { tags: "long" },
+  { tags: "full" },
   async () => {
     const [a, b] = await Promise.all([testMember("a"), testMember("b")])
     const proxy = await startProxy({ target: { host: "127.0.0.1", port: b.port }, delayMs: 1_500 })

@@ -45,7 +45,7 @@ async function serverWithLostAnswer(windowMs: number, answersLate: boolean) {
 
 test.each([false, true])(
   "a refresh without a response is repeated within the grace window; the first one is answered late: %s",
-  { tags: "long" },
+  { tags: "full" },
   async (answersLate) => {
     const server = await serverWithLostAnswer(20_000, answersLate)
     const one = await lab()

@@ -21,7 +21,7 @@ async function ticketFor({ url }: RemoteServer, desktop: Desktop): Promise<strin
 
 test(
   "a server never gets a token of a login for another server, whatever address is given to `mcp join`",
-  { tags: "long" },
+  { tags: "full" },
   async () => {
     const own = await remoteServer()
     const stranger = await remoteServer()
@@ -61,7 +61,7 @@ test(
 
 test(
   "a device whose `mcp join` was killed at the end can join again, and is listed only once",
-  { tags: "long" },
+  { tags: "full" },
   async () => {
     const server = await remoteServer()
     const [desktop, laptop] = [new Desktop(), new Desktop()]
@@ -88,7 +88,7 @@ test(
   },
 )
 
-test("a device that was removed can join again with `mcp join`", { tags: "long" }, async () => {
+test("a device that was removed can join again with `mcp join`", { tags: "full" }, async () => {
   const server = await remoteServer()
   const [desktop, laptop] = [new Desktop(), new Desktop()]
   const login = desktop.start("login", server.url, "--key", "file")
@@ -118,7 +118,7 @@ test("a device that was removed can join again with `mcp join`", { tags: "long" 
 
 test(
   "`mcp join` uses the ticket although a killed `mcp login` has left a login of this machine alone",
-  { tags: "long" },
+  { tags: "full" },
   async () => {
     const server = await remoteServer()
     const [desktop, laptop] = [new Desktop(), new Desktop()]
@@ -141,7 +141,7 @@ test(
 
 test(
   "`mcp join` advises a standby login, and `mcp login` creates it",
-  { tags: "long" },
+  { tags: "full" },
   async () => {
     const server = await remoteServer()
     const [desktop, laptop] = [new Desktop(), new Desktop()]

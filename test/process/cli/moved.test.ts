@@ -19,7 +19,7 @@ test.runIf(hasNetworks).each([
   ["on a third one a moment later", "late", "isn't connected. If it has moved to another network"],
 ])(
   "`up` %s brings devices together that have all moved",
-  { tags: "long", timeout: 300_000 },
+  { tags: "full", timeout: 300_000 },
   (_, how, says) => {
     const command = [process.execPath, programOf("packages/cli/src/entry.ts")]
     const script = [join(import.meta.dirname, "moved.sh"), how, directory(), ...command]

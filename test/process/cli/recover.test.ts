@@ -21,7 +21,7 @@ async function joined(one: Lab, name: string, ...args: readonly string[]): Promi
 
 test(
   "`recover` lets a device continue alone after its cluster is lost",
-  { tags: "long" },
+  { tags: "full" },
   async () => {
     const one = await lab()
     await one.loggedIn()
@@ -49,7 +49,7 @@ test(
 
 test(
   "`recover` names the command for another attempt if its login fails",
-  { tags: "long" },
+  { tags: "full" },
   async () => {
     const one = await lab()
     const { desk, phone } = await deskAndPhone(one)
@@ -72,7 +72,7 @@ test(
 
 test(
   "`recover` asks about an absent device, and removes it if the user doesn't keep it",
-  { tags: "long" },
+  { tags: "full" },
   async () => {
     const one = await lab()
     const { desk, phone } = await deskAndPhone(one)
@@ -90,7 +90,7 @@ test(
 
 test(
   "`token --force` asks for the new login that the user chose at a recovery",
-  { tags: "long" },
+  { tags: "full" },
   async () => {
     const one = await lab()
     const { desk, phone } = await deskAndPhone(one)
@@ -113,7 +113,7 @@ test(
 
 test(
   "a witness votes, cannot read a token, and refuses to invite or remove members",
-  { tags: "long" },
+  { tags: "full" },
   async () => {
     const one = await lab()
     await one.loggedIn()

@@ -68,7 +68,7 @@ const UNHARMED = { tokensSentTwice: 0, familiesRevoked: 0 }
 
 test.each(["its note", "the other device"])(
   "a restored device that decided alone learns of its state from %s, sends no old refresh token, and the login continues",
-  { tags: "long" },
+  { tags: "full" },
   async (teller) => {
     const one = await lab()
     const { desk, phone } = await deskAndPhone(one)
@@ -104,7 +104,7 @@ test.each(["its note", "the other device"])(
 // If the machine that decides loses its power, its log tells it that the other one took its place.
 test.each(["SIGTERM", "SIGKILL"] as const)(
   "a machine whose copied disk is in use elsewhere is shut out and says why, after %s",
-  { tags: "long" },
+  { tags: "full" },
   async (signal) => {
     const one = await lab()
     await one.loggedIn()
@@ -130,7 +130,7 @@ test.each(["SIGTERM", "SIGKILL"] as const)(
 
 test.each(["its profile", "its home folder, with the notes about the profile,"])(
   "if a backup is older than the other devices and %s comes back, the restored device sends no old refresh token, and the others can continue",
-  { tags: "long" },
+  { tags: "full" },
   async (what) => {
     const one = await lab()
     await one.loggedIn()
@@ -172,7 +172,7 @@ test.each(["its profile", "its home folder, with the notes about the profile,"])
 
 test(
   "if a backup is older than the only other device, that device finds the restored one after `recover`, and both continue",
-  { tags: "long" },
+  { tags: "full" },
   async () => {
     const one = await lab()
     await one.loggedIn()
@@ -202,7 +202,7 @@ test(
 
 test.runIf(process.platform === "linux")(
   "a device that was only moved names the commands that help, and goes on after one question of `up`",
-  { tags: "long" },
+  { tags: "full" },
   async () => {
     const one = await lab()
     await one.loggedInWith("--listen", "127.0.0.2:0")

@@ -23,7 +23,7 @@ async function deskOnly(): Promise<{ readonly one: Lab; readonly desk: readonly 
 
 test(
   "`remove --compromised` waits for the server, and says what has happened if the user stops it later",
-  { tags: "long" },
+  { tags: "full" },
   async () => {
     const { one, desk } = await deskOnly()
     await one.server.setOffline(true)

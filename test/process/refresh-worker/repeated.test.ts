@@ -25,7 +25,7 @@ async function loggedIn(): Promise<Lab> {
 
 test(
   "if a server repeats its responses, a login survives the death of the program and its refresh worker",
-  { tags: "long", timeout: 30_000 + KILLS * 10_000 },
+  { tags: "full", timeout: 30_000 + KILLS * 10_000 },
   async () => {
     const one = await loggedIn()
     for (let generation = 2; generation < 2 + KILLS; generation += 1) {

@@ -50,7 +50,7 @@ function demo(...args: readonly string[]): {
 
 test(
   "the demonstration passes all its checks, including the local fallback",
-  { tags: "long" },
+  { tags: "full" },
   async () => {
     const { stdout, stderr, exit, temporary } = demo("--json")
 
@@ -82,7 +82,7 @@ test(
   },
 )
 
-test("an interrupted demonstration leaves nothing behind", { tags: "long" }, async () => {
+test("an interrupted demonstration leaves nothing behind", { tags: "full" }, async () => {
   const { child, exit, temporary, stdout } = demo()
   const started = new Promise<readonly number[]>((resolve) => {
     let told = ""

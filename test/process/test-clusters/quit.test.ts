@@ -8,7 +8,7 @@ import { becomesQuiet, leaderOf } from "../../../bench/quiet.ts"
 
 test(
   "a leader that quits hands leadership over, even in an idle cluster",
-  { tags: "long" },
+  { tags: "full" },
   async () => {
     await withDevices(3, async ({ members }) => {
       expect(await becomesQuiet(members, 60_000)).toBe(true)

@@ -15,7 +15,7 @@ vi.setConfig({ testTimeout: 3 * PATIENCE_MS })
 
 test(
   "visitors of the demonstration's page can kill the leader, lose the quorum, refresh locally and rejoin",
-  { tags: "long" },
+  { tags: "full" },
   async () => {
     const stop = new AbortController()
     let said = ""

@@ -374,7 +374,7 @@ test("while its journals are kept, a fleet needs no user after any outage", asyn
 
 test(
   "a fleet needs no user and no process gambles in 400 simulated stories",
-  { tags: ["long"] },
+  { tags: "full" },
   async () => {
     expect(await badDays(200, true)).toEqual([])
     expect(await badDays(200, false)).toEqual([])

@@ -1,4 +1,4 @@
-// @module-tag long
+// @module-tag full
 
 // A tool that is killed in the middle of a refresh, at each of its steps. The server ends the login
 // if a refresh token comes twice.
