@@ -68,7 +68,7 @@ describe("the judge's rules", () => {
     expect(refreshed(true).lacks("m1", null)).toBe(null)
   })
 
-  test("a logout ends the logins that the device has served, and a removal ends all", () => {
+  test("a logout ends the logins that were made before it, and a removal ends all", () => {
     const judge = refreshed(false)
     const succeeded = judge.logoutRequested("m0")
     judge.loggedIn("next")

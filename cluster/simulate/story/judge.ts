@@ -20,45 +20,43 @@ export interface Use {
 }
 
 interface Grant {
-  /** Its refresh tokens, oldest first. */
-  readonly tokens: string[]
+  newest: string
   /** True once the server has ended it, or the user has asked for that. */
   isOver: boolean
+  readonly servedOn: Set<string>
+  /** The devices on which a logout has ended it. */
+  readonly endedOn: Set<string>
 }
 
 export class Judge {
+  /** The grant of each refresh token. */
   readonly #grants = new Map<string, Grant>()
   readonly #uses: Use[] = []
   /** The refresh tokens whose access token a caller has got. */
-  readonly #seen = new Set<string>()
-  /** The grants in the order in which a caller first got one of their tokens. */
-  readonly #served: Grant[] = []
-  /** For each device, the position in `#served` of the newest grant that it has served. */
-  readonly #newest = new Map<string, number>()
-  /** For each device, the position up to which a logout or a removal has ended the grants. */
-  readonly #ended = new Map<string, number>()
+  readonly #served = new Set<string>()
+  /** The last grant that callers began to get tokens of. */
+  #inUse: Grant | null = null
   /** The devices at which the user has logged out, and that have served no token since. */
   readonly #loggedOut = new Set<string>()
+  readonly #removed = new Set<string>()
   /** The refresh tokens that were issued before the faults stopped. */
   #old = new Set<string>()
 
-  loggedIn(refreshToken: string): void {
-    this.#grants.set(refreshToken, { tokens: [refreshToken], isOver: false })
+  loggedIn(newest: string): void {
+    this.#grants.set(newest, { newest, isOver: false, servedOn: new Set(), endedOn: new Set() })
   }
 
   /** Rule 1. Called for every request, also if the server doesn't process it. */
   received(device: string, refreshToken: string): string | null {
     const first = this.#uses.find((use) => use.refreshToken === refreshToken && !this.#isLost(use))
-    return first === undefined
-      ? null
-      : `rule 1: ${device} sends ${refreshToken}, which ${first.device} has used`
+    return first ? `rule 1: ${device} sends ${refreshToken}, which ${first.device} has used` : null
   }
 
   processed(use: Use): void {
-    const grant = this.#grantOf(use.refreshToken)
     this.#uses.push(use)
     if (use.successor === null) return
-    grant.tokens.push(use.successor)
+    const grant = this.#grantOf(use.refreshToken)
+    grant.newest = use.successor
     this.#grants.set(use.successor, grant)
   }
 
@@ -67,40 +65,40 @@ export class Judge {
     this.#grantOf(refreshToken).isOver = true
   }
 
-  /** A logout may end any grant that exists now. Call the result if the command succeeds. */
+  /** A logout concerns all grants that exist now. Call the result if the command succeeds. */
   logoutRequested(device: string): () => void {
-    for (const grant of this.#grants.values()) grant.isOver = true
+    const grants = [...this.#grants.values()]
+    for (const grant of grants) grant.isOver = true
     this.#loggedOut.add(device)
-    const upTo = this.#newest.get(device)
-    return () => this.#end(device, upTo)
+    return () => grants.forEach(({ endedOn }) => endedOn.add(device))
   }
 
   /** The device has told its callers that it is logged out, or that it was removed. */
   reached(device: string, what: "logout" | "removal"): void {
-    this.#end(device, what === "removal" ? Infinity : this.#newest.get(device))
+    if (what === "removal") this.#removed.add(device)
+    for (const { endedOn, servedOn } of this.#grants.values())
+      if (servedOn.has(device)) endedOn.add(device)
   }
 
   /** Rule 3. A caller got the access token that was issued with `refreshToken`. */
   served(device: string, refreshToken: string): string | null {
     const grant = this.#grantOf(refreshToken)
-    this.#seen.add(refreshToken)
+    if (grant.servedOn.size === 0) this.#inUse = grant
+    grant.servedOn.add(device)
+    this.#served.add(refreshToken)
     this.#loggedOut.delete(device)
-    if (!this.#served.includes(grant)) this.#served.push(grant)
-    const position = this.#served.indexOf(grant)
-    this.#newest.set(device, Math.max(position, this.#newest.get(device) ?? -1))
-    return position > (this.#ended.get(device) ?? -1)
-      ? null
-      : `rule 3: ${device} serves the token of ${refreshToken} after a logout or its removal`
+    if (!grant.endedOn.has(device) && !this.#removed.has(device)) return null
+    return `rule 3: ${device} serves the token of ${refreshToken} after a logout or its removal`
   }
 
   faultsStopped(): void {
     this.#old = new Set(this.#grants.keys())
   }
 
-  /** The newest refresh token of the login in use, if it works and has reached a device. */
+  /** The newest refresh token of the grant in use, if it works and has reached a device. */
   working(): string | null {
-    const grant = this.#served.at(-1)
-    const newest = grant?.isOver === false ? (grant.tokens.at(-1) ?? null) : null
+    if (this.#inUse === null || this.#inUse.isOver) return null
+    const { newest } = this.#inUse
     return this.#uses.some((use) => use.successor === newest && this.#isLost(use)) ? null : newest
   }
 
@@ -109,17 +107,13 @@ export class Judge {
     const working = this.working()
     if (working === null || this.#loggedOut.has(device)) return null
     const isNew = refreshToken !== null && !this.#old.has(refreshToken)
-    if (isNew && this.#grantOf(refreshToken) === this.#grantOf(working)) return null
+    if (isNew && this.#grantOf(refreshToken) === this.#inUse) return null
     return `rule 2: ${device} gets no new token, although ${working} works`
-  }
-
-  #end(device: string, upTo = -1): void {
-    this.#ended.set(device, Math.max(upTo, this.#ended.get(device) ?? -1))
   }
 
   /** The response may have reached the other devices before the fault. */
   #isLost({ isDestroyed, successor }: Use): boolean {
-    return isDestroyed && (successor === null || !this.#seen.has(successor))
+    return isDestroyed && (successor === null || !this.#served.has(successor))
   }
 
   #grantOf(refreshToken: string): Grant {
