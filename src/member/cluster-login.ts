@@ -141,6 +141,9 @@ export class ClusterLogin {
 
   applied(applied: AppliedEntry, ours: boolean): void {
     const { runner, stateMachine } = this.#options.replicatedLog.parts
+    const { entry, verdict } = applied
+    if (entry.type === "logout" && verdict.type === "applied")
+      this.runner.commands.logoutCommitted(entry.epoch)
     this.runner.applied(applied, ours)
     if (runner.status.role !== "leader" || !isPairFromRemovedMember(applied, stateMachine.state))
       return

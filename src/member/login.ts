@@ -306,14 +306,26 @@ export class LoginCommands {
    * @throws QuorateError kind `store`.
    */
   logOutHere(epoch: Epoch, revokes: boolean, quorum: boolean): void {
-    const { storage } = this.#options
     if (epoch < Math.max(this.#loggedOutEpoch, this.#stateMachine.state.epoch)) return
     const isRepeated = epoch === this.#loggedOutEpoch
     this.#hasRevoked = revokes || (isRepeated && this.#hasRevoked)
     this.#loggedOutEpoch = epoch
     // The only voter commits within this call.
     this.progress(quorum)
-    if (this.#stateMachine.state.epoch > epoch) return
+    if (this.#stateMachine.state.epoch <= epoch) this.#saveLogout(epoch)
+  }
+
+  /**
+   * Called before callers hear of a committed logout. The next snapshot comes later, and a process
+   * that restarts from the previous one must not serve that login again.
+   */
+  logoutCommitted(epoch: Epoch): void {
+    // If the disk fails, the snapshot reports that.
+    tryOrNull(() => readEpoch(this.#options.storage, "logout") < epoch && this.#saveLogout(epoch))
+  }
+
+  #saveLogout(epoch: Epoch): void {
+    const { storage } = this.#options
     storage.writeBlob("logout", Buffer.from(String(epoch), "utf8"))
     storage.writeBlob("view", NOTHING)
   }

@@ -36,6 +36,29 @@ test("a restored sole voter does not send a token that its backup had only in th
   expect(cluster.status(0)).toMatchObject({ cause: "restored", restoredFrom: expect.any(Number) })
 })
 
+test("a member that crashes right after it has applied a logout does not serve the token again", async () => {
+  // The notices are lost, so the others learn of the logout from the log.
+  const coordinator: typeof TODAY.coordinator = (options) => {
+    const send: typeof options.transport.send = (to, message) => {
+      if (message.type !== "logout") options.transport.send(to, message)
+    }
+    return TODAY.coordinator({ ...options, transport: { ...options.transport, send } })
+  }
+  const cluster = await Cluster.loggedIn({ members: 3, programs: [{ ...TODAY, coordinator }] })
+  await cluster.runFor(MINUTE_MS)
+  const other = cluster.member(1)
+  cluster.world.ask(() => cluster.at(0).logout())
+  await cluster.world.runUntil(cluster.nowMs + MINUTE_MS, () => cluster.at(1).token() === null)
+  expect(cluster.status(1).cause).toBe("logged_out")
+
+  other.crash()
+  cluster.world.network.partition([])
+  other.start()
+  await cluster.runFor(1_000)
+
+  expect(cluster.at(1).token()).toBe(null)
+})
+
 test("a member that sleeps unnoticed does not keep the time of a message that waited for it", async () => {
   const sentAtMs: number[] = []
   const cluster: Cluster = new Cluster({

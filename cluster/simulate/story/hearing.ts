@@ -68,13 +68,17 @@ export class Hearing {
       if (coordinator === null || member.coordinator !== coordinator) return
       const [device, token] = [nameOf(member), servedBy(member)]
       if (token !== null) return this.report(this.judge.served(device, token))
-      const { cause } = coordinator.status()
+      // If the story has broken its disk, the device can't keep what has reached it.
+      const cause = member.broken ? null : coordinator.status().cause
       if (cause === "logged_out") this.judge.reached(device, "logout")
       if (cause === "removed") this.judge.reached(device, "removal")
     }
+    const begin = (): void => {
+      ask()
+      coordinator?.subscribe(({ type }) => void ((type === "token" || type === "status") && ask()))
+    }
     // The start continues in promises, and the story may run the next event before they settle.
-    queueMicrotask(() => scheduler.schedule(scheduler.nowMs + 1, ask))
-    coordinator?.subscribe(({ type }) => void ((type === "token" || type === "status") && ask()))
+    queueMicrotask(() => scheduler.schedule(scheduler.nowMs + 1, begin))
   }
 
   report(wrong: string | null): void {
