@@ -184,12 +184,14 @@ export class SimulatedRefreshWorker<M extends Carried = SimulatedMember> {
       },
       answer: (key: AttemptKey, sealed) => {
         const trip = this.#trips.get(key.attempt)
-        if (trip === undefined || trip.died) throw new SimulatedCrash("the courier died")
+        // A response dies with its worker, so the primary process must not write it later.
+        if (trip === undefined || trip.died) return
         try {
           if (courierSurvives) dying(() => recordWithRetry(workers, journal, key, sealed), lose)
           else asPrimary(() => hosts.answer(key, sealed))
         } catch (error) {
           this.#world.watch.destroyed?.(trip.sending)
+          if (courierSurvives) return
           throw error
         }
         trip.isRecorded = true
