@@ -1,34 +1,37 @@
 /**
- * The login, one of a member's three units. It runs a {@link LoginRunner} on the replicated log,
- * and adds what only the member of a cluster does: it spreads logouts, retries revocations, and
- * submits its last results after its removal. It sees membership only through the options below.
+ * The login, one of a member's three units. It gives the events of the replicated log to a
+ * {@link LoginRunner}, and starts and stops the parts that only the member of a cluster has.
+ * `assemble.ts` builds all of them.
  *
  * To follow a refresh, start at `LoginRunner.decide`: the planner in core/refresh/planner decides,
  * and refresh/run-effects.ts performs.
  */
 
 import type { Entry } from "../core/raft/types.ts"
-import { queueRankOf } from "../core/refresh/planner/schedule.ts"
 import type { SignedEntry } from "../core/refresh/state/apply-signed.ts"
-import type { ClockReadings, MemberId, ResultEntry } from "../core/refresh/types.ts"
-import { type LoginOwner, LoginRunner, type LoginRunnerOptions } from "./login-runner.ts"
-import { ClusterLogout, type ClusterLogoutOptions } from "./logout.ts"
+import type { MemberId, ResultEntry } from "../core/refresh/types.ts"
+import type { LoginRunner } from "./login-runner.ts"
+import type { ClusterLogout } from "./logout.ts"
 import type { ReplicatedLog } from "./raft/replicated-log.ts"
-import { createRefreshPlanner } from "./refresh/earliest.ts"
-import { isPairFromRemovedMember, PostRemovalResults } from "./refresh/final-results.ts"
-import { PeerCheck } from "./refresh/peer-check.ts"
-import { endpointOfCluster } from "./refresh/send.ts"
-import { PendingRevocations, type PendingRevocationsOptions } from "./revocation.ts"
+import { isPairFromRemovedMember, type PostRemovalResults } from "./refresh/final-results.ts"
+import type { PeerCheck } from "./refresh/peer-check.ts"
+import type { PendingRevocations } from "./revocation.ts"
 import type { AppliedEntry } from "./state/state-machine.ts"
-import type { MemberContext, MemberOptions } from "./types.ts"
 
-export interface ClusterLoginOptions
-  extends MemberContext, Pick<MemberOptions, "endpoint">, Pick<LoginRunnerOptions, "oldDisk"> {
-  readonly carryOver: LoginRunnerOptions["carryOver"] & ClusterLogoutOptions["carryOver"]
-  /** The member around this login. No constructor calls it. */
-  readonly member: Pick<LoginOwner, "isOver" | "isRemoved" | "stageInput" | "status" | "stop">
+export interface ClusterLoginOptions {
+  /** Plans and performs the refreshes, and serves the callers. */
+  readonly runner: LoginRunner
+  /** Before a refresh, asks the other members whether they have a newer pair. */
+  readonly peerCheck: PeerCheck
+  /** Tells the other members of a logout, also without a quorum. */
+  readonly logout: ClusterLogout
+  /** Retries revocations until the authorization server confirms them. */
+  readonly pendingRevocations: PendingRevocations
+  /** After this member's removal, hands in the pairs that the others lack. */
+  readonly finalResults: PostRemovalResults
   readonly replicatedLog: ReplicatedLog
-  readonly survey: PendingRevocationsOptions["survey"]
+  /** True if the process exits when its command has finished. */
+  readonly isShortLived: boolean | undefined
 }
 
 export class ClusterLogin {
@@ -41,67 +44,15 @@ export class ClusterLogin {
 
   constructor(options: ClusterLoginOptions) {
     this.#options = options
-    const { member, replicatedLog, self, sleep } = options
-    const { stateMachine } = replicatedLog.parts
-    const endpoint = endpointOfCluster(stateMachine, options.endpoint)
-    const parts = { ...options, ...replicatedLog.parts, endpoint }
-    this.peerCheck = new PeerCheck({
-      ...parts,
-      isSending: (pair) => this.runner.offlineSender.isSending(pair),
-      plansToSend: (pair) => this.runner.offlineSender.plansToSend(pair),
-    })
-    this.runner = new LoginRunner({
-      ...parts,
-      members: () => member.status().members,
-      owner: this.#owner(),
-      patientClock: sleep.patientClock,
-      peerCheck: this.peerCheck,
-      planner: createRefreshPlanner(
-        { ...options, needsConsent: (pair) => options.oldDisk?.mayLackTarget(pair) === true },
-        stateMachine,
-      ),
-      rank: () => queueRankOf(self, replicatedLog.leader, stateMachine.state.members),
-    })
-    const { commands, targets } = this.runner
-    this.pendingRevocations = new PendingRevocations({ ...parts, commands })
-    this.logout = new ClusterLogout({
-      ...parts,
-      login: this.runner,
-      statusChanged: () => this.runner.emit({ type: "status", status: member.status() }),
-      confirmed: (epoch) => this.pendingRevocations.logoutConfirmed(epoch),
-    })
-    this.finalResults = new PostRemovalResults({ ...parts, targets })
+    this.finalResults = options.finalResults
+    this.logout = options.logout
+    this.peerCheck = options.peerCheck
+    this.runner = options.runner
+    this.pendingRevocations = options.pendingRevocations
   }
 
-  #owner(): LoginOwner {
-    const { member, replicatedLog, sleep } = this.#options
-    return {
-      get isOver() {
-        return member.isOver
-      },
-      get isRemoved() {
-        return member.isRemoved === true
-      },
-      mayDecide: () => {
-        if (member.isOver) return false
-        sleep.check()
-        return true
-      },
-      decided: () => this.#decided(),
-      now: () => this.now(),
-      stageInput: () => member.stageInput(),
-      status: () => member.status(),
-      stop: (error) => member.stop(error),
-      tokenGiven: () => replicatedLog.parts.snapshots.scheduleCleanUp(),
-    }
-  }
-
-  now(): ClockReadings {
-    const { replicatedLog, server } = this.#options
-    return server.instant(replicatedLog.parts.stateMachine.state.members.length === 1)
-  }
-
-  #decided(): void {
+  /** Called after each step of the planner. Wakes Raft if the planner waits for a leader. */
+  decided(): void {
     const { planner, sender } = this.runner
     if (!planner.needsLeader) return
     this.#options.replicatedLog.parts.runner.input({ type: "demand" })

@@ -3,9 +3,11 @@
  * each command does is in commands.ts.
  */
 
+import type { CommandTable } from "../core/ports/commands.ts"
 import type { Coordinator } from "../core/ports/coordinator.ts"
+import { assembleMember } from "./assemble.ts"
 import { type CommandHooks, memberCommands } from "./commands.ts"
-import { Member } from "./member.ts"
+import type { Member } from "./member.ts"
 import type { MemberOptions, StorageWitnessLink } from "./types.ts"
 
 /** While a caller waits without a quorum, all peers are called again at most this often, in ms. */
@@ -18,7 +20,7 @@ export interface ClusterCoordinatorOptions extends MemberOptions, CommandHooks {
 
 /** @throws QuorateError kind `store` when the store cannot be read, or was never bootstrapped. */
 export function clusterCoordinator(options: ClusterCoordinatorOptions): Coordinator {
-  const member = new Member(options)
+  const member = assembleMember(options)
   const { storageWitness } = options
   storageWitness?.attach(member)
   const { context, membership, replicatedLog } = member
@@ -38,16 +40,7 @@ export function clusterCoordinator(options: ClusterCoordinatorOptions): Coordina
     if (wanted.target === undefined) snapshots.previousTokens.tokenDoubted()
     login.targets.demand(wanted)
   }
-  const commands = memberCommands({
-    hasQuorum: () => replicatedLog.hasQuorum,
-    ...options,
-    ...replicatedLog.parts,
-    demand,
-    login: member.login,
-    member,
-    membership,
-    server: context.server,
-  })
+  const commands = commandsOf(member, options, demand)
   const isRefreshingAtStorage = (): boolean => {
     if (storageWitness?.state !== "ok" && storageWitness?.state !== "pending") return false
     const { holder, inDoubtSince, nextAttemptAt, stage } = member.status()
@@ -83,4 +76,32 @@ export function clusterCoordinator(options: ClusterCoordinatorOptions): Coordina
     resume: () => member.woke(),
     close: () => (closing ??= close()),
   }
+}
+
+function commandsOf(
+  member: Member,
+  options: ClusterCoordinatorOptions,
+  demand: Coordinator["demand"],
+): CommandTable {
+  const { configured, handOut, makeTicket, setUpStorage, worker } = options
+  const { context, membership, replicatedLog } = member
+  const { peers, proposals, runner, snapshots, stateMachine } = replicatedLog.parts
+  return memberCommands({
+    configured,
+    demand,
+    handOut,
+    hasQuorum: () => replicatedLog.hasQuorum,
+    login: member.login,
+    makeTicket,
+    member,
+    membership,
+    peers,
+    proposals,
+    runner,
+    server: context.server,
+    setUpStorage,
+    snapshots,
+    stateMachine,
+    worker,
+  })
 }

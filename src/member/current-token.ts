@@ -12,7 +12,7 @@ import { sameToken } from "./remote/ipc-client.ts"
 import type { StateMachine } from "./state/state-machine.ts"
 
 export interface ServedTokenOptions {
-  readonly planner: Pick<RefreshPlanner, "uncommittedPair">
+  readonly planner: RefreshPlanner
   readonly stateMachine: StateMachine
   readonly loginCommands: LoginCommands
   readonly isRemoved: () => boolean

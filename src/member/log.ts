@@ -197,7 +197,7 @@ export function logClosedConnection(log: MaybeLog, reason: string, key: string |
 export function logRetry(
   log: MaybeLog,
   input: PlannerInput,
-  member: { readonly planner: Pick<RefreshPlanner, "heldUntil">; now(): ClockReadings },
+  member: { readonly planner: RefreshPlanner; now(): ClockReadings },
 ): void {
   const isFailure =
     input.type === "offline-ended"

@@ -1,44 +1,69 @@
 /**
  * Runs one login: feeds the refresh planner its inputs, executes its decisions, and serves the
  * callers. Devices and fleets share this code. They differ in the log on which all of them agree
- * ({@link SharedLog}), and in who runs the login ({@link LoginOwner}): `cluster-login.ts` or
- * `packages/fleet/src/member/login.ts`.
+ * ({@link SharedLog}), and in who runs the login ({@link LoginOwner}). `assemble.ts` supplies the
+ * options for a device, and `packages/fleet/src/member/login.ts` for a fleet. The runner builds the
+ * parts in `refresh/` from them.
  */
 
 import { Announcer } from "../core/base/announcer.ts"
 import type { QuorateError } from "../core/base/errors.ts"
+import type { Random } from "../core/base/random.ts"
 import type { TokenTarget } from "../core/oauth/targets.ts"
+import type { Crypto, Identity } from "../core/ports/crypto.ts"
+import type { Log } from "../core/ports/log.ts"
+import type { LoginNotesStore } from "../core/ports/login-notes.ts"
+import type { RefreshWorker } from "../core/ports/refresh-worker.ts"
+import type { SharedPrograms } from "../core/ports/shared-programs.ts"
+import type { BlobStore } from "../core/ports/storage.ts"
+import type { SendExchange } from "../core/ports/token-endpoint.ts"
+import type { MessageSender } from "../core/ports/transport.ts"
 import type { ProposalEnd } from "../core/raft/types.ts"
+import type { Fallback } from "../core/refresh/planner/may-send.ts"
 import type { RefreshPlanner } from "../core/refresh/planner/planner.ts"
 import type { PlannerInput } from "../core/refresh/planner/types.ts"
 import type { QueueRank } from "../core/refresh/planner/schedule.ts"
 import { publicKeyFromMemberId } from "../core/refresh/state/member-id.ts"
 import { loginExpiresSoon, loginExpiryFields } from "../core/refresh/status/status.ts"
-import type { ClusterState, ClockReadings, TokenPair } from "../core/refresh/types.ts"
+import type {
+  ClusterState,
+  ClockReadings,
+  TokenPair,
+  Demand,
+  MemberId,
+} from "../core/refresh/types.ts"
 import type { Clock } from "../core/ports/clock.ts"
-import type { ClusterStatus, CoordinatorEvent, CurrentToken } from "../core/ports/coordinator.ts"
+import type {
+  ClusterStatus,
+  CoordinatorEvent,
+  CurrentToken,
+  MemberStatus,
+} from "../core/ports/coordinator.ts"
 import { ServedToken } from "./current-token.ts"
 import { logApplied, logPlannerInput, logRetry } from "./log.ts"
-import { LoginCommands, type LoginCommandsOptions } from "./login.ts"
+import { LoginCommands } from "./login.ts"
+import type { Peers } from "./raft/peers.ts"
 import type { Proposals, SharedLog } from "./raft/proposals.ts"
 import { journalCleanup, JournalReader } from "./refresh/records.ts"
-import { ResultBuilder, type SenderOptions } from "./refresh/result.ts"
-import { EffectRunner, type EffectRunnerOptions } from "./refresh/run-effects.ts"
+import { ResultBuilder } from "./refresh/result.ts"
+import { EffectRunner } from "./refresh/run-effects.ts"
+import type { PeerKnowledge, RestoredDisk, SendGate } from "./refresh/send-gate.ts"
 import { OfflineSender } from "./refresh/send-offline.ts"
 import { RefreshSender } from "./refresh/send.ts"
 import { TargetRenewals } from "./refresh/target-renewals.ts"
-import { Targets, type TargetsOptions } from "./refresh/targets.ts"
+import { Targets } from "./refresh/targets.ts"
 import { wakeUpTimer } from "./refresh/wake-up.ts"
-import type { AppliedEntry } from "./state/state-machine.ts"
+import type { AppliedEntry, StateMachine } from "./state/state-machine.ts"
 import { type StageInput, type StageSince, StatusChanges } from "./status-changes.ts"
-import type { MemberContext } from "./types.ts"
+import type { ServerClock } from "./time/server-clock.ts"
+import type { CurrentEndpoint } from "./types.ts"
 
 /** The member that runs a login, or the process of a fleet. */
 export interface LoginOwner {
   /** True once no refresh may start here any more. */
   readonly isOver: boolean
   /** True if this device was removed from its cluster. */
-  readonly isRemoved?: boolean
+  readonly isRemoved: boolean
   /** Called before the planner runs. Returns false if the planner must not run any more. */
   mayDecide(): boolean
   /** The planner has run, and its decisions were performed. */
@@ -49,30 +74,62 @@ export interface LoginOwner {
   status(): ClusterStatus
   stageInput(): StageInput
   /** Subscribers have just got another token. */
-  tokenGiven?(): void
+  tokenGiven(): void
 }
 
-export interface LoginRunnerOptions
-  extends
-    Omit<SenderOptions, "member" | "planner" | "targets">,
-    Omit<LoginCommandsOptions, "identity">,
-    Pick<EffectRunnerOptions, "transport">,
-    Pick<TargetsOptions, "peers">,
-    Pick<MemberContext, "clock" | "log" | "random" | "send"> {
-  readonly carryOver: EffectRunnerOptions["carryOver"]
+export interface LoginRunnerOptions {
   readonly owner: LoginOwner
+  /** Decides what to do next. Everything else here performs its decisions. */
   readonly planner: RefreshPlanner
-  /** For commands that wait for their entry. Whoever runs the log reports the outcomes to it. */
-  readonly proposals: Proposals
+
+  // The shared log.
+  readonly stateMachine: StateMachine
   /** It reports back through {@link LoginRunner.applied} and {@link LoginRunner.proposalEnded}. */
   readonly proposer: SharedLog
-  /** For wake-ups that may be late. @defaultValue `clock` */
-  readonly patientClock?: Clock
-  /**
-   * The order in which the devices or processes refresh a token. Usually the first one does it, and
-   * the others find the new token.
-   */
+  /** For commands that wait for their entry. Whoever runs the log reports the outcomes to it. */
+  readonly proposals: Proposals
+
+  // The authorization server.
+  readonly endpoint: CurrentEndpoint
+  /** Sends refresh requests, and keeps their journal. */
+  readonly worker: RefreshWorker
+  /** Sends requests that use up no refresh token, such as a revocation. */
+  readonly send: SendExchange
+
+  // What may forbid a refresh. See `refresh/send-gate.ts`.
+  readonly fallback: Fallback
+  readonly hasStandby: () => boolean
+  readonly peerCheck: PeerKnowledge
+  readonly oldDisk: RestoredDisk
+  /** No refresh starts while the pair of an old cluster is being carried over. */
+  readonly carryOver: { readonly isPending: boolean }
+
+  // The other members.
+  readonly transport: MessageSender
+  /** Null in a fleet, which is a single member. */
+  readonly peers: Peers | null
+  /** Undefined in a fleet, whose other processes are unknown. */
+  readonly members: (() => readonly MemberStatus[]) | undefined
+  /** The order in which devices or processes refresh. The later ones usually find the new token. */
   readonly rank: () => QueueRank
+
+  // This device. `MemberOptions` describes these.
+  readonly self: MemberId
+  readonly identity: Identity
+  readonly crypto: Crypto
+  readonly random: Random
+  readonly storage: BlobStore
+  readonly network: (() => string | null) | undefined
+  readonly programs: SharedPrograms | undefined
+  readonly notes: LoginNotesStore | undefined
+  readonly log: Log | null | undefined
+
+  // Time.
+  readonly clock: Clock
+  /** For wake-ups that may be late. */
+  readonly patientClock: Clock
+  /** The time of the authorization server. */
+  readonly server: ServerClock
 }
 
 export class LoginRunner extends Announcer<CoordinatorEvent> {
@@ -80,6 +137,7 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
   readonly effectRunner: EffectRunner
   /** See `refresh/records.ts`. */
   readonly forgetHistory: () => boolean
+  readonly journalReader: JournalReader
   readonly offlineSender: OfflineSender
   readonly planner: RefreshPlanner
   readonly sender: RefreshSender
@@ -101,46 +159,48 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
   constructor(options: LoginRunnerOptions) {
     super()
     this.#options = options
-    const { clock, owner, patientClock = clock, planner, proposals, stateMachine } = options
+    const { clock, crypto, endpoint, identity, notes, owner, patientClock, planner } = options
+    const { members, peers, programs, proposals, random, rank, self, send } = options
+    const { server, stateMachine, storage, transport, worker } = options
+    const decide = (input: PlannerInput): void => this.decide(input)
     this.planner = planner
-    const member = {
+    const targets = new Targets({
+      crypto,
+      decide,
+      peers,
       planner,
-      decide: (input: PlannerInput): void => this.decide(input),
-      stop: (error: unknown): void => owner.stop(error),
-      get isOver(): boolean {
-        return owner.isOver
-      },
-      isLoggedOut: (): boolean => this.commands.isLoggedOut(),
-    }
-    const targets = (this.targets = new Targets({ ...options, member }))
+      self,
+      stateMachine,
+      transport,
+      worker,
+    })
+    this.targets = targets
     targets.stateChanged()
-    const parts = { ...options, member, targets }
-    const resultBuilder = new ResultBuilder(parts)
-    const forgetHistory = (this.forgetHistory = journalCleanup(parts))
-    this.sender = new RefreshSender(parts, resultBuilder)
+    const resultBuilder = this.#resultBuilder()
+    const gate = this.#sendGate()
+    const sending = { endpoint, gate, resultBuilder, self, server, stateMachine, targets, worker }
+    this.sender = new RefreshSender(sending)
     // A refresh worker of an earlier run may still be sending for the refresh lock in the snapshot.
     this.sender.stateChanged()
-    this.offlineSender = new OfflineSender(parts, resultBuilder)
-    this.effectRunner = new EffectRunner({
-      ...parts,
-      attempted: (event) => this.emit(event),
-      forgetHistory,
-      journalReader: new JournalReader(parts, resultBuilder),
-      offlineSender: this.offlineSender,
-      sender: this.sender,
-    })
-    this.commands = new LoginCommands(options, stateMachine, proposals)
+    this.offlineSender = new OfflineSender(sending)
+    this.forgetHistory = journalCleanup({ endpoint, send, stateMachine, worker })
+    this.journalReader = new JournalReader({ endpoint, resultBuilder, stateMachine, worker })
+    this.effectRunner = this.#effectRunner()
+    this.commands = new LoginCommands(
+      { crypto, identity, members, notes, programs, self, storage },
+      stateMachine,
+      proposals,
+    )
     this.#callersToken = new ServedToken({
-      ...options,
-      loginCommands: this.commands,
-      isRemoved: () => owner.isRemoved === true,
-      refused: () => targets.refused,
       changed: (token) => this.#tokenChanged(token),
+      isRemoved: () => owner.isRemoved,
+      loginCommands: this.commands,
+      planner,
+      refused: () => targets.refused,
+      stateMachine,
     })
-    this.#renewals = new TargetRenewals({
-      ...options,
-      demand: (demand) => targets.demand(demand),
-    })
+    const demand = (wanted: Demand): void => targets.demand(wanted)
+    this.#renewals = new TargetRenewals({ clock, demand, random, rank, stateMachine })
     this.#statusChanges = new StatusChanges(
       clock,
       () => owner.stageInput(),
@@ -151,6 +211,67 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
     this.#pair = stateMachine.state.pair
     this.#isTokenReadable = stateMachine.token !== null
     this.#learnFromPair()
+  }
+
+  #resultBuilder(): ResultBuilder {
+    const { crypto, endpoint, identity, network, notes, programs, self } = this.#options
+    const { server, stateMachine, worker } = this.#options
+    return new ResultBuilder({
+      crypto,
+      endpoint,
+      identity,
+      network,
+      notes,
+      programs,
+      self,
+      server,
+      stateMachine,
+      targets: this.targets,
+      worker,
+    })
+  }
+
+  #sendGate(): SendGate {
+    const { fallback, hasStandby, log, oldDisk, owner, peerCheck, planner } = this.#options
+    const { server, stateMachine, worker } = this.#options
+    return {
+      fallback,
+      hasLeader: () => planner.hasLeader,
+      hasStandby,
+      isLoggedOut: () => this.commands.isLoggedOut(),
+      isOver: () => owner.isOver,
+      log,
+      oldDisk,
+      peerCheck,
+      server,
+      stateMachine,
+      worker,
+    }
+  }
+
+  #effectRunner(): EffectRunner {
+    const { carryOver, clock, crypto, identity, log, owner, proposer } = this.#options
+    const { self, stateMachine, transport } = this.#options
+    const { forgetHistory, journalReader, offlineSender, sender, targets } = this
+    return new EffectRunner({
+      attempted: (event) => this.emit(event),
+      carryOver,
+      clock,
+      crypto,
+      decide: (input) => this.decide(input),
+      forgetHistory,
+      identity,
+      journalReader,
+      log,
+      offlineSender,
+      proposer,
+      self,
+      sender,
+      stateMachine,
+      stop: (error) => owner.stop(error),
+      targets,
+      transport,
+    })
   }
 
   #wakeUpTimer(clock: Clock): (at: number | null) => void {
@@ -164,6 +285,10 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
   }
 
   // -- the planner ------------------------------------------------------------------------------
+
+  now(): ClockReadings {
+    return this.#options.owner.now()
+  }
 
   decide(input: PlannerInput): void {
     const { log, owner } = this.#options
@@ -267,7 +392,7 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
     if (!this.isHeard) return
     if (loginExpiresSoon(loginExpiryFields(stateMachine.state, token), clock.wallMs()))
       this.emit({ type: "status", status: owner.status() })
-    owner.tokenGiven?.()
+    owner.tokenGiven()
   }
 
   /** The present stage, and since when it holds. */

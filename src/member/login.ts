@@ -15,7 +15,7 @@ import type { CurrentToken, MemberStatus } from "../core/ports/coordinator.ts"
 import type { Crypto, Identity } from "../core/ports/crypto.ts"
 import type { LoginNotesStore } from "../core/ports/login-notes.ts"
 import type { SharedPrograms } from "../core/ports/shared-programs.ts"
-import type { BlobName, Storage } from "../core/ports/storage.ts"
+import type { BlobName, BlobStore } from "../core/ports/storage.ts"
 import { differingSetting } from "../io/wire/options/settings.ts"
 import type { Proposals } from "./raft/proposals.ts"
 import { type AccessBox, trimTokensToFit, newFacts } from "./state/access-box.ts"
@@ -31,15 +31,15 @@ import {
 export interface LoginCommandsOptions {
   readonly self: MemberId
   readonly crypto: Crypto
-  readonly identity: Pick<Identity, "sign">
-  readonly storage: Pick<Storage, "readBlob" | "writeBlob">
+  readonly identity: Identity
+  readonly storage: BlobStore
   /**
-   * Returns the cluster's members. Absent if unknown processes refresh the login too, perhaps with
+   * Returns the cluster's members. Undefined if unknown processes refresh the login too, perhaps with
    * an older release.
    */
-  readonly members?: (() => readonly MemberStatus[]) | undefined
-  readonly programs?: SharedPrograms | undefined
-  readonly notes?: LoginNotesStore | undefined
+  readonly members: (() => readonly MemberStatus[]) | undefined
+  readonly programs: SharedPrograms | undefined
+  readonly notes: LoginNotesStore | undefined
 }
 
 const NOTHING = new Uint8Array(0)

@@ -16,36 +16,41 @@
  */
 
 import { tryOrNull } from "../core/base/errors.ts"
-import type { LogoutNotice, WireMessage } from "../core/ports/transport.ts"
+import type { Clock } from "../core/ports/clock.ts"
+import type { Crypto, Identity } from "../core/ports/crypto.ts"
+import type { Storage } from "../core/ports/storage.ts"
+import type { LogoutNotice, WireMessage, Transport } from "../core/ports/transport.ts"
 import { isStorageWitness, publicKeyFromMemberId } from "../core/refresh/state/member-id.ts"
 import { isFullMember } from "../core/refresh/state/members.ts"
 import { throwIfForbiddenHere } from "../core/refresh/status/permissions.ts"
 import type { ClusterState, Epoch, MemberId } from "../core/refresh/types.ts"
 import { decodeMessage, encodeMessage } from "../io/wire/messages.ts"
 import type { LoginRunner } from "./login-runner.ts"
-import type { LogParts, ReplicatedLog } from "./raft/replicated-log.ts"
+import type { AddressBook } from "./raft/address-book.ts"
+import type { Peers } from "./raft/peers.ts"
+import type { Proposals } from "./raft/proposals.ts"
+import type { ReplicatedLog } from "./raft/replicated-log.ts"
 import type { StateMachine } from "./state/state-machine.ts"
-import type { MemberContext } from "./types.ts"
+import type { ServerClock } from "./time/server-clock.ts"
 
-export interface ClusterLogoutOptions
-  extends
-    Pick<
-      MemberContext,
-      | "clock"
-      | "crypto"
-      | "endOwnLogin"
-      | "identity"
-      | "isShortLived"
-      | "ownLoginEpoch"
-      | "self"
-      | "server"
-      | "storage"
-      | "transport"
-    >,
-    Pick<LogParts, "addressBook" | "peers" | "proposals" | "stateMachine"> {
+export interface ClusterLogoutOptions {
+  readonly addressBook: AddressBook
+  readonly clock: Clock
+  readonly crypto: Crypto
+  readonly endOwnLogin: ((logoutAtMs: number) => boolean) | undefined
+  readonly identity: Identity
+  readonly isShortLived: boolean | undefined
+  readonly ownLoginEpoch: (() => Epoch | undefined) | undefined
+  readonly peers: Peers
+  readonly proposals: Proposals
+  readonly self: MemberId
+  readonly server: ServerClock
+  readonly stateMachine: StateMachine
+  readonly storage: Storage
+  readonly transport: Transport
   readonly carryOver: { readDisk(): StateMachine }
-  readonly login: Pick<LoginRunner, "commands" | "tokenChanged" | "updateStage">
-  readonly replicatedLog: Pick<ReplicatedLog, "hasQuorum">
+  readonly login: LoginRunner
+  readonly replicatedLog: ReplicatedLog
   readonly statusChanged: () => void
   /** Called when a peer knows of the logout of this epoch. */
   readonly confirmed: (epoch: Epoch) => void

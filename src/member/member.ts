@@ -1,151 +1,73 @@
 /**
- * One member of the cluster. It consists of three units, which this file builds, connects, starts
- * and stops:
- *
- * - the replicated log (raft/replicated-log.ts), which depends on neither of the others;
- * - membership (membership/membership.ts), which uses the log;
- * - the login (cluster-login.ts), which uses the log, and membership only through interfaces.
- *
- * A unit receives the fully constructed units below it, and reports upwards through a listener.
- * Commands and status for callers are in coordinator.ts.
+ * The life cycle of one member of the cluster: it starts and stops the member's three units, gives
+ * them the network's events, and handles sleep and failure. `assemble.ts` builds the units and
+ * supplies every dependency below. Commands and status for callers are in `coordinator.ts`.
  *
  * Everything but requests to the token endpoint is synchronous. Nothing here reads a real clock,
  * because the simulator runs this file too.
  */
 
-import { isQuorateError, QuorateError, deviceRemovedError } from "../core/base/errors.ts"
-import type { PersistedState } from "../core/raft/types.ts"
+import { isQuorateError, deviceRemovedError } from "../core/base/errors.ts"
+import type { Clock } from "../core/ports/clock.ts"
+import type { Log } from "../core/ports/log.ts"
+import type { RefreshWorker } from "../core/ports/refresh-worker.ts"
+import type { Transport } from "../core/ports/transport.ts"
 import type { ClusterStatus } from "../core/ports/coordinator.ts"
 import type { Storage } from "../core/ports/storage.ts"
-import { ClusterLogin } from "./cluster-login.ts"
+import type { ClusterLogin } from "./cluster-login.ts"
 import { logClosedConnection } from "./log.ts"
-import { Membership, type MembershipListener } from "./membership/membership.ts"
-import type { LogListener } from "./raft/log-listener.ts"
-import { ReplicatedLog } from "./raft/replicated-log.ts"
-import { MessageReceiver } from "./receive.ts"
-import { StatusReport } from "./status.ts"
-import { ServerClock } from "./time/server-clock.ts"
-import { SleepDetector } from "./time/sleep.ts"
-import type { MemberContext, MemberOptions, RunState } from "./types.ts"
+import type { Membership } from "./membership/membership.ts"
+import type { ReplicatedLog } from "./raft/replicated-log.ts"
+import type { MessageReceiver } from "./receive.ts"
+import type { StatusReport } from "./status.ts"
+import type { MemberContext, RunState, StorageWitnessLink } from "./types.ts"
 
 /** After a stop because of a full disk, the profile is opened again after this time, in ms. */
 const REOPEN_AFTER_MS = 5_000
+
+export interface MemberParts {
+  /** Raft and the state that it replicates. */
+  readonly replicatedLog: ReplicatedLog
+  /** Who belongs to the cluster, and whether this member still does. */
+  readonly membership: Membership
+  /** Refreshes, logouts and revocations. */
+  readonly login: ClusterLogin
+  /** Gives each message of a peer to the unit that it is for. */
+  readonly receiver: MessageReceiver
+  readonly statusReport: StatusReport
+  /** The other parts read this object, and only the member changes it. */
+  readonly run: { -readonly [Name in keyof RunState]: RunState[Name] }
+  readonly context: MemberContext
+  /** Doesn't check for a sleep, because a stopped member has nothing to do after one. */
+  readonly plainClock: Clock
+  readonly log: Log | null | undefined
+  readonly storageWitness: StorageWitnessLink | undefined
+  /** The member closes these three. */
+  readonly storage: Storage
+  readonly transport: Transport
+  readonly worker: RefreshWorker
+}
 
 export class Member {
   readonly context: MemberContext
   readonly replicatedLog: ReplicatedLog
   readonly membership: Membership
   readonly login: ClusterLogin
-  readonly #options: MemberOptions
-  readonly #run: { -readonly [Name in keyof RunState]: RunState[Name] }
-  readonly #receiver: MessageReceiver
-  readonly #statusReport: StatusReport
+  readonly statusReport: StatusReport
+  readonly #parts: MemberParts
   #cancelReopen: () => void = () => {}
 
-  /** @throws QuorateError kind `store` when the store cannot be read, or was never bootstrapped. */
-  constructor(options: MemberOptions) {
-    this.#options = options
-    const persisted = loaded(options.storage)
-    const handsOver = options.handsOver !== false
-    const run = (this.#run = {
-      isClosed: false,
-      hasStopped: false,
-      isOutdated: false,
-      isDiskFull: false,
-      handsOver,
-    })
-    const sleep = new SleepDetector(options.clock, () => this.#sleepEnded())
-    const server = new ServerClock(sleep.clock, options.storage)
-    const context = (this.context = { ...options, clock: sleep.clock, server, sleep })
-
-    const replicatedLog = new ReplicatedLog(context, persisted, this.#logListener())
-    const listener = this.#membershipListener()
-    const membership = new Membership({ ...context, listener, replicatedLog, run })
-    const { carryOver, oldDisk, rejoin, trust, versionAnnouncer } = membership
-    const login = new ClusterLogin({
-      ...context,
-      carryOver,
-      oldDisk,
-      replicatedLog,
-      survey: rejoin.survey,
-      member: {
-        get isOver() {
-          return isOver(run, membership)
-        },
-        get isRemoved() {
-          return membership.isRemoved
-        },
-        stageInput: () => this.#statusReport.stageInput(),
-        status: () => this.status(),
-        stop: (error) => this.#stop(error),
-      },
-    })
-    this.replicatedLog = replicatedLog
-    this.membership = membership
-    this.login = login
-
-    const parts = { ...context, ...replicatedLog.parts }
-    this.#statusReport = new StatusReport({ ...parts, login, membership, replicatedLog, run })
-    this.#receiver = new MessageReceiver({
-      ...parts,
-      failed: (error) => this.#stop(error),
-      login: login.runner,
-      logout: login.logout,
-      peerCheck: login.peerCheck,
-      rejoin,
-      trust,
-      versionAnnouncer,
-    })
-    replicatedLog.replay(persisted)
-    if (!membership.isRemoved) return
-    replicatedLog.stop()
-    parts.proposals.close(deviceRemovedError())
-  }
-
-  #logListener(): LogListener {
-    return {
-      written: (entry, read) => this.login.written(entry, read),
-      applied: (applied, ours) => this.login.applied(applied, ours),
-      restored: () => this.login.restored(),
-      proposalEnded: (id, result) => this.login.runner.proposalEnded(id, result),
-      leaderChanged: (leader) => this.login.runner.decide({ type: "leader", leader }),
-      caughtUp: () => this.login.runner.decide({ type: "caught-up" }),
-      checkPair: () => this.login.runner.pairChanged(),
-      pairSettled: () => {
-        const { voters } = this.replicatedLog.parts.runner.status.config
-        this.membership.versionAnnouncer.announceToAll(voters)
-      },
-      needsEntries: () => this.login.needsEntries(),
-      compacted: () => this.login.compacted(),
-      replacementFound: (result) => this.login.replacementFound(result),
-      removed: () => this.membership.end(),
-      batchDone: () => {
-        this.membership.batchDone()
-        this.login.batchDone()
-        this.#options.storageWitness?.changed()
-      },
-      failed: (error) => this.#stop(error),
-    }
-  }
-
-  #membershipListener(): MembershipListener {
-    return {
-      logLost: () => {
-        this.#options.log?.info("not voting until another member readmits this one")
-        this.#stopUnits()
-        this.login.runner.updateStage()
-      },
-      removed: () => {
-        this.#stopUnits()
-        void this.login.finalResults.start(() => Promise.resolve())
-        this.login.runner.end(deviceRemovedError())
-      },
-      failed: (error) => this.#stop(error),
-    }
+  constructor(parts: MemberParts) {
+    this.#parts = parts
+    this.context = parts.context
+    this.replicatedLog = parts.replicatedLog
+    this.membership = parts.membership
+    this.login = parts.login
+    this.statusReport = parts.statusReport
   }
 
   status(): ClusterStatus {
-    return this.#statusReport.status(this.login.runner.stage(), this.login.runner.token())
+    return this.statusReport.status(this.login.runner.stage(), this.login.runner.token())
   }
 
   // -- start and stop ---------------------------------------------------------------------------
@@ -166,18 +88,18 @@ export class Member {
    * the others lack.
    */
   #listen(): Promise<void> {
-    const { lastResort, log, transport } = this.#options
+    const { context, log, transport } = this.#parts
     const { login, membership } = this
     const { peers } = this.replicatedLog.parts
     return transport.start({
-      resends: lastResort === "resend",
+      resends: context.lastResort === "resend",
       message: (from, message) => {
-        if (!membership.isRemoved) this.#receiver.message(from, message)
+        if (!membership.isRemoved) this.#parts.receiver.message(from, message)
       },
       peer: (id, up, program) => {
         if (membership.isRemoved) return
         if (program !== undefined) peers.rememberProgram(id, program)
-        this.#receiver.peer(id, up)
+        this.#parts.receiver.peer(id, up)
         login.runner.emit({ type: "member", id, connected: up })
       },
       refused: (reason, key) => {
@@ -201,28 +123,42 @@ export class Member {
    */
   async close(): Promise<void> {
     this.replicatedLog.parts.snapshots.cleanUp()
-    this.#run.isClosed = true
+    this.#parts.run.isClosed = true
     this.#stopUnits()
     this.membership.rejoin.stop()
     this.#cancelReopen()
     this.login.runner.close()
-    await this.#options.transport.close()
-    this.#options.worker.close()
-    this.#options.storage.close()
+    await this.#parts.transport.close()
+    this.#parts.worker.close()
+    this.#parts.storage.close()
   }
 
   /** The store failed or an invariant broke. */
-  #stop(error: unknown): void {
-    if (isOver(this.#run, this.membership)) return
-    this.#options.log?.info("the member has stopped", { error })
+  stop(error: unknown): void {
+    if (isOver(this.#parts.run, this.membership)) return
+    this.#parts.log?.info("the member has stopped", { error })
     const known = isQuorateError(error) ? error : undefined
-    this.#run.hasStopped = true
-    this.#run.isOutdated = known?.code === "OUTDATED"
-    this.#run.isDiskFull = known?.code === "STORE_FULL"
+    this.#parts.run.hasStopped = true
+    this.#parts.run.isOutdated = known?.code === "OUTDATED"
+    this.#parts.run.isDiskFull = known?.code === "STORE_FULL"
     this.#stopUnits()
-    void this.#options.transport.close()
-    if (this.#run.isDiskFull) this.#reopenLater()
+    void this.#parts.transport.close()
+    if (this.#parts.run.isDiskFull) this.#reopenLater()
     this.login.runner.end(known)
+  }
+
+  /** This member has lost its log. It must not vote or refresh until it is admitted again. */
+  logLost(): void {
+    this.#parts.log?.info("not voting until another member readmits this one")
+    this.#stopUnits()
+    this.login.runner.updateStage()
+  }
+
+  /** This member was removed from the cluster. */
+  removed(): void {
+    this.#stopUnits()
+    void this.login.finalResults.start(() => Promise.resolve())
+    this.login.runner.end(deviceRemovedError())
   }
 
   #stopUnits(): void {
@@ -237,9 +173,8 @@ export class Member {
    * unknown what is on the disk, so the member stays stopped.
    */
   #reopenLater(): void {
-    // This clock doesn't check for a sleep, because a stopped member has nothing to do after one.
-    const { clock, reopen } = this.#options
-    this.#cancelReopen = clock.timer(clock.nowMs() + REOPEN_AFTER_MS, reopen)
+    const { context, plainClock } = this.#parts
+    this.#cancelReopen = plainClock.timer(plainClock.nowMs() + REOPEN_AFTER_MS, context.reopen)
   }
 
   // -- sleep ------------------------------------------------------------------------------------
@@ -249,9 +184,9 @@ export class Member {
    * stayed awake after all.
    */
   pauseForSleep(): void {
-    this.#options.log?.info("the machine is about to sleep")
+    this.#parts.log?.info("the machine is about to sleep")
     // The application announces sleeps, so it will also announce the next one.
-    this.#run.handsOver = true
+    this.#parts.run.handsOver = true
     this.login.runner.effectRunner.pauseForSleep()
   }
 
@@ -259,35 +194,29 @@ export class Member {
   woke(): void {
     this.context.sleep.woke()
     this.login.pendingRevocations.start()
-    this.#options.transport.kick()
+    this.#parts.transport.kick()
   }
 
   /**
    * After a sleep, nothing that this member knew before counts as current, neither the leader nor
    * what its refresh lock allows.
    */
-  #sleepEnded(): void {
-    const { log, self, transport } = this.#options
+  sleepEnded(): void {
+    const { context, log, transport } = this.#parts
     const { runner, voting } = this.replicatedLog.parts
     log?.info("resumed from sleep, or the network changed")
     this.login.runner.effectRunner.resume()
     this.login.peerCheck.woke()
-    voting.memberStays(self)
+    voting.memberStays(context.self)
     this.login.runner.decide({ type: "resumed" })
     runner.input({ type: "resumed" })
-    this.#options.storageWitness?.woke()
+    this.#parts.storageWitness?.woke()
     transport.kick()
     this.membership.removedDevices.callRepeatedly()
   }
 }
 
 /** Returns true if the member no longer votes or refreshes. */
-function isOver({ hasStopped, isClosed }: RunState, membership: Membership): boolean {
+export function isOver({ hasStopped, isClosed }: RunState, membership: Membership): boolean {
   return isClosed || hasStopped || !membership.isActive
-}
-
-function loaded(storage: Storage): PersistedState {
-  const persisted = storage.load()
-  if (persisted !== null) return persisted
-  throw new QuorateError("STORE_UNUSABLE", "store", "the store was never initialised")
 }

@@ -4,24 +4,39 @@
  * admitted again under a new one, is rejected unless it says that it lost its log.
  */
 
+import type { Clock } from "../core/ports/clock.ts"
 import type { MemberId } from "../core/refresh/types.ts"
-import type { WireMessage } from "../core/ports/transport.ts"
+import type { WireMessage, Transport } from "../core/ports/transport.ts"
 import type { LoginRunner } from "./login-runner.ts"
 import type { ClusterLogout } from "./logout.ts"
-import type { Membership } from "./membership/membership.ts"
-import { isRejoinMessage } from "./membership/rejoin.ts"
-import type { LogParts } from "./raft/replicated-log.ts"
+import { isRejoinMessage, type Rejoin } from "./membership/rejoin.ts"
+import type { Trust } from "./membership/trust.ts"
+import type { VersionAnnouncer } from "./membership/version-announcer.ts"
+import type { AddressBook } from "./raft/address-book.ts"
+import type { LogLevels } from "./raft/levels.ts"
+import type { Peers } from "./raft/peers.ts"
+import type { RaftRunner } from "./raft/runner.ts"
+import type { Voting } from "./raft/voters.ts"
 import type { PeerCheck } from "./refresh/peer-check.ts"
-import type { MemberContext } from "./types.ts"
+import type { StateMachine } from "./state/state-machine.ts"
+import type { SleepDetector } from "./time/sleep.ts"
 
-export interface MessageReceiverOptions
-  extends
-    Pick<MemberContext, "clock" | "sleep" | "transport">,
-    Pick<LogParts, "addressBook" | "levels" | "peers" | "runner" | "stateMachine" | "voting">,
-    Pick<Membership, "rejoin" | "trust" | "versionAnnouncer"> {
-  readonly login: Pick<LoginRunner, "decide" | "targets" | "timeChanged">
-  readonly logout: Pick<ClusterLogout, "received">
-  readonly peerCheck: Pick<PeerCheck, "connected" | "received">
+export interface MessageReceiverOptions {
+  readonly addressBook: AddressBook
+  readonly clock: Clock
+  readonly levels: LogLevels
+  readonly peers: Peers
+  readonly rejoin: Rejoin
+  readonly runner: RaftRunner
+  readonly sleep: SleepDetector
+  readonly stateMachine: StateMachine
+  readonly transport: Transport
+  readonly trust: Trust
+  readonly versionAnnouncer: VersionAnnouncer
+  readonly voting: Voting
+  readonly login: LoginRunner
+  readonly logout: ClusterLogout
+  readonly peerCheck: PeerCheck
   /** The store failed. The member has to stop. */
   readonly failed: (error: unknown) => void
 }

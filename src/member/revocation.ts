@@ -11,17 +11,24 @@
 import { tryOrNull } from "../core/base/errors.ts"
 import { isRevoked } from "../core/oauth/answers/revocation.ts"
 import { serverOfSettings } from "../core/oauth/servers/find.ts"
+import type { Clock } from "../core/ports/clock.ts"
 import type { DeletedLogin } from "../core/ports/commands.ts"
+import type { Crypto, Identity } from "../core/ports/crypto.ts"
+import type { Storage } from "../core/ports/storage.ts"
+import type { SendExchange } from "../core/ports/token-endpoint.ts"
 import type { SurveyResponse } from "../core/ports/transport.ts"
 import { majority } from "../core/raft/quorum.ts"
 import type { Epoch, MemberId } from "../core/refresh/types.ts"
 import type { LoginCommands } from "./login.ts"
-import type { LogParts, ReplicatedLog } from "./raft/replicated-log.ts"
+import type { Proposals } from "./raft/proposals.ts"
+import type { ReplicatedLog } from "./raft/replicated-log.ts"
+import type { RaftRunner } from "./raft/runner.ts"
 import type { RefreshSecret } from "./state/refresh-secret.ts"
 import type { StateMachine } from "./state/state-machine.ts"
-import type { CurrentEndpoint, MemberContext } from "./types.ts"
+import type { CurrentEndpoint } from "./types.ts"
 
-export interface RevocationOptions extends Pick<MemberContext, "send"> {
+export interface RevocationOptions {
+  readonly send: SendExchange
   readonly endpoint: CurrentEndpoint
   readonly stateMachine: StateMachine
   readonly logout: () => Promise<void>
@@ -33,21 +40,21 @@ const TIMEOUT_MS = 20_000
  * @returns true if the server confirmed that the login is over. False if only the user can revoke
  *   it there.
  */
-export async function revokeLogin({ logout, ...options }: RevocationOptions): Promise<boolean> {
+export async function revokeLogin(options: RevocationOptions): Promise<boolean> {
   const secret = currentSecret(options.stateMachine)
-  await logout()
+  await options.logout()
   return secret !== null && (await revoked(options, secret)) === true
 }
 
 /** Returns null if there is no login, or if this member may not open its refresh token. */
-function currentSecret(stateMachine: RevocationOptions["stateMachine"]): RefreshSecret | null {
+function currentSecret(stateMachine: StateMachine): RefreshSecret | null {
   const { pair } = stateMachine.state
   return pair && tryOrNull(() => stateMachine.refreshSecret(pair))
 }
 
 /** Returns null if the server can't revoke logins. */
 async function revoked(
-  { endpoint, send }: Pick<RevocationOptions, "endpoint" | "send">,
+  { endpoint, send }: { readonly endpoint: CurrentEndpoint; readonly send: SendExchange },
   { refreshToken, terms: refreshParameters }: RefreshSecret,
 ): Promise<boolean | null> {
   try {
@@ -64,18 +71,22 @@ async function revoked(
   }
 }
 
-export interface PendingRevocationsOptions
-  extends
-    Pick<
-      MemberContext,
-      "clock" | "crypto" | "hasStandby" | "identity" | "self" | "send" | "storage"
-    >,
-    Pick<LogParts, "proposals" | "runner" | "stateMachine"> {
+export interface PendingRevocationsOptions {
+  readonly clock: Clock
+  readonly crypto: Crypto
+  readonly hasStandby: (() => boolean) | undefined
+  readonly identity: Identity
+  readonly proposals: Proposals
+  readonly runner: RaftRunner
+  readonly self: MemberId
+  readonly send: SendExchange
+  readonly stateMachine: StateMachine
+  readonly storage: Storage
   readonly carryOver: { readDisk(): StateMachine }
-  readonly commands: Pick<LoginCommands, "isLoggedOut">
+  readonly commands: LoginCommands
   readonly endpoint: CurrentEndpoint
-  readonly member: { readonly isOver: boolean }
-  readonly replicatedLog: Pick<ReplicatedLog, "isCaughtUp">
+  readonly isOver: () => boolean
+  readonly replicatedLog: ReplicatedLog
   /** Returns the connected peers that respond now. */
   readonly survey: { ask(): Promise<ReadonlyMap<MemberId, SurveyResponse>> }
 }
@@ -135,12 +146,12 @@ export class PendingRevocations {
   }
 
   async #retry(): Promise<void> {
-    const { member, proposals, replicatedLog, runner, self, survey } = this.#options
+    const { proposals, replicatedLog, runner, self, survey } = this.#options
     runner.input({ type: "demand" })
     await proposals.until(() => replicatedLog.isCaughtUp, CATCH_UP_MS).catch(() => {})
     // An idle member believes in its leader long after the connection has gone silent.
     const positions = await survey.ask()
-    if (member.isOver) return
+    if (this.#options.isOver()) return
     const { voters } = runner.status.config
     const reached = voters.filter((id) => id === self || positions.has(id))
     const newestOfPeers = Math.max(
@@ -265,9 +276,9 @@ export class PendingRevocations {
   }
 
   #tryLater(): void {
-    const { clock, member } = this.#options
+    const { clock } = this.#options
     this.stop()
-    if (member.isOver) return
+    if (this.#options.isOver()) return
     this.#cancel = clock.timer(clock.nowMs() + this.#pauseMs, () => this.start())
     this.#pauseMs = Math.min(2 * this.#pauseMs, PAUSE_MS_MAX)
   }

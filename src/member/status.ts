@@ -5,7 +5,10 @@
 
 import { omitUndefined } from "../core/base/defined.ts"
 import { expiryDateMs } from "../core/base/expiry.ts"
+import type { Clock } from "../core/ports/clock.ts"
+import type { RefreshWorker } from "../core/ports/refresh-worker.ts"
 import { withCorrectedIssueDate } from "../core/refresh/issue-date.ts"
+import type { Fallback } from "../core/refresh/planner/may-send.ts"
 import { type LastResort, nextResendMs } from "../core/refresh/planner/resend-rules.ts"
 import { hasHybridTokens, withoutHybridKey } from "../core/refresh/state/token-keys.ts"
 import { levelOf } from "../core/refresh/state/levels.ts"
@@ -22,6 +25,10 @@ import {
 } from "../core/ports/coordinator.ts"
 import type { ProviderSettings } from "../core/oauth/types.ts"
 import type { RefreshPlanner } from "../core/refresh/planner/planner.ts"
+import type { AddressBook } from "./raft/address-book.ts"
+import type { Peers } from "./raft/peers.ts"
+import type { RaftRunner } from "./raft/runner.ts"
+import type { Voting } from "./raft/voters.ts"
 import type { ServerClock } from "./time/server-clock.ts"
 import type { MemberPresence } from "../core/refresh/planner/voters.ts"
 import {
@@ -31,24 +38,27 @@ import {
 } from "../core/refresh/status/if-closed.ts"
 import type { ClusterLogin } from "./cluster-login.ts"
 import type { Membership } from "./membership/membership.ts"
-import type { LogParts, ReplicatedLog } from "./raft/replicated-log.ts"
+import type { ReplicatedLog } from "./raft/replicated-log.ts"
 import type { StateMachine } from "./state/state-machine.ts"
 import type { StageInput, StageSince } from "./status-changes.ts"
-import type { MemberContext, RunState } from "./types.ts"
+import type { RunState, StorageWitnessLink } from "./types.ts"
 
-export interface StatusReportOptions
-  extends
-    Pick<
-      MemberContext,
-      "clock" | "worker" | "fallback" | "lastResort" | "self" | "server" | "storageWitness"
-    >,
-    Pick<LogParts, "addressBook" | "peers" | "runner" | "stateMachine" | "voting"> {
+export interface StatusReportOptions {
+  readonly addressBook: AddressBook
+  readonly clock: Clock
+  readonly fallback: Fallback
+  readonly lastResort: LastResort
+  readonly peers: Peers
+  readonly runner: RaftRunner
+  readonly self: MemberId
+  readonly server: ServerClock
+  readonly stateMachine: StateMachine
+  readonly storageWitness: StorageWitnessLink | undefined
+  readonly voting: Voting
+  readonly worker: RefreshWorker
   readonly login: ClusterLogin
   readonly membership: Membership
-  readonly replicatedLog: Pick<
-    ReplicatedLog,
-    "appliedTerm" | "failoverLeftMs" | "hasQuorum" | "leader"
-  >
+  readonly replicatedLog: ReplicatedLog
   readonly run: RunState
 }
 
@@ -245,7 +255,13 @@ export class StatusReport {
     const resends = holder === self ? lastResort === "resend" : peers.programOf(holder).resends
     // Without a quorum the holder sends nothing, whatever it has said.
     const holderResends = runner.status.quorum ? resends : undefined
-    return { at: login.now(), holderResends, planner, server, stateMachine }
+    return {
+      at: login.runner.now(),
+      holderResends,
+      planner,
+      server,
+      stateMachine,
+    }
   }
 
   readonly #isThere = (id: MemberId): boolean =>

@@ -132,7 +132,7 @@ export interface UptimeMoment {
  *
  * @throws QuorateError kind `store` on any I/O error.
  */
-export interface Journal {
+export interface Journal extends AttemptClaims {
   read(key: AttemptKey): AttemptRecord
   /**
    * Notes that a refresh lock for this token is about to be proposed under this name. The next
@@ -153,13 +153,6 @@ export interface Journal {
   sends(token: TokenKey): number
   /** The highest attempt under the refresh lock that has a row, or 0. */
   latest(lock: LockKey): number
-  /**
-   * Inserts a `sending` row unless this attempt or a later one of the same refresh lock has a row.
-   * Returns false if it didn't: then nothing may be sent.
-   *
-   * @param at is kept in the row, for {@link Journal.claimedAt}.
-   */
-  claim(key: AttemptKey, at?: UptimeMoment): boolean
   /** When the attempt was claimed. Null if unknown. Absent if the journal doesn't record it. */
   claimedAt?(key: AttemptKey): UptimeMoment | null
   /** Changes `sending` to `answered` and stores the encrypted exchange. */
@@ -179,4 +172,15 @@ export interface Journal {
    */
   settle(key: AttemptKey): void
   close(): void
+}
+
+/** The part of the journal that reserves an attempt. */
+export interface AttemptClaims {
+  /**
+   * Inserts a `sending` row unless this attempt or a later one of the same refresh lock has a row.
+   * Returns false if it didn't: then nothing may be sent.
+   *
+   * @param at is kept in the row, for {@link Journal.claimedAt}.
+   */
+  claim(key: AttemptKey, at?: UptimeMoment): boolean
 }

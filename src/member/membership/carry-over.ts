@@ -5,6 +5,8 @@
  * core/refresh/state/apply.ts.
  */
 
+import type { Crypto, Identity } from "../../core/ports/crypto.ts"
+import type { Storage } from "../../core/ports/storage.ts"
 import {
   findMemberWithSameKey,
   isFullMember,
@@ -20,15 +22,21 @@ import {
   type TokenVersion,
 } from "../../core/refresh/types.ts"
 import { decodeState, encodeState } from "../../io/wire/entries.ts"
-import { foundingMembers } from "../../io/wire/members.ts"
+import { foundingMembers, type MembersFile } from "../../io/wire/members.ts"
 import type { Proposals } from "../raft/proposals.ts"
 import { reencrypted } from "../state/encrypted-tokens.ts"
 import { signResult } from "../state/signed-entries.ts"
-import { StateMachine, type StateMachineOptions } from "../state/state-machine.ts"
-import type { MemberContext } from "../types.ts"
+import { StateMachine } from "../state/state-machine.ts"
+import type { ServerClock } from "../time/server-clock.ts"
 
-export interface CarryOverOptions
-  extends StateMachineOptions, Pick<MemberContext, "founders" | "storage"> {
+export interface CarryOverOptions {
+  readonly crypto: Crypto
+  readonly founders: MembersFile
+  readonly identity: Identity
+  readonly refreshesMax: number | undefined
+  readonly self: MemberId
+  readonly server: ServerClock
+  readonly storage: Storage
   readonly stateMachine: StateMachine
 }
 
@@ -152,7 +160,8 @@ export class CarryOver {
   #openedCluster(bytes: Uint8Array): StateMachine {
     const self =
       findMemberWithSameKey(decodeState(bytes), this.#options.self)?.id ?? this.#options.self
-    const options = { ...this.#options, self }
+    const { crypto, identity, refreshesMax, server } = this.#options
+    const options = { crypto, identity, refreshesMax, self, server }
     const former = new StateMachine(options, this.#options.stateMachine.state.clusterId, [])
     former.restore(bytes)
     return former

@@ -10,13 +10,20 @@ import { levelOf, OLDEST_RELEASE_BY_LEVEL } from "../../core/refresh/state/level
 import { findMemberById } from "../../core/refresh/state/members.ts"
 import { throwIfForbiddenHere } from "../../core/refresh/status/permissions.ts"
 import type { MemberId } from "../../core/refresh/types.ts"
-import type { LogParts, ReplicatedLog } from "../raft/replicated-log.ts"
+import type { LogLevels } from "../raft/levels.ts"
+import type { Peers } from "../raft/peers.ts"
+import type { Proposals } from "../raft/proposals.ts"
+import type { ReplicatedLog } from "../raft/replicated-log.ts"
+import type { RaftRunner } from "../raft/runner.ts"
+import type { StateMachine } from "../state/state-machine.ts"
 
-export interface HardenOptions extends Pick<
-  LogParts,
-  "levels" | "peers" | "proposals" | "runner" | "stateMachine"
-> {
-  readonly replicatedLog: Pick<ReplicatedLog, "leader">
+export interface HardenOptions {
+  readonly levels: LogLevels
+  readonly peers: Peers
+  readonly proposals: Proposals
+  readonly runner: RaftRunner
+  readonly stateMachine: StateMachine
+  readonly replicatedLog: ReplicatedLog
   readonly self: MemberId
 }
 

@@ -10,7 +10,7 @@
  */
 
 import type { TokenVersion } from "../../core/refresh/types.ts"
-import type { Storage } from "../../core/ports/storage.ts"
+import type { BlobReader, BlobStore } from "../../core/ports/storage.ts"
 
 export type MembershipMark =
   | { readonly type: "none" | "removed" | "log-lost" }
@@ -20,7 +20,7 @@ const BLOB = "removed"
 const REMOVED = 1
 const LOG_LOST = 2
 
-export function readMark(storage: Pick<Storage, "readBlob">): MembershipMark {
+export function readMark(storage: BlobReader): MembershipMark {
   const [kind, ...text] = storage.readBlob(BLOB) ?? []
   if (kind === REMOVED) return { type: "removed" }
   if (kind !== LOG_LOST) return { type: "none" }
@@ -30,7 +30,7 @@ export function readMark(storage: Pick<Storage, "readBlob">): MembershipMark {
 }
 
 /** @throws QuorateError kind `store`. */
-export function writeMark(storage: Pick<Storage, "writeBlob">, mark: MembershipMark): void {
+export function writeMark(storage: BlobStore, mark: MembershipMark): void {
   storage.writeBlob(BLOB, Uint8Array.from(bytesOf(mark)))
 }
 

@@ -5,16 +5,20 @@
  */
 
 import { tryOrNull } from "../../core/base/errors.ts"
-import type { Storage } from "../../core/ports/storage.ts"
-import type { Epoch } from "../../core/refresh/types.ts"
-import type { MemberContext } from "../types.ts"
+import type { BlobReader, BlobStore } from "../../core/ports/storage.ts"
+import type { Epoch, MemberId } from "../../core/refresh/types.ts"
+import type { ServerClock } from "../time/server-clock.ts"
 
-type Device = Pick<MemberContext, "self" | "server" | "storage">
+interface Device {
+  readonly self: MemberId
+  readonly server: ServerClock
+  readonly storage: BlobStore
+}
 
 const BLOB = "moved"
 const LISTEN_MS = 7 * 86_400_000
 
-export function hasMovedMark(storage: Pick<Storage, "readBlob">): boolean {
+export function hasMovedMark(storage: BlobReader): boolean {
   return (storage.readBlob(BLOB)?.length ?? 0) > 0
 }
 

@@ -8,25 +8,35 @@
 import { tryOrNull } from "../../core/base/errors.ts"
 import { meaningOfStatus } from "../../core/oauth/answers/http-status.ts"
 import { allowsTakeover } from "../../core/oauth/policy.ts"
+import type { AttemptClaims, RefreshWorker } from "../../core/ports/refresh-worker.ts"
+import type { Storage } from "../../core/ports/storage.ts"
 import {
   type Epoch,
   isOlder,
   NO_LOCK,
   type TokenPair,
   type TokenVersion,
+  type MemberId,
 } from "../../core/refresh/types.ts"
-import type { LogParts } from "../raft/replicated-log.ts"
+import type { Peers } from "../raft/peers.ts"
+import type { RaftRunner } from "../raft/runner.ts"
 import type { StateMachine } from "../state/state-machine.ts"
-import type { MemberContext } from "../types.ts"
+import type { ServerClock } from "../time/server-clock.ts"
 import { type CarryOver, versionOf } from "./carry-over.ts"
 import { readMark, writeMark } from "./mark.ts"
 import { checkMovedMark, hasMovedMark, writeMovedMark } from "./moved-mark.ts"
 
-export interface StaleDiskGuardOptions
-  extends
-    Pick<MemberContext, "worker" | "isRestored" | "journal" | "self" | "server" | "storage">,
-    Pick<LogParts, "peers" | "runner" | "stateMachine"> {
-  readonly carryOver: Pick<CarryOver, "readDisk">
+export interface StaleDiskGuardOptions {
+  readonly isRestored: boolean | undefined
+  readonly journal: AttemptClaims | undefined
+  readonly peers: Peers
+  readonly runner: RaftRunner
+  readonly self: MemberId
+  readonly server: ServerClock
+  readonly stateMachine: StateMachine
+  readonly storage: Storage
+  readonly worker: RefreshWorker
+  readonly carryOver: CarryOver
 }
 
 /** How long the user is told that another machine uses this disk (ms). */

@@ -5,6 +5,9 @@
  */
 
 import { QuorateError, deviceRemovedError } from "../../core/base/errors.ts"
+import type { Random } from "../../core/base/random.ts"
+import type { Crypto, Identity } from "../../core/ports/crypto.ts"
+import type { Storage } from "../../core/ports/storage.ts"
 import { lastIndexOf } from "../../core/raft/durability.ts"
 import { majority } from "../../core/raft/quorum.ts"
 import type { PersistedState } from "../../core/raft/types.ts"
@@ -19,24 +22,30 @@ import type {
   RespondingMember,
 } from "../../core/ports/commands.ts"
 import { encodeState } from "../../io/wire/entries.ts"
-import type { LogParts } from "../raft/replicated-log.ts"
+import type { RaftRunner } from "../raft/runner.ts"
 import { auditLineBytesToSign } from "../state/signed-entries.ts"
+import type { StateMachine } from "../state/state-machine.ts"
 import { wrapKeysForNewMember } from "../state/token-keys.ts"
-import type { MemberContext } from "../types.ts"
+import type { ServerClock } from "../time/server-clock.ts"
 import type { Admissions } from "./admit.ts"
 import type { CarryOver } from "./carry-over.ts"
 import type { Rejoin } from "./rejoin.ts"
 import type { Trust } from "./trust.ts"
 
-export interface QuorumRecoveryOptions
-  extends
-    Pick<MemberContext, "crypto" | "identity" | "random" | "self" | "server" | "storage">,
-    Pick<LogParts, "runner" | "stateMachine"> {
-  readonly admissions: Pick<Admissions, "admission">
-  readonly carryOver: Pick<CarryOver, "readDisk">
+export interface QuorumRecoveryOptions {
+  readonly crypto: Crypto
+  readonly identity: Identity
+  readonly random: Random
+  readonly runner: RaftRunner
+  readonly self: MemberId
+  readonly server: ServerClock
+  readonly stateMachine: StateMachine
+  readonly storage: Storage
+  readonly admissions: Admissions
+  readonly carryOver: CarryOver
   readonly isRemoved: () => boolean
   readonly rejoin: Rejoin
-  readonly trust: Pick<Trust, "unknownPeers">
+  readonly trust: Trust
 }
 
 /** @throws QuorateError `NOT_A_MEMBER` once removed; kind `store`. */

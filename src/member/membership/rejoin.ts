@@ -9,15 +9,20 @@
  */
 
 import { isQuorateError } from "../../core/base/errors.ts"
+import type { Clock } from "../../core/ports/clock.ts"
+import type { Storage } from "../../core/ports/storage.ts"
 import type { PersistedState, RaftMessage, RaftStatus } from "../../core/raft/types.ts"
 import { publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
 import { isFullMember } from "../../core/refresh/state/members.ts"
-import type { MemberId } from "../../core/refresh/types.ts"
-import type { Position, WireMessage } from "../../core/ports/transport.ts"
+import type { MemberId, Epoch } from "../../core/refresh/types.ts"
+import type { Position, WireMessage, Transport } from "../../core/ports/transport.ts"
 import { decodeAdmission } from "../../io/wire/admission.ts"
-import { founderRaftState, genesisText } from "../../io/wire/members.ts"
-import type { LogParts } from "../raft/replicated-log.ts"
-import type { MemberContext } from "../types.ts"
+import { founderRaftState, genesisText, type MembersFile } from "../../io/wire/members.ts"
+import type { AddressBook } from "../raft/address-book.ts"
+import type { Peers } from "../raft/peers.ts"
+import type { RaftRunner } from "../raft/runner.ts"
+import type { Voting } from "../raft/voters.ts"
+import type { StateMachine } from "../state/state-machine.ts"
 import { saveFixedProviderSettings } from "../state/snapshot-check.ts"
 import { type Admissions, newestIncarnation } from "./admit.ts"
 import type { CarryOver } from "./carry-over.ts"
@@ -26,26 +31,26 @@ import type { StaleDiskGuard } from "./old-disk.ts"
 import { Survey } from "./survey.ts"
 import type { Trust } from "./trust.ts"
 
-export interface RejoinOptions
-  extends
-    Pick<
-      MemberContext,
-      | "clock"
-      | "founders"
-      | "incarnation"
-      | "isMoved"
-      | "isRestored"
-      | "ownLoginEpoch"
-      | "reopen"
-      | "self"
-      | "storage"
-      | "transport"
-    >,
-    Pick<LogParts, "addressBook" | "peers" | "runner" | "stateMachine" | "voting"> {
-  readonly admissions: Pick<Admissions, "readmissionRequested">
-  readonly carryOver: Pick<CarryOver, "keepForNewCluster">
+export interface RejoinOptions {
+  readonly addressBook: AddressBook
+  readonly clock: Clock
+  readonly founders: MembersFile
+  readonly incarnation: number
+  readonly isMoved: boolean | undefined
+  readonly isRestored: boolean | undefined
+  readonly ownLoginEpoch: (() => Epoch | undefined) | undefined
+  readonly peers: Peers
+  readonly reopen: () => void
+  readonly runner: RaftRunner
+  readonly self: MemberId
+  readonly stateMachine: StateMachine
+  readonly storage: Storage
+  readonly transport: Transport
+  readonly voting: Voting
+  readonly admissions: Admissions
+  readonly carryOver: CarryOver
   readonly oldDisk: StaleDiskGuard
-  readonly trust: Pick<Trust, "believes">
+  readonly trust: Trust
   /** Called when this member stops voting until another member has admitted it again. */
   readonly logLost: () => void
 }
@@ -117,7 +122,18 @@ export class Rejoin {
   constructor(options: RejoinOptions) {
     this.#options = options
     this.#atStart = options.runner.status
-    this.survey = new Survey(options)
+    const { addressBook, clock, ownLoginEpoch, peers, runner, self, stateMachine, transport } =
+      options
+    this.survey = new Survey({
+      addressBook,
+      clock,
+      ownLoginEpoch,
+      peers,
+      runner,
+      self,
+      stateMachine,
+      transport,
+    })
     const oldDisk = (this.oldDisk = options.oldDisk)
     // Set this from the start. A member that decides alone would otherwise lead, and refresh, as
     // soon as a caller asks for a token.

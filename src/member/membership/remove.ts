@@ -14,13 +14,17 @@ import {
 import { throwIfForbiddenHere } from "../../core/refresh/status/permissions.ts"
 import type { ClusterState, LogEntry, MemberId } from "../../core/refresh/types.ts"
 import type { Crypto } from "../../core/ports/crypto.ts"
-import type { LogParts } from "../raft/replicated-log.ts"
+import type { Proposals } from "../raft/proposals.ts"
+import type { StateMachine } from "../state/state-machine.ts"
 import { nextKeys } from "../state/token-keys.ts"
 import { refreshUnfinishedError, lastVoterError } from "./leave.ts"
-import type { MemberContext } from "../types.ts"
 
-export interface RemovalOptions
-  extends Pick<MemberContext, "crypto" | "self">, Pick<LogParts, "proposals" | "stateMachine"> {}
+export interface RemovalOptions {
+  readonly crypto: Crypto
+  readonly proposals: Proposals
+  readonly self: MemberId
+  readonly stateMachine: StateMachine
+}
 
 /**
  * How often to try an entry. Other members may come and go between reading the state and proposing

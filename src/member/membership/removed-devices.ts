@@ -8,7 +8,9 @@
  */
 
 import { tryOrNull } from "../../core/base/errors.ts"
-import type { PeerAddress } from "../../core/ports/transport.ts"
+import type { Clock } from "../../core/ports/clock.ts"
+import type { Storage } from "../../core/ports/storage.ts"
+import type { PeerAddress, Transport } from "../../core/ports/transport.ts"
 import { isStorageWitness, publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
 import {
   findMemberWithSameKey,
@@ -17,13 +19,18 @@ import {
 } from "../../core/refresh/state/members.ts"
 import type { ClusterState, MemberId } from "../../core/refresh/types.ts"
 import { readAuditLine } from "../../io/wire/signed.ts"
-import type { LogParts } from "../raft/replicated-log.ts"
-import type { MemberContext } from "../types.ts"
+import type { AddressBook } from "../raft/address-book.ts"
+import type { StateMachine } from "../state/state-machine.ts"
 
-export interface RemovedDevicesOptions
-  extends
-    Pick<MemberContext, "clock" | "isShortLived" | "self" | "storage" | "transport">,
-    Pick<LogParts, "addressBook" | "stateMachine"> {}
+export interface RemovedDevicesOptions {
+  readonly addressBook: AddressBook
+  readonly clock: Clock
+  readonly isShortLived: boolean | undefined
+  readonly self: MemberId
+  readonly stateMachine: StateMachine
+  readonly storage: Storage
+  readonly transport: Transport
+}
 
 interface RemovedDevice extends PeerAddress {
   /** When this member learned of the removal, in ms since 1970. */

@@ -3,17 +3,31 @@
  * and before a revocation is retried.
  */
 
+import type { Clock } from "../../core/ports/clock.ts"
 import { isStorageWitness } from "../../core/refresh/state/member-id.ts"
-import type { MemberId } from "../../core/refresh/types.ts"
-import type { Position, SurveyResponse, WireMessage } from "../../core/ports/transport.ts"
-import type { LogParts } from "../raft/replicated-log.ts"
-import type { MemberContext } from "../types.ts"
+import type { MemberId, Epoch } from "../../core/refresh/types.ts"
+import type {
+  Position,
+  SurveyResponse,
+  WireMessage,
+  Transport,
+} from "../../core/ports/transport.ts"
+import type { AddressBook } from "../raft/address-book.ts"
+import type { Peers } from "../raft/peers.ts"
+import type { RaftRunner } from "../raft/runner.ts"
+import type { StateMachine } from "../state/state-machine.ts"
 import { ownLoginFor } from "./own-login.ts"
 
-export interface SurveyOptions
-  extends
-    Pick<MemberContext, "clock" | "ownLoginEpoch" | "self" | "transport">,
-    Pick<LogParts, "addressBook" | "peers" | "runner" | "stateMachine"> {}
+export interface SurveyOptions {
+  readonly addressBook: AddressBook
+  readonly clock: Clock
+  readonly ownLoginEpoch: (() => Epoch | undefined) | undefined
+  readonly peers: Peers
+  readonly runner: RaftRunner
+  readonly self: MemberId
+  readonly stateMachine: StateMachine
+  readonly transport: Transport
+}
 
 /** How long to wait for responses (ms). An open connection may lead to a machine that is gone. */
 const ANSWER_MS = 1_000

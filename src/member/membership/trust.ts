@@ -8,6 +8,10 @@
  * missed changes of the voters.
  */
 
+import type { Clock } from "../../core/ports/clock.ts"
+import type { Crypto } from "../../core/ports/crypto.ts"
+import type { Storage } from "../../core/ports/storage.ts"
+import type { Transport } from "../../core/ports/transport.ts"
 import type { RaftMessage, Snapshot } from "../../core/raft/types.ts"
 import { LEVEL_MAX, levelOf } from "../../core/refresh/state/levels.ts"
 import { isStorageWitness, publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
@@ -17,8 +21,10 @@ import {
   type MemberId,
   type TokenVersion,
 } from "../../core/refresh/types.ts"
-import { shortId } from "../../core/ports/log.ts"
-import { createTermValidator } from "../raft/runner.ts"
+import { shortId, type Log } from "../../core/ports/log.ts"
+import type { AddressBook } from "../raft/address-book.ts"
+import type { Peers } from "../raft/peers.ts"
+import { createTermValidator, type RaftRunner } from "../raft/runner.ts"
 import { snapshotLogLevel } from "../../io/wire/entries.ts"
 import {
   readFixedProviderSettings,
@@ -26,16 +32,25 @@ import {
   decodeSnapshotState,
 } from "../state/snapshot-check.ts"
 import { isRosterConfirmed, keysOfMembers } from "../state/roster-check.ts"
+import type { StateMachine } from "../state/state-machine.ts"
 import { versionOf } from "./carry-over.ts"
-import { UnknownPeers, type UnknownPeersOptions } from "./unknown-peers.ts"
-import type { LogParts } from "../raft/replicated-log.ts"
-import type { MemberContext } from "../types.ts"
+import type { StaleDiskGuard } from "./old-disk.ts"
+import { UnknownPeers } from "./unknown-peers.ts"
 
-export interface TrustOptions
-  extends
-    UnknownPeersOptions,
-    Pick<MemberContext, "level" | "log" | "storage" | "transport">,
-    Pick<LogParts, "peers"> {}
+export interface TrustOptions {
+  readonly addressBook: AddressBook
+  readonly clock: Clock
+  readonly crypto: Crypto
+  readonly level: number | undefined
+  readonly log: Log | null | undefined
+  readonly oldDisk: StaleDiskGuard
+  readonly peers: Peers
+  readonly runner: RaftRunner
+  readonly self: MemberId
+  readonly stateMachine: StateMachine
+  readonly storage: Storage
+  readonly transport: Transport
+}
 
 /** Messages that only a leader sends. */
 const LEADER_MESSAGES: ReadonlySet<RaftMessage["type"]> = new Set([
@@ -62,7 +77,16 @@ export class Trust {
 
   constructor(options: TrustOptions) {
     this.#options = options
-    this.unknownPeers = new UnknownPeers(options)
+    const { addressBook, clock, crypto, oldDisk, runner, self, stateMachine } = options
+    this.unknownPeers = new UnknownPeers({
+      addressBook,
+      clock,
+      crypto,
+      oldDisk,
+      runner,
+      self,
+      stateMachine,
+    })
     options.transport.introduce?.(this.unknownPeers)
     this.#acceptsTerm = createTermValidator(options.clock, () => options.runner.status.term)
   }

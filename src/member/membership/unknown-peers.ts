@@ -5,22 +5,28 @@
  * trusts the author of those lines.
  */
 
+import type { Clock } from "../../core/ports/clock.ts"
+import type { Crypto } from "../../core/ports/crypto.ts"
 import { levelOf } from "../../core/refresh/state/levels.ts"
 import { publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
 import { wasRemoved } from "../../core/refresh/state/members.ts"
 import type { MemberId } from "../../core/refresh/types.ts"
 import type { AdmissionLine, UnknownCaller, Introductions } from "../../core/ports/transport.ts"
 import { ADMISSIONS_MAX, readAuditLine } from "../../io/wire/signed.ts"
+import type { AddressBook } from "../raft/address-book.ts"
+import type { RaftRunner } from "../raft/runner.ts"
 import { keysOfMembers, withAdmittedKeys } from "../state/roster-check.ts"
-import type { LogParts } from "../raft/replicated-log.ts"
-import type { MemberContext } from "../types.ts"
+import type { StateMachine } from "../state/state-machine.ts"
 import type { StaleDiskGuard } from "./old-disk.ts"
 
-export interface UnknownPeersOptions
-  extends
-    Pick<MemberContext, "clock" | "crypto" | "self">,
-    Pick<LogParts, "addressBook" | "runner" | "stateMachine"> {
-  readonly oldDisk: Pick<StaleDiskGuard, "isWaiting" | "mayHaveForgottenOthers">
+export interface UnknownPeersOptions {
+  readonly addressBook: AddressBook
+  readonly clock: Clock
+  readonly crypto: Crypto
+  readonly runner: RaftRunner
+  readonly self: MemberId
+  readonly stateMachine: StateMachine
+  readonly oldDisk: StaleDiskGuard
 }
 
 /** How long a caller is remembered (ms). A caller that was rejected calls again within a minute. */

@@ -4,9 +4,12 @@
  * member that received the pair.
  */
 
-import type { MemberId, PeerMessage } from "../../core/refresh/types.ts"
-import type { LogParts } from "../raft/replicated-log.ts"
-import type { MemberContext } from "../types.ts"
+import type { Transport } from "../../core/ports/transport.ts"
+import type { MemberId, PeerMessage, Epoch } from "../../core/refresh/types.ts"
+import type { Peers } from "../raft/peers.ts"
+import type { StateMachine } from "../state/state-machine.ts"
+import type { ServerClock } from "../time/server-clock.ts"
+import type { SleepDetector } from "../time/sleep.ts"
 import { ownLoginFor } from "./own-login.ts"
 import type { Trust } from "./trust.ts"
 
@@ -16,11 +19,15 @@ import type { Trust } from "./trust.ts"
  */
 const ALL_PEERS_MAX = 8
 
-export interface VersionAnnouncerOptions
-  extends
-    Pick<MemberContext, "ownLoginEpoch" | "self" | "server" | "sleep" | "transport">,
-    Pick<LogParts, "peers" | "stateMachine"> {
-  readonly trust: Pick<Trust, "believes">
+export interface VersionAnnouncerOptions {
+  readonly ownLoginEpoch: (() => Epoch | undefined) | undefined
+  readonly peers: Peers
+  readonly self: MemberId
+  readonly server: ServerClock
+  readonly sleep: SleepDetector
+  readonly stateMachine: StateMachine
+  readonly transport: Transport
+  readonly trust: Trust
 }
 
 export class VersionAnnouncer {

@@ -17,10 +17,7 @@ import type { Snapshots } from "./snapshots.ts"
 export interface EntryApplierOptions {
   readonly addressBook: AddressBook
   readonly levels: LogLevels
-  readonly listener: Pick<
-    LogListener,
-    "applied" | "caughtUp" | "checkPair" | "restored" | "written"
-  >
+  readonly listener: LogListener
   readonly peers: Peers
   readonly proposals: Proposals
   readonly proposer: Proposer

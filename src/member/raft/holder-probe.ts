@@ -4,11 +4,17 @@
  * connected, and the status would blame the authorization server for the delay.
  */
 
-import type { MemberContext } from "../types.ts"
-import type { LogParts } from "./replicated-log.ts"
+import type { Clock } from "../../core/ports/clock.ts"
+import type { Transport } from "../../core/ports/transport.ts"
+import type { StateMachine } from "../state/state-machine.ts"
+import type { Peers } from "./peers.ts"
 
-export interface HolderProbeOptions
-  extends Pick<MemberContext, "clock" | "transport">, Pick<LogParts, "peers" | "stateMachine"> {}
+export interface HolderProbeOptions {
+  readonly clock: Clock
+  readonly peers: Peers
+  readonly stateMachine: StateMachine
+  readonly transport: Transport
+}
 
 /** The first probe ends before the status reports a slow response, which it does after 15 s. */
 const PROBE_EVERY_MS = 10_000

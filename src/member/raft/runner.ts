@@ -4,6 +4,7 @@
  * core's timer. It makes no decisions about votes or the log.
  */
 
+import type { Random } from "../../core/base/random.ts"
 import { RaftCore } from "../../core/raft/raft.ts"
 import type {
   Effects,
@@ -25,7 +26,6 @@ import type { Clock } from "../../core/ports/clock.ts"
 import type { Log } from "../../core/ports/log.ts"
 import type { Storage } from "../../core/ports/storage.ts"
 import { logRaft } from "../log.ts"
-import type { MemberContext } from "../types.ts"
 
 export interface RaftRunnerHandlers {
   send(to: NodeId, message: RaftMessage): void
@@ -50,10 +50,11 @@ export interface RaftRunnerHandlers {
   stopped(error: unknown): void
 }
 
-export interface RaftRunnerOptions extends Pick<
-  MemberContext,
-  "storage" | "clock" | "random" | "log"
-> {
+export interface RaftRunnerOptions {
+  readonly clock: Clock
+  readonly log: Log | null | undefined
+  readonly random: Random
+  readonly storage: Storage
   readonly options: RaftOptions
 }
 
@@ -245,7 +246,7 @@ const LEAP_EVERY_MS = 60_000
  * @param ownTerm returns the term of this member.
  */
 export function createTermValidator(
-  clock: Pick<Clock, "nowMs">,
+  clock: { nowMs(): number },
   ownTerm: () => Term,
 ): (term: Term, mayLead: () => boolean) => boolean {
   let highestTerm: Term = 0

@@ -5,25 +5,30 @@
  * writes to the disk, so it waits until callers have the new token.
  */
 
+import type { Clock } from "../../core/ports/clock.ts"
+import type { Crypto, Identity } from "../../core/ports/crypto.ts"
 import { levelOf } from "../../core/refresh/state/levels.ts"
 import { isFullMember, wasRemoved } from "../../core/refresh/state/members.ts"
 import { hasNewRoster } from "../../core/refresh/state/roster.ts"
-import type { ClusterState } from "../../core/refresh/types.ts"
-import type { MemberContext } from "../types.ts"
+import type { ClusterState, MemberId } from "../../core/refresh/types.ts"
+import type { StateMachine } from "../state/state-machine.ts"
+import type { ServerClock } from "../time/server-clock.ts"
 import type { LogListener } from "./log-listener.ts"
 import type { Peers } from "./peers.ts"
 import type { Proposer } from "./proposals.ts"
 import type { RaftRunner } from "./runner.ts"
-import { PreviousTokens, type PreviousTokensOptions } from "../state/previous-tokens.ts"
+import { PreviousTokens } from "../state/previous-tokens.ts"
 import { isConfirmedBy, keysOfMembers } from "../state/roster-check.ts"
 import { readAuditLine } from "../../io/wire/signed.ts"
 
-export interface SnapshotsOptions
-  extends PreviousTokensOptions, Pick<MemberContext, "clock" | "server"> {
-  readonly listener: Pick<
-    LogListener,
-    "compacted" | "failed" | "needsEntries" | "pairSettled" | "replacementFound"
-  >
+export interface SnapshotsOptions {
+  readonly clock: Clock
+  readonly crypto: Crypto
+  readonly identity: Identity
+  readonly self: MemberId
+  readonly server: ServerClock
+  readonly stateMachine: StateMachine
+  readonly listener: LogListener
   readonly peers: Peers
   readonly proposer: Proposer
   readonly runner: RaftRunner
@@ -46,7 +51,8 @@ export class Snapshots {
 
   constructor(options: SnapshotsOptions) {
     this.#options = options
-    this.previousTokens = new PreviousTokens(options)
+    const { crypto, identity, self, stateMachine } = options
+    this.previousTokens = new PreviousTokens({ crypto, identity, self, stateMachine })
   }
 
   /** @param currentPairChanged true if there is a new current pair since the last clean-up. */

@@ -175,10 +175,10 @@ export class InlineRefreshWorker implements RefreshWorker {
     request: RefreshRequest,
     received: (exchange: Exchange) => void,
   ): Promise<SendResult> {
-    const { clock, identity } = this.#options
+    const { clock, crypto, identity, journal, send } = this.#options
     const ahead = this.#ahead
     this.#ahead = undefined
-    const options = { ...this.#options, encryptionKey: identity.encryptionKey }
+    const options = { clock, crypto, encryptionKey: identity.encryptionKey, journal, send }
     const sent = await sendRequest(options, { key, request, atMs: clock.uptimeMs() }, ahead)
     if (sent.type === "unsent") return sent
     for await (const answer of iterateResponses(sent)) {

@@ -16,6 +16,7 @@ import type {
   RefreshRequest,
   SecondRequest,
   UptimeMoment,
+  AttemptClaims,
 } from "../../core/ports/refresh-worker.ts"
 import type { Crypto } from "../../core/ports/crypto.ts"
 import type {
@@ -27,9 +28,9 @@ import { encodeExchange } from "../../io/wire/exchange-bytes.ts"
 import { Hedge, type HedgeEffect, type HedgeEvent, type RequestEnd } from "./hedge.ts"
 
 export interface SendRequestOptions {
-  readonly journal: Pick<Journal, "claim">
+  readonly journal: AttemptClaims
   readonly send: SendExchange
-  readonly crypto: Pick<Crypto, "sealerTo">
+  readonly crypto: { readonly sealerTo: Crypto["sealerTo"] }
   /**
    * The member's public key. With this key, a refresh worker can encrypt a response, but can't
    * decrypt one.
@@ -58,7 +59,7 @@ export interface AnsweredRequest {
    *
    * @throws what the journal throws. It may be called again.
    */
-  readonly record: (journal: Pick<Journal, "answer">) => void
+  readonly record: (journal: Journal) => void
   /**
    * The responses to the other requests of the same order. Absent if there was only one request.
    */

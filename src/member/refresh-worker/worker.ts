@@ -242,8 +242,14 @@ class RefreshWorkerLoop {
         await pause(5)
       }
       const { encryptionKey } = setup
-      const parts = { journal, send: sendExchange, crypto: { sealerTo }, encryptionKey }
-      return await sendRequest({ ...parts, clock: systemClock }, order, ahead)
+      const options = {
+        clock: systemClock,
+        crypto: { sealerTo },
+        encryptionKey,
+        journal,
+        send: sendExchange,
+      }
+      return await sendRequest(options, order, ahead)
     } catch {
       // This only throws before the first byte. A claim that fails ends the exchange, and nothing
       // after it throws.

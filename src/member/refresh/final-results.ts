@@ -10,23 +10,29 @@
 
 import { tryOrNull } from "../../core/base/errors.ts"
 import { pause } from "../../core/base/wait.ts"
+import type { Clock } from "../../core/ports/clock.ts"
+import type { Crypto } from "../../core/ports/crypto.ts"
+import type { Storage } from "../../core/ports/storage.ts"
+import type { Transport } from "../../core/ports/transport.ts"
 import { REQUEST_LIFE_MS } from "../../core/refresh/timings.ts"
 import { publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
 import { wasRemoved } from "../../core/refresh/state/members.ts"
 import type { ClusterState, MemberId, ResultEntry, TokenPair } from "../../core/refresh/types.ts"
 import { encodeEntry } from "../../io/wire/entries.ts"
 import { ENTRY_BYTES_MAX } from "../../io/wire/schemas.ts"
-import { JournalReader } from "./records.ts"
-import { ResultBuilder, type SenderOptions } from "./result.ts"
-import type { AppliedEntry } from "../state/state-machine.ts"
-import type { MemberContext } from "../types.ts"
-import type { LogParts } from "../raft/replicated-log.ts"
+import type { RaftRunner } from "../raft/runner.ts"
+import type { JournalReader } from "./records.ts"
+import type { AppliedEntry, StateMachine } from "../state/state-machine.ts"
 
-export interface PostRemovalResultsOptions
-  extends
-    SenderOptions,
-    Pick<MemberContext, "clock" | "storage" | "transport">,
-    Pick<LogParts, "runner"> {}
+export interface PostRemovalResultsOptions {
+  readonly clock: Clock
+  readonly crypto: Crypto
+  readonly journalReader: JournalReader
+  readonly runner: RaftRunner
+  readonly stateMachine: StateMachine
+  readonly storage: Storage
+  readonly transport: Transport
+}
 
 const LOOK_MS = 500
 /**
@@ -46,7 +52,7 @@ export class PostRemovalResults {
 
   constructor(options: PostRemovalResultsOptions) {
     this.#options = options
-    this.#journalReader = new JournalReader(options, new ResultBuilder(options))
+    this.#journalReader = options.journalReader
   }
 
   /**

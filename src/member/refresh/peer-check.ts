@@ -9,18 +9,25 @@
  */
 
 import { tryOrNull } from "../../core/base/errors.ts"
-import type { WireMessage } from "../../core/ports/transport.ts"
+import type { Clock } from "../../core/ports/clock.ts"
+import type { Storage } from "../../core/ports/storage.ts"
+import type { WireMessage, Transport } from "../../core/ports/transport.ts"
 import type { SendState } from "../../core/refresh/planner/may-send.ts"
 import { isFullMember, wasRemoved } from "../../core/refresh/state/members.ts"
 import { REQUEST_LIFE_MS } from "../../core/refresh/timings.ts"
 import { isSameVersion, type MemberId, type TokenVersion } from "../../core/refresh/types.ts"
-import type { LogParts } from "../raft/replicated-log.ts"
-import type { MemberContext } from "../types.ts"
+import type { Peers } from "../raft/peers.ts"
+import type { RaftRunner } from "../raft/runner.ts"
+import type { StateMachine } from "../state/state-machine.ts"
 
-export interface PeerCheckOptions
-  extends
-    Pick<MemberContext, "clock" | "self" | "storage" | "transport">,
-    Pick<LogParts, "peers" | "runner" | "stateMachine"> {
+export interface PeerCheckOptions {
+  readonly clock: Clock
+  readonly peers: Peers
+  readonly runner: RaftRunner
+  readonly self: MemberId
+  readonly stateMachine: StateMachine
+  readonly storage: Storage
+  readonly transport: Transport
   /** See `OfflineSender.isSending`. */
   readonly isSending: (pair: TokenVersion) => boolean
   /** See `OfflineSender.plansToSend`. */

@@ -19,19 +19,15 @@ import {
   type ResultEntry,
   type TokenPair,
 } from "../../core/refresh/types.ts"
-import type { RecordedAnswer } from "../../core/ports/refresh-worker.ts"
-import type { TokenEndpoint } from "../../core/ports/token-endpoint.ts"
-import {
-  isOtherAccount,
-  attemptKey,
-  newestFirst,
-  type ResultBuilder,
-  type SenderOptions,
-} from "./result.ts"
+import type { RecordedAnswer, RefreshWorker } from "../../core/ports/refresh-worker.ts"
+import type { TokenEndpoint, SendExchange } from "../../core/ports/token-endpoint.ts"
+import { isOtherAccount, attemptKey, newestFirst, type ResultBuilder } from "./result.ts"
 import type { StateMachine } from "../state/state-machine.ts"
-import type { CurrentEndpoint, MemberContext } from "../types.ts"
+import type { CurrentEndpoint } from "../types.ts"
 
-export interface JournalCleanupOptions extends Pick<MemberContext, "worker" | "send"> {
+export interface JournalCleanupOptions {
+  readonly send: SendExchange
+  readonly worker: RefreshWorker
   readonly endpoint: CurrentEndpoint
   readonly stateMachine: StateMachine
 }
@@ -116,13 +112,20 @@ export interface FoundInJournal {
   readonly refused: readonly { readonly lineage: Lineage; readonly cause: CauseCode }[]
 }
 
+export interface JournalReaderOptions {
+  readonly endpoint: CurrentEndpoint
+  readonly resultBuilder: ResultBuilder
+  readonly stateMachine: StateMachine
+  readonly worker: RefreshWorker
+}
+
 export class JournalReader {
-  readonly #options: SenderOptions
+  readonly #options: JournalReaderOptions
   readonly #resultBuilder: ResultBuilder
 
-  constructor(options: SenderOptions, resultBuilder: ResultBuilder) {
+  constructor(options: JournalReaderOptions) {
     this.#options = options
-    this.#resultBuilder = resultBuilder
+    this.#resultBuilder = options.resultBuilder
   }
 
   /**

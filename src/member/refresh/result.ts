@@ -22,7 +22,6 @@ import {
 } from "../../core/refresh/planner/refusals.ts"
 import { encodeSendCount, UNKNOWN_SENDS } from "../../core/refresh/planner/resend-rules.ts"
 import { REQUEST_LIFE_MS } from "../../core/refresh/timings.ts"
-import type { PlannerOptions } from "../../core/refresh/planner/types.ts"
 import { decodeRefusalCause } from "../../core/refresh/refusal-cause.ts"
 import {
   NO_LOCK,
@@ -32,22 +31,22 @@ import {
   type ResultEntry,
   type TokenPair,
   type RefreshLock,
+  type MemberId,
 } from "../../core/refresh/types.ts"
-import type { RecordedAnswer } from "../../core/ports/refresh-worker.ts"
-import { hasRefreshParameters } from "../../core/ports/crypto.ts"
+import type { RecordedAnswer, RefreshWorker } from "../../core/ports/refresh-worker.ts"
+import { hasRefreshParameters, type Crypto, type Identity } from "../../core/ports/crypto.ts"
 import type { LoginNotesStore } from "../../core/ports/login-notes.ts"
 import type { SharedPrograms } from "../../core/ports/shared-programs.ts"
 import { trimTokensToFit, unexpiredPreviousIdToken, nextFacts } from "../state/access-box.ts"
 import { encryptTokenPair } from "../state/encrypted-tokens.ts"
 import { type RefreshSecret, serializeRefreshSecret } from "../state/refresh-secret.ts"
 import { signResult } from "../state/signed-entries.ts"
-import { newestTokenEndsMs } from "./earliest.ts"
+import { expiresAtMs } from "../../core/refresh/status/status.ts"
 import { mergeRefreshedTokens } from "./next-tokens.ts"
-import type { PeerCheck } from "./peer-check.ts"
 import type { Targets } from "./targets.ts"
-import type { Reading } from "../time/server-clock.ts"
+import type { Reading, ServerClock } from "../time/server-clock.ts"
 import type { StateMachine } from "../state/state-machine.ts"
-import type { CurrentEndpoint, MemberContext } from "../types.ts"
+import type { CurrentEndpoint } from "../types.ts"
 
 /**
  * `busy` means that a refresh worker is still at work. `unsent` means that this request wasn't
@@ -59,25 +58,18 @@ export type AttemptResult =
   | "busy"
   | { readonly type: "unsent"; readonly cause: CauseCode }
 
-export interface SenderOptions extends Pick<
-  MemberContext,
-  "self" | "server" | "worker" | "crypto" | "identity" | "log" | "network"
-> {
+export interface ResultBuilderOptions {
+  readonly crypto: Crypto
   readonly endpoint: CurrentEndpoint
+  readonly identity: Identity
+  readonly network: (() => string | null) | undefined
+  readonly notes: LoginNotesStore | undefined
+  readonly programs: SharedPrograms | undefined
+  readonly self: MemberId
+  readonly server: ServerClock
   readonly stateMachine: StateMachine
-  readonly targets: Pick<Targets, "isLockedForOther" | "maySend" | "ofLock">
-  /** Once the member has stopped or logged out, not even a prepared request is sent. */
-  readonly member?: { readonly isOver?: boolean; readonly isLoggedOut?: () => boolean }
-  readonly programs?: SharedPrograms | undefined
-  readonly notes?: LoginNotesStore | undefined
-  /** @defaultValue "proof" */
-  readonly fallback?: PlannerOptions["fallback"]
-  readonly hasStandby?: PlannerOptions["hasStandby"]
-  readonly planner?: { readonly hasLeader: boolean }
-  /** Absent in a fleet, which has no peers. */
-  readonly peerCheck?: Pick<PeerCheck, "ask" | "knowledge">
-  /** Knows the pairs that came from a restored disk. Absent in a fleet. */
-  readonly oldDisk?: { holds(pair: TokenPair): boolean; mayLackTarget(pair: TokenPair): boolean }
+  readonly targets: Targets
+  readonly worker: RefreshWorker
 }
 
 /**
@@ -109,9 +101,9 @@ interface Sent {
 type DoubtDetails = Partial<Sent> & { readonly sends: number; readonly spent?: boolean }
 
 export class ResultBuilder {
-  readonly #options: SenderOptions
+  readonly #options: ResultBuilderOptions
 
-  constructor(options: SenderOptions) {
+  constructor(options: ResultBuilderOptions) {
     this.#options = options
   }
 
@@ -425,4 +417,14 @@ export function retryWaitLogFields(
   atMs: number,
 ): { readonly notBeforeMs: number; readonly delayMs: number } {
   return { notBeforeMs: atMs + delayMs, delayMs }
+}
+
+/**
+ * Returns when the most recent access token expires, by the server's time. If it is for another
+ * target, the login's first token may have expired earlier.
+ */
+function newestTokenEndsMs(stateMachine: StateMachine, pair: TokenPair): number {
+  const { others = [] } = stateMachine.accessBox(pair) ?? {}
+  const newest = others.find(({ since }) => since === pair.generation)
+  return newest === undefined ? expiresAtMs(pair) : newest.issuedAtMs + newest.lifetimeMs
 }

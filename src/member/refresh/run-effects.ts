@@ -5,6 +5,7 @@
  */
 
 import { pause } from "../../core/base/wait.ts"
+import type { Log } from "../../core/ports/log.ts"
 import type { ProposalEnd } from "../../core/raft/types.ts"
 import type { PlannerEffect, PlannerInput } from "../../core/refresh/planner/types.ts"
 import { usesHybridWraps } from "../../core/refresh/state/token-keys.ts"
@@ -16,12 +17,12 @@ import {
   type TokenPair,
   type TokenVersion,
   type RefreshLock,
+  type MemberId,
 } from "../../core/refresh/types.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import type { AttemptEvent } from "../../core/ports/coordinator.ts"
-import type { Identity } from "../../core/ports/crypto.ts"
-import type { Transport } from "../../core/ports/transport.ts"
-import type { MemberContext } from "../types.ts"
+import type { Identity, Crypto } from "../../core/ports/crypto.ts"
+import type { MessageSender } from "../../core/ports/transport.ts"
 import type { SharedLog } from "../raft/proposals.ts"
 import type { StateMachine } from "../state/state-machine.ts"
 import { logPlannerEffect } from "../log.ts"
@@ -34,23 +35,25 @@ import type { RefreshSender } from "./send.ts"
 import type { Targets } from "./targets.ts"
 import type { LocalFallbackOutcome } from "../../core/refresh/planner/offline.ts"
 
-export interface EffectRunnerOptions extends Pick<
-  MemberContext,
-  "clock" | "crypto" | "log" | "self"
-> {
+export interface EffectRunnerOptions {
+  readonly clock: Clock
+  readonly crypto: Crypto
+  readonly log: Log | null | undefined
+  readonly self: MemberId
   readonly stateMachine: StateMachine
-  readonly identity: Pick<Identity, "hybridKey">
+  readonly identity: Identity
   readonly sender: RefreshSender
   readonly offlineSender: OfflineSender
   readonly journalReader: JournalReader
   /** See `records.ts`. */
   readonly forgetHistory: () => boolean
-  readonly transport: Pick<Transport, "send">
-  readonly proposer: Pick<SharedLog, "name" | "propose">
+  readonly transport: MessageSender
+  readonly proposer: SharedLog
   /** No refresh starts while the pair of an old cluster is being carried over. */
   readonly carryOver: { readonly isPending: boolean }
-  readonly targets: Pick<Targets, "choose" | "suffix">
-  readonly member: { decide(input: PlannerInput): void; stop(error: unknown): void }
+  readonly targets: Targets
+  readonly decide: (input: PlannerInput) => void
+  readonly stop: (error: unknown) => void
   readonly attempted: (event: AttemptEvent) => void
 }
 
@@ -171,7 +174,7 @@ export class EffectRunner {
   }
 
   #decide(input: PlannerInput): void {
-    this.#options.member.decide(input)
+    this.#options.decide(input)
   }
 
   /**
@@ -179,7 +182,7 @@ export class EffectRunner {
    * stop.
    */
   #fail(error: unknown): void {
-    this.#options.member.stop(error)
+    this.#options.stop(error)
   }
 
   /** Only one check runs at a time. */

@@ -6,13 +6,19 @@
 
 import { invariant } from "../../core/base/assert.ts"
 import type { CauseCode, Outcome } from "../../core/oauth/types.ts"
-import type { RecordedAnswer, RefreshRequest } from "../../core/ports/refresh-worker.ts"
+import type { Log } from "../../core/ports/log.ts"
+import type {
+  RecordedAnswer,
+  RefreshRequest,
+  RefreshWorker,
+} from "../../core/ports/refresh-worker.ts"
 import type { TokenEndpoint } from "../../core/ports/token-endpoint.ts"
 import {
   type JournalState,
   maySend,
   type SendState,
   type SendVerdict,
+  type Fallback,
 } from "../../core/refresh/planner/may-send.ts"
 import {
   allowedResendDelayMs,
@@ -20,9 +26,55 @@ import {
   UNKNOWN_SENDS,
 } from "../../core/refresh/planner/resend-rules.ts"
 import { RESEND_ASK_MS_MAX } from "../../core/refresh/timings.ts"
-import { NO_LOCK, type TokenPair, type RefreshLock } from "../../core/refresh/types.ts"
+import {
+  NO_LOCK,
+  type TokenPair,
+  type RefreshLock,
+  type TokenVersion,
+} from "../../core/refresh/types.ts"
+import type { StateMachine } from "../state/state-machine.ts"
+import type { ServerClock } from "../time/server-clock.ts"
 import type { PeerCheckReceipt } from "./peer-check.ts"
-import { attemptKey, preparationFailureCause, newestFirst, type SenderOptions } from "./result.ts"
+import { attemptKey, preparationFailureCause, newestFirst } from "./result.ts"
+
+/**
+ * The sources of the facts that `maySend` decides on. All of them are required, so that a check
+ * can't be lost by leaving one out. Where a source doesn't exist, its owner supplies one that says
+ * so, as a fleet does for peers.
+ */
+export interface SendGate {
+  /** True once the member has stopped. Then not even a prepared request is sent. */
+  readonly isOver: () => boolean
+  /** True after a logout on this device, even if the log doesn't have it yet. */
+  readonly isLoggedOut: () => boolean
+  readonly hasLeader: () => boolean
+  readonly hasStandby: () => boolean
+  readonly fallback: Fallback
+  readonly peerCheck: PeerKnowledge
+  readonly oldDisk: RestoredDisk
+  readonly stateMachine: StateMachine
+  /** Its journal has this member's earlier requests. */
+  readonly worker: RefreshWorker
+  readonly server: ServerClock
+  readonly log: Log | null | undefined
+}
+
+/** What the other members know about a pair. See `peer-check.ts`. */
+export interface PeerKnowledge {
+  knowledge(
+    pair: TokenVersion,
+    hasLock: boolean,
+    inquiry: PeerCheckReceipt | null,
+  ): SendState["peers"]
+  /** Called if the answer is `unasked`. */
+  ask(pair: TokenVersion, limitMs: number): Promise<PeerCheckReceipt | null>
+}
+
+/** Knows the pairs that came from a restored disk. See `membership/old-disk.ts`. */
+export interface RestoredDisk {
+  holds(pair: TokenPair): boolean
+  mayLackTarget(pair: TokenPair): boolean
+}
 
 /** What the planner and the effect runner know about an attempt. */
 export interface SendConditions {
@@ -69,30 +121,31 @@ export const SEND_VERDICT_LOG_EVENT = "checked whether the refresh token may be 
 const NOTHING_SENT: SendHistory = { sends: 0, unknownOutcomes: 0, granted: null, rejected: null }
 
 export async function sendIfAllowed<Result>(
-  options: SenderOptions,
+  gate: SendGate,
   attempt: Attempt<Result>,
 ): Promise<Result> {
-  const { worker, member, peerCheck, server } = options
+  const { isOver, peerCheck, server, worker } = gate
   const { pair } = attempt
-  const deadlineMs = server.read().uptimeMs + allowedDelayMs(options, attempt)
+  const deadlineMs = server.read().uptimeMs + allowedDelayMs(gate, attempt)
   let history = NOTHING_SENT
   let inquiry: PeerCheckReceipt | null = null
   let request: RefreshRequest | null = null
   for (;;) {
     // A member that has stopped may have closed its journal.
-    const sends: number | null =
-      member?.isOver === true ? history.sends : worker.sends(attemptKey(pair, NO_LOCK, 1))
+    const sends: number | null = isOver()
+      ? history.sends
+      : worker.sends(attemptKey(pair, NO_LOCK, 1))
     if (sends !== history.sends) {
-      history = await readHistory(options, attempt, sends)
+      history = await readHistory(gate, attempt, sends)
       continue
     }
-    const state: SendState = stateOf(options, attempt, history, inquiry)
+    const state: SendState = stateOf(gate, attempt, history, inquiry)
     const isUrgent: boolean = state.lock === "resend" && state.policy === "grace"
     const isLate = server.read().uptimeMs > deadlineMs
     const verdict = maySend({ ...state, isPaused: state.isPaused || isLate })
-    options.log?.debug?.(SEND_VERDICT_LOG_EVENT, { verdict, lock: state.lock })
+    gate.log?.debug?.(SEND_VERDICT_LOG_EVENT, { verdict, lock: state.lock })
     if (verdict === "ask-peers") {
-      inquiry = (await peerCheck?.ask(pair, isUrgent ? RESEND_ASK_MS_MAX : Infinity)) ?? null
+      inquiry = await peerCheck.ask(pair, isUrgent ? RESEND_ASK_MS_MAX : Infinity)
     } else if (verdict !== "send") {
       return attempt.refuse(refusalOf(verdict, history), history)
     } else if (request !== null) {
@@ -111,11 +164,11 @@ export async function sendIfAllowed<Result>(
 }
 
 function allowedDelayMs(
-  { worker, member, stateMachine }: SenderOptions,
-  { pair, lock }: Pick<Attempt<unknown>, "pair" | "lock">,
+  { isOver, stateMachine, worker }: SendGate,
+  { pair, lock }: Attempt<unknown>,
 ): number {
   const policy = stateMachine.state.provider?.settings.replayPolicy
-  if (lock?.doubt == null || policy?.type !== "grace" || member?.isOver === true) return Infinity
+  if (lock?.doubt == null || policy?.type !== "grace" || isOver()) return Infinity
   const sentAgoMs = worker.sentAgoMs?.(attemptKey(pair, lock.number, 1)) ?? null
   return allowedResendDelayMs(policy.windowSeconds, sentAgoMs)
 }
@@ -131,66 +184,65 @@ function refusalOf(
 }
 
 function stateOf<Result>(
-  options: SenderOptions,
+  gate: SendGate,
   attempt: Attempt<Result>,
   history: SendHistory,
   inquiry: PeerCheckReceipt | null,
 ): SendState {
-  const { fallback = "proof", hasStandby, oldDisk, peerCheck, planner, stateMachine } = options
+  const { fallback, hasLeader, hasStandby, oldDisk, peerCheck, stateMachine } = gate
   const { dead, provider } = stateMachine.state
-  const { hasConsent, isSameRequest, pair, lock: refreshLock } = attempt
+  const { hasConsent, isSameRequest, pair, lock } = attempt
   return {
     policy: provider?.settings.replayPolicy.type ?? null,
     fallback,
-    hasStandby: refreshLock === null && hasStandby?.() === true,
-    lock: refreshLock === null ? "none" : refreshLock.doubt === null ? "held" : "resend",
+    hasStandby: lock === null && hasStandby(),
+    lock: lock === null ? "none" : lock.doubt === null ? "held" : "resend",
     hasConsent,
-    hasLeader: planner?.hasLeader === true,
-    isCurrent: isCurrent(options, attempt),
+    hasLeader: hasLeader(),
+    isCurrent: isCurrent(gate, attempt),
     isGrantDead: dead != null,
     isPaused: attempt.isPaused(),
-    isSameRequest: isSameRequest && (hasConsent || oldDisk?.mayLackTarget(pair) !== true),
-    journal: journalState(options, attempt, history),
-    peers: peerCheck?.knowledge(pair, refreshLock !== null, inquiry) ?? "nothing-newer",
+    isSameRequest: isSameRequest && (hasConsent || !oldDisk.mayLackTarget(pair)),
+    journal: journalState(gate, attempt, history),
+    peers: peerCheck.knowledge(pair, lock !== null, inquiry),
   }
 }
 
 /** Without the lock, the pair may be ahead of the log. */
 function isCurrent(
-  { member, stateMachine }: SenderOptions,
-  { pair, lock: refreshLock }: Pick<Attempt<unknown>, "pair" | "lock">,
+  { isLoggedOut, isOver, stateMachine }: SendGate,
+  { pair, lock }: Attempt<unknown>,
 ): boolean {
   const { pair: logged, lock: open } = stateMachine.state
-  if (member?.isOver === true || logged?.epoch !== pair.epoch) return false
-  if (member?.isLoggedOut?.() === true) return false
-  if (refreshLock !== null) return logged === pair && open?.number === refreshLock.number
+  if (isOver() || logged?.epoch !== pair.epoch) return false
+  if (isLoggedOut()) return false
+  if (lock !== null) return logged === pair && open?.number === lock.number
   return logged.generation === pair.generation
     ? logged.lineage === pair.lineage
     : logged.generation < pair.generation
 }
 
 function journalState(
-  { worker, oldDisk }: SenderOptions,
-  { pair, lock: refreshLock }: Pick<Attempt<unknown>, "pair" | "lock">,
+  { worker, oldDisk }: SendGate,
+  { pair, lock }: Attempt<unknown>,
   { granted, rejected, sends, unknownOutcomes }: SendHistory,
 ): JournalState {
   // A restored journal lacks requests that the log counts, or has the two placeholder attempts that
   // `OldDisk.mark` adds.
-  const logged = refreshLock?.doubt?.sends ?? 0
+  const logged = lock?.doubt?.sends ?? 0
   const lacksRequests = logged > UNKNOWN_SENDS && encodeSendCount(sends ?? 0) < logged
-  const hasPlaceholders =
-    refreshLock?.doubt != null && worker.latest(attemptKey(pair, NO_LOCK, 1)) > 1
+  const hasPlaceholders = lock?.doubt != null && worker.latest(attemptKey(pair, NO_LOCK, 1)) > 1
   return {
     isBusy: sends === null,
     response: granted?.outcome.type ?? rejected?.outcome.type ?? null,
     unknownOutcomes,
-    isIncomplete: lacksRequests || hasPlaceholders || oldDisk?.holds(pair) === true,
+    isIncomplete: lacksRequests || hasPlaceholders || oldDisk.holds(pair),
   }
 }
 
 async function readHistory(
-  { worker }: SenderOptions,
-  { endpoint, pair }: Pick<Attempt<unknown>, "endpoint" | "pair">,
+  { worker }: SendGate,
+  { endpoint, pair }: Attempt<unknown>,
   sends: number | null,
 ): Promise<SendHistory> {
   let history: SendHistory = { ...NOTHING_SENT, sends, unknownOutcomes: sends ?? 0 }

@@ -4,7 +4,7 @@
  */
 
 import { tryOrNull } from "../../core/base/errors.ts"
-import type { RefreshRequest } from "../../core/ports/refresh-worker.ts"
+import type { RefreshRequest, RefreshWorker } from "../../core/ports/refresh-worker.ts"
 import type { TokenEndpoint } from "../../core/ports/token-endpoint.ts"
 import type { Outcome } from "../../core/oauth/types.ts"
 import type { LocalFallbackOutcome } from "../../core/refresh/planner/offline.ts"
@@ -16,12 +16,15 @@ import {
   type ResultEntry,
   type TokenPair,
   type TokenVersion,
+  type MemberId,
 } from "../../core/refresh/types.ts"
+import type { StateMachine } from "../state/state-machine.ts"
+import type { ServerClock } from "../time/server-clock.ts"
+import type { CurrentEndpoint } from "../types.ts"
 import {
   attemptKey,
   isOtherAccount,
   type ResultBuilder,
-  type SenderOptions,
   type TimedExchange,
   retryWaitLogFields,
 } from "./result.ts"
@@ -32,7 +35,9 @@ import {
   type Refusal,
   sendIfAllowed,
   TOO_LATE,
+  type SendGate,
 } from "./send-gate.ts"
+import type { Targets } from "./targets.ts"
 
 /**
  * The outcome of the attempt. Either `result` has the new pair, or `end` says why there is none.
@@ -44,16 +49,27 @@ export interface OfflineResult {
 
 const ended = (end: LocalFallbackOutcome): OfflineResult => ({ end, result: null })
 
+export interface OfflineSenderOptions {
+  readonly endpoint: CurrentEndpoint
+  readonly gate: SendGate
+  readonly resultBuilder: ResultBuilder
+  readonly self: MemberId
+  readonly server: ServerClock
+  readonly stateMachine: StateMachine
+  readonly targets: Targets
+  readonly worker: RefreshWorker
+}
+
 export class OfflineSender {
-  readonly #options: SenderOptions
+  readonly #options: OfflineSenderOptions
   readonly #resultBuilder: ResultBuilder
   /** The pair of the current attempt, which may still wait for the peers. */
   #planned: TokenPair | null = null
   #sending: TokenPair | null = null
 
-  constructor(options: SenderOptions, resultBuilder: ResultBuilder) {
+  constructor(options: OfflineSenderOptions) {
     this.#options = options
-    this.#resultBuilder = resultBuilder
+    this.#resultBuilder = options.resultBuilder
   }
 
   /** Sends the pair's refresh token. Rejects only if the journal or the keys fail. */
@@ -61,7 +77,7 @@ export class OfflineSender {
     const endpoint = this.#options.endpoint()
     if (endpoint === null) return ended({ type: "unsent", cause: "no_provider" })
     this.#planned = pair
-    return sendIfAllowed<OfflineResult>(this.#options, {
+    return sendIfAllowed<OfflineResult>(this.#options.gate, {
       ...permission,
       endpoint,
       pair,

@@ -22,16 +22,19 @@ import {
   UNKNOWN_SENDS,
 } from "../../core/refresh/planner/resend-rules.ts"
 import { isFullMember } from "../../core/refresh/state/members.ts"
-import {
-  type AttemptKey,
-  type ClusterState,
-  type LogEntry,
-  type TokenPair,
-  type RefreshLock,
+import type {
+  AttemptKey,
+  ClusterState,
+  LogEntry,
+  TokenPair,
+  RefreshLock,
+  MemberId,
 } from "../../core/refresh/types.ts"
-import type { RefreshRequest, SendResult } from "../../core/ports/refresh-worker.ts"
+import type { RefreshRequest, SendResult, RefreshWorker } from "../../core/ports/refresh-worker.ts"
 import type { TokenEndpoint } from "../../core/ports/token-endpoint.ts"
-import { type AttemptResult, attemptKey, type ResultBuilder, type SenderOptions } from "./result.ts"
+import type { ServerClock } from "../time/server-clock.ts"
+import type { CurrentEndpoint } from "../types.ts"
+import { type AttemptResult, attemptKey, type ResultBuilder } from "./result.ts"
 import {
   GOING_TO_SLEEP,
   type SendHistory,
@@ -39,11 +42,24 @@ import {
   type Refusal,
   sendIfAllowed,
   TOO_LATE,
+  type SendGate,
 } from "./send-gate.ts"
 import type { StateMachine } from "../state/state-machine.ts"
+import type { Targets } from "./targets.ts"
+
+export interface RefreshSenderOptions {
+  readonly endpoint: CurrentEndpoint
+  readonly gate: SendGate
+  readonly resultBuilder: ResultBuilder
+  readonly self: MemberId
+  readonly server: ServerClock
+  readonly stateMachine: StateMachine
+  readonly targets: Targets
+  readonly worker: RefreshWorker
+}
 
 export class RefreshSender {
-  readonly #options: SenderOptions
+  readonly #options: RefreshSenderOptions
   readonly #resultBuilder: ResultBuilder
   #prepared: {
     readonly of: TokenPair
@@ -60,9 +76,9 @@ export class RefreshSender {
   #wasSentTwice: Promise<boolean> = Promise.resolve(false)
   #retryAfterMs: number | null = null
 
-  constructor(options: SenderOptions, resultBuilder: ResultBuilder) {
+  constructor(options: RefreshSenderOptions) {
     this.#options = options
-    this.#resultBuilder = resultBuilder
+    this.#resultBuilder = options.resultBuilder
   }
 
   /**
@@ -211,7 +227,7 @@ export class RefreshSender {
     if (pair === null || pair.generation !== lock.generation || endpoint === null)
       return this.checkJournal(lock, TOO_LATE)
     const target = targets.ofLock(lock.number)
-    return sendIfAllowed(this.#options, {
+    return sendIfAllowed(this.#options.gate, {
       ...permission,
       endpoint,
       pair,
@@ -241,7 +257,7 @@ export class RefreshSender {
     refusal: Refusal,
     { unknownOutcomes }: SendHistory,
   ): AttemptResult | Promise<AttemptResult> {
-    const { member, oldDisk, targets } = this.#options
+    const { gate, targets } = this.#options
     const builder = this.#resultBuilder
     switch (refusal.type) {
       case "already-granted": {
@@ -256,7 +272,7 @@ export class RefreshSender {
       case "maybe-spent": {
         // A single lost request may be repeated by the replay policy. For any other history, the
         // count leaves the decision to the user.
-        const isSingle = lock.doubt === null && unknownOutcomes === 1 && !oldDisk?.holds(pair)
+        const isSingle = lock.doubt === null && unknownOutcomes === 1 && !gate.oldDisk.holds(pair)
         const sends = isSingle ? 1 : Math.max(UNKNOWN_SENDS, (lock.doubt?.sends ?? 0) + 1)
         return builder.doubt(lock, SENT_BEFORE_CAUSE, { sends })
       }
@@ -271,7 +287,7 @@ export class RefreshSender {
       case "superseded":
       case "needs-lock":
       case "different-request":
-        return member?.isOver === true || targets.ofLock(lock.number) === undefined
+        return gate.isOver() || targets.ofLock(lock.number) === undefined
           ? { type: "unsent", cause: TOO_LATE }
           : this.checkJournal(lock, TOO_LATE)
     }

@@ -4,14 +4,17 @@
  * token is refreshed by the planner (`core/refresh/planner/schedule.ts`).
  */
 
+import type { Random } from "../../core/base/random.ts"
 import { isSameTarget, keyOfTarget, type TokenTarget } from "../../core/oauth/targets.ts"
+import type { Clock } from "../../core/ports/clock.ts"
 import type { OtherTargetToken } from "../../core/ports/coordinator.ts"
 import { type QueueRank, refreshLifetimeFraction } from "../../core/refresh/planner/schedule.ts"
 import type { Demand, Generation } from "../../core/refresh/types.ts"
 import type { StateMachine } from "../state/state-machine.ts"
-import type { MemberContext } from "../types.ts"
 
-export interface TargetRenewalOptions extends Pick<MemberContext, "clock" | "random"> {
+export interface TargetRenewalOptions {
+  readonly clock: Clock
+  readonly random: Random
   readonly stateMachine: StateMachine
   /**
    * The order in which members refresh a token. Usually the first one does it, and the others find

@@ -36,26 +36,24 @@ import {
 } from "../../core/ports/coordinator.ts"
 import type { Crypto } from "../../core/ports/crypto.ts"
 import type { RefreshWorker } from "../../core/ports/refresh-worker.ts"
-import type { Transport } from "../../core/ports/transport.ts"
+import type { MessageSender } from "../../core/ports/transport.ts"
 import type { Peers } from "../raft/peers.ts"
 import type { StateMachine } from "../state/state-machine.ts"
 import { attemptKey } from "./result.ts"
 
 export interface TargetsOptions {
-  readonly worker: Pick<RefreshWorker, "latest">
-  readonly crypto: Pick<Crypto, "digest">
+  readonly worker: RefreshWorker
+  readonly crypto: Crypto
   readonly stateMachine: StateMachine
   readonly self: MemberId
   /**
-   * The other members. Some of them may be able to refresh if this one isn't. If this is absent,
+   * The other members. Some of them may be able to refresh if this one isn't. If this is null,
    * there are no others, and this member may refresh.
    */
-  readonly peers?: Pick<Peers, "connected" | "isUpdated">
-  readonly transport?: Pick<Transport, "send">
-  readonly member: {
-    readonly planner: Pick<RefreshPlanner, "uncommittedPair" | "need">
-    decide(input: PlannerInput): void
-  }
+  readonly peers: Peers | null
+  readonly transport: MessageSender
+  readonly planner: RefreshPlanner
+  readonly decide: (input: PlannerInput) => void
 }
 
 /**
@@ -112,7 +110,7 @@ export class Targets {
     return this.#refused
   }
 
-  // -- which turn is for what -------------------------------------------------------------------
+  // -- which lock is for what -------------------------------------------------------------------
 
   /** Called when an entry is on the disk. It may not be committed yet. */
   entryWritten(entry: Entry, read: SignedEntry | null): void {
@@ -166,7 +164,7 @@ export class Targets {
     const token = this.#token()
     if (token?.targets === undefined) {
       // The login has no targets, so the planner gets the caller's demand as it is.
-      if (target === null) this.#options.member.decide({ type: "demand", epoch, generation, force })
+      if (target === null) this.#options.decide({ type: "demand", epoch, generation, force })
       return
     }
     const has = tokenFor(token, target)?.generation ?? 0
@@ -294,7 +292,7 @@ export class Targets {
   #refuse(target: TokenTarget, cause: string): void {
     if (!this.#isRefused(target)) this.#refused = [...this.#refused, { target, cause }]
     this.#wantedTokens = this.#wantedTokens.filter((want) => !isSameTarget(want.target, target))
-    if (this.#wantedTokens.length === 0) this.#options.member.decide({ type: "needless" })
+    if (this.#wantedTokens.length === 0) this.#options.decide({ type: "needless" })
   }
 
   #isRefused(target: TokenTarget | null): boolean {
@@ -308,12 +306,12 @@ export class Targets {
       // Like every member, this one asks the leader for the first token.
       if (isForOther) return
     }
-    this.#options.member.decide({ type: "demand", epoch, generation, force, isForOther })
+    this.#options.decide({ type: "demand", epoch, generation, force, isForOther })
   }
 
   #mayRefresh(): boolean {
     const { peers, self, stateMachine } = this.#options
-    return peers === undefined || isFullMember(stateMachine.state, self)
+    return peers === null || isFullMember(stateMachine.state, self)
   }
 
   /** Asks one of the members that may refresh and know of targets. */
@@ -324,7 +322,7 @@ export class Targets {
     const to = peers?.connected().find(knows)
     if (to === undefined) return
     for (const { epoch, generation, target } of this.#wantedTokens)
-      if (target !== null) transport?.send(to, { type: "need", epoch, generation, target })
+      if (target !== null) transport.send(to, { type: "need", epoch, generation, target })
   }
 
   /**
@@ -337,7 +335,7 @@ export class Targets {
       (replaces === null ? undefined : this.#locks.get(replaces))
     if (repeated !== undefined) return this.#named(repeated) ?? null
     const token = this.#token()
-    if (token === null || this.#options.member.planner.need?.isForOther !== true) return null
+    if (token === null || this.#options.planner.need?.isForOther !== true) return null
     const next = this.#wantedTokens.find(({ target }) => target !== null)
     if (next === undefined || this.#isFirstDue() || this.#wasTriedWithoutLock()) return null
     return next.target
@@ -355,8 +353,8 @@ export class Targets {
   }
 
   #token(): CurrentToken | null {
-    const { member, stateMachine } = this.#options
-    const { uncommittedPair } = member.planner
+    const { planner, stateMachine } = this.#options
+    const { uncommittedPair } = planner
     return uncommittedPair === null ? stateMachine.token : stateMachine.open(uncommittedPair)
   }
 }

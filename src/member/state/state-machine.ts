@@ -40,22 +40,24 @@ import type {
   RefreshHoldTimes,
   CurrentIdToken,
 } from "../../core/ports/coordinator.ts"
-import type { EncryptionContext, Keyring } from "../../core/ports/crypto.ts"
+import type { EncryptionContext, Keyring, Crypto, Identity } from "../../core/ports/crypto.ts"
 import { decodeSnapshotData, encodeState, snapshotLogLevel } from "../../io/wire/entries.ts"
+import type { ServerClock } from "../time/server-clock.ts"
 import { type AccessBox, readAccessBox, type TokenLife } from "./access-box.ts"
 import { decryptRefreshSecret, type RefreshSecret } from "./refresh-secret.ts"
 import { refreshableFromMs } from "./refresh-window.ts"
 import { hasValidResultSignature, readEntry, signEntry } from "./signed-entries.ts"
 import { KEYS_IN_WRAP, listWrapsByPurpose, wrapContext } from "./token-keys.ts"
-import type { MemberContext } from "../types.ts"
 
 /** At most this many tokens of a login raise the limit of refreshes. */
 const TOKENS_COUNTED = 3
 
-export interface StateMachineOptions extends Pick<
-  MemberContext,
-  "self" | "crypto" | "identity" | "server" | "refreshesMax"
-> {
+export interface StateMachineOptions {
+  readonly crypto: Crypto
+  readonly identity: Identity
+  readonly refreshesMax?: number | undefined
+  readonly self: MemberId
+  readonly server: ServerClock
   /**
    * Returns a release that can read more of the log than this program, or null if none is known.
    */

@@ -2,10 +2,10 @@
 
 import { isDeepStrictEqual } from "node:util"
 
-import type { Storage } from "../../core/ports/storage.ts"
+import type { Storage, BlobReader } from "../../core/ports/storage.ts"
 import { decodeWitnessNote, encodePart, type WitnessNote } from "../../io/wire/witness-object.ts"
 
-export function readNote(storage: Pick<Storage, "readBlob">): WitnessNote {
+export function readNote(storage: BlobReader): WitnessNote {
   const bytes = storage.readBlob("witness")
   return bytes === null ? { seen: null, isNewUrl: false, mayAdd: true } : decodeWitnessNote(bytes)
 }

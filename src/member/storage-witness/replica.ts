@@ -6,12 +6,22 @@
  * It has no state machine. It takes its snapshots from the device, which has applied the same log.
  */
 
+import type { Random } from "../../core/base/random.ts"
+import type { Clock } from "../../core/ports/clock.ts"
 import { applyWrite } from "../../core/raft/durability.ts"
 import { RaftCore } from "../../core/raft/raft.ts"
 import type { Config, Input, RaftMessage, RaftStatus, Snapshot } from "../../core/raft/types.ts"
 import type { MemberId } from "../../core/refresh/types.ts"
 import type { WitnessImage } from "../../io/wire/witness-object.ts"
-import type { MemberOptions } from "../types.ts"
+import type { MemberOptions, RaftTiming } from "../types.ts"
+
+export interface ReplicaOptions {
+  readonly clock: Clock
+  readonly raft: RaftTiming
+  readonly random: Random
+  /** The device that runs the witness. */
+  readonly self: MemberId
+}
 
 type ReplicaState = Pick<WitnessImage, "disk" | "ledTerm">
 
@@ -36,7 +46,7 @@ export class Replica {
   /** @throws InvariantError if no Raft node can have written the image. */
   constructor(
     { disk, ledTerm, witness }: WitnessImage,
-    { clock, raft, random, self }: Pick<MemberOptions, "clock" | "raft" | "random" | "self">,
+    { clock, raft, random, self }: ReplicaOptions,
   ) {
     this.id = witness
     this.#device = self

@@ -22,7 +22,7 @@ import type { Exchange } from "../../core/oauth/types.ts"
 import type { ClockReadings } from "../../core/refresh/types.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import type { LoginTokens } from "../../core/ports/commands.ts"
-import type { Storage } from "../../core/ports/storage.ts"
+import type { BlobStore } from "../../core/ports/storage.ts"
 import {
   adjustDatesAfterReboot,
   applyClockCorrection,
@@ -85,7 +85,7 @@ const WRITE_CHANGE_MS_MIN = 1_000
 
 export class ServerClock {
   readonly #clock: Clock
-  readonly #storage: Pick<Storage, "readBlob" | "writeBlob">
+  readonly #storage: BlobStore
   #saved: Saved | null
   #source: Saved["source"] = "wall"
   #baseMs: number
@@ -100,7 +100,7 @@ export class ServerClock {
   #aheadMs = 0
   #futureDates: readonly FutureDate[] = []
 
-  constructor(clock: Clock, storage: Pick<Storage, "readBlob" | "writeBlob">) {
+  constructor(clock: Clock, storage: BlobStore) {
     this.#clock = clock
     this.#storage = storage
     const wallBaseMs = this.#wallBaseMs()

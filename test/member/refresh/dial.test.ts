@@ -4,9 +4,9 @@
 import { expect, test } from "vitest"
 
 import type { PlannerEffect } from "../../../src/core/refresh/planner/types.ts"
-import type { ResultBuilder, SenderOptions } from "../../../src/member/refresh/result.ts"
 import { EffectRunner, type EffectRunnerOptions } from "../../../src/member/refresh/run-effects.ts"
 import { RefreshSender } from "../../../src/member/refresh/send.ts"
+import { senderOptions } from "./sender-options.ts"
 
 function member(): {
   readonly events: string[]
@@ -25,7 +25,7 @@ function member(): {
     targets: { choose: () => null, suffix: () => "" },
     worker: { dial: (url: string) => events.push(`dial ${url}`), intend: () => {} },
   }
-  const sender = new RefreshSender(shared as unknown as SenderOptions, {} as ResultBuilder)
+  const sender = new RefreshSender(senderOptions(shared, {}))
   const proposer = { name: () => "name", propose: () => void events.push("propose") }
   const effectRunner = new EffectRunner({
     ...shared,

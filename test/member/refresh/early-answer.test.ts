@@ -5,8 +5,8 @@ import { setImmediate as turnOfTheLoop } from "node:timers/promises"
 
 import { expect, onTestFinished, test } from "vitest"
 
-import type { ResultBuilder, SenderOptions } from "../../../src/member/refresh/result.ts"
 import { RefreshSender } from "../../../src/member/refresh/send.ts"
+import { senderOptions } from "./sender-options.ts"
 
 test("a refresh worker's response that cannot be read fails the attempt, and does not crash the application", async () => {
   const unhandled: unknown[] = []
@@ -34,11 +34,11 @@ test("a refresh worker's response that cannot be read fails the attempt, and doe
         return { type: "answered", exchange: {} }
       },
     },
-  } as unknown as SenderOptions
+  }
   const resultBuilder = {
     entryOf: () => Promise.reject(new Error("no key")),
-  } as unknown as ResultBuilder
-  const attempt = new RefreshSender(options, resultBuilder).send(lock as never, {
+  }
+  const attempt = new RefreshSender(senderOptions(options, resultBuilder)).send(lock as never, {
     hasConsent: false,
     isPaused: () => false,
   })

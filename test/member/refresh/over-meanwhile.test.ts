@@ -1,8 +1,8 @@
 import { expect, test } from "vitest"
 
-import type { ResultBuilder, SenderOptions } from "../../../src/member/refresh/result.ts"
 import { OfflineSender } from "../../../src/member/refresh/send-offline.ts"
 import { RefreshSender } from "../../../src/member/refresh/send.ts"
+import { senderOptions } from "./sender-options.ts"
 
 test("a member that is closed, removed or restored while its request is being prepared sends nothing", async () => {
   const lock = { number: 5, epoch: 1, generation: 1, doubt: null }
@@ -10,7 +10,6 @@ test("a member that is closed, removed or restored while its request is being pr
   const member = { isOver: false }
   const sent: unknown[] = []
   const options = {
-    member,
     stateMachine: {
       state: { pair, lock, provider: null },
       refreshSecret: () => ({ refreshToken: "token", terms: null }),
@@ -32,15 +31,15 @@ test("a member that is closed, removed or restored while its request is being pr
         return Promise.resolve({ type: "unsent", cause: "sent" })
       },
     },
-  } as unknown as SenderOptions
-  const resultBuilder = {} as ResultBuilder
+  }
+  const sending = senderOptions(options, {}, { isOver: () => member.isOver })
 
-  const underLock = await new RefreshSender(options, resultBuilder).send(lock as never, {
+  const underLock = await new RefreshSender(sending).send(lock as never, {
     hasConsent: false,
     isPaused: () => false,
   })
   member.isOver = false
-  const alone = await new OfflineSender(options, resultBuilder).send(pair as never, {
+  const alone = await new OfflineSender(sending).send(pair as never, {
     hasConsent: true,
     isPaused: () => false,
   })

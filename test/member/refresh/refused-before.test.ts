@@ -4,8 +4,9 @@
 import { expect, test } from "vitest"
 
 import { NO_LOCK, type AttemptKey } from "../../../src/core/refresh/types.ts"
-import { ResultBuilder, type SenderOptions } from "../../../src/member/refresh/result.ts"
+import { ResultBuilder } from "../../../src/member/refresh/result.ts"
 import { RefreshSender } from "../../../src/member/refresh/send.ts"
+import { senderOptions } from "./sender-options.ts"
 
 test("a refresh lock in doubt sends nothing more after a rejection of its token that came without a refresh lock", async () => {
   const pair = { epoch: 1, generation: 6, lineage: "parent" }
@@ -44,9 +45,9 @@ test("a refresh lock in doubt sends nothing more after a rejection of its token 
         return Promise.resolve({ type: "in-doubt", cause: "courier_died" })
       },
     },
-  } as unknown as SenderOptions
+  }
 
-  const sender = new RefreshSender(options, new ResultBuilder(options))
+  const sender = new RefreshSender(senderOptions(options, new ResultBuilder(options as never)))
   const end = await sender.send(lock as never, { hasConsent: true, isPaused: () => false })
 
   expect(end).toMatchObject({ report: { type: "rejected", cause: "invalid_grant" } })

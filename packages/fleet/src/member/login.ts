@@ -9,7 +9,13 @@ import { RESPONSE_TIMEOUT_MS } from "#internal/core/refresh/timings"
 import type { TokenTarget } from "#oauth/targets"
 import type { ProviderSettings } from "#oauth/types"
 import type { QueueRank } from "#internal/core/refresh/planner/schedule"
-import type { ClockReadings, LogEntry, RefreshLock, Demand } from "#internal/core/refresh/types"
+import type {
+  ClockReadings,
+  LogEntry,
+  RefreshLock,
+  Demand,
+  TokenPair,
+} from "#internal/core/refresh/types"
 import type {
   CommandReturnValue,
   CommandArgument,
@@ -25,7 +31,8 @@ import type { StoreRecord } from "../stores/fleet-store.ts"
 import type { TokenEndpoint } from "#internal/core/ports/token-endpoint"
 import { type LoginOwner, LoginRunner } from "#internal/member/login-runner"
 import { Proposals, type SharedLog } from "#internal/member/raft/proposals"
-import { createRefreshPlanner } from "#internal/member/refresh/earliest"
+import { RefreshPlanner } from "#internal/core/refresh/planner/planner"
+import { refreshableFromMs } from "#internal/member/state/refresh-window"
 import { endpointOfCluster } from "#internal/member/refresh/send"
 import { StateMachine } from "#internal/member/state/state-machine"
 import type { StageInput } from "#internal/member/status-changes"
@@ -56,6 +63,7 @@ const LAST_ANSWER_MS = RESPONSE_TIMEOUT_MS
 const LAST_READ_MS = 2_000
 
 export class FleetLogin implements Coordinator, LoginOwner {
+  readonly isRemoved = false
   readonly #options: FleetLoginOptions
   readonly #stateMachine: StateMachine
   readonly #log: RecordLog
@@ -76,8 +84,8 @@ export class FleetLogin implements Coordinator, LoginOwner {
 
   constructor(options: FleetLoginOptions) {
     this.#options = options
-    const { clock, name } = options
-    const parts = { ...options, self: FLEET_MEMBER }
+    const { clock, crypto, identity, name, refreshesMax, server } = options
+    const parts = { crypto, identity, refreshesMax, self: FLEET_MEMBER, server }
     const stateMachine = (this.#stateMachine = new StateMachine(parts, name, []))
     const record = (this.#log = this.#recordLog())
     const elsewhere = (this.#elsewhere = new OtherSenders({
@@ -86,7 +94,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
       stateMachine,
     }))
     const read = (): Promise<void> => this.#read()
-    const order = (this.#order = new LoginLockRank({ ...options, log: record, read }))
+    this.#order = new LoginLockRank({ ...options, log: record, read })
     this.#worker = new ClaimedRefreshWorker(options.slots, name, record, elsewhere)
     this.#readAgain = new RecordRereadTimer(clock, (why) => {
       // Another process gives notice of its refresh, and the notice is rarely lost. So this read
@@ -96,34 +104,67 @@ export class FleetLogin implements Coordinator, LoginOwner {
       const done = isUrgent ? this.#read() : options.lockOrder.oneAfterTheOther(look)
       void done.then(() => this.#login.decide({ type: "wake" }))
     })
-    const rank = (): QueueRank => order.rank(stateMachine.state.pair)
-    const planning = {
-      ...parts,
-      lastResort: options.lastResort ?? (() => this.hasEachRequest),
-      fallback: "proof",
-      elsewhereUntil: (lock: RefreshLock) => elsewhere.until(lock),
-      queueRank: rank,
-    } as const
     const endpoint = endpointOfCluster(stateMachine, options.endpoint)
     const proposer = this.#sharedLog()
-    const proposals = (this.#proposals = new Proposals(clock, proposer, storeUnreachable))
-    this.#login = new LoginRunner({
-      ...parts,
-      carryOver: { isPending: false },
-      worker: this.#worker,
-      endpoint,
-      owner: this,
-      planner: createRefreshPlanner(planning, stateMachine),
-      proposals,
-      proposer,
-      rank,
-      stateMachine,
-      // A logout is written to the record. It never ends the login in this process alone.
-      storage: { readBlob: () => null, writeBlob: () => {} },
-      // A fleet is a single member, so there is no other member to write to.
-      transport: { send: () => {} },
-    })
+    this.#proposals = new Proposals(clock, proposer, storeUnreachable)
+    this.#login = this.#loginRunner(endpoint, proposer)
     this.#commands = this.#commandsTable(endpoint)
+  }
+
+  #loginRunner(endpoint: () => TokenEndpoint | null, proposer: SharedLog): LoginRunner {
+    const { clock, crypto, identity, log, network, random, send, server } = this.#options
+    const stateMachine = this.#stateMachine
+    const rank = (): QueueRank => this.#order.rank(stateMachine.state.pair)
+    return new LoginRunner({
+      clock,
+      crypto,
+      endpoint,
+      fallback: "proof",
+      identity,
+      log,
+      network,
+      owner: this,
+      patientClock: clock,
+      planner: this.#planner(rank),
+      proposals: this.#proposals,
+      proposer,
+      random,
+      rank,
+      self: FLEET_MEMBER,
+      send,
+      server,
+      stateMachine,
+      worker: this.#worker,
+      // A fleet is a single member, so it has no peers to ask or to write to.
+      members: undefined,
+      peerCheck: { knowledge: () => "nothing-newer", ask: () => Promise.resolve(null) },
+      peers: null,
+      transport: { send: () => {} },
+      // It has no profile: no disk is restored, and a logout is only written to the record.
+      carryOver: { isPending: false },
+      oldDisk: { holds: () => false, mayLackTarget: () => false },
+      storage: { readBlob: () => null, writeBlob: () => {} },
+      // It has no standby login and no adopted programs.
+      hasStandby: () => false,
+      notes: undefined,
+      programs: undefined,
+    })
+  }
+
+  #planner(queueRank: () => QueueRank): RefreshPlanner {
+    const { clock, idleLimitMs, lastResort, network, random } = this.#options
+    const stateMachine = this.#stateMachine
+    const options = {
+      elsewhereUntil: (lock: RefreshLock) => this.#elsewhere.until(lock),
+      fallback: "proof",
+      idleLimitMs,
+      lastResort: lastResort ?? (() => this.hasEachRequest),
+      network,
+      queueRank,
+      refreshableFromMs: (pair: TokenPair) => refreshableFromMs(stateMachine, pair),
+      self: FLEET_MEMBER,
+    } as const
+    return new RefreshPlanner(options, stateMachine.state, random, clock.nowMs())
   }
 
   #sharedLog(): SharedLog {
@@ -253,6 +294,9 @@ export class FleetLogin implements Coordinator, LoginOwner {
   confirm(): Promise<void> {
     return this.#read()
   }
+
+  /** A fleet keeps no previous token that would have to be deleted. */
+  tokenGiven(): void {}
 
   stageInput(): StageInput {
     return stageInputOf(this.#view())
