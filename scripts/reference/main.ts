@@ -8,6 +8,7 @@ import { globSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 
 import { KNOWN_SERVERS } from "../../src/core/oauth/servers/find.ts"
+import type { KnownServer } from "../../src/core/oauth/servers/known-server.ts"
 import type { SecondLoginEffect } from "../../src/core/oauth/servers/known-server.ts"
 import { ROOT } from "../../cluster/programs.ts"
 import { apiReference, entryReference } from "./api.ts"
@@ -65,11 +66,18 @@ const SECOND_LOGINS: Readonly<Record<SecondLoginEffect, string>> = {
   independent: "Works",
 }
 
+/** Names the host if the server is recognised only there, and not where others run it. */
+function secondLoginName({ host, loginsMax, name }: KnownServer): string {
+  const [, only] = /^\^([a-z\\.]+)\$$/.exec(host?.source ?? "") ?? []
+  const notes = [only && `only ${only.replaceAll("\\", "")}`, loginsMax && `up to ${loginsMax}`]
+  return notes.some(Boolean) ? `${name} (${notes.filter(Boolean).join(", ")})` : name
+}
+
 function secondLoginTable(): string {
   const rows = Object.entries(SECOND_LOGINS).map(([kind, text]) => [
     text,
     KNOWN_SERVERS.filter(({ secondLogin }) => secondLogin === kind)
-      .map(({ loginsMax, name }) => (loginsMax ? `${name} (up to ${loginsMax})` : name))
+      .map((server) => secondLoginName(server))
       .join("; "),
   ])
   return table(["A second login", "Servers"], rows)

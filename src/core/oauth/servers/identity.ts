@@ -177,11 +177,7 @@ export const IDENTITY_PROVIDERS: readonly KnownServer[] = [
     policyAdvice:
       "confirm if its token table has the column previous_refresh_token, otherwise reject",
     hasOneToken: true,
-    secondLogin: "may-evict",
-    from: [
-      "doorkeeper-gem/doorkeeper lib/doorkeeper/oauth/refresh_token_request.rb",
-      "doorkeeper-gem/doorkeeper authorization_code_request.rb: a second login",
-    ],
+    from: ["doorkeeper-gem/doorkeeper lib/doorkeeper/oauth/refresh_token_request.rb"],
     read: "2026-12-22",
   },
   {
